@@ -44,6 +44,7 @@ replication_library = static_library('replication', files(
     'core/departures.c',
     'core/fetcher.c',
     'core/fetcher_answer.c',
+    'core/fetcher_lanes.c',
     'core/fetcher_request.c',
     'core/fetcher_throttle.c',
     'core/founding.c',
@@ -79,7 +80,7 @@ recovery_library = static_library('recovery', files(
 recovery_dep = declare_dependency(link_with: recovery_library, dependencies: [replication_dep, engine_dep])
 
 # What nodes add to broker/transport.
-peer_library = static_library('peer', files('peer/hello.c', 'peer/proof.c'), dependencies: [transport_dep, handle_dep])
+peer_library = static_library('peer', files('peer/hello.c', 'peer/lane_threads.c', 'peer/proof.c'), dependencies: [transport_dep, handle_dep])
 peer_dep = declare_dependency(link_with: peer_library, dependencies: [transport_dep, handle_dep])
 
 # Raft's messages over the transport's sockets.

@@ -102,4 +102,6 @@ NODE_NUMBER(LONG, "leader.replication.throttled.rate", LONG_MAX_TEXT, 0, INT64_M
             "Bytes a second throttled replicas led here give followers out of the ISR."),
 NODE_NUMBER(LONG, "replica.alter.log.dirs.io.max.bytes.per.second", LONG_MAX_TEXT, 0, INT64_MAX,
             LIVE, ACCEPTED("a node has one directory here.")),
-NODE_NUMBER(INT, "num.replica.fetchers", "1", 1, INT32_MAX, LIVE, NO_EFFECT),
+NODE_NUMBER(INT, "num.replica.fetchers", "1", 1, INT32_MAX, LIVE,
+            "Threads that receive replication, each with a connection to each leader; at most 32 "
+            "are used. If it is not set, they follow the load, up to half of the cores."),

@@ -198,6 +198,9 @@ static enum fetch_throttle throttle_of(void *context, const char *topic, int32_t
 static struct fetchers_config fetchers_config_of(const struct core *core)
 {
     const struct config_set *config = core->broker.config;
+    bool is_fixed = config_set_get(config, "num.replica.fetchers") != NULL;
+    int64_t fixed = config_node_number(config, "num.replica.fetchers");
+    int32_t lanes = fixed < REPLICA_LANE_MAX ? (int32_t)fixed : REPLICA_LANE_MAX;
     return (struct fetchers_config){
         .wait_max_ms = config_node_number(config, "replica.fetch.wait.max.ms"),
         .fetch_max_bytes = (int32_t)config_node_number(config, "replica.fetch.max.bytes"),
@@ -209,6 +212,9 @@ static struct fetchers_config fetchers_config_of(const struct core *core)
         .throttled_rate = config_node_number(config, "follower.replication.throttled.rate"),
         .balance_rate = config_node_number(config, "topicfs.balance.bytes.per.second"),
         .early_bytes_max = core->options.fetch_early_bytes_max,
+        .lanes_min = is_fixed ? lanes : 0,
+        .lanes_max = is_fixed ? lanes : core->options.fetch_lanes_max,
+        .lane_rate = core->options.fetch_lane_rate,
     };
 }
 

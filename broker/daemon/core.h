@@ -58,7 +58,9 @@ struct core_options {
     struct caller *caller;               /* NULL: a cluster of one. */
     struct quorum *quorum;               /* NULL with the caller. */
     const struct founding *founding; /* Of one that founds the cluster with others, else NULL. */
-    size_t fetch_early_bytes_max;    /* See fetchers_config. */
+    size_t fetch_early_bytes_max;    /* For these three see fetchers_config. */
+    int32_t fetch_lanes_max;
+    int64_t fetch_lane_rate;
     /* As in struct group_coordinator_options. */
     void (*member_removed)(struct slice group_id, struct slice member_id, const char *reason);
     /* Once, as a task: NONE when the node serves, or why it cannot; not after core_stop_cluster. */

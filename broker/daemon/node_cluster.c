@@ -171,7 +171,7 @@ static enum error links_open(struct node *node)
         .lost = node_lost,
         .context = node,
     };
-    enum error error = peers_open(&options, &cluster->peers, &node->failure);
+    enum error error = lane_threads_open(&cluster->links, &options, &node->failure);
     if (error != ERROR_NONE)
         return error;
     char address[ENDPOINT_HOST_BYTES + 16];
@@ -179,7 +179,7 @@ static enum error links_open(struct node *node)
                    node->settings->advertised[node->settings->node_listener].host,
                    node_advertised_port(node));
     struct engine_transport_options transport = {
-        .loop = &node->control.loop, .peers = cluster->peers, .address = address};
+        .loop = &node->control.loop, .peers = cluster->links.peers[0], .address = address};
     error = transport_new(&transport, &cluster->transport);
     if (error != ERROR_NONE)
         return failure_at(&node->failure, error, "make Raft's transport");
@@ -325,7 +325,7 @@ static enum error sightings_make(struct node *node)
     const struct cluster_settings *settings = &node->settings->cluster;
     struct sightings_options options = {
         .executor = executor_of(node),
-        .caller = peers_caller(cluster->peers),
+        .caller = &cluster->links.caller,
         .addresses = settings->nodes,
         .address_count = settings->node_count,
         .self = settings->self,
@@ -379,7 +379,7 @@ static enum error bootstrap_begin(struct node *node)
     struct bootstrap_options options = {
         .executor = executor_of(node),
         .storage = node->data.storage,
-        .caller = peers_caller(cluster->peers),
+        .caller = &cluster->links.caller,
         .addresses = settings->nodes,
         .address_count = settings->node_count,
         .self = settings->self,
@@ -478,8 +478,8 @@ void node_cluster_close_peers(struct node *node)
     if (cluster->peers_closing)
         return;
     cluster->peers_closing = true;
-    if (cluster->peers != NULL)
-        peers_close(cluster->peers, peers_closed, node);
+    if (cluster->links.peers[0] != NULL)
+        lane_threads_close(&cluster->links, peers_closed, node);
     else
         control_post(&node->control, &node->peers_closed);
 }
@@ -492,8 +492,7 @@ void node_cluster_free_transport(struct node *node)
 
 void node_cluster_done(struct node *node)
 {
-    peers_free(node->cluster.peers);
-    node->cluster.peers = NULL;
+    lane_threads_done(&node->cluster.links);
     peer_token_done(&node->cluster.token);
     peer_token_done(&node->cluster.retiring_token);
 }

@@ -17,8 +17,8 @@
 #include "replicate/engine/engine.h"
 #include "replicate/engine/engine_quorum.h"
 #include "replicate/engine/transport.h"
+#include "replicate/peer/lane_threads.h"
 #include "replicate/peer/proof.h"
-#include "transport/peer.h"
 
 struct certificates;
 struct node;
@@ -39,7 +39,7 @@ struct node_cluster {
     struct uuid incarnation_id;               /* Of this process. */
     char copy_address[PEER_HOST_BYTES + 8];   /* Where a copy of our data was seen last. */
     struct node_prover prover;
-    struct peers *peers;
+    struct lane_threads links;
     bool peers_closing;
     bool peers_are_closed;
     struct engine_transport *transport;

@@ -22,6 +22,8 @@
 enum {
     /* Checking less than this costs less than the way to the pool and back, and is soon over. */
     FETCH_EARLY_BYTES_MAX = 256 << 10,
+    /* About a fifth of what a thread can take, so that partitions of unequal load fit. */
+    FETCH_LANE_RATE = 128 << 20,
 };
 
 /* ---- the port ---- */
@@ -542,7 +544,9 @@ static void core_begin(struct node *node)
         .adoption = node->data.adoption,
         .bucket = node->bucket,
         .fetch_early_bytes_max = FETCH_EARLY_BYTES_MAX,
-        .caller = cluster ? peers_caller(node->cluster.peers) : NULL,
+        .fetch_lanes_max = settings->budgets.replica_threads,
+        .fetch_lane_rate = FETCH_LANE_RATE,
+        .caller = cluster ? &node->cluster.links.caller : NULL,
         .quorum = cluster ? &node->cluster.quorum.quorum : NULL,
         .founding = node->cluster.founding.founder ? &node->cluster.founding : NULL,
         .started = core_started,

@@ -170,6 +170,7 @@ static enum error greet(struct login *login, struct conversation *conversation,
     struct sasl sasl = {.login = login, .conversation = conversation, .host = greeting->host};
     bool has_sasl = login->mechanism != LOGIN_NONE;
     enum error error = ERROR_NONE;
+    /* A silent proxy must leave time for the next address. */
     int64_t spared_ms = greeting->has_next_address ? greeting->timeout_ms / 2 : 0;
     conversation->deadline_ms -= spared_ms;
     if (login->tls != NULL) {

@@ -79,6 +79,10 @@ void peer_node_tell(struct peer_node *node, const char *reason)
     }
     if (strcmp(node->reason, reason) == 0)
         return;
+    /* A node's death is reported once, and not by every lane. */
+    if (node->peers->options.replica_lane != 0 && reason[0] != '\0' &&
+        list_empty(&node->links[CALL_REPLICA]->waiting))
+        return;
     char subject[PEER_HOST_BYTES + 24];
     if (node->node_id >= 0)
         (void)snprintf(subject, sizeof subject, "node=%d", node->node_id);

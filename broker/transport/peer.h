@@ -68,6 +68,7 @@ struct peers_options {
     void *context;
     /* For a name, and for the proof; 0: PEER_ATTEMPT_TIMEOUT_MS or PEER_CLIENT_TIMEOUT_MS. */
     int64_t attempt_timeout_ms;
+    uint32_t replica_lane; /* Not 0: these peers carry only that lane of a node's replication. */
     struct peers_client client;
 };
 

@@ -2,9 +2,10 @@
 /* The peers' thread: its mailbox, its timers, and the one stay in the monitor for many results. */
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/thread.h"
 #include "transport/state.h"
 
-#include <signal.h>
+#include <stdio.h>
 #include <string.h>
 
 int64_t peers_now_ms(const struct peers *peers)
@@ -406,21 +407,6 @@ static void *peers_thread(void *argument)
     return NULL;
 }
 
-static enum error thread_start(struct peers *peers, struct failure *failure)
-{
-    sigset_t all;
-    sigset_t before;
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    int refused = pthread_create(&peers->thread, NULL, peers_thread, peers);
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (refused != 0)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the peers' thread: %s",
-                          strerror(refused));
-    (void)pthread_setname_np(peers->thread, "peers");
-    return ERROR_NONE;
-}
-
 static void peers_init(struct peers *peers, const struct peers_options *options)
 {
     peers->monitor = options->monitor;
@@ -492,13 +478,15 @@ enum error peers_open(const struct peers_options *options, struct peers **ret_pe
     enum error error = peers_new(options, &peers);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "open the connections to other nodes");
-    error = thread_start(peers, failure);
-    if (error != ERROR_NONE) {
+    char name[24] = "peers";
+    if (options->replica_lane != 0)
+        (void)snprintf(name, sizeof name, "replica-%u", options->replica_lane);
+    if (!thread_start(&peers->thread, name, peers_thread, peers)) {
         peers->closing = true;
         peers_check_closed(peers);
         (void)uv_run(&peers->uv, UV_RUN_DEFAULT);
         peers_done(peers);
-        return failure_at(failure, error, "open the connections to other nodes");
+        return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the thread for connections");
     }
     *ret_peers = peers;
     return ERROR_NONE;

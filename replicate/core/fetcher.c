@@ -4,6 +4,7 @@
 #include "replicate/core/fetcher_state.h"
 
 #include "base/assertion.h"
+#include "base/backoff.h"
 #include "base/report.h"
 
 #include <stdio.h>
@@ -45,8 +46,8 @@ void fetched_announce(struct fetched *fetched)
     ASSERT(!fetched->gone);
     ASSERT(fetched_may_be_named(fetched));
     list_remove(&fetched->link);
-    list_push(&fetched->fetcher->news, &fetched->link);
-    fetcher_wake(fetched->fetcher);
+    list_push(&fetched->lane->news, &fetched->link);
+    fetch_lane_wake(fetched->lane);
 }
 
 static void fetched_retry(struct timer *timer)
@@ -75,12 +76,6 @@ static void report_failure(const struct fetched *fetched, enum error error)
                      detail);
 }
 
-/* Between half of it and all: those that failed together need not come back together. */
-static int64_t jittered(struct executor *executor, int64_t pause_ms)
-{
-    return pause_ms - (int64_t)(executor_random(executor) % (uint64_t)(pause_ms / 2 + 1));
-}
-
 /* A partition whose leader moved is at odds with it for a moment; only what lasts is reported. Of a
  * disk its own node has told. */
 static bool worth_reporting(const struct fetched *fetched, enum error error)
@@ -98,9 +93,7 @@ void fetched_fail(struct fetched *fetched, enum error error)
     ASSERT(!fetched->gone);
     ASSERT(fetched->state != FETCHED_FAILED);
     int64_t before_ms = fetched->backoff_ms;
-    fetched->backoff_ms = before_ms == 0 ? config->backoff_min_ms : 2 * before_ms;
-    if (fetched->backoff_ms > config->backoff_max_ms)
-        fetched->backoff_ms = config->backoff_max_ms;
+    fetched->backoff_ms = backoff_next(before_ms, config->backoff_min_ms, config->backoff_max_ms);
     if (fetched->backoff_ms != before_ms && worth_reporting(fetched, error))
         report_failure(fetched, error);
     fetched->state = FETCHED_FAILED;
@@ -110,8 +103,9 @@ void fetched_fail(struct fetched *fetched, enum error error)
     fetched->life++;
     fetchers->view.failed++;
     list_remove(&fetched->link);
-    executor_timer_start(fetchers->options.executor, &fetched->timer,
-                         jittered(fetchers->options.executor, fetched->backoff_ms));
+    executor_timer_start(
+        fetchers->options.executor, &fetched->timer,
+        backoff_jitter(fetched->backoff_ms, executor_random(fetchers->options.executor)));
 }
 
 void fetched_succeed(struct fetched *fetched)
@@ -159,20 +153,11 @@ static void fetched_news(struct partition_news *news, unsigned kinds)
 
 /* ---- one leader node ---- */
 
-void fetcher_wake(struct fetcher *fetcher)
-{
-    if (list_empty(&fetcher->task.link))
-        executor_post(fetcher->fetchers->options.executor, &fetcher->task);
-}
-
-static void fetcher_woken(struct task *task)
-{
-    fetcher_consider(container_of(task, struct fetcher, task));
-}
-
 static void fetcher_rested(struct timer *timer)
 {
-    fetcher_consider(container_of(timer, struct fetcher, timer));
+    struct fetcher *fetcher = container_of(timer, struct fetcher, timer);
+    list_for_each(link, &fetcher->lanes)
+        fetch_lane_consider(container_of(link, struct fetch_lane, link));
 }
 
 void fetcher_restart(struct fetcher *fetcher, bool pause)
@@ -181,27 +166,26 @@ void fetcher_restart(struct fetcher *fetcher, bool pause)
     const struct fetchers_config *config = &fetchers->options.config;
     fetcher->generation++;
     fetcher->session_id = 0;
-    fetcher->session_epoch = 0;
-    fetcher->forgotten_count = 0;
+    fetch_lanes_reset(fetcher);
     for (struct fetched *fetched = fetcher->by_key; fetched != NULL; fetched = fetched->hh.next) {
+        fetched->lane = fetcher->first;
         fetched->awaited = false;
         fetched->renewed = false;
         if (fetched->ahead_offset >= 0) /* The new session knows nothing of what is ahead. */
             list_remove(&fetched->link);
         fetched->ahead_offset = -1;
         if (fetched->state == FETCHED_FETCHING && list_empty(&fetched->link))
-            list_push(&fetcher->news, &fetched->link);
+            list_push(&fetcher->first->news, &fetched->link);
     }
     if (!pause) {
-        fetcher_wake(fetcher);
+        fetch_lane_wake(fetcher->first);
         return;
     }
     fetcher->backoff_ms =
-        fetcher->backoff_ms == 0 ? config->backoff_min_ms : 2 * fetcher->backoff_ms;
-    if (fetcher->backoff_ms > config->backoff_max_ms)
-        fetcher->backoff_ms = config->backoff_max_ms;
-    executor_timer_start(fetchers->options.executor, &fetcher->timer,
-                         jittered(fetchers->options.executor, fetcher->backoff_ms));
+        backoff_next(fetcher->backoff_ms, config->backoff_min_ms, config->backoff_max_ms);
+    executor_timer_start(
+        fetchers->options.executor, &fetcher->timer,
+        backoff_jitter(fetcher->backoff_ms, executor_random(fetchers->options.executor)));
 }
 
 static struct fetcher *fetcher_find(struct fetchers *fetchers, int32_t node_id)
@@ -223,16 +207,13 @@ static struct fetcher *fetcher_make(struct fetchers *fetchers, int32_t node_id)
     fetcher->fetchers = fetchers;
     fetcher->node_id = node_id;
     fetcher->node_epoch = -1;
-    fetcher->task.run = fetcher_woken;
     fetcher->timer.fire = fetcher_rested;
-    list_init(&fetcher->task.link);
-    list_init(&fetcher->news);
     list_init(&fetcher->held);
-    list_init(&fetcher->landed);
-    for (int i = 0; i < FLIGHTS; i++) {
-        fetcher->flights[i].fetcher = fetcher;
-        list_init(&fetcher->flights[i].link);
-        codec_context_init(&fetcher->flights[i].codec);
+    list_init(&fetcher->lanes);
+    fetcher->first = fetch_lane_find(fetcher, 0);
+    if (fetcher->first == NULL) {
+        memory_free(fetcher);
+        return NULL;
     }
     list_push(&fetchers->list, &fetcher->link);
     return fetcher;
@@ -242,9 +223,7 @@ static void fetcher_free(struct fetcher *fetcher)
 {
     ASSERT(fetcher->count == 0);
     list_remove(&fetcher->link);
-    for (int i = 0; i < FLIGHTS; i++)
-        codec_context_done(&fetcher->flights[i].codec);
-    memory_free(fetcher->forgotten);
+    fetch_lanes_free(fetcher);
     memory_free(fetcher);
 }
 
@@ -265,6 +244,9 @@ static bool fetched_add(struct fetcher *fetcher, struct partition *partition, in
     fetcher->count++;
     fetcher->fetchers->view.partitions++;
     fetched->fetcher = fetcher;
+    fetched->lane = fetcher->first;
+    /* If it was removed while it moved, the leader may still have it in lane 0. */
+    fetched->renewed = fetcher_has_lanes(fetcher);
     fetched->leader_epoch = leader_epoch;
     fetched->ahead_offset = -1;
     fetched->unsound_offset = -1;
@@ -291,23 +273,6 @@ static enum error follow(struct partition_feed *feed, struct partition *partitio
                                                                             : ERROR_OUT_OF_MEMORY;
 }
 
-/* Without memory the leader goes on telling of it, and its answers find nobody. */
-static void forget_note(struct fetcher *fetcher, const struct fetched_key *key)
-{
-    if (fetcher->session_id == 0)
-        return;
-    if (fetcher->forgotten_count == fetcher->forgotten_capacity) {
-        uint32_t capacity = fetcher->forgotten_capacity == 0 ? 8 : 2 * fetcher->forgotten_capacity;
-        struct fetched_key *grown = memory_resize(fetcher->forgotten, capacity * sizeof *grown);
-        if (grown == NULL)
-            return;
-        fetcher->forgotten = grown;
-        fetcher->forgotten_capacity = capacity;
-    }
-    fetcher->forgotten[fetcher->forgotten_count++] = *key;
-    fetcher_wake(fetcher);
-}
-
 static void fetched_remove(struct fetched *fetched)
 {
     struct fetcher *fetcher = fetched->fetcher;
@@ -316,7 +281,7 @@ static void fetched_remove(struct fetched *fetched)
     fetcher->count--;
     view->partitions--;
     view->failed -= fetched->state == FETCHED_FAILED;
-    forget_note(fetcher, &fetched->key);
+    fetch_lane_forget(fetched->lane, &fetched->key);
     fetched->gone = true;
     log_lookup_end(&fetched->lookup);
     fetched->awaited = false; /* Its news are of no use. */
@@ -386,11 +351,7 @@ void fetchers_stop(struct fetchers *fetchers)
         struct fetcher *fetcher = container_of(link, struct fetcher, link);
         ASSERT(fetcher->count == 0);
         executor_timer_stop(fetchers->options.executor, &fetcher->timer);
-        list_remove(&fetcher->task.link);
-        for (int i = 0; i < FLIGHTS; i++) {
-            if (fetcher->flights[i].sent)
-                call_cancel(&fetcher->flights[i].call);
-        }
+        fetch_lanes_stop(fetcher);
     }
 }
 
@@ -401,11 +362,8 @@ bool fetchers_idle(const struct fetchers *fetchers)
         return false;
     list_for_each(link, &fetchers->list)
     {
-        const struct fetcher *fetcher = container_of(link, struct fetcher, link);
-        for (int i = 0; i < FLIGHTS; i++) {
-            if (fetcher->flights[i].sent || fetcher->flights[i].landed)
-                return false;
-        }
+        if (!fetch_lanes_idle(container_of(link, struct fetcher, link)))
+            return false;
     }
     return true;
 }

@@ -6,7 +6,8 @@
  *                                   |                                             v
  *             partition_append_replica, truncation, high watermark <---- records, divergence
  *
- * One session and one channel per leader node. A request names only the partitions with news (a
+ * There is one session for each leader node, in one or more lanes (fetcher_lanes.c).
+ * A request names only the partitions with news (a
  * longer log, a sync, a new place to fetch from), so a partition at rest costs nothing. While one
  * request waits at the leader, news go out with a second, which ends the first one's wait.
  *
@@ -37,6 +38,9 @@ struct fetchers_config {
     int64_t throttled_rate;     /* follower.replication.throttled.rate, bytes a second. */
     int64_t balance_rate;       /* topicfs.balance.bytes.per.second */
     size_t early_bytes_max;     /* Of records in an answer that is checked as it arrives. */
+    /* Lanes to one leader beside lane 0. Between these two the load decides. */
+    int32_t lanes_min, lanes_max;
+    int64_t lane_rate; /* Bytes a second that are worth one more lane. */
 };
 
 /* What a partition shares its rate with. */

@@ -203,12 +203,14 @@ static void part_end(struct flight_part *part, enum error error)
     if (fetched->parts == 0) {
         fetched->state = FETCHED_FETCHING;
         fetched->ahead_offset = -1; /* There the log ends now. */
+        if (!fetched->awaited)      /* No records are under way in the old lane. */
+            fetched->lane = fetched_next_lane(fetched);
     }
     if (fetched_may_be_named(fetched) && !silent)
         fetched_announce(fetched);
 }
 
-static void landed_proceed(struct fetcher *fetcher);
+static void landed_proceed(struct fetch_lane *lane);
 
 /* All parts have ended. */
 static void landed_end(struct flight *flight)
@@ -229,14 +231,13 @@ static void part_appended(struct partition_replica_append *append)
 {
     struct flight_part *part = container_of(append, struct flight_part, append);
     struct flight *flight = part->flight;
-    struct fetcher *fetcher = flight->fetcher;
+    struct fetch_lane *lane = flight->lane;
     part_end(part, append->error);
     if (--flight->parts_left > 0)
         return;
     landed_end(flight);
-    landed_proceed(fetcher);
-    if (!fetcher->fetchers->stopping)
-        fetcher_wake(fetcher);
+    landed_proceed(lane);
+    fetch_lane_wake(lane);
 }
 
 static void part_begin(struct flight_part *part)
@@ -273,25 +274,24 @@ static void checking_run(struct work *work)
 static void checking_done(struct work *work)
 {
     struct flight *flight = container_of(work, struct flight, work);
-    struct fetcher *fetcher = flight->fetcher;
+    struct fetch_lane *lane = flight->lane;
     flight->checking = false;
     flight->checked = true;
-    landed_proceed(fetcher);
-    if (!fetcher->fetchers->stopping)
-        fetcher_wake(fetcher);
+    landed_proceed(lane);
+    fetch_lane_wake(lane);
 }
 
 /* One after the other: what was asked for later is of use only behind what was asked for before. */
-static void landed_proceed(struct fetcher *fetcher)
+static void landed_proceed(struct fetch_lane *lane)
 {
-    while (!list_empty(&fetcher->landed)) {
-        struct flight *flight = container_of(fetcher->landed.next, struct flight, link);
+    while (!list_empty(&lane->landed)) {
+        struct flight *flight = container_of(lane->landed.next, struct flight, link);
         if (flight->checking || flight->parts_left > 0)
             return;
         if (!flight->checked) {
             flight->checking = true;
             flight->work = (struct work){.run = checking_run, .done = checking_done};
-            executor_work_as(fetcher->fetchers->options.executor, WORK_LOG, &flight->work);
+            executor_work_as(lane->fetcher->fetchers->options.executor, WORK_LOG, &flight->work);
             return;
         }
         if (!parts_begin(flight))
@@ -339,14 +339,15 @@ static void part_add(struct flight *flight, struct fetched *fetched,
         part->error = early->error;
         early->batches = (struct partition_batches){0};
     }
+    fetch_lanes_count(fetched->fetcher, part->records.size);
     fetched->parts++;
     fetched->state = FETCHED_CHECKING;
     fetched->awaited = false;
     fetched->ahead_offset = -1;
     list_remove(&fetched->link);
-    /* A throttled one pays for what it has first. */
-    bool waits = early == NULL || !list_empty(&flight->fetcher->landed);
-    if (waits && fetched->throttle == FETCH_FREE)
+    /* A throttled one pays for what it has first, and one that is to move has to come to rest. */
+    bool waits = early == NULL || !list_empty(&flight->lane->landed);
+    if (waits && fetched->throttle == FETCH_FREE && fetched_next_lane(fetched) == fetched->lane)
         ahead_look(fetched, answer->records.data);
     if (fetched_may_be_named(fetched))
         fetched_announce(fetched);
@@ -359,10 +360,10 @@ static struct fetched *fetched_for(struct flight *flight, const struct uuid *top
                                    const struct replica_fetch_response_replica_partition *answer)
 {
     struct fetched_key key = {.topic_id = *topic_id, .index = answer->partition_index};
-    struct fetched *fetched = fetched_find(flight->fetcher, &key);
-    if (fetched == NULL || fetched->leader_epoch != answer->leader_epoch ||
-        !fetched_may_be_named(fetched) || !fetched->awaited ||
-        flight->number < fetched->named_number)
+    struct fetched *fetched = fetched_find(flight->lane->fetcher, &key);
+    if (fetched == NULL || fetched->lane != flight->lane ||
+        fetched->leader_epoch != answer->leader_epoch || !fetched_may_be_named(fetched) ||
+        !fetched->awaited || flight->number < fetched->named_number)
         return NULL;
     return fetched;
 }
@@ -405,14 +406,15 @@ static void answer_take(struct flight *flight, const struct uuid *topic_id,
 
 void flight_take(struct flight *flight, const struct replica_fetch_response *response)
 {
-    struct fetcher *fetcher = flight->fetcher;
+    struct fetch_lane *lane = flight->lane;
     uint32_t count;
     (void)records_bytes(response, &count);
+    fetch_lanes_fit(lane->fetcher);
     ASSERT(flight->parts_count == 0);
     ASSERT(!flight->landed);
     flight->parts = arena_allocate_array(&flight->call.arena, count, sizeof *flight->parts);
     if (flight->parts == NULL && count > 0) {
-        fetcher_restart(fetcher, true);
+        fetcher_restart(lane->fetcher, true);
         return;
     }
     uint32_t number = 0;
@@ -427,7 +429,7 @@ void flight_take(struct flight *flight, const struct replica_fetch_response *res
     flight->landed = true;
     flight->checked = flight->early != NULL;
     flight->waited = false;
-    list_push(&fetcher->landed, &flight->link);
-    landed_proceed(fetcher);
+    list_push(&lane->landed, &flight->link);
+    landed_proceed(lane);
     flight->waited = flight->landed;
 }

@@ -96,26 +96,26 @@ static void name_or_wait(struct building *building, struct fetched *fetched)
 }
 
 /* The leader is to begin anew with those whose last answer came to nothing. */
-static bool forgotten_fill(struct fetcher *fetcher, struct flight *flight)
+static bool forgotten_fill(struct fetch_lane *lane, struct flight *flight)
 {
     struct replica_fetch_request *body = &flight->body;
-    uint32_t count = fetcher->forgotten_count;
-    list_for_each(link, &fetcher->news) count += container_of(link, struct fetched, link)->renewed;
-    if (count == 0 || fetcher->session_id == 0)
+    uint32_t count = lane->forgotten_count;
+    list_for_each(link, &lane->news) count += container_of(link, struct fetched, link)->renewed;
+    if (count == 0 || lane->fetcher->session_id == 0)
         return true;
     body->forgotten = arena_allocate_array(&flight->arena, count, sizeof *body->forgotten);
     int32_t *partitions = arena_allocate_array(&flight->arena, count, sizeof *partitions);
     if (body->forgotten == NULL || partitions == NULL)
         return false;
-    for (uint32_t i = 0; i < fetcher->forgotten_count; i++) {
-        partitions[i] = fetcher->forgotten[i].index;
-        body->forgotten[i] = (struct replica_fetch_request_forgotten_topic){
-            .topic_id = fetcher->forgotten[i].topic_id,
-            .partitions = &partitions[i],
-            .partitions_count = 1};
+    for (uint32_t i = 0; i < lane->forgotten_count; i++) {
+        partitions[i] = lane->forgotten[i].index;
+        body->forgotten[i] =
+            (struct replica_fetch_request_forgotten_topic){.topic_id = lane->forgotten[i].topic_id,
+                                                           .partitions = &partitions[i],
+                                                           .partitions_count = 1};
     }
-    body->forgotten_count = fetcher->forgotten_count;
-    list_for_each(link, &fetcher->news)
+    body->forgotten_count = lane->forgotten_count;
+    list_for_each(link, &lane->news)
     {
         const struct fetched *fetched = container_of(link, struct fetched, link);
         if (!fetched->renewed)
@@ -130,33 +130,44 @@ static bool forgotten_fill(struct fetcher *fetcher, struct flight *flight)
     return true;
 }
 
-static uint32_t news_count(const struct fetcher *fetcher)
+static uint32_t news_count(const struct fetch_lane *lane)
 {
     uint32_t count = 0;
-    for (const struct list *link = fetcher->news.next; link != &fetcher->news && count < NAMED_MAX;
+    for (const struct list *link = lane->news.next; link != &lane->news && count < NAMED_MAX;
          link = link->next)
         count++;
     return count;
 }
 
-/* False when out of memory; nothing was taken from the news then. */
-static bool build(struct fetcher *fetcher, struct flight *flight)
+/* The lanes share one answer's memory, down to one partition's records each. */
+static int32_t answer_bytes_max(const struct fetcher *fetcher)
 {
+    const struct fetchers_config *config = &fetcher->fetchers->options.config;
+    if (fetcher->spread.width == 0 || config->response_max_bytes < config->fetch_max_bytes)
+        return config->response_max_bytes;
+    int32_t share = config->response_max_bytes / fetcher->spread.width;
+    return share > config->fetch_max_bytes ? share : config->fetch_max_bytes;
+}
+
+/* False when out of memory; nothing was taken from the news then. */
+static bool build(struct fetch_lane *lane, struct flight *flight)
+{
+    const struct fetcher *fetcher = lane->fetcher;
     const struct fetchers_options *options = &fetcher->fetchers->options;
     struct replica_fetch_request *body = &flight->body;
     replica_fetch_request_init(body);
     arena_init(&flight->arena, ARENA_BYTES_MAX);
-    uint32_t most = news_count(fetcher);
+    uint32_t most = news_count(lane);
     struct building building = {.flight = flight};
     if (most > 0) {
         building.named = arena_allocate_array(&flight->arena, most, sizeof *building.named);
         body->topics = arena_allocate_array(&flight->arena, most, sizeof *body->topics);
     }
     bool memory = most == 0 || (building.named != NULL && body->topics != NULL);
-    if (!memory || !forgotten_fill(fetcher, flight))
+    if (!memory || !forgotten_fill(lane, flight))
         return false;
-    fetcher->forgotten_count = 0;
-    list_for_each_safe(link, &fetcher->news)
+    lane->forgotten_count = 0;
+    list_for_each_safe(link, &lane->news)
     {
         struct fetched *fetched = container_of(link, struct fetched, link);
         if (building.count == most)
@@ -168,9 +179,11 @@ static bool build(struct fetcher *fetcher, struct flight *flight)
     body->node_id = options->node_id;
     body->node_epoch = fetcher->node_epoch;
     body->session_id = fetcher->session_id;
-    body->session_epoch = fetcher->session_epoch;
+    body->session_epoch = lane->session_epoch;
     body->max_wait_ms = (int32_t)options->config.wait_max_ms;
-    body->max_bytes = options->config.response_max_bytes;
+    body->max_bytes = answer_bytes_max(fetcher);
+    body->lane = lane->number;
+    body->sequence = fetcher_has_lanes(fetcher) ? (int64_t)flight->number : 0;
     return true;
 }
 
@@ -179,11 +192,12 @@ static bool build(struct fetcher *fetcher, struct flight *flight)
 static void flight_landed(struct call *call)
 {
     struct flight *flight = container_of(call, struct flight, call);
-    struct fetcher *fetcher = flight->fetcher;
+    struct fetcher *fetcher = flight->lane->fetcher;
     const struct replica_fetch_response *response = call->response;
     flight->sent = false;
     bool current = flight->generation == fetcher->generation && !fetcher->fetchers->stopping;
     if (current && call->error != ERROR_NONE) {
+        fetch_lane_failed(flight->lane, call->error);
         fetcher_restart(fetcher, true);
     } else if (current && response->error_code != 0) {
         /* An unknown session is begun anew at once; the next refusal waits. */
@@ -192,6 +206,8 @@ static void flight_landed(struct call *call)
                         error != ERROR_FETCH_SESSION_ID_NOT_FOUND || fetcher->session_id == 0);
     } else if (current) {
         fetcher->backoff_ms = 0;
+        if (fetcher->session_id == 0)
+            fetcher->spread.offered = response->lane_max;
         fetcher->session_id = response->session_id;
         flight_take(flight, response);
     }
@@ -200,46 +216,47 @@ static void flight_landed(struct call *call)
         call_done(&flight->call);
         arena_done(&flight->arena);
     }
-    if (!fetcher->fetchers->stopping)
-        fetcher_wake(fetcher);
+    fetch_lane_wake(flight->lane);
 }
 
-static void send(struct fetcher *fetcher, struct flight *flight)
+static void send(struct fetch_lane *lane, struct flight *flight)
 {
+    struct fetcher *fetcher = lane->fetcher;
     struct fetchers *fetchers = fetcher->fetchers;
     const struct fetchers_options *options = &fetchers->options;
     flight->number = ++fetcher->last_number;
-    if (!build(fetcher, flight)) {
+    if (!build(lane, flight)) {
         arena_done(&flight->arena);
         fetcher_restart(fetcher, true);
         return;
     }
     call_init(&flight->call, options->caller, api_find(API_REPLICA_FETCH), fetcher->node_id,
               CALL_REPLICA, options->config.wait_max_ms + options->config.request_timeout_ms);
+    flight->call.lane = (uint32_t)lane->number;
     flight->call.body = &flight->body;
     flight->call.done = flight_landed;
     flight->call.arrived = flight_check_early;
     flight->early_bytes_max = options->config.early_bytes_max;
     flight->generation = fetcher->generation;
     flight->sent = true;
-    fetcher->session_epoch = fetcher->session_epoch == INT32_MAX ? 1 : fetcher->session_epoch + 1;
+    lane->session_epoch = lane->session_epoch == INT32_MAX ? 1 : lane->session_epoch + 1;
     fetchers->view.requests++;
     call_start(options->executor, &flight->call);
-    if (!list_empty(&fetcher->news))
-        fetcher_wake(fetcher);
+    if (!list_empty(&lane->news))
+        fetch_lane_wake(lane);
 }
 
 /* A free flight when a request may go out now: one that waits at the leader, and beside it one with
  * news. While an answer is being worked on only news are worth a request: there will be some. As
  * many answers are in memory at most as there are flights. */
-static struct flight *flight_free(struct fetcher *fetcher)
+static struct flight *flight_free(struct fetch_lane *lane)
 {
-    bool news = !list_empty(&fetcher->news) || fetcher->forgotten_count > 0;
+    bool news = !list_empty(&lane->news) || lane->forgotten_count > 0;
     uint32_t sent = 0;
     uint32_t landed = 0;
     struct flight *unused = NULL;
     for (int i = 0; i < FLIGHTS; i++) {
-        struct flight *flight = &fetcher->flights[i];
+        struct flight *flight = &lane->flights[i];
         sent += flight->sent;
         landed += flight->landed;
         if (!flight->sent && !flight->landed)
@@ -247,20 +264,21 @@ static struct flight *flight_free(struct fetcher *fetcher)
     }
     if (sent == FLIGHTS_SENT_MAX)
         return NULL;
-    if (fetcher->session_id == 0)
+    if (lane->fetcher->session_id == 0)
         return sent + landed == 0 && news ? unused : NULL;
-    if (sent > 0 || landed > 0)
+    if (sent > 0 || landed > 0 || lane->session_epoch == 0)
         return news ? unused : NULL;
     return unused;
 }
 
-void fetcher_consider(struct fetcher *fetcher)
+void fetch_lane_consider(struct fetch_lane *lane)
 {
+    struct fetcher *fetcher = lane->fetcher;
     struct fetchers *fetchers = fetcher->fetchers;
     const struct fetchers_options *options = &fetchers->options;
     if (fetchers->stopping || timer_running(&fetcher->timer))
         return;
-    if (fetcher->count == 0 && fetcher->forgotten_count == 0)
+    if (fetcher->count == 0 && lane->forgotten_count == 0)
         return;
     int64_t epoch = options->node_epoch(options->context);
     if (epoch < 0) {
@@ -272,7 +290,7 @@ void fetcher_consider(struct fetcher *fetcher)
         if (fetcher->session_id != 0)
             fetcher_restart(fetcher, false);
     }
-    struct flight *flight = flight_free(fetcher);
+    struct flight *flight = flight_free(lane);
     if (flight != NULL)
-        send(fetcher, flight);
+        send(lane, flight);
 }

@@ -2,10 +2,10 @@
 /* What the files of the fetcher share. Only replicate/core/fetcher*.c includes it.
  *
  *   fetchers --1 a leader node--> fetcher --1 a partition--> fetched
- *                                    '-- flights: two requests under way at most, and answers
- *                                        that are worked on
+ *                                    '-- lanes -- flights: two requests under way at most, and
+ *                                                 answers that are worked on
  *
- * A fetched is in its fetcher's `news` while the next request has to name it, in `held` while a
+ * A fetched is in its lane's `news` while the next request has to name it, in `held` while a
  * throttle holds it back, else in no list. */
 #ifndef REPLICATE_CORE_FETCHER_STATE_H
 #define REPLICATE_CORE_FETCHER_STATE_H
@@ -38,6 +38,9 @@ struct fetched {
     struct partition_news news;
     struct partition *partition; /* Counted. */
     struct fetcher *fetcher;
+    struct fetch_lane *lane;
+    struct fetch_lane *next_lane; /* Chosen for it in the fetcher's layout `layout`. */
+    uint32_t layout;
     struct fetched_key key;
     int32_t leader_epoch;
     enum fetched_state state;
@@ -86,9 +89,9 @@ struct early_check {
 /* One request and what comes of its answer. */
 struct flight {
     struct call call;
-    struct list link; /* In the fetcher's landed, or alone. */
+    struct list link; /* In the lane's landed, or alone. */
     struct work work;
-    struct fetcher *fetcher;
+    struct fetch_lane *lane;
     struct arena arena; /* Of the request, and of the parts. */
     struct replica_fetch_request body;
     struct flight_part *parts;
@@ -98,13 +101,38 @@ struct flight {
     uint32_t early_count;
     size_t early_bytes_max;
     struct codec_context codec;
-    uint64_t number;     /* Of all flights to this leader: answers come in this order. */
+    uint64_t number;     /* Of all flights to this leader: a lane answers in this order. */
     uint32_t generation; /* Of the session it was sent in. */
     bool sent;           /* Until its answer came. */
     bool landed;         /* Its parts are not all appended. */
     bool checking;       /* On the pool. */
     bool checked;        /* Landed, and so were its parts. */
     bool waited;         /* Landed, and left behind others. */
+};
+
+/* One connection to a leader, and the requests for its share of the partitions. */
+struct fetch_lane {
+    struct list link;
+    struct fetcher *fetcher;
+    int32_t number;
+    int32_t session_epoch; /* 0: this session has not used the lane yet. */
+    struct list news;
+    struct fetched_key *forgotten; /* To be told to the leader. */
+    uint32_t forgotten_count;
+    uint32_t forgotten_capacity;
+    struct flight flights[FLIGHTS];
+    struct list landed; /* struct flight.link: parts to be appended, in the order they came. */
+    struct task task;   /* Posted: consider the next request. */
+};
+
+/* How one leader's partitions are dealt out to lanes. */
+struct fetch_spread {
+    int32_t offered;         /* The highest lane that the leader takes in this session. */
+    int32_t width;           /* Lanes that get partitions. 0: lane 0 gets them. */
+    uint32_t layout;         /* Changes when the partitions are to be dealt out anew. */
+    uint32_t dealt;          /* Partitions in this layout. */
+    int64_t bytes, since_ms; /* The load. */
+    int64_t barred_until_ms; /* A lane could not be opened. */
 };
 
 /* What comes from one leader node. */
@@ -114,19 +142,14 @@ struct fetcher {
     int32_t node_id;
     struct fetched *by_key;
     uint32_t count;
-    struct list news;
     struct list held;
-    struct fetched_key *forgotten; /* To be told to the leader. */
-    uint32_t forgotten_count;
-    uint32_t forgotten_capacity;
-    int64_t node_epoch; /* This node's, as the session knows it. */
-    int32_t session_id; /* 0: none; the next request begins one. */
-    int32_t session_epoch;
+    struct list lanes;
+    struct fetch_lane *first; /* Lane 0. */
+    struct fetch_spread spread;
+    int64_t node_epoch;  /* This node's, as the session knows it. */
+    int32_t session_id;  /* 0: none; the next request of lane 0 begins one. */
     uint32_t generation; /* Of sessions: answers of an older one are not looked at. */
-    struct flight flights[FLIGHTS];
-    struct list landed; /* struct flight.link: parts to be appended, in the order they came. */
     uint64_t last_number;
-    struct task task;   /* Posted: consider the next request. */
     struct timer timer; /* Runs while nothing is to be sent after a failure. */
     int64_t backoff_ms;
 };
@@ -165,15 +188,42 @@ bool fetched_release(struct fetched *fetched);
 
 struct fetched *fetched_find(struct fetcher *fetcher, const struct fetched_key *key);
 
-/* Posts the task that considers the next request. */
-void fetcher_wake(struct fetcher *fetcher);
 /* Everything is asked for anew, in a new session, after the pause or at once. */
 void fetcher_restart(struct fetcher *fetcher, bool pause);
+
+/* ---- fetcher_lanes.c ---- */
+
+/* Makes the lane if it is new. NULL: out of memory. */
+struct fetch_lane *fetch_lane_find(struct fetcher *fetcher, int32_t number);
+/* Posts the task that considers the next request. */
+void fetch_lane_wake(struct fetch_lane *lane);
+/* The next request tells the leader to forget the partition. */
+void fetch_lane_forget(struct fetch_lane *lane, const struct fetched_key *key);
+/* Its call has failed. Before fetcher_restart. */
+void fetch_lane_failed(struct fetch_lane *lane, enum error error);
+
+/* The session has ended: all news go to lane 0. */
+void fetch_lanes_reset(struct fetcher *fetcher);
+/* Adds one partition's records in an answer to the load. */
+void fetch_lanes_count(struct fetcher *fetcher, size_t bytes);
+/* Fits the number of lanes to the load, before each answer. */
+void fetch_lanes_fit(struct fetcher *fetcher);
+void fetch_lanes_stop(struct fetcher *fetcher);
+bool fetch_lanes_idle(const struct fetcher *fetcher);
+void fetch_lanes_free(struct fetcher *fetcher);
+
+/* The lane in which a partition that brings records belongs. */
+struct fetch_lane *fetched_next_lane(struct fetched *fetched);
+
+static inline bool fetcher_has_lanes(const struct fetcher *fetcher)
+{
+    return fetcher->lanes.previous != &fetcher->first->link;
+}
 
 /* ---- fetcher_request.c ---- */
 
 /* Sends the next request if there is reason to and nothing against it. */
-void fetcher_consider(struct fetcher *fetcher);
+void fetch_lane_consider(struct fetch_lane *lane);
 
 /* ---- fetcher_answer.c ---- */
 

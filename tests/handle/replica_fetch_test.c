@@ -479,6 +479,55 @@ static void refused_memory_closes_the_connection_at_worst(void **state)
     }
 }
 
+/* The first request of a lane. */
+static enum error lane_votes(struct broker_fixture *f, int32_t id, int32_t lane, int64_t sequence,
+                             int64_t end)
+{
+    struct fetching fetching;
+    follower_begin(f, &fetching, id, 0);
+    follower_name(f, &fetching, end, end == 0 ? -1 : partition_leader_epoch(follower_orders(f)));
+    fetching.body->lane = lane;
+    fetching.body->sequence = sequence;
+    fetching.body->max_wait_ms = 0;
+    int16_t code = follower_run(f, &fetching)->error_code;
+    follower_end(&fetching);
+    return error_from_kafka(code);
+}
+
+static void a_late_vote_in_another_lane_does_not_replace_a_newer(void **state)
+{
+    struct broker_fixture *f = *state;
+    fixture_replicated_topic(f, "orders");
+    int32_t id = follower_session_begin(f, 0, -1);
+    struct appending appending;
+    appending_start(f, &appending, -1);
+    simulated_executor_run_until_idle(f->executor);
+    assert_int_equal(lane_votes(f, id, 2, 8, 1), ERROR_NONE);
+    assert_int_equal(lane_votes(f, id, 1, 7, 0), ERROR_NONE);
+
+    partition_replica_progress(follower_orders(f), 3, follower_epoch_of(f, 3), 1, 1, 0);
+    simulated_executor_run_for(f->executor, 3);
+
+    assert_int_equal(appending.done, 1);
+    assert_int_equal(appending.append.error, ERROR_NONE);
+    buffer_unref(appending.batch);
+}
+
+static void lanes_are_bounded_and_end_with_their_session(void **state)
+{
+    struct broker_fixture *f = *state;
+    fixture_replicated_topic(f, "orders");
+    int32_t id = follower_session_begin(f, 0, -1);
+    assert_int_equal(lane_votes(f, 0, 1, 1, 0), ERROR_INVALID_REQUEST);
+    assert_int_equal(lane_votes(f, id, -1, 1, 0), ERROR_INVALID_REQUEST);
+    assert_int_equal(lane_votes(f, id, 33, 1, 0), ERROR_INVALID_REQUEST);
+    assert_int_equal(lane_votes(f, id, 32, 1, 0), ERROR_NONE);
+    assert_int_equal(lane_votes(f, id, 32, 2, 0), ERROR_INVALID_FETCH_SESSION_EPOCH);
+    int32_t next_id = follower_session_begin(f, 0, -1);
+    assert_int_equal(lane_votes(f, id, 1, 3, 0), ERROR_FETCH_SESSION_ID_NOT_FOUND);
+    assert_int_equal(lane_votes(f, next_id, 32, 4, 0), ERROR_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -496,6 +545,8 @@ int main(void)
         WITH_BROKER(other_epochs_and_topics_are_refused),
         WITH_BROKER(only_the_node_itself_speaks_for_it),
         WITH_BROKER(a_session_goes_on_in_order),
+        WITH_BROKER(a_late_vote_in_another_lane_does_not_replace_a_newer),
+        WITH_BROKER(lanes_are_bounded_and_end_with_their_session),
         WITH_BROKER(senseless_numbers_do_no_harm),
         WITH_BROKER(a_deleted_topic_is_told),
         WITH_BROKER(a_lost_connection_ends_the_wait),

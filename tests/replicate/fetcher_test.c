@@ -466,7 +466,22 @@ static void replication_survives_refused_memory(void **state)
     replicas_expect_equal(c, 0);
 }
 
-#define FETCHER_TEST(name) cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown)
+static int lanes_setup(void **state)
+{
+    int status = replicas_setup(state);
+    struct replicas *c = *state;
+    c->fetching.lanes_max = 3;
+    c->fetching.lane_rate = 2000;
+    for (int node = 0; node < REPLICAS_NODES; node++)
+        fetchers_configure(c->nodes[node].fetchers, &c->fetching);
+    return status;
+}
+
+#define FETCHER_TEST(name)                                                                         \
+    cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown),                      \
+    {                                                                                              \
+#name ", in lanes", name, lanes_setup, replicas_teardown, NULL                             \
+    }
 
 int main(void)
 {

@@ -98,6 +98,7 @@ static void answer_arrived(struct timer *timer)
     if (call != NULL && error == ERROR_NONE) {
         struct reader reader;
         int32_t correlation_id;
+        carried->from->lane_bytes[call->lane] += carried->bytes->size;
         damage(carried->from->cluster, carried->bytes);
         call->frame = buffer_ref(carried->bytes);
         reader_init(&reader, slice_from(carried->bytes->data + 4, carried->bytes->size - 4));
@@ -127,6 +128,8 @@ static void answered(struct request *request)
         request->response == NULL || request->close_connection ? ERROR_NETWORK : ERROR_NONE;
     if (error == ERROR_NONE) {
         request->response_taken = true;
+        if (carried->to->lacks_lanes)
+            ((struct replica_fetch_response *)request->response)->lane_max = 0;
         error =
             frame_response_encode(request->api, request->version, 7, request->response, &outgoing);
     }
@@ -183,7 +186,8 @@ static void start(struct caller *caller, struct call *call)
     node->calls_started++;
     enum error error =
         frame_request_encode(call->api, call->version, 7, slice_of("node"), call->body, &outgoing);
-    carried->bytes = error == ERROR_NONE ? bytes_of(&outgoing) : NULL;
+    if (error == ERROR_NONE && (call->lane == 0 || !node->fails_lanes))
+        carried->bytes = bytes_of(&outgoing);
     if (carried->bytes == NULL) {
         outgoing_done(&outgoing);
         end(carried, ERROR_OUT_OF_MEMORY);

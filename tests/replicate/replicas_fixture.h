@@ -8,6 +8,7 @@
 #define TESTS_REPLICATE_REPLICAS_FIXTURE_H
 
 #include "handle/broker.h"
+#include "handle/nodes/replica_session.h"
 #include "replicate/core/fetcher.h"
 #include "sim/simulated_executor.h"
 #include "sim/simulated_storage.h"
@@ -32,6 +33,9 @@ struct replica_node {
     struct caller caller;
     struct list calls; /* Started by this node. */
     uint64_t calls_started;
+    uint64_t lane_bytes[REPLICA_LANE_MAX + 1]; /* Of the answers that it got. */
+    bool lacks_lanes;                          /* As a leader of an older release. */
+    bool fails_lanes;                          /* It cannot open any but lane 0. */
 };
 
 struct replicas {

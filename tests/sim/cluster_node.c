@@ -5,10 +5,9 @@
  *   FINDING its cluster -> JOINING the quorum -> STARTING its core -> SERVING */
 #include "sim/cluster.h"
 
-#include "config/node/cluster_settings.h"
-
 #include "base/assertion.h"
 #include "catalog/survivors.h"
+#include "config/node/cluster_settings.h"
 #include "replicate/engine/stored_metadata.h"
 #include "replicate/recovery/changeover.h"
 #include "sim/node.h"
@@ -190,6 +189,8 @@ static struct core_options core_options_of(struct cluster_node *node)
         .bucket = node->bucket == NULL ? NULL : simulated_bucket_seam(node->bucket),
         /* One node in two works on answers while it asks for the next. */
         .fetch_early_bytes_max = node->number % 2 == 0 ? 0 : 4096,
+        .fetch_lanes_max = node->cluster->seed % 17 == 3 ? 3 : 0,
+        .fetch_lane_rate = 2000,
         .caller = &node->caller.base,
         .quorum = &node->quorum.quorum,
         .founding = node->founding.founder ? &node->founding : NULL,

@@ -124,8 +124,7 @@ static void connection_break(struct simulated_caller *caller, uint64_t connectio
             pending_end(pending, ERROR_NETWORK);
     }
     for (uint32_t to = 0; to < NETWORK_NODES_MAX; to++)
-        for (int channel = 0; channel < (caller->is_client ? CALLER_CHANNELS : CALL_CHANNELS);
-             channel++) {
+        for (int channel = 0; channel < CALLER_CHANNELS; channel++) {
             if (caller->connections[to][channel] != connection)
                 continue;
             caller->connections[to][channel] = 0;
@@ -446,7 +445,10 @@ static void call_begins(struct caller *base, struct call *call)
     }
     struct pending *pending = memory_allocate(sizeof *pending);
     ASSERT(pending != NULL);
-    uint64_t *connection = &caller->connections[to][call->channel];
+    bool has_lane = call->channel == CALL_REPLICA && call->lane != 0;
+    uint32_t channel = has_lane ? CALL_CHANNELS + call->lane : (uint32_t)call->channel;
+    ASSERT(channel < CALLER_CHANNELS);
+    uint64_t *connection = &caller->connections[to][channel];
     if (*connection == 0)
         *connection = ++*caller->next_connection;
     pending->caller = caller;

@@ -13,7 +13,8 @@ enum {
     PROGRAM_BYTES = 16 * MIB,   /* Code, stacks, the mount and a small catalog. */
     IO_THREAD_BYTES = 64 * MIB, /* One thread for each: a thread keeps spare buffers. */
     IO_THREADS_MAX = 64,
-    REQUEST_EXTRA_BYTES = 64 << 10, /* Around the largest batch. */
+    REPLICA_THREAD_BYTES = 128 * MIB, /* One for each: it holds answers of every leader. */
+    REQUEST_EXTRA_BYTES = 64 << 10,   /* Around the largest batch. */
     /* The kernel lets a socket's buffers grow to megabytes, and counts them against the limit. */
     GROWING_SOCKETS_BYTES_MIN = 512 * MIB,
     SHARES = 16,
@@ -165,6 +166,8 @@ enum error budgets_fit(struct resources resources, struct config_set *config,
 {
     *ret_budgets =
         (struct budgets){.resources = resources, .io_threads = io_threads_of(resources, config)};
+    ret_budgets->replica_threads =
+        (int)smaller(resources.cores / 2, resources.memory_bytes / REPLICA_THREAD_BYTES);
     if (resources.memory_bytes == RESOURCES_UNLIMITED)
         return ERROR_NONE;
     return memory_share(ret_budgets, config);

@@ -15,6 +15,7 @@ enum { BUDGETS_REASON_BYTES = 220 };
 struct budgets {
     struct resources resources;
     int io_threads;
+    int replica_threads;                  /* The most that the load may start. It can be 0. */
     bool are_lowered;                     /* The limit has lowered a default. */
     bool blames_setting;                  /* The shortfall names a key that the operator has set. */
     char shortfall[BUDGETS_REASON_BYTES]; /* Why the limit is too small; empty: it is not. */

@@ -208,6 +208,7 @@ static bool respond(struct replica_fetch *fetch, struct replica_fetch_response *
         .throttled_rate = config_node_number(broker->config, "leader.replication.throttled.rate"),
     };
     response->session_id = session->id;
+    response->lane_max = body->session_id == 0 ? REPLICA_LANE_MAX : 0;
     fetch->is_deferred = false;
     uint32_t count = list_count(&session->urgent) + list_count(&session->soft);
     if (count == 0)
@@ -304,6 +305,8 @@ static void refuse(struct request *request, enum error error)
 /* No follower says otherwise: its end is neither below zero nor above what it asks for. */
 static bool is_sound(const struct replica_fetch_request *body)
 {
+    if (body->lane < 0 || body->lane > (body->session_id == 0 ? 0 : REPLICA_LANE_MAX))
+        return false;
     for (uint32_t i = 0; i < body->topics_count; i++) {
         for (uint32_t k = 0; k < body->topics[i].partitions_count; k++) {
             const struct replica_fetch_request_replica_partition *said =

@@ -230,7 +230,7 @@ static void held_due(struct timer *timer)
 
 /* ---- sessions ---- */
 
-static void session_end(struct replica_session *session)
+static void lane_end(struct replica_session *session)
 {
     if (session->parked != NULL)
         replica_fetch_answer(session->parked);
@@ -239,7 +239,15 @@ static void session_end(struct replica_session *session)
     while (session->entries != NULL)
         entry_free(session->entries);
     list_remove(&session->link);
+    list_remove(&session->lanes);
     memory_free(session);
+}
+
+static void session_end(struct replica_session *session)
+{
+    list_for_each_safe(link, &session->lanes)
+        lane_end(container_of(link, struct replica_session, lanes));
+    lane_end(session);
 }
 
 static void session_due(struct replica_session *session)
@@ -258,18 +266,20 @@ static void session_soft_due(struct timer *timer)
     session_due(container_of(timer, struct replica_session, soft_timer));
 }
 
-static struct replica_session *session_of(struct replica_sessions *sessions, int32_t node_id)
+static struct replica_session *session_of(struct replica_sessions *sessions, int32_t node_id,
+                                          int32_t lane)
 {
     list_for_each(link, &sessions->list)
     {
         struct replica_session *session = container_of(link, struct replica_session, link);
-        if (session->node_id == node_id)
+        if (session->node_id == node_id && session->lane == lane)
             return session;
     }
     return NULL;
 }
 
-static enum error session_make(struct replica_sessions *sessions,
+/* With `first`, a further lane of that session. */
+static enum error session_make(struct replica_sessions *sessions, struct replica_session *first,
                                const struct replica_fetch_request *body,
                                struct replica_session **ret_session)
 {
@@ -279,8 +289,13 @@ static enum error session_make(struct replica_sessions *sessions,
     session->sessions = sessions;
     session->node_id = body->node_id;
     session->node_epoch = body->node_epoch;
-    sessions->last_id = sessions->last_id == INT32_MAX ? 1 : sessions->last_id + 1;
-    session->id = sessions->last_id;
+    list_init(&session->lanes);
+    if (first != NULL)
+        list_push(&first->lanes, &session->lanes);
+    else
+        sessions->last_id = sessions->last_id == INT32_MAX ? 1 : sessions->last_id + 1;
+    session->id = first != NULL ? first->id : sessions->last_id;
+    session->lane = body->lane;
     session->epoch = 1;
     session->task.run = session_woken;
     session->soft_timer.fire = session_soft_due;
@@ -299,18 +314,23 @@ enum error replica_session_enter(struct replica_sessions *sessions,
 {
     if (sessions == NULL || sessions->stopped)
         return ERROR_CLOSING;
-    struct replica_session *session = session_of(sessions, body->node_id);
+    struct replica_session *session = session_of(sessions, body->node_id, 0);
     if (session != NULL && session->node_epoch > body->node_epoch)
         return ERROR_STALE_BROKER_EPOCH;
     if (body->session_id == 0) {
         if (session != NULL)
             session_end(session);
-        return session_make(sessions, body, ret_session);
+        return session_make(sessions, NULL, body, ret_session);
     }
     if (session == NULL || session->id != body->session_id ||
         session->node_epoch != body->node_epoch)
         return ERROR_FETCH_SESSION_ID_NOT_FOUND;
-    if (session->epoch != body->session_epoch)
+    struct replica_session *first = session;
+    if (body->lane != 0)
+        session = session_of(sessions, body->node_id, body->lane);
+    if (session == NULL && body->session_epoch == 0)
+        return session_make(sessions, first, body, ret_session);
+    if (session == NULL || session->epoch != body->session_epoch)
         return ERROR_INVALID_FETCH_SESSION_EPOCH;
     session->epoch = session->epoch == INT32_MAX ? 1 : session->epoch + 1;
     *ret_session = session;
@@ -424,6 +444,23 @@ static void forget(struct replica_session *session, const struct replica_fetch_r
     }
 }
 
+/* Takes the partition out of the node's other lanes. False: one of them has a later request, whose
+ * vote must stand. */
+static bool entry_claim(struct replica_session *session, const struct replica_key *key,
+                        int64_t sequence)
+{
+    list_for_each(link, &session->lanes)
+    {
+        struct replica_entry *entry =
+            entry_find(container_of(link, struct replica_session, lanes), key);
+        if (entry != NULL && entry->sequence > sequence)
+            return false;
+        if (entry != NULL)
+            entry_free(entry);
+    }
+    return true;
+}
+
 enum error replica_session_take(struct replica_session *session,
                                 const struct replica_fetch_request *body)
 {
@@ -434,10 +471,13 @@ enum error replica_session_take(struct replica_session *session,
             struct replica_key key = {.topic_id = topic->topic_id,
                                       .index = topic->partitions[k].partition_index};
             struct replica_entry *entry = entry_find(session, &key);
+            if (entry == NULL && !entry_claim(session, &key, body->sequence))
+                continue;
             if (entry == NULL)
                 entry = entry_make(session, &key);
             if (entry == NULL)
                 return ERROR_OUT_OF_MEMORY;
+            entry->sequence = body->sequence;
             entry_take(entry, &topic->partitions[k]);
         }
     }

@@ -12,7 +12,9 @@
  * place may be ahead of the follower's end, which is its vote: what is between them was sent in
  * this session and epoch, and it works on it still. What is throttled
  * (leader.replication.throttled.rate) is held, neither urgent nor soft, until there is rate again.
- * One session a node; inside the monitor. */
+ *
+ * A node has one session. Each of its lanes is a struct replica_session, and ends with lane 0. A
+ * partition is in the lane that named it last. Inside the monitor. */
 #ifndef BROKER_HANDLE_REPLICA_SESSION_H
 #define BROKER_HANDLE_REPLICA_SESSION_H
 
@@ -20,6 +22,8 @@
 #include "base/table.h"
 #include "partition/partition.h"
 #include "wire/api_replica_fetch.h"
+
+enum { REPLICA_LANE_MAX = 32 };
 
 struct replica_fetch;
 struct replica_sessions;
@@ -39,6 +43,7 @@ struct replica_entry {
     struct log_lookup lookup;    /* While it waits the entry is in no list. */
     struct replica_fetch_request_replica_partition said; /* Last: its vote may wait for the log. */
     struct replica_key key;
+    int64_t sequence; /* Of the request that named it last. */
     int32_t leader_epoch;
     int32_t last_fetched_epoch;
     int32_t max_bytes;
@@ -56,6 +61,8 @@ struct replica_entry {
 
 struct replica_session {
     struct list link;
+    struct list lanes; /* A ring of the lanes of one node. */
+    int32_t lane;
     struct replica_sessions *sessions;
     int32_t node_id;
     int64_t node_epoch;

@@ -55,6 +55,16 @@ static void io_threads_are_half_the_cores_unless_set(void **state)
     assert_int_equal(threads("1000", 2, RESOURCES_UNLIMITED), 64);
 }
 
+static void a_small_node_gets_no_threads_for_replication(void **state)
+{
+    (void)state;
+    struct config_set *config = config_with(NULL, NULL);
+    assert_int_equal(fit(32, RESOURCES_UNLIMITED, config).replica_threads, 16);
+    assert_int_equal(fit(1, RESOURCES_UNLIMITED, config).replica_threads, 0);
+    assert_int_equal(fit(32, 64 * MIB, config).replica_threads, 0);
+    config_set_free(config);
+}
+
 static void defaults_fit_every_limit_and_stay_under_a_large_one(void **state)
 {
     (void)state;
@@ -110,6 +120,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(io_threads_are_half_the_cores_unless_set),
+        cmocka_unit_test(a_small_node_gets_no_threads_for_replication),
         cmocka_unit_test(defaults_fit_every_limit_and_stay_under_a_large_one),
         cmocka_unit_test(a_large_message_size_takes_room_from_the_others),
         cmocka_unit_test(a_shortfall_names_the_figures_and_keeps_the_setting),

@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Spreads one leader's partitions over lanes as the load grows. Each lane is a connection, and lane
+ * N is received on the thread replica-N (peer/lane_threads.h).
+ *
+ *   lane 0: begins the session, and has the quiet partitions
+ *      '-- a partition brings records, and they are appended --> one of `width` lanes, in turn
+ *
+ * Lanes follow the load, because each takes a thread and makes the answers of the others smaller.
+ * A failure in any lane ends the session, and all partitions begin in lane 0 again. */
+#include "replicate/core/fetcher_state.h"
+
+enum {
+    WINDOW_MS = 1000,
+    /* Lane 0 shares its thread with the heartbeats, so it is left at this part of a lane's rate. */
+    FIRST_LANE_SHARE = 16,
+    LANE_APPENDS = 8192, /* So many a second are worth a lane, however small they are. */
+    BARRED_MS = 10000
+};
+
+/* ---- one lane ---- */
+
+void fetch_lane_wake(struct fetch_lane *lane)
+{
+    if (list_empty(&lane->task.link) && !lane->fetcher->fetchers->stopping)
+        executor_post(lane->fetcher->fetchers->options.executor, &lane->task);
+}
+
+static void lane_woken(struct task *task)
+{
+    fetch_lane_consider(container_of(task, struct fetch_lane, task));
+}
+
+struct fetch_lane *fetch_lane_find(struct fetcher *fetcher, int32_t number)
+{
+    list_for_each(link, &fetcher->lanes)
+    {
+        if (container_of(link, struct fetch_lane, link)->number == number)
+            return container_of(link, struct fetch_lane, link);
+    }
+    struct fetch_lane *lane = memory_allocate(sizeof *lane);
+    if (lane == NULL)
+        return NULL;
+    lane->fetcher = fetcher;
+    lane->number = number;
+    lane->task.run = lane_woken;
+    list_init(&lane->task.link);
+    list_init(&lane->news);
+    list_init(&lane->landed);
+    for (int i = 0; i < FLIGHTS; i++) {
+        lane->flights[i].lane = lane;
+        list_init(&lane->flights[i].link);
+        codec_context_init(&lane->flights[i].codec);
+    }
+    list_push(&fetcher->lanes, &lane->link);
+    return lane;
+}
+
+/* Without memory the leader goes on telling of it, and its answers find nobody. */
+void fetch_lane_forget(struct fetch_lane *lane, const struct fetched_key *key)
+{
+    if (lane->fetcher->session_id == 0)
+        return;
+    if (lane->forgotten_count == lane->forgotten_capacity) {
+        uint32_t capacity = lane->forgotten_capacity == 0 ? 8 : 2 * lane->forgotten_capacity;
+        struct fetched_key *grown = memory_resize(lane->forgotten, capacity * sizeof *grown);
+        if (grown == NULL)
+            return;
+        lane->forgotten = grown;
+        lane->forgotten_capacity = capacity;
+    }
+    lane->forgotten[lane->forgotten_count++] = *key;
+    fetch_lane_wake(lane);
+}
+
+static void lane_cancel(struct fetch_lane *lane)
+{
+    list_remove(&lane->task.link);
+    for (int i = 0; i < FLIGHTS; i++) {
+        if (lane->flights[i].sent)
+            call_cancel(&lane->flights[i].call);
+    }
+}
+
+void fetch_lane_failed(struct fetch_lane *lane, enum error error)
+{
+    struct fetcher *fetcher = lane->fetcher;
+    if (lane->number == 0)
+        return;
+    lane_cancel(fetcher->first); /* The next session would wait for its parked request. */
+    /* Lane 0 still works when there is no thread, descriptor or route for a new connection. */
+    if (error != ERROR_NETWORK)
+        fetcher->spread.barred_until_ms =
+            executor_monotonic_ms(fetcher->fetchers->options.executor) + BARRED_MS;
+}
+
+/* ---- the spread ---- */
+
+static int32_t lanes_allowed(const struct fetcher *fetcher)
+{
+    int32_t own = fetcher->fetchers->options.config.lanes_max;
+    return own < fetcher->spread.offered ? own : fetcher->spread.offered;
+}
+
+static void width_set(struct fetch_spread *spread, int32_t width)
+{
+    if (width == spread->width)
+        return;
+    spread->width = width;
+    spread->layout++;
+    spread->dealt = 0;
+}
+
+/* It grows at once, and shrinks after a window with half of the load. */
+static int64_t width_for_load(struct fetch_spread *spread, int64_t lane_rate, int64_t now_ms)
+{
+    int64_t bytes = spread->bytes;
+    bool is_over = now_ms - spread->since_ms >= WINDOW_MS;
+    if (is_over) {
+        spread->bytes = 0;
+        spread->since_ms = now_ms;
+    }
+    if (spread->width == 0 && bytes < lane_rate / FIRST_LANE_SHARE)
+        return 0;
+    int64_t needed = 1 + bytes / lane_rate;
+    return needed > spread->width || (is_over && 2 * needed <= spread->width) ? needed
+                                                                              : spread->width;
+}
+
+void fetch_lanes_count(struct fetcher *fetcher, size_t bytes)
+{
+    fetcher->spread.bytes +=
+        (int64_t)bytes + fetcher->fetchers->options.config.lane_rate / LANE_APPENDS;
+}
+
+void fetch_lanes_fit(struct fetcher *fetcher)
+{
+    const struct fetchers_options *options = &fetcher->fetchers->options;
+    struct fetch_spread *spread = &fetcher->spread;
+    int64_t now_ms = executor_monotonic_ms(options->executor);
+    int32_t allowed = lanes_allowed(fetcher);
+    if (allowed <= 0 || now_ms < spread->barred_until_ms) {
+        spread->bytes = 0;
+        width_set(spread, 0);
+        return;
+    }
+    int64_t width = width_for_load(spread, options->config.lane_rate, now_ms);
+    if (width < options->config.lanes_min)
+        width = options->config.lanes_min;
+    width_set(spread, width < allowed ? (int32_t)width : allowed);
+}
+
+/* In turn and not by a hash: a leader often has every third partition, and few of them busy. */
+struct fetch_lane *fetched_next_lane(struct fetched *fetched)
+{
+    struct fetcher *fetcher = fetched->fetcher;
+    struct fetch_spread *spread = &fetcher->spread;
+    int32_t allowed = lanes_allowed(fetcher);
+    if (spread->width == 0 || allowed <= 0)
+        return fetcher->first;
+    if (fetched->next_lane == NULL || fetched->layout != spread->layout) {
+        uint32_t turn = spread->dealt++ % (uint32_t)spread->width;
+        /* Each leader begins at another thread. */
+        for (const struct list *link = fetcher->fetchers->list.next; link != &fetcher->link;
+             link = link->next)
+            turn++;
+        fetched->next_lane = fetch_lane_find(fetcher, 1 + (int32_t)(turn % (uint32_t)allowed));
+        fetched->layout = spread->layout;
+    }
+    return fetched->next_lane != NULL ? fetched->next_lane : fetched->lane;
+}
+
+/* ---- all lanes of a leader ---- */
+
+void fetch_lanes_reset(struct fetcher *fetcher)
+{
+    width_set(&fetcher->spread, 0);
+    list_for_each(link, &fetcher->lanes)
+    {
+        struct fetch_lane *lane = container_of(link, struct fetch_lane, link);
+        lane->session_epoch = 0;
+        lane->forgotten_count = 0;
+        while (lane->number != 0 && !list_empty(&lane->news))
+            list_push(&fetcher->first->news, list_take(&lane->news));
+    }
+}
+
+void fetch_lanes_stop(struct fetcher *fetcher)
+{
+    list_for_each(link, &fetcher->lanes) lane_cancel(container_of(link, struct fetch_lane, link));
+}
+
+bool fetch_lanes_idle(const struct fetcher *fetcher)
+{
+    list_for_each(link, &fetcher->lanes)
+    {
+        const struct fetch_lane *lane = container_of(link, struct fetch_lane, link);
+        for (int i = 0; i < FLIGHTS; i++) {
+            if (lane->flights[i].sent || lane->flights[i].landed)
+                return false;
+        }
+    }
+    return true;
+}
+
+void fetch_lanes_free(struct fetcher *fetcher)
+{
+    list_for_each_safe(link, &fetcher->lanes)
+    {
+        struct fetch_lane *lane = container_of(link, struct fetch_lane, link);
+        for (int i = 0; i < FLIGHTS; i++)
+            codec_context_done(&lane->flights[i].codec);
+        memory_free(lane->forgotten);
+        memory_free(lane);
+    }
+}

@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One leader's partitions spread over lanes with the load. */
+#include "replicate/replicas_fixture.h"
+
+#include <cmocka.h>
+#include <string.h>
+
+enum { PARTITIONS = 32, LANES = 4, LARGE = 20000, ROUND_MS_MAX = 100 };
+
+static int setup(void **state)
+{
+    int status = replicas_setup(state);
+    struct replicas *c = *state;
+    c->fetching.lanes_max = LANES;
+    c->fetching.lane_rate = 100000;
+    for (int node = 0; node < REPLICAS_NODES; node++)
+        fetchers_configure(c->nodes[node].fetchers, &c->fetching);
+    replicas_make(c, PARTITIONS, 0);
+    return status;
+}
+
+/* Only every fourth partition is busy. No append may stall while its partition moves. */
+static void produce(struct replicas *c, int rounds, size_t bytes)
+{
+    for (int round = 0; round < rounds; round++) {
+        for (uint32_t partition = 0; partition < PARTITIONS; partition += LANES) {
+            int64_t before_ns = c->clock.now_ns;
+            replicas_append(c, 0, partition, 1, bytes, -1, ERROR_NONE);
+            assert_in_range((c->clock.now_ns - before_ns) / 1000000, 0, ROUND_MS_MAX);
+        }
+    }
+}
+
+/* A digit for each lane of node 1 counts the records that it carries in one round. */
+static void expect_spread(struct replicas *c, size_t bytes, const char *expected)
+{
+    char seen[LANES + 2] = "";
+    memset(c->nodes[1].lane_bytes, 0, sizeof c->nodes[1].lane_bytes);
+    produce(c, 1, bytes);
+    for (int lane = 0; lane <= LANES; lane++)
+        seen[lane] = (char)('0' + c->nodes[1].lane_bytes[lane] / bytes);
+    assert_string_equal(seen, expected);
+    for (uint32_t partition = 0; partition < PARTITIONS; partition += LANES)
+        replicas_expect_equal(c, partition);
+}
+
+static void produce_lightly(struct replicas *c)
+{
+    for (int second = 0; second < 5; second++) {
+        replicas_run_for(c, 1000);
+        produce(c, 1, 10);
+    }
+}
+
+static void lanes_follow_the_load(void **state)
+{
+    struct replicas *c = *state;
+    produce_lightly(c);
+    for (int lane = 1; lane <= LANES; lane++)
+        assert_int_equal(c->nodes[1].lane_bytes[lane], 0);
+    produce(c, 5, LARGE);
+    expect_spread(c, LARGE, "02222");
+    produce_lightly(c);
+    expect_spread(c, LARGE / 2, "08000");
+}
+
+static void many_small_appends_are_a_load_too(void **state)
+{
+    struct replicas *c = *state;
+    struct replicas_append appends[PARTITIONS];
+    c->fetching.lane_rate = 1 << 30;
+    fetchers_configure(c->nodes[1].fetchers, &c->fetching);
+    for (int round = 0; round < 60; round++) {
+        for (uint32_t partition = 0; partition < PARTITIONS; partition++)
+            replicas_append_start(c, 0, partition, &appends[partition], 1, 10, 1);
+        replicas_append(c, 0, PARTITIONS - 1, 1, 10, -1, ERROR_NONE);
+        for (uint32_t partition = 0; partition < PARTITIONS; partition++) {
+            assert_int_equal(appends[partition].done, 1);
+            buffer_unref(appends[partition].batch);
+        }
+    }
+    expect_spread(c, LARGE, "08000");
+}
+
+static void a_fixed_number_of_lanes_needs_no_load(void **state)
+{
+    struct replicas *c = *state;
+    c->fetching.lanes_min = c->fetching.lanes_max = 2;
+    fetchers_configure(c->nodes[1].fetchers, &c->fetching);
+    produce_lightly(c);
+    expect_spread(c, LARGE, "04400");
+}
+
+/* Such a follower always has records under way, because it asks ahead. */
+static void a_follower_spreads_while_it_catches_up(void **state)
+{
+    struct replicas *c = *state;
+    replicas_stop(c, 1, true, false);
+    for (uint32_t partition = 0; partition < PARTITIONS; partition++)
+        replicas_elect(c, partition, 0, "02");
+    replicas_run_for(c, 1000);
+    produce(c, 30, LARGE);
+    replicas_start(c, 1);
+    for (uint32_t partition = 0; partition < PARTITIONS; partition += LANES) {
+        assert_true(replicas_settle(c, partition, 5000));
+        replicas_expect_equal(c, partition);
+    }
+    for (int lane = 1; lane <= LANES; lane++)
+        assert_in_range(c->nodes[1].lane_bytes[lane] / LARGE, 30, 90);
+}
+
+static void a_leader_of_an_older_release_is_asked_in_lane_0(void **state)
+{
+    struct replicas *c = *state;
+    replicas_run_for(c, 1000);
+    produce(c, 5, LARGE);
+    replicas_stop(c, 0, true, false);
+    c->nodes[0].lacks_lanes = true;
+    replicas_start(c, 0);
+    replicas_run_for(c, 2000);
+    produce(c, 5, LARGE);
+    expect_spread(c, LARGE, "80000");
+}
+
+static void lane_0_serves_while_no_other_can_be_opened(void **state)
+{
+    struct replicas *c = *state;
+    c->nodes[1].fails_lanes = true;
+    replicas_run_for(c, 1000);
+    produce(c, 5, LARGE);
+    expect_spread(c, LARGE, "80000");
+    c->nodes[1].fails_lanes = false;
+    replicas_run_for(c, 10000);
+    produce(c, 5, LARGE);
+    expect_spread(c, LARGE, "02222");
+}
+
+#define LANES_TEST(name) cmocka_unit_test_setup_teardown(name, setup, replicas_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        LANES_TEST(lanes_follow_the_load),
+        LANES_TEST(many_small_appends_are_a_load_too),
+        LANES_TEST(a_fixed_number_of_lanes_needs_no_load),
+        LANES_TEST(a_follower_spreads_while_it_catches_up),
+        LANES_TEST(a_leader_of_an_older_release_is_asked_in_lane_0),
+        LANES_TEST(lane_0_serves_while_no_other_can_be_opened),
+    };
+    return cmocka_run_group_tests_name("fetcher_lanes", tests, NULL, NULL);
+}
