@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Writing the journal: its files, its records, and the tickets of partition directories. */
+#include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
@@ -112,24 +113,47 @@ static bool batches_are_sound(const uint8_t *bytes, size_t size)
     return true;
 }
 
-void journal_record_add(struct journal_record *record, struct journal_entry *entry)
+/* Returns the number of bytes that the entry takes; 0 after an error. */
+static size_t entry_copy(uint8_t *header, struct journal_entry *entry)
 {
     const struct file_place *place = &entry->segment->place;
     size_t name_size = strlen(place->directory), got = 0;
-    uint8_t *header = record->bytes + record->size;
     uint8_t *batches = header + ENTRY_HEADER_BYTES + name_size;
     entry->error = storage_read(entry->segment->file, entry->position, batches, entry->size, &got);
     if (entry->error == ERROR_NONE && (got != entry->size || !batches_are_sound(batches, got)))
         entry->error = ERROR_CORRUPT_MESSAGE;
     if (entry->error != ERROR_NONE)
-        return;
+        return 0;
     store_be64(header, entry->ticket);
     store_be64(header + ENTRY_BASE_OFFSET_AT, (uint64_t)place->base_offset);
     store_be32(header + ENTRY_POSITION_AT, (uint32_t)entry->position);
     store_be32(header + ENTRY_SIZE_AT, entry->size);
     store_be16(header + ENTRY_NAME_SIZE_AT, (uint16_t)name_size);
     memcpy(header + ENTRY_HEADER_BYTES, place->directory, name_size);
-    record->size += journal_entry_bytes(entry);
+    return journal_entry_bytes(entry);
+}
+
+void journal_record_add(struct journal_record *record, struct journal_entry *entry)
+{
+    record->size += entry_copy(record->bytes + record->size, entry);
+}
+
+void journal_part_add(struct journal_part *part, struct journal_entry *entry)
+{
+    size_t size = entry_copy(part->bytes + part->size, entry);
+    part->crc = crc32c(part->crc, part->bytes + part->size, size);
+    part->size += size;
+}
+
+void journal_record_join(struct journal_record *record, const struct journal_part *part)
+{
+    uint8_t *end = record->bytes + record->size;
+    ASSERT(end <= part->bytes && record->size == JOURNAL_RECORD_HEADER_BYTES + record->summed_size);
+    if (end != part->bytes) /* An earlier part lacks an entry that could not be read. */
+        memmove(end, part->bytes, part->size);
+    record->body_crc = crc32c_replaced(part->crc, 0, record->body_crc, part->size);
+    record->size += part->size;
+    record->summed_size += part->size;
 }
 
 enum error journal_record_write(struct journal_record *record, struct storage_file *file,
@@ -143,7 +167,8 @@ enum error journal_record_write(struct journal_record *record, struct storage_fi
     store_be64(header + RECORD_LIVE_FROM_AT, record->live_from);
     store_be32(header + RECORD_SIZE_AT, (uint32_t)body_size);
     store_be32(header + RECORD_BODY_CRC_AT,
-               crc32c(0, header + JOURNAL_RECORD_HEADER_BYTES, body_size));
+               crc32c(record->body_crc, header + JOURNAL_RECORD_HEADER_BYTES + record->summed_size,
+                      body_size - record->summed_size));
     store_be32(header + RECORD_CRC_AT, crc32c(0, header, RECORD_CRC_AT));
     memset(record->bytes + record->size, 0, size - record->size);
     enum error error = storage_write(file, position, record->bytes, size);

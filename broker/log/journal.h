@@ -72,10 +72,23 @@ struct journal_record {
     uint64_t live_from; /* A replay needs no record before this one. */
     uint8_t *bytes;     /* Room for the header and all entries, rounded up to a block. */
     size_t size;        /* Begins as JOURNAL_RECORD_HEADER_BYTES. */
+    size_t summed_size; /* So many bytes behind the header are in `body_crc`. Both begin as 0. */
+    uint32_t body_crc;
+};
+
+/* Entries that are copied into a record's memory beforehand, by any thread. */
+struct journal_part {
+    uint8_t *bytes;
+    size_t size;
+    uint32_t crc;
 };
 
 /* Reads the entry's bytes from its segment into the record, and checks them. Sets entry->error. */
 void journal_record_add(struct journal_record *record, struct journal_entry *entry);
+void journal_part_add(struct journal_part *part, struct journal_entry *entry);
+
+/* Parts join in the order of their addresses, before any journal_record_add. */
+void journal_record_join(struct journal_record *record, const struct journal_part *part);
 
 /* On stable storage when it returns NONE. */
 enum error journal_record_write(struct journal_record *record, struct storage_file *file,

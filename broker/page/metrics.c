@@ -405,6 +405,17 @@ static void add_shares(struct text *text, const struct share_figures *shares)
                (int64_t)shares->counts.dead_letter_failures);
 }
 
+static void add_syncs(struct text *text, const struct sync_figures *syncs)
+{
+    static const char name[] = "topicfs_storage_synced_bytes_total";
+    series_begin(text, name, "counter",
+                 "Bytes of topics with durability fsync. Those of the journal are written twice.");
+    series_add(text, name, slice_of("{way=\"journal\"}"), (int64_t)syncs->journaled_bytes);
+    series_add(text, name, slice_of("{way=\"in_place\"}"), (int64_t)syncs->in_place_bytes);
+    series_one(text, "topicfs_storage_saves_bandwidth", "gauge",
+               "1 while partitions with large syncs bypass the journal.", syncs->saves_bandwidth);
+}
+
 static void add_node(struct text *text, const struct picture *picture)
 {
     uint32_t lacking = 0;
@@ -436,6 +447,7 @@ static void add_node(struct text *text, const struct picture *picture)
 void metrics_write(struct text *text, const struct picture *picture, const struct broker *broker)
 {
     add_node(text, picture);
+    add_syncs(text, &picture->syncs);
     process_write(text);
     add_quorum(text, picture);
     add_cluster(text, picture);

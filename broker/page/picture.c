@@ -115,6 +115,7 @@ static enum error take_cluster(struct picture *picture, struct broker *broker)
     picture->history_bytes = broker->history == NULL ? 0 : history_bytes(broker->history);
     picture->shares = share_leader_figures(broker->share_leader);
     picture->backup = backup_figures_take(broker);
+    picture->syncs = partition_table_sync_figures(broker->partitions);
     if (broker->write_checks != NULL) {
         picture->schema_refused_records = broker->write_checks->refused_records;
         picture->schema_unavailable_batches = broker->write_checks->unavailable_batches;

@@ -16,6 +16,7 @@
 #include "group/types.h"
 #include "handle/cluster/cluster_view.h"
 #include "health/backup_state.h"
+#include "partition/sync_choice.h"
 #include "share/leader.h"
 
 struct broker;
@@ -145,6 +146,7 @@ struct picture {
     size_t history_bytes;
     struct share_figures shares;
     struct backup_figures backup;
+    struct sync_figures syncs;
     uint64_t schema_refused_records, schema_unavailable_batches;
     struct text health; /* See health.h. */
     struct text notes;  /* Lines shown with the health that are no faults. */

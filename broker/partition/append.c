@@ -154,7 +154,7 @@ static void settle(struct partition *partition, struct partition_append *append)
         after = after->previous;
     list_push(after->next, &append->link);
     if (partition->topic->config.durability == PARTITION_FSYNC)
-        partition->table->round_waiting++;
+        sync_count_append(partition);
 }
 
 void append_stored(struct partition_append *append, int64_t base_offset, int64_t timestamp)

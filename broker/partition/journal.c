@@ -5,6 +5,9 @@
  *   append, append --> wanted --> a record is written and synced --> high watermarks --> answers
  *        append, append ...... (meanwhile) ...... --> wanted --> the next record --> ...
  *
+ * One record is written at a time, so that only the last one can be torn. Copying and summing its
+ * entries takes most of the processor time. Under load other threads do that beforehand, in parts.
+ *
  * The segments have the same bytes, so a partition that cannot use the journal for any reason is
  * synced in place (sync.c), and loses nothing but time.
  *
@@ -13,6 +16,7 @@
 #include "partition/replica.h"
 
 #include "base/assertion.h"
+#include "base/backoff.h"
 #include "base/report.h"
 
 enum {
@@ -20,6 +24,12 @@ enum {
     ENTRY_BYTES_MAX = 512 << 10,
     /* A longer record would keep its first members waiting, while the disk gains little. */
     RECORD_BYTES_MAX = 1 << 20,
+    /* A part has so many entries, or that share of a record's bytes. Less is not worth a work. */
+    PART_ENTRIES_MIN = 8,
+    PART_ENTRIES_MAX = 128,
+    PARTS_PER_RECORD = 8,
+    /* Below this size, a sync in place writes more for the filesystem than the journal's copy. */
+    LARGE_SYNC_BYTES = 24 << 10,
     RETRY_MS = 5000,
     REWRITE_PAUSE_MAX_MS = 64 * RETRY_MS, /* Each attempt reads the whole journal. */
 };
@@ -46,6 +56,8 @@ static void sync_instead(struct partition *partition)
 static void record_run(struct work *work)
 {
     struct journal *journal = container_of(work, struct journal, work);
+    for (uint32_t i = 0; i < journal->written->part_count; i++)
+        journal_record_join(&journal->record, &journal->written->parts[i].copy);
     list_for_each(link, &journal->members)
     {
         journal_record_add(&journal->record, &member_at(link)->journal.entry);
@@ -61,6 +73,8 @@ static void member_done(struct partition *partition, enum error error)
                       !partition->deleted;
     partition->journal.is_member = false;
     log_journal_end(is_durable ? partition->log : NULL, entry);
+    if (is_durable)
+        sync_count_bytes(partition, true);
     if (partition->deleted)
         partition_discard_log(partition);
     else if (is_durable)
@@ -70,7 +84,23 @@ static void member_done(struct partition *partition, enum error error)
     partition_unref(partition);
 }
 
-static void record_start(struct partition_table *table);
+static void members_done(struct list *members, enum error error)
+{
+    for (struct list *link; (link = list_take(members)) != NULL;)
+        member_done(member_at(link), error);
+}
+
+/* After an error the members are synced in place. */
+static void draft_done(struct journal_draft *draft, enum error error)
+{
+    ASSERT(draft->copying_count == 0);
+    for (uint32_t i = 0; i < draft->part_count; i++)
+        members_done(&draft->parts[i].members, error);
+    draft->size = draft->part_count = 0;
+    draft->is_due = false;
+}
+
+static void record_start(struct partition_table *table, bool has_appended);
 
 static void record_done(struct work *work)
 {
@@ -90,11 +120,12 @@ static void record_done(struct work *work)
     else if (!has_failed && journal->has_failed)
         report(REPORT_NOTICE, "journal_resumed", "", "lost=nothing");
     journal->has_failed = has_failed;
-    for (struct list *link; (link = list_take(&journal->members)) != NULL;)
-        member_done(member_at(link), journal->error);
+    draft_done(journal->written, journal->error);
+    members_done(&journal->members, journal->error);
+    sync_choose(table);
     journal->is_writing = false;
     table->works_under_way--;
-    record_start(table);
+    record_start(table, false);
 }
 
 static bool is_paused(const struct journal *journal)
@@ -114,37 +145,148 @@ static bool entry_begin(struct partition *partition)
                              &partition->journal.entry);
 }
 
-/* Moves waiting partitions into the record while they fit, and returns its size. 0: no record is to
- * be written. */
-static size_t members_take(struct partition_table *table)
+/* The first waiting partition that can use the journal, with its entry begun; NULL: none. */
+static struct partition *candidate_begin(struct journal *journal)
 {
-    struct journal *journal = &table->journal;
-    size_t size = JOURNAL_RECORD_HEADER_BYTES, room = 0;
     while (!list_empty(&journal->wanted)) {
         struct partition *partition = member_at(journal->wanted.next);
-        if (!entry_begin(partition)) {
-            list_remove(&partition->journal.link);
-            sync_instead(partition);
-            continue;
+        if (entry_begin(partition))
+            return partition;
+        list_remove(&partition->journal.link);
+        sync_instead(partition);
+    }
+    return NULL;
+}
+
+/* The record may go into a later file than the pinned one. A pin holds those too. */
+static void member_add(struct list *members, struct partition *partition)
+{
+    list_remove(&partition->journal.link);
+    list_push(members, &partition->journal.link);
+    partition->journal.is_member = true;
+    partition->journal.entry_reach = partition->journal.appended_bytes;
+    pin_take(partition);
+}
+
+/* ---- parts ---- */
+
+static void part_run(struct work *work)
+{
+    struct draft_part *part = container_of(work, struct draft_part, work);
+    list_for_each(link, &part->members)
+    {
+        journal_part_add(&part->copy, &member_at(link)->journal.entry);
+    }
+}
+
+static void part_done(struct work *work)
+{
+    struct partition_table *table = container_of(work, struct draft_part, work)->table;
+    table->journal.next->copying_count--;
+    table->works_under_way--;
+    record_start(table, false);
+}
+
+/* A draft must fit into an empty file, and leaves the rest of the last one unused. */
+static size_t draft_room(const struct journal *journal)
+{
+    return journal->ring.file_bytes / 4 - JOURNAL_RECORD_HEADER_BYTES;
+}
+
+/* Later parts are larger, so that the parts suffice for a record of small entries. */
+static bool part_is_worthwhile(struct journal *journal)
+{
+    uint64_t bytes = 0, count = 0;
+    if (journal->next->part_count == DRAFT_PARTS_MAX || is_paused(journal) ||
+        ring_active(&journal->ring) == NULL)
+        return false;
+    list_for_each(link, &journal->wanted)
+    {
+        bytes += member_at(link)->journal.appended_bytes - member_at(link)->journal.durable_bytes;
+        if (++count == PART_ENTRIES_MIN + journal->next->part_count ||
+            bytes >= draft_room(journal) / PARTS_PER_RECORD)
+            return true;
+    }
+    return false;
+}
+
+/* Moves waiting partitions into a new part of the next record. NULL: none fits. */
+static struct draft_part *part_take(struct partition_table *table)
+{
+    struct journal *journal = &table->journal;
+    struct journal_draft *draft = journal->next;
+    struct draft_part *part = &draft->parts[draft->part_count];
+    size_t enough = draft->size + 2 * draft_room(journal) / PARTS_PER_RECORD;
+    *part =
+        (struct draft_part){.work = {.run = part_run, .done = part_done},
+                            .table = table,
+                            .copy.bytes = draft->bytes + JOURNAL_RECORD_HEADER_BYTES + draft->size};
+    list_init(&part->members);
+    for (uint32_t count = 0; count < PART_ENTRIES_MAX && draft->size < enough; count++) {
+        struct partition *partition = candidate_begin(journal);
+        if (partition == NULL)
+            break;
+        size_t grown = draft->size + journal_entry_bytes(&partition->journal.entry);
+        if (grown > draft_room(journal)) {
+            log_journal_end(NULL, &partition->journal.entry);
+            break;
         }
+        member_add(&part->members, partition);
+        draft->size = grown;
+    }
+    return list_empty(&part->members) ? NULL : part;
+}
+
+/* A thread that has just appended copies one part itself: its cache still has the bytes. */
+static void parts_start(struct partition_table *table, bool has_appended)
+{
+    struct journal *journal = &table->journal;
+    struct draft_part *part;
+    while (part_is_worthwhile(journal) && (part = part_take(table)) != NULL) {
+        journal->next->part_count++;
+        journal->next->copying_count++;
+        table->works_under_way++;
+        if (has_appended)
+            executor_write(table->options.executor, &part->work);
+        else
+            executor_work_as(table->options.executor, WORK_SYNC, &part->work);
+        has_appended = false;
+    }
+}
+
+/* Finds room for the draft, and adds waiting partitions while they fit. False: no record is to be
+ * written. */
+static bool members_take(struct partition_table *table)
+{
+    struct journal *journal = &table->journal;
+    size_t size = JOURNAL_RECORD_HEADER_BYTES + journal->next->size, room = 0;
+    if (journal->next->size > 0 && !is_paused(journal))
+        room = ring_room(table, size, journal->record.sequence + 1);
+    if (room < size) {
+        draft_done(journal->next, ERROR_DISK_FULL);
+        size = JOURNAL_RECORD_HEADER_BYTES;
+    } else if (part_is_worthwhile(journal)) {
+        return true; /* They become a part of the record after this one. */
+    }
+    for (struct partition *partition; (partition = candidate_begin(journal)) != NULL;) {
         size_t grown = size + journal_entry_bytes(&partition->journal.entry);
-        bool is_first = list_empty(&journal->members);
+        bool is_first = size == JOURNAL_RECORD_HEADER_BYTES;
         if (is_first)
             room = ring_room(table, grown, journal->record.sequence + 1);
         if (grown <= room && grown <= journal->record_room) {
-            list_push(&journal->members, list_take(&journal->wanted));
-            partition->journal.is_member = true;
-            pin_take(partition);
+            member_add(&journal->members, partition);
             size = grown;
             continue;
         }
         log_journal_end(NULL, &partition->journal.entry);
         if (!is_first || ring_can_free(&journal->ring))
-            return size;
+            return true;
         list_remove(&partition->journal.link);
         sync_instead(partition);
     }
-    return list_empty(&journal->members) ? 0 : size;
+    /* If the draft found the ring full, a record without entries frees files for the next. */
+    return size > JOURNAL_RECORD_HEADER_BYTES ||
+           (!is_paused(journal) && ring_can_free(&journal->ring));
 }
 
 /* ---- the entries of logs that have failed ---- */
@@ -176,8 +318,8 @@ static void rewrite_done(struct work *work)
                "one by one while the journal is full\"",
                error_text(journal->error), journal->rewrite.ticket_count);
         journal->rewrite_after_ms = now_ms(table) + journal->rewrite_pause_ms;
-        if (journal->rewrite_pause_ms < REWRITE_PAUSE_MAX_MS)
-            journal->rewrite_pause_ms *= 2;
+        journal->rewrite_pause_ms =
+            backoff_next(journal->rewrite_pause_ms, RETRY_MS, REWRITE_PAUSE_MAX_MS);
     }
     journal->is_writing = journal->is_rewriting = false;
     table->works_under_way--;
@@ -229,16 +371,14 @@ static bool resumption_is_due(const struct partition_table *table)
            now_ms(table) >= table->journal.resume_ms;
 }
 
-static void record_start(struct partition_table *table)
+static void record_write(struct partition_table *table)
 {
     struct journal *journal = &table->journal;
-    if (!journal->is_writing)
-        rewrite_consider(table);
-    if (journal->is_writing || (members_take(table) == 0 && !resumption_is_due(table)))
-        return;
     journal->is_writing = true;
-    journal->begun_ms = now_ms(table);
-    journal->record.bytes = journal_align(journal->record_memory);
+    journal->written = journal->next;
+    journal->next = &journal->drafts[journal->next == journal->drafts];
+    journal->record.bytes = journal->written->bytes;
+    journal->record.summed_size = journal->record.body_crc = 0;
     journal->record.id = journal->ring.mark.id;
     if (!journal->has_failed)
         journal->record.sequence++;
@@ -247,15 +387,34 @@ static void record_start(struct partition_table *table)
     journal->file = ring_active(&journal->ring)->file;
     journal->position = journal->ring.position;
     journal->work = (struct work){.run = record_run, .done = record_done};
-    if (!journal->has_failed)
+    if (!journal->has_failed && !sync_choice_saves_bandwidth(&journal->choice))
         table->round_waiting = 0; /* These appends do not wait for a round in place. */
     table->works_under_way++;
     executor_work_as(table->options.executor, WORK_SYNC, &journal->work);
 }
 
+static void record_start(struct partition_table *table, bool has_appended)
+{
+    struct journal *journal = &table->journal;
+    if (!journal->next->is_due)
+        parts_start(table, has_appended);
+    if (journal->is_writing)
+        return;
+    if (!journal->next->is_due)
+        journal->begun_ms = now_ms(table);
+    journal->next->is_due = true;
+    if (journal->next->copying_count > 0)
+        return;
+    rewrite_consider(table);
+    if (journal->is_writing || (!members_take(table) && !resumption_is_due(table)))
+        return;
+    record_write(table);
+    parts_start(table, false);
+}
+
 static void record_asked(struct task *task)
 {
-    record_start(container_of(task, struct partition_table, journal.task));
+    record_start(container_of(task, struct partition_table, journal.task), true);
 }
 
 /* ---- asking for one ---- */
@@ -263,8 +422,27 @@ static void record_asked(struct task *task)
 /* As a task: appends that come in one go are in one record. */
 static void record_ask(struct partition_table *table)
 {
-    if (!table->journal.is_writing && list_empty(&table->journal.task.link))
+    if (list_empty(&table->journal.task.link))
         executor_post(table->options.executor, &table->journal.task);
+}
+
+static bool memory_prepare(struct journal *journal)
+{
+    if (journal->record_memory != NULL)
+        return true;
+    journal->record_memory = memory_allocate_raw(2 * journal->record_room + JOURNAL_BLOCK_BYTES);
+    if (journal->record_memory == NULL)
+        return false;
+    journal->drafts[0].bytes = journal_align(journal->record_memory);
+    journal->drafts[1].bytes = journal->drafts[0].bytes + journal->record_room;
+    return true;
+}
+
+/* A partition does not wait for its flush, which ends with the last partition in it. */
+static bool prefers_in_place(struct partition *partition)
+{
+    return sync_choice_route(&partition->table->journal.choice, &partition->journal.load) &&
+           !(partition->syncing && partition->flushing);
 }
 
 bool journal_sync(struct partition *partition)
@@ -282,9 +460,7 @@ bool journal_sync(struct partition *partition)
     }
     if (log_synced_offset(log) == log_end_offset(log) || !list_empty(&partition->journal.link))
         return true; /* The end of a member's record asks again. */
-    if (journal->record_memory == NULL)
-        journal->record_memory = memory_allocate_raw(journal->record_room + JOURNAL_BLOCK_BYTES);
-    if (journal->record_memory == NULL)
+    if (prefers_in_place(partition) || !memory_prepare(journal))
         return false;
     list_push(&journal->wanted, &partition_ref(partition)->journal.link);
     record_ask(table);
@@ -297,6 +473,11 @@ void journal_init(struct partition_table *table)
     ring_init(table);
     journal->record_room =
         journal->ring.file_bytes < RECORD_BYTES_MAX ? journal->ring.file_bytes : RECORD_BYTES_MAX;
+    ASSERT(journal->ring.file_bytes / 4 <= journal->record_room);
+    /* A small journal is flushed after a few records, so it saves fewer operations. */
+    journal->choice.large_bytes =
+        (uint64_t)LARGE_SYNC_BYTES * journal->ring.file_bytes / JOURNAL_FILE_BYTES_MAX;
+    journal->next = journal->drafts;
     journal->rewrite_pause_ms = RETRY_MS;
     list_init(&journal->wanted);
     list_init(&journal->members);

@@ -7,6 +7,7 @@
 #include "base/executor.h"
 #include "log/directory.h"
 #include "log/journal_replay.h"
+#include "partition/sync_choice.h"
 
 struct partition;
 struct partition_table;
@@ -35,13 +36,38 @@ struct journal_ring {
     /* While a file is made, the pool thread owns these. */
     struct work work;
     bool is_making;
+    int64_t making_since_ms;
     struct journal_file *making; /* Stays after an error, for the next attempt. */
     struct log_identity identity;
     enum error error;
 };
 
+/* While `work` is under way its thread owns the rest, and the members' entries. */
+struct draft_part {
+    struct work work;
+    struct partition_table *table;
+    struct list members;
+    struct journal_part copy;
+};
+
+/* A record's memory, and the entries that are copied into it before its turn. */
+enum { DRAFT_PARTS_MAX = 64 };
+struct journal_draft {
+    uint8_t *bytes;
+    size_t size; /* Reserved for the parts, behind the header. */
+    uint32_t part_count;
+    uint32_t copying_count;
+    bool is_due; /* Its turn has come, so it gets no more parts. */
+    struct draft_part parts[DRAFT_PARTS_MAX];
+};
+
 struct journal {
     struct journal_ring ring;
+    struct sync_choice choice;
+    struct sync_figures figures;
+    uint32_t flushing_count; /* Syncs in place under way that write journaled bytes again. */
+    struct journal_draft drafts[2];
+    struct journal_draft *next; /* The draft of the next record. */
     struct list wanted; /* struct partition by journal.link, counted: for the next record. */
     struct task task;
     bool is_writing;
@@ -54,9 +80,10 @@ struct journal {
     int64_t rewrite_pause_ms; /* It doubles with each rewrite that fails. */
     /* While a record is written, the pool thread owns these and the members' entries. */
     struct work work;
-    struct list members;
+    struct journal_draft *written;
+    struct list members; /* Those that are in no part. */
     struct journal_record record;
-    uint8_t *record_memory;
+    uint8_t *record_memory; /* Of both drafts. */
     size_t record_room;
     struct storage_file *file;
     uint64_t position;
@@ -66,11 +93,20 @@ struct journal {
 struct partition_journal {
     struct list link;
     struct journal_entry entry;
-    bool is_member;                 /* It is in the record that is being written. */
+    bool is_member;                 /* It is in the record that is being written, or in a draft. */
     bool is_rewritten;              /* The rewrite that is under way has its ticket. */
     bool writes_ticket;             /* The sync in place that is under way does. */
     struct journal_file *pin;       /* NULL: no entry since the last sync in place began. */
     struct journal_file *flush_pin; /* The pin that the sync in place releases if it succeeds. */
+    struct sync_load load;
+    /* Counts of the bytes that were handed to the log. They serve only the choice and metrics. */
+    uint64_t writing_bytes;
+    uint64_t appended_bytes;
+    uint64_t durable_bytes;
+    uint64_t entry_reach; /* `appended_bytes` when the entry began, and the sync in place. */
+    uint64_t sync_reach;
+    uint64_t unflushed_bytes; /* Journaled since the last sync in place began, and before it. */
+    uint64_t flushing_bytes;
 };
 
 /* ---- journal.c ---- */

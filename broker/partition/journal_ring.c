@@ -85,9 +85,16 @@ static void make_done(struct work *work)
     ring->is_making = false;
     table->works_under_way--;
     if (ring->error == ERROR_NONE) {
+        sync_choice_note(&table->journal.choice, NULL,
+                         (struct sync_bytes){.overhead = ring->file_bytes}, ring->making_since_ms,
+                         now_ms(table));
         ring->mark.file_count++;
         list_push(&ring->spare, &ring->making->link);
         ring->making = NULL;
+        /* The load that asked for more files has left the journal. */
+        if (sync_choice_saves_bandwidth(&table->journal.choice) &&
+            ring->mark.file_count >= FILES_FIRST)
+            ring->files_wanted = ring->mark.file_count;
         ring_grow(table);
         return;
     }
@@ -119,6 +126,7 @@ static void ring_grow(struct partition_table *table)
         ring->mark.id = executor_random(table->options.executor) | 1;
     log_directory_expect_journal(table->options.directory);
     ring->is_making = true;
+    ring->making_since_ms = now_ms(table);
     ring->work = (struct work){.run = make_run, .done = make_done};
     table->works_under_way++;
     executor_work_as(table->options.executor, WORK_LOG, &ring->work);
@@ -158,7 +166,7 @@ static void ring_flush(struct partition_table *table, const struct journal_file 
 {
     struct journal_ring *ring = &table->journal.ring;
     bool is_soon = ring->flushed_ms != 0 && now_ms(table) - ring->flushed_ms < FLUSH_INTERVAL_MS;
-    if (is_soon || list_empty(&ring->spare))
+    if ((is_soon && !table->journal.choice.is_hurried) || list_empty(&ring->spare))
         ring->files_wanted = 2 * ring->mark.file_count < ring->files_max ? 2 * ring->mark.file_count
                                                                          : ring->files_max;
     ring_grow(table);
@@ -198,7 +206,8 @@ size_t ring_room(struct partition_table *table, size_t size, uint64_t sequence)
                "lost=nothing do=\"if it recurs, raise topicfs.journal.bytes: partitions are synced "
                "one by one while it is full\"");
     }
-    if (ring->live_count > 1 && 2 * ring->live_count > ring->mark.file_count)
+    if (ring->live_count > 1 && (2 * ring->live_count > ring->mark.file_count ||
+                                 sync_choice_wants_flush(&table->journal.choice)))
         ring_flush(table, ring_active(ring));
     ring_grow(table); /* A ring of one file has no flush that would ask for the second. */
     return room_left(ring);

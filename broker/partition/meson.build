@@ -25,6 +25,7 @@ partition_sources = files(
     'state_log.c',
     'state_shards.c',
     'sync.c',
+    'sync_choice.c',
     'table.c',
     'tiering.c',
     'truncation.c',

@@ -277,6 +277,9 @@ static void write_done(struct work *work)
     enum error error = log_write_end(partition->log, queue->write, revoked == ERROR_NONE);
     queue->write = NULL;
     queue->replica = NULL;
+    if (error == ERROR_NONE && revoked == ERROR_NONE)
+        partition->journal.appended_bytes += partition->journal.writing_bytes;
+    partition->journal.writing_bytes = 0;
     queue->revoked = ERROR_NONE;
     partition->table->works_under_way--;
     queue->error = revoked == ERROR_NONE ? error : ERROR_NONE;
@@ -306,6 +309,8 @@ static enum error write_begin(struct partition *partition, const struct batch_fa
         log_write_begin(partition->log, batches, count, &queue->write, &queue->count);
     if (error != ERROR_NONE)
         return error;
+    for (uint32_t i = 0; i < queue->count && i < count; i++)
+        partition->journal.writing_bytes += batches[i]->header.size;
     queue->begun_ms = executor_monotonic_ms(partition->table->options.executor);
     queue->work = (struct work){.run = write_run, .done = write_done};
     partition->table->works_under_way++;
@@ -335,6 +340,7 @@ enum error queue_write_replica(struct partition *partition, struct partition_rep
                                uint32_t count)
 {
     const struct batch_facts *batches[WRITE_LOOK_MAX];
+    ASSERT(count > 0);
     if (count > WRITE_LOOK_MAX)
         count = WRITE_LOOK_MAX;
     for (uint32_t i = 0; i < count; i++)

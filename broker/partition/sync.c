@@ -9,6 +9,10 @@
  * than the producers: after a round that answered many, the next one begins when as many wait
  * again, at the latest after ROUND_WAIT_MS. A lone producer never waits for others.
  *
+ * While bandwidth is scarce, rounds gather: each commit of the filesystem costs about 24 KiB and 6
+ * operations (ext4). The next round then waits for the last one, and for the producers that it has
+ * answered. Otherwise they would form two groups that take turns, with a commit for each.
+ *
  * How a round syncs depends on how many partitions it has.
  *
  * Few: each file on a thread of its own.
@@ -36,6 +40,8 @@
 
 enum {
     ROUND_WAIT_MS = 1,
+    GATHER_WAIT_MS = 2,     /* For producers. */
+    GATHER_BEHIND_MS = 100, /* For the last round. */
     /* Fewer answers than this prove no crowd: waiting for them would only add latency. */
     ROUND_CROWD_MIN = 8,
     TOGETHER_MIN = 4, /* Partitions. */
@@ -48,6 +54,55 @@ static void sync_run(struct work *work)
     struct partition *partition = container_of(work, struct partition, sync_work);
     log_sync_run(&partition->sync);
 }
+
+/* ---- the choice between the journal and syncs in place ---- */
+
+static bool rounds_gather(const struct partition_table *table)
+{
+    return sync_choice_saves_bandwidth(&table->journal.choice);
+}
+
+void sync_count_append(struct partition *partition)
+{
+    if (!rounds_gather(partition->table) || partition->journal.load.is_in_place)
+        partition->table->round_waiting++;
+}
+
+void sync_count_bytes(struct partition *partition, bool is_journaled)
+{
+    struct partition_journal *own = &partition->journal;
+    struct journal *journal = &partition->table->journal;
+    uint64_t reach = is_journaled ? own->entry_reach : own->sync_reach;
+    uint64_t fresh = reach > own->durable_bytes ? reach - own->durable_bytes : 0;
+    own->durable_bytes += fresh;
+    /* Otherwise the kernel has written most of the bytes long ago. */
+    if (partition->topic->config.durability != PARTITION_FSYNC)
+        return;
+    struct sync_bytes bytes = {.in_place = fresh, .overhead = own->flushing_bytes};
+    if (is_journaled)
+        bytes = (struct sync_bytes){.journaled = fresh};
+    own->unflushed_bytes += bytes.journaled;
+    journal->figures.journaled_bytes += bytes.journaled;
+    journal->figures.in_place_bytes += bytes.in_place;
+    sync_choice_note(&journal->choice, &own->load, bytes,
+                     is_journaled ? journal->begun_ms : partition->sync_begun_ms,
+                     executor_monotonic_ms(partition->table->options.executor));
+}
+
+void sync_choose(struct partition_table *table)
+{
+    if (table->journal.flushing_count == 0)
+        sync_choice_decide(&table->journal.choice);
+}
+
+struct sync_figures partition_table_sync_figures(const struct partition_table *table)
+{
+    struct sync_figures figures = table->journal.figures;
+    figures.saves_bandwidth = sync_choice_saves_bandwidth(&table->journal.choice);
+    return figures;
+}
+
+/* ---- one partition ---- */
 
 void partition_synced(struct partition *partition)
 {
@@ -75,10 +130,15 @@ static void sync_finish(struct partition *partition)
     partition->lent.sync_ended = false;
     partition->syncing = false;
     partition->journal.writes_ticket = false;
+    table->journal.flushing_count -= partition->journal.flushing_bytes > 0;
     table->works_under_way--;
     if (!partition->flushing && --table->syncs_under_way == 0) {
         table->round_expected = table->round_answers;
         table->round_answers = 0;
+        if (rounds_gather(table)) {
+            table->round_expected += table->round_waiting;
+            executor_timer_stop(table->options.executor, &table->round_timer);
+        }
     }
     enum error error = log_sync_end(partition->log, &partition->sync);
     if (partition->deleted) {
@@ -100,6 +160,7 @@ static void sync_finish(struct partition *partition)
         /* A write that failed meanwhile may have taken the report of lost pages. */
         if (!log_has_failed(partition->log))
             pin_flush_end(partition);
+        sync_count_bytes(partition, false);
         partition_synced(partition);
     }
     partition_unref(partition);
@@ -112,6 +173,7 @@ static void sync_done(struct work *work)
     struct partition *partition = container_of(work, struct partition, sync_work);
     struct partition_table *table = partition->table;
     sync_finish(partition);
+    sync_choose(table);
     round_consider(table);
 }
 
@@ -136,6 +198,10 @@ static bool sync_begin(struct partition *partition, bool is_flush)
     if (partition->journal.writes_ticket)
         log_sync_add_ticket(&partition->sync, executor_random(table->options.executor) | 1);
     partition->wants_ticket = false;
+    partition->journal.sync_reach = partition->journal.appended_bytes;
+    partition->journal.flushing_bytes = partition->journal.unflushed_bytes;
+    partition->journal.unflushed_bytes = 0;
+    table->journal.flushing_count += partition->journal.flushing_bytes > 0;
     partition->flushing = is_flush;
     partition->syncing = true;
     partition->sync_begun_ms = executor_monotonic_ms(table->options.executor);
@@ -205,6 +271,7 @@ static void together_done(struct work *work)
         else
             list_push(&each, link);
     }
+    sync_choose(table);
     members_sync_each(table, &each);
     round_consider(table);
 }
@@ -260,6 +327,7 @@ static void flush_done(struct work *work)
         sync_finish(container_of(link, struct partition, sync_link));
     table->flush.count = 0;
     table->flush.under_way = false;
+    sync_choose(table);
 }
 
 /* A partition that has a sync in place coming, or under way, needs no second one. */
@@ -318,12 +386,16 @@ static void round_consider(struct partition_table *table)
 {
     if (list_empty(&table->sync_wanted) || table->syncs_under_way >= ROUND_FULL)
         return; /* The next sync that ends asks again. */
-    bool crowd = table->round_expected >= ROUND_CROWD_MIN && !table->closing;
+    int64_t wait_ms = ROUND_WAIT_MS;
+    if (rounds_gather(table))
+        wait_ms = table->syncs_under_way == 0 ? GATHER_WAIT_MS : GATHER_BEHIND_MS;
+    bool crowd =
+        (rounds_gather(table) || table->round_expected >= ROUND_CROWD_MIN) && !table->closing;
     bool complete = !crowd || table->round_waiting >= table->round_expected;
     if (table->syncs_under_way == 0 && complete)
         round_start(table);
     else if (!table->closing && !timer_running(&table->round_timer))
-        executor_timer_start(table->options.executor, &table->round_timer, ROUND_WAIT_MS);
+        executor_timer_start(table->options.executor, &table->round_timer, wait_ms);
 }
 
 static void round_asked(struct task *task)

@@ -15,6 +15,14 @@ enum error partition_sync_in_place(struct partition *partition);
 /* The synced offset has advanced, by either way: votes and answers follow. */
 void partition_synced(struct partition *partition);
 
+/* An append waits for the partition's next sync. */
+void sync_count_append(struct partition *partition);
+
+/* The partition's entry, or its sync in place, has succeeded: the choice learns of it. */
+void sync_count_bytes(struct partition *partition, bool is_journaled);
+/* After the syncs that ended together were counted. */
+void sync_choose(struct partition_table *table);
+
 /* A flush syncs partitions in place on one pool thread, and holds up no round. Members are added
  * while none is under way. */
 void flush_member_add(struct partition *partition);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Produces through the port until SIGTERM, however often the node dies:
  * port_producer BOOTSTRAP TOPIC PARTITIONS JOURNAL NAME KIND [KEY=VALUE...]
- * KIND: idempotent, plain or unordered (journal.h) */
+ * KIND: idempotent, plain or unordered (journal.h)
+ * With SURGE_MS in the environment, the records are ten times as large in every second period. */
 #define _GNU_SOURCE
 #include "journal.h"
 
@@ -10,10 +11,12 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
+#include <time.h>
 
 enum {
     PARTITIONS_MAX = 16,
     FILL_BYTES_MAX = 400,
+    SURGE_FACTOR = 10,
     BURST_RECORDS = 12,
     OUTSTANDING_MAX = 2000,
     PAUSE_MS = 10,
@@ -129,15 +132,25 @@ static rd_kafka_t *client_open(struct producer *producer, const char *bootstrap,
     return client;
 }
 
+static size_t size_factor(void)
+{
+    const char *period_ms = getenv("SURGE_MS");
+    struct timespec now;
+    if (period_ms == NULL)
+        return 1;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (now.tv_sec * 1000 + now.tv_nsec / 1000000) / atoi(period_ms) % 2 ? SURGE_FACTOR : 1;
+}
+
 static void send_burst(struct producer *producer)
 {
-    char record[FILL_BYTES_MAX + 128];
+    char record[SURGE_FACTOR * FILL_BYTES_MAX + 128];
     for (int i = 0; i < BURST_RECORDS && rd_kafka_outq_len(producer->client) < OUTSTANDING_MAX;
          i++) {
         int partition = i % producer->partition_count;
         uint64_t sequence = producer->sequences[partition];
         size_t size = record_format(record, producer->name, sequence,
-                                    (size_t)(sequence * 37 % FILL_BYTES_MAX));
+                                    size_factor() * (size_t)(sequence * 37 % FILL_BYTES_MAX));
         rd_kafka_resp_err_t error = rd_kafka_producev(
             producer->client, RD_KAFKA_V_TOPIC(producer->topic), RD_KAFKA_V_PARTITION(partition),
             RD_KAFKA_V_VALUE(record, size), RD_KAFKA_V_MSGFLAGS(RD_KAFKA_MSG_F_COPY),

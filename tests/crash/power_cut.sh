@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Power cuts under producers, CUTS times, on a disk that forgets what was not flushed: nothing acknowledged is lost.
 # power_cut_xfs.sh and power_cut_unjournaled.sh run it on other file systems, with a journal that turns often.
-: "${CUTS:=8}" "${file_system:=ext4}" "${journal_bytes:=268435456}"
+: "${CUTS:=8}" "${file_system:=ext4}" "${journal_bytes:=268435456}" "${work_ms:=300}"
 limit_seconds=$((90 + CUTS * 10))
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/producers.sh"
@@ -11,7 +11,7 @@ limit_seconds=$((90 + CUTS * 10))
 build_producers
 cc -std=gnu11 -Wall -Wextra -Werror -o "$TEST_DIR/power_cut" "$crash_dir/power_cut.c" || fail 'power_cut builds'
 [ "$file_system" != xfs ] || has_xfs || skip_all "$TEST_NAME: there is no XFS"
-make_disk $((512 + 4 * CUTS))M "$file_system"
+make_disk $((512 + (4 + work_ms / 150) * CUTS))M "$file_system"
 
 # The cut is a cut: what was flushed is there after it, what was not is gone.
 echo kept > "$TEST_DIR/data/kept"
@@ -26,7 +26,7 @@ rm -f "$TEST_DIR/data/kept" "$TEST_DIR/data/lost"
 settings=(num.partitions=3 log.segment.bytes=1048576 "topicfs.journal.bytes=$journal_bytes")
 start_node "${settings[@]}"
 mkdir "$MOUNT/port" "$MOUNT/files"
-start_port_producer port 3 p1 idempotent
+SURGE_MS=700 start_port_producer port 3 p1 idempotent
 start_port_producer port 3 p2 idempotent compression.codec=lz4
 start_port_producer port 3 p3 plain
 start_file_writer files 0 f1
@@ -34,9 +34,11 @@ start_file_writer files 0 f2
 start_file_writer files 1 f3
 
 survived=0
+: > "$TEST_DIR/ways"
 for ((cut = 1; cut <= CUTS; cut++)); do
-    let_it_work 300 || break
+    let_it_work "$work_ms" || break
     remember_last_acknowledged
+    grep '^topicfs_storage_s' "$MOUNT/.metrics" >> "$TEST_DIR/ways"
     # The node first: ext4 that is shut down answers some fsyncs with success (jbd2_complete_transaction of a
     # transaction that was aborted), and in a real cut nobody is there to hear it.
     kill_node
@@ -51,6 +53,16 @@ check_equal 'the node came back after every cut' "$CUTS" "$survived"
 replays=$(grep -c 'event=journal_replayed.* entries=[1-9]' "$NODE_LOG")
 check "records were replayed from the journal ($replays times)" [ "$replays" -gt 0 ]
 check_not 'which was never damaged' grep -E 'event=journal_(damaged|gap|failed)' "$NODE_LOG"
+for way in journal in_place; do
+    kib=$(awk -v way="$way" '$1 ~ way { sum += $2 } END { printf "%d", sum / 1024 }' "$TEST_DIR/ways")
+    check "records became durable by the way $way ($kib KiB)" [ "$kib" -gt 0 ]
+done
+bypassed=$(grep -c 'saves_bandwidth 1' "$TEST_DIR/ways")
+echo "# at $bypassed of $CUTS cuts the node had chosen to sync in place"
+# The choice depends on the disk's timing, so only a long run is sure to meet both.
+if ((CUTS >= 50 && work_ms >= 1000)); then
+    check 'the cuts met both choices' [ $((bypassed > 0 && bypassed < CUTS)) = 1 ]
+fi
 stop_producers
 check_topic port 3
 check_topic files 2

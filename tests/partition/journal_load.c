@@ -56,6 +56,10 @@ int load_try_round(struct partition_fixture *f, int partitions)
         fixture_append_queue(load_partition(f, i), &appends[i], 1, -1, FIXTURE_WAIT_MS);
     simulated_executor_run_writes(f->events);
     fixture_run(f);
+    while (timer_running(&f->table->round_timer)) { /* A round waits for more producers. */
+        simulated_executor_run_for(f->events, 1);
+        fixture_run(f);
+    }
     for (int i = 0; i < partitions; i++) {
         assert_int_equal(appends[i].done, 1);
         acknowledged += appends[i].append.error == ERROR_NONE;

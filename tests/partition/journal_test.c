@@ -110,6 +110,55 @@ static void a_segment_that_cannot_be_read_is_synced_in_place(void **state)
     load_expect_durable(f, 3, 4);
 }
 
+/* The later parts of the record move up, and its checksum is still right. */
+static void a_part_may_lack_an_entry(void **state)
+{
+    struct partition_fixture *f = *state;
+    fixture_close(f, true);
+    f->journal_bytes = 1 << 20;
+    fixture_open(f);
+    load_rounds(f, LOAD_PARTITIONS_MAX, WARM_ROUNDS + 1);
+    load_fail(f, SIMULATED_READ, "orders-3/");
+    load_rounds(f, LOAD_PARTITIONS_MAX, 1);
+    assert_int_equal(simulated_storage_faults_met(f->disk), 1);
+    assert_true(f->table->journal.record.summed_size > 0);
+    load_expect_durable(f, LOAD_PARTITIONS_MAX, WARM_ROUNDS + 2);
+}
+
+/* A round needs several records here, so a draft waits while the ring fills or a record fails. */
+static void a_draft_that_cannot_be_written_is_synced_in_place(void **state)
+{
+    for (int rounds = 1; rounds < 8; rounds += 3) {
+        struct partition_fixture *f = *state;
+        load_rounds(f, LOAD_PARTITIONS_MAX, WARM_ROUNDS + rounds);
+        load_fail(f, SIMULATED_SYNC, "topicfs.journal");
+        load_rounds(f, LOAD_PARTITIONS_MAX, 1);
+        load_expect_durable(f, LOAD_PARTITIONS_MAX, WARM_ROUNDS + rounds + 1);
+        (void)partition_fixture_teardown(state);
+        (void)load_setup(state);
+    }
+}
+
+static void partitions_follow_the_choice_and_lose_nothing(void **state)
+{
+    for (int switches = 1; switches <= 4; switches++) {
+        struct partition_fixture *f = *state;
+        load_rounds(f, 3, WARM_ROUNDS + 1);
+        for (int i = 1; i <= switches; i++) {
+            struct sync_figures before = partition_table_sync_figures(f->table);
+            f->table->journal.choice.in_place_bytes = i % 2;
+            f->table->journal.choice.window = (struct sync_window){0};
+            load_rounds(f, 3, 2);
+            struct sync_figures after = partition_table_sync_figures(f->table);
+            assert_int_equal(after.in_place_bytes > before.in_place_bytes, i % 2);
+            assert_int_equal(after.journaled_bytes == before.journaled_bytes, i % 2);
+        }
+        load_expect_durable(f, 3, WARM_ROUNDS + 1 + 2 * switches);
+        (void)partition_fixture_teardown(state);
+        (void)load_setup(state);
+    }
+}
+
 static void a_log_without_a_ticket_is_synced_in_place(void **state)
 {
     struct partition_fixture *f = *state;
@@ -213,6 +262,9 @@ int main(void)
         LOAD_TEST(after_a_failed_sync_of_the_journal_partitions_are_synced_in_place),
         LOAD_TEST(the_journal_resumes_after_a_full_disk_or_a_failed_sync),
         LOAD_TEST(a_segment_that_cannot_be_read_is_synced_in_place),
+        LOAD_TEST(a_part_may_lack_an_entry),
+        LOAD_TEST(a_draft_that_cannot_be_written_is_synced_in_place),
+        LOAD_TEST(partitions_follow_the_choice_and_lose_nothing),
         LOAD_TEST(a_log_without_a_ticket_is_synced_in_place),
         LOAD_TEST(no_answer_is_wrong_when_memory_is_short),
         LOAD_TEST(a_truncation_keeps_the_entries_when_a_sync_beside_it_fails),

@@ -91,6 +91,10 @@ void cluster_moment_act(struct cluster *cluster)
 {
     struct cluster_moment *moment = &cluster->moment;
     kill_truncated(cluster);
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
+        if (cluster->nodes[i].state == NODE_SERVING)
+            journal_switch_step(cluster->nodes[i].core.broker.partitions, cluster->seed);
+    }
     if (!moment->under_way)
         return;
     struct cluster_node *outsider = &cluster->nodes[moment->outsider];

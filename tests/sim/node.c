@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "partition/replica.h"
 #include "sim/process_memory.h"
 #include "sim/simulated_file.h"
 #include "sim/simulated_raft_io.h"
@@ -75,6 +76,17 @@ static void damage_refuse(void *context, int64_t wall_clock_ms, const char *line
     printf("\nBROKEN: a sound journal is called damaged: %s\n", line);
     (void)fflush(stdout);
     _exit(1);
+}
+
+void journal_switch_step(struct partition_table *table, uint64_t seed)
+{
+    static const uint64_t limits[] = {0, 1, 0, 300}; /* For no partition, all, and some. */
+    if (seed % 4 != 3 || table == NULL)
+        return;
+    struct sync_figures done = partition_table_sync_figures(table);
+    uint64_t turn = (done.journaled_bytes + done.in_place_bytes) / 1024;
+    table->journal.choice.in_place_bytes = limits[turn % 4];
+    table->journal.choice.journal_rate = 1;
 }
 
 void journal_expect_sound(void)

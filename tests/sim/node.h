@@ -66,6 +66,10 @@ static inline const char *journal_bytes_of_seed(uint64_t seed)
     return seed_has_journal(seed) ? "131072" : "0";
 }
 
+/* Every second seed with a journal overrules the node's choice between the journal and syncs in
+ * place at many steps. By itself the node switches too seldom to meet a fault just then. */
+void journal_switch_step(struct partition_table *table, uint64_t seed);
+
 /* After a data directory was opened. No simulated fault damages a journal, so a report of damage
  * ends the program. */
 void journal_expect_sound(void);

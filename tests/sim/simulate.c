@@ -122,6 +122,7 @@ static void step(struct world *world)
     else
         run_events(world);
     faults_watch(world);
+    journal_switch_step(world->node.core.broker.partitions, world->seed);
 }
 
 /* No more faults and nothing new: all that is under way ends, then everything is read. */
