@@ -203,7 +203,7 @@ static enum error build_batch(struct append_build *build, struct part *part, siz
 /* One that is taken as it is. */
 static enum error build_stored(struct append_build *build, struct slice bytes)
 {
-    struct buffer *buffer;
+    struct buffer *buffer = NULL;
     struct partition_append append = {0};
     enum error error = line_to_batch(build->op->file, bytes, &buffer, &append);
     if (error != ERROR_NONE || buffer == NULL)
