@@ -6,6 +6,7 @@
     waits.py      harmless signals change nothing, SIGKILL ends the caller, open files are independent
     far.py        the same for `topicfs mount` on a second host, with brokers killed and the link cut
     identity.py   inode numbers differ, and a user without the right learns nothing
+    sources.py    the runs together reach every source of records
 
 A new kind of file needs only a recipe. The test fails until every operation of the kind is in one.
 
@@ -30,6 +31,7 @@ from .node import FAR, NEAR, Node
 from .restarts import test_orderly_stop, test_restarts
 from .results import Stuck, check, failures
 from .samples import Sample, Writer
+from .sources import test_sources
 from .waits import test_waits_for_leader, test_waits_for_link, test_waits_for_program
 
 MANUAL = pathlib.Path(__file__).resolve().parents[3] / "examples/manual/topicfs-files.7.md"
@@ -97,7 +99,7 @@ def part_leader(node: Node, rng: random.Random) -> None:
 
 
 def part_cluster(node: Node, rng: random.Random) -> None:
-    """Access rules hold, and another node leads the partitions."""
+    """Access rules hold, and only another node has the partitions."""
     if asks_again():
         test_restarts(node, rng, endings(rng), FAR)
 
@@ -127,6 +129,26 @@ def parts_of_node(node: Node, directory: str) -> Parts:
         yield part.__name__.removeprefix("part_"), partial(part, node)
 
 
+def part_upgrade(node: Node, leader: int, source: str, rng: random.Random) -> None:
+    """The node begins as a release, and this build takes its open files over. The other node stays old."""
+    if not asks_again():
+        print("skip - upgrade: the kernel does not repeat requests")
+        return
+    if leader == FAR:
+        node.add_far_node()
+    old = os.readlink(f"/proc/{node.pid}/exe")
+    node.next_program = os.environ["TOPICFS_NEW"]
+    test_restarts(node, rng, [signal.SIGUSR2], leader)
+    check("another program serves the files now", [old] * (os.readlink(f"/proc/{node.pid}/exe") == old))
+    check(f"the records came from the source {source}", sorted(node.sources_tried - {source}))
+
+
+def parts_of_upgrade(node: Node) -> Parts:
+    """Each needs a run of its own, because a release cannot go on with newer data."""
+    yield "local", partial(part_upgrade, node, NEAR, "local")
+    yield "node", partial(part_upgrade, node, FAR, "node")
+
+
 def part_brokers(node: FarMount, rng: random.Random) -> None:
     node.order("far_expect_outage")
     test_restarts(node, rng, [signal.SIGKILL] * RESTARTS, NEAR)
@@ -150,7 +172,7 @@ def main() -> int:
         parts = parts_of_far_mount(far)
     else:
         node, wanted = Node(way, program, directory, [int(port) for port in wanted[:3]]), wanted[3:]
-        parts = parts_of_node(node, directory)
+        parts = parts_of_upgrade(node) if way == "upgrade" else parts_of_node(node, directory)
     try:
         node.start()
         for place in "one", "two":  # Also makes the internal topics, before another node could lead them.
@@ -160,6 +182,8 @@ def main() -> int:
             if name in wanted or not wanted:
                 part(random.Random(f"{os.environ['TEST_SEED']} {name}"))
                 print(f"# {name}: {time.monotonic() - began:.1f} s")
+        if not wanted and "KINDS" not in os.environ and (way == "far" or asks_again()):
+            test_sources(node)
         node.end(signal.SIGTERM)
     except Stuck as stuck:
         check("the test comes to its end", [str(stuck)])

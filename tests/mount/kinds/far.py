@@ -2,6 +2,7 @@
 """`topicfs mount` on a second host, in place of a node. tests/foreign/far.bash runs the cluster and the mount."""
 
 import os
+import pathlib
 import signal
 
 from .node import Node
@@ -12,6 +13,7 @@ class FarMount(Node):
     def __init__(self, mount: str, directory: str) -> None:
         self.way, self.mount, self.caller, self.has_rules = "far", mount, 0, False
         self.is_kafka = "FAR_IS_KAFKA" in os.environ
+        self.sources_tried = set()
         self.orders = open(f"{directory}/orders", "w", buffering=1)
         self.answers = open(f"{directory}/answers")
 
@@ -31,6 +33,9 @@ class FarMount(Node):
     def create_topics(self, names: list[str], leader: int) -> None:
         for name in names:
             os.mkdir(f"{self.mount}/{name}")
+
+    def source_of(self, topic: str) -> str:
+        return "kafka" if "tail reads all" in pathlib.Path(self.mount, ".help").read_text() else "node"
 
     def close(self) -> None:
         self.orders.close()

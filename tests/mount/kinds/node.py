@@ -45,6 +45,8 @@ class Node:
         self.mount = f"{directory}/mount"
         self.caller = USER if way == "service" else 0
         self.has_rules = self.is_cluster = False
+        self.sources_tried: set[str] = set()
+        self.next_program = program  # It takes over after SIGUSR2.
         self.pid = 0
         self.process: subprocess.Popen[bytes] | None = None
         self.far: subprocess.Popen[bytes] | None = None
@@ -100,6 +102,8 @@ class Node:
         assert self.process is not None
         process: subprocess.Popen[bytes] = self.process
         self.process = None
+        if number == signal.SIGUSR2:
+            self.program = self.next_program
         os.kill(self.pid, number)
         require(f"{number.name} ends the node", lambda: ["it runs"] if process.poll() is None else [])
         if number != signal.SIGKILL and process.returncode != 0:
@@ -132,6 +136,10 @@ class Node:
             body = response.read(struct.unpack(">i", response.read(4))[0])
         if any(string(name) + b"\0\0" not in body for name in names):
             raise Stuck(f"topics are created: {body!r}")
+
+    def source_of(self, topic: str) -> str:
+        """Where the mount gets the records of partition 0, which has some."""
+        return "local" if (self.directory / f"data/{topic}-0").exists() else "node"
 
     def close(self) -> None:
         if self.process is not None and self.process.poll() is None:

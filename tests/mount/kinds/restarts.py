@@ -237,6 +237,7 @@ def test_restarts(node: Node, rng: random.Random, endings: list[signal.Signals],
     require("the readers open their files", unopened)
     for ending in [*endings, None]:
         run_round(node, streams, followers, running, ending, rng.randint(1, 3))
+    node.sources_tried |= {node.source_of(stream.place) for stream in feeders.values() if stream.writer.path}
 
     for stream in streams:
         check(f"restarts: each write is applied once: {stream.name}", stream.problems)

@@ -7,7 +7,7 @@ needs python3 kcat
 : "${LIST_KINDS:=$(dirname "$TOPICFS")/../../tests/fs/list_kinds}"
 export TOPICFS_FAR=$TOPICFS # The second node always runs as root.
 
-# $1: root, service or container. The other arguments name the parts to run; the default is all.
+# $1: root, service, container or upgrade. The other arguments name the parts to run; the default is all.
 test_kinds() {
     local ports=() way=$1
     shift
@@ -23,4 +23,13 @@ test_kinds() {
     PYTHONPATH=$source_root/tests/mount python3 -B -u -m kinds "$way" "$TOPICFS" "$TEST_DIR" "${ports[@]}" "$@" ||
         fail "$way: every kind of file has every property"
     finish
+}
+
+# $1: the source of the records, local or node.
+test_upgrade() {
+    # shellcheck source=/dev/null
+    release=$(awk 'END { print $1 }' "$source_root/tests/releases.txt") . "$source_root/tests/released.sh"
+    export TOPICFS_NEW=$TOPICFS TOPICFS_FAR=$TOPICFS_OLD
+    TOPICFS=$TOPICFS_OLD
+    test_kinds upgrade "$1"
 }
