@@ -4,7 +4,9 @@
 more than 5 % worse. See README.md."""
 
 import argparse
+import os
 import pathlib
+import time
 import typing
 
 import contenders
@@ -101,6 +103,38 @@ def measure_remote(bench: Bench) -> None:
     print_row("`cat` through a node without a replica", results, mib_rate, table.MIB_PER_SECOND)
 
 
+def measure_client(bench: Bench) -> None:
+    """Both programs mount the same node, as topicfs and as any Kafka."""
+    node, lines = single_nodes(bench)[0], make_lines(bench)
+    sides = {contenders.Contender(bench, f"mount-{name}"): program for name, program, _ in programs(bench)}
+    count = max(1, int(1000 * bench.scale))
+
+    def start(side: Contender, options: str) -> Result:
+        side.stop()
+        began = time.monotonic()
+        side.launch([sides[side], "mount", "-f", "-o", options, f"127.0.0.1:{node.port}", side.folder])
+        while side.alive() and not (side.folder / ".help").exists() and time.monotonic() < began + 30:
+            os.sched_yield()
+        return {"ms": (time.monotonic() - began) * 1e3}
+
+    def echo(side: Contender) -> Result:
+        return {"ms": shell(ECHO, side.folder / "bulk/0", count) / count * 1e3}
+
+    def append(side: Contender) -> Result:
+        return {"bytes": lines.stat().st_size, "seconds": shell('cat "$0" >> "$1"', lines, side.folder / "bulk/0")}
+
+    with table.stopped_afterwards(node, *sides):
+        node.start()
+        node.create("bulk")
+        for options in "write", "write,compat":
+            title = f"`topicfs mount -o {options}`"
+            print_row(f"{title}: start", bench.take_turns(list(sides), lambda side: start(side, options)),
+                      latency("ms"), table.MILLISECONDS)
+            print_row(f"{title}: `echo >>`", bench.take_turns(list(sides), echo), latency("ms"), table.MILLISECONDS)
+            print_row(f"{title}: `cat >>`", bench.take_turns(list(sides), append, TOUCH_BYTES), mib_rate,
+                      table.MIB_PER_SECOND)
+
+
 def produce(bench: Bench, side: Contender, topic: str, batch_bytes: int, requests: int) -> Result:
     result: Result = side.drive(
         "produce", "--topic", topic, "--partitions", 2, "--connections", 2, "--in-flight", 5,
@@ -163,7 +197,7 @@ def measure_start(bench: Bench) -> None:
 
 
 FIGURES = {"start": measure_start, "mount": measure_mount, "remote": measure_remote,
-           "port": measure_port, "floor": measure_floor}
+           "client": measure_client, "port": measure_port, "floor": measure_floor}
 
 
 def measure_all(bench: Bench) -> None:
