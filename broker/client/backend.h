@@ -68,7 +68,8 @@ struct client_backend {
     void (*refresh_stop)(struct broker *, struct foreign_refresh *);
     /* A refresh in the background: there is no callback, and a failure is ignored. */
     void (*refresh_soon)(struct broker *, enum foreign_subject, struct slice name);
-    /* Whether the cluster no longer lets this user describe a topic of the catalog. */
+    /* Whether the cluster no longer lets this user describe a topic. It then has no name, and stays
+     * in the catalog only for open files. */
     bool (*topic_is_denied)(struct broker *, struct slice name);
 
     /* The other operations may be NULL too. A watch starts and stops as a refresh does. */

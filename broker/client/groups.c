@@ -129,7 +129,8 @@ bool client_group_offsets_fill(struct client_request *request, struct slice grou
 
 /* ---- start offsets of share groups ---- */
 
-bool client_share_state_exists(const struct broker *broker)
+/* Until a share group has had state, it is not worth asking for start offsets. */
+static bool share_state_exists(const struct broker *broker)
 {
     return !client_backend(broker)->sees_internal_topics ||
            (broker_serves_groups(broker, GROUP_SHARE) &&
@@ -245,9 +246,8 @@ static enum error positions_error(struct client_request *request)
     }
     /* Only a classic group can have the empty id. */
     has_none = has_none && request->target.key.size > 0;
-    return has_none && client_share_state_exists(request->broker)
-               ? start_offsets_ask(request, asked)
-               : error;
+    return has_none && share_state_exists(request->broker) ? start_offsets_ask(request, asked)
+                                                           : error;
 }
 
 bool client_group_positions_fill(struct client_request *request, struct slice group_id,

@@ -31,9 +31,6 @@ const group_offsets *client_group_offsets(const struct client_request *request);
  * NULL for the other types. */
 const int64_t *client_group_share_lags(const struct client_request *request);
 
-/* Whether any share group has had state. Until then it is not worth asking for start offsets. */
-bool client_share_state_exists(const struct broker *broker);
-
 /* False: the type is known to be off. Otherwise the coordinator says whether it serves it. */
 bool client_may_serve_groups(const struct broker *broker, enum group_type type);
 

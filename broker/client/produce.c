@@ -7,6 +7,20 @@
 /* Names topics by id, and the leader adds the partition to a transaction by itself (KIP-890). */
 enum { PRODUCE_VERSION = 13 };
 
+static enum error produce_prepare(struct client_request *request, int32_t wait_ms)
+{
+    struct produce_request *body = request->body;
+    body->timeout_ms = wait_ms;
+    return ERROR_NONE;
+}
+
+static enum error produce_error(struct client_request *request)
+{
+    const struct produce_response_partition_produce_response *answer =
+        client_produce_answer(request);
+    return answer == NULL ? ERROR_NETWORK : error_from_kafka(answer->error_code);
+}
+
 enum error client_produce_init(struct client_request *request, struct broker *broker,
                                struct slice user, const struct client_produce *produce)
 {
@@ -36,15 +50,8 @@ enum error client_produce_init(struct client_request *request, struct broker *br
     request->target = client_to_leader(produce->topic_id, produce->partition);
     request->channel = CALL_PRODUCE;
     request->grace_ms = CLIENT_GRACE_MS;
-    request->prepare = client_produce_prepare;
-    request->error_of = client_produce_error;
-    return ERROR_NONE;
-}
-
-enum error client_produce_prepare(struct client_request *request, int32_t wait_ms)
-{
-    struct produce_request *body = request->body;
-    body->timeout_ms = wait_ms;
+    request->prepare = produce_prepare;
+    request->error_of = produce_error;
     return ERROR_NONE;
 }
 
@@ -59,13 +66,6 @@ client_produce_answer(const struct client_request *request)
     const struct produce_response_partition_produce_response *answer =
         &response->responses[0].partition_responses[0];
     return answer->index == body->topic_data[0].partition_data[0].index ? answer : NULL;
-}
-
-enum error client_produce_error(struct client_request *request)
-{
-    const struct produce_response_partition_produce_response *answer =
-        client_produce_answer(request);
-    return answer == NULL ? ERROR_NETWORK : error_from_kafka(answer->error_code);
 }
 
 void client_produce_refusal(const struct client_request *request, struct text *reason)

@@ -19,10 +19,6 @@ struct client_produce {
 enum error client_produce_init(struct client_request *request, struct broker *broker,
                                struct slice user, const struct client_produce *produce);
 
-/* The default callbacks, for a caller that wraps them. */
-enum error client_produce_prepare(struct client_request *request, int32_t wait_ms);
-enum error client_produce_error(struct client_request *request);
-
 /* The leader's answer for the partition, never NULL after a success. */
 const struct produce_response_partition_produce_response *
 client_produce_answer(const struct client_request *request);

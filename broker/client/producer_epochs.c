@@ -17,7 +17,7 @@ struct producer_epochs {
     void *context;
     int64_t id; /* PRODUCER_ID_NONE: not given yet. */
     int32_t next_epoch;
-    uint32_t replacements; /* The foreign cluster's count when the id was given. */
+    uint32_t replacements; /* As the id was given. Another cluster gives the same id to others. */
     bool is_asking;        /* The memory stays until the answer. */
     bool is_stopping;
     enum error answer; /* To the last failed attempt. NONE: the broker did not answer. */
@@ -35,17 +35,10 @@ static bool asking_end(struct producer_epochs *epochs)
     return false;
 }
 
-/* Another cluster gives the same id to another producer, whose batches ours would seem to repeat.
- */
-static uint32_t replacements_of(const struct producer_epochs *epochs)
-{
-    return client_backend(epochs->broker)->replacements;
-}
-
 static void id_set(struct producer_epochs *epochs, int64_t id, int16_t epoch)
 {
     epochs->id = id;
-    epochs->replacements = replacements_of(epochs);
+    epochs->replacements = client_backend(epochs->broker)->replacements;
     epochs->next_epoch = epoch;
     epochs->given(epochs->context, ERROR_NONE, NULL);
 }
@@ -151,7 +144,7 @@ void producer_epochs_free(struct producer_epochs *epochs)
 bool producer_epochs_are_left(const struct producer_epochs *epochs)
 {
     return epochs->id != PRODUCER_ID_NONE && epochs->next_epoch <= INT16_MAX &&
-           epochs->replacements == replacements_of(epochs);
+           epochs->replacements == client_backend(epochs->broker)->replacements;
 }
 
 void producer_epochs_prepare(struct producer_epochs *epochs)

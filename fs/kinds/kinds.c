@@ -17,7 +17,7 @@
 #include "fs/kinds/values/small_file.h"
 #include "fs/kinds/work/worker.h"
 #include "fs/sources/appending.h"
-#include "fs/sources/cluster.h"
+#include "fs/sources/source.h"
 #include "fs/tree/resume.h"
 
 const struct file_ops *const file_kinds[] = {

@@ -40,16 +40,10 @@ static struct inode *topic_inode(struct tree *tree, struct inode *root,
     return inode_get(&tree->inodes, &key);
 }
 
-/* It stays in the catalog for the files that are open, but has no name any more. */
-static bool is_denied(const struct tree *tree, const char *name)
-{
-    return client_topic_is_denied(tree->broker, slice_of(name));
-}
-
 static const struct catalog_topic *topic_named(const struct tree *tree, const char *file_name)
 {
     char name[FILE_NAME_BYTES_MAX + 1];
-    if (!name_to_topic(file_name, name) || is_denied(tree, name))
+    if (!name_to_topic(file_name, name) || client_topic_is_denied(tree->broker, slice_of(name)))
         return NULL;
     return catalog_topic_find(tree->broker->catalog, slice_of(name));
 }
@@ -113,7 +107,8 @@ static void topics_list(struct node_op *op)
     const struct catalog_topic *topic = catalog_topic_next(catalog, SLICE_NULL);
     for (; topic != NULL; topic = catalog_topic_next(catalog, slice_of(topic->name))) {
         char file_name[FILE_NAME_BYTES_MAX + 1];
-        if ((topic->internal && !tree->options.internal_shown) || is_denied(tree, topic->name))
+        if ((topic->internal && !tree->options.internal_shown) ||
+            client_topic_is_denied(tree->broker, slice_of(topic->name)))
             continue;
         name_of_topic(topic->name, file_name);
         listing_add(&op->listing, true, file_name);

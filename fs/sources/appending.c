@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "base/table.h"
+#include "fs/sources/remote.h"
 #include "fs/tree/refresh.h"
 #include "handle/broker.h"
 
@@ -325,6 +326,8 @@ enum error appending_send(struct tree *tree, struct client_batch *batch)
 
 void appending_ended(struct tree *tree, const struct client_batch *batch)
 {
+    if (batch->error == ERROR_NONE)
+        remote_forget_age(tree, &batch->topic_id, batch->partition);
     topic_settings_doubt(tree, &batch->topic_id, batch->error);
     if (batch->error != ERROR_NONE || batch->part_bytes == 0)
         return;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The three kinds of cluster that a mount can have, and the choice among them. */
-#include "fs/sources/cluster.h"
+#include "fs/sources/source.h"
 
 #include "fs/sources/appending.h"
 #include "fs/sources/failures.h"

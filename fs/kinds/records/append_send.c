@@ -148,8 +148,6 @@ static bool batch_is_allowed(struct client_batch *sent)
 static void batch_done(struct client_batch *sent)
 {
     struct append_op *op = batch_of(sent)->owner;
-    if (sent->error == ERROR_NONE)
-        remote_forget_age(op->op.tree, &sent->topic_id, sent->partition);
     appending_ended(op->op.tree, sent);
     /* Nothing is stored behind a gap. */
     for (struct append_batch *later = batch_of(sent)->next;
