@@ -27,7 +27,7 @@ TOP_LEVEL = {"meson.build", "fs", "broker", "replicate", "tests", "examples", "R
 
 # What each room may include besides itself. Downwards only: adding a row that closes a circle is
 # refused below.
-MAY_INCLUDE = {
+MAY_INCLUDE: dict[str, set[str]] = {
     "base": set(),
     "record": {"base"},
     "schema": {"base", "record"},
