@@ -2,6 +2,7 @@
 /* The back end of a node, the choice of the back end, the list of lanes, and repeated refreshes. */
 #include "client/backend.h"
 
+#include "base/assertion.h"
 #include "client/foreign.h"
 #include "client/request.h"
 #include "handle/broker.h"
@@ -132,6 +133,7 @@ void client_lane_give(struct broker *broker, struct client_lane *lane)
     if (lane->number == 0)
         return;
     struct client_lane **at = client_backend(broker)->lanes;
+    ASSERT(at != NULL);
     while (*at != lane)
         at = &(*at)->next;
     *at = lane->next;
