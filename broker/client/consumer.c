@@ -248,7 +248,7 @@ static enum error leader_request_init(struct client_request *request,
     return error;
 }
 
-static enum error offset_error(struct client_request *request)
+enum error client_offset_error(struct client_request *request)
 {
     const struct list_offsets_response *response = request->response;
     if (response->topics_count != 1 || response->topics[0].partitions_count != 1)
@@ -262,13 +262,9 @@ int64_t client_offset_found(const struct client_request *request)
     return response->topics[0].partitions[0].offset;
 }
 
-enum error client_offset_request_init(struct client_request *request,
-                                      const struct client_consumer *consumer, int64_t which)
+enum error client_offset_request_fill(struct client_request *request, struct slice topic,
+                                      int32_t partition, int64_t which)
 {
-    enum error error =
-        leader_request_init(request, consumer, API_LIST_OFFSETS, LIST_OFFSETS_VERSION);
-    if (error != ERROR_NONE)
-        return error;
     struct list_offsets_request *body = request->body;
     struct {
         struct list_offsets_request_list_offsets_topic topic;
@@ -278,18 +274,28 @@ enum error client_offset_request_init(struct client_request *request,
         return ERROR_OUT_OF_MEMORY;
     list_offsets_request_list_offsets_topic_init(&parts->topic);
     list_offsets_request_list_offsets_partition_init(&parts->partition);
-    parts->partition.partition_index = consumer->partition;
+    parts->partition.partition_index = partition;
     parts->partition.timestamp = which;
-    parts->topic.name = consumer->topic;
+    parts->topic.name = topic;
     parts->topic.partitions = &parts->partition;
     parts->topic.partitions_count = 1;
     body->replica_id = -1;
     body->isolation_level = 1;
     body->topics = &parts->topic;
     body->topics_count = 1;
-    request->error_of = offset_error;
-    client_request_spare(request);
     return ERROR_NONE;
+}
+
+enum error client_offset_request_init(struct client_request *request,
+                                      const struct client_consumer *consumer, int64_t which)
+{
+    enum error error =
+        leader_request_init(request, consumer, API_LIST_OFFSETS, LIST_OFFSETS_VERSION);
+    if (error != ERROR_NONE)
+        return error;
+    request->error_of = client_offset_error;
+    client_request_spare(request);
+    return client_offset_request_fill(request, consumer->topic, consumer->partition, which);
 }
 
 static enum error fetch_error(struct client_request *request)

@@ -122,6 +122,10 @@ void client_consumer_end(struct client_consumer *consumer);
  * Call client_request_done in any case. */
 enum error client_offset_request_init(struct client_request *request,
                                       const struct client_consumer *consumer, int64_t which);
+/* Its body and its error_of, for a ListOffsets that the caller has made. `topic` is borrowed. */
+enum error client_offset_request_fill(struct client_request *request, struct slice topic,
+                                      int32_t partition, int64_t which);
+enum error client_offset_error(struct client_request *request);
 /* After a success. */
 int64_t client_offset_found(const struct client_request *request);
 

@@ -3,7 +3,6 @@
 #include "foreign/text.h"
 
 #include "handle/broker.h"
-#include "wire/api_text_read.h"
 
 static void error_translate(int16_t *code)
 {
@@ -22,26 +21,20 @@ static void stat_answered(struct exchange *exchange, struct call *sent)
     exchange_pass(exchange, sent);
 }
 
-static void read_answered(struct exchange *exchange, struct call *sent)
-{
-    error_translate(&((struct text_read_response *)sent->response)->error_code);
-    exchange_pass(exchange, sent);
-}
-
-static void text_start(struct exchange *exchange)
+static void stat_start(struct exchange *exchange)
 {
     const struct call *asked = exchange->asked;
-    enum api_key key = asked->api->key;
-    if (client_backend(exchange->broker)->is_topicfs || key == API_TEXT_READ)
-        exchange_send(exchange, key, exchange_version(exchange, key, asked->version), asked->body,
-                      key == API_TEXT_STAT ? stat_answered : read_answered);
+    if (client_backend(exchange->broker)->is_topicfs)
+        exchange_send(exchange, API_TEXT_STAT,
+                      exchange_version(exchange, API_TEXT_STAT, asked->version), asked->body,
+                      stat_answered);
     else
         text_stat_translate(exchange);
 }
 
 const struct translation text_translations[] = {
-    {.key = API_TEXT_STAT, .start = text_start},
-    {.key = API_TEXT_READ, .start = text_start},
+    {.key = API_TEXT_STAT, .start = stat_start},
+    {.key = API_TEXT_READ},
     {.key = API_LIST_OFFSETS}, /* A broker without its isolation level has no transactions. */
     TRANSLATIONS_END,
 };

@@ -9,7 +9,6 @@
 #include "client/aborted.h"
 #include "client/consumer.h"
 #include "wire/api_fetch.h"
-#include "wire/api_list_offsets.h"
 
 enum { FETCH_VERSION = 17, LIST_OFFSETS_VERSION = 7 };
 
@@ -25,35 +24,19 @@ static enum error start_ask(struct fetch *fetch)
     if (topic == NULL)
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     struct slice name = arena_copy(&request->arena, slice_of(topic->name));
-    struct {
-        struct list_offsets_request_list_offsets_topic topic;
-        struct list_offsets_request_list_offsets_partition partition;
-    } *parts = arena_allocate(&request->arena, sizeof *parts);
-    if (parts == NULL || slice_is_null(name) ||
+    if (slice_is_null(name) ||
         client_request_switch(request, API_LIST_OFFSETS, LIST_OFFSETS_VERSION) != ERROR_NONE)
         return ERROR_OUT_OF_MEMORY;
-    struct list_offsets_request *body = request->body;
-    list_offsets_request_list_offsets_topic_init(&parts->topic);
-    list_offsets_request_list_offsets_partition_init(&parts->partition);
-    parts->partition.partition_index = fetch->source->index;
-    parts->partition.timestamp = CLIENT_OFFSET_EARLIEST;
-    parts->topic.name = name;
-    parts->topic.partitions = &parts->partition;
-    parts->topic.partitions_count = 1;
-    body->replica_id = -1;
-    body->topics = &parts->topic;
-    body->topics_count = 1;
-    return ERROR_NONE;
+    fetch->refused_by = request->route;
+    return client_offset_request_fill(request, name, fetch->source->index, CLIENT_OFFSET_EARLIEST);
 }
 
 static enum error start_take(struct fetch *fetch)
 {
-    const struct list_offsets_response *response = fetch->request.response;
-    if (response->topics_count != 1 || response->topics[0].partitions_count != 1)
-        return ERROR_NETWORK;
-    int64_t start = response->topics[0].partitions[0].offset;
-    if (response->topics[0].partitions[0].error_code != 0)
-        return error_from_kafka(response->topics[0].partitions[0].error_code);
+    enum error error = client_offset_error(&fetch->request);
+    if (error != ERROR_NONE)
+        return error;
+    int64_t start = client_offset_found(&fetch->request);
     if (start <= offset_of(fetch))
         return start < 0 ? ERROR_OFFSET_NOT_AVAILABLE : ERROR_OFFSET_OUT_OF_RANGE;
     fetch->text_start = (uint64_t)start;
@@ -62,8 +45,17 @@ static enum error start_take(struct fetch *fetch)
 
 static enum error kafka_fill(struct fetch *fetch)
 {
-    if (fetch->request.api->key != API_FETCH)
-        return ERROR_NONE;
+    const struct client_route *route = &fetch->request.route;
+    if (fetch->request.api->key != API_FETCH) {
+        /* The start explains only the refusal just before. Another leader may have the offset. */
+        bool follows_refusal = route->node_id == fetch->refused_by.node_id &&
+                               route->leader_epoch == fetch->refused_by.leader_epoch;
+        fetch->refused_by.node_id = -1;
+        if (follows_refusal)
+            return ERROR_NONE;
+        if (client_request_switch(&fetch->request, API_FETCH, FETCH_VERSION) != ERROR_NONE)
+            return ERROR_OUT_OF_MEMORY;
+    }
     struct fetch_request *body = fetch->request.body;
     struct {
         struct fetch_request_fetch_topic topic;

@@ -30,6 +30,7 @@ struct fetch {
     bool has_anchor_text;
     uint64_t anchor_text; /* Where the leader has found the anchor's record. */
     struct failure miss;
+    struct client_route refused_by; /* This leader has just called the offset out of range. */
 };
 
 static inline struct fetch *fetch_of(struct client_request *request)

@@ -2,6 +2,7 @@
 /* A partition's extent as its leader has told it, and the wait until it grows. */
 #include "fs/sources/leader.h"
 
+#include "base/backoff.h"
 #include "catalog/restoring.h"
 
 enum { DELAY_MS_MIN = 5, WATCH_DELAY_MS_MAX = 1000 };
@@ -95,8 +96,7 @@ static void pause_over(struct timer *timer)
 
 static void pause_start(struct source_wait *wait, int64_t most_ms, void (*fire)(struct timer *))
 {
-    int64_t delay_ms = wait->delay_ms == 0 ? DELAY_MS_MIN : 2 * wait->delay_ms;
-    wait->delay_ms = delay_ms < most_ms ? delay_ms : most_ms;
+    wait->delay_ms = backoff_next(wait->delay_ms, DELAY_MS_MIN, most_ms);
     wait->timer.fire = fire;
     executor_timer_start(tree_executor(wait->tree), &wait->timer, wait->delay_ms);
 }

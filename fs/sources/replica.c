@@ -33,9 +33,7 @@ static void replica_leave(struct tree *tree, struct source *source)
     if (source->has_anchor && (known == NULL || source->inode->open_files > 0))
         (void)remote_seed(tree, &source->topic_id, source->index, source->anchor_offset,
                           source->anchor_text);
-    partition_unref(source->replica);
-    source->replica = NULL;
-    source->shift = 0;
+    source_replica_drop(source);
 }
 
 static bool replica_is_gone(const struct source *source)
@@ -145,8 +143,7 @@ void replica_attach(struct source *source)
 void source_close(struct source *source)
 {
     measuring_end(source);
-    partition_unref(source->replica);
-    source->replica = NULL;
+    source_replica_drop(source);
 }
 
 bool source_anchor_note(struct source *source, const struct source_extent *extent)

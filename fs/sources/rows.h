@@ -24,6 +24,8 @@ static inline int64_t sources_now_ms(struct tree *tree)
 }
 
 const struct source_ops *source_choose(struct source *source);
+/* Releases the replica, and chooses the row for a source without one. */
+void source_replica_drop(struct source *source);
 
 /* False: the topic is deleted. */
 bool source_assignment(const struct source *source, struct catalog_partition *ret_partition);

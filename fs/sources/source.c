@@ -26,6 +26,16 @@ const struct source_ops *source_choose(struct source *source)
     return ops;
 }
 
+void source_replica_drop(struct source *source)
+{
+    if (source->replica == NULL)
+        return;
+    partition_unref(source->replica);
+    source->replica = NULL;
+    source->shift = 0;
+    source->ops = row_of(source);
+}
+
 struct source *source_bind(struct source *source, struct tree *tree, struct inode *inode,
                            int32_t index)
 {

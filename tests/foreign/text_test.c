@@ -33,6 +33,7 @@ struct script {
     size_t fetch_bytes_max;   /* 0: as asked. The rest is cut off. */
     uint32_t segment_entries; /* 0: one segment. */
     enum error error;
+    const enum error *next_errors; /* For the next requests, up to NONE. */
     enum { AS_USUAL, THROTTLED, NEEDS_WAIT, WITHHOLDS, OMITS_PARTITION, ADDS_PARTITION } habit;
 
     struct kernel *kernel;
@@ -181,6 +182,10 @@ static enum error serve(struct cluster_fixture *f, struct fake_broker *broker, s
 {
     struct script *s = f->context;
     (void)broker;
+    if (s->next_errors != NULL &&
+        (call->api->key == API_FETCH || call->api->key == API_LIST_OFFSETS) &&
+        (s->error = *s->next_errors++) == ERROR_NONE)
+        s->next_errors = NULL;
     if (call->api->key == API_LIST_OFFSETS)
         offsets_serve(s, call, request, response);
     else if (call->api->key == API_FETCH)
@@ -429,6 +434,10 @@ static void a_read_ends_only_where_the_partition_does(void **state)
     assert_batches(response, "4 ");
     assert_true(response->read.has_skipped && response->read.batches.first_text == 4);
     read_at(s, 7, ERROR_OFFSET_OUT_OF_RANGE);
+    /* The broker that lacked the offset was no longer the leader. */
+    s->next_errors =
+        (const enum error[]){ERROR_OFFSET_OUT_OF_RANGE, ERROR_NOT_LEADER_OR_FOLLOWER, ERROR_NONE};
+    assert_batches(read_at(s, 4, ERROR_NONE), "4 ");
 
     s->start = 0;
     batch_set_base_offset((uint8_t *)s->log.bytes + s->entries[1].position, -3);
@@ -506,14 +515,18 @@ static void a_consumer_skips_and_repeats_nothing_in_silence(void **state)
     script_free(s);
 }
 
+static enum error text_read_error(struct client_request *request)
+{
+    return error_from_kafka(((struct text_read_response *)request->response)->error_code);
+}
+
 static void topicfs_answers_itself(void **state)
 {
     struct script *s = script_new(*state, TOPICFS);
     s->error = ERROR_UNKNOWN_TOPIC_OR_PARTITION; /* The partition has left that node. */
     request_begin(s, API_TEXT_READ);
-    assert_int_equal(cluster_fixture_run(s->f, &s->request), ERROR_NONE);
-    assert_int_equal(((struct text_read_response *)s->request.response)->error_code,
-                     error_to_kafka(ERROR_NOT_LEADER_OR_FOLLOWER));
+    s->request.error_of = text_read_error;
+    assert_int_equal(cluster_fixture_run(s->f, &s->request), ERROR_LEADER_NOT_AVAILABLE);
     script_free(s);
 }
 
