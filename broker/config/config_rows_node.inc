@@ -114,6 +114,7 @@ NODE_TEXT(STRING, "topicfs.mount.principals.file", "/etc/topicfs/principals", NU
           "Which users of the machine are which users of Kafka to the access rules, a line each: "
           "uid 1000 User:billing, or gid 200 User:ops. Others have their passwd name."),
 NODE_NUMBER(INT, "topicfs.mount.threads", "4", 2, 1024, FIXED,
-            "Threads that answer the mount."),
+            "Threads that answer the mount. When not set, more start under load, up to one for "
+            "each core."),
 NODE_TEXT(STRING, "topicfs.pid.file", NULL, NULL, FIXED,
           "Where the node writes its process id; topicfs.pid in the data directory when not set."),

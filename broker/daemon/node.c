@@ -15,8 +15,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { WORK_THREADS_MAX = 8 };
-
 static void stop_by_signal(void *context)
 {
     node_stop(context);
@@ -48,7 +46,9 @@ static void refuse(struct node *node)
 static enum error run_once(struct node *node)
 {
     const struct control_signals on = {stop_by_signal, give_way_by_signal, reopen_by_signal, node};
-    enum error error = control_open(&node->control, WORK_THREADS_MAX, &on, &node->failure);
+    enum error error =
+        control_open(&node->control, resources_work_threads(node->settings->budgets.resources), &on,
+                     &node->failure);
     if (error == ERROR_NONE) {
         node->control_opened = true;
         node_readiness_watch(node);

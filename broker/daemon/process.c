@@ -2,12 +2,14 @@
 /* Resource limits, core dumps and malloc(3). */
 #include "daemon/process.h"
 
+#include "config/node/resources.h"
+
 #include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/resource.h>
 
-enum { ARENAS_MAX = 2, MMAP_BYTES_MIN = 4 << 20, TRIM_BYTES = 1 << 20 };
+enum { ARENAS_SMALL = 2, CORES_PER_ARENA = 2, MMAP_BYTES_MIN = 4 << 20, TRIM_BYTES = 1 << 20 };
 
 /* As many open files as the system allows: root may go beyond its hard limit, up to nr_open. */
 static void files_allow(void)
@@ -50,9 +52,10 @@ void process_prepare(void)
     files_allow();
     core_dumps_forbid();
     (void)signal(SIGPIPE, SIG_IGN);
+    int cores = resources_threads(resources_of_process(), 1, ARENAS_SMALL * CORES_PER_ARENA);
     /* Few arenas and early trimming keep an idle node small; large frame buffers stay on the heap,
      * where they are warm when used again. */
-    (void)mallopt(M_ARENA_MAX, ARENAS_MAX);
+    (void)mallopt(M_ARENA_MAX, cores / CORES_PER_ARENA);
     (void)mallopt(M_MMAP_THRESHOLD, MMAP_BYTES_MIN);
     (void)mallopt(M_TRIM_THRESHOLD, TRIM_BYTES);
 }

@@ -14,8 +14,8 @@
 #include <stdio.h>
 
 enum {
-    /* Works at a time: thousands of logs must not stand between the pool and its syncs. */
-    OPENINGS_MAX = 3,
+    /* Works at a time: thousands of logs must not stand between the pool and its writes. */
+    OPENINGS_SMALL = 3,
     /* A small log opens faster than a thread wakes, so in a recovery one work opens several. It
      * takes one more for every BATCH_SHARE that wait: the last ones still spread over the pool. */
     BATCH_SHARE = 16,
@@ -247,7 +247,8 @@ static void batch_submit(struct partition_table *table)
 
 static void openings_start(struct partition_table *table)
 {
-    while (table->openings_running < OPENINGS_MAX && !list_empty(&table->openings))
+    while (table->openings_running < executor_width(table->options.executor, OPENINGS_SMALL) &&
+           !list_empty(&table->openings))
         batch_submit(table);
 }
 

@@ -9,6 +9,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "base/thread.h"
 #include "fs/kernel/device.h"
 #include "fs/kernel/keeper.h"
 #include "fs/kernel/mounter.h"
@@ -52,12 +53,14 @@ struct mount {
      * kernel asks again. */
     struct fuse_session *former;
     uint64_t former_last; /* The highest number of a request that it was given. */
-    struct mount_worker workers[MOUNT_THREADS_MAX];
     struct receivers receivers;
     struct request_buffers buffers; /* Without them each worker gets one from libfuse. */
-    uint32_t worker_count;
+    pthread_mutex_t adding;         /* Held while a worker starts, and while `closing` is set. */
+    atomic_uint worker_count;
     atomic_uint running;
+    atomic_uint busy;
     atomic_bool closing;
+    struct mount_worker workers[];
 };
 
 static int wake_signal(void)
@@ -88,11 +91,32 @@ static void request_look(struct mount_worker *worker, const struct fuse_buf *buf
                                  &(struct fuse_buf){.mem = buffer->mem, .size = size});
 }
 
+static void *worker_run(void *context);
+
+/* False: the system refuses a thread. */
+static bool workers_grow(struct mount *mount, uint32_t count)
+{
+    bool has_started = true;
+    (void)pthread_mutex_lock(&mount->adding);
+    while (has_started && mount->worker_count < count && !mount->closing) {
+        struct mount_worker *worker = &mount->workers[mount->worker_count];
+        worker->mount = mount;
+        mount->running++;
+        has_started = thread_start(&worker->thread, "mount", worker_run, worker);
+        if (has_started)
+            mount->worker_count++;
+        else
+            mount->running--;
+    }
+    (void)pthread_mutex_unlock(&mount->adding);
+    return has_started;
+}
+
 static void *worker_run(void *context)
 {
     struct mount_worker *worker = context;
     struct mount *mount = worker->mount;
-    uint8_t *ours = request_buffers_at(&mount->buffers, (uint32_t)(worker - mount->workers));
+    uint8_t *ours = request_buffers_take(&mount->buffers);
     struct fuse_buf buffer = {.mem = ours};
     sigset_t wake;
     (void)sigemptyset(&wake);
@@ -109,7 +133,11 @@ static void *worker_run(void *context)
         if (received <= 0)
             break;
         request_look(worker, &buffer, (size_t)received);
+        uint32_t busy = ++mount->busy;
+        if (busy >= mount->worker_count && busy < mount->settings.threads_max)
+            (void)workers_grow(mount, busy + 1);
         fuse_session_process_buf(mount->session, &buffer);
+        mount->busy--;
     }
     receiver_leave(&worker->receiver);
     if (ours == NULL)
@@ -133,19 +161,10 @@ static enum error workers_start(struct mount *mount, struct failure *failure)
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     mount->tree.session = mount->session;
     mount->tree.receivers = &mount->receivers;
-    int status = kinds_start(&mount->tree, mount->settings.notifier) == ERROR_NONE ? 0 : ENOMEM;
-    for (uint32_t i = 0; i < mount->settings.threads && status == 0; i++) {
-        struct mount_worker *worker = &mount->workers[i];
-        worker->mount = mount;
-        atomic_fetch_add(&mount->running, 1);
-        status = pthread_create(&worker->thread, NULL, worker_run, worker);
-        if (status == 0)
-            mount->worker_count++;
-        else
-            atomic_fetch_sub(&mount->running, 1);
-    }
+    bool has_started = kinds_start(&mount->tree, mount->settings.notifier) == ERROR_NONE &&
+                       workers_grow(mount, mount->settings.threads);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    return status == 0 ? ERROR_NONE
+    return has_started ? ERROR_NONE
                        : failure_at(failure, ERROR_OUT_OF_MEMORY, "start a mount thread");
 }
 
@@ -331,7 +350,7 @@ static enum error keep_begin(struct mount *mount, int asked, struct failure *fai
     int device = fuse_session_fd(mount->session);
     enum error error = first_request_take(mount, &request, &buffer);
     if (error == ERROR_NONE)
-        error = request_buffers_init(&mount->buffers, mount->settings.threads);
+        error = request_buffers_init(&mount->buffers, mount->settings.threads_max);
     if (error == ERROR_NONE && is_resumed) {
         request_buffers_expect_writes(&mount->buffers);
         error = kinds_resume(tree);
@@ -370,7 +389,8 @@ static enum error keep_begin(struct mount *mount, int asked, struct failure *fai
 static enum error mount_new(const struct mount_settings *settings, struct principals *principals,
                             struct kept *kept, struct mount **ret_mount)
 {
-    struct mount *mount = memory_allocate(sizeof *mount);
+    struct mount *mount =
+        memory_allocate(sizeof *mount + settings->threads_max * sizeof mount->workers[0]);
     if (mount == NULL)
         return ERROR_OUT_OF_MEMORY;
     mount->settings = *settings;
@@ -391,6 +411,7 @@ static enum error mount_new(const struct mount_settings *settings, struct princi
         memory_free(mount);
         return error;
     }
+    (void)pthread_mutex_init(&mount->adding, NULL);
     receivers_init(&mount->receivers, wake_signal());
     *ret_mount = mount;
     return ERROR_NONE;
@@ -411,7 +432,7 @@ enum error mount_open(const struct mount_settings *settings, struct mount **ret_
                       struct failure *failure)
 {
     ASSERT(settings->threads > 0);
-    ASSERT(settings->threads <= MOUNT_THREADS_MAX);
+    ASSERT(settings->threads <= settings->threads_max);
     struct mount *mount = NULL;
     struct principals *principals = NULL;
     struct kept *kept = NULL;
@@ -482,7 +503,9 @@ static void mount_end(struct mount *mount, bool leaves)
         return;
     struct tree *tree = &mount->tree;
     leaves = leaves && tree->kept != NULL;
+    (void)pthread_mutex_lock(&mount->adding);
     atomic_store(&mount->closing, true);
+    (void)pthread_mutex_unlock(&mount->adding);
     kinds_stop(tree);
     workers_join(mount);
     if (!leaves)

@@ -15,7 +15,7 @@ struct mount;
 struct mounter;
 struct notifier;
 
-enum { MOUNT_THREADS_DEFAULT = 2, MOUNT_THREADS_MAX = 64 };
+enum { MOUNT_THREADS_DEFAULT = 2 };
 
 struct mount_settings {
     const char *path;           /* Absolute, of an existing directory. */
@@ -29,7 +29,8 @@ struct mount_settings {
      * mounted over another file system, such as the autofs of systemd. */
     const char *source;
     const char *fuse_options; /* With `source`: more options of libfuse, each behind a comma. */
-    uint32_t threads;         /* topicfs.mount.threads. */
+    uint32_t threads;         /* These start at once. */
+    uint32_t threads_max;     /* Up to so many start when all are busy. */
     struct monitor *monitor;  /* Outlives the mount, as the broker does. */
     struct broker *broker;
     /* The mount ended by itself: umount(8) or fusermount3 -u. Called once, on one of its threads,

@@ -7,10 +7,11 @@
 #include <sys/mman.h>
 
 /* Where this fails, as before Linux 5.14, the pages come at their first use. */
-static void populate(const struct request_buffers *buffers, size_t bytes_each)
+static uint8_t *populate(const struct request_buffers *buffers, uint32_t index, size_t bytes)
 {
-    for (uint32_t i = 0; i < buffers->count; i++)
-        (void)madvise(request_buffers_at(buffers, i), bytes_each, MADV_POPULATE_WRITE);
+    uint8_t *buffer = buffers->bytes + (size_t)index * REQUEST_BUFFER_BYTES;
+    (void)madvise(buffer, bytes, MADV_POPULATE_WRITE);
+    return buffer;
 }
 
 enum error request_buffers_init(struct request_buffers *buffers, uint32_t count)
@@ -21,7 +22,6 @@ enum error request_buffers_init(struct request_buffers *buffers, uint32_t count)
         return ERROR_OUT_OF_MEMORY;
     (void)madvise(bytes, size, MADV_NOHUGEPAGE); /* A huge page would be resident as a whole. */
     *buffers = (struct request_buffers){.bytes = bytes, .count = count};
-    populate(buffers, REQUEST_OTHER_BYTES_MAX);
     return ERROR_NONE;
 }
 
@@ -32,16 +32,21 @@ void request_buffers_done(struct request_buffers *buffers)
     *buffers = (struct request_buffers){0};
 }
 
-uint8_t *request_buffers_at(const struct request_buffers *buffers, uint32_t index)
+uint8_t *request_buffers_take(struct request_buffers *buffers)
 {
     if (buffers->bytes == NULL)
         return NULL;
+    uint32_t index = atomic_fetch_add(&buffers->used, 1);
     ASSERT(index < buffers->count);
-    return buffers->bytes + (size_t)index * REQUEST_BUFFER_BYTES;
+    return populate(buffers, index,
+                    atomic_load(&buffers->expects_writes) ? REQUEST_BUFFER_BYTES
+                                                          : REQUEST_OTHER_BYTES_MAX);
 }
 
 void request_buffers_expect_writes(struct request_buffers *buffers)
 {
-    if (!atomic_exchange(&buffers->expects_writes, true))
-        populate(buffers, REQUEST_BUFFER_BYTES);
+    if (atomic_exchange(&buffers->expects_writes, true))
+        return;
+    for (uint32_t i = 0; i < atomic_load(&buffers->used); i++)
+        (void)populate(buffers, i, REQUEST_BUFFER_BYTES);
 }

@@ -27,6 +27,7 @@ enum {
 struct request_buffers {
     uint8_t *bytes;
     uint32_t count;
+    atomic_uint used; /* Only so many have resident pages. */
     atomic_bool expects_writes;
 };
 
@@ -34,8 +35,8 @@ struct request_buffers {
 enum error request_buffers_init(struct request_buffers *buffers, uint32_t count);
 void request_buffers_done(struct request_buffers *buffers);
 
-/* NULL: there are none. */
-uint8_t *request_buffers_at(const struct request_buffers *buffers, uint32_t index);
+/* The next buffer, for a worker that starts. Any thread. NULL: there are none. */
+uint8_t *request_buffers_take(struct request_buffers *buffers);
 
 /* Makes all pages resident, and changes no byte. Any thread, also while the buffers are in use. */
 void request_buffers_expect_writes(struct request_buffers *buffers);

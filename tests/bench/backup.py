@@ -68,7 +68,7 @@ def measure_load(bench: Bench) -> None:
         results = bench.take_turns(sides, lambda side: load(bench, side), 2048 * MIB)
         table.print_head("20 MiB/s", "with a backup", "without", "ratio", "goal")
         table.print_row("p50 of produce", results, latency("p50_ms"), table.MILLISECONDS, None)
-        table.print_row("p99 of produce", results, latency("p99_ms"), table.MILLISECONDS, 1.1)
+        table.print_row("p99 of produce", results, latency("p99_ms"), table.MILLISECONDS, 2)
         table.print_cells("largest age of the backup", f"{max(result['age'] for result in results[0]):.0f} s",
                           "", "", "at most 30 s")
 

@@ -252,6 +252,7 @@ static void run_mount(struct host *host, const char *path, const char *options)
         .options = mount_options_default(geteuid() == 0),
         .mounter = host->mounter,
         .threads = MOUNT_THREADS_DEFAULT,
+        .threads_max = 2 * MOUNT_THREADS_DEFAULT,
         .monitor = host->monitor,
         .broker = &host->broker,
         .ended = mount_ended,

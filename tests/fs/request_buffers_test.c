@@ -23,16 +23,20 @@ static void all_pages_are_resident_once_writes_are_expected(void **state)
 {
     (void)state;
     struct request_buffers buffers;
-    assert_int_equal(request_buffers_init(&buffers, COUNT), ERROR_NONE);
+    assert_int_equal(request_buffers_init(&buffers, COUNT + 1), ERROR_NONE);
+    uint8_t *taken[COUNT];
     for (uint32_t i = 0; i < COUNT; i++) {
-        assert_int_equal(resident_bytes(request_buffers_at(&buffers, i)), REQUEST_OTHER_BYTES_MAX);
-        request_buffers_at(&buffers, i)[0] = (uint8_t)(i + 1);
+        taken[i] = request_buffers_take(&buffers);
+        assert_int_equal(resident_bytes(taken[i]), REQUEST_OTHER_BYTES_MAX);
+        taken[i][0] = (uint8_t)(i + 1);
     }
     request_buffers_expect_writes(&buffers);
     for (uint32_t i = 0; i < COUNT; i++) {
-        assert_int_equal(resident_bytes(request_buffers_at(&buffers, i)), REQUEST_BUFFER_BYTES);
-        assert_int_equal(request_buffers_at(&buffers, i)[0], i + 1);
+        assert_int_equal(resident_bytes(taken[i]), REQUEST_BUFFER_BYTES);
+        assert_int_equal(taken[i][0], i + 1);
     }
+    assert_int_equal(resident_bytes(taken[COUNT - 1] + REQUEST_BUFFER_BYTES), 0);
+    assert_int_equal(resident_bytes(request_buffers_take(&buffers)), REQUEST_BUFFER_BYTES);
     request_buffers_done(&buffers);
 }
 
@@ -41,7 +45,7 @@ static void a_mount_that_is_not_kept_has_none(void **state)
     (void)state;
     struct request_buffers buffers = {0};
     request_buffers_expect_writes(&buffers);
-    assert_null(request_buffers_at(&buffers, 0));
+    assert_null(request_buffers_take(&buffers));
     request_buffers_done(&buffers);
 }
 

@@ -6,9 +6,9 @@
 #include "record/batch.h"
 
 enum {
-    CUTS_MAX = 2, /* The same threads sync for the producers. */
-    PUTS_MAX = 16,
-    HELD_BYTES_MAX = 128 << 20,
+    CUTS_SMALL = 2,
+    PUTS_SMALL = 16,
+    HELD_MIB_SMALL = 128,
     /* A long backlog goes up in several changes, so that a restart loses little. */
     JOB_PIECES_MAX = 64,
     JOB_MS = 2000,
@@ -246,8 +246,10 @@ static bool may_cut(const struct upload_job *job)
     /* The gate lets no further cleaning begin, so the log stays as it is from then on. */
     if (job->is_whole && partition_is_being_cleaned(job->entry->partition))
         return false;
-    if (uploader->cuts == CUTS_MAX || uploader->puts == PUTS_MAX || yields(job) ||
-        (uploader->puts > 0 && uploader->held_bytes + uploader->piece_bytes > HELD_BYTES_MAX))
+    int64_t held_bytes_max = (int64_t)executor_width(uploader->executor, HELD_MIB_SMALL) << 20;
+    if (uploader->cuts == executor_width(uploader->executor, CUTS_SMALL) ||
+        uploader->puts == executor_width(uploader->executor, PUTS_SMALL) || yields(job) ||
+        (uploader->puts > 0 && uploader->held_bytes + uploader->piece_bytes > held_bytes_max))
         return false;
     if (rate_is_unlimited(uploader->copy_rate) ||
         rate_limit_left(&uploader->rate, uploader->copy_rate,

@@ -2,6 +2,7 @@
 /* The monitor and the bucket of a command. */
 #include "commands/backup/offline.h"
 
+#include "config/node/resources.h"
 #include "config/node/settings.h"
 #include "s3/open.h"
 
@@ -10,7 +11,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-enum { WORK_THREADS = 8, MOMENT_MS = 100 };
+enum { MOMENT_MS = 100 };
 
 static void wake(void *context, int64_t delay_ms)
 {
@@ -51,7 +52,8 @@ enum error offline_survey(struct offline *offline, const struct config_set *conf
     offline->wake = eventfd(0, EFD_CLOEXEC);
     if (offline->wake < 0)
         return failure_because(failure, error_from_errno(errno), "eventfd: %s", strerror(errno));
-    enum error error = monitor_new(WORK_THREADS, wake, offline, &offline->monitor);
+    enum error error = monitor_new(resources_work_threads(resources_of_process()), wake, offline,
+                                   &offline->monitor);
     if (error == ERROR_NONE)
         error = bucket_open(config, offline->monitor, &offline->bucket, failure);
     if (error != ERROR_NONE) {

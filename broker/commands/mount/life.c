@@ -4,6 +4,7 @@
 
 #include "base/report.h"
 #include "base/report_output.h"
+#include "config/node/resources.h"
 #include "daemon/confinement.h"
 #include "daemon/control.h"
 #include "fs/kernel/mount.h"
@@ -21,7 +22,7 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { WORK_THREADS_MAX = 8, LOOK_MS = 2 };
+enum { LOOK_MS = 2 };
 enum { EVENT_STARTED = 1, EVENT_STOP = 2, EVENT_PEERS_CLOSED = 4 };
 
 #define NO_LIMIT_MS (INT64_C(1) << 42) /* More than a century. */
@@ -230,12 +231,15 @@ static enum error start_outcome(const struct life *life, struct failure *failure
 
 static enum error mount_begin(struct life *life, struct failure *failure)
 {
+    uint32_t threads_max =
+        (uint32_t)resources_threads(resources_of_process(), 1, MOUNT_THREADS_DEFAULT);
     const struct mount_settings settings = {.path = life->path,
                                             .mounter = life->mounter,
                                             .options = life->command->options,
                                             .source = life->properties->source,
                                             .fuse_options = life->command->fuse_options,
                                             .threads = MOUNT_THREADS_DEFAULT,
+                                            .threads_max = threads_max,
                                             .monitor = life->control.monitor,
                                             .broker = foreign_broker(life->cluster),
                                             .ended = stop_asked,
@@ -339,7 +343,8 @@ static enum error run_with_control(struct life *life, struct failure *failure)
     const struct control_signals on = {stop_asked, stop_asked, hung_up, life};
     pthread_t thread;
     life->ignores_hangup = signal(SIGHUP, SIG_IGN) == SIG_IGN; /* nohup(1). */
-    enum error error = control_open(&life->control, WORK_THREADS_MAX, &on, failure);
+    enum error error =
+        control_open(&life->control, resources_work_threads(resources_of_process()), &on, failure);
     if (error != ERROR_NONE)
         return error;
     if (pthread_create(&thread, NULL, control_serve, &life->control) != 0) {

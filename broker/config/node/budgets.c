@@ -10,9 +10,8 @@
 
 enum {
     MIB = 1 << 20,
-    PROGRAM_BYTES = 16 * MIB,   /* Code, stacks, the mount and a small catalog. */
-    IO_THREAD_BYTES = 64 * MIB, /* One thread for each: a thread keeps spare buffers. */
-    IO_THREADS_MAX = 64,
+    PROGRAM_BYTES = 16 * MIB,         /* Code, stacks, the mount and a small catalog. */
+    IO_THREAD_BYTES = 64 * MIB,       /* One thread for each: a thread keeps spare buffers. */
     REPLICA_THREAD_BYTES = 128 * MIB, /* One for each: it holds answers of every leader. */
     REQUEST_EXTRA_BYTES = 64 << 10,   /* Around the largest batch. */
     /* The kernel lets a socket's buffers grow to megabytes, and counts them against the limit. */
@@ -158,7 +157,16 @@ static int io_threads_of(struct resources resources, const struct config_set *co
     int64_t threads = config_node_number(config, "topicfs.io.threads");
     if (threads == 0)
         threads = smaller(resources.cores / 2, resources.memory_bytes / IO_THREAD_BYTES);
-    return (int)smaller(larger(threads, 1), IO_THREADS_MAX);
+    return (int)larger(threads, 1);
+}
+
+static void mount_threads_fit(struct budgets *budgets, const struct config_set *config)
+{
+    static const char key[] = "topicfs.mount.threads";
+    budgets->mount_threads = budgets->mount_threads_max = (int)config_node_number(config, key);
+    if (config_set_get(config, key) == NULL)
+        budgets->mount_threads_max =
+            resources_threads(budgets->resources, 1, budgets->mount_threads);
 }
 
 enum error budgets_fit(struct resources resources, struct config_set *config,
@@ -168,6 +176,7 @@ enum error budgets_fit(struct resources resources, struct config_set *config,
         (struct budgets){.resources = resources, .io_threads = io_threads_of(resources, config)};
     ret_budgets->replica_threads =
         (int)smaller(resources.cores / 2, resources.memory_bytes / REPLICA_THREAD_BYTES);
+    mount_threads_fit(ret_budgets, config);
     if (resources.memory_bytes == RESOURCES_UNLIMITED)
         return ERROR_NONE;
     return memory_share(ret_budgets, config);

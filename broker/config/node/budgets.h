@@ -14,6 +14,7 @@ enum { BUDGETS_REASON_BYTES = 220 };
 
 struct budgets {
     struct resources resources;
+    int mount_threads, mount_threads_max;
     int io_threads;
     int replica_threads;                  /* The most that the load may start. It can be 0. */
     bool are_lowered;                     /* The limit has lowered a default. */

@@ -2,6 +2,8 @@
 /* Finds the process's cgroups and reads their limits: cgroups(7), proc(5). */
 #include "config/node/resources.h"
 
+#include "base/executor.h"
+
 #include <limits.h>
 #include <sched.h>
 #include <stdbool.h>
@@ -170,4 +172,18 @@ struct resources resources_of_process(void)
                      : sysconf(_SC_NPROCESSORS_ONLN);
     lower(&resources.cores, cores < 1 ? 1 : cores);
     return resources;
+}
+
+int resources_threads(struct resources resources, int each_core, int least)
+{
+    enum { THREAD_BYTES = 64 << 20 }; /* A busy thread holds buffers, a schema or a piece. */
+    int64_t threads = resources.cores * each_core;
+    if (threads > resources.memory_bytes / THREAD_BYTES)
+        threads = resources.memory_bytes / THREAD_BYTES;
+    return threads > least ? (int)threads : least;
+}
+
+int resources_work_threads(struct resources resources)
+{
+    return resources_threads(resources, 2, WORK_THREADS_SMALL);
 }

@@ -19,4 +19,11 @@ struct resources resources_of_process(void);
 /* Only the cgroups' limits. `proc` is a directory with the files cgroup and mountinfo. */
 struct resources resources_of_cgroups(const char *proc);
 
+/* So many threads of one kind: `each_core` for each core as far as the memory allows, and at least
+ * `least`. */
+int resources_threads(struct resources resources, int each_core, int least);
+
+/* The threads that each class of the executor's work may have. Most of them wait for the disk. */
+int resources_work_threads(struct resources resources);
+
 #endif

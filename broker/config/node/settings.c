@@ -349,8 +349,6 @@ static enum error choose_mount(const struct options *options, struct settings *s
         if (error != ERROR_NONE)
             return failure_at(failure, error, "-o %s", options->mount_options[i]);
     }
-    int64_t threads = config_node_number(settings->config, "topicfs.mount.threads");
-    settings->mount_threads = (uint32_t)(threads < MOUNT_THREADS_MAX ? threads : MOUNT_THREADS_MAX);
     return ERROR_NONE;
 }
 

@@ -24,7 +24,6 @@ struct settings {
     bool earlier_data;    /* An earlier release made the data directory: data_origin.h. */
     char *mount_point;    /* Absolute; NULL: none. */
     struct mount_options mount_options;
-    uint32_t mount_threads;
     char *pid_file;    /* Absolute. */
     char *report_file; /* Absolute: where a daemon's standard error goes. */
     struct endpoint *listeners;

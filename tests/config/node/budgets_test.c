@@ -2,6 +2,7 @@
 /* Threads and budgets for given cores, memory and settings. */
 #include "config/node/budgets.h"
 
+#include "base/executor.h"
 #include "base/memory.h"
 
 #include <cmocka.h>
@@ -49,10 +50,30 @@ static void io_threads_are_half_the_cores_unless_set(void **state)
     (void)state;
     assert_int_equal(threads("0", 1, RESOURCES_UNLIMITED), 1);
     assert_int_equal(threads("0", 8, RESOURCES_UNLIMITED), 4);
-    assert_int_equal(threads("0", 1024, RESOURCES_UNLIMITED), 64);
+    assert_int_equal(threads("0", 1024, RESOURCES_UNLIMITED), 512);
     assert_int_equal(threads("0", 64, 128 * MIB), 2);
     assert_int_equal(threads("3", 1, 32 * MIB), 3);
-    assert_int_equal(threads("1000", 2, RESOURCES_UNLIMITED), 64);
+    assert_int_equal(threads("1000", 2, RESOURCES_UNLIMITED), 1000);
+}
+
+static void pools_follow_the_cores_as_far_as_the_memory_allows(void **state)
+{
+    (void)state;
+    assert_int_equal(resources_work_threads((struct resources){1, RESOURCES_UNLIMITED}), 8);
+    assert_int_equal(resources_work_threads((struct resources){32, 64 * MIB}), 8);
+    assert_int_equal(resources_work_threads((struct resources){32, 1024 * MIB}), 16);
+    struct executor large = {
+        .work_threads = resources_work_threads((struct resources){32, RESOURCES_UNLIMITED})};
+    assert_int_equal(large.work_threads, 64);
+    assert_int_equal(executor_width(&large, 3), 24);
+    assert_int_equal(executor_width(&(struct executor){0}, 3), 3);
+    struct config_set *unset = config_with(NULL, NULL),
+                      *set = config_with("topicfs.mount.threads", "4");
+    assert_int_equal(fit(32, RESOURCES_UNLIMITED, unset).mount_threads, 4);
+    assert_int_equal(fit(32, RESOURCES_UNLIMITED, unset).mount_threads_max, 32);
+    assert_int_equal(fit(32, RESOURCES_UNLIMITED, set).mount_threads_max, 4);
+    config_set_free(unset);
+    config_set_free(set);
 }
 
 static void a_small_node_gets_no_threads_for_replication(void **state)
@@ -121,6 +142,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(io_threads_are_half_the_cores_unless_set),
         cmocka_unit_test(a_small_node_gets_no_threads_for_replication),
+        cmocka_unit_test(pools_follow_the_cores_as_far_as_the_memory_allows),
         cmocka_unit_test(defaults_fit_every_limit_and_stay_under_a_large_one),
         cmocka_unit_test(a_large_message_size_takes_room_from_the_others),
         cmocka_unit_test(a_shortfall_names_the_figures_and_keeps_the_setting),
