@@ -13,6 +13,7 @@ base_sources = files(
     'memory.c',
     'monitor.c',
     'pattern.c',
+    'polite.c',
     'rate_limit.c',
     'regex.c',
     'report.c',

@@ -13,6 +13,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/polite.h"
 #include "base/thread.h"
 #include "base/timer_heap.h"
 
@@ -102,6 +103,7 @@ static void unlock(pthread_mutex_t *mutex)
 void monitor_enter(struct monitor *monitor)
 {
     ASSERT(!monitor_is_inside(monitor));
+    ASSERT(!polite_is_set());
     lock(&monitor->inside);
     atomic_store_explicit(&monitor->owner, this_thread(), memory_order_relaxed);
 }
@@ -326,7 +328,9 @@ static void work_run(struct thread_pool *threads, struct list *job, void **sessi
     struct monitor *monitor = pool->monitor;
     struct work *work = container_of(job, struct work, link);
     int64_t begun_ns = work->is_write ? monitor_monotonic_ns(&monitor->base) : 0;
+    polite_set(pool == &monitor->pools[WORK_UPKEEP]);
     work->run(work);
+    polite_set(false);
     monitor_enter(monitor);
     if (work->is_write)
         write_took(monitor, begun_ns, monitor_monotonic_ns(&monitor->base));

@@ -5,6 +5,7 @@
 #include "base/list.h"
 #include "base/memory.h"
 #include "base/monitor.h"
+#include "base/polite.h"
 #include "base/report.h"
 #include "base/shortage.h"
 #include "base/storage.h"
@@ -237,7 +238,8 @@ static enum error directory_read(struct storage_file *file, uint64_t at, void *b
     int descriptor = descriptor_of(file);
     size_t used = 0;
     while (used < size) {
-        ssize_t got = pread(descriptor, (char *)bytes + used, size - used, (off_t)(at + used));
+        ssize_t got =
+            pread(descriptor, (char *)bytes + used, polite_step(size - used), (off_t)(at + used));
         if (got < 0 && errno == EINTR)
             continue;
         if (got < 0)

@@ -8,6 +8,7 @@
 
 #include "base/clock.h"
 #include "base/memory.h"
+#include "base/polite.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -91,7 +92,7 @@ static int file_write(int file, struct job *job)
 {
     const struct buffer *body = job->request.body;
     for (size_t done = 0; done < body->size;) {
-        size_t left = body->size - done;
+        size_t left = polite_step(body->size - done);
         ssize_t size = write(file, body->data + done, left < CHUNK_BYTES ? left : CHUNK_BYTES);
         if (size <= 0 || job_is_abandoned(job))
             return size < 0 ? errno : size == 0 ? EIO : EINTR;

@@ -55,7 +55,7 @@ static void md5_base64(struct slice bytes, char ret_text[BASE64_TEXT_BYTES(MD5_B
 {
     uint8_t digest[MD5_BYTES];
     ret_text[0] = '\0';
-    if (EVP_Digest(bytes.data, bytes.size, digest, NULL, EVP_md5(), NULL) == 1)
+    if (digest_of(EVP_md5(), bytes, digest))
         (void)base64_encode(slice_from(digest, sizeof digest), ret_text);
 }
 

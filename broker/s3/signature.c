@@ -3,6 +3,7 @@
 #include "s3/signature.h"
 
 #include "base/assertion.h"
+#include "base/polite.h"
 
 #include <ctype.h>
 #include <openssl/hmac.h>
@@ -15,10 +16,23 @@ static void hex_write(const uint8_t digest[SHA256_BYTES], char ret_hex[SHA256_HE
         (void)snprintf(ret_hex + 2 * i, 3, "%02x", digest[i]);
 }
 
+bool digest_of(const EVP_MD *kind, struct slice bytes, uint8_t *ret_digest)
+{
+    EVP_MD_CTX *context = EVP_MD_CTX_new();
+    bool is_done = context != NULL && EVP_DigestInit_ex(context, kind, NULL) == 1;
+    for (size_t at = 0, size; is_done && at < bytes.size; at += size) {
+        size = polite_step(bytes.size - at);
+        is_done = EVP_DigestUpdate(context, bytes.data + at, size) == 1;
+    }
+    is_done = is_done && EVP_DigestFinal_ex(context, ret_digest, NULL) == 1;
+    EVP_MD_CTX_free(context);
+    return is_done;
+}
+
 bool sha256_hex(struct slice bytes, char ret_hex[SHA256_HEX_BYTES])
 {
     uint8_t digest[SHA256_BYTES];
-    if (EVP_Digest(bytes.data, bytes.size, digest, NULL, EVP_sha256(), NULL) != 1)
+    if (!digest_of(EVP_sha256(), bytes, digest))
         return false;
     hex_write(digest, ret_hex);
     return true;

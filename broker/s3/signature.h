@@ -6,6 +6,8 @@
 #include "base/text.h"
 #include "http/client/exchange.h"
 
+#include <openssl/types.h>
+
 enum { SHA256_HEX_BYTES = 65, SECRET_BYTES = 256 };
 
 struct signed_request {
@@ -24,5 +26,8 @@ void signature_add(struct text *text, const struct signed_request *request);
 
 /* False: OpenSSL has no memory. */
 bool sha256_hex(struct slice bytes, char ret_hex[SHA256_HEX_BYTES]);
+
+/* False: OpenSSL lacks memory or this kind of digest. */
+bool digest_of(const EVP_MD *kind, struct slice bytes, uint8_t *ret_digest);
 
 #endif

@@ -11,6 +11,7 @@
 #include "base/assertion.h"
 #include "base/clock.h"
 #include "base/memory.h"
+#include "base/polite.h"
 #include "base/thread.h"
 
 #include <pthread.h>
@@ -82,6 +83,7 @@ void job_progress(struct job *job)
     int64_t now_ms = clock_now_ms();
     queued->progress_ms = now_ms;
     queued->lane->progress_ms = now_ms;
+    polite_offer();
 }
 
 bool job_wait(struct job *job, int64_t delay_ms)
@@ -160,7 +162,8 @@ static void deliver(struct workers *workers, struct queued_job *queued, enum err
     } else {
         request->failure = queued->job.request.failure;
     }
-    bucket_request_done(&queued->job.request);
+    /* The job holds an upload's body until it has left the monitor: unmapping a piece takes
+     * milliseconds. */
     monitor_enter(workers->monitor);
     executor_timer_stop(workers->bucket.executor, &queued->timer);
     bucket_complete(request, error);
@@ -190,7 +193,9 @@ static void job_run(struct thread_pool *pool, struct list *link, void **session)
     unlock(workers);
     if (!is_wanted)
         return;
+    polite_set(queued->lane == &workers->lanes[LANE_UPLOAD]);
     queued->error = workers->store->perform(workers->store, session, &queued->job);
+    polite_set(false);
     if (queued->error == ERROR_NONE || queued->error == ERROR_NOT_FOUND)
         job_progress(&queued->job);
 }

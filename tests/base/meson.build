@@ -12,6 +12,7 @@ foreach name : [
     'monitor_stack_test',
     'monitor_test',
     'pattern_test',
+    'polite_test',
     'rate_limit_test',
     'report_output_test',
     'report_test',
