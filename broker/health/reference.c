@@ -196,7 +196,8 @@ static const struct entry reports[] = {
      "The journal could not be written, could not get another file, or must keep the records of a "
      "partition whose files cannot be synced. Nothing is lost, but partitions are synced one by "
      "one, which is slower. Free space or check the disk. The node tries again by itself, and "
-     "reports journal_resumed when a failed journal works again."},
+     "reports journal_resumed when a failed journal works again. Only a partition with the report "
+     "sync_failed needs a restart."},
     {"journal_tail_cut",
      "After a crash the last record of the journal was incomplete. It was never acknowledged, "
      "unless the disk has damaged it since; nothing to do."},
