@@ -1,6 +1,23 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Measures the backup against an S3 server on this machine, and prints Markdown. See README.md."""
+"""Measures the backup against an S3 server on this machine, and prints Markdown.
+
+    AWS_ENDPOINT_URL=http://127.0.0.1:9000 AWS_ACCESS_KEY_ID=... AWS_SECRET_ACCESS_KEY=... \\
+        tests/bench/backup.py --build build-release --url s3://BUCKET    # about 7 minutes
+
+It needs an S3 server with that bucket, and leaves 4 GiB there. `backup_idle_server.sh --build
+build-release --only load` starts its own, at idle priority and in memory. All settings are the
+defaults, so every record is synced.
+
+  load         one node takes 20 MiB/s in 16 KiB batches into 6 partitions for 25 s, in turns with a
+               node without a backup. The age is read twice a second
+  requests     three nodes; each of 1,000 partitions gets a record every 5 s for a minute. Then the
+               cluster is idle for 30 s
+  read         `drive_port` fetches 1 GiB of a tiered partition with an empty cache. curl downloads
+               the same pieces, 8 at a time, and keeps nothing
+  restore      `topicfs backup restore` of 1 GiB in 4 partitions onto an empty node, until all is
+               synced; beside curl as above, and beside curl that writes files, followed by `sync`
+"""
 
 import argparse
 import concurrent.futures

@@ -1,7 +1,29 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Measures the CPU time of each serial stage on three nodes, projects from it what larger machines
-can reach, and prints Markdown. See README.md."""
+can reach, and prints Markdown.
+
+    tests/bench/ceilings.py --build build-release --beside OLD/topicfs    # as root, with perf; about 2 minutes
+
+A small machine cannot show how a node scales. It can show the CPU time of each stage that only one
+thread runs at a time, and that time limits every machine. Three nodes with default settings hold
+1,000 partitions with three replicas. 48 connections produce through TLS with acks=all and 5
+requests in flight each. Two consumer groups of one member read everything through TLS, in fetch
+sessions as Java's consumer does, and commit every second (`drive_group`).
+
+  requests     each request has one record of 1 KiB
+  few          the same into 12 of the partitions, by 12 connections; the groups still fetch all
+  bytes        each request has 16 such records
+
+perf samples the nodes, and `hold_watch.c` tells which samples fell inside the monitor. The journal
+runs on a pool, so its samples are found by a function's name: the programs need their symbols. A
+stage's time is the sum over the three nodes, and a thread's time includes its stays in the monitor.
+`--profile 20` lists the 20 largest functions of each stage.
+
+The projection is the rate of the cluster at which the first stage, or the whole machine, is always
+busy. It is an upper bound. It leaves out the disk, the network and the cost of passing the monitor
+between cores, and it assumes that requests share fetches and syncs as they did in the run.
+"""
 
 import argparse
 import dataclasses

@@ -1,7 +1,21 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Measures three nodes of topicfs on this machine beside three of Apache Kafka, and a follower that
-catches up beside a bare loop: a table of ratios, each with the one it should reach. See README.md."""
+catches up beside a bare loop: a table of ratios, each with the one it should reach.
+
+Three nodes on this machine, three partitions with three replicas, `min.insync.replicas=2`,
+acks=all, a connection to each partition's leader; topicfs with both durabilities, Kafka as it
+comes. CPU is that of all three processes.
+
+  large        64 KiB batches, 5 in flight on each connection. Beside: Kafka
+  middle       16 KiB batches at 10 MiB/s. Beside: Kafka
+  small        one 1 KiB record a request at 1 MiB/s. Beside: Kafka
+  busy         16 KiB batches at 20 MiB/s until `dd` has written and synced 12 GB on the same disk:
+               p99, errors, and moves of leaders and controller, counted by their epochs. The first
+               error ends a round. Beside: Kafka
+  catch-up     a follower that was away while 2 GiB were written, from its first byte to its last.
+               Beside: bare_copy
+"""
 
 import json
 import os

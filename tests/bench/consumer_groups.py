@@ -1,7 +1,17 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Measures consumer groups (KIP-848) beside Apache Kafka, both with their default settings, and prints
-Markdown. Without --kafka it measures topicfs alone. See README.md."""
+Markdown. Without --kafka it measures topicfs alone.
+
+One node, default settings, members of the protocol of KIP-848 that send heartbeats as the Java
+client does and read no records.
+
+  changes      200 members over 1,000 partitions. Three times one joins and one leaves: how many
+               partitions stop, and how long until each has its owner. It fails if a partition stops
+               and does not move. Beside: Kafka
+  heartbeats   the broker's CPU for 10,000 members in 100 groups, each with its own connection. A
+               process must be allowed 11,000 files. Beside: Kafka
+"""
 
 import argparse
 import asyncio

@@ -1,7 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The image of $TOPICFS beside Apache Kafka in a container: size, time to the first record, memory. Prints Markdown.
-# container.sh [ROUNDS]; $KAFKA_LIBS as for kafka.sh. See README.md.
+# container.sh [ROUNDS]; $KAFKA_LIBS as for kafka.sh. It needs root, and $TOPICFS.
+# It makes the image from the build and this machine's libraries, and one for Apache Kafka from its jars and a Java
+# runtime. Both run under podman with default settings, in turns. The time runs from `podman run` until kcat has created
+# a topic and a record is acknowledged. Memory is the PSS of all processes in the container. Each value is the median of
+# three rounds.
 limit_seconds=900
 . "$(dirname "$0")/../container/engine.sh"
 needs kcat jlink

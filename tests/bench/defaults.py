@@ -1,7 +1,30 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Measures topicfs beside Apache Kafka, both with their default settings and acks=all, and prints
-Markdown. Without --kafka it measures topicfs alone. See README.md."""
+Markdown. Without --kafka it measures topicfs alone.
+
+`defaults.py` changes no setting of either broker and asks for acks=all. So topicfs syncs every
+record before it answers, and Kafka answers from memory. It prints Markdown: absolute rates, their
+ratio and the goal. It needs 30 GiB of disk and ports 19970 to 19999.
+
+    tests/bench/defaults.py --build build-release --kafka tests/bench/kafka.sh --only six,tool
+    tests/bench/defaults.py --build build-release --only many --details --topicfs OTHER/topicfs --set topicfs.durability=replicated
+
+Without `--kafka` it measures topicfs alone. `--details` adds p99 and CPU, and `--verbose` shows
+every run. The brokers take turns, and a row shows the best of three runs: a disturbance makes a run
+slower, never faster. Before each run the disk is synced, older segments are dropped from the page
+cache, and 2 GiB of memory are touched.
+
+  one, six, many `drive_port` for 2.5 s: 15 records of 1 KiB a request, one connection for each of
+               1, 6 or 200 partitions, with 5, 5 or 1 requests in flight
+  tool         Kafka's `kafka-producer-perf-test.sh`: 500,000 records of 1,000 bytes, 6 partitions,
+               no limit on the rate
+  kcat         `kcat -P` of as many lines, from its start to its end
+  three        like six, on three nodes with three replicas
+  busy         three nodes take 20 MiB/s while `dd` writes and syncs 12 GiB on the same disk; one
+               run. Meanwhile `bare_sync` writes and syncs 20 MiB/s. Both count a latency from when
+               the batch was due
+"""
 
 import argparse
 import dataclasses

@@ -1,7 +1,22 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Measures how much of a disk one node with default settings gives to producers, and prints
-Markdown. See README.md."""
+Markdown.
+
+    tests/bench/disk.py --build build-release --kafka tests/bench/kafka.sh    # as root, about 12 minutes
+
+The loads are `one`, `six` and `many` of defaults.py. It needs the controllers `blkio` and `memory`
+of cgroup v1, perf, and disk space for a minute of writing.
+
+  slow         runs of 20 s on an ext4 that is throttled to 40 MiB/s and 3,000 operations a second.
+               The time includes a `sync` at the end, which writes the journal's bytes for the
+               second time
+  short        runs of 2 s beside Kafka, which answers from memory. The disk's own rate is that of
+               `dd`
+  long         one run of 60 s for each broker, with its page cache limited to 1 GiB
+  serial       the processor time of the thread that writes the journal's records, and of the whole
+               node
+"""
 
 import argparse
 import contextlib

@@ -1,7 +1,36 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Measures a cluster of three on this machine: how long writes stop when a leader is killed or moves, what many
-partitions cost at rest, and how fast they fail over. Says nothing about passing: see README.md."""
+partitions cost at rest, and how fast they fail over.
+
+    tests/bench/failover.py --build build-release                       # every figure, about 10 minutes
+    tests/bench/failover.py --build build-release --only kill --no-mount --rounds 10
+
+Three nodes on 127.0.0.1:19311 to 19313, without automatic return of leaders
+(`auto.leader.rebalance.enable=false`), so that each figure sees one move. Writers are an idempotent
+producer (acks=all, one record in flight, about 1,000 a second), which asks the other nodes for the
+leader as soon as it is refused and 2 ms between two questions, and a file on a node that does not
+lead, a line a write(2). A gap is the longest time between two acknowledgements around what
+happened; medians, with the shortest and the longest.
+
+  kill         kill -9 of a leader, and of one that is the controller, default settings
+  tuned        the same with `broker.session.timeout.ms=500 broker.heartbeat.interval.ms=100
+               controller.quorum.election.timeout.ms=200 replica.fetch.wait.max.ms=200`
+  move         leaders moved by ElectLeaders, by SIGTERM of their node, by draining it
+  loaded       the same while a second writer appends lines of 65 kB to that file, with a pause of 1
+               ms after each
+  idle         CPU (`schedstat`) and memory (PSS) of each node with no topic, with 1,000 partitions
+               of factor 3, empty and written once
+  many         10,000 partitions of factor 3: kill -9 of a node until every partition has another
+               leader, and until every one has taken a record; once when all are empty (their logs
+               are made then), once when all hold records; until the node is back and everything in
+               sync
+
+In `many` the nodes run with `libhold_watch.so` preloaded, which measures how long their mutexes are
+held: the longest hold of all bounds the time during which nothing else ran in the core. `--trace-ms
+100` writes the stack of whoever holds one for longer into the node's log. Two cores shared by three
+nodes and the clients make every figure an upper bound.
+"""
 
 import argparse
 import os
@@ -398,7 +427,8 @@ FIGURES = {"kill": figure_kill, "tuned": figure_tuned, "move": figure_move, "loa
 
 
 def main():
-    parser = argparse.ArgumentParser(description=__doc__, epilog="tuned means: " + " ".join(TUNED))
+    parser = argparse.ArgumentParser(description=__doc__, epilog="tuned means: " + " ".join(TUNED),
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build",
                         help="the build directory; a release build for figures that count")
     parser.add_argument("--topicfs", type=pathlib.Path, help="the program, when not the build's")

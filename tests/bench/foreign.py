@@ -1,6 +1,20 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Measures `topicfs mount` beside kcat, against a node and against Apache Kafka, and prints Markdown."""
+"""Measures `topicfs mount` beside kcat, against a node and against Apache Kafka, and prints Markdown.
+
+    tests/bench/foreign.py --build build-release --kafka tests/bench/kafka.sh    # about 5 minutes
+
+The mount and kcat use the same broker over loopback: one node without syncs, then one warm Apache
+Kafka.
+
+  rates        256 MiB of lines go into one partition, acknowledged and idempotent. A new mount
+               reads them. kcat's queues are enlarged, because it sleeps when they are full
+  echo         the median of 3,000 times open, write and close, and of nine such rounds. The limit
+               is the median of a Produce of `drive_port`, and 1.5 times that of `bare_mount`
+  files        each of 1,000 partitions of 512 KiB is opened, read for 128 KiB and appended to. Then
+               the mount's memory (PSS) and connections are counted
+  listing      the first `ls` of a new mount, with 10,000 topics
+"""
 
 import contextlib
 import dataclasses

@@ -1,7 +1,17 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Measures one topicfs program beside another in one run, and prints Markdown. No figure should be
-more than 5 % worse. See README.md."""
+more than 5 % worse.
+
+  start        the time until an empty node answers on its port and its mount
+  mount        default settings: `echo >>`; `cat >>`, `cat` and `tail` of 256 MiB in lines of 1 KiB;
+               `ls -l` of 100 partitions
+  remote       three nodes: `cat` through a node that has no replica
+  port         durability `replicated`: rate and CPU of produce and fetch
+  floor        fetches of 1 MiB beside `bare_node` instead of the other program
+  client       `topicfs mount` of a node, also with the requests for any Kafka: its start, `echo >>`
+               and `cat >>`
+"""
 
 import argparse
 import os

@@ -1,7 +1,74 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Measures topicfs beside the machine's limits and, when asked, Apache Kafka: a table of ratios, each
-with the one it should reach. Says nothing about passing: see README.md."""
+with the one it should reach.
+
+  large        acks=1, durability `replicated`, 64 KiB batches, 2 connections of 5 in flight; then
+               fetch, 1 MiB at most each. Beside: bare_node, Kafka
+  middle       16 KiB batches at 20 MiB/s. Beside: bare_node, Kafka
+  small        one 1 KiB record a request at 2 MiB/s. Beside: bare_node, Kafka
+  mount        write(2) of 100-byte lines on one open file; open, write, close; `dd bs=1M`; `cat`.
+               Beside: bare_mount
+  read         `cat` into `cat`, `grep -c` and `wc -l`; `tail -n 100000`, `tail -n 1000000`: 2 GB in
+               1 KiB records. Beside: bare_mount with the same bytes
+  head         `head -n 1` of the views of 1 GB in 1 KiB records, alone and while another program
+               has the file open; the first `stat`, which counts the view. Beside: 50 ms
+  size         the node's CPU for the size of each view of 1 GB in records of 100 and of 1,000
+               bytes: the first time, and after a restart. Beside: 1.5 s; 0.05 s
+  decoded      records a second of the node's CPU when Avro records of 100 bytes are read from
+               `.decoded`, against `.json`. Beside: 0.5 times
+  aborted      the node's CPU for reading 20,000 transactions of one record, every second one
+               aborted: files and Fetch (needs kcat). Beside: the same with none aborted
+  sync         durability `fsync`: 64 producers on 1 and on 8 partitions; one producer. Beside:
+               bare_sync, Kafka with a flush a batch
+  hold         for how long one produce request of 64 KiB, of 1 KiB holds the monitor:
+               `hold_watch.c`, the best of the rounds
+  busy         the longest hold of the monitor, and the longest `ls` of another topic, while `dd`
+               writes 12 GB to the same disk and records come in
+  echo         `echo >>` of a shell, durability `fsync`. Beside: open, write, fdatasync, close of a
+               local file; bare_mount, which then writes and syncs each line
+  killed       after `kill -9` and a new start: the first right answer of `wc -l` from when port and
+               mount are there, and how many were wrong before it
+  transactions Produce and EndTxn as clients of Kafka 4 send them (`drive_transactions`), durability
+               `replicated`: one 1 KiB record, 10 ms between two transactions; 100 records, 4
+               producers without a pause. Beside: Kafka
+  tx           eight writers of `.tx` commit one record after another to one partition, durability
+               `fsync`. Beside: one writer
+  tls          400 MB in records of 1 KB through kcat, in and out, by a listener with TLS. Beside:
+               the same by one without
+  tls-port     large again, through TLS. Beside: the same in clear
+  rules        one access decision among 10,000 rules on 2,500 names and prefixes (`drive_rules`)
+  tls-kafka    large, middle and small again, all through TLS, with an RSA certificate. Beside:
+               Kafka through TLS; the fetch also bare_encrypt
+  handshakes   whole TLS 1.3 handshakes with X25519, each on a connection of its own, counted by the
+               processor time that the node takes for them: with an ECDSA P-256 and with an RSA 2048
+               certificate. Beside: bare_handshakes
+  connections  latency of one client (1 KiB records, 512 a second, in and out) among 20,000 idle
+               connections and 5,000 slow ones (`drive_crowd`); the node's memory with them and
+               after them, and how many connections it closed. Fewer where a process may not open
+               33,600 files. Beside: the same client alone
+  connections-tls the same, all in TLS. Beside: the same client alone
+  groups       `tar` of 5,000 groups with one offset each. Beside: `tar` of 500
+  watch        `/metrics` with 10,000 partitions and the longest hold of a mutex meanwhile; the
+               status page with 1,000 topics; memory by the port that serves them
+  page         each kind of status page with 10,000 partitions in 1,000 topics and 5,000 groups that
+               lag; the memory of the history, and its processor time in a minute
+  before       large and small again. Beside: the program of `--before`
+  restart      after `kill -9`, from the start until the node serves all that it had: 20,000
+               partitions of one record; 100,000 transactional ids of one transaction. Time and CPU,
+               the best of the rounds. Beside: the program of `--before`
+  idle         memory and CPU of an empty node with its mount
+  start        until the command returns: empty, and with 10,000 partitions after a clean stop
+
+"Requests per disk flush" divides produce requests by the fewer of two counts: the flushes of the
+whole disk meanwhile (`/proc/diskstats`: other writers are in it) and the node's own calls of
+fdatasync and fsync (perf, where there is one: several of them can share a flush). Its own flushes
+are at most either.
+
+`connections` and `connections-tls` look at the slowest hundredth of requests, which on a busy
+machine is other programs' doing: run them as `nice -n -15 tests/bench/run.py ...`. A row shows the
+best of the rounds.
+"""
 
 import argparse
 import os
@@ -123,7 +190,7 @@ def print_figures(bench, all_figures, names, stop):
 
 def parse_arguments(description, all_figures, more=None):
     """What both benchmarks take; the names of the figures wanted are in `names`."""
-    parser = argparse.ArgumentParser(description=description)
+    parser = argparse.ArgumentParser(description=description, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--build", type=pathlib.Path, default=ROOT / "build",
                         help="the build directory; a release build for figures that count")
     parser.add_argument("--topicfs", type=pathlib.Path, help="the program, when not the build's")

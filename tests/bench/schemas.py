@@ -1,7 +1,14 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """The schema registry: look-ups beside Apicurio, a start with many schemas, decoded files, and checks on write.
-It needs wrk, kcat, and a Python with the packages of tests/clients/serializers/requirements.txt."""
+It needs wrk, kcat, and a Python with the packages of tests/clients/serializers/requirements.txt.
+
+    tests/bench/schemas.py --build build-release --apicurio ~/.cache/topicfs-tests/apicurio-2.3.1.Final --python PYTHON
+
+It measures look-ups by id with `wrk`, `.decoded` beside `.json` and a Python consumer, checks on
+write with kcat, and a start with 100,000 versions. `tests/clients/registry_calls.sh` fetches
+Apicurio. PYTHON needs the packages of `tests/clients/serializers/requirements.txt`.
+"""
 
 import argparse
 import json

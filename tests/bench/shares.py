@@ -1,7 +1,21 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
 """Measures share groups of topicfs beside those of Apache Kafka, both with their default settings,
-and prints Markdown. Without --kafka it measures topicfs alone. See README.md."""
+and prints Markdown. Without --kafka it measures topicfs alone.
+
+    tests/bench/shares.py --build build-release --kafka tests/bench/kafka.sh    # about 5 minutes
+
+One node of each broker with its default settings, so topicfs syncs each acknowledgement and Kafka
+does not. In each run a new group reads 4.8 million records of 100 bytes, in batches of 150. The
+consumers of `drive_shares` do no work. Like Java's they ask for 500 records and accept them in the
+next fetch; they send no heartbeats. A record that comes twice fails the run. `--set
+topicfs.durability=replicated` leaves the sync out.
+
+  one          1 consumer
+  sixteen      16 consumers of one partition, whose window of 2,000 records serves four of them at a
+               time
+  wide         16 consumers with a partition each
+"""
 
 import argparse
 import functools
