@@ -12,7 +12,7 @@ enum {
     MIB = 1 << 20,
     PROGRAM_BYTES = 16 * MIB,         /* Code, stacks, the mount and a small catalog. */
     IO_THREAD_BYTES = 64 * MIB,       /* One thread for each: a thread keeps spare buffers. */
-    REPLICA_THREAD_BYTES = 128 * MIB, /* One for each: it holds answers of every leader. */
+    REPLICA_THREAD_BYTES = 256 * MIB, /* One for each: it holds answers of every leader. */
     REQUEST_EXTRA_BYTES = 64 << 10,   /* Around the largest batch. */
     /* The kernel lets a socket's buffers grow to megabytes, and counts them against the limit. */
     GROWING_SOCKETS_BYTES_MIN = 512 * MIB,

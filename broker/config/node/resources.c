@@ -10,7 +10,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
+
+enum {
+    THREAD_BYTES = 256 << 20, /* A busy thread may hold a decompressed batch of half of that. */
+    CORE_BYTES = 2 * THREAD_BYTES,
+    CORE_THREADS = 32, /* All pools together have fewer for each core. */
+};
 
 /* Cgroup v1 shows "no limit" as a number just below INT64_MAX. */
 static const int64_t limit_max = INT64_C(1) << 60;
@@ -52,6 +59,15 @@ static int64_t cores_of(int64_t quota, int64_t period)
     return (quota + period - 1) / period;
 }
 
+/* The pools grow with the cores, and their threads stay. If they used up a limit, the node could
+ * not even dial. So it counts only the cores for which it has `each_core` of that limit. */
+static void cores_afford(struct resources *resources, int64_t limit, int64_t each_core)
+{
+    enum { CORES_SMALL = 4 }; /* Fewer do not make the pools smaller. */
+    if (limit > 0 && limit < limit_max)
+        lower(&resources->cores, limit / each_core > CORES_SMALL ? limit / each_core : CORES_SMALL);
+}
+
 /* The two versions have different file names, so all are tried. */
 static void group_read(const char *group, struct resources *resources)
 {
@@ -65,6 +81,7 @@ static void group_read(const char *group, struct resources *resources)
           cores_of(limit_read(group, "cpu.max", "", 0), limit_read(group, "cpu.max", "", 1)));
     lower(&resources->cores, cores_of(limit_read(group, "cpu.cfs_quota_us", "", 0),
                                       limit_read(group, "cpu.cfs_period_us", "", 0)));
+    cores_afford(resources, limit_read(group, "pids.max", "", 0), CORE_THREADS);
 }
 
 static bool list_has(const char *list, const char *word)
@@ -157,6 +174,8 @@ struct resources resources_of_cgroups(const char *proc)
             hierarchy_read(proc, "memory", path, &resources);
         if (list_has(controllers, "cpu"))
             hierarchy_read(proc, "cpu", path, &resources);
+        if (list_has(controllers, "pids"))
+            hierarchy_read(proc, "pids", path, &resources);
     }
     (void)fclose(file);
     return resources;
@@ -171,12 +190,15 @@ struct resources resources_of_process(void)
                      ? CPU_COUNT(&allowed)
                      : sysconf(_SC_NPROCESSORS_ONLN);
     lower(&resources.cores, cores < 1 ? 1 : cores);
+    struct rlimit threads;
+    if (getrlimit(RLIMIT_NPROC, &threads) == 0)
+        cores_afford(&resources, (int64_t)threads.rlim_cur, CORE_THREADS);
+    cores_afford(&resources, (int64_t)sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE), CORE_BYTES);
     return resources;
 }
 
 int resources_threads(struct resources resources, int each_core, int least)
 {
-    enum { THREAD_BYTES = 64 << 20 }; /* A busy thread holds buffers, a schema or a piece. */
     int64_t threads = resources.cores * each_core;
     if (threads > resources.memory_bytes / THREAD_BYTES)
         threads = resources.memory_bytes / THREAD_BYTES;

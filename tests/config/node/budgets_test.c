@@ -61,7 +61,7 @@ static void pools_follow_the_cores_as_far_as_the_memory_allows(void **state)
     (void)state;
     assert_int_equal(resources_work_threads((struct resources){1, RESOURCES_UNLIMITED}), 8);
     assert_int_equal(resources_work_threads((struct resources){32, 64 * MIB}), 8);
-    assert_int_equal(resources_work_threads((struct resources){32, 1024 * MIB}), 16);
+    assert_int_equal(resources_work_threads((struct resources){32, (int64_t)4096 * MIB}), 16);
     struct executor large = {
         .work_threads = resources_work_threads((struct resources){32, RESOURCES_UNLIMITED})};
     assert_int_equal(large.work_threads, 64);

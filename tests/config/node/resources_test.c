@@ -103,6 +103,22 @@ static void version_1_is_read_below_the_root_of_each_mount(void **state)
     expect(4, 128 << 20);
 }
 
+static void a_limit_of_threads_lowers_the_cores_in_both_versions(void **state)
+{
+    (void)state;
+    put("cgroup", "3:pids:/\n0::/\n");
+    put("mountinfo", "35 24 0:30 / v2 ro - cgroup2 cgroup rw\n"
+                     "36 24 0:31 / v1 ro - cgroup cgroup rw,pids\n");
+    put("v2/pids.max", "max\n");
+    expect(RESOURCES_UNLIMITED, RESOURCES_UNLIMITED);
+    put("v2/pids.max", "2048\n");
+    expect(64, RESOURCES_UNLIMITED);
+    put("v1/pids.max", "256\n");
+    expect(8, RESOURCES_UNLIMITED);
+    put("v1/pids.max", "20\n");
+    expect(4, RESOURCES_UNLIMITED);
+}
+
 static void missing_or_strange_files_set_no_limit(void **state)
 {
     (void)state;
@@ -133,6 +149,7 @@ int main(void)
         IN_DIRECTORY(a_service_has_the_lowest_limits_of_its_slices),
         IN_DIRECTORY(a_container_with_a_cgroup_namespace_reads_its_root),
         IN_DIRECTORY(version_1_is_read_below_the_root_of_each_mount),
+        IN_DIRECTORY(a_limit_of_threads_lowers_the_cores_in_both_versions),
         IN_DIRECTORY(missing_or_strange_files_set_no_limit),
         cmocka_unit_test(the_affinity_limits_the_cores),
     };
