@@ -61,7 +61,7 @@ check 'the key of a blob is set by name beside another writer' python3 -c '
 import os, sys
 with open(sys.argv[1], "w") as blob:
     os.setxattr(sys.argv[1], "user.kafka.key", b"key")
-    blob.write("value")' "$here/good/.blob/1"
+    blob.write("value")' "$here/good/.blob/1" 7>&- # With that copy its close would not be its last.
 check 'and is in its record' grep -qx $'key\tvalue' "$here/good/.kv/1"
 
 exec 7>> "$here/.tx" 8>> "$here/.tx"

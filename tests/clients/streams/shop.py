@@ -5,6 +5,7 @@ shop.py ADDRESS PREFIX DIRECTORY COMMAND... The command is given ADDRESS PREFIX 
 """
 import collections
 import pathlib
+import shutil
 import subprocess
 import sys
 import time
@@ -119,6 +120,10 @@ def main() -> None:
             passed = check("Kafka Streams works, and is killed", "" if early >= 100 else f"{early} records")
             shop.write(LINES // 2, LINES)
             shop.expect_counts()
+            # A kill can leave RocksDB's files half removed, and Streams then refuses to start.
+            # It restores its stores from the broker after any kill.
+            for task in pathlib.Path(directory).glob("*.shop/[0-9]*_*"):
+                shutil.rmtree(task)
             program = subprocess.Popen([*command, address, prefix, directory], stdout=said, stderr=said)
             found = shop.wait_for_records(shop.size(shop.expected))
         finally:
