@@ -105,6 +105,8 @@ static enum error run(const struct options *options, const struct settings *sett
         return failure_because(failure, ERROR_INVALID_CONFIG, "%s", settings->budgets.shortfall);
     enum error error = bucket_check(settings->config, failure);
     if (error == ERROR_NONE)
+        error = mount_point_await_last_node(settings, failure);
+    if (error == ERROR_NONE)
         error = mount_point_check_backup(settings, failure);
     if (error == ERROR_NONE)
         error = mount_point_check(settings, failure);

@@ -2,6 +2,7 @@
 /* Early refusals, while there is a terminal to tell. */
 #include "daemon/mount_point.h"
 
+#include "base/clock.h"
 #include "fs/kernel/keeper.h"
 #include "fs/kernel/mount_point.h"
 #include "fs/kernel/mounter.h"
@@ -9,11 +10,13 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 static bool is_inside(const char *path, const char *directory)
 {
@@ -61,6 +64,37 @@ static bool has_run(const struct settings *settings)
     struct stat status;
     (void)snprintf(path, sizeof path, "%s/meta.properties", settings->data_directory);
     return stat(path, &status) == 0;
+}
+
+/* data_lock reports a file that cannot be opened. */
+static bool is_data_locked(const struct settings *settings)
+{
+    char path[PATH_MAX];
+    struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    (void)snprintf(path, sizeof path, "%s/.lock", settings->data_directory);
+    int lock = open(path, O_RDONLY | O_CLOEXEC);
+    if (lock < 0)
+        return false;
+    bool is_locked = fcntl(lock, F_OFD_GETLK, &whole) == 0 && whole.l_type != F_UNLCK;
+    (void)close(lock);
+    return is_locked;
+}
+
+enum error mount_point_await_last_node(const struct settings *settings, struct failure *failure)
+{
+    enum { WAIT_MS = 10000 }; /* Longer than the hand-over of its partitions. */
+    const struct timespec pause = {.tv_nsec = 5L * 1000 * 1000};
+    int64_t deadline_ms = clock_now_ms() + WAIT_MS;
+    if (settings->mount_point == NULL || !is_data_locked(settings))
+        return ERROR_NONE;
+    while (is_data_locked(settings) || keeper_has_node(settings->mount_point)) {
+        if (clock_now_ms() >= deadline_ms)
+            return failure_because(failure, ERROR_EXISTS,
+                                   "cannot start: %s is in use by another node",
+                                   settings->data_directory);
+        (void)nanosleep(&pause, NULL);
+    }
+    return ERROR_NONE;
 }
 
 static enum error data_check_outside(const struct settings *settings, struct failure *failure)

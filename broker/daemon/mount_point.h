@@ -19,4 +19,8 @@ bool mount_point_lacks_device(const struct settings *settings);
  * one of them. */
 enum error mount_point_check_backup(const struct settings *settings, struct failure *failure);
 
+/* Comes before the checks. A node that is still stopping on the same data answers no request to its
+ * mount, so a check would wait until the mount is dead. EXISTS: that node has not ended in time. */
+enum error mount_point_await_last_node(const struct settings *settings, struct failure *failure);
+
 #endif

@@ -13,7 +13,8 @@ static const struct entry health_lines[] = {
     {"backup ahead", "A partition has lost records that the backup still has. See \"The backup has "
                      "the records\" in topicfs-cluster(7)."},
     {"backup fails, backup behind, backup waits",
-     "The bucket cannot be used, the backup is older than topicfs.backup.age.max.ms, or an empty "
+     "The bucket cannot be used, the controller was not yet restarted with topicfs.backup.url, the "
+     "backup is older than topicfs.backup.age.max.ms, or an empty "
      "cluster has found a backup to restore: see MONITORING in topicfs-backup(7)."},
     {"certificate expires, certificate expired",
      "Put a new one into the listener's keystore; no restart is needed."},

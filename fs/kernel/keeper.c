@@ -426,13 +426,23 @@ static bool ask(const struct question *question, struct answer *ret_answer,
     return answered;
 }
 
-bool keeper_look(const char *path)
+static bool answers_with(const char *path, enum answer_kind kind)
 {
     struct answer answer;
     int files[PARCEL_FILES_MAX];
     struct question question = {.version = KEEPER_VERSION, .only_looks = true};
     (void)snprintf(question.wanted.path, sizeof question.wanted.path, "%s", path);
-    return ask(&question, &answer, files) && answer.kind == ANSWER_KEPT;
+    return ask(&question, &answer, files) && answer.kind == kind;
+}
+
+bool keeper_look(const char *path)
+{
+    return answers_with(path, ANSWER_KEPT);
+}
+
+bool keeper_has_node(const char *path)
+{
+    return answers_with(path, ANSWER_SERVED);
 }
 
 /* The kernel answers this from memory. */

@@ -55,6 +55,8 @@ void keeper_wait(struct keeper *keeper);
 
 /* Whether a mount at the path is being kept: nobody would answer who looks into it. */
 bool keeper_look(const char *path);
+/* Whether the process that has mounted there still counts its node as running. */
+bool keeper_has_node(const char *path);
 
 /* Closes the files of that mount which this process has inherited, except the standard ones. They
  * would never be released, and the node would wait for itself when it ends. */
