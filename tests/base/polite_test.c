@@ -12,7 +12,8 @@
 static atomic_long now_us, offers, taken_us;
 static uint8_t bytes[1 << 20];
 
-/* Instead of libc's, as the next one. */
+/* These two replace the functions of libc, whose parameters have reserved names.
+ * NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name) */
 int clock_gettime(clockid_t clock, struct timespec *now)
 {
     (void)clock;

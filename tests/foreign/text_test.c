@@ -183,9 +183,10 @@ static enum error serve(struct cluster_fixture *f, struct fake_broker *broker, s
     struct script *s = f->context;
     (void)broker;
     if (s->next_errors != NULL &&
-        (call->api->key == API_FETCH || call->api->key == API_LIST_OFFSETS) &&
-        (s->error = *s->next_errors++) == ERROR_NONE)
-        s->next_errors = NULL;
+        (call->api->key == API_FETCH || call->api->key == API_LIST_OFFSETS)) {
+        s->error = *s->next_errors;
+        s->next_errors = s->error == ERROR_NONE ? NULL : s->next_errors + 1;
+    }
     if (call->api->key == API_LIST_OFFSETS)
         offsets_serve(s, call, request, response);
     else if (call->api->key == API_FETCH)
