@@ -109,6 +109,10 @@ static enum error cut_run(struct log_loan *loan, struct log *log)
         if (aside->error != ERROR_NONE && aside->error != ERROR_NOT_FOUND)
             return aside->error;
     }
+    /* Retention has passed the place where the logs part. The leader's new records lie below our
+     * start then, and a log that kept that start would be in sync without them. */
+    if (truncation->offset < log_start_offset(log))
+        return log_reset(log, truncation->offset);
     return log_truncate(log, truncation->offset);
 }
 
@@ -251,6 +255,18 @@ static enum error checkpoint_lower(struct partition *partition, int64_t offset)
     return error;
 }
 
+/* The same for a follower's log start: the next open would raise it over the leader's records. */
+static enum error checkpoint_lower_start(struct partition *partition, int64_t offset)
+{
+    struct log_directory *directory = partition->table->options.directory;
+    const char *topic = partition->topic->directory;
+    if (partition->role != PARTITION_FOLLOWER ||
+        log_directory_start_offset(directory, topic, partition->index) <= offset)
+        return ERROR_NONE;
+    partition->checkpoint_owed = true;
+    return log_directory_set(directory, topic, partition->index, -1, offset, -1);
+}
+
 /* Whether compaction may have used committed records that the leader lacks. It has then removed
  * values that are the newest of their keys again. A crash can lose the cleaned offset, so every
  * sealed segment counts. */
@@ -277,7 +293,9 @@ static enum error cut_find(struct partition_truncation *truncation, int64_t *ret
         return ERROR_LEADER_NOT_AVAILABLE;
     if (may_lack_values(truncation->partition, truncation->offset))
         truncation->offset = log_start_offset(log);
-    *ret_end = log_truncates_to(log, truncation->offset, &truncation->lookup);
+    *ret_end = truncation->offset < log_start_offset(log)
+                   ? truncation->offset
+                   : log_truncates_to(log, truncation->offset, &truncation->lookup);
     return ERROR_NONE;
 }
 
@@ -313,6 +331,8 @@ static void truncation_attempt(struct task *task)
         return;
     if (error == ERROR_NONE)
         error = checkpoint_lower(partition, end);
+    if (error == ERROR_NONE && truncation->kind != &adopt)
+        error = checkpoint_lower_start(partition, truncation->offset);
     if (error == ERROR_NONE && !partition->checkpoint_owed)
         error = aside_prepare(truncation);
     if (error != ERROR_NONE) {

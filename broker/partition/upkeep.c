@@ -12,8 +12,9 @@ enum error partition_note_checkpoint(struct partition *partition)
     if (log == NULL || partition->deleted || partition->cut_met_shortage)
         return ERROR_NONE;
     int64_t synced = partition->cuts_expected > 0 ? -1 : log_recovery_point(log);
+    bool may_go_back = partition->cuts_expected > 0 && partition->role == PARTITION_FOLLOWER;
     return log_directory_set(partition->table->options.directory, partition->topic->directory,
-                             partition->index, synced, log_start_offset(log),
+                             partition->index, synced, may_go_back ? -1 : log_start_offset(log),
                              partition->high_watermark);
 }
 

@@ -200,6 +200,37 @@ static void a_follower_below_the_leaders_start_begins_anew(void **state)
     pair_expect_equal(a, b);
 }
 
+static void a_cut_below_the_log_start_lowers_it_also_across_a_crash(void **state)
+{
+    struct partition_fixture *f = *state;
+    f->config.unclean_election = true;
+    struct partition *a = pair_lead(f, 'a', 1);
+    struct partition *b = pair_follow(f, 'b', 1);
+    pair_append(f, a, 3);
+    (void)pair_replicate(f, a, b);
+    pair_append(f, a, 7);
+    int64_t low;
+    assert_int_equal(settled_delete_records(a, 8, &low), ERROR_NONE);
+    b = pair_lead(f, 'b', 2);
+    pair_append(f, b, 6);
+    a = pair_follow(f, 'a', 2);
+
+    (void)pair_replicate(f, b, a);
+
+    struct partition_position position;
+    assert_int_equal(settled_position(a, &position), ERROR_NONE);
+    assert_int_equal(position.log_start_offset, 3);
+    assert_int_equal(fixture_end(a), 9);
+    simulated_storage_power_off(f->disk);
+    fixture_close(f, false);
+    simulated_storage_crash_losing_all(f->disk);
+    fixture_open(f);
+    a = pair_follow(f, 'a', 2);
+    settled_recover(f->table);
+    assert_int_equal(settled_position(a, &position), ERROR_NONE);
+    assert_int_equal(position.log_start_offset, 3);
+}
+
 /* An answer that would change nothing is refused instead of asked for again and again. */
 static void an_answer_without_sense_is_refused(void **state)
 {
@@ -343,6 +374,7 @@ int main(void)
         TRUNCATION_TEST(what_an_unclean_election_gave_up_is_cut_and_reported),
         TRUNCATION_TEST(a_recovery_point_above_the_cut_is_checkpointed_away),
         TRUNCATION_TEST(a_follower_below_the_leaders_start_begins_anew),
+        TRUNCATION_TEST(a_cut_below_the_log_start_lowers_it_also_across_a_crash),
         TRUNCATION_TEST(an_answer_without_sense_is_refused),
         TRUNCATION_TEST(a_truncation_for_another_epoch_is_fenced),
         TRUNCATION_TEST(a_truncation_survives_any_failing_call),
