@@ -390,7 +390,8 @@ static void flight_arrive(struct flight *flight)
     int64_t left_ms = flight->deadline_ms - executor_monotonic_ms(flight->view->base.executor);
     bool is_away = store->faults.is_away || flight->view->is_cut;
     store_follow_clock(flight->view);
-    if ((store->faults.held != NULL && strstr(flight->object.key, store->faults.held) != NULL) ||
+    if ((store->faults.held != NULL && strstr(flight->object.key, store->faults.held) != NULL &&
+         (!store->faults.holds_only_puts || flight->request->verb == BUCKET_PUT)) ||
         (is_away && left_ms > 0)) {
         flight_wait(flight, RETRY_MS, flight_arrive);
         return;

@@ -34,6 +34,7 @@ struct simulated_store_faults {
     enum error refusal;        /* Every request ends with it at once. */
     /* Requests whose key contains it wait, without a timeout, until it is NULL again. */
     const char *held;
+    bool holds_only_puts;
 };
 
 struct simulated_store_counts {
