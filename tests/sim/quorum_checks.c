@@ -2,6 +2,7 @@
 /* What must hold after every step of the simulated quorum. */
 #include "sim/quorum.h"
 
+#include "replicate/engine/state.h"
 #include "sim/simulated_file.h"
 
 #include <inttypes.h>
@@ -33,6 +34,11 @@ void quorum_check(struct quorum_node *node)
     if (state.commit_index < node->commit_index)
         quorum_fail(world, "node %u takes back what was committed", node->number);
     node->commit_index = state.commit_index;
+    uint64_t change = node->engine->raft.configuration_uncommitted_index;
+    if (!world->forks && change != 0 && change <= (uint64_t)state.commit_index &&
+        change < QUORUM_INDEXES && world->hashes[change] != 0)
+        quorum_fail(world, "node %u takes command %" PRIu64 " for a change of the members",
+                    node->number, change);
     if (state.is_old && node->founder && !node->went_back)
         quorum_fail(world, "node %u takes its disk for an old one", node->number);
     if (state.conflicts && !world->forks)
