@@ -24,3 +24,4 @@ endforeach
 test('refill_test', executable('refill_test', 'refill_test.c', 'restore_scene.c', dependencies: [backup_fixture_dep, page_dep],
     link_args: '-Wl,--wrap=engine_io_turn'), suite: 'unit')
 test('outage_test', executable('outage_test', 'outage_test.c', dependencies: [backup_fixture_dep, page_dep]), suite: 'unit')
+test('round_restore_test', executable('round_restore_test', 'round_restore_test.c', dependencies: backup_fixture_dep), suite: 'unit')

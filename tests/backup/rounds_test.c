@@ -275,38 +275,6 @@ static void test_a_backlog_is_left_to_pieces_and_is_not_called_current(void **st
     assert_int_equal(status_of(node)->troubles[BACKUP_JOB_CHECKPOINTS].code, ERROR_NONE);
 }
 
-static void test_a_topic_that_is_restored_within_a_round_is_not_saved_as_empty(void **state)
-{
-    (void)state;
-    (void)backup_node_topic(node, "orders", 1, "");
-    (void)backup_node_produce(node, "orders", 0, "a");
-    backup_node_configure(node, NULL, "topicfs.backup.piece.ms=10");
-    backup_node_run(node, 60000);
-    assert_int_equal(saved()->tail_count, 0);
-    backup_node_configure(node, NULL, "topicfs.backup.piece.ms=3600000");
-    (void)backup_node_produce(node, "orders", 0, "b");
-    simulated_store_faults(store)->held = "/tails/";
-    simulated_store_faults(store)->holds_only_puts = true;
-    struct rounds_save save = {.done = save_ended};
-    has_ended = false;
-    rounds_save_start(backup_node_enter(node), &save);
-    backup_node_run(node, 100);
-    struct restore_order order = {.topic = "orders", .new_name = "copy", .done = restore_begun};
-    restore_begin(backup_node_enter(node), &order);
-    backup_node_run(node, 2000);
-    assert_has(node->reports, "restore_done");
-    assert_false(has_ended);
-    simulated_store_faults(store)->held = NULL;
-    backup_node_run(node, 5000);
-    assert_true(has_ended);
-    assert_int_equal(save.error, ERROR_NONE);
-    struct backup *backup = backup_node_enter(node);
-    struct uuid id = catalog_topic_find(backup->broker->catalog, slice_of("copy"))->id;
-    assert_string_equal(rounds_newest(backup)->name.text, save.name.text);
-    assert_non_null(checkpoint_row_find(rounds_newest(backup), &id, 0));
-    assert_int_equal(saved_end(&id, 0), 1);
-}
-
 static void test_an_open_transaction_goes_into_tails_whatever_its_size(void **state)
 {
     (void)state;
@@ -596,7 +564,6 @@ static void test_a_tail_that_hangs_ends_its_round_soon(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WITH(rarely, test_a_topic_that_is_restored_within_a_round_is_not_saved_as_empty),
         WITH(only_tails, test_rounds_save_new_records_and_an_idle_node_asks_nothing),
         WITH(rarely, test_a_stop_saves_and_a_start_goes_on_without_opening_logs),
         WITH(rarely, test_pieces_release_tails_and_a_slow_partition_keeps_no_large_one),
