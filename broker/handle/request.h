@@ -37,6 +37,7 @@ struct requester {
     int32_t peer_node_id;   /* Of the node whose connection it is; PEER_CLIENT, PEER_GUEST. */
     /* The mount or another node asks for a user of a mount: `principal` must be allowed it. */
     bool asks_for_user;
+    bool user_is_client;      /* That user came through a listener: wire/user.h. */
     bool retries_are_few;     /* A client that gives up after a few errors: partition/refusals.h. */
     bool earlier_only_denies; /* These two are of secure/certificate_user.h; null: none. */
     struct slice earlier_principal;
@@ -120,7 +121,7 @@ void request_cancel(struct request *request);
 void handle_start(struct request *request);
 bool handle_supports(int16_t api_key);
 
-/* A connection that has sent a ShareFetch is closed: its share sessions end. Inside the monitor. */
+/* A connection is closed: its share sessions and its open file end. Inside the monitor. */
 void handle_disconnect(struct broker *broker, uint64_t connection_id);
 
 /* Answers with CLUSTER_AUTHORIZATION_FAILED and closes a request that only nodes may make, from

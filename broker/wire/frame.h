@@ -19,6 +19,7 @@ struct frame_request {
     int32_t correlation_id; /* To be echoed. */
     struct slice client_id; /* In the frame; may be null; any bytes, escape it in reports. */
     struct slice user;      /* The same; counts when it is a node that asks. */
+    struct slice origin;    /* Where that user is: wire/user.h. Null: at a mount. */
 };
 
 /* Decodes a request header and leaves the reader at the body.

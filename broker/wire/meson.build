@@ -43,6 +43,7 @@ wire_apis = [
     'end_txn',
     'expire_delegation_token',
     'fetch',
+    'files',
     'find_coordinator',
     'group_takeover',
     'hand_over',
