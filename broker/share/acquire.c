@@ -34,6 +34,8 @@ static enum error start_place(struct reading *reading)
         if (error != ERROR_NONE)
             return error;
     }
+    if (found.offset < 0 && !share_partition_knows_end(share))
+        return ERROR_NONE; /* The next high watermark wakes the fetch. */
     window_init(&share->window, found.offset >= 0 ? found.offset : reading->offsets.high_watermark);
     window_touch(&share->window);
     share->first_write = share->window.changed;

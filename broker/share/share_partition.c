@@ -384,10 +384,18 @@ bool share_waiter_has_work(const struct share_waiter *waiter)
     return waiter->share->reads_done >= waiter->number && has_work(waiter->share);
 }
 
+bool share_partition_knows_end(const struct share_partition *share)
+{
+    struct partition_offsets offsets;
+    return partition_offsets(share->partition, &offsets) == ERROR_NONE &&
+           offsets.high_watermark >= partition_epoch_start(share->partition);
+}
+
 bool share_waiter_is_delayed(const struct share_waiter *waiter)
 {
     const struct share_partition *share = waiter->share;
-    return share->reads_done < waiter->number || !is_loaded(share) || has_work(share);
+    return share->reads_done < waiter->number || !is_loaded(share) || has_work(share) ||
+           !share_partition_knows_end(share);
 }
 
 bool share_waiter_take_turn(struct share_waiter *waiter)

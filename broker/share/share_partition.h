@@ -119,7 +119,9 @@ enum error share_waiter_acknowledge(struct share_waiter *waiter, struct share_pa
 
 /* Whether the state is known well enough for this waiter, and a read of the log may be of use. */
 bool share_waiter_has_work(const struct share_waiter *waiter);
-/* Whether the waiter is kept from records only by the state's loading or by another's turn. */
+/* False: the high watermark of this new leader may still be below committed records. */
+bool share_partition_knows_end(const struct share_partition *share);
+/* Whether that, the state's loading or another waiter's turn may keep records from the waiter. */
 bool share_waiter_is_delayed(const struct share_waiter *waiter);
 
 /* False: another waiter comes first, and this one is woken when it is next. */

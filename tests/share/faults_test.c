@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Share fetches after a read error of the log, and after the loss of their stored state. */
+/* Share fetches after a read error, after the loss of their state, and at a new leader. */
 #include "group/group.h"
 #include "group/share/requests.h"
 #include "log/log_state.h"
@@ -89,12 +89,59 @@ static void setting_the_start_offset_repairs_a_lost_state(void **state)
     expect_state(rig, "30");
 }
 
+/* Node 1 begins to lead with offset 30 above its high watermark, as after a kill or an election. */
+static struct partition *lead_without_a_vote(struct share_rig *rig)
+{
+    struct partition_table *table = rig->f->broker.partitions;
+    (void)fill(rig);
+    struct partition *partition = partition_table_find(table, slice_of("orders"), 0);
+    struct partition_config config = *partition_config(partition);
+    struct partition_assignment led = {
+        .leader = 1, .replica_count = 2, .isr_count = 2, .replicas = {1, 2}, .isr = {1, 2}};
+    for (led.leader_epoch = 7; led.leader_epoch <= 8; led.leader_epoch++) {
+        led.partition_epoch = led.leader_epoch;
+        assert_int_equal(
+            partition_table_assign(table, "orders", &rig->topic_id, 0, &config, &led, NULL, NULL),
+            ERROR_NONE);
+        if (led.leader_epoch == 7)
+            fixture_produce_one(rig->f, "orders", 0, 1);
+    }
+    return partition;
+}
+
+/* A mount would conclude from an empty answer that its acknowledgement of 30 is stored. */
+static void a_new_leader_does_not_tell_a_mount_that_a_record_is_gone(void **state)
+{
+    struct share_rig *rig = *state;
+    struct member mount = member_of(rig, "mount", 0);
+    struct partition *partition = lead_without_a_vote(rig);
+    expect(member_fetch(&mount), "0:0-29x1");
+    expect(member_fetch(&mount), "0:COORDINATOR_LOAD_IN_PROGRESS");
+    partition_replica_progress(partition, 2, 0, 31, 31, 0);
+    expect(member_fetch(&mount), "0:30-30x1");
+    expect(member_fetch(&mount), "");
+}
+
+static void a_new_leader_starts_no_group_before_the_end(void **state)
+{
+    struct share_rig *rig = *state;
+    struct member ann = member_of(rig, "ann", 1);
+    struct partition *partition = lead_without_a_vote(rig);
+    rig_initialize(rig, 0, 5, -1);
+    expect(member_fetch(&ann), "");
+    partition_replica_progress(partition, 2, 0, 31, 31, 0);
+    expect(member_fetch(&ann), "");
+    expect_state(rig, "31");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_SHARES(a_failed_read_is_an_error_and_skips_nothing),
         WITH_SHARES(committed_records_that_are_not_visible_yet_are_no_hole),
         WITH_SHARES(setting_the_start_offset_repairs_a_lost_state),
+        WITH_SHARES(a_new_leader_does_not_tell_a_mount_that_a_record_is_gone),
+        WITH_SHARES(a_new_leader_starts_no_group_before_the_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
