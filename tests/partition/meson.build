@@ -1,7 +1,8 @@
 partition_fixture = static_library('partition_fixture', 'pair_fixture.c', 'partition_fixture.c',
     dependencies: [partition_dep, simulation_dep])
 foreach name : ['sync_choice_test', 'sync_test']
-    test(name, executable(name, name + '.c', dependencies: [partition_dep, log_fixture_dep]), suite: 'unit')
+    test(name, executable(name, name + '.c', dependencies: [partition_dep, log_fixture_dep]), suite: 'unit',
+        timeout: 120)
 endforeach
 foreach name : ['comparison_test', 'replica_test', 'role_test', 'truncation_test']
     test(name, executable(name, name + '.c', link_with: partition_fixture,

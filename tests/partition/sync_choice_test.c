@@ -38,6 +38,7 @@ struct model {
     struct sync_choice choice;
     struct sync_load loads[PARTITIONS_MAX];
     uint64_t unflushed[PARTITIONS_MAX];
+    struct sync_bytes record[PARTITIONS_MAX], round[PARTITIONS_MAX];
     double journaled, in_place; /* In the last run. */
 };
 
@@ -48,6 +49,11 @@ static struct model model_of(struct disk disk, int count, int bytes)
                           .flush_bytes = 16 << 20,
                           .now_ms = 1e7,
                           .choice.large_bytes = COMMIT_BYTES};
+}
+
+static int partition_count(const struct model *m)
+{
+    return m->groups[0].count + m->groups[1].count;
 }
 
 static double later(double a, double b)
@@ -77,7 +83,7 @@ static void write_together(struct model *m, const struct sync_bytes *each, bool 
 {
     uint64_t bytes = 0;
     int count = 0;
-    for (int i = 0; i < PARTITIONS_MAX; i++) {
+    for (int i = 0; i < partition_count(m); i++) {
         bytes += each[i].journaled + each[i].in_place + each[i].overhead;
         count += each[i].journaled + each[i].in_place + each[i].overhead > 0;
     }
@@ -86,7 +92,7 @@ static void write_together(struct model *m, const struct sync_bytes *each, bool 
     int64_t begun_ms =
         is_record ? disk_write(m, bytes, 1)
                   : disk_write(m, bytes + COMMIT_BYTES + (uint64_t)count * 4 * KIB, 5 + 2 * count);
-    for (int i = 0; i < m->groups[0].count + m->groups[1].count; i++) {
+    for (int i = 0; i < partition_count(m); i++) {
         sync_choice_note(&m->choice, &m->loads[i], each[i], begun_ms, (int64_t)m->now_ms);
         m->journaled += (double)each[i].journaled;
         m->in_place += (double)each[i].in_place;
@@ -96,10 +102,11 @@ static void write_together(struct model *m, const struct sync_bytes *each, bool 
 
 static void round_run(struct model *m)
 {
-    struct sync_bytes record[PARTITIONS_MAX] = {0}, round[PARTITIONS_MAX] = {0};
+    struct sync_bytes *record = m->record, *round = m->round;
     uint64_t unflushed = 0;
-    for (int i = 0; i < m->groups[0].count + m->groups[1].count; i++) {
+    for (int i = 0; i < partition_count(m); i++) {
         uint64_t bytes = (uint64_t)m->groups[i >= m->groups[0].count].bytes;
+        record[i] = round[i] = (struct sync_bytes){0};
         if (m->way == CHOSEN ? sync_choice_route(&m->choice, &m->loads[i]) : m->way == IN_PLACE)
             round[i] = (struct sync_bytes){.in_place = bytes, .overhead = m->unflushed[i]};
         else
@@ -112,7 +119,7 @@ static void round_run(struct model *m)
     m->now_ms += m->pause_ms;
     if (unflushed < m->flush_bytes && !(m->way == CHOSEN && sync_choice_wants_flush(&m->choice)))
         return;
-    for (int i = 0; i < PARTITIONS_MAX; i++) {
+    for (int i = 0; i < partition_count(m); i++) {
         round[i] = (struct sync_bytes){.overhead = m->unflushed[i]};
         m->unflushed[i] = 0;
     }
