@@ -1,0 +1,45 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=bash
+# The chart puts this file before each script. Values reach a script only as variables and arguments.
+set -euo pipefail
+
+refuse() {
+    echo "$*" >&2
+    exit 1
+}
+
+# Prints the password of user $1. The node's list of passwords has no escapes for its separators.
+password_of() {
+    local password
+    [ -f "/etc/topicfs-logins/$1" ] || refuse "the Secret of logins.existingSecret has no key $1"
+    password=$(< "/etc/topicfs-logins/$1")
+    [[ -n $password && $password != *[,\;[:space:]]* ]] ||
+        refuse "logins.existingSecret: the password of $1 is empty, or has a comma, a semicolon or a blank"
+    printf '%s\n' "$password"
+}
+
+write_client_file() {
+    local password
+    echo "bootstrap.servers=$BOOTSTRAP"
+    echo "security.protocol=$PROTOCOL"
+    if [ -s /etc/topicfs-tls/ca.crt ]; then
+        printf 'ssl.truststore.%s\n' type=PEM location=/etc/topicfs-tls/ca.crt
+    fi
+    if [[ $PROTOCOL == SASL_* ]]; then
+        # The first substitution escapes for JAAS, and the second for the properties file.
+        password=$(password_of "$LOGIN" | sed 's/[\\"]/\\&/g; s/\\/\\\\/g')
+        echo sasl.mechanism=SCRAM-SHA-512
+        echo "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required" \
+            "username=\"$LOGIN\" password=\"$password\";"
+    fi
+} > "$TOPICFS_CLIENT_CONFIG"
+
+# Calls the path $1 of Kubernetes' API with further options of curl. It prints the status, and fills /tmp/answer.
+call_kubernetes() {
+    local host=$KUBERNETES_SERVICE_HOST
+    [[ $host != *:* ]] || host=[$host]
+    echo "Authorization: Bearer $(< /etc/topicfs-account/token)" > /tmp/header
+    curl -sS --noproxy '*' --max-time 10 --retry 5 --retry-connrefused --cacert /etc/topicfs-account/ca.crt \
+        -H @/tmp/header -o /tmp/answer -w '%{http_code}' "${@:2}" "https://$host:$KUBERNETES_SERVICE_PORT/$1?pretty=false"
+    rm /tmp/header
+}

@@ -1,0 +1,63 @@
+{{- /* SPDX-License-Identifier: Apache-2.0 */}}
+{{- /* This is the nodes' server.properties. A change of "topicfs.settings" restarts them. */}}
+
+{{- define "topicfs.settings" -}}
+{{- $listeners := "CLIENTS://:9092,CONTROLLER://:9093" }}
+{{- $protocols := printf "CLIENTS:%s,CONTROLLER:PLAINTEXT" (include "topicfs.protocol" .) }}
+{{- $own := dict "process.roles" "broker,controller" "controller.listener.names" "CONTROLLER" "inter.broker.listener.name" "CLIENTS" }}
+{{- if ne .Values.external.type "None" }}
+  {{- $listeners = print $listeners ",EXTERNAL://:9094" }}
+  {{- $protocols = print $protocols ",EXTERNAL:" (include "topicfs.externalProtocol" .) }}
+{{- end }}
+{{- $_ := set $own "listeners" $listeners }}
+{{- $_ = set $own "listener.security.protocol.map" $protocols }}
+{{- $_ = set $own "log.dirs" "/var/lib/kafka/data" }}
+{{- $_ = set $own "topicfs.token.file" "/etc/topicfs-token/token" }}
+{{- $_ = set $own "topicfs.registry.listener" (ternary "CLIENTS://:8081" "none" .Values.registry.enabled) }}
+{{- if .Values.tls.existingSecret }}
+  {{- $_ = set $own "ssl.keystore.location" "/etc/topicfs-tls" }}
+{{- end }}
+{{- if .Values.external.tlsSecret }}
+  {{- $_ = set $own "listener.name.external.ssl.keystore.location" "/etc/topicfs-external-tls" }}
+{{- end }}
+{{- if and .Values.logins.existingSecret .Values.logins.accessRules }}
+  {{- $_ = set $own "authorizer.class.name" "org.apache.kafka.metadata.authorizer.StandardAuthorizer" }}
+{{- end }}
+{{- if or .Values.prometheus.enabled .Values.prometheus.podMonitor }}
+  {{- $_ = set $own "topicfs.http.listener" ":9644" }}
+{{- end }}
+{{- with .Values.backup }}
+  {{- range $key, $value := dict "url" (empty .existingClaim | ternary .url "/var/lib/topicfs-backup") "s3.region" .region "s3.endpoint" .endpoint }}
+    {{- if $value }}{{ $_ = set $own (print "topicfs.backup." $key) $value }}{{ end }}
+  {{- end }}
+{{- end }}
+
+{{- $reserved := list "node.id" "broker.id" "advertised.listeners" "controller.quorum.voters" "controller.quorum.bootstrap.servers" "topicfs.nodes" "log.dir" "topicfs.http.listener" "topicfs.scram.credentials" }}
+{{- range $key, $value := .Values.settings }}
+  {{- if or (hasKey $own $key) (has $key $reserved) }}
+    {{- fail (printf "settings.%s: the chart sets this key from its other values" $key) }}
+  {{- end }}
+  {{- if not (kindIs "invalid" $value) }}
+    {{- $_ = set $own $key (include "topicfs.text" (list (print "settings." $key) $value)) }}
+  {{- end }}
+{{- end }}
+{{- if .Values.logins.existingSecret }}
+  {{- $_ = set $own "super.users" (list (print "User:" .Values.logins.admin) (get $own "super.users") | compact | join ";") }}
+{{- end }}
+
+{{- range $key, $value := $own }}
+{{ $key }}={{ $value | replace "\\" "\\\\" | replace "\n" "\\n" | replace "\r" "\\r" }}
+{{- end }}
+{{- end }}
+
+{{- /* Only a node with an empty volume needs the founders, so a change of their list restarts nothing. */}}
+{{- $founders := list }}
+{{- range until (min .Values.nodes 3 | int) }}
+  {{- $founders = append $founders (printf "%d@%s-%d.%s:9093" . (include "topicfs.name" $) . (include "topicfs.domain" $)) }}
+{{- end }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  {{- include "topicfs.metadata" (list . "") | nindent 2 }}
+data:
+  {{- dict "server.properties" (printf "controller.quorum.voters=%s%s\n" (join "," $founders) (include "topicfs.settings" .)) | toYaml | nindent 2 }}
