@@ -38,8 +38,7 @@ write_client_file() {
 call_kubernetes() {
     local host=$KUBERNETES_SERVICE_HOST
     [[ $host != *:* ]] || host=[$host]
-    echo "Authorization: Bearer $(< /etc/topicfs-account/token)" > /tmp/header
     curl -sS --noproxy '*' --max-time 10 --retry 5 --retry-connrefused --cacert /etc/topicfs-account/ca.crt \
-        -H @/tmp/header -o /tmp/answer -w '%{http_code}' "${@:2}" "https://$host:$KUBERNETES_SERVICE_PORT/$1?pretty=false"
-    rm /tmp/header
+        -H @- -o /tmp/answer -w '%{http_code}' "${@:2}" "https://$host:$KUBERNETES_SERVICE_PORT/$1?pretty=false" \
+        <<< "Authorization: Bearer $(< /etc/topicfs-account/token)"
 }

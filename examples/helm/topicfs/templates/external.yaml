@@ -37,24 +37,3 @@ spec:
   {{- end }}
 {{- end }}
 {{- end }}
-{{- if include "topicfs.findsBalancer" . }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: Role
-metadata:
-  {{- include "topicfs.metadata" (list . "") | nindent 2 }}
-rules:
-  - apiGroups: [""]
-    resources: [services]
-    verbs: [get]
-    resourceNames:
-      {{- range until (int .Values.nodes) }}
-      - {{ $name }}-{{ . }}-external
-      {{- end }}
----
-apiVersion: rbac.authorization.k8s.io/v1
-kind: RoleBinding
-metadata:
-  {{- include "topicfs.metadata" (list . "") | nindent 2 }}
-{{ include "topicfs.binding" (list . "") }}
-{{- end }}

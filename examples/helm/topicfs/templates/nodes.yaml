@@ -9,14 +9,6 @@
 {{- if .Values.prometheus.enabled }}
 {{- $annotations = merge $annotations (dict "prometheus.io/scrape" "true" "prometheus.io/port" "9644") }}
 {{- end }}
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  {{- include "topicfs.metadata" (list . "") | nindent 2 }}
-  {{- with .Values.serviceAccount.annotations }}
-  annotations: {{ toJson . }}
-  {{- end }}
----
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -67,19 +59,19 @@ spec:
                 labelSelector:
                   matchLabels: {{ $nodes }}
         {{- end }}
-      {{- if include "topicfs.findsBalancer" . }}
       initContainers:
-        - name: balancer
-          {{- include "topicfs.runs" (list . "balancer.sh") | nindent 10 }}
+        - name: addresses
+          {{- include "topicfs.runs" (list . "addresses.sh") | nindent 10 }}
           {{- include "topicfs.restricted" . | nindent 10 }}
           resources: {{ toJson .Values.resources }}
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: NAMESPACE, value: {{ quote .Release.Namespace }}}
+            - {name: FINDS_BALANCER, value: {{ include "topicfs.findsBalancer" . | quote }}}
           volumeMounts:
             - {name: tmp, mountPath: /tmp}
             - {name: account, mountPath: /etc/topicfs-account, readOnly: true}
-      {{- end }}
+            - {name: settings, mountPath: /mnt/shared/config, readOnly: true}
       containers:
         - name: topicfs
           {{- include "topicfs.runs" (list . "node.sh") | nindent 10 }}
@@ -156,9 +148,7 @@ spec:
         {{- with .Values.backup.existingClaim }}
         - {name: backup, persistentVolumeClaim: {claimName: {{ quote . }}}}
         {{- end }}
-        {{- if include "topicfs.findsBalancer" . }}
         {{- include "topicfs.accountVolume" . | nindent 8 }}
-        {{- end }}
         {{- range .Values.extraVolumes }}
         - {{ toJson . }}
         {{- end }}
