@@ -1,6 +1,9 @@
 # The headers of 3.17 (Debian 13) are not pedantic.
 fuse = dependency('fuse3', version: '>=3.14', include_type: 'system')
 fs_sources = files(
+    'door/actions.c',
+    'door/door.c',
+    'door/session.c',
     'formats/bin.c',
     'formats/blob.c',
     'formats/decoded_read.c',
@@ -136,6 +139,7 @@ fs_sources = files(
     'sources/remote.c',
     'sources/replica.c',
     'sources/source.c',
+    'tree/calls.c',
     'tree/errors.c',
     'tree/flock.c',
     'tree/former.c',
@@ -155,6 +159,7 @@ fs_sources = files(
     'tree/restore.c',
     'tree/resume.c',
     'tree/tree.c',
+    'tree/visitors.c',
 )
 fs_library = static_library('topicfs-fs', fs_sources,
     include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, jansson, seccomp, threads])

@@ -5,7 +5,7 @@
 #include "base/assertion.h"
 #include "base/backoff.h"
 #include "client/backend.h"
-#include "handle/security/access.h"
+#include "handle/security/user_origin.h"
 
 enum {
     BACKOFF_MAX_MS = 200,
@@ -242,12 +242,10 @@ static void handler_too_slow(struct timer *timer)
 static void local_init(struct client_request *request)
 {
     struct request *local = &request->attempt.local;
-    bool has_user = !slice_is_null(request->user);
     bool is_from_node = request->is_from_node || is_between_nodes(request);
     request_init(local, request->broker, request->api, request->version);
     local->requester = (struct requester){
-        .principal = has_user ? request->user : slice_of("User:ANONYMOUS"),
-        .asks_for_user = has_user,
+        .principal = slice_of("User:ANONYMOUS"),
         .client_id = slice_of(request->is_from_node ? "topicfs-node" : "topicfs-mount"),
         .client_host = slice_of("/" ACCESS_LOCAL_HOST),
         .listener_host = "localhost",
@@ -255,6 +253,8 @@ static void local_init(struct client_request *request)
         .file_user = request->file_user,
         .peer_node_id = is_from_node ? request->broker->node_id : PEER_CLIENT,
     };
+    if (!slice_is_null(request->user))
+        requester_ask_for_user(&local->requester, request->user);
     local->body = request->body;
     local->done = handler_answered;
 }

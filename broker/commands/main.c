@@ -6,6 +6,7 @@
 #include "commands/backup/command.h"
 #include "commands/backup/files.h"
 #include "commands/diagnose/diagnose.h"
+#include "commands/files/command.h"
 #include "commands/mount/run.h"
 #include "commands/reaper.h"
 #include "commands/recover/recover_command.h"
@@ -36,16 +37,31 @@ static bool is_backup(const char *source)
     return source[0] == '/' || source[0] == '.' || strncmp(source, "s3://", strlen("s3://")) == 0;
 }
 
+enum { OPERAND = 1 };
+
+static const struct option long_options[] = {
+    {"config", required_argument, NULL, 'c'},   {"confirm", required_argument, NULL, 'c'},
+    {"diagnose", required_argument, NULL, 'c'}, {"override", required_argument, NULL, 'c'},
+    {"options", required_argument, NULL, 'o'},  {"property", required_argument, NULL, 'X'},
+    {"help", no_argument, NULL, 'h'},           {0}};
+
+/* A node's mount point may be called "files": then only options of a node follow. */
+static bool files_command_is_meant(int argc, char **argv)
+{
+    if (argc < 3 || strcmp(argv[1], "files") != 0)
+        return false;
+    for (int key;
+         (key = getopt_long(argc - 1, argv + 1, "-:c:o:b:F:X:h", long_options, NULL)) >= 0;) {
+        if (key == OPERAND || strchr("bFXh", key) != NULL)
+            return true;
+    }
+    return optind + 1 < argc; /* An operand follows "--". */
+}
+
 /* `topicfs mount ...` starts no node. But a node's mount point may be called "mount": then only
  * options of a node follow. The value of an option is no operand, whatever it looks like. */
 static enum mount_source mount_source_find(int argc, char **argv)
 {
-    enum { OPERAND = 1 };
-    static const struct option long_options[] = {
-        {"config", required_argument, NULL, 'c'},   {"confirm", required_argument, NULL, 'c'},
-        {"diagnose", required_argument, NULL, 'c'}, {"override", required_argument, NULL, 'c'},
-        {"options", required_argument, NULL, 'o'},  {"property", required_argument, NULL, 'X'},
-        {"help", no_argument, NULL, 'h'},           {0}};
     const char *first = NULL;
     int count = 0;
     bool is_command = false;
@@ -125,6 +141,8 @@ int main(int argc, char **argv)
 {
     struct options options;
     char foreground[] = "-f";
+    if (files_command_is_meant(argc, argv)) /* The reaper would turn a SIGTERM into status 0. */
+        return files_command_run(argc - 1, argv + 1);
     bool is_reaped = reaper_start(argc, argv);
     if (argc > 0 && strcmp(argv[0], REMOTE_COMMAND) == 0)
         return remote_run(argc, argv);

@@ -28,6 +28,7 @@
 #include "daemon/registry_port.h"
 #include "daemon/service_status.h"
 #include "daemon/token_keys.h"
+#include "fs/door/door.h"
 #include "fs/kernel/mount.h"
 #include "fs/kernel/mounter.h"
 #include "fs/kinds/records/notifier.h"
@@ -83,6 +84,7 @@ struct node {
     struct mounter *mounter;   /* NULL: nothing is mounted. */
     struct notifier *notifier; /* NULL: without -o inotify=on. */
     struct mount *mount;
+    struct files_door *files;
     struct http_port *http;
     struct registry_port registry_port;
     bool registry_refusal_is_reported;

@@ -389,7 +389,10 @@ static void reserve_begin(struct node *node)
 
 static void serve(struct node *node)
 {
-    enum error error = node->net_started ? ERROR_NONE : port_serve(node);
+    enum error error = files_door_open(node->control.monitor, &node->core.broker,
+                                       &node->settings->mount_options, &node->files);
+    if (error == ERROR_NONE && !node->net_started)
+        error = port_serve(node);
     if (error == ERROR_NONE)
         error = registry_port_serve(node);
     if (error != ERROR_NONE) {

@@ -66,6 +66,8 @@ static void partitions_wait(uv_timer_t *timer)
     if (idle) {
         mount_free(node->mount); /* Its inodes hold partitions. */
         node->mount = NULL;
+        files_door_free(node->files);
+        node->files = NULL;
         monitor_enter(node->control.monitor);
         /* A start that failed on the way has perhaps not recovered everything. */
         error = core_close(&node->core, node->net_started);
@@ -277,6 +279,7 @@ static void stop_begin(struct node *node)
         notify_service_manager("STOPPING=1");
         report(REPORT_INFO, "node_stopping", "", "node=%d", node->core.broker.node_id);
     }
+    files_door_close(node->files);
     node->mount_is_left = node->mount_is_left || (node->restarts && node->mount != NULL);
     if (node->gives_way || node->restarts)
         mount_leave(node->mount);
@@ -325,6 +328,7 @@ void node_done(struct node *node)
     certificates_done(&node->certificates);
     token_keys_close(&node->token_keys);
     mount_free(node->mount);
+    files_door_free(node->files);
     fetch_sessions_free(node->core.broker.fetch_sessions);
     if (node->engine != NULL)
         engine_free(node->engine);

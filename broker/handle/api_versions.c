@@ -3,6 +3,7 @@
  * finalized. */
 #include "base/assertion.h"
 #include "handle/cluster/feature_table.h"
+#include "handle/cluster/files_request.h"
 #include "handle/handlers.h"
 #include "wire/api_api_versions.h"
 
@@ -40,6 +41,8 @@ static void each_advertised(const struct api_versions_request *body,
                             void (*each)(void *context, const struct api *api), void *context)
 {
     handle_each_supported(each, context);
+    if (slice_equals_text(body->client_software_name, FILES_SOFTWARE_NAME))
+        each(context, api_find(API_FILES));
     if (!slice_equals_text(body->client_software_name, "topicfs"))
         return;
     each(context, api_find(API_TEXT_READ));

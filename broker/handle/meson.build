@@ -17,6 +17,7 @@ handle_library = static_library('handle', files(
     'cluster/describe_quorum.c',
     'cluster/elect_leaders.c',
     'cluster/feature_table.c',
+    'cluster/files_request.c',
     'cluster/list_partition_reassignments.c',
     'cluster/node_address.c',
     'cluster/raft_voters.c',

@@ -5,9 +5,11 @@
 #include "base/assertion.h"
 #include "handle/cluster/backup_request.h"
 #include "handle/cluster/backup_service.h"
+#include "handle/cluster/files_request.h"
 #include "handle/handlers.h"
 #include "handle/security/access.h"
 #include "handle/security/quotas.h"
+#include "handle/share/share_exchange.h"
 #include "handle/share/share_groups.h"
 #include "handle/share/share_state.h"
 #include "handle/topics/catch_up.h"
@@ -25,7 +27,7 @@
 /* Who may ask. */
 enum audience {
     FOR_CLIENTS, /* Everybody; advertised. Of the others a client learns nothing. */
-    FOR_ANYBODY, /* The handshake, `topicfs backup` and `topicfs mount`. */
+    FOR_ANYBODY, /* The handshake, and the commands of topicfs. */
     FOR_GUESTS,  /* Whoever proved the cluster's token. */
     FOR_NODES    /* Members of the cluster. */
 };
@@ -116,6 +118,7 @@ static const struct handler_row rows[] = {
     {API_ADD_RAFT_VOTER, handle_add_raft_voter, FOR_CLIENTS, 0},
     {API_REMOVE_RAFT_VOTER, handle_remove_raft_voter, FOR_CLIENTS, 0},
     {API_BACKUP, handle_backup, FOR_ANYBODY, 0},
+    {API_FILES, handle_files, FOR_ANYBODY, 0},
     {API_TEXT_READ, handle_text_read, FOR_ANYBODY, 0},
     {API_TEXT_STAT, handle_text_stat, FOR_ANYBODY, 0},
     {API_PEER_HELLO, handle_peer_hello, FOR_ANYBODY, 0},
@@ -173,6 +176,14 @@ void handle_each_supported(void (*each)(void *context, const struct api *api), v
         if (rows[i].audience == FOR_CLIENTS)
             each(context, api_find((int16_t)rows[i].key));
     }
+}
+
+void handle_disconnect(struct broker *broker, uint64_t connection_id)
+{
+    if (broker->share_leader != NULL)
+        share_sessions_disconnect(broker->share_leader, connection_id);
+    if (broker->files != NULL)
+        broker->files->disconnect(broker->files, connection_id);
 }
 
 bool handle_admit(struct request *request)

@@ -47,7 +47,7 @@ struct connection {
     struct peer_door *door;              /* From the first PeerHello on; owned. */
     int64_t door_ms;                     /* When that came. */
     bool retries_for_long;               /* It has sent ApiVersions, and is not sarama. */
-    bool has_share_fetched;              /* It may have opened share sessions. */
+    bool has_sessions;                   /* It may have opened share sessions or a file. */
     bool is_of_mount;                    /* It has named itself as `topicfs mount` does. */
     uint32_t requests_max;               /* Under way at a time. */
     struct login *login;  /* Of listeners with SASL; owned. NULL: nobody asks who it is. */

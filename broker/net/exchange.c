@@ -4,8 +4,8 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "handle/security/access.h"
 #include "handle/security/login.h"
+#include "handle/security/user_origin.h"
 #include "net/connection.h"
 #include "net/loop.h"
 #include "net/mute.h"
@@ -114,14 +114,12 @@ static void requester_fill(struct connection *connection, const struct frame_req
                            struct requester *ret_requester)
 {
     int32_t peer_node_id = connection_peer(connection);
-    bool asks_for_user = peer_node_id >= 0 && !slice_is_null(head->user);
     *ret_requester = (struct requester){
-        .principal = asks_for_user ? head->user : principal_of(connection),
-        .earlier_principal = slice_of(asks_for_user ? NULL : connection->earlier_principal),
+        .principal = principal_of(connection),
+        .earlier_principal = slice_of(connection->earlier_principal),
         .earlier_only_denies = connection->earlier_only_denies,
         .client_id = head->client_id,
-        /* To the rules a user of a mount is where the mount is. */
-        .client_host = slice_of(asks_for_user ? "/" ACCESS_LOCAL_HOST : connection->client_host),
+        .client_host = slice_of(connection->client_host),
         .listener_name = connection->listener->name,
         .listener_host = connection->local_host[0] != '\0' ? connection->local_host
                                                            : connection->listener->advertised_host,
@@ -129,9 +127,10 @@ static void requester_fill(struct connection *connection, const struct frame_req
         .connection_id = connection->id,
         .nodes_only = connection->listener->nodes_only || connection->is_node,
         .peer_node_id = peer_node_id,
-        .asks_for_user = asks_for_user,
         .retries_are_few = peer_node_id == PEER_CLIENT && !connection->retries_for_long,
     };
+    if (peer_node_id >= 0 && !slice_is_null(head->user))
+        requester_ask_for(ret_requester, head->user, head->origin);
 }
 
 /* sarama retries a batch three times. It gives its name here, or sends no ApiVersions at all. */
@@ -252,8 +251,8 @@ void exchange_start(struct exchange *exchange)
     ASSERT(exchange->state == EXCHANGE_WAITING);
     exchange->state = EXCHANGE_STARTED;
     exchange->connection->holds++;
-    if (exchange->request.api->key == API_SHARE_FETCH)
-        exchange->connection->has_share_fetched = true;
+    if (exchange->request.api->key == API_SHARE_FETCH || exchange->request.api->key == API_FILES)
+        exchange->connection->has_sessions = true;
     exchange->loop->net->handler.start(&exchange->request);
     if (exchange->is_cancelled)
         request_cancel(&exchange->request);
@@ -303,7 +302,7 @@ void exchange_free(struct exchange *exchange)
 void exchanges_disconnect(const struct connection *connection)
 {
     struct net *net = connection->loop->net;
-    if (!connection->has_share_fetched || net->handler.disconnect == NULL)
+    if (!connection->has_sessions || net->handler.disconnect == NULL)
         return;
     monitor_enter(net->monitor);
     net->handler.disconnect(net->broker, connection->id);

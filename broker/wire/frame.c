@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "wire/header.h"
+#include "wire/user.h"
 
 enum error frame_request_decode(struct reader *reader, struct frame_request *ret_request)
 {
@@ -31,6 +32,7 @@ enum error frame_request_decode(struct reader *reader, struct frame_request *ret
         .correlation_id = header.correlation_id,
         .client_id = header.client_id,
         .user = header.user,
+        .origin = header.origin,
     };
     return ERROR_NONE;
 }
@@ -74,12 +76,14 @@ enum error frame_request_encode_for(struct slice user, const struct api *api, in
 {
     struct writer writer;
     writer_init_frame(&writer);
+    struct slice principal = user_part_take(&user);
     struct request_header header = {
         .request_api_key = (int16_t)api->key,
         .request_api_version = version,
         .correlation_id = correlation_id,
         .client_id = client_id,
-        .user = user,
+        .user = principal,
+        .origin = user,
     };
     request_header_encode(&writer, api_request_header_version(api, version), &header);
     api->request.encode(&writer, version, request);

@@ -5,7 +5,7 @@
 static struct request_origin origin_of(fuse_req_t request)
 {
     const struct fuse_ctx *caller = fuse_req_ctx(request);
-    return (struct request_origin){caller->uid, caller->gid, caller->pid};
+    return (struct request_origin){caller->uid, caller->gid, caller->pid, NULL};
 }
 
 /* Notifications fail only when the kernel has forgotten the file, or the mount has gone. */

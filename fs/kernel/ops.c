@@ -13,7 +13,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-enum { NAME_BYTES_MAX = 255, READDIR_BYTES_MAX = 1 << 20 };
+enum { READDIR_BYTES_MAX = 1 << 20 };
 
 void ops_refuse(fuse_req_t request, fuse_ino_t number, const char *verb, const char *name,
                 enum error error, const char *reason)
@@ -138,27 +138,11 @@ static bool reply_entry(struct op *op)
     return taken;
 }
 
-/* An op on `name` in a directory; NULL when it was answered already. `verb` NULL: a failure is no
- * event. */
 static struct node_op *name_op(fuse_req_t request, fuse_ino_t parent, const char *name,
                                const char *verb, bool (*reply)(struct op *op))
 {
     struct tree *tree = tree_of(request);
-    size_t size = strlen(name);
-    if (size > NAME_BYTES_MAX) {
-        ops_refuse(request, parent, "lookup", NULL, ERROR_NAME_TOO_LONG, LONG_NAME_REASON);
-        return NULL;
-    }
-    if (verb != NULL && tree->options.read_only) {
-        ops_refuse(request, parent, verb, name, ERROR_READ_ONLY, read_only_reason(&tree->options));
-        return NULL;
-    }
-    struct node_op *op = node_op_new(tree, request, inode_of(tree, parent), verb, reply);
-    if (op == NULL)
-        return NULL;
-    memcpy(op->name, name, size + 1);
-    op->op.name = op->name;
-    return op;
+    return call_on_name(tree, request, inode_of(tree, parent), name, verb, reply);
 }
 
 static void ops_lookup(fuse_req_t request, fuse_ino_t parent, const char *name)
@@ -210,7 +194,7 @@ static void ops_rename(fuse_req_t request, fuse_ino_t parent, const char *name,
     bool exchanges = (flags & ~(unsigned)RENAME_NOREPLACE) != 0;
     if (inode_of(tree, parent)->class->move == NULL || exchanges ||
         strlen(new_name) > NAME_BYTES_MAX) {
-        ops_refuse_rename(request, parent, name);
+        call_refuse_move(tree, request, inode_of(tree, parent), name);
         return;
     }
     struct node_op *op = name_op(request, parent, name, "rename", reply_removed);

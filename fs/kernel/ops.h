@@ -5,6 +5,7 @@
 #define FS_OPS_H
 
 #include "fs/kernel/fuse.h"
+#include "fs/tree/calls.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/tree.h"
 
@@ -16,8 +17,6 @@
  * again, since the answer is valid for no time at all; what is left to see it is sendfile(2) and
  * splice(2), which stop at the size that the kernel knows, or before where a read ends. */
 #define OPS_SIZE_UNKNOWN (1 << 26)
-
-#define LONG_NAME_REASON "a name has at most 255 bytes, a topic's 249"
 
 /* Sets every operation this room answers. What is left NULL: lseek, locks,
  * copy_file_range (the kernel's own answers are right for these files). */
@@ -48,8 +47,6 @@ static inline int ops_reply_error(fuse_req_t request, enum error error)
 /* Refuses at once and keeps the reason for .errors. `name` may be NULL. */
 void ops_refuse(fuse_req_t request, fuse_ino_t number, const char *verb, const char *name,
                 enum error error, const char *reason);
-/* Says why things keep their names here. */
-void ops_refuse_rename(fuse_req_t request, fuse_ino_t parent, const char *name);
 
 /* Takes references of an inode back, from inside the monitor or from outside; and one that the
  * kernel was to be given, and did not want. */

@@ -67,37 +67,6 @@ static bool reply_stat(struct op *op)
                            attribute_seconds(op->tree, &node->found_stat)) == 0;
 }
 
-/* A small file is as large as its text, for callers that may read it. */
-static bool is_sized_by_text(const struct inode *inode)
-{
-    return inode->class->render != NULL && inode->class->size == NULL;
-}
-
-/* A read-only `topicfs mount` says 0, as scripts expect: `ls -l` must not wait for leaders. */
-static bool tells_text_sizes(const struct node_op *op)
-{
-    const struct tree *tree = op->op.tree;
-    return !tree->options.only_looks || tree->options.counts_sizes ||
-           size_need_of(op->program) == SIZE_TRUSTED;
-}
-
-static void stat_start(struct node_op *op)
-{
-    struct tree *tree = op->op.tree;
-    struct inode *inode = op->op.inode;
-    op->op.verb = NULL; /* A failed stat(2) is no event, also after a truncate(2). */
-    if (inode_ops_of(inode)->getattr != NULL) {
-        inode_ops_of(inode)->getattr(op);
-        return;
-    }
-    guard_stat(tree, op->op.caller, inode, &op->found_stat);
-    if (is_sized_by_text(inode) && tells_text_sizes(op) &&
-        guard_allows(tree, op->op.caller, inode, NEED_READ))
-        inode->class->render(op);
-    else
-        node_op_done(op, ERROR_NONE);
-}
-
 /* An op that is answered with the attributes. NULL: it was answered already. */
 static struct node_op *stat_op_new(fuse_req_t request, struct inode *inode,
                                    struct fuse_file_info *info, const char *verb)
@@ -117,7 +86,8 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
     struct inode *inode = inode_of(tree, number);
     const struct inode_ops *ops = inode_ops_of(inode);
     struct stat stat;
-    if (is_sized_by_text(inode) && size_as_opened(tree, inode, fuse_req_ctx(request)->pid, &stat)) {
+    if (inode_is_sized_by_text(inode) &&
+        size_as_opened(tree, inode, fuse_req_ctx(request)->pid, &stat)) {
         (void)fuse_reply_attr(request, &stat, 0);
         return;
     }
@@ -125,7 +95,7 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
     monitor_enter(tree->monitor);
     bool alive = inode_alive(tree, inode);
     bool is_seen = guard_allows(tree, caller, inode, NEED_SEE);
-    bool must_wait = alive && (is_sized_by_text(inode) ||
+    bool must_wait = alive && (inode_is_sized_by_text(inode) ||
                                (ops->must_wait != NULL && ops->must_wait(tree, inode)));
     bool is_open = inode->open_files > 0;
     if (alive && !must_wait)
@@ -139,7 +109,7 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
         if (!tree_can(tree)->has_exact_sizes) /* A size of 0 misleads some programs. */
             size_caller_describe(op->thread, fuse_req_ctx(request)->uid,
                                  is_open && !tree->options.counts_sizes, op->program);
-        node_op_run(op, NEED_SEE, stat_start);
+        node_op_run(op, NEED_SEE, call_stat);
     } else if (!alive || !is_seen) {
         (void)fuse_reply_err(request, alive ? ENOENT : ESTALE);
     } else {
@@ -220,7 +190,7 @@ static void ops_setattr(fuse_req_t request, fuse_ino_t number, struct stat *want
     if (op == NULL)
         return;
     op->number = (uint64_t)wanted->st_size;
-    op->truncated = stat_start;
+    op->truncated = call_stat;
     node_op_run(op, NEED_WRITE, inode->class->file->truncate);
 }
 

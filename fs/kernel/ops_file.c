@@ -80,51 +80,6 @@ static bool reply_open(struct op *op)
     return taken;
 }
 
-/* True: the caller may not open it this way, and the op is complete. */
-static bool open_forbidden(struct node_op *op, const struct inode *inode)
-{
-    char reason[GUARD_REASON_BYTES];
-    enum error error = ERROR_NONE;
-    int access = op->flags & O_ACCMODE;
-    if (access != O_WRONLY)
-        error = guard_check(op->op.tree, op->op.caller, inode, NEED_READ, reason);
-    if (error == ERROR_NONE && (access != O_RDONLY || (op->flags & O_TRUNC)))
-        error = guard_check(op->op.tree, op->op.caller, inode, NEED_WRITE, reason);
-    if (error != ERROR_NONE)
-        op_complete(&op->op, error, reason);
-    return error != ERROR_NONE;
-}
-
-static bool open_changes(const struct node_op *op, const struct inode *inode)
-{
-    const struct file_ops *ops = inode->class->file;
-    return node_op_opens_to_change(op) || (ops != NULL && ops->changes_by_reading);
-}
-
-static void open_start(struct node_op *op);
-
-/* Opens `inode` on behalf of the op, which completes. Inside the monitor. */
-static void open_inode(struct node_op *op, struct inode *inode)
-{
-    if (open_forbidden(op, inode))
-        return;
-    if (inode->class->file == NULL)
-        node_op_done(op, ERROR_INVALID_REQUEST);
-    else if (node_op_opens_to_change(op) && op->op.tree->options.read_only)
-        node_op_done(op, ERROR_READ_ONLY);
-    else if (inode->class->file->changes_by_reading && op->op.tree->options.only_looks)
-        node_op_fail(op, ERROR_READ_ONLY, "%s", read_only_reason(&op->op.tree->options));
-    else if (open_changes(op, inode) && late_holds_open(&op->op, inode))
-        node_op_again(op, LATE_LOOK_MS, open_start);
-    else
-        inode->class->file->open(op, inode);
-}
-
-static void open_start(struct node_op *op)
-{
-    open_inode(op, op->found != NULL ? op->found : op->op.inode);
-}
-
 static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
 {
     struct tree *tree = tree_of(request);
@@ -148,9 +103,9 @@ static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
     op->uid = caller->uid;
     op->thread = caller->pid;
     restore_note_open(inode);
-    if (open_changes(op, inode))
+    if (call_open_changes(op, inode))
         closes_await(tree, inode);
-    node_op_run(op, NEED_SEE, open_start);
+    node_op_run(op, NEED_SEE, call_open);
 }
 
 /* ---- creating: make, then open, one answer ---- */
@@ -203,7 +158,7 @@ static void ops_create(fuse_req_t request, fuse_ino_t parent, const char *name, 
     op->uid = fuse_req_ctx(request)->uid;
     op->thread = fuse_req_ctx(request)->pid;
     op->by_maker = restore_is_by_maker(directory, fuse_req_ctx(request)->pid);
-    op->opens = open_inode;
+    op->opens = call_open_inode;
     closes_await(tree, directory);
     ops_run(op, directory->class->make_file);
 }

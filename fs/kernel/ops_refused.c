@@ -3,18 +3,6 @@
  * "Function not implemented". */
 #include "fs/kernel/ops.h"
 
-void ops_refuse_rename(fuse_req_t request, fuse_ino_t parent, const char *name)
-{
-    bool is_partition = inode_of(tree_of(request), parent)->class->scope == SCOPE_TOPIC;
-    ops_refuse(
-        request, parent, "rename", name, ERROR_NOT_PERMITTED,
-        is_partition
-            ? "partitions are not rotated: retention removes old records, echo MILLISECONDS "
-              "> .config/retention.ms; have the program append without rotating (Python: "
-              "FileHandler), and leave the file out of logrotate"
-            : "topics and groups keep their names: make a new topic, and cat the records into it");
-}
-
 static void ops_link(fuse_req_t request, fuse_ino_t number, fuse_ino_t new_parent,
                      const char *new_name)
 {

@@ -109,3 +109,15 @@ const struct guard_row guard_rows[] = {
     {"own-errors", {FREE, FREE, FREE, ON(CLUSTER, ALTER), FREE}},
     {NULL, {FREE}},
 };
+
+/* Every user of the machine may read these. Kafka's requests do not tell them to every client. */
+const struct guard_row visitor_rows[] = {
+    {"health", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
+    {"broker-disk", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
+    {"broker-state", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
+    {"broker-uptime", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
+    {"node-version", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
+    {"cluster-token", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
+    {"cluster-version", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
+    {NULL, {FREE}},
+};

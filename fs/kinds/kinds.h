@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The kinds of file together: their table, and the life of the state that they share. fs/kernel/
- * includes nothing else of fs/kinds/.
+ * and fs/door/ include nothing else of fs/kinds/.
  *
  *   kinds_init -> [kinds_resume] -> kinds_start -> ... -> kinds_stop -> [kinds_finish]
  *              -> kinds_close -> kinds_done */
@@ -15,6 +15,7 @@ struct notifier;
 extern const struct file_ops *const file_kinds[];
 
 extern const struct guard_row guard_rows[];     /* fs/kinds/guard_rows.c */
+extern const struct guard_row visitor_rows[];   /* The same file. */
 extern const struct client_name client_names[]; /* fs/kinds/client_names.c */
 
 /* tree_init, with the root directory and the kinds' shared state. Inside the monitor. */

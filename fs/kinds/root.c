@@ -63,7 +63,7 @@ const struct fixed_entry *root_entries(void)
 static struct inode *own_errors(struct node_op *op)
 {
     struct inode_key key = {
-        &own_errors_class, op->op.inode, NULL, -1, slice_of(op->op.caller->name), op->name};
+        &own_errors_class, op->op.inode, NULL, -1, principal_user(op->op.caller), op->name};
     return inode_get(&op->op.tree->inodes, &key);
 }
 

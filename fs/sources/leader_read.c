@@ -209,7 +209,7 @@ static struct fetch *fetch_make(const struct source_read *read, struct source_po
     const struct source *source = read->cursor->source;
     const struct fetch_protocol *protocol = source->ops->protocol;
     struct tree *tree = read->tree;
-    struct slice user = read->caller == NULL ? SLICE_NULL : slice_of(read->caller->name);
+    struct slice user = principal_user(read->caller);
     struct fetch *fetch = fetch_new(read->cursor);
     if (fetch == NULL || client_request_init(&fetch->request, tree->broker, user, protocol->api_key,
                                              protocol->version) != ERROR_NONE) {

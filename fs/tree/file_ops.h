@@ -73,6 +73,9 @@ struct file_ops {
     void (*abandon)(struct tree *tree, struct open_file *file);
     /* Follows the last close(2), which does not wait for it. */
     void (*release)(struct tree *tree, struct open_file *file);
+    /* In place of `flush` and `release`, for a writer that says when it has written everything:
+     * stores the rest, and fails if anything stays unfinished. NULL: `fsync` does that. */
+    void (*conclude)(struct tree *tree, struct fuse_req *request, struct open_file *file);
     /* Sets user.kafka.key; a null key removes it. setxattr(2) names no open file. */
     void (*set_key)(struct tree *tree, struct fuse_req *request, struct inode *inode,
                     struct slice key);

@@ -5,9 +5,10 @@
 #include "base/memory.h"
 #include "fs/formats/name.h"
 #include "fs/tree/tree.h"
+#include "fs/tree/visitors.h"
 #include "handle/broker.h"
-#include "handle/security/access.h"
 #include "handle/security/audit.h"
+#include "handle/security/user_origin.h"
 #include "secure/acl_line.h"
 
 #include <errno.h>
@@ -24,7 +25,7 @@ struct principal *guard_user(struct tree *tree, struct fuse_req *request)
     struct request_origin caller = tree->kernel->origin(request);
     struct principals *principals = tree->guard.principals;
     if (principals == NULL)
-        return NULL;
+        return caller.visitor;
     if (principals_have_groups(principals)) {
         groups[count++] = caller.gid;
         int more = tree->kernel->groups(request, GROUPS_MAX, groups + 1);
@@ -36,16 +37,32 @@ struct principal *guard_user(struct tree *tree, struct fuse_req *request)
 
 struct principal *guard_caller(struct tree *tree, struct fuse_req *request)
 {
-    uid_t uid = tree->kernel->origin(request).uid;
-    bool is_free = !tree->options.root_squash && (uid == 0 || uid == tree->uid);
+    struct request_origin origin = tree->kernel->origin(request);
+    if (origin.visitor != NULL)
+        return origin.visitor;
+    bool is_free = !tree->options.root_squash && (origin.uid == 0 || origin.uid == tree->uid);
     return !tree->guard.holds || is_free ? NULL : guard_user(tree, request);
+}
+
+struct principal *guard_user_of(struct tree *tree, const struct inode *inode)
+{
+    return tree->guard.visitors != NULL ? visitors_find(tree->guard.visitors, inode_name(inode))
+                                        : principals_named(tree->guard.principals, inode->name);
+}
+
+struct slice guard_host(const struct principal *user)
+{
+    struct requester requester = {0};
+    requester_ask_for_user(&requester, principal_user(user));
+    struct slice host = requester.client_host; /* "/10.0.0.7" */
+    return host.size == 0 ? host : slice_from(host.data + 1, host.size - 1);
 }
 
 /* ---- what ---- */
 
 const struct guard_row *guard_row_of(const struct guard_row *rows, const struct inode *inode)
 {
-    for (; inode != NULL; inode = inode->parent)
+    for (; inode != NULL && rows != NULL; inode = inode->parent)
         for (const struct guard_row *row = rows; row->class_name != NULL; row++)
             if (strcmp(row->class_name, inode->class->name) == 0)
                 return row;
@@ -71,7 +88,7 @@ static bool is_met(struct tree *tree, const struct principal *caller, const stru
                    const struct guard_demand *demand)
 {
     struct slice name = name_around(inode, demand->resource);
-    return !slice_is_null(name) && access_allows_user(tree->broker, slice_of(caller->name),
+    return !slice_is_null(name) && access_allows_user(tree->broker, principal_user(caller),
                                                       demand->operation, demand->resource, name);
 }
 
@@ -80,11 +97,13 @@ static const struct guard_demand *demand_unmet(struct tree *tree, const struct p
                                                const struct inode *inode, enum need need)
 {
     static const struct guard_demand everything = {ACL_CLUSTER, ACL_ALL};
-    const struct guard_row *row = guard_row_of(tree->guard.rows, inode);
+    const struct guard_row *row = guard_row_of(tree->guard.stricter_rows, inode);
+    if (row == NULL)
+        row = guard_row_of(tree->guard.rows, inode);
     if (row == NULL) /* The root has one. */
         return &everything;
     if (inode->class->allows != NULL &&
-        inode->class->allows(tree, slice_of(caller->name), inode, (int)need))
+        inode->class->allows(tree, principal_user(caller), inode, (int)need))
         return NULL;
     for (int i = 0; i < GUARD_DEMANDS_MAX; i++) {
         const struct guard_demand *demand = &row->demands[need][i];
@@ -103,13 +122,13 @@ bool guard_allows(struct tree *tree, const struct principal *caller, const struc
 bool guard_sees_topic(struct tree *tree, const struct principal *caller,
                       const struct catalog_topic *topic)
 {
-    return caller == NULL || access_allows_user(tree->broker, slice_of(caller->name), ACL_DESCRIBE,
+    return caller == NULL || access_allows_user(tree->broker, principal_user(caller), ACL_DESCRIBE,
                                                 ACL_TOPIC, slice_of(topic->name));
 }
 
 bool guard_sees_cluster(struct tree *tree, const struct principal *caller)
 {
-    return caller == NULL || access_allows_user(tree->broker, slice_of(caller->name), ACL_DESCRIBE,
+    return caller == NULL || access_allows_user(tree->broker, principal_user(caller), ACL_DESCRIBE,
                                                 ACL_CLUSTER, SLICE_NULL);
 }
 
@@ -170,9 +189,9 @@ static void explain(struct tree *tree, const struct principal *caller,
     struct acl_rule rule = {ACL_ALLOW, demand->operation, slice_of("*"), slice_of(caller->name)};
     int size = -1;
     bool may_know = name.size > 0 && (guard_sees_cluster(tree, caller) ||
-                                      access_allows_user(tree->broker, rule.principal, ACL_DESCRIBE,
-                                                         demand->resource, name));
-    if (may_know && access_denies_user(tree->broker, rule.principal, demand->operation,
+                                      access_allows_user(tree->broker, principal_user(caller),
+                                                         ACL_DESCRIBE, demand->resource, name));
+    if (may_know && access_denies_user(tree->broker, principal_user(caller), demand->operation,
                                        demand->resource, name)) {
         (void)snprintf(ret_reason, GUARD_REASON_BYTES,
                        "a DENY rule forbids %s to %s, whatever other rules allow; the owner of the "
@@ -184,8 +203,9 @@ static void explain(struct tree *tree, const struct principal *caller,
         acl_line_format(&pattern, &rule, ACL_LINE_QUOTED, &line);
     if (line.size > 0 && !line.failed)
         size = snprintf(ret_reason, GUARD_REASON_BYTES,
-                        "no access rule allows it to %s; this one does%s: echo '%s' > .acls",
-                        caller->name, may_know ? "" : ", unless a DENY rule applies", line.bytes);
+                        "no access rule allows it to %s; this one does%s: echo '%s' %s .acls",
+                        caller->name, may_know ? "" : ", unless a DENY rule applies", line.bytes,
+                        tree->guard.visitors != NULL ? "| topicfs files write" : ">");
     text_done(&line);
     if (size < 0 || size >= GUARD_REASON_BYTES) /* Half a command would be no help. */
         (void)snprintf(ret_reason, GUARD_REASON_BYTES, "no access rule allows it to %s",
@@ -287,7 +307,8 @@ void guard_note(struct tree *tree, struct principal *caller, const char *verb, c
                 enum error error, const char *reason)
 {
     int64_t now_ms = executor_wall_clock_ms(tree_executor(tree));
-    errors_add(&tree->errors, now_ms, verb, path, error, reason);
+    if (tree->guard.visitors == NULL) /* The door has no owner who could read that list. */
+        errors_add(&tree->errors, now_ms, verb, path, error, reason);
     if (tree_can(tree)->failure_report != NULL)
         tree_can(tree)->failure_report(verb, path, error, reason);
     if (caller == NULL)
@@ -297,11 +318,26 @@ void guard_note(struct tree *tree, struct principal *caller, const char *verb, c
     errors_add(&caller->errors, now_ms, verb, path, error, reason);
     if (error_to_errno(error) == EACCES)
         audit_tell(tree->broker, &(struct audit_event){.principal = slice_of(caller->name),
-                                                       .host = slice_of(ACCESS_LOCAL_HOST),
+                                                       .host = guard_host(caller),
                                                        .operation = verb,
                                                        .resource_type = "FILE",
                                                        .resource = slice_of(path),
                                                        .outcome = error});
+}
+
+void guard_audit(const struct op *op, const char *resource_type, struct slice resource,
+                 struct slice change, enum error outcome)
+{
+    const struct audit_event event = {
+        .principal = op->user == NULL ? SLICE_NULL : slice_of(op->user->name),
+        .host = guard_host(op->user),
+        .operation = "write",
+        .resource_type = resource_type,
+        .resource = resource,
+        .change = change,
+        .outcome = outcome,
+    };
+    audit_tell(op->tree->broker, &event);
 }
 
 /* ---- attributes ---- */

@@ -13,8 +13,8 @@
  * is made or removed.
  *
  * Without an authorizer, and for the mount's owner (but with -o root_squash), the caller is NULL
- * and may do everything. The audit names him all the same: guard_user. Inside the monitor, except
- * where said. */
+ * and may do everything. The audit names him all the same: guard_user. A visitor (visitors.h) is
+ * never NULL. Inside the monitor, except where said. */
 #ifndef FS_ACCESS_GUARD_H
 #define FS_ACCESS_GUARD_H
 
@@ -33,8 +33,11 @@ struct tree;
 /* Of a tree. */
 struct guard {
     const struct guard_row *rows; /* Ended by a NULL name. */
+    /* These take the place of `rows` for their own classes. May be NULL. */
+    const struct guard_row *stricter_rows;
     struct principals *principals;
-    bool holds; /* There is an authorizer. */
+    struct visitors *visitors; /* The door's tree has these in place of principals. */
+    bool holds;                /* There is an authorizer. */
     struct catalog_watcher watcher;
     struct timer timer; /* Readers that wait are looked at after a change of the rules. */
 };
@@ -58,6 +61,12 @@ struct principal *guard_caller(struct tree *tree, struct fuse_req *request);
 
 /* The same for the audit: also him who may do everything. NULL only where users are not known. */
 struct principal *guard_user(struct tree *tree, struct fuse_req *request);
+
+/* The user whose principal_user is the inode's name. */
+struct principal *guard_user_of(struct tree *tree, const struct inode *inode);
+
+/* The user's address as access rules have it. Accepts NULL. */
+struct slice guard_host(const struct principal *user);
 
 bool guard_allows(struct tree *tree, const struct principal *caller, const struct inode *inode,
                   enum need need);
@@ -102,6 +111,10 @@ void guard_stat(struct tree *tree, const struct principal *caller, struct inode 
 /* Keeps a failure for `.errors`: for the owner, and for the caller in his own. */
 void guard_note(struct tree *tree, struct principal *caller, const char *verb, const char *path,
                 enum error error, const char *reason);
+
+/* Tells the audit of a change that an op has made without a handler, which would do that itself. */
+void guard_audit(const struct op *op, const char *resource_type, struct slice resource,
+                 struct slice change, enum error outcome);
 
 /* ---- the table ---- */
 

@@ -92,6 +92,8 @@ static const char *lookup_verb(const struct op *op)
 static void op_note(struct op *op, const char *reason)
 {
     const char *verb = op->verb != NULL ? op->verb : lookup_verb(op);
+    if (verb == NULL && op->error != ERROR_NOT_FOUND) /* A hidden name must look absent. */
+        reply_reason(op->tree, op->fuse, reason);
     if (verb == NULL || op->error == ERROR_INTERRUPTED)
         return;
     struct tree *tree = op->tree;
@@ -107,6 +109,7 @@ static void op_note(struct op *op, const char *reason)
     const char *text = reason != NULL ? reason : error_text(op->error);
     shared->error = memory_copy_text(text, strlen(text));
     shared->error_of = op->caller;
+    reply_reason(tree, op->fuse, text);
 }
 
 /* What took long for other reasons than the operation (who was interrupted) counts too. */
@@ -192,7 +195,7 @@ void op_answer(struct op *op)
     inode_unref(&op->tree->inodes, op->inode, 1);
     if (!(atomic_fetch_or(&op->state, OP_COMPLETE) & OP_LEFT))
         return;
-    if (op->replies_outside) {
+    if (op->replies_outside && !op->tree->kernel->replies_inside) {
         atomic_fetch_add(&op->tree->replies_deferred, 1);
         op->replying.run = reply_deferred;
         monitor_defer(op->tree->monitor, &op->replying);
@@ -236,7 +239,8 @@ void op_settle(struct op *op)
 {
     /* The interrupt is registered outside the monitor (libfuse calls op_interrupted with its own
      * lock held) and only when there is something to wait for. */
-    if (!(atomic_load(&op->state) & OP_COMPLETE) && op->fuse != NULL)
+    if (!(atomic_load(&op->state) & OP_COMPLETE) && op->fuse != NULL &&
+        op->tree->kernel->on_interrupt != NULL)
         op->tree->kernel->on_interrupt(op->fuse, op_interrupted, op->tree);
     if (atomic_fetch_or(&op->state, OP_LEFT) & OP_COMPLETE) {
         (void)op->reply(op);

@@ -23,13 +23,16 @@
 struct principal {
     struct list link;
     struct error_list errors; /* What failed for this user, for `.errors`. Inside the monitor. */
+    size_t origin_size;       /* A visitor has so many more bytes behind its name: wire/user.h. */
     char name[];              /* "User:ann" */
 };
 
 /* As struct client_request names a user. NULL, who may do everything, gives the null slice. */
 static inline struct slice principal_user(const struct principal *principal)
 {
-    return principal == NULL ? SLICE_NULL : slice_of(principal->name);
+    return principal == NULL
+               ? SLICE_NULL
+               : slice_from(principal->name, strlen(principal->name) + principal->origin_size);
 }
 
 struct principals;

@@ -147,6 +147,7 @@ void reply_refusal(struct tree *tree, struct fuse_req *request, const struct ino
     if (name != NULL)
         (void)snprintf(path + size, sizeof path - size, "%s%s", size > 0 ? "/" : "", name);
     guard_note(tree, caller, verb, path, error, reason);
+    reply_reason(tree, request, reason != NULL ? reason : error_text(error));
     monitor_leave(tree->monitor);
     (void)reply_error(tree, request, error);
 }

@@ -73,8 +73,9 @@ struct tree {
     struct block_pool blocks; /* Any thread. */
     int64_t started_ms;       /* Wall clock. */
     struct catalog_watcher topics_watcher;
-    int64_t topics_changed_ms; /* When a name came to the root or went; wall clock. */
-    bool closing;              /* Operations that still wait end at once. */
+    int64_t topics_changed_ms;  /* When a name came to the root or went; wall clock. */
+    bool closing;               /* Operations that still wait end at once. */
+    uint32_t first_transaction; /* The trees of one node must not share transactional ids. */
     uid_t uid;
     gid_t gid;
 };
@@ -123,6 +124,14 @@ static inline bool reply_data(const struct tree *tree, struct fuse_req *request,
                               size_t size)
 {
     return tree->kernel->reply_data(request, bytes, size) == 0;
+}
+
+/* Precedes the answer to a failed request. Both pointers may be NULL. */
+static inline void reply_reason(const struct tree *tree, struct fuse_req *request,
+                                const char *reason)
+{
+    if (request != NULL && reason != NULL && tree->kernel->tell_reason != NULL)
+        tree->kernel->tell_reason(request, reason);
 }
 
 /* Fails a request that has no op, and keeps the reason for `.errors`. `name` may be NULL. Outside

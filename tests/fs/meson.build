@@ -62,6 +62,9 @@ foreach name : [
     test(name, executable(name, name + '.c', link_with: kernel_fixture,
         include_directories: include_directories('..'), dependencies: [fs_dep, handle_fixture_dep]), suite: 'unit')
 endforeach
+door_fixture_dep = declare_dependency(sources: files('door_fixture.c'), include_directories: include_directories('..'),
+    dependencies: [fs_dep, handle_fixture_dep, cmocka])
+test('door_test', executable('door_test', 'door_test.c', dependencies: door_fixture_dep), suite: 'unit')
 # The mount alone, to try and to measure.
 executable('mount_host', 'mount_host.c', dependencies: [fs_dep])
 # The table of kinds, for tests/mount/kinds.sh.

@@ -8,6 +8,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'configuration_fuzz': catalog_dep,
         'decoded_fuzz': fs_dep,
         'environment_fuzz': daemon_dep,
+        'files_fuzz': door_fixture_dep,
         'follower_fuzz': [handle_fixture_dep, replication_dep, cmocka],
         'format_fuzz': fs_dep,
         'frame_fuzz': wire_dep,

@@ -53,6 +53,8 @@ static const char documentation[] =
     "the report file anew.\n\n"
     "topicfs mount BROKERS DIRECTORY mounts any Kafka cluster, without a node: see "
     "topicfs-mount(1).\n\n"
+    "topicfs files COMMAND reads and writes a node's files without a mount: see topicfs files "
+    "--help.\n\n"
     "topicfs recover [OPTION...] makes the surviving nodes the cluster when its majority is lost "
     "for "
     "good. It prints a plan, and changes nothing without --confirm: see topicfs-cluster(7).\n\n"

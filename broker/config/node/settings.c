@@ -337,12 +337,13 @@ static enum error choose_files(struct settings *settings, struct failure *failur
 static enum error choose_mount(const struct options *options, struct settings *settings,
                                struct failure *failure)
 {
+    /* `topicfs files` needs these also without a mount. */
+    settings->mount_options = mount_options_default(geteuid() == 0 || settings->container);
     if (options->mount_point == NULL)
         return ERROR_NONE;
     settings->mount_point = absolute_path(slice_of(options->mount_point));
     if (settings->mount_point == NULL)
         return failure_because(failure, ERROR_INVALID_CONFIG, "the mount point is too long a path");
-    settings->mount_options = mount_options_default(geteuid() == 0 || settings->container);
     for (size_t i = 0; i < options->mount_option_count; i++) {
         enum error error =
             mount_options_parse(options->mount_options[i], &settings->mount_options, failure);

@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "handle/handlers.h"
 #include "handle/security/audit_request.h"
+#include "handle/security/user_origin.h"
 #include "handle/topics/config_edit.h"
 #include "secure/authorizer.h"
 
@@ -129,12 +130,15 @@ static bool is_trusted(const struct request *request)
             (requester->listener_name == NULL || requester->peer_node_id != PEER_CLIENT));
 }
 
-static struct authorizer_subject subject_make(const struct access *access, struct slice principal,
-                                              struct slice host)
+static struct authorizer_subject subject_make(const struct access *access,
+                                              const struct requester *requester)
 {
+    struct slice host = requester->client_host;
     if (host.size > 0 && host.data[0] == '/') /* "/10.0.0.7" */
         host = slice_from(host.data + 1, host.size - 1);
-    return (struct authorizer_subject){.principal = principal,
+    return (struct authorizer_subject){.principal = requester->principal,
+                                       .earlier_principal = requester->earlier_principal,
+                                       .earlier_only_denies = requester->earlier_only_denies,
                                        .host = host,
                                        .super_users = access->super_users,
                                        .allows_unruled = access->allows_unruled};
@@ -142,12 +146,14 @@ static struct authorizer_subject subject_make(const struct access *access, struc
 
 static struct authorizer_subject subject_of(const struct request *request)
 {
-    const struct requester *requester = &request->requester;
-    struct authorizer_subject subject =
-        subject_make(request->broker->access, requester->principal, requester->client_host);
-    subject.earlier_principal = requester->earlier_principal;
-    subject.earlier_only_denies = requester->earlier_only_denies;
-    return subject;
+    return subject_make(request->broker->access, &request->requester);
+}
+
+static struct authorizer_subject subject_of_user(const struct access *access, struct slice user)
+{
+    struct requester requester = {0};
+    requester_ask_for_user(&requester, user);
+    return subject_make(access, &requester);
 }
 
 static bool subject_may(struct access *access, const struct authorizer_subject *subject,
@@ -202,8 +208,7 @@ bool access_allows_user(const struct broker *broker, struct slice principal,
 {
     if (broker->access == NULL)
         return true;
-    struct authorizer_subject subject =
-        subject_make(broker->access, principal, slice_of(ACCESS_LOCAL_HOST));
+    struct authorizer_subject subject = subject_of_user(broker->access, principal);
     return subject_may(broker->access, &subject, operation, resource, name);
 }
 
@@ -213,8 +218,7 @@ bool access_denies_user(const struct broker *broker, struct slice principal,
     if (broker->access == NULL)
         return false;
     const struct authorizer *authorizer = authorizer_of(broker->access);
-    struct authorizer_subject subject =
-        subject_make(broker->access, principal, slice_of(ACCESS_LOCAL_HOST));
+    struct authorizer_subject subject = subject_of_user(broker->access, principal);
     return authorizer != NULL && authorizer_denies(authorizer, &subject, operation, resource, name);
 }
 

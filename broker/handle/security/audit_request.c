@@ -22,7 +22,7 @@ static struct slice host_of(const struct requester *by)
 {
     if (!slice_is_null(by->program))
         return by->program;
-    if (by->listener_name == NULL)
+    if (by->listener_name == NULL && !by->user_is_client)
         return slice_of("mount");
     struct slice host = by->client_host; /* "/10.0.0.7" */
     return host.size > 0 && host.data[0] == '/' ? slice_from(host.data + 1, host.size - 1) : host;

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "handle/security/quota_entity.h"
 #include "wire/api_fetch.h"
+#include "wire/api_files.h"
 #include "wire/api_share_fetch.h"
 #include "wire/api_text_read.h"
 
@@ -321,6 +322,9 @@ int64_t quotas_begin(struct request *request)
         charge(quotas, request, QUOTA_PRODUCER_BYTES, request->size_bytes);
         request->size_bytes = 0;
     }
+    const struct files_request *files = request->api->key == API_FILES ? request->body : NULL;
+    if (files != NULL && files->data.size > 0)
+        charge(quotas, request, QUOTA_PRODUCER_BYTES, (double)files->data.size);
     return is_limited(quotas, QUOTA_REQUEST_PERCENT) ? now_ns(quotas) : 0;
 }
 
@@ -337,6 +341,9 @@ void quotas_charge(struct request *request)
     if (request->api->key == API_TEXT_READ && request->response != NULL)
         charge(quotas, request, QUOTA_CONSUMER_BYTES,
                (double)records_bytes(&((struct text_read_response *)request->response)->records));
+    const struct files_response *files = request->api->key == API_FILES ? request->response : NULL;
+    if (files != NULL && files->data.size > 0)
+        charge(quotas, request, QUOTA_CONSUMER_BYTES, (double)files->data.size);
     charge_time(quotas, request);
     if (request->throttle_ms > 0 && request->response != NULL && request->api->throttle_at >= 0)
         memcpy((uint8_t *)request->response + request->api->throttle_at, &request->throttle_ms,
@@ -358,10 +365,10 @@ bool quotas_admit_partitions(struct request *request, uint32_t count, int16_t st
 {
     struct limit limit;
     struct quotas *quotas = request->broker->quotas;
-    struct meter *meter =
-        is_counted(request) && limit_find(quotas, request, QUOTA_MUTATIONS, &limit)
-            ? meter_of(quotas, &limit)
-            : NULL;
+    bool counts = is_counted(request) || (quotas != NULL && request->requester.user_is_client);
+    struct meter *meter = counts && limit_find(quotas, request, QUOTA_MUTATIONS, &limit)
+                              ? meter_of(quotas, &limit)
+                              : NULL;
     if (meter == NULL)
         return true;
     int64_t owed_ms = wait_ms(meter, now_ns(quotas));

@@ -20,12 +20,6 @@ enum error share_exchange_check(const struct request *request, struct slice grou
     return broker->share_leader->is_stopped ? ERROR_SHARE_SESSION_NOT_FOUND : ERROR_NONE;
 }
 
-void handle_disconnect(struct broker *broker, uint64_t connection_id)
-{
-    if (broker->share_leader != NULL)
-        share_sessions_disconnect(broker->share_leader, connection_id);
-}
-
 bool share_exchange_init(struct share_exchange *exchange, struct request *request,
                          uint32_t part_count)
 {

@@ -178,7 +178,7 @@ void append_send(struct append_op *op)
     for (struct append_batch *batch = op->batches; batch != NULL; batch = batch->next) {
         struct client_batch *sent = &batch->sent;
         sent->topic_id = op->topic_id;
-        sent->user = op->op.caller != NULL ? slice_of(op->op.caller->name) : SLICE_NULL;
+        sent->user = principal_user(op->op.caller);
         sent->deadline_ms = deadline_ms;
         sent->save = tree->kept != NULL ? batch_save : NULL;
         sent->is_allowed = batch_is_allowed;

@@ -74,8 +74,7 @@ static void leaders_request(struct sync_op *sync)
     }
     int64_t left_ms = sync->deadline_ms - executor_monotonic_ms(tree_executor(tree));
     int32_t end = inode->index < 0 ? (int32_t)topic->partition_count : inode->index + 1;
-    client_gather_init(&sync->gather, tree->broker,
-                       caller != NULL ? slice_of(caller->name) : SLICE_NULL);
+    client_gather_init(&sync->gather, tree->broker, principal_user(caller));
     atomic_fetch_add_explicit(&sync->op.references, 1, memory_order_relaxed);
     for (int32_t i = inode->index < 0 ? 0 : inode->index; i < end; i++) {
         if (!covers(sync->file, i))

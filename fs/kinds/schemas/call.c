@@ -138,7 +138,7 @@ static struct schemas_call *request_new(struct node_op *op, const struct registr
     struct registry_request *request = &call->request;
     *request = *wanted;
     request->principal = op->op.user == NULL ? SLICE_NULL : slice_of(op->op.user->name);
-    request->host = slice_of(ACCESS_LOCAL_HOST);
+    request->host = guard_host(op->op.user);
     request->done = answered;
     if (slice_keep(call, &request->subject) && slice_keep(call, &request->text) &&
         slice_keep(call, &request->settings.compatibility) && slice_keep(call, &request->principal))

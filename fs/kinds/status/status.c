@@ -41,7 +41,7 @@ const struct inode_class errors_class = {
  * inode is named by the user. */
 static struct error_list *own_errors(struct tree *tree, const struct inode *inode)
 {
-    return &principals_named(tree->guard.principals, inode->name)->errors;
+    return &guard_user_of(tree, inode)->errors;
 }
 
 static size_t own_errors_size(struct tree *tree, const struct inode *inode)
@@ -231,6 +231,7 @@ static void node_disk_render(struct node_op *op)
 struct control {
     struct proposal proposal;
     struct node_op *op; /* One reference. */
+    char node[NODE_NAME_BYTES];
 };
 
 static void control_done(struct proposal *proposal)
@@ -238,6 +239,7 @@ static void control_done(struct proposal *proposal)
     struct control *control = container_of(proposal, struct control, proposal);
     struct node_op *op = control->op;
     enum error error = proposal->outcome.error;
+    guard_audit(&op->op, "BROKER", slice_of(control->node), op->input, error);
     memory_free(control);
     if (!op->op.complete)
         node_op_done(op, error);
@@ -265,6 +267,7 @@ static void control_store(struct node_op *op)
         return;
     }
     control->op = op;
+    (void)snprintf(control->node, sizeof control->node, "%d", command.node_id);
     control->proposal.done = control_done;
     atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
     proposal_start(op->op.tree->broker, &command, op->op.tree->options.write_timeout_ms,

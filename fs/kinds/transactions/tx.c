@@ -95,6 +95,13 @@ static bool tx_is_unfinished(const struct tx *tx)
            (tx->producer.is_open || has_line);
 }
 
+static const char *unfinished_reason(const struct tx *tx)
+{
+    return typed_has_inner_return(lines_kept(&tx->lines))
+               ? TYPED_RETURN_PROBLEM "; the transaction is aborted"
+               : "the file was closed without the line commit: its transaction is aborted";
+}
+
 /* `.tx` gets no flush: each child of a shell that has it open would wait in its exit, for a node
  * that restarts. So its last line ends here, as a partition's does.
  */
@@ -109,10 +116,7 @@ static void tx_release(struct tree *tree, struct open_file *file)
     monitor_enter(tree->monitor);
     if (tx_is_unfinished(tx))
         guard_note(tree, file->caller, "close", inode_path(file->inode, path, sizeof path),
-                   ERROR_INTERRUPTED,
-                   typed_has_inner_return(lines_kept(&tx->lines))
-                       ? TYPED_RETURN_PROBLEM "; the transaction is aborted"
-                       : "the file was closed without the line commit: its transaction is aborted");
+                   ERROR_INTERRUPTED, unfinished_reason(tx));
     monitor_leave(tree->monitor);
 }
 
@@ -122,6 +126,19 @@ static void tx_fsync(struct tree *tree, struct fuse_req *request, struct open_fi
         tx_end_line(tree, request, *tx_at(file), "fsync");
     else
         (void)reply_error(tree, request, ERROR_NONE);
+}
+
+static void tx_conclude(struct tree *tree, struct fuse_req *request, struct open_file *file)
+{
+    struct tx *tx = *tx_at(file);
+    monitor_enter(tree->monitor);
+    bool is_unfinished = tx_is_unfinished(tx) || tx->broken != ERROR_NONE;
+    monitor_leave(tree->monitor);
+    if (is_unfinished && !tx_awaits_newline(tx))
+        reply_refusal(tree, request, file->inode, "close", NULL, ERROR_INVALID_REQUEST,
+                      unfinished_reason(tx));
+    else
+        tx_fsync(tree, request, file);
 }
 
 /* ---- read(2) ---- */
@@ -193,6 +210,7 @@ const struct file_ops tx_file_ops = {
     .write = tx_write,
     .fsync = tx_fsync,
     .release = tx_release,
+    .conclude = tx_conclude,
     .save = tx_save,
     .resume = tx_resume,
     .close = tx_close,

@@ -408,7 +408,7 @@ static void id_of(const struct tree *tree, uint32_t number, char id[TRANSACTION_
     else
         (void)snprintf(id, TRANSACTION_ID_BYTES,
                        ACCESS_TX_FILE_ID_PREFIX "%d" ACCESS_TX_FILE_ID_MIDDLE "%u",
-                       tree->broker->node_id, number);
+                       tree->broker->node_id, tree->first_transaction + number);
 }
 
 bool tx_number_is_taken(const struct tree *tree, uint64_t number)
@@ -460,7 +460,7 @@ struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *call
     tx->caller = caller;
     tx->producer = (struct client_transaction){
         .broker = tree->broker,
-        .user = caller == NULL ? SLICE_NULL : slice_of(caller->name),
+        .user = principal_user(caller),
         .is_stopping = &tree->closing,
         .done = step_done,
     };

@@ -438,6 +438,15 @@ static void value_fsync(struct tree *tree, struct fuse_req *request, struct open
     take_value(tree, request, file, "fsync");
 }
 
+static void value_conclude(struct tree *tree, struct fuse_req *request, struct open_file *file)
+{
+    if (value_is_empty(&state_of(file)->value))
+        reply_refusal(tree, request, file->inode, "close", NULL, ERROR_INVALID_REQUEST,
+                      "the input is empty, so nothing was changed");
+    else
+        take_value(tree, request, file, "close");
+}
+
 static void value_release(struct tree *tree, struct open_file *file)
 {
     if (state_of(file)->awaits_schema) /* No close was known to be the last. */
@@ -516,6 +525,7 @@ const struct file_ops value_file_ops = {
     .flush = value_flush,
     .abandon = value_abandon,
     .release = value_release,
+    .conclude = value_conclude,
     .save = value_save,
     .resume = value_resume,
     .done = value_file_done,

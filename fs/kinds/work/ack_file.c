@@ -340,6 +340,11 @@ static void ack_release(struct tree *tree, struct open_file *file)
         ack_run(tree, NULL, file, SLICE_EMPTY);
 }
 
+static void ack_conclude(struct tree *tree, struct fuse_req *request, struct open_file *file)
+{
+    ack_run(tree, request, file, slice_of("\n"));
+}
+
 static void ack_init(struct open_file *file)
 {
     state_of(file)->size = sizeof(struct kept_ack);
@@ -380,6 +385,7 @@ const struct file_ops ack_file_ops = {
     .open = ack_open,
     .write = ack_write,
     .release = ack_release,
+    .conclude = ack_conclude,
     .save = ack_save,
     .resume = ack_resume,
 };

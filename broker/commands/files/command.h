@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* topicfs files: a node's tree without a mount. */
+#ifndef BROKER_COMMANDS_FILES_COMMAND_H
+#define BROKER_COMMANDS_FILES_COMMAND_H
+
+/* `argv[0]` is the word "files". Returns the exit status. */
+int files_command_run(int argc, char **argv);
+
+#endif

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Converts between a requester and the user of wire/user.h. */
+#ifndef BROKER_HANDLE_USER_ORIGIN_H
+#define BROKER_HANDLE_USER_ORIGIN_H
+
+#include "base/text.h"
+#include "handle/security/access.h"
+#include "wire/user.h"
+
+static inline void requester_write_user(const struct requester *requester, struct text *user)
+{
+    text_add(user, "%.*s", SLICE_PRINT(requester->principal));
+    text_add_bytes(user, "", 1);
+    text_add(user, "%.*s", SLICE_PRINT(requester->client_host));
+    if (slice_is_null(requester->earlier_principal))
+        return;
+    text_add_bytes(user, "", 1);
+    text_add(user, "%c%.*s", requester->earlier_only_denies ? '-' : '+',
+             SLICE_PRINT(requester->earlier_principal));
+}
+
+/* To the rules a user without an origin is on this machine. The slices are borrowed. */
+static inline void requester_ask_for(struct requester *requester, struct slice principal,
+                                     struct slice origin)
+{
+    struct slice host = user_part_take(&origin);
+    requester->asks_for_user = true;
+    requester->user_is_client = !slice_is_null(host);
+    requester->principal = principal;
+    requester->client_host = slice_is_null(host) ? slice_of("/" ACCESS_LOCAL_HOST) : host;
+    requester->earlier_only_denies = origin.size > 0 && origin.data[0] == '-';
+    requester->earlier_principal =
+        origin.size == 0 ? SLICE_NULL : slice_from(origin.data + 1, origin.size - 1);
+}
+
+static inline void requester_ask_for_user(struct requester *requester, struct slice user)
+{
+    struct slice principal = user_part_take(&user);
+    requester_ask_for(requester, principal, user);
+}
+
+#endif
