@@ -1,4 +1,5 @@
 base_sources = files(
+    'advice.c',
     'arena.c',
     'assertion.c',
     'bucket.c',

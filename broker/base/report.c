@@ -5,6 +5,7 @@
  * operator must be able to, from any thread and before anything else is set up. */
 #include "base/report.h"
 
+#include "base/advice.h"
 #include "base/assertion.h"
 #include "base/report_output.h"
 
@@ -198,16 +199,20 @@ static const char *time_text(char out[TIME_BYTES])
 
 static bool line_print(const struct line *line, enum report_level level)
 {
-    char out[REPORT_LINE_BYTES + TIME_BYTES + 8];
+    char advice[2 * REPORT_LINE_BYTES];
+    char out[REPORT_LINE_BYTES + sizeof advice + TIME_BYTES + 8];
     char time[TIME_BYTES];
     bool has_own_time = report_output_is_syslog() || stderr_is_journal();
-    int size = snprintf(out, sizeof out, "%s%.*s\n",
+    /* The log's reader may have no mount. The kept line stays as it is, for .errors. */
+    struct slice remedy = slice_of(strstr(line->text, " do=\""));
+    (void)advice_without_mount(remedy, advice, sizeof advice);
+    int size = snprintf(out, sizeof out, "%s%.*s%s\n",
                         !has_own_time             ? time_text(time)
                         : level == REPORT_ERROR   ? "<3>"
                         : level == REPORT_WARNING ? "<4>"
                         : level == REPORT_NOTICE  ? "<5>"
                                                   : "<6>",
-                        (int)line->used, line->text);
+                        (int)(line->used - remedy.size), line->text, advice);
     return report_output_put(out, (size_t)size);
 }
 

@@ -36,7 +36,7 @@ static void survey_rule(void *context, const struct acl_pattern *pattern,
         (void)snprintf(subject, sizeof subject, "number=%u", survey->count);
         report(REPORT_WARNING, "access_rule_dead", subject,
                "rule=\"%.220s\" reason=\"%s\" lost=\"it matches no request\" do=\"write the right "
-               "rule to .acls, and remove this one\"",
+               "rule with echo 'RULE' > .acls, and remove this one\"",
                shown, mistake);
     }
     text_done(&line);

@@ -188,12 +188,12 @@ static void report_access(const struct node *node)
     if (node->core.broker.access != NULL)
         report(REPORT_NOTICE, "access_denied_by_default", "",
                "reason=\"this cluster was founded for clients of other machines\" do=\"write rules "
-               "to .acls in the mount, or set super.users\"");
+               "with echo 'RULE' > .acls, or set super.users\"");
     else if (serves_other_machines(node))
         report(REPORT_WARNING, "access_open", "",
                "reason=\"clients of other machines may do everything\" lost=nothing do=\"%sset "
                "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer on "
-               "every node and write rules to .acls: man topicfs\"",
+               "every node and write rules with echo 'RULE' > .acls: man topicfs\"",
                node->settings->insecure && !node->settings->container
                    ? "replace topicfs.insecure by a SASL_SSL listener, "
                    : "");

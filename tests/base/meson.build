@@ -1,4 +1,5 @@
 foreach name : [
+    'advice_test',
     'arena_test',
     'assertion_test',
     'backoff_test',

@@ -60,6 +60,16 @@ static const char *catch_end(void)
     return caught;
 }
 
+static void advice_needs_no_mount(void **state)
+{
+    (void)state;
+    catch_begin();
+    report(REPORT_NOTICE, "advised", "", "path=\".health\" do=\"echo 1 > a/b\"");
+    assert_string_equal(
+        catch_end(),
+        "level=notice event=advised path=\".health\" do=\"topicfs files write a/b 1\"\n");
+}
+
 /* One line of key=value text, level and event first. */
 static void a_report_is_one_line(void **state)
 {
@@ -236,6 +246,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_report_is_one_line),
+        cmocka_unit_test(advice_needs_no_mount),
         cmocka_unit_test(the_same_report_comes_once_a_second_and_counts),
         cmocka_unit_test(the_next_report_says_how_many_were_left_out),
         cmocka_unit_test(hostile_bytes_do_not_reach_the_terminal),
