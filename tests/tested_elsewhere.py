@@ -367,6 +367,7 @@ TESTED_ELSEWHERE = {
     "broker/http/worker.c": "through the server: tests/http/server_test.c",
     "broker/page/lag.c": "tests/page/picture_test.c and tests/cluster/lag.sh",
     "broker/page/readings.c": PAGES,
+    "broker/health/hanging.c": "one kind of health line: tests/health/health_test.c",
     "broker/page/trends.c": PAGES,
     "broker/page/status/frame.c": PAGES,
     "broker/page/status/groups.c": PAGES,

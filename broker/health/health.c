@@ -13,39 +13,12 @@
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/quorum_describe.h"
 #include "health/backup_state.h"
+#include "health/hanging.h"
 #include "health/rack_loss.h"
 #include "health/token_change.h"
 #include "share/leader.h"
 
 /* ---- this node ---- */
-
-enum { HANGING_PRODUCERS_MAX = 20, HELD_UP_PARTITIONS_MAX = 20 };
-
-/* Of producers that were silent for longer than any transaction may take: nobody ends them any more
- * (Kafka: kafka-transactions.sh find-hanging). */
-struct hanging {
-    struct text *text;
-    int64_t before_ms;
-    int64_t producers[HANGING_PRODUCERS_MAX];
-    uint32_t count;
-    int64_t told;        /* Whose partitions are being listed; */
-    uint32_t partitions; /* so many so far. */
-};
-
-static void find_hanging(void *context, struct partition *partition)
-{
-    struct hanging *hanging = context;
-    struct log_producer producer;
-    if (!partition_oldest_transaction(partition, &producer) ||
-        producer.last_timestamp >= hanging->before_ms)
-        return;
-    for (uint32_t i = 0; i < hanging->count; i++) {
-        if (hanging->producers[i] == producer.producer_id)
-            return;
-    }
-    if (hanging->count < HANGING_PRODUCERS_MAX)
-        hanging->producers[hanging->count++] = producer.producer_id;
-}
 
 struct replica_health {
     struct text *text;
@@ -153,7 +126,7 @@ static void look_at_partition(void *context, struct partition *partition)
 {
     struct own_partitions *own = context;
     add_replica_health(&own->replicas, partition);
-    find_hanging(own->hanging, partition);
+    hanging_find(own->hanging, partition);
 }
 
 static void add_dead_letters(struct text *text, const struct broker *broker)
@@ -198,43 +171,13 @@ static void add_own_health(struct text *text, struct broker *broker, uint32_t pa
     add_disk(text, broker, broker->node_id, broker->own_disk, space.total_bytes, space.free_bytes);
 }
 
-/* ---- transactions that hang ---- */
-
-static void add_held_up(void *context, struct partition *partition)
-{
-    struct hanging *hanging = context;
-    struct log_producer producer;
-    char when[TIME_TEXT_BYTES];
-    if (!partition_oldest_transaction(partition, &producer) ||
-        producer.producer_id != hanging->told || producer.last_timestamp >= hanging->before_ms)
-        return;
-    if (hanging->partitions == 0)
-        text_add(hanging->text,
-                 "transaction hangs: producer %lld since %s: end it with kafka-transactions.sh "
-                 "abort; readers of committed records wait in",
-                 (long long)producer.producer_id, text_time(producer.last_timestamp, when));
-    if (hanging->partitions++ < HELD_UP_PARTITIONS_MAX)
-        text_add(hanging->text, " %s/%d", partition_topic(partition), partition_index(partition));
-}
-
-static void add_hanging(struct broker *broker, struct hanging *hanging)
-{
-    for (uint32_t i = 0; i < hanging->count; i++) {
-        hanging->told = hanging->producers[i];
-        hanging->partitions = 0;
-        partition_table_each(broker->partitions, add_held_up, hanging);
-        if (hanging->partitions > HELD_UP_PARTITIONS_MAX)
-            text_add(hanging->text, " and %u more", hanging->partitions - HELD_UP_PARTITIONS_MAX);
-        text_add(hanging->text, "\n");
-    }
-}
-
 /* ---- other nodes ---- */
 
 struct health {
     struct text *text;
     struct broker *broker;
     uint32_t left;
+    bool lists_internal, lists_offline; /* These choose the partitions of one pass. */
     uint32_t offline, under_replicated; /* A partition is told of once. */
     uint32_t too_few;                   /* Partitions below min.insync.replicas. */
     uint32_t comparing;                 /* Partitions whose leader does not serve yet. */
@@ -264,8 +207,8 @@ static void add_node_health(void *context, const struct catalog_node *node)
         text_add(
             health->text,
             "node down: %s since %s: start it, or check its machine and network; if it is gone "
-            "for good: echo drain > .brokers/%d/.ctl, then echo remove\n",
-            name, text_time(view.fenced_since_ms, when), node->id);
+            "for good: echo drain > .brokers/%d/.ctl, then echo remove > .brokers/%d/.ctl\n",
+            name, text_time(view.fenced_since_ms, when), node->id, node->id);
     else
         add_disk(health->text, broker, node->id, (struct disk_dated){view.disk, view.disk_since_ms},
                  (uint64_t)view.report.disk_total_bytes, (uint64_t)view.report.disk_free_bytes);
@@ -409,12 +352,27 @@ static bool add_partition_health(const struct health *health, const struct catal
 static bool add_topic_health(void *context, const struct catalog_topic *topic)
 {
     struct health *health = context;
+    if (topic->internal != health->lists_internal)
+        return true;
     for (uint32_t i = 0; i < topic->partition_count && health->left > 0; i++) {
         struct catalog_partition partition;
-        if (catalog_partition_find(health->broker->catalog, topic, (int32_t)i, &partition))
+        if (catalog_partition_find(health->broker->catalog, topic, (int32_t)i, &partition) &&
+            (partition.leader < 0) == health->lists_offline)
             health->left -= add_partition_health(health, topic, &partition);
     }
     return health->left > 0;
+}
+
+/* The list may be cut, so the user's topics come first, and offline partitions before the others.
+ */
+static void add_each_partition(struct health *health)
+{
+    for (int pass = 0; pass < 4; pass++) {
+        health->lists_internal = pass >= 2;
+        health->lists_offline = pass % 2 == 0;
+        if ((health->lists_offline ? health->offline : health->under_replicated) > 0)
+            catalog_topic_each(health->broker->catalog, add_topic_health, health);
+    }
 }
 
 static void add_partitions(struct health *health)
@@ -451,7 +409,7 @@ static void add_partitions(struct health *health)
         return;
     text_add(health->text, "degraded: %u partition%s without a leader, %u under-replicated\n",
              health->offline, health->offline == 1 ? "" : "s", health->under_replicated);
-    catalog_topic_each(broker->catalog, add_topic_health, health);
+    add_each_partition(health);
 }
 
 /* ---- after a recovery ---- */
@@ -461,6 +419,7 @@ enum { SHORT_TOPICS_MAX = 10 };
 struct short_topics {
     struct text *text;
     const struct catalog *catalog;
+    bool lists_internal;
     uint32_t count;
 };
 
@@ -468,6 +427,8 @@ static bool add_short_topic(void *context, const struct catalog_topic *topic)
 {
     struct short_topics *topics = context;
     struct catalog_partition partition;
+    if (topic->internal != topics->lists_internal)
+        return true;
     uint32_t wanted = survivors_replicas_owed(topics->catalog, topic);
     if (wanted == 0)
         return true;
@@ -489,11 +450,14 @@ static void add_missing_replicas(struct text *text, const struct catalog *catalo
 {
     struct short_topics topics = {.text = text, .catalog = catalog};
     catalog_topic_each(catalog, add_short_topic, &topics);
+    topics.lists_internal = true;
+    catalog_topic_each(catalog, add_short_topic, &topics);
     if (topics.count > SHORT_TOPICS_MAX)
         text_add(text, ", and %u more topics lack some", topics.count - SHORT_TOPICS_MAX);
     if (topics.count > 0)
-        text_add(text, " since a recovery. They are copied as soon as there are enough nodes: add "
-                       "nodes, or write a lower number to TOPIC/.config/replication.factor\n");
+        text_add(text,
+                 " since a recovery. They are copied as soon as there are enough nodes: add "
+                 "nodes, or lower their number: echo NUMBER > TOPIC/.config/replication.factor\n");
 }
 
 static void add_apart(struct text *text, const struct broker *broker)
@@ -530,15 +494,14 @@ static void add_deletions(struct text *text, const struct broker *broker)
 void health_write(struct text *text, struct broker *broker, uint32_t partitions_max)
 {
     struct health health = {.text = text, .broker = broker, .left = partitions_max};
-    struct hanging hanging = {.text = text,
-                              .before_ms =
+    struct hanging hanging = {.before_ms =
                                   executor_wall_clock_ms(broker->executor) -
                                   config_node_number(broker->config, "transaction.max.timeout.ms")};
     char cause[CLUSTER_CAUSE_BYTES];
     size_t size_before = text->size;
     add_own_health(text, broker, partitions_max, &hanging);
     add_apart(text, broker);
-    add_hanging(broker, &hanging);
+    hanging_write_health(text, broker, &hanging);
     if (cluster_cause_no_controller(broker, cause))
         text_add(text,
                  "%s. Until then writes wait, and this node serves the committed records that it "

@@ -1,5 +1,6 @@
 health_library = static_library('health', files(
     'backup_state.c',
+    'hanging.c',
     'health.c',
     'rack_loss.c',
     'reference.c',

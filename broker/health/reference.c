@@ -2,6 +2,9 @@
 /* The tables of health lines and reports. tests/readme/reports.sh compares them with the code. */
 #include "health/reference.h"
 
+#include "base/advice.h"
+#include "base/assertion.h"
+
 #include <stdio.h>
 
 struct entry {
@@ -342,8 +345,12 @@ static const struct entry reports[] = {
 static void section_print(const char *heading, const struct entry *entry)
 {
     printf("%s\n\n", heading);
-    for (; entry->names != NULL; entry++)
-        printf("%s\n    %s\n", entry->names, entry->meaning);
+    for (; entry->names != NULL; entry++) {
+        char meaning[2048];
+        size_t size = advice_without_mount(slice_of(entry->meaning), meaning, sizeof meaning);
+        ASSERT(size < sizeof meaning);
+        printf("%s\n    %s\n", entry->names, meaning);
+    }
 }
 
 void reference_print(void)

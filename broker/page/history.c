@@ -84,7 +84,7 @@ int64_t history_topic_key(enum history_kind kind, const struct uuid *topic_id)
     return history_key(kind, slice_from(topic_id, sizeof *topic_id));
 }
 
-static uint32_t kind_of(int64_t key)
+uint32_t history_kind_of(int64_t key)
 {
     return (uint32_t)((uint64_t)key >> KIND_SHIFT);
 }
@@ -132,7 +132,7 @@ static uint16_t absent_point(const struct page_history *history, uint32_t kind, 
 
 static struct series *admit(struct page_history *history, int64_t key, uint32_t at, float value)
 {
-    uint32_t kind = kind_of(key);
+    uint32_t kind = history_kind_of(key);
     struct share *share = &history->shares[kind];
     bool has_room = share->count < shares[kind] && value >= share->admits_from;
     struct series *series = has_room ? memory_allocate(sizeof *series) : NULL;
@@ -186,7 +186,7 @@ static void skip_step(struct page_history *history)
 static bool series_close(struct page_history *history, struct series *series, bool repeats,
                          uint32_t *evicted)
 {
-    const struct share *share = &history->shares[kind_of(series->key)];
+    const struct share *share = &history->shares[history_kind_of(series->key)];
     series->last = series->open >= 0 ? series->open : repeats ? series->last : 0;
     series->open = -1;
     series->points[history->oldest] = encode(series->last);
@@ -217,7 +217,7 @@ void history_close_step(struct page_history *history, uint32_t missed, uint32_t 
         skip_step(history);
     for (uint32_t i = 0; i < history->count; i++) {
         struct series *series = history->series[i];
-        uint32_t kind = kind_of(series->key);
+        uint32_t kind = history_kind_of(series->key);
         if (series_close(history, series, repeated_kinds >> kind & 1, &evicted[kind])) {
             history->series[kept++] = series;
             continue;
@@ -246,8 +246,9 @@ struct slice history_copy(struct page_history *history, const int64_t *keys, uin
         const struct series *series = find(history, keys[k], &at);
         for (uint32_t i = 0; i < HISTORY_POINTS; i++, next += 2) {
             uint32_t place = (history->oldest + i) % HISTORY_POINTS;
-            store_be16(next, series != NULL ? series->points[place]
-                                            : absent_point(history, kind_of(keys[k]), place));
+            store_be16(next, series != NULL
+                                 ? series->points[place]
+                                 : absent_point(history, history_kind_of(keys[k]), place));
         }
     }
     (void)pthread_mutex_unlock(&history->mutex);

@@ -39,10 +39,13 @@ enum {
     HISTORY_PRODUCE_99,
     HISTORY_FILE_WRITE_99,
     HISTORY_DISK_PERCENT,
+    HISTORY_NODES_UP,       /* These two show the gaps in a sum. Older releases send 0. */
+    HISTORY_GROUPS_MISSING, /* 1: a coordinator was absent or loading. */
 };
 
 int64_t history_key(enum history_kind kind, struct slice name);
 int64_t history_topic_key(enum history_kind kind, const struct uuid *topic_id);
+uint32_t history_kind_of(int64_t key);
 
 struct page_history;
 

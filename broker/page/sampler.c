@@ -40,6 +40,7 @@ struct sampler {
     bool has_writes;        /* In this step. They may be committed only after its picture. */
     bool has_changed;       /* Records or commits came since, or the lag was moving. */
     bool has_copies;
+    bool lacks_groups;
     double lag;
 };
 
@@ -98,10 +99,18 @@ static void put_latencies(struct sampler *sampler)
     history_put(sampler->history, HISTORY_FILE_WRITE_99, quantile_seconds(files, 0.99));
 }
 
+static void count_up(void *count, const struct catalog_node *node)
+{
+    *(uint32_t *)count += !node->fenced;
+}
+
 /* Inside the monitor. */
 static void put_counters(struct sampler *sampler)
 {
     struct storage_space space;
+    uint32_t up = 0;
+    catalog_node_each(sampler->broker->catalog, count_up, &up);
+    history_put(sampler->history, HISTORY_NODES_UP, up);
     sampler->traffic = (struct partition_traffic){0};
     sampler->has_writes = false;
     partition_table_take_traffic(sampler->broker->partitions, put_traffic, sampler);
@@ -131,6 +140,16 @@ static bool is_picture_due(const struct sampler *sampler)
     return sampler->picture_age >= (is_alone ? QUIET_ALONE_STEPS : REST_STEPS_MAX);
 }
 
+static bool lacks_coordinator(const struct picture *picture)
+{
+    const struct picture_topic *topic = picture_topic_find(picture, slice_of("__consumer_offsets"));
+    for (uint32_t i = 0; topic != NULL && i < topic->partition_count; i++) {
+        if (picture->partitions[topic->first + i].leader < 0)
+            return true;
+    }
+    return false;
+}
+
 static void put_lags(struct sampler *sampler, const struct picture *picture)
 {
     uint32_t entries = picture->partition_count;
@@ -147,7 +166,8 @@ static void put_lags(struct sampler *sampler, const struct picture *picture)
         sum += lag;
         entries += 1 + group->offset_count;
     }
-    sampler->has_changed = sampler->has_writes || sum != sampler->lag || picture->groups_missing;
+    sampler->lacks_groups = picture->groups_missing || lacks_coordinator(picture);
+    sampler->has_changed = sampler->has_writes || sum != sampler->lag || sampler->lacks_groups;
     sampler->lag = sum;
     sampler->picture_age = 0;
     sampler->rest_steps = 1 + entries / ENTRIES_PER_STEP;
@@ -212,6 +232,7 @@ void sampler_step(struct sampler *sampler)
     if (is_due)
         repeated &= ~put_picture(sampler);
     history_put(sampler->history, HISTORY_LAG, sampler->lag);
+    history_put(sampler->history, HISTORY_GROUPS_MISSING, sampler->lacks_groups);
     history_close_step(sampler->history, steps > 1 ? (uint32_t)(steps - 1) : 0, repeated);
 }
 

@@ -6,12 +6,12 @@
 #include "page/history.h"
 #include "page/picture.h"
 
-enum { TRENDS_ALL_NODES = -1 };
+enum { TRENDS_ALL_NODES = -1, TRENDS_MAX = HISTORY_KEYS_MAX - 3 };
 
 struct trend {
     int64_t key;                  /* These two are set by the caller. */
     bool takes_most;              /* The largest of the nodes' points, instead of their sum. */
-    float points[HISTORY_POINTS]; /* Oldest first; negative: no node knows the point. */
+    float points[HISTORY_POINTS]; /* Oldest first; negative: a node's part is missing. */
     bool is_incomplete;           /* A node had no room for the newest point. */
 };
 
@@ -22,7 +22,7 @@ struct trend_source {
 };
 
 struct trends {
-    struct trend *each; /* At most HISTORY_KEYS_MAX - 1. */
+    struct trend *each; /* At most TRENDS_MAX. */
     uint32_t count;
     int32_t node_id; /* Or TRENDS_ALL_NODES. */
     struct trend_source *sources;

@@ -48,6 +48,7 @@ static void a_hanging_transaction_is_named(void **state)
     health_write(&text, &f->broker, HEALTH_PARTITIONS_MAX);
     const char *first = strstr(text.bytes, "transaction hangs: producer 7 since 20");
     assert_non_null(first);
+    assert_non_null(strstr(first, "abort --topic orders --partition 0 --start-offset 0;"));
     assert_non_null(strstr(first, "wait in orders/0 orders/2\n"));
     assert_non_null(strstr(text.bytes, "transaction hangs: producer 9 since 20"));
     text_done(&text);
@@ -98,10 +99,37 @@ static void a_replica_that_is_being_added_is_counted_apart(void **state)
     text_done(&text);
 }
 
+static void a_short_list_has_the_partitions_that_matter_most(void **state)
+{
+    struct broker_fixture *f = *state;
+    const struct catalog_assignment alone = {{3}, 1};
+    struct catalog_command command = {.kind = CATALOG_TOPIC_CREATE,
+                                      .topic_name = slice_of("visits"),
+                                      .topic_id = uuid_random(f->broker.executor),
+                                      .assignments = &alone,
+                                      .assignment_count = 1};
+    struct text text = {0};
+    (void)fixture_replicated_topic(f, "__consumer_offsets");
+    (void)fixture_replicated_topic(f, "orders");
+    assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
+    fixture_fence(f, 3, true);
+    health_write(&text, &f->broker, 5);
+    const char *rest = text.bytes;
+    static const char *const lines[] = {"offline: visits/0", "under-replicated: orders/2",
+                                        "under-replicated: __consumer_offsets/0"};
+    for (size_t i = 0; i < sizeof lines / sizeof *lines; i++) {
+        rest = strstr(rest, lines[i]);
+        assert_non_null(rest);
+    }
+    assert_null(strstr(text.bytes, "__consumer_offsets/1"));
+    text_done(&text);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(a_hanging_transaction_is_named),
+        WITH_BROKER(a_short_list_has_the_partitions_that_matter_most),
         WITH_BROKER(a_certificate_that_ends_soon_is_named),
         WITH_BROKER(a_replica_that_is_being_added_is_counted_apart),
     };

@@ -77,6 +77,26 @@ static void tables_are_filtered_sorted_and_paged(void **state)
     assert_true(says(f, "/topic?name=orders&page=-1&sort=%00", 200, "1–50 of 60"));
 }
 
+static void the_users_topics_come_first(void **state)
+{
+    struct broker_fixture *f = *state;
+    (void)fixture_topic(f, "orders", 1);
+    commit_offset(f, slice_of("billing"), "orders", 0, 0);
+    assert_true(says(f, "/topics", 200, "Size\norders"));
+    assert_true(says(f, "/node?id=1&sort=behind", 200, "Size\norders/0"));
+}
+
+static void advice_needs_no_mount(void **state)
+{
+    struct broker_fixture *f = *state;
+    fixture_add_node(f, 2);
+    fixture_fence(f, 2, true);
+    assert_true(says(f, "/", 200,
+                     "topicfs files write .brokers/2/.ctl drain, then topicfs files write "
+                     ".brokers/2/.ctl remove"));
+    assert_false(says(f, "/", 200, "echo "));
+}
+
 static void a_missing_name_is_not_found(void **state)
 {
     struct broker_fixture *f = *state;
@@ -115,6 +135,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_BROKER(a_partition_without_a_commit_is_lag),
         WITH_BROKER(tables_are_filtered_sorted_and_paged),
+        WITH_BROKER(the_users_topics_come_first),
+        WITH_BROKER(advice_needs_no_mount),
         WITH_BROKER(a_missing_name_is_not_found),
         WITH_BROKER(without_memory_there_is_no_half_page),
     };

@@ -5,7 +5,7 @@
 #include "base/memory.h"
 #include "commit_fixture.h"
 #include "handle/produce_fixture.h"
-#include "page/history.h"
+#include "page/trends.h"
 
 #include <cmocka.h>
 
@@ -105,11 +105,72 @@ static void an_idle_node_takes_no_picture(void **state)
     sampler_close(sampler);
 }
 
+/* Compares the last four points of the cluster's series. */
+static void assert_trend(struct broker_fixture *f, int64_t key, const char *expected)
+{
+    struct picture picture;
+    struct trends trends;
+    struct text text = {0};
+    assert_int_equal(picture_take(NULL, &f->broker, (struct picture_scope){0}, &picture),
+                     ERROR_NONE);
+    assert_int_equal(trends_init(&trends, &picture, TRENDS_ALL_NODES, 1), ERROR_NONE);
+    trends.each->key = key;
+    assert_int_equal(trends_take(&trends, &picture, NULL, &f->broker), ERROR_NONE);
+    for (size_t i = HISTORY_POINTS - 4; i < HISTORY_POINTS; i++)
+        text_add(&text, " %d", (int)trends.each->points[i]);
+    assert_string_equal(text.bytes + 1, expected);
+    text_done(&text);
+    picture_done(&picture);
+}
+
+static void the_time_in_which_a_lost_node_was_up_is_a_gap(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct sampler *sampler;
+    (void)fixture_topic(f, "orders", 1);
+    fixture_append(f, "orders", 0, 5, -1);
+    commit_offset(f, slice_of("billing"), "orders", 0, 1);
+    assert_int_equal(sampler_open(NULL, &f->broker, &sampler), ERROR_NONE);
+    step(f, sampler);
+    fixture_add_node(f, 2);
+    step(f, sampler);
+    step(f, sampler);
+    fixture_fence(f, 2, true);
+    step(f, sampler);
+    assert_trend(f, HISTORY_LAG, "4 -1 -1 4");
+    assert_trend(f, HISTORY_RECORDS, "0 -1 -1 0");
+    assert_trend(f, history_key(HISTORY_GROUP_LAG, slice_of("billing")), "4 4 4 4");
+    assert_trend(f, history_key(HISTORY_GROUP_LAG, slice_of("elsewhere")), "0 -1 -1 0");
+    sampler_close(sampler);
+}
+
+static void the_lag_is_a_gap_while_groups_have_no_coordinator(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct sampler *sampler;
+    const struct catalog_assignment alone = {{2}, 1};
+    struct catalog_command command = {.kind = CATALOG_TOPIC_CREATE,
+                                      .topic_name = slice_of("__consumer_offsets"),
+                                      .topic_id = uuid_random(f->broker.executor),
+                                      .assignments = &alone,
+                                      .assignment_count = 1};
+    fixture_add_node(f, 2);
+    assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
+    fixture_fence(f, 2, true);
+    assert_int_equal(sampler_open(NULL, &f->broker, &sampler), ERROR_NONE);
+    step(f, sampler);
+    assert_trend(f, HISTORY_LAG, "-1 -1 -1 -1");
+    assert_trend(f, HISTORY_RECORDS, "-1 -1 -1 0");
+    sampler_close(sampler);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(traffic_lag_and_latency_are_recorded),
         WITH_BROKER(a_record_that_is_committed_after_the_step_counts_as_lag),
+        WITH_BROKER(the_time_in_which_a_lost_node_was_up_is_a_gap),
+        WITH_BROKER(the_lag_is_a_gap_while_groups_have_no_coordinator),
         WITH_BROKER(an_idle_node_takes_no_picture),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -78,7 +78,8 @@ static void arrange(struct listing *listing)
     uint32_t pages = (listing->count + size - 1) / size;
     for (uint32_t i = 0; i < listing->count; i++) {
         struct row *row = &listing->rows[i];
-        row->key = listing->sort == 0 ? -(int64_t)i : row->values[listing->sort];
+        row->order += row->is_internal ? listing->count : 0;
+        row->key = listing->sort == 0 ? -(int64_t)row->order : row->values[listing->sort];
         row->key = listing->is_reversed ? ~row->key : row->key;
     }
     qsort(listing->rows, listing->count, sizeof *listing->rows, compare_rows);

@@ -27,6 +27,7 @@ struct listing_kind {
 struct row {
     const void *item;
     uint32_t order;
+    bool is_internal; /* It follows the user's rows, by name and among equal values. */
     int64_t key;
     int64_t values[LISTING_COLUMNS_MAX]; /* By column, for sorting. The largest comes first. */
 };

@@ -105,6 +105,7 @@ void partitions_table(struct view *view, const struct picture_topic *topic, int3
         if (topic == NULL && !has_replica_on(partition, node_id))
             continue;
         struct row *row = listing_row(&listing, SLICE_EMPTY, partition);
+        row->is_internal = picture->topics[partition->topic].is_internal;
         row->values[BEHIND] = records_behind(partition);
         row->values[RECORDS] = picture_partition_records(partition);
         row->values[SIZE] = partition->size_bytes;

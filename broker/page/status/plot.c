@@ -154,6 +154,8 @@ static const char *excuse_of(const struct trends *trends, const struct trend *tr
         return "The first point comes within 10 s";
     if (most == 0 && trend->is_incomplete)
         return "Not recorded: the history is full";
+    if (most == 0 && trend->points[NEWEST] < 0)
+        return "The history of a node is missing";
     return most == 0 && unit == UNIT_SECONDS ? "No writes" : NULL;
 }
 

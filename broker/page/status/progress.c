@@ -47,7 +47,7 @@ void progress_list(struct view *view, int32_t node_id)
         if (jobs[i].partitions > 0 && (node_id == TRENDS_ALL_NODES || node_id == jobs[i].node_id))
             jobs[count++] = jobs[i];
     }
-    uint32_t shown = count < HISTORY_KEYS_MAX ? count : HISTORY_KEYS_MAX - 1;
+    uint32_t shown = count < TRENDS_MAX ? count : TRENDS_MAX;
     if (count == 0 || !view_trends_init(view, &trends, TRENDS_ALL_NODES, shown))
         return;
     for (uint32_t i = 0; i < shown; i++)

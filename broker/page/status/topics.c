@@ -11,7 +11,7 @@ enum { PARTITIONS = 1, RECORDS = 4, LAG = 5, SIZE = 6 };
 
 static const struct listing_kind topics_kind = {
     .id = "topics",
-    .empty = "There is no topic yet. A mkdir in the mount or a Kafka client makes one.",
+    .empty = "There is no topic yet. A Kafka client makes one, or: topicfs files mkdir NAME",
     .has_filter = true,
     .columns = {{"Topic", "name", "name"},
                 {"Partitions", "n wide", "partitions"},
@@ -74,6 +74,7 @@ static void topics_table(struct view *view, bool is_preview)
         struct row *row = listing_row(&listing, topic->name, topic);
         if (row == NULL)
             continue;
+        row->is_internal = topic->is_internal;
         row->values[PARTITIONS] = topic->partition_count;
         row->values[RECORDS] = topic->records;
         row->values[LAG] = topic->most_lag;

@@ -2,6 +2,7 @@
 /* Names, links and numbers as HTML. Links are relative, so that the pages work behind a proxy. */
 #include "page/status/view.h"
 
+#include "base/advice.h"
 #include "page/names.h"
 
 enum { NAME_SHOWN_BYTES = 256, NAME_LINKED_BYTES = 1024 };
@@ -85,7 +86,10 @@ void view_node_link(struct view *view, int32_t node_id)
 
 void view_lines(struct view *view, const struct text *lines, bool have_times)
 {
-    struct slice left = slice_from(lines->bytes, lines->size);
+    struct text advised = {0};
+    advice_add_without_mount(&advised, slice_from(lines->bytes, lines->size));
+    view->body.failed = view->body.failed || advised.failed;
+    struct slice left = slice_from(advised.bytes, advised.size);
     while (left.size > 0) {
         const uint8_t *newline = memchr(left.data, '\n', left.size);
         size_t size = newline == NULL ? left.size : (size_t)(newline - left.data);
@@ -99,6 +103,7 @@ void view_lines(struct view *view, const struct text *lines, bool have_times)
         size += newline != NULL;
         left = slice_from(left.data + size, left.size - size);
     }
+    text_done(&advised);
 }
 
 /* ---- numbers ---- */
