@@ -52,6 +52,7 @@ fs_sources = files(
     'kinds/groups/group_share.c',
     'kinds/groups/group_type.c',
     'kinds/groups/groups.c',
+    'kinds/groups/offset_store.c',
     'kinds/guard_rows.c',
     'kinds/kinds.c',
     'kinds/records/append.c',

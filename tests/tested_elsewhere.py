@@ -447,6 +447,7 @@ TESTED_ELSEWHERE = {
     "fs/kinds/status/cluster_files.c": "tests/cluster/views.sh; tests/fs/ops_memory_test.c",
     "fs/kinds/status/config_files.c": MOUNT,
     "fs/kinds/groups/group_offsets.c": MOUNT,
+    "fs/kinds/groups/offset_store.c": MOUNT,
     "fs/kinds/groups/groups.c": MOUNT,
     "fs/kinds/status/metrics.c": "tests/node/metrics.sh",
     "fs/kinds/acls.c": "tests/mount/rules.sh, tests/clients/access.sh",

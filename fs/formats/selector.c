@@ -177,3 +177,12 @@ bool selector_parse_range(const char *text, int64_t now_ms, struct selector *ret
     }
     return false;
 }
+
+bool selector_parse_pair(const char **list, int64_t *ret_partition, int64_t *ret_offset)
+{
+    const char *at = read_digits(*list, ret_partition);
+    at = at != NULL && *at == ':' ? read_digits(at + 1, ret_offset) : NULL;
+    if (at != NULL)
+        *list = at + strspn(at, " \t");
+    return at != NULL;
+}

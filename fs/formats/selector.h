@@ -28,6 +28,9 @@ struct selector {
 /* What a group offset file is told. Times begin with '@'. */
 bool selector_parse(const char *text, int64_t now_ms, struct selector *ret_selector);
 
+/* Takes "PARTITION:OFFSET" and the blanks behind it off the front of a list. */
+bool selector_parse_pair(const char **list, int64_t *ret_partition, int64_t *ret_offset);
+
 /* The part of a file name behind "P@": SEL or SEL:SEL. ret_has_end tells which. Forward is not
  * allowed there. */
 bool selector_parse_range(const char *text, int64_t now_ms, struct selector *ret_from,

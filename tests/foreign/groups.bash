@@ -40,10 +40,28 @@ check_offsets() {
     check_equal "$2: and its commit is seen" 10 "$(cat "$offset")"
     echo none > "$offset"
     check_equal "$2: none forgets it" '' "$(ls "$group/$2")"
+    check_whole_topic "$@"
     echo 3 > "$group/.config/share.delivery.count.limit"
     check_equal "$2: a setting" 3 "$(cat "$group/.config/share.delivery.count.limit")"
     echo default > "$group/.config/share.delivery.count.limit"
     check_equal "$2: and its default" 5 "$(cat "$group/.config/share.delivery.count.limit")"
+}
+
+# Partition 0 has ten records, and the group has no offsets.
+check_whole_topic() {
+    local files=$1/.groups/$2/$2 place seen=()
+    touch "$1/$2/1"
+    seq 4 >> "$1/$2/1"
+    for place in 1:2 start +6 -1 end @-1h 3 '1:1 0:7'; do echo "$place" > "$files/all" && seen+=("$(cat "$files/all"),"); done
+    check_equal "$2: one write sets all partitions" '1:2, 0:0 1:0, 0:6 1:4, 0:5 1:3, 0:10 1:4, 0:0 1:0, 0:3 1:3, 0:7 1:1,' "${seen[*]}"
+    check_error "$2: an offset that one of them lacks" 'out of range' append_line "$files/all" 5
+    check "$2: is explained" grep -q 'partition 1 has the offsets 0 to 4' "$1/.errors"
+    for place in '0:1 2:0' '0:1 1' 0:-1 soon; do
+        check_error "$2: $place is refused" 'Invalid argument' append_line "$files/all" "$place"
+    done
+    check_equal "$2: refusals change nothing, and the file is not listed" '7 1' "$(cat "$files"/* | joined_lines)"
+    echo none > "$files/all"
+    check_equal "$2: none forgets all" '' "$(ls "$files"; cat "$files/all")"
 }
 
 check_workers() {
@@ -55,6 +73,7 @@ check_workers() {
     read -r job <&7 && echo ack >&7
     check_equal "$2: next commits at ack" '2 2' "$job $(cat "$files/0")"
     check_error "$2: offsets belong to the members" 'busy' append_line "$files/0" 0
+    check_error "$2: those of a whole topic too" 'busy' append_line "$files/all" start
     check_error "$2: and so does the group" 'busy' rmdir "$1/.groups/$2"
     read -r job <&7
     exec 7< "$files/claim"
@@ -93,7 +112,7 @@ check_queue() {
     echo 5 > "$files/0"
     check_equal "$2: or set to its last record" 6 "$(within head -n 1 "$files/take")"
     wait_for 5 state_is "$group" Empty 0
-    echo start > "$files/0"
+    echo start > "$files/all"
     check_equal "$2: and rewound from its end" 1 "$(within head -n 1 "$files/take")"
     wait_for 5 state_is "$group" Empty 0
     check "$2: rmdir forgets the topic" rmdir "$files"

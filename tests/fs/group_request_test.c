@@ -74,6 +74,27 @@ static void a_lost_answer_takes_no_step_twice(void **state)
     elsewhere_end(&e);
 }
 
+static void a_whole_topic_moves_once_or_not_at_all(void **state)
+{
+    static const char path[] = ".groups/billing/wide/all";
+    struct elsewhere e;
+    fixture_topic(*state, "wide", 2);
+    fixture_append(*state, "wide", 0, 10, -1);
+    fixture_append(*state, "wide", 1, 10, -1);
+    begin(&e, *state);
+    assert_int_equal(kernel_append(&e.kernel, path, "0:1 1:5\n"), 0);
+    e.losing = API_OFFSET_COMMIT;
+    e.lose_count = 3;
+    assert_int_equal(kernel_append(&e.kernel, path, "+2\n"), 0);
+    assert_int_equal(e.lose_count, 0);
+    assert_int_equal(kernel_append(&e.kernel, path, "0:0 1:11\n"), ERANGE);
+    assert_int_equal(kernel_cat(&e.kernel, path, text, sizeof text), 0);
+    assert_string_equal(text, "0:3 1:7\n");
+    assert_int_equal(set(&e, "0:1\n"), EINVAL);
+    assert_offset(&e, "2\n");
+    elsewhere_end(&e);
+}
+
 /* Made by mkdir it is there, also for others; twice is once too often. */
 static void a_group_is_made_and_deleted(void **state)
 {
@@ -157,6 +178,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_BROKER(a_group_elsewhere_is_read_and_written),
         WITH_BROKER(a_lost_answer_takes_no_step_twice),
+        WITH_BROKER(a_whole_topic_moves_once_or_not_at_all),
         WITH_BROKER(a_group_is_made_and_deleted),
         WITH_BROKER(a_lost_answer_is_no_missing_group),
         WITH_BROKER(a_coordinator_is_waited_for),

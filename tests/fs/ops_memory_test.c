@@ -118,7 +118,8 @@ static int read_small_files(struct kernel *kernel)
                                         ".groups/billing/.members",
                                         ".groups/billing/.coordinator",
                                         ".groups/billing/.protocol",
-                                        ".groups/billing/orders/0"};
+                                        ".groups/billing/orders/0",
+                                        ".groups/billing/orders/all"};
     int error = 0;
     for (size_t i = 0; i < sizeof paths / sizeof paths[0] && error == 0; i++)
         error = kernel_cat(kernel, paths[i], text, sizeof text);
@@ -175,7 +176,8 @@ static int commit_offset(struct kernel *kernel)
 
 static int step_offset(struct kernel *kernel)
 {
-    return store(kernel, ".groups/billing/orders/0", "-1\n");
+    int error = store(kernel, ".groups/billing/orders/0", "-1\n");
+    return error != 0 ? error : store(kernel, ".groups/billing/orders/all", "-1\n");
 }
 
 static int make_and_delete_group(struct kernel *kernel)

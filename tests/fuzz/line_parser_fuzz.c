@@ -3,6 +3,7 @@
  * long as none is too large; names and places never do more than be refused.
  *
  *   input: limit (1 byte), then requests: size (1 byte), that many bytes */
+#include "base/advice.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "fs/formats/lines.h"
@@ -77,6 +78,11 @@ static void parse_as_text(const uint8_t *data, size_t size)
         return;
     (void)selector_parse(text, INT64_MAX / 4, &from);
     (void)selector_parse_range(text, 1795435200000, &from, &to, &has_end);
+    for (const char *list = text; selector_parse_pair(&list, &from.value, &to.value);)
+        ASSERT(from.value >= 0 && to.value >= 0);
+    struct text advice = {0};
+    advice_add_without_mount(&advice, slice_from(data, size));
+    text_done(&advice);
     (void)mount_options_parse(text, &options, NULL);
     (void)name_to_topic(text, name);
     (void)name_to_partition(text, &index);

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The offsets a consumer group has committed are files, for reading and for writing.
 . "$(dirname "$0")/../harness.sh"
+. "$source_root/tests/foreign/groups.bash"
 needs kcat
 
 start_node offsets.topic.num.partitions=3
@@ -70,6 +71,13 @@ check_not 'it is gone' test -e .groups/billing/orders/0
 check 'another is written' bash -c 'echo 0 > .groups/billing/orders/1'
 check 'rmdir deletes the group' rmdir .groups/billing
 check_equal 'none is left' '' "$(ls .groups)"
+for type in classic share; do
+    mkdir $type .groups/$type
+    [ $type = classic ] || echo $type > .groups/$type/.type
+    seq 10 >> $type/0
+    check_whole_topic "$MOUNT" $type
+    rmdir .groups/$type
+done
 mkdir '.groups/a%20b%2Fc'
 check 'ids are escaped' bash -c "echo 3 > '.groups/a%20b%2Fc/orders/0'"
 check 'a group is made' mkdir .groups/unused .groups/deleted

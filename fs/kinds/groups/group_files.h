@@ -51,7 +51,7 @@ void group_topics_refresh(struct node_op *op, void (*then)(struct node_op *op));
 /* Fails the op, because a group's offsets cannot be set while it has members. */
 void group_refuse_members(struct node_op *op);
 
-/* For the file TOPIC/N: sets the start offset of a share group to op->value, or forgets it with -1.
+/* Sets the start offsets of a share group to the op's file_offsets, or forgets them with -1.
  * Any other group is not found. Completes the op (fs/kinds/groups/group_share.c). */
 void share_start_set(struct node_op *op);
 /* rmdir of a topic in a share group. */
@@ -63,6 +63,32 @@ void group_delete(struct node_op *op, struct slice name, void (*answered)(struct
 /* `ls .groups` (fs/kinds/groups/group_list.c). */
 void groups_list(struct node_op *op);
 void groups_list_add(struct node_op *op, struct slice id);
+
+/* ---- the offsets of the file TOPIC/N or TOPIC/all (fs/kinds/groups/group_offsets.c) ---- */
+
+struct partition_offset {
+    int32_t index;
+    int64_t offset; /* -1: none. */
+};
+
+struct file_offsets {
+    struct partition_offset *each;
+    uint32_t count;
+};
+
+/* Runs `then` when the catalog has all partitions of the file. */
+void file_offsets_refresh(struct node_op *op, void (*then)(struct node_op *op));
+/* Lists those partitions without offsets. False: the op has failed. */
+bool file_offsets_begin(struct node_op *op);
+/* `answered` calls file_offsets_fetched, which lists them with their committed offsets. */
+void file_offsets_fetch(struct node_op *op, void (*answered)(struct node_op *op));
+bool file_offsets_fetched(struct node_op *op);
+/* The list lives as long as the op. */
+struct file_offsets *file_offsets_of(struct node_op *op);
+/* Adds "42" to an empty text, or for `all` "0:42 1:17". */
+void file_offsets_print(struct node_op *op, struct text *text);
+
+void offset_store(struct node_op *op); /* fs/kinds/groups/offset_store.c */
 
 /* ---- empty groups that only this mount knows (fs/kinds/groups/group_made.c) ---- */
 

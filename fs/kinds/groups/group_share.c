@@ -21,16 +21,20 @@ static void changed(struct node_op *op)
         node_op_done(op, op->request.error);
 }
 
-/* ---- one partition ---- */
+/* ---- setting ---- */
 
 static enum error alteration_error(struct client_request *request)
 {
     const struct alter_share_group_offsets_response *response = request->response;
     if (response->error_code != 0)
         return error_from_kafka(response->error_code);
-    if (response->responses_count != 1 || response->responses[0].partitions_count != 1)
+    uint32_t count = file_offsets_of(container_of(request, struct node_op, request))->count;
+    if (response->responses_count != 1 || response->responses[0].partitions_count != count)
         return ERROR_NETWORK;
-    return error_from_kafka(response->responses[0].partitions[0].error_code);
+    enum error error = ERROR_NONE;
+    for (uint32_t i = 0; i < count && error == ERROR_NONE; i++)
+        error = error_from_kafka(response->responses[0].partitions[i].error_code);
+    return error;
 }
 
 static void start_looked(struct node_op *op)
@@ -45,20 +49,23 @@ static void start_looked(struct node_op *op)
         return;
     struct arena *arena = &op->request.arena;
     struct alter_share_group_offsets_request *body = op->request.body;
-    struct alter_share_group_offsets_request_partition *partition =
-        arena_allocate(arena, sizeof *partition);
+    const struct file_offsets *offsets = file_offsets_of(op);
+    struct alter_share_group_offsets_request_partition *partitions =
+        arena_allocate_array(arena, offsets->count, sizeof *partitions);
     struct slice name = arena_copy(arena, inode_name(topic));
     body->topics = arena_allocate(arena, sizeof *body->topics);
     body->group_id = arena_copy(arena, group_id_of(topic));
-    if (partition == NULL || body->topics == NULL || slice_is_null(name) ||
+    if (partitions == NULL || body->topics == NULL || slice_is_null(name) ||
         slice_is_null(body->group_id)) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return;
     }
-    partition->partition_index = op->op.inode->index;
-    partition->start_offset = op->value;
+    for (uint32_t i = 0; i < offsets->count; i++) {
+        partitions[i].partition_index = offsets->each[i].index;
+        partitions[i].start_offset = offsets->each[i].offset;
+    }
     body->topics[0] = (struct alter_share_group_offsets_request_topic){
-        .topic_name = name, .partitions = partition, .partitions_count = 1};
+        .topic_name = name, .partitions = partitions, .partitions_count = offsets->count};
     body->topics_count = 1;
     op->request.target = client_to_group(body->group_id);
     op->request.error_of = alteration_error;
@@ -70,7 +77,7 @@ void share_start_set(struct node_op *op)
     group_look(op, group_id_of(op->op.inode), start_looked);
 }
 
-/* ---- a whole topic ---- */
+/* ---- deleting ---- */
 
 static enum error deletion_error(struct client_request *request)
 {
@@ -93,9 +100,9 @@ static void topic_looked(struct node_op *op)
         return;
     }
     if (client_group_type(&op->request) != GROUP_SHARE || !name_to_topic(op->name, name)) {
-        node_op_fail(
-            op, ERROR_NOT_PERMITTED,
-            "only a share group forgets a whole topic: echo none > FILE forgets an offset");
+        node_op_fail(op, ERROR_NOT_PERMITTED,
+                     "only a share group forgets a whole topic by rmdir: echo none > "
+                     ".groups/GROUP/TOPIC/all forgets the offsets of this one");
         return;
     }
     if (!node_op_request(op, API_DELETE_SHARE_GROUP_OFFSETS, 0))

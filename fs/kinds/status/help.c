@@ -37,6 +37,7 @@ static const char others_part[] =
     "  cat .groups/billing/orders/0        the offset group billing has committed\n"
     "  echo start > .groups/billing/orders/0    commit another: N, start, end, +N, -N, @-1h,\n"
     "                                      @2026-08-23T10:00:00Z, @MILLISECONDS; none forgets it\n"
+    "  echo @-1h > .groups/billing/orders/all    the same for all partitions at once\n"
     "  mkdir, rmdir .groups/billing        make and delete a group\n"
     "  cat .groups/billing/.lag            lag and consumers; also .state, .members,\n"
     "                                      .protocol, .coordinator, .type; settings in .config/\n"
