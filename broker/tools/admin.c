@@ -199,9 +199,10 @@ int16_t admin_version(const struct admin *admin, enum api_key key)
 {
     if ((int)key >= API_KEY_OWN_MIN) /* A node does not advertise the requests of topicfs. */
         return api_find((int16_t)key)->version_max;
-    /* Version 10 of OffsetFetch has ids in place of the names of topics. */
+    /* Version 10 of OffsetFetch and OffsetCommit has ids in place of the names of topics. */
     return conversation_version(admin->last->versions, key,
-                                key == API_OFFSET_FETCH ? 9 : INT16_MAX);
+                                key == API_OFFSET_FETCH || key == API_OFFSET_COMMIT ? 9
+                                                                                    : INT16_MAX);
 }
 
 void *admin_try(struct admin *admin, const char *address, enum api_key key, const void *request,
@@ -323,12 +324,17 @@ admin_configs(struct admin *admin, const char *address, int8_t type, struct slic
     return result;
 }
 
-static const char *leader_address(struct admin *admin, const struct metadata_response *metadata,
-                                  struct slice name, int32_t partition)
+const struct metadata_response_topic *admin_topic(const struct metadata_response *metadata,
+                                                  struct slice name)
 {
     const struct metadata_response_topic wanted = {.name = name};
-    const struct metadata_response_topic *topic =
-        bsearch(&wanted, metadata->topics, metadata->topics_count, sizeof wanted, topic_compare);
+    return bsearch(&wanted, metadata->topics, metadata->topics_count, sizeof wanted, topic_compare);
+}
+
+const char *admin_leader(struct admin *admin, const struct metadata_response *metadata,
+                         struct slice name, int32_t partition)
+{
+    const struct metadata_response_topic *topic = admin_topic(metadata, name);
     for (uint32_t i = 0; topic != NULL && i < topic->partitions_count; i++) {
         if (topic->partitions[i].partition_index == partition)
             return admin_address(admin, metadata, topic->partitions[i].leader_id);
@@ -348,9 +354,9 @@ int64_t admin_offset(struct admin *admin, const struct metadata_response *metada
                                                  .topics_count = 1,
                                                  .timeout_ms = (int32_t)admin->request_timeout_ms};
     for (;; metadata = admin_metadata(admin, true)) {
-        const char *address = leader_address(admin, metadata, topic, partition);
+        const char *address = admin_leader(admin, metadata, topic, partition);
         if (address == NULL)
-            return -1;
+            return ADMIN_NO_LEADER;
         const struct list_offsets_response *response =
             admin_call(admin, address, API_LIST_OFFSETS, &request);
         const struct list_offsets_response_list_offsets_topic_response *answer =

@@ -89,7 +89,16 @@ const char *admin_join_address(struct admin *admin, struct slice host, int32_t p
 const struct describe_configs_response_describe_configs_result *
 admin_configs(struct admin *admin, const char *address, int8_t type, struct slice name);
 
-/* The offset at a time of ListOffsets; -1 if there is none, or no such partition or leader. */
+/* These find a topic, and the address of a partition's leader. NULL: there is none. */
+const struct metadata_response_topic *admin_topic(const struct metadata_response *metadata,
+                                                  struct slice name);
+const char *admin_leader(struct admin *admin, const struct metadata_response *metadata,
+                         struct slice name, int32_t partition);
+
+enum { ADMIN_NO_LEADER = -2 };
+
+/* The offset at a time of ListOffsets; -1 if there is none. ADMIN_NO_LEADER: there is no such
+ * partition or leader. */
 int64_t admin_offset(struct admin *admin, const struct metadata_response *metadata,
                      struct slice topic, int32_t partition, int64_t time);
 

@@ -25,14 +25,6 @@ void console_class_check(const struct tool *tool, const char *option, const char
         tool_fail(tool, "--%s %s is not supported: there is only %s", option, class, name);
 }
 
-void console_refuse_unused(const struct properties *properties)
-{
-    for (const struct property *each = properties->first; each != NULL; each = each->next) {
-        if (!each->is_used)
-            tool_fail(properties->tool, "the property %s is not supported", each->key);
-    }
-}
-
 static void put(const struct tool *tool, rd_kafka_conf_t *configuration, const char *key,
                 const char *value)
 {
@@ -98,10 +90,68 @@ static void login_pass(struct tool *tool, rd_kafka_conf_t *configuration, const 
     }
 }
 
+/* Java names classes. librdkafka cannot mix the cooperative assignor with others, and then Java
+ * does not cooperate either. */
+static void assignors_translate(struct properties *properties)
+{
+    static const char key[] = "partition.assignment.strategy";
+    const char *classes = properties_take(properties, key, "");
+    const char *range = strstr(classes, ".RangeAssignor"),
+               *round = strstr(classes, ".RoundRobinAssignor");
+    if (range != NULL && round != NULL)
+        properties_set(properties, key, range < round ? "range,roundrobin" : "roundrobin,range");
+    else if (range != NULL || round != NULL)
+        properties_set(properties, key, range != NULL ? "range" : "roundrobin");
+    else if (strstr(classes, ".CooperativeStickyAssignor") != NULL)
+        properties_set(properties, key, "cooperative-sticky");
+    else if (strchr(classes, '.') != NULL)
+        tool_warn(properties->tool, "%s=%s has no effect here", key, classes);
+    else if (classes[0] != '\0')
+        properties_set(properties, key, classes);
+}
+
+/* librdkafka refuses a `limit` below `key`, and Java does not. So the default of `key` gives way.
+ */
+static void default_lower(struct properties *properties, const char *key, int64_t usual,
+                          const char *limit)
+{
+    const char *value = properties_take_trimmed(properties, limit, NULL);
+    if (value == NULL)
+        return;
+    properties_set(properties, limit, value);
+    if (tool_parse_signed(properties->tool, limit, value) < usual)
+        console_default(properties, key, value);
+}
+
+static void values_translate(struct properties *properties)
+{
+    /* A row has a key, Java's value and librdkafka's value. */
+    static const char *const values[][3] = {
+        {"auto.offset.reset", "none", "error"},
+        {"batch.size", "0", "1"},
+        {"retry.backoff.ms", "0", "1"},
+        {"fetch.min.bytes", "0", "1"},
+        {"connections.max.idle.ms", "-1", "0"},
+        {"socket.send.buffer.bytes", "-1", "0"},
+        {"socket.receive.buffer.bytes", "-1", "0"},
+    };
+    for (size_t i = 0; i < sizeof values / sizeof values[0]; i++) {
+        const char *value = properties_take_trimmed(properties, values[i][0], NULL);
+        if (value != NULL)
+            properties_set(properties, values[i][0],
+                           strcmp(value, values[i][1]) == 0 ? values[i][2] : value);
+    }
+    assignors_translate(properties);
+    default_lower(properties, "session.timeout.ms", 45000, "max.poll.interval.ms");
+    default_lower(properties, "message.max.bytes", 1000000, "fetch.max.bytes");
+}
+
 static void others_put(struct properties *properties, rd_kafka_conf_t *configuration)
 {
     static const char *const renamed[][2] = {
         {"max.request.size", "message.max.bytes"},
+        {"send.buffer.bytes", "socket.send.buffer.bytes"},
+        {"receive.buffer.bytes", "socket.receive.buffer.bytes"},
         {"fetch.max.wait.ms", "fetch.wait.max.ms"},
         {"metadata.max.age.ms", "topic.metadata.refresh.interval.ms"},
     };
@@ -116,6 +166,7 @@ static void others_put(struct properties *properties, rd_kafka_conf_t *configura
         if (value != NULL)
             properties_set(properties, renamed[i][1], value);
     }
+    values_translate(properties);
     for (struct property *each = properties->first; each != NULL; each = each->next) {
         if (each->is_used || strncmp(each->key, "ssl.", 4) == 0 ||
             strncmp(each->key, "sasl.", 5) == 0)

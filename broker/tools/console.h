@@ -17,7 +17,4 @@ rd_kafka_t *console_open(struct properties *properties, rd_kafka_type_t type,
 /* Fails if the option names a Java class other than `name`, in any package. */
 void console_class_check(const struct tool *tool, const char *option, const char *name);
 
-/* Fails on a key of a reader or formatter that nothing has taken. */
-void console_refuse_unused(const struct properties *properties);
-
 #endif

@@ -18,7 +18,9 @@ struct producer {
     const char *topic;
     /* NULL: the line has no such part. */
     const char *headers_end, *key_end, *null_marker;
-    const char *header_end, *header_key_end;
+    const char *header_key_end;
+    pcre2_code *header_end;
+    pcre2_match_data *match;
     bool ignores_errors, is_sync, prompts;
     uint64_t line_number;
 };
@@ -60,23 +62,51 @@ static struct slice part_take(const struct producer *producer, struct slice *res
     return part;
 }
 
-static rd_kafka_headers_t *headers_read(const struct producer *producer, struct slice rest)
+static void header_add(const struct producer *producer, rd_kafka_headers_t *headers,
+                       struct slice value)
+{
+    struct slice key =
+        part_take(producer, &value, producer->header_key_end, "header key separator");
+    if (slice_is_null(key)) {
+        key = value;
+        value = SLICE_NULL;
+    }
+    value = unless_null(producer, value);
+    if (rd_kafka_header_add(headers, (const char *)key.data, (ssize_t)key.size, value.data,
+                            (ssize_t)value.size) != RD_KAFKA_RESP_ERR_NO_ERROR)
+        tool_fail(producer->tool, "a header cannot be added");
+}
+
+/* Returns the header at `*at`, and moves behind its separator, or beyond the end of `all`. */
+static struct slice header_next(const struct producer *producer, struct slice all, size_t *at)
+{
+    size_t start = *at;
+    int result = pcre2_match(producer->header_end, all.data, all.size, start,
+                             PCRE2_NOTEMPTY_ATSTART, producer->match, NULL);
+    const size_t *found = pcre2_get_ovector_pointer(producer->match);
+    if (result < 0 && result != PCRE2_ERROR_NOMATCH) {
+        (void)rd_kafka_flush(producer->client, -1);
+        tool_fail(producer->tool,
+                  "headers.separator needs too much time or memory on line %" PRIu64,
+                  producer->line_number);
+    }
+    *at = result < 0 ? all.size + 1 : found[1];
+    return slice_from(all.data + start, (result < 0 ? all.size : found[0]) - start);
+}
+
+/* As in Java's split, empty parts behind the last header do not count. */
+static rd_kafka_headers_t *headers_read(const struct producer *producer, struct slice all)
 {
     rd_kafka_headers_t *headers = rd_kafka_headers_new(1);
-    for (bool is_last = slice_is_null(rest); !is_last;) {
-        struct slice value = cut(&rest, producer->header_end);
-        is_last = slice_is_null(value);
-        value = is_last ? rest : value;
-        struct slice key =
-            part_take(producer, &value, producer->header_key_end, "header key separator");
-        if (slice_is_null(key)) {
-            key = value;
-            value = SLICE_NULL;
+    for (size_t at = 0, empty_count = 0; !slice_is_null(all) && at <= all.size;) {
+        struct slice header = header_next(producer, all, &at);
+        if (header.size == 0 && all.size > 0) {
+            empty_count++;
+            continue;
         }
-        value = unless_null(producer, value);
-        if (rd_kafka_header_add(headers, (const char *)key.data, (ssize_t)key.size, value.data,
-                                (ssize_t)value.size) != RD_KAFKA_RESP_ERR_NO_ERROR)
-            tool_fail(producer->tool, "a header cannot be added");
+        for (; empty_count > 0; empty_count--)
+            header_add(producer, headers, SLICE_EMPTY);
+        header_add(producer, headers, header);
     }
     return headers;
 }
@@ -152,6 +182,19 @@ static void lines_send(struct producer *producer)
     text_done(&text);
 }
 
+/* The separator is a pattern. One such as | or ** cannot work as a pattern, and means itself. */
+static void header_end_compile(struct producer *producer, const char *text)
+{
+    if (text[0] == '\0')
+        tool_fail(producer->tool, "headers.separator is empty");
+    if (text[1] == '\0' || text[strspn(text, "|*+?^$.")] == '\0' || text[0] == '|')
+        text = tool_format(producer->tool, "\\Q%s\\E", text);
+    producer->header_end = tool_pattern(producer->tool, text);
+    producer->match = pcre2_match_data_create_from_pattern(producer->header_end, NULL);
+    if (producer->match == NULL)
+        tool_fail(producer->tool, "out of memory");
+}
+
 static void reader_configure(struct producer *producer)
 {
     struct properties reader = properties_load(producer->tool, "reader-config", "reader-property");
@@ -160,13 +203,12 @@ static void reader_configure(struct producer *producer)
     producer->key_end = properties_take_flag(&reader, "parse.key", false) ? key_end : NULL;
     producer->headers_end =
         properties_take_flag(&reader, "parse.headers", false) ? headers_end : NULL;
-    producer->header_end = properties_take(&reader, "headers.separator", ",");
+    producer->topic = properties_take(&reader, "topic", producer->topic);
+    header_end_compile(producer, properties_take(&reader, "headers.separator", ","));
     producer->header_key_end = properties_take(&reader, "headers.key.separator", ":");
     producer->null_marker = properties_take(&reader, "null.marker", NULL);
     producer->ignores_errors = properties_take_flag(&reader, "ignore.error", false);
-    if (producer->header_end[0] == '\0')
-        tool_fail(producer->tool, "headers.separator is empty");
-    console_refuse_unused(&reader);
+    properties_warn_unused(&reader, "");
 }
 
 void console_producer_run(struct tool *tool)
@@ -174,6 +216,10 @@ void console_producer_run(struct tool *tool)
     static const char *const options[][2] = {
         {"request-required-acks", "acks"},
         {"batch-size", "batch.size"},
+        {"max-partition-memory-bytes", "batch.size"},
+        {"max-memory-bytes", "buffer.memory"},
+        {"metadata-expiry-ms", "metadata.max.age.ms"},
+        {"socket-buffer-size", "send.buffer.bytes"},
         {"timeout", "linger.ms"},
         {"request-timeout-ms", "request.timeout.ms"},
         {"message-send-max-retries", "retries"},
@@ -195,6 +241,11 @@ void console_producer_run(struct tool *tool)
     }
     const char *acks = properties_take_trimmed(&properties, "acks", "all");
     properties_set(&properties, "request.required.acks", acks);
+    const char *retries = properties_take_trimmed(&properties, "retries", NULL);
+    if (retries != NULL)
+        properties_set(&properties, "message.send.max.retries", retries);
+    if (slice_equals_text(slice_of(retries), "0"))
+        console_default(&properties, "enable.idempotence", "false");
     console_default(&properties, "enable.idempotence",
                     strcmp(acks, "all") == 0 || strcmp(acks, "-1") == 0 ? "true" : "false");
     console_default(&properties, "delivery.timeout.ms",
@@ -208,4 +259,6 @@ void console_producer_run(struct tool *tool)
     lines_send(&producer);
     (void)rd_kafka_flush(producer.client, -1); /* Each record ends at delivery.timeout.ms. */
     rd_kafka_destroy(producer.client);
+    pcre2_match_data_free(producer.match);
+    pcre2_code_free(producer.header_end);
 }

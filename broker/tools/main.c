@@ -31,14 +31,18 @@ static const struct command {
      "bootstrap-server= command-config|consumer.config= command-property|consumer-property= "
      "topic= include|whitelist= group= from-beginning partition= offset= max-messages= "
      "timeout-ms= isolation-level= formatter= formatter-property|property= formatter-config= "
-     "key-deserializer= value-deserializer="},
+     "key-deserializer= value-deserializer= skip-message-on-error"},
     {"kafka-console-producer", NULL, console_producer_run, false,
      "bootstrap-server|broker-list= command-config|producer.config= "
      "command-property|producer-property= topic= line-reader= reader-property|property= "
      "reader-config= sync compression-codec? request-required-acks= batch-size= timeout= "
-     "request-timeout-ms= message-send-max-retries= retry-backoff-ms= max-block-ms="},
-    {"kafka-consumer-groups", groups_run, NULL, false,
-     ADMIN "list describe delete group= all-groups offsets members state? timeout="},
+     "request-timeout-ms= message-send-max-retries= retry-backoff-ms= max-block-ms= "
+     "max-memory-bytes= max-partition-memory-bytes= metadata-expiry-ms= socket-buffer-size="},
+    {"kafka-consumer-groups", NULL, groups_run, false,
+     ADMIN
+     "list describe delete group= all-groups offsets members state? type? verbose validate-regex= "
+     "timeout= reset-offsets delete-offsets topic= all-topics dry-run execute export to-earliest "
+     "to-latest to-current to-offset= shift-by= to-datetime= by-duration= from-file="},
     {"kafka-get-offsets", get_offsets_run, NULL, false,
      "bootstrap-server|broker-list= command-config= topic= partitions= time= "
      "exclude-internal-topics"},
@@ -48,6 +52,7 @@ static const struct command {
            "replica-assignment= config= if-exists if-not-exists exclude-internal "
            "topics-with-overrides under-replicated-partitions unavailable-partitions "
            "under-min-isr-partitions at-min-isr-partitions"},
+    {"kafka-transactions", transactions_run, NULL, true, ADMIN "topic= partition= start-offset="},
 };
 
 enum { COMMAND_COUNT = sizeof commands / sizeof commands[0] };

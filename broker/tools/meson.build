@@ -12,8 +12,13 @@ tools_sources = files(
     'console.c',
     'console_consumer.c',
     'console_producer.c',
+    'coordinator.c',
+    'formatter.c',
+    'group_offsets.c',
     'groups.c',
     'main.c',
+    'offset_plan.c',
     'topic_description.c',
     'topics.c',
+    'transactions.c',
 )

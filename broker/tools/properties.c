@@ -5,10 +5,9 @@
 #include "base/typed_text.h"
 #include "config/config.h"
 
-#include <errno.h>
 #include <strings.h>
 
-enum { FILE_BYTES_MAX = 1 << 20 };
+enum { FILE_MEBIBYTES_MAX = 1 };
 
 static struct property *property_find(const struct properties *properties, const char *key)
 {
@@ -37,28 +36,64 @@ bool properties_has(const struct properties *properties, const char *key)
     return property_find(properties, key) != NULL;
 }
 
-/* Does not ask for the size: the file may be a pipe that keeps a password off the disk. */
-static const char *file_read(struct tool *tool, const char *path, size_t *ret_size)
-{
-    char *bytes = tool_allocate(tool, FILE_BYTES_MAX + 2, 1);
-    FILE *file = fopen(path, "re");
-    if (file == NULL)
-        tool_fail(tool, "%s: %s", path, strerror(errno));
-    *ret_size = fread(bytes, 1, FILE_BYTES_MAX + 1, file);
-    if (ferror(file))
-        tool_fail(tool, "%s: %s", path, strerror(errno));
-    (void)fclose(file);
-    if (*ret_size > FILE_BYTES_MAX)
-        tool_fail(tool, "%s is larger than 1 MiB", path);
-    if (typed_is_utf16(slice_from(bytes, *ret_size)))
-        tool_fail(tool, "%s: " TYPED_UTF16_PROBLEM, path);
-    return bytes;
-}
-
 static enum error property_add(void *properties, const char *key, const char *value)
 {
     properties_set(properties, key, value);
     return ERROR_NONE;
+}
+
+static struct properties file_load(struct tool *tool, const char *path)
+{
+    struct properties properties = {.tool = tool};
+    uint32_t line = 0;
+    struct slice text = tool_read_file(tool, path, FILE_MEBIBYTES_MAX);
+    enum error error = config_parse_properties((const char *)text.data, text.size, property_add,
+                                               &properties, &line);
+    if (error != ERROR_NONE)
+        tool_fail(tool, "%s line %u: %s", path, line,
+                  error == ERROR_MALFORMED ? "a NUL, or \\u without four hexadecimal digits"
+                                           : error_text(error));
+    return properties;
+}
+
+/* Tells whether each of `brokers` is in `servers`, or is this machine with the port of one. */
+static bool brokers_are_among(struct tool *tool, const char *brokers, const char *servers)
+{
+    uint32_t count, known_count, found = 0;
+    char **each = tool_split(tool, brokers, ',', &count);
+    char **known = tool_split(tool, servers, ',', &known_count);
+    for (uint32_t i = 0; i < count; i++) {
+        struct slice host = slice_from(each[i], strcspn(each[i], ":"));
+        bool is_local = each[i][host.size] == ':' && (slice_equals_text(host, "localhost") ||
+                                                      slice_equals_text(host, "127.0.0.1"));
+        bool is_known = is_local && known_count == 0;
+        for (uint32_t k = 0; k < known_count && !is_known; k++)
+            is_known = is_local ? slice_ends_with(slice_of(known[k]), each[i] + host.size)
+                                : strcmp(each[i], known[k]) == 0;
+        found += is_known;
+    }
+    return found == count;
+}
+
+/* The login in the environment's file is not sent to another cluster. */
+static struct properties environment_load(struct tool *tool)
+{
+    const struct properties none = {.tool = tool};
+    const char *path = getenv("TOPICFS_CLIENT_CONFIG");
+    const char *brokers = tool_value(tool, "bootstrap-server");
+    if (path == NULL || path[0] == '\0')
+        return none;
+    struct properties properties = file_load(tool, path);
+    const char *servers = properties_take_trimmed(&properties, "bootstrap.servers", "");
+    /* A certificate has the names in the file, and seldom localhost. */
+    properties.keeps_brokers =
+        servers[0] != '\0' &&
+        strcasestr(properties_take(&properties, "security.protocol", ""), "SSL") != NULL;
+    if (brokers == NULL || brokers_are_among(tool, brokers, servers))
+        return properties;
+    if (properties_has(&properties, "security.protocol"))
+        tool_warn(tool, "%s names other brokers, so only --command-config uses its login", path);
+    return none;
 }
 
 struct properties properties_load(struct tool *tool, const char *file_option,
@@ -66,16 +101,11 @@ struct properties properties_load(struct tool *tool, const char *file_option,
 {
     struct properties properties = {.tool = tool};
     const char *path = tool_value(tool, file_option), *pair;
-    uint32_t line = 0, position = 0;
-    if (path != NULL) {
-        size_t size;
-        const char *text = file_read(tool, path, &size);
-        enum error error = config_parse_properties(text, size, property_add, &properties, &line);
-        if (error != ERROR_NONE)
-            tool_fail(tool, "%s line %u: %s", path, line,
-                      error == ERROR_MALFORMED ? "a NUL, or \\u without four hexadecimal digits"
-                                               : error_text(error));
-    }
+    uint32_t position = 0;
+    if (path != NULL)
+        properties = file_load(tool, path);
+    else if (strcmp(file_option, "command-config") == 0)
+        properties = environment_load(tool);
     while (pair_option != NULL && (pair = tool_next(tool, pair_option, &position)) != NULL) {
         int size = (int)strcspn(pair, "=");
         properties_set(&properties, tool_format(tool, "%.*s", size, pair),
@@ -130,7 +160,7 @@ char **properties_brokers(struct properties *properties, uint32_t *ret_count)
 {
     struct tool *tool = properties->tool;
     const char *list = properties_take(properties, "bootstrap.servers", tool->default_brokers);
-    if (list == NULL || tool_has(tool, "bootstrap-server"))
+    if (list == NULL || (tool_has(tool, "bootstrap-server") && !properties->keeps_brokers))
         list = tool_required(tool, "bootstrap-server");
     char **brokers = tool_split(tool, list, ',', ret_count);
     if (*ret_count == 0)

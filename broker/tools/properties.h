@@ -15,9 +15,11 @@ struct property {
 struct properties {
     struct tool *tool;
     struct property *first;
+    bool keeps_brokers; /* bootstrap.servers goes before --bootstrap-server. */
 };
 
-/* Reads the file of one option, and then the KEY=VALUE pairs of another, which may be NULL. */
+/* Reads the file of one option, and then the KEY=VALUE pairs of another, which may be NULL.
+ * $TOPICFS_CLIENT_CONFIG is the default of --command-config. */
 struct properties properties_load(struct tool *tool, const char *file_option,
                                   const char *pair_option);
 void properties_set(struct properties *properties, const char *key, const char *value);

@@ -2,7 +2,6 @@
 /* Options as Kafka's tools read them: --name value, --name=value, and the same with one dash. */
 #include "tools/tool.h"
 
-#include "base/regex.h"
 #include "base/typed_text.h"
 #include "secure/java_pattern.h"
 
@@ -77,7 +76,8 @@ static const struct exception {
     enum error error;
     const char *name, *message;
 } exceptions[] = {
-    {ERROR_UNKNOWN_TOPIC_OR_PARTITION, "UnknownTopicOrPartition", NULL},
+    {ERROR_UNKNOWN_TOPIC_OR_PARTITION, "UnknownTopicOrPartition",
+     "This server does not host this topic-partition."},
     {ERROR_REQUEST_TIMED_OUT, "Timeout", NULL},
     {ERROR_INVALID_TOPIC, "InvalidTopic", NULL},
     {ERROR_TOPIC_AUTHORIZATION_FAILED, "TopicAuthorization", "Topic authorization failed."},
@@ -91,6 +91,9 @@ static const struct exception {
     {ERROR_SASL_AUTHENTICATION_FAILED, "SaslAuthentication", NULL},
     {ERROR_NON_EMPTY_GROUP, "GroupNotEmpty", "The group is not empty."},
     {ERROR_GROUP_ID_NOT_FOUND, "GroupIdNotFound", "The group id does not exist."},
+    {ERROR_GROUP_SUBSCRIBED_TO_TOPIC, "GroupSubscribedToTopic",
+     "Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to "
+     "it."},
     {ERROR_RESOURCE_NOT_FOUND, "ResourceNotFound", NULL},
 };
 
@@ -103,7 +106,7 @@ static const struct exception *exception_find(int16_t code)
     return NULL;
 }
 
-static struct slice message_of(int16_t code, struct slice message)
+struct slice tool_message(int16_t code, struct slice message)
 {
     const struct exception *known = exception_find(code);
     if (message.size > 0)
@@ -115,7 +118,7 @@ static struct slice message_of(int16_t code, struct slice message)
 const char *tool_exception(struct tool *tool, int16_t code, struct slice message)
 {
     const struct exception *known = exception_find(code);
-    message = message_of(code, message);
+    message = tool_message(code, message);
     if (known == NULL)
         return tool_format(tool, "%s (%d): %.*s", error_name(error_from_kafka(code)), code,
                            SLICE_PRINT(message));
@@ -126,7 +129,7 @@ const char *tool_exception(struct tool *tool, int16_t code, struct slice message
 void tool_check(struct tool *tool, int16_t code, struct slice message)
 {
     if (code != 0)
-        fail_with(tool, message_of(code, message), tool_exception(tool, code, message));
+        fail_with(tool, tool_message(code, message), tool_exception(tool, code, message));
 }
 
 /* ---- options ---- */
@@ -253,6 +256,16 @@ int64_t tool_parse_number(const struct tool *tool, const char *name, const char 
     return number;
 }
 
+int64_t tool_parse_signed(const struct tool *tool, const char *name, const char *text)
+{
+    char *end;
+    errno = 0;
+    int64_t number = strtoll(text, &end, 10);
+    if (errno != 0 || end == text || *end != '\0')
+        tool_fail(tool, "%s takes a whole number, not '%s'", name, text);
+    return number;
+}
+
 int64_t tool_number(const struct tool *tool, const char *option, int64_t absent, int64_t max)
 {
     const char *text = tool_value(tool, option);
@@ -308,29 +321,63 @@ char **tool_split(struct tool *tool, const char *text, char separator, uint32_t 
     return parts;
 }
 
-bool tool_matches(const struct tool *tool, const char *pattern, struct slice name)
+pcre2_code *tool_pattern(const struct tool *tool, const char *pattern)
 {
-    struct text java = {0}, translated = {0};
+    struct text translated = {0};
     char why[REGEX_WHY_BYTES] = "out of memory";
     pcre2_code *code = NULL;
+    text_add(&translated, "(?:");
+    const char *problem = java_pattern_translate(slice_of(pattern), &translated);
+    text_add(&translated, ")");
+    if (problem != NULL || translated.failed ||
+        regex_compile(slice_of(translated.bytes), PCRE2_MATCH_INVALID_UTF, &code, why) !=
+            ERROR_NONE)
+        tool_fail(tool, "%s is an invalid regex: %s", pattern, problem != NULL ? problem : why);
+    text_done(&translated);
+    return code;
+}
+
+bool tool_pattern_matches(const struct tool *tool, const pcre2_code *code, struct slice name)
+{
     bool matches = false;
-    text_add(&java, "(?:");
+    pcre2_match_context *limits = regex_limits_new(MATCH_STEPS_MAX);
+    if (limits == NULL || regex_match(code, limits, name, &matches) != ERROR_NONE)
+        tool_fail(tool, "the regex needs too much time or memory for %.*s", SLICE_PRINT(name));
+    pcre2_match_context_free(limits);
+    return matches;
+}
+
+bool tool_matches(const struct tool *tool, const char *pattern, struct slice name)
+{
+    struct text java = {0};
     for (const char *at = pattern; *at != '\0'; at++) {
         if (strchr(" \"'", *at) == NULL)
             text_add_bytes(&java, *at == ',' ? "|" : at, 1);
     }
-    text_add(&java, ")");
-    const char *problem =
-        java.failed ? why : java_pattern_translate(slice_of(java.bytes), &translated);
-    if (problem != NULL || translated.failed ||
-        regex_compile(slice_of(translated.bytes), 0, &code, why) != ERROR_NONE)
-        tool_fail(tool, "%s is an invalid regex: %s", pattern, problem != NULL ? problem : why);
-    pcre2_match_context *limits = regex_limits_new(MATCH_STEPS_MAX);
-    if (limits == NULL || regex_match(code, limits, name, &matches) != ERROR_NONE)
-        tool_fail(tool, "the regex %s needs too much time or memory", pattern);
-    pcre2_match_context_free(limits);
+    if (java.failed)
+        tool_fail(tool, "out of memory");
+    pcre2_code *code = tool_pattern(tool, java.size == 0 ? "" : java.bytes);
+    bool matches = tool_pattern_matches(tool, code, name);
     pcre2_code_free(code);
     text_done(&java);
-    text_done(&translated);
     return matches;
+}
+
+/* It does not ask for the size: the file may be a pipe that keeps a password off the disk. */
+struct slice tool_read_file(struct tool *tool, const char *path, size_t mebibytes_max)
+{
+    size_t size_max = mebibytes_max << 20;
+    char *bytes = tool_allocate(tool, size_max + 2, 1);
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        tool_fail(tool, "%s: %s", path, strerror(errno));
+    struct slice text = slice_from(bytes, fread(bytes, 1, size_max + 1, file));
+    if (ferror(file))
+        tool_fail(tool, "%s: %s", path, strerror(errno));
+    (void)fclose(file);
+    if (text.size > size_max)
+        tool_fail(tool, "%s is larger than %zu MiB", path, mebibytes_max);
+    if (typed_is_utf16(text))
+        tool_fail(tool, "%s: " TYPED_UTF16_PROBLEM, path);
+    return text;
 }

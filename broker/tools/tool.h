@@ -6,6 +6,7 @@
 
 #include "base/arena.h"
 #include "base/error.h"
+#include "base/regex.h"
 
 #include <stdnoreturn.h>
 
@@ -47,15 +48,33 @@ void tool_exclude(const struct tool *tool, const char *option, const char *other
 /* A number from 0 to `max`. `name` is for the message. */
 int64_t tool_parse_number(const struct tool *tool, const char *name, const char *text, int64_t max);
 
+/* Reads a number of either sign. */
+int64_t tool_parse_signed(const struct tool *tool, const char *name, const char *text);
+
 /* Splits at each `separator` outside square brackets, and trims the parts. NULL ends the list. */
 char **tool_split(struct tool *tool, const char *text, char separator, uint32_t *ret_count);
+
+/* Compiles a pattern of Java. Free the result with pcre2_code_free. */
+pcre2_code *tool_pattern(const struct tool *tool, const char *pattern);
+bool tool_pattern_matches(const struct tool *tool, const pcre2_code *code, struct slice name);
 
 /* Whether a pattern of Java matches the whole name. A comma means "or", as in Kafka's tools. */
 bool tool_matches(const struct tool *tool, const char *pattern, struct slice name);
 
+/* Reads a file or a pipe of at most `mebibytes_max` MiB. A NUL follows the bytes. */
+struct slice tool_read_file(struct tool *tool, const char *path, size_t mebibytes_max);
+
 /* Zero-filled. These never return NULL. */
 void *tool_allocate(struct tool *tool, size_t count, size_t size);
 char *tool_format(struct tool *tool, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+enum { COLUMN_MIN = 15 };
+
+/* The width of a column that must hold `text` too. */
+static inline int column_widen(int width, struct slice text)
+{
+    return (int)text.size > width ? (int)text.size : width;
+}
 
 /* Writes to standard output. main reports a failed write. */
 void tool_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
@@ -66,6 +85,9 @@ noreturn void tool_fail(const struct tool *tool, const char *format, ...)
 
 /* Fails unless a broker's error code is 0. `message` may be null. */
 void tool_check(struct tool *tool, int16_t code, struct slice message);
+
+/* The broker's message, or else the words for its error code. */
+struct slice tool_message(int16_t code, struct slice message);
 
 /* An error code as Java prints it, since scripts search for the exception's name. */
 const char *tool_exception(struct tool *tool, int16_t code, struct slice message);

@@ -222,7 +222,7 @@ void get_offsets_run(struct admin *admin)
             int64_t offset = admin_offset(admin, metadata, topic->name, (int32_t)partition, time);
             if (offset >= 0)
                 tool_print("%.*s:%u:%" PRId64 "\n", SLICE_PRINT(topic->name), partition, offset);
-            else if (time == -1 || time == -2)
+            else if (offset == ADMIN_NO_LEADER || time == -1 || time == -2)
                 tool_warn(tool, "%.*s:%u has no leader", SLICE_PRINT(topic->name), partition);
         }
     }

@@ -38,7 +38,7 @@ printf '%s\n' 'passwd: files' 'group: files' 'hosts: files dns' > etc/nsswitch.c
 # Kafka's commands, with and without .sh, where the images of Confluent, Apache and Bitnami have them.
 mkdir -p opt/kafka/bin opt/bitnami/kafka/bin
 for name in cub kafka-{acls,broker-api-versions,cluster,configs,console-consumer,console-producer} \
-    kafka-{consumer-groups,get-offsets,metadata-quorum,storage,topics}; do
+    kafka-{consumer-groups,get-offsets,metadata-quorum,storage,topics,transactions}; do
     program=topicfs-tools
     [ "$name" != kafka-storage ] || program=$name
     for link in {usr,opt/kafka,opt/bitnami/kafka}/bin/"$name"{,.sh}; do

@@ -17,7 +17,7 @@ declare -A classes=([topics]=$package.TopicCommand [broker-api-versions]=$packag
     [console-producer]=$package.ConsoleProducer [console-consumer]=$package.consumer.ConsoleConsumer
     [consumer-groups]=$package.consumer.group.ConsumerGroupCommand [configs]=kafka.admin.ConfigCommand
     [cluster]=$package.ClusterTool [metadata-quorum]=$package.MetadataQuorumCommand [get-offsets]=$package.GetOffsetShell
-    [acls]=$package.AclCommand)
+    [acls]=$package.AclCommand [transactions]=$package.TransactionsCommand)
 
 # run TOOL ARGUMENT...: runs the tool of $side on $input, and prints its output and its status. Ids and times are
 # masked. Kafka 4.3 also prints warnings about the older names of options there.
@@ -31,6 +31,8 @@ run() {
         "${TOPICFS%/*}/topicfs-tools" "kafka-$1" "${@:2}" < in > out 2> said
         status=$?
     fi
+    # Kafka's kafka-consumer-groups ends with 0 after a refusal, and ours with 1.
+    [ "$side${refused:+ refused} $status" != 'kafka refused 0' ] || status=1
     sed -E '/is deprecated and will be removed/d; s/TopicId: \S+/TopicId/; s/CreateTime:[0-9]+/CreateTime/
         s/^(HighWatermark: +)[0-9]+/\1/; s/^ \t/\t/' out | if [ -n "${any_order:-}" ]; then sort; else cat; fi
     echo "status $status"
@@ -101,6 +103,55 @@ records_scenario() {
     step consumer-groups --delete --group readers
 }
 
+console_scenario() {
+    local read=(console-consumer --topic plaza1 --partition 0) package=org.apache.kafka.common.serialization type
+    local send=(console-producer --topic plaza1 --sync --request-timeout-ms 30000 --property parse.headers=true --property schema.registry.url=x)
+    step topics --create --topic plaza1
+    input='a:1|b:2||\tAAAA\n' step "${send[@]}" --property 'headers.separator=\|' --socket-buffer-size -1 --max-memory-bytes 9000000
+    input='a:1 ; b:2,c:\tAAAAAAAA\n' step "${send[@]}" --property 'headers.separator=\s*[;,]\s*' --message-send-max-retries 0
+    input='a:1,\t0\\00\n' step "${send[@]}" --max-partition-memory-bytes 0 --metadata-expiry-ms 900000
+    input='a:1,,b:2\tv\n' step "${send[@]}"
+    step console-consumer --include 'plaza\d' --from-beginning --max-messages 3 --timeout-ms -1 --property print.headers=true \
+        --property print.delivery=true --property print.epoch=false --property idle=1 --property "headers.deserializer=$package.BytesDeserializer" \
+        --consumer-property partition.assignment.strategy=org.apache.kafka.clients.consumer.RoundRobinAssignor \
+        --consumer-property max.poll.interval.ms=30000 --consumer-property fetch.max.bytes=50000
+    for type in Float Double Bytes; do
+        step "${read[@]}" --offset 0 --max-messages 3 --skip-message-on-error --value-deserializer "$package.${type}Deserializer" \
+            --consumer-property auto.offset.reset=none
+    done
+    step "${read[@]}" --offset 0 --max-messages 1 --value-deserializer "$package.LongDeserializer"
+    step "${read[@]}" --offset 0 --max-messages 1 --formatter org.apache.kafka.tools.consumer.NoOpMessageFormatter
+    step topics --delete --topic plaza1
+}
+
+offsets_scenario() {
+    local any_order=yes reset=(consumer-groups --reset-offsets --group r) other='a "long", odd name' way
+    step "${reset[@]}" --topic plain --shift-by 1
+    step "${reset[@]}" --topic plain --to-current --dry-run
+    step "${reset[@]}" --topic plain --topic placed:0,2 --to-offset 3 --execute
+    for way in to-earliest to-latest shift-by={-2,99} to-offset=-1 by-duration={P1DT1H,PT0S} \
+        to-datetime={2020-01-01T00:00:00.000,2999-01-01T00:00:00.000+02:00} to-current; do
+        step "${reset[@]}" --all-topics "--$way"
+    done
+    step "${reset[@]}" --topic placed --to-latest --export
+    cp out "$side.one.csv"
+    step "${reset[@]}" --group "$other" --topic plain --to-offset 5 --export
+    cp out "$side.two.csv"
+    step "${reset[@]}" --from-file kafka.one.csv --execute
+    step "${reset[@]}" --group "$other" --from-file kafka.two.csv --execute
+    step "${reset[@]}" --group "$other" --all-topics --to-current
+    refused=yes step consumer-groups --reset-offsets --group no --from-file kafka.two.csv
+    refused=yes step "${reset[@]}" --topic plain:7 --to-earliest --execute
+    step "${reset[@]}" --topic plain --to-earliest --to-latest
+    step "${reset[@]}" --topic plain --to-earliest --dry-run --execute
+    step consumer-groups --delete-offsets --group r --topic plain --topic placed:1
+    refused=yes step consumer-groups --delete-offsets --group no --topic plain
+    step consumer-groups --describe --group r
+    step consumer-groups --reset-offsets --all-groups --all-topics --to-earliest --execute --export
+    step consumer-groups --delete --group r
+    step consumer-groups --delete --group "$other"
+}
+
 configs_scenario() {
     step configs --alter --topic plain --add-config 'retention.ms=5000000,cleanup.policy=[compact,delete]'
     step configs --describe --entity-type topics --entity-name plain
@@ -144,6 +195,7 @@ compare() {
     check_equal "kafka-$*" "$(< expected)" "$(< got)"
 }
 
+mount=yes # A transaction is left open in .tx.
 start_node group.initial.rebalance.delay.ms=0 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
     super.users=User:ANONYMOUS
 kcat -L -b "$BOOTSTRAP" > /dev/null
@@ -152,6 +204,8 @@ for side in kafka topicfs; do
     step_count=0
     topics_scenario
     records_scenario
+    offsets_scenario
+    console_scenario
     configs_scenario
     acls_scenario
     step topics --delete --topic 'a.b,pla.*'
@@ -167,11 +221,30 @@ member=$!
 check 'a member reads' wait_for 30 grep -q two consumed
 for view in offsets members state; do
     compare consumer-groups --bootstrap-server "$BOOTSTRAP" --describe --group live "--$view"
+    compare consumer-groups --bootstrap-server "$BOOTSTRAP" --describe --group live "--$view" --verbose
 done
 compare consumer-groups --bootstrap-server "$BOOTSTRAP" --delete --group live
+refused=yes compare consumer-groups --bootstrap-server "$BOOTSTRAP" --reset-offsets --group live --topic live --to-earliest --execute
+refused=yes compare consumer-groups --bootstrap-server "$BOOTSTRAP" --delete-offsets --group live --topic live
+kcat -P -b "$BOOTSTRAP" -t live -X enable.idempotence=true <<< three
+compare transactions --bootstrap-server "$BOOTSTRAP" describe-producers --topic live --partition 0
 any_order=yes compare consumer-groups --bootstrap-server "$BOOTSTRAP" --list
 compare consumer-groups --bootstrap-server "$BOOTSTRAP" --list --state stable
+compare consumer-groups --bootstrap-server "$BOOTSTRAP" --list --state stable --type classic
+compare consumer-groups --validate-regex 'a\d+'
 kill "$member"
+
+has_open_transaction() {
+    side=topicfs run transactions --bootstrap-server "$BOOTSTRAP" describe-producers --topic live --partition 0 | grep -Eq $'\t3 *\t$'
+}
+exec 5>> "$MOUNT/.tx"
+echo '{"topic":"live","payload":"open"}' >&5
+check 'an open transaction is shown' wait_for 10 has_open_transaction
+produce live 0 <<< behind
+check_equal 'and aborted' 'status 0' "$(side=topicfs run transactions --bootstrap-server "$BOOTSTRAP" abort --topic live --partition 0 --start-offset 3)"
+check_equal 'so readers go on' behind "$(kcat -C -q -e -b "$BOOTSTRAP" -t live -o 3)"
+echo abort >&5
+exec 5>&-
 compare broker-api-versions --bootstrap-server "$BOOTSTRAP"
 compare cluster cluster-id --bootstrap-server "$BOOTSTRAP"
 compare metadata-quorum --bootstrap-server "$BOOTSTRAP" describe --status

@@ -48,6 +48,8 @@ kafka-topics.sh --create --topic early --bootstrap-server "PLAINTEXT://$BOOTSTRA
 early=$!
 kafka-console-consumer "${at[@]}" --topic later --from-beginning --max-messages 1 --timeout-ms 200000 > first 2> first.err &
 reader=$!
+kafka-console-consumer "${at[@]}" --include 'bar\d' --from-beginning --max-messages 2 --timeout-ms 200000 --property print.headers=true > matched 2> matched.err &
+matcher=$!
 check 'a command says that it waits' wait_for 10 grep -q "waiting for $BOOTSTRAP" waiting
 start_node "listeners=PLAINTEXT://$BOOTSTRAP,SSL://$secure,SASL_SSL://$users" group.initial.rebalance.delay.ms=0 \
     ssl.keystore.type=PKCS12 "ssl.keystore.location=$PWD/node.jks" ssl.keystore.password=store-secret ssl.key.password=key-secret \
@@ -58,12 +60,15 @@ check_equal 'with its output' 'Created topic early.' "$(< created)"
 kafka-console-producer "${at[@]}" --topic later <<< hello
 wait "$reader"
 check_equal 'a consumer waits for the node and for its topic' '0 hello' "$? $(< first)"
+for separator in '|' '\|'; do
+    kafka-console-producer "${at[@]}" --topic bar1 --property parse.headers=true --property "headers.separator=$separator" <<< $'a:1|b:2\tv'
+done
 check 'cub finds one broker' cub kafka-ready -b "$BOOTSTRAP" 1 60
 check_error 'and not two' 'Expected 2 brokers but found only 1' cub kafka-ready 2 "${PATIENCE:-1}" -b "$BOOTSTRAP"
 
 check_error 'an unknown option is named' '--zookeeper is not supported' kafka-topics --zookeeper x:2181 --list
-check_error 'an unknown key of the formatter too' 'print.kye is not supported' \
-    kafka-console-consumer "${at[@]}" --topic early --property print.kye=true
+check_equal 'a property without effect is only named' 'kafka-console-consumer: the property print.kye has no effect here hello' \
+    "$(kafka-console-consumer "${at[@]}" --topic later --partition 0 --offset 0 --max-messages 1 --property print.kye=true 2>&1 | grep -e kye -e hello | xargs)"
 check_error 'an empty pattern deletes nothing' '--topic is empty' kafka-topics "${at[@]}" --delete --topic ''
 check_error 'a misspelt setting gets the nearest key' retention.ms kafka-topics "${at[@]}" --create --topic t --config retension.ms=1
 check_error 'a full disk is a failure' 'No space left' bash -c '"$@" > /dev/full' - kafka-topics "${at[@]}" --list
@@ -77,6 +82,17 @@ kill -TERM "$consumer"
 wait "$consumer"
 check_equal 'SIGTERM ends a consumer' '143 Processed a total of 200000 messages' "$? $(< said)"
 check 'after it has committed' grep -Eq ' 200000 +200000 +0 ' <(kafka-consumer-groups "${at[@]}" --describe --all-groups 2> /dev/null)
+
+wait "$matcher"
+check_equal "Java's patterns find a new topic and separate headers" 'a:1,b:2 v a:1,b:2 v' "$(xargs < matched)"
+
+reset=(kafka-consumer-groups "${at[@]}" --reset-offsets --group g --execute --export)
+check_equal 'a group is rewound' early,0,199990 "$("${reset[@]}" --all-topics --shift-by -10)"
+check_error 'a wrong line of a plan is named' 'line 2' "${reset[@]}" --from-file <(printf 'early,0,1\r\n"early,0,2\n')
+check_error 'a missing topic too' 'the topic no does not exist' "${reset[@]}" --topic early --topic no --to-earliest
+check_error 'and a wrong time' 'such as 2026' "${reset[@]}" --topic early --to-datetime yesterday
+check_equal 'these change nothing' early,0,199990 "$("${reset[@]}" --all-topics --to-current)"
+check_equal 'an export has no warnings in it' early,0,200000 "$("${reset[@]}" --all-topics --to-datetime 2999-01-01T00:00:00 2> /dev/null)"
 
 # with KEY=VALUE...: writes the file "client" as Windows saves it.
 with() {
@@ -135,6 +151,11 @@ for mechanism in PLAIN SCRAM-SHA-256 SCRAM-SHA-512; do
     with security.protocol=SASL_SSL "sasl.mechanism=$mechanism" "sasl.jaas.config=${login/required/required \\$'\r\n'}"
     works "$mechanism" "$users"
 done
+echo "bootstrap.servers=$users" >> client
+check_equal 'the environment names a client file' early "$(TOPICFS_CLIENT_CONFIG=client kafka-topics --list --topic early)"
+check 'also for records, and for localhost' env TOPICFS_CLIENT_CONFIG=client kafka-console-producer --bootstrap-server "localhost:${users#*:}" --topic early <<< more
+check_equal 'other brokers do not get its login' early \
+    "$(TOPICFS_CLIENT_CONFIG=client kafka-topics --bootstrap-server "$BOOTSTRAP" --list --topic early 2> /dev/null)"
 with security.protocol=SASL_SSL sasl.mechanism=SCRAM-SHA-512 "sasl.jaas.config=${login/cret/wrong}"
 refused 'a wrong password' "$users" uthentication
 echo "KafkaClient { $login };" > jaas.conf
