@@ -3,7 +3,7 @@
 
 {{- define "topicfs.settings" -}}
 {{- $listeners := "CLIENTS://:9092,CONTROLLER://:9093" }}
-{{- $protocols := printf "CLIENTS:%s,CONTROLLER:PLAINTEXT" (include "topicfs.protocol" .) }}
+{{- $protocols := printf "CLIENTS:%[1]s,CONTROLLER:%[1]s" (include "topicfs.protocol" .) }}
 {{- $own := dict "process.roles" "broker,controller" "controller.listener.names" "CONTROLLER" "inter.broker.listener.name" "CLIENTS" }}
 {{- if ne .Values.external.type "None" }}
   {{- $listeners = print $listeners ",EXTERNAL://:9094" }}
