@@ -145,6 +145,25 @@ static void nodes_are_shown(void **state)
     assert_string_equal(cluster_node_state_text(CLUSTER_NODE_DRAINING), "draining");
 }
 
+static void a_node_with_replicas_in_the_trash_is_not_empty(void **state)
+{
+    struct fixture *f = *state;
+    struct cluster_node_view node;
+    struct catalog_command raise = {.kind = CATALOG_FEATURE_SET,
+                                    .feature = slice_of(catalog_level_feature),
+                                    .feature_level = CATALOG_LEVEL_NEWEST};
+    struct catalog_command trash = {.kind = CATALOG_TOPIC_TRASH,
+                                    .topic_id = {{1}},
+                                    .wall_clock_ms = 1000,
+                                    .deleted_by = slice_of("ann")};
+    add_topic(f, "orders", 1, 6);
+    assert_int_equal(apply(f, &raise).error, ERROR_NONE);
+    assert_int_equal(apply(f, &trash).error, ERROR_NONE);
+    assert_true(cluster_view_node(f->view, 1, &node));
+    assert_int_equal(node.replicas, 4);
+    assert_int_equal(node.leaders, 0);
+}
+
 /* Partitions without a leader, and with replicas missing from the ISR. */
 static void missing_leaders_and_replicas_are_counted(void **state)
 {
@@ -424,6 +443,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(trouble_has_a_beginning, setup, teardown),
         TEST(the_present_is_no_event),
         TEST(nodes_are_shown),
+        TEST(a_node_with_replicas_in_the_trash_is_not_empty),
         TEST(missing_leaders_and_replicas_are_counted),
         TEST(a_fence_says_what_moved),
         TEST(the_end_of_trouble_is_told),

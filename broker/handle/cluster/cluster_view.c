@@ -256,16 +256,21 @@ static void applied(struct catalog_watcher *watcher, int64_t index)
 
 /* ---- counting ---- */
 
-static void count_partition(struct cluster_view *view, const struct catalog_partition *partition)
+/* Replicas in the trash count too: operators remove a node when this number is 0. */
+static void count_replicas(struct cluster_view *view, const struct catalog_partition *partition)
 {
-    struct known_node *leader = view_node_find(view, partition->leader);
-    if (leader != NULL)
-        leader->leaders++;
     for (uint32_t i = 0; i < partition->replica_count; i++) {
         struct known_node *node = view_node_find(view, partition->replicas[i]);
         if (node != NULL)
             node->replicas++;
     }
+}
+
+static void count_partition(struct cluster_view *view, const struct catalog_partition *partition)
+{
+    struct known_node *leader = view_node_find(view, partition->leader);
+    if (leader != NULL)
+        leader->leaders++;
     view->offline += partition->leader < 0;
     view->has_eligible = view->has_eligible || partition->elr_count > 0;
     view->under_replicated += cluster_partition_under_replicated(partition);
@@ -278,7 +283,9 @@ static bool count_topic(void *context, const struct catalog_topic *topic)
         struct catalog_partition partition;
         bool found = catalog_partition_find(view->catalog, topic, (int32_t)i, &partition);
         ASSERT(found);
-        count_partition(view, &partition);
+        count_replicas(view, &partition);
+        if (topic->deleted_ms == 0)
+            count_partition(view, &partition);
     }
     return true;
 }
@@ -299,7 +306,7 @@ void view_count(struct cluster_view *view)
         node->leaders = 0;
         node->replicas = 0;
     }
-    catalog_topic_each(view->catalog, count_topic, view);
+    catalog_held_each(view->catalog, count_topic, view);
 }
 
 void cluster_view_partitions(struct cluster_view *view, uint32_t *ret_offline,
