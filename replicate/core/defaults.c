@@ -6,10 +6,11 @@
  *
  * The mark is a feature in the catalog, so another controller goes on where this one ended. While
  * it is there a topic with fewer replicas is one from before: afterwards each keeps what it is
- * given. */
+ * given. The defaults end when the operator shrinks the cluster below three nodes. */
 #include "base/assertion.h"
 #include "base/report.h"
 #include "catalog/roles.h"
+#include "catalog/survivors.h"
 #include "handle/cluster/reassignment.h"
 #include "replicate/core/controller_state.h"
 
@@ -135,8 +136,60 @@ static void set_defaults(struct controller *controller)
         controller_decide(controller, &command, -1, defaults_set) == ERROR_NONE;
 }
 
+static bool look_for_more(void *context, const struct catalog_topic *topic)
+{
+    struct shortage *more = context;
+    struct catalog_partition partition;
+    more->found = survivors_replicas_owed(more->catalog, topic) > more->wanted;
+    for (int32_t i = 0; !more->found && catalog_partition_find(more->catalog, topic, i, &partition);
+         i++)
+        more->found = partition.replica_count > more->wanted;
+    return !more->found;
+}
+
+/* A node was removed, and every topic fits the few that are left. A cluster that waits for a
+ * founder or for a replacement has not shrunk. */
+static bool has_shrunk(struct controller *controller)
+{
+    const struct catalog *catalog = controller->options.catalog;
+    struct quorum_member members[QUORUM_MEMBERS_MAX];
+    struct shortage more = {.catalog = catalog, .wanted = roles_broker_count(catalog)};
+    const struct session *removed = controller->sessions;
+    while (removed != NULL && session_away_ms(controller, removed->node_id) != INT64_MAX)
+        removed = removed->hh.next;
+    if (removed == NULL || more.wanted >= DEFAULT_NODES ||
+        quorum_members(controller->options.quorum, members, QUORUM_MEMBERS_MAX) >
+            catalog_node_count(catalog))
+        return false;
+    catalog_held_each(catalog, look_for_more, &more);
+    return !more.found;
+}
+
+static bool cluster_has(const struct controller *controller, const char *key, const char *value)
+{
+    const char *set = config_set_get(catalog_node_config(controller->options.catalog, -1), key);
+    return set != NULL && strcmp(set, value) == 0;
+}
+
+/* With the default of three replicas no topic could be made. An operator's own minimum stays. */
+static void unset_defaults(struct controller *controller)
+{
+    struct catalog_pair pairs[] = {{.key = slice_of(factor_key), .value = SLICE_NULL},
+                                   {.key = slice_of(insync_key), .value = SLICE_NULL}};
+    struct catalog_command command = {.kind = CATALOG_CONFIG_SET,
+                                      .resource = CATALOG_RESOURCE_NODE,
+                                      .resource_name = SLICE_EMPTY,
+                                      .pairs = pairs,
+                                      .pair_count =
+                                          cluster_has(controller, insync_key, "2") ? 2 : 1};
+    decide(controller, &command);
+}
+
 void defaults_keep(struct controller *controller)
 {
+    if (!controller->defaulting && cluster_has(controller, factor_key, "3") &&
+        has_shrunk(controller))
+        unset_defaults(controller);
     struct brokers brokers = {.catalog = controller->options.catalog};
     catalog_node_each(brokers.catalog, count_broker, &brokers);
     if (controller->defaulting || brokers.serving < DEFAULT_NODES || brokers.have_own_defaults ||

@@ -260,7 +260,9 @@ static bool replace_voter(struct voters *voters)
                 return make(voters, QUORUM_ASSIGN_VOTER, substitute);
             continue;
         }
-        if (!majority_left(voters, id))
+        /* Of two voters, the one that stays must lead before the other is removed and stops. */
+        bool hands_over = id == voters->options->self && surplus && voter_count(voters) == 2;
+        if (!majority_left(voters, id) && !hands_over)
             continue;
         if (id != voters->options->self)
             return make(voters, QUORUM_ASSIGN_STANDBY, id);

@@ -129,6 +129,27 @@ static void an_altered_default_stays(void **state)
     assert_null(cluster_default(control, "min.insync.replicas"));
 }
 
+/* While a topic has three replicas, the cluster only waits for a replacement. */
+static void the_defaults_end_when_the_cluster_has_shrunk(void **state)
+{
+    struct control *control = *state;
+    static const char *const replicas[] = {"0,1,2"};
+    cluster_topic(&control->cluster, "orders", replicas, 1);
+    control_live(control, 3000);
+    struct catalog_command removal = {.kind = CATALOG_NODE_UNREGISTER, .node_id = 2};
+    control->silent[2] = true;
+    assert_int_equal(cluster_apply(&control->cluster, &removal).error, ERROR_NONE);
+    control_live(control, 3000);
+    assert_string_equal(cluster_default(control, "min.insync.replicas"), "2");
+    struct catalog_command deletion = {
+        .kind = CATALOG_TOPIC_DELETE,
+        .topic_id = catalog_topic_find(control->cluster.nodes[0].catalog, slice_of("orders"))->id};
+    assert_int_equal(cluster_apply(&control->cluster, &deletion).error, ERROR_NONE);
+    control_live(control, 3000);
+    assert_null(cluster_default(control, "default.replication.factor"));
+    assert_null(cluster_default(control, "min.insync.replicas"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -139,6 +160,7 @@ int main(void)
                                         teardown),
         TEST(a_default_of_the_operator_stays),
         TEST(an_altered_default_stays),
+        TEST(the_defaults_end_when_the_cluster_has_shrunk),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

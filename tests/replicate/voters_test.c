@@ -288,6 +288,19 @@ static void a_draining_voter_is_replaced(void **state)
     assert_int_equal(f->members[0].role, QUORUM_STANDBY);
 }
 
+static void of_two_voters_the_one_that_stays_leads(void **state)
+{
+    struct fixture *f = *state;
+    add_nodes(f, 1, 2);
+    members(f, "1v 2v");
+    set_drain(f, 1);
+    assert_string_equal(planned(f), "transfer 2");
+    f->self = 2;
+    assert_string_equal(planned(f), "");
+    set_drain(f, 2);
+    assert_string_equal(planned(f), "");
+}
+
 /* With another voter away the rest might be no majority, and the change never committed. */
 static void a_draining_voter_stays_while_another_is_away(void **state)
 {
@@ -484,6 +497,7 @@ int main(void)
         TEST(a_silent_voter_is_replaced),
         TEST(a_silent_voter_without_a_substitute_stays),
         TEST(a_draining_voter_is_replaced),
+        TEST(of_two_voters_the_one_that_stays_leads),
         TEST(a_draining_voter_stays_while_another_is_away),
         TEST(nobody_gets_a_vote_while_the_living_would_be_no_majority),
         TEST(a_superseded_member_leaves_first),
