@@ -273,6 +273,7 @@ TESTED_ELSEWHERE = {
     "broker/daemon/node_formation.c": PROCESS,
     "broker/daemon/core_reading.c": RECOVERY,
     "broker/daemon/node_minority.c": RECOVERY,
+    "broker/daemon/node_removal.c": "needs a cluster that shrinks and grows: tests/cluster/resize.sh",
     "broker/commands/recover/recover_backup.c": "needs a lost majority: tests/readme/disaster_backup.sh",
     "broker/commands/recover/recover_command.c": RECOVERY,
     "replicate/core/bootstrap_answer.c": "the other side of tests/replicate/bootstrap_test.c",

@@ -19,6 +19,7 @@ daemon_sources = files(
     'node_minority.c',
     'node_mount.c',
     'node_readiness.c',
+    'node_removal.c',
     'node_start.c',
     'node_stop.c',
     'notify.c',

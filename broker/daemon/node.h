@@ -97,6 +97,7 @@ struct node {
     struct control_call conflict_found;
     struct control_call removed;
     atomic_bool is_removed;
+    bool is_new_instance; /* It has not been a member with this $TOPICFS_INSTANCE. */
     struct control_call handed_over;
     struct control_call peers_closed;
     struct control_call port_closed;
@@ -135,9 +136,6 @@ enum error node_start(struct node *node);
 /* Something refused after the loop began: remembers why and stops. */
 void node_start_failed(struct node *node, enum error error, const char *step);
 
-/* The cluster has removed this node: it ends. Any thread; again is harmless. */
-void node_removed(struct node *node);
-
 /* What other nodes and clients reach the first listener by. */
 int32_t node_advertised_port(const struct node *node);
 
@@ -169,6 +167,18 @@ void node_readiness_unwatch(struct node *node);
 
 /* The node's state has changed. */
 void node_readiness_update(struct node *node);
+
+/* ---- node_removal.c ---- */
+
+/* The first sets is_new_instance, and the second clears it for good. Both block for the disk. */
+enum error node_instance_read(struct node *node);
+void node_instance_store(struct node *node);
+
+/* The cluster has removed this node. Any thread may call it, also more than once. */
+void node_removed(struct node *node);
+
+/* Reports the removal and stops. It runs on the control loop. */
+void node_stop_removed(struct node *node);
 
 /* ---- node_minority.c ---- */
 

@@ -241,6 +241,8 @@ enum error node_cluster_open(struct node *node)
     if (error == ERROR_NONE)
         error = founding_take(node);
     if (error == ERROR_NONE)
+        error = node_instance_read(node);
+    if (error == ERROR_NONE)
         error = data_check_cluster(node->settings, &cluster->founding.cluster_name,
                                    &cluster->founding.cluster_id, &node->failure);
     if (error != ERROR_NONE)
@@ -267,12 +269,35 @@ enum error node_cluster_open(struct node *node)
 
 /* ---- finding ---- */
 
+static enum error bootstrap_begin(struct node *node);
+
+/* The node keeps its id and data. Its new registration has no in-sync or eligible place. */
+static void rejoin(struct node *node)
+{
+    report(REPORT_NOTICE, "node_rejoins", "",
+           "node=%d reason=\"it was removed, and has another TOPICFS_INSTANCE now\"",
+           node->cluster.founding.node_id);
+    monitor_enter(node->control.monitor);
+    node_cluster_stop_finding(node);
+    enum error error = bootstrap_begin(node);
+    monitor_leave(node->control.monitor);
+    if (error != ERROR_NONE)
+        node_start_failed(node, error, "join the cluster again");
+}
+
 static void found_run(struct control_call *call)
 {
     struct node *node = container_of(call, struct node, cluster_found);
     struct node_cluster *cluster = &node->cluster;
     if (node->state != NODE_STARTING)
         return;
+    if (cluster->bootstrap_error == ERROR_BROKER_ID_NOT_REGISTERED) {
+        if (node->is_new_instance)
+            rejoin(node);
+        else
+            node_stop_removed(node);
+        return;
+    }
     if (cluster->bootstrap_error != ERROR_NONE) {
         node->failure = cluster->bootstrap_failure;
         node_start_failed(node, cluster->bootstrap_error, "find the cluster");
@@ -383,7 +408,8 @@ static enum error bootstrap_begin(struct node *node)
         .addresses = settings->nodes,
         .address_count = settings->node_count,
         .self = settings->self,
-        .wanted_node_id = settings->wanted_node_id,
+        .wanted_node_id =
+            cluster->founding.agreed ? cluster->founding.node_id : settings->wanted_node_id,
         .advertised = advertised_of(node),
         .rack = config_node_value(node->settings->config, "broker.rack", NULL),
         .cluster_name = settings->name,

@@ -467,30 +467,6 @@ static void core_started(void *context, enum error error, const char *step)
     control_post(&node->control, &node->core_started);
 }
 
-static void removed_run(struct control_call *call)
-{
-    struct node *node = container_of(call, struct node, removed);
-    report(
-        REPORT_ERROR, "node_removed", "",
-        "node=%d reason=\"this node was removed from its cluster\" lost=nothing do=\"to add it as "
-        "a new node start it with an empty log.dirs\"",
-        node->cluster.founding.node_id);
-    if (node->state == NODE_STARTING && node->failure.code == ERROR_NONE)
-        (void)failure_because(&node->failure, ERROR_BROKER_ID_NOT_REGISTERED,
-                              "node %d was removed from its cluster: to add it as a new node start "
-                              "it with an empty log.dirs",
-                              node->cluster.founding.node_id);
-    node_stop(node);
-}
-
-void node_removed(struct node *node)
-{
-    if (atomic_exchange(&node->is_removed, true))
-        return;
-    node->removed.run = removed_run;
-    control_post(&node->control, &node->removed);
-}
-
 static void core_removed(void *context)
 {
     node_removed(context);
@@ -587,6 +563,7 @@ static void engine_ready(void *context, enum error error)
         node_start_failed(node, error, "start the metadata quorum");
         return;
     }
+    node_instance_store(node); /* Only a member of the quorum gets this far. */
     if (in_cluster(node))
         error = node_cluster_identify(node);
     if (error != ERROR_NONE)

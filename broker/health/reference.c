@@ -183,6 +183,8 @@ static const struct entry reports[] = {
      "The process topicfs-inspect has ended, does not answer, or could not be confined by seccomp. "
      "Until it answers again, writers of other users are treated as under WRITERS THAT THE NODE "
      "CANNOT SEE in topicfs-files(7). Only a restart of the node starts a new one."},
+    {"instance_not_stored", "The node could not store TOPICFS_INSTANCE, so a restart would undo "
+                            "its removal. Check its disk, and restart it before you remove it."},
     {"jaas_malformed", "Apache Kafka would refuse this sasl.jaas.config, and so does a node with a "
                        "new data directory. This node has a data directory of format 1 or 2 and "
                        "uses the text as before. The line says what to correct."},
@@ -240,7 +242,7 @@ static const struct entry reports[] = {
      "A node may not join: it has another token or cluster, or an id that is in use; the line says "
      "which."},
     {"node_removed", "This node was removed from the cluster; to add it as a new one start it with "
-                     "an empty log.dirs."},
+                     "an empty log.dirs, or with another TOPICFS_INSTANCE."},
     {"node_stands_still", "That node answers and does not follow the metadata; check its disk."},
     {"node_too_old", "Start that node with the release of the others."},
     {"nodes_without_token",

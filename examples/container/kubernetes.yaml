@@ -99,6 +99,10 @@ spec:
             - name: POD_NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
+            # A removed node stays out while its pod lives. A new pod on its volume joins again.
+            - name: TOPICFS_INSTANCE
+              valueFrom:
+                fieldRef: {fieldPath: metadata.uid}
             - name: DOMAIN
               value: topicfs-nodes.$(POD_NAMESPACE).svc
             - name: KAFKA_NODE_ID

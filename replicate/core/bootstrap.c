@@ -194,6 +194,13 @@ static void refuse_other_cluster(struct bootstrap *bootstrap, const struct boots
     finish(bootstrap, error, &failure);
 }
 
+/* A removed node still has its metadata log, which fits no other cluster or lineage. */
+static bool may_join(const struct founding *own, const struct founding *other)
+{
+    return !own->agreed || (uuid_equals(&own->cluster_id, &other->cluster_id) &&
+                            uuid_equals(&own->lineage.id, &other->lineage.id));
+}
+
 /* One of a cluster answered: this node is among its founders, or asks to be taken in. */
 static void formed_answered(struct bootstrap *bootstrap, const struct bootstrap_peer *peer,
                             const struct cluster_query_response *response)
@@ -205,14 +212,15 @@ static void formed_answered(struct bootstrap *bootstrap, const struct bootstrap_
         refuse_other_cluster(bootstrap, peer, &response->cluster_id);
         return;
     }
-    if (!lineage_decode(response->lineage, &founding.lineage))
+    if (!lineage_decode(response->lineage, &founding.lineage) ||
+        !may_join(bootstrap->founding, &founding))
         return;
     for (uint32_t i = 0; i < response->members_count; i++)
         member_copy(&founding, response->members[i].node_id, response->members[i].host,
                     response->members[i].port, &response->members[i].node_uuid);
     const struct founding_member *own =
         founding_member_of(&founding, &bootstrap->founding->node_uuid);
-    if (own != NULL) {
+    if (own != NULL && !bootstrap->founding->agreed) {
         /* It was counted among the founders before it knew; the log of all of them begins alike.
          * Or it was taken in, and did not hear the answer: its log comes from the others.
          * The catalog may show it under a founder's id that it took over with an empty disk. */

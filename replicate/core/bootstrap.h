@@ -50,7 +50,8 @@ struct bootstrap_options {
 
 struct bootstrap;
 
-/* `founding` is the caller's, holds the node's uuid, and outlives the bootstrap. */
+/* `founding` is the caller's, holds the node's uuid, and outlives the bootstrap. If it is agreed
+ * already, the node was removed: it founds nothing, and only joins its own cluster again. */
 enum error bootstrap_new(const struct bootstrap_options *options, struct founding *founding,
                          struct bootstrap **ret_bootstrap);
 void bootstrap_start(struct bootstrap *bootstrap);

@@ -127,8 +127,9 @@ bool founders_are_ready(const struct bootstrap *bootstrap)
             founders_hindrance(bootstrap, peer) != NULL || uuid_is_anothers(bootstrap, i))
             return false;
     }
-    return options->self >= 0 && bootstrap->member.address.port == 0 &&
-           waited_ms >= options->listen_ms && (bootstrap->joiner_asked || !options->needs_joiner);
+    return !bootstrap->founding->agreed && options->self >= 0 &&
+           bootstrap->member.address.port == 0 && waited_ms >= options->listen_ms &&
+           (bootstrap->joiner_asked || !options->needs_joiner);
 }
 
 /* The same for all founders, and for nobody else: made of their random uuids. */

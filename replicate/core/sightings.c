@@ -202,11 +202,9 @@ static void found_removed(struct sightings *sightings)
     if (!sightings->looking)
         options->removed(options->context);
     else if (sightings->error == ERROR_NONE)
-        sightings->error = failure_because(
-            &sightings->failure, ERROR_BROKER_ID_NOT_REGISTERED,
-            "node %d was removed from its cluster: to add it as a new node start it with an empty "
-            "log.dirs",
-            (int)options->node_id);
+        sightings->error =
+            failure_because(&sightings->failure, ERROR_BROKER_ID_NOT_REGISTERED,
+                            "node %d was removed from its cluster", (int)options->node_id);
 }
 
 static void query(struct sightings *sightings, struct place *place);

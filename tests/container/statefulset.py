@@ -10,6 +10,7 @@ An empty ZONE is a cluster that gives pods no topology labels.
 import os
 import re
 import sys
+import uuid
 from pathlib import Path
 from typing import Any
 
@@ -22,6 +23,7 @@ NAME_SERVER = "10.89.0.1"  # The gateway of the network that kubernetes.sh makes
 def resolve_environment(container: dict[str, Any], metadata: dict[str, Any]) -> None:
     """The downward API, where a missing label is empty, and $(NAME) of earlier variables."""
     values: dict[str, str] = {}
+    metadata = {**metadata, "uid": str(uuid.uuid4())}
     for variable in container["env"]:
         if "valueFrom" in variable:
             path = variable["valueFrom"]["fieldRef"]["fieldPath"]

@@ -186,6 +186,31 @@ static void a_wiped_founder_that_was_taken_in_unheard_does_not_found(void **stat
     world_close(&world);
 }
 
+static void a_removed_founder_joins_only_its_own_cluster(void **state)
+{
+    (void)state;
+    struct world world;
+    world_open(&world, 3, 13);
+    for (uint32_t i = 0; i < 3; i++)
+        seat_start(&world, i, 3, (int32_t)i, -1);
+    run_until_done(&world);
+    struct seat *removed = &world.seats[2];
+    seat_stop(removed);
+    seat_start(&world, 2, 3, 2, 3);
+    run_until_done(&world);
+    assert_int_equal(removed->error, ERROR_NONE);
+    assert_false(removed->founding.founder);
+
+    seat_stop(removed);
+    removed->founding.cluster_id = uuid_random(executor_of(&world));
+    seat_start(&world, 2, 3, 2, 3);
+    never_over(&world, GIVE_UP_MS);
+    world.seats[0].founding.agreed = world.seats[1].founding.agreed = false;
+    never_over(&world, GIVE_UP_MS);
+    assert_false(removed->done);
+    world_close(&world);
+}
+
 /* Not on the list, or on a list with one member's address only: taken in. */
 static void a_later_node_joins_by_any_address(void **state)
 {
@@ -270,6 +295,7 @@ int main(void)
         cmocka_unit_test(a_wiped_founder_joins_as_a_new_node),
         cmocka_unit_test(a_wiped_founder_that_was_taken_in_unheard_does_not_found),
         cmocka_unit_test(a_later_node_joins_by_any_address),
+        cmocka_unit_test(a_removed_founder_joins_only_its_own_cluster),
         cmocka_unit_test(a_refused_node_says_why),
         cmocka_unit_test(two_founders_with_one_uuid_found_nothing),
         cmocka_unit_test(what_cannot_be_written_is_not_agreed),
