@@ -60,7 +60,8 @@ void session_end(struct session *session)
     ASSERT(!session->is_working);
     if (session->request != NULL)
         files_refuse(request_take(session), EINTR,
-                     "the node is stopping; a change that was under way may be stored");
+                     session->is_change ? "the node is stopping; the change may be stored"
+                                        : "the node is stopping");
     action_clear(session);
     open_file_free(session->tree, session->file);
     list_remove(&session->link);

@@ -110,13 +110,15 @@ const struct guard_row guard_rows[] = {
     {NULL, {FREE}},
 };
 
-/* Every user of the machine may read these. Kafka's requests do not tell them to every client. */
+/* A mount shows these files for fewer rights than Kafka's requests need. */
 const struct guard_row visitor_rows[] = {
     {"health", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"broker-disk", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"broker-state", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"broker-uptime", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"node-version", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
+    {"user-quota",
+     {ON(CLUSTER, DESCRIBE), FREE, ON(CLUSTER, DESCRIBE_CONFIGS), ON(CLUSTER, ALTER), FREE}},
     {"cluster-token", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {"cluster-version", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {NULL, {FREE}},

@@ -203,9 +203,8 @@ static void explain(struct tree *tree, const struct principal *caller,
         acl_line_format(&pattern, &rule, ACL_LINE_QUOTED, &line);
     if (line.size > 0 && !line.failed)
         size = snprintf(ret_reason, GUARD_REASON_BYTES,
-                        "no access rule allows it to %s; this one does%s: echo '%s' %s .acls",
-                        caller->name, may_know ? "" : ", unless a DENY rule applies", line.bytes,
-                        tree->guard.visitors != NULL ? "| topicfs files write" : ">");
+                        "no access rule allows it to %s; this one does%s: echo '%s' > .acls",
+                        caller->name, may_know ? "" : ", unless a DENY rule applies", line.bytes);
     text_done(&line);
     if (size < 0 || size >= GUARD_REASON_BYTES) /* Half a command would be no help. */
         (void)snprintf(ret_reason, GUARD_REASON_BYTES, "no access rule allows it to %s",

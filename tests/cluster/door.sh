@@ -65,11 +65,14 @@ wait_for 10 grep -q one "$TEST_DIR/followed"
 as admin write .acls "remove TOPIC LITERAL orders ALLOW READ $here User:ann"
 check 'a follower ends with its rule' wait_for 10 grep -q 'Permission denied' "$TEST_DIR/follower.err"
 
-as admin write .users/ann/quota controller_mutation_rate=0.05,producer_byte_rate=1000
+as admin write .users/ann/quota controller_mutation_rate=0.005,producer_byte_rate=1000
+as admin write .acls 'CLUSTER LITERAL kafka-cluster ALLOW DESCRIBE * User:ann'
+check 'DESCRIBE on the cluster shows its health' as ann cat .health
+check_error 'but no quota' DESCRIBE_CONFIGS as ann cat .users/ann/quota
 check 'the first topic is within the quota' as ann mkdir own-1
 check_error 'the next is not' 'quota' as ann mkdir own-2
 began=$SECONDS
-check 'bytes beyond the quota are stored' as ann append orders/0 "$(printf '%12000s' x)"
+check 'bytes beyond the quota are stored' as ann append orders/0 "$(printf '%12500s' x)"
 check 'and make the writer wait' test $((SECONDS - began)) -ge 2
 
 as admin write .brokers/3/.ctl undrain

@@ -54,7 +54,7 @@ compare() {
         for name in "${name_list[@]}"; do
             case $name in
             large | password) ;;
-            .errors | uptime | disk | quorum | .health) into got cat "$1/$name" || differences+=" $1/$name" ;; # They change.
+            .errors | uptime | disk | quorum | events | .health) into got cat "$1/$name" || differences+=" $1/$name" ;; # They change.
             *) if [ -d "$MOUNT/$1/$name" ]; then compare "$1/$name"; else names+=("$1/$name"); fi ;;
             esac
         done
@@ -76,6 +76,8 @@ check 'the metrics are there' grep -q '^topicfs_' <(files cat .metrics)
 check 'ls -l has rights and sizes' grep -q '^-rw  *14 20.*Z 0$' <(files ls -l orders)
 check 'mv brings a topic back' files mv ".trash/$(files ls .trash)" again
 check_equal 'with its records' kept "$(files cat /again/./0)"
+check_error 'rmdir keeps a file' 'Not a directory' files rmdir .schemas/quotes-value/1
+check 'and removes a user' files rmdir .users/ann
 
 # ---- waiting ----
 files write .groups/billing/jobs/0 1
@@ -94,7 +96,8 @@ check_error 'a refusal has the reason of the mount' "$(grep 'two words' "$MOUNT/
 check_equal '.errors has only its own' 1 "$(files cat .errors | grep -c 'two words')"
 check_error 'a missing path fails the command' 'none/0: No such file' files cat none/0 orders/0
 check_error 'a partition is not overwritten' 'append only' files write orders/0 x
-check_error 'nor renamed' 'not rotated' files mv orders/0 orders/9
+check_error 'advice needs no mount' 'topicfs files write orders/.config/max.message.bytes' files append orders/0 < <(tr -d '\n' < lines)
+check_error 'a partition is not renamed' 'not rotated' files mv orders/0 orders/9
 check_error 'a wrong value without a newline' 'Invalid argument' feed soon write orders/.config/retention.ms
 check_error 'an empty value' 'nothing was changed' files write .users/ann/password < /dev/null
 check_error 'a wrong second line' 'line 2' feed '{"payload":"x"}\nwrong\n' append orders/.json/1

@@ -28,6 +28,7 @@ stop_node
 
 # ---- rules that release 922f401 stored ----
 TOPICFS=$TOPICFS_OLD start_node "$authorizer"
+check_error 'topicfs files says that this release is too old' 'an older topicfs' "$TOPICFS" files -b "$BOOTSTRAP" ls
 check 'release 922f401 takes rules' wait_for 30 has_rule 'TOPIC PREFIXED pay ALLOW READ * User:*'
 for dead in 'User:eve\r' 'User:eve  # since May' 'user:eve' 'User: eve'; do
     rule "TOPIC LITERAL old DENY READ * $dead"

@@ -24,7 +24,8 @@ static const char help[] =
     "  write PATH [TEXT]       echo TEXT > PATH; without TEXT, copy standard input\n"
     "  append PATH [TEXT]      the same with >>\n"
     "  mkdir [-p] PATH...      make a topic or a group; with -p it may exist\n"
-    "  rm [-r] PATH...         remove a file; with -r a topic, a group or a user\n"
+    "  rm [-r] PATH...         remove a file; with -r also a directory\n"
+    "  rmdir PATH...           remove a topic, a group or a user\n"
     "  mv FROM TO              bring a topic back from .trash\n"
     "  stat PATH...            print the line of ls -l\n\n"
     "Without -b and -F it uses the client file $TOPICFS_CLIENT_CONFIG, or else the\n"
@@ -46,6 +47,7 @@ static const struct verb verbs[] = {
     {"append", files_append, "", 1, 2, true},
     {"mkdir", files_make_directory, "p", 1, INT_MAX, true},
     {"rm", files_remove, "r", 1, INT_MAX, true},
+    {"rmdir", files_remove_directory, "", 1, INT_MAX, true},
     {"mv", files_move, "", 2, 2, true},
     {"stat", files_stat, "", 1, INT_MAX, false},
 };

@@ -2,7 +2,7 @@
 /* Turns each verb into requests, and prints the answers. */
 #include "commands/files/verbs.h"
 
-#include "base/text.h"
+#include "base/advice.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -24,10 +24,10 @@ static const struct files_response *ask(struct files_run *run, enum files_action
 /* Prints a refusal. Its reason may quote a name that another user chose. */
 static bool succeeds(struct files_run *run, const char *path, const struct files_response *response)
 {
-    char reason[1024];
+    char reason[2048];
     if (response->error_number == 0)
         return true;
-    (void)snprintf(reason, sizeof reason, "%.*s", SLICE_PRINT(response->reason));
+    (void)advice_without_mount(response->reason, reason, sizeof reason);
     for (char *at = reason; *at != '\0'; at++) {
         if ((uint8_t)*at < ' ')
             *at = '?';
@@ -215,15 +215,20 @@ bool files_append(struct files_run *run, const char *path)
     return store(run, FILES_OPEN_TO_APPEND, path);
 }
 
+static bool directory_check(struct files_run *run, const char *path)
+{
+    struct files_response response = *ask(run, FILES_STAT, path);
+    if (response.error_number == 0 && !S_ISDIR((mode_t)response.mode))
+        response.error_number = ENOTDIR;
+    return succeeds(run, path, &response);
+}
+
 static bool directory_ensure(struct files_run *run, const char *path)
 {
     const struct files_response *response = ask(run, FILES_MAKE_DIRECTORY, path);
     if (response->error_number != EEXIST)
         return succeeds(run, path, response);
-    response = ask(run, FILES_STAT, path);
-    return succeeds(run, path, response) &&
-           (S_ISDIR((mode_t)response->mode) ||
-            succeeds(run, path, &(struct files_response){.error_number = EEXIST}));
+    return directory_check(run, path);
 }
 
 bool files_make_directory(struct files_run *run, const char *path)
@@ -241,6 +246,11 @@ bool files_make_directory(struct files_run *run, const char *path)
 bool files_remove(struct files_run *run, const char *path)
 {
     return succeeds(run, path, ask(run, run->has_flag ? FILES_REMOVE : FILES_REMOVE_FILE, path));
+}
+
+bool files_remove_directory(struct files_run *run, const char *path)
+{
+    return directory_check(run, path) && succeeds(run, path, ask(run, FILES_REMOVE, path));
 }
 
 bool files_move(struct files_run *run, const char *path)

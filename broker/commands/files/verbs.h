@@ -18,6 +18,7 @@ bool files_write(struct files_run *run, const char *path);
 bool files_append(struct files_run *run, const char *path);
 bool files_make_directory(struct files_run *run, const char *path);
 bool files_remove(struct files_run *run, const char *path);
+bool files_remove_directory(struct files_run *run, const char *path);
 bool files_move(struct files_run *run, const char *path);
 bool files_stat(struct files_run *run, const char *path);
 
