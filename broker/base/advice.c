@@ -3,6 +3,7 @@
 #include "base/advice.h"
 
 #define COMMAND "topicfs files "
+#define AS_RM " (" COMMAND "rm -r)"
 /* Through that command .errors has only the caller's own failures. */
 #define IN_LOG " (or the node's log)"
 
@@ -101,6 +102,9 @@ static void word_rewrite(struct slice *rest, struct output *out)
     put(out, "", word.size > 0 ? word : take(rest, 1));
     if (slice_equals_text(word, ".errors") && !skip(&after, IN_LOG))
         put(out, IN_LOG, SLICE_EMPTY);
+    /* An event names its cause as "rmdir of uid 0". */
+    if (slice_equals_text(word, "rmdir") && !skip(&after, " of ") && !skip(&after, AS_RM))
+        put(out, AS_RM, SLICE_EMPTY);
     if (verb == NULL || skip(&after, " (" COMMAND))
         return;
     put(out, " (" COMMAND, slice_of(verb));

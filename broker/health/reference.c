@@ -103,7 +103,8 @@ static const struct entry reports[] = {
      "RULES); authorizer.class.name= with no value keeps them off without this line."},
     {"access_rule_dead",
      "A stored access rule matches no request, so a DENY denies nobody; the line has the rule and "
-     "the reason. Write the rule that was meant to .acls, then remove and the rule as reported."},
+     "the reason. Add the rule that was meant with echo 'RULE' >> .acls, and remove the reported "
+     "one with echo 'remove RULE' >> .acls."},
     {"answer_unreadable", "A file could not be read while it was sent; check the disk."},
     {"apache_kafka_taken_over",
      "The topics of an Apache Kafka's data directory are served with the default configuration; "
@@ -291,7 +292,7 @@ static const struct entry reports[] = {
                                  "back. See RESTORING in topicfs-backup(7)."},
     {"schemas_topic_deleted",
      "The topic _schemas was deleted, so the registry is empty and gives the same ids again. After "
-     "a mistake, move the topic back from .trash (topicfs-schemas(7))."},
+     "a mistake, move the topic back from .trash; see topicfs-schemas(7)."},
     {"setting_tolerated",
      "A wrong setting that release 0.1 accepted. The line names the key and what to do; a start "
      "reports at most eight. A key of consumer, share or streams groups with an invalid value has "

@@ -21,6 +21,7 @@ static void commands_are_rewritten_once(void **state)
         {"gone: echo drain > .brokers/3/.ctl, then wait\nok\n",
          "gone: topicfs files write .brokers/3/.ctl drain, then wait\nok\n"},
         {"do=\"echo 'A * User:b' > .acls\"", "do=\"topicfs files write .acls 'A * User:b'\""},
+        {"rmdir deletes it", "rmdir (topicfs files rm -r) deletes it"},
         {"echo x >> t/0.", "topicfs files append t/0 x."},
         {"cat .acls shows them", "topicfs files cat .acls shows them"},
         {"mv .trash/a@1 a", "topicfs files mv .trash/a@1 a"},
@@ -39,6 +40,7 @@ static void other_words_stay(void **state)
 {
     static const char *const cases[] = {"offline: app.errors/0, .health/1",
                                         "echo has 1 of 3",
+                                        "by rmdir of uid 0",
                                         "mv /mnt/k /mnt/k.aside && mkdir /mnt/k",
                                         "echo 'open",
                                         "echo ",

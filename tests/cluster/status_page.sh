@@ -46,4 +46,17 @@ check 'a node that is gone is named' wait_for 30 shows 1 '' '^node 3|down|'
 check 'the plots say that they lack it' wait_for 20 shows 1 '' 'Cluster, all nodes.*, without node 3'
 check 'sums say that they are incomplete' wait_for 30 shows 1 topics '^far 1 without a leader|3|.*|≥ 16,000|'
 check 'and the page says why' wait_for 20 shows 1 topics 'No leader told the end of'
+
+# Runs a command of the advice in a shell of node 1's machine.
+follow() { in_node 1 env "PATH=${TOPICFS%/*}:$PATH" "TOPICFS_CLIENT_CONFIG=$TEST_DIR/client" sh -c "$1"; }
+echo "bootstrap.servers=$BOOTSTRAP" > "$TEST_DIR/client"
+drain='topicfs files write .brokers/3/.ctl drain'
+check 'advice in the mount is for the mount' grep -q 'echo drain > .brokers/3/.ctl' "$one/.health"
+check 'on the page it needs none' shows 1 '' "$drain"
+check 'nor through topicfs files' grep -q "$drain" <(follow 'topicfs files cat .health')
+mapfile -t commands < <("$TOPICFS" --help=reports | grep -oE 'topicfs files (cat|ls) [^ )]+' | sort -u)
+check 'the reference has such commands too' test "${#commands[@]}" -ge 4
+for command in "$drain" "${commands[@]}"; do
+    check "$command works" follow "$command > /dev/null"
+done
 finish

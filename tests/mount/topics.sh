@@ -66,7 +66,7 @@ check_equal 'also lists' delete "$(cat orders/.config/cleanup.policy)"
 echo 1000 > orders/.config/segment.ms
 append_line orders/2 'one record'
 check_error 'rm -r of a topic is refused' 'Operation not permitted' rm -r orders
-check 'its configuration says how to reset' grep -q 'unlink.*segment.ms.*EPERM.*echo default > segment.ms' .errors
+check 'its configuration says how to reset' grep -q 'unlink.*segment.ms.*EPERM.*echo default > [a-z]*/.config/segment.ms' .errors
 check_equal 'and nothing was lost: its configuration' 1000 "$(cat orders/.config/segment.ms)"
 check_equal 'its records' 'one record' "$(cat orders/2)"
 check_error 'directories are not made in a topic' 'Operation not permitted' mkdir orders/eu

@@ -107,8 +107,10 @@ static void keys_make_file(struct node_op *op)
 
 static void keys_remove_file(struct node_op *op)
 {
+    char path[1024];
     node_op_fail(op, ERROR_NOT_PERMITTED,
-                 "rm resets nothing: echo default > %s puts the default back", op->name);
+                 "rm resets nothing: echo default > %s/%s puts the default back",
+                 inode_path(op->op.inode, path, sizeof path), op->name);
 }
 
 const struct inode_class group_config_class = {

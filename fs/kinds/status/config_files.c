@@ -414,12 +414,14 @@ static void topic_config_make_file(struct node_op *op)
 
 static void topic_config_remove_file(struct node_op *op)
 {
+    char path[1024];
     if (!key_exists(op->op.tree, op->op.inode, op->name))
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      "this is part of the topic and cannot be removed: rmdir deletes the topic");
     else
         node_op_fail(op, ERROR_NOT_PERMITTED,
-                     "rm resets nothing: echo default > %s puts the default back", op->name);
+                     "rm resets nothing: echo default > %s/%s puts the default back",
+                     inode_path(op->op.inode, path, sizeof path), op->name);
 }
 
 const struct inode_class topic_config_class = {

@@ -75,7 +75,8 @@ static const char others_part[] =
 static const char node_part[] =
     "\n"
     "Every node's mount shows the same, wherever leaders and replicas are. A node without a\n"
-    "majority of the cluster says so in .health; it still reads the committed records it has.\n";
+    "majority of the cluster says so in .health; it still reads the committed records it has.\n"
+    "Without a mount: topicfs files cat PATH, write PATH TEXT for >, append PATH TEXT for >>.\n";
 
 static const char notes_part[] =
     "A write(2) that returns has been acknowledged as the mount's option acks says (default all).\n"

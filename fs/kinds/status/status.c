@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .errors, .health, and .brokers/: what is known of each node. */
 #include "fs/kinds/status/status.h"
+#include "base/advice.h"
 #include "base/memory.h"
 #include "fs/formats/name.h"
 #include "fs/kinds/status/health_filter.h"
@@ -96,6 +97,12 @@ static void health_render(struct node_op *op)
     else if (!is_whole)
         health_filter(slice_from(all.bytes, all.size), caller_sees_topic, &op->op, &op->text);
     text_done(&all);
+    if (op->op.tree->guard.visitors != NULL) { /* The reader is `topicfs files`. */
+        struct text lines = op->text;
+        op->text = (struct text){.failed = lines.failed};
+        advice_add_without_mount(&op->text, slice_from(lines.bytes, lines.size));
+        text_done(&lines);
+    }
     node_op_done(op, ERROR_NONE);
 }
 
