@@ -23,7 +23,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 TESTS = ROOT / "tests"
-MARKS = {"quick", "ci", "rare", "long", "heavy", "idle"}
+MARKS = {"quick", "ci", "rare", "all", "long", "heavy", "idle"}
 # A commit runs one in so many of the tests that its change does not touch.
 ROTATION = 8
 # A change to one of these may change the verdict on any file.
@@ -146,7 +146,7 @@ def choose_for_ci(tests: list[Test]) -> tuple[list[Test], list[Test], list[str]]
     if since and changed is None:
         sys.exit(f"run.sh: SINCE={since} is no commit of this checkout")
     always = [test for test in tests if test.marks & {"quick", "ci"}]
-    rest = [test for test in tests if not test.marks & {"quick", "ci"}]
+    rest = [test for test in tests if not test.marks & {"quick", "ci", "all"}]
     touched = [test for test in rotated(rest) if any(map(test.is_touched_by, changed or []))]
     must = always + (touched if since else [])
     others = rotated([test for test in rest if test not in must and "rare" not in test.marks])
@@ -181,7 +181,7 @@ def choose_for_path(tests: list[Test], path: pathlib.Path) -> list[Test]:
                 for test in choose_for_path(tests, module.relative_to(ROOT))]
     quick = [test for test in tests if "quick" in test.marks and is_below(str(path), test.subjects)]
     own = choose_units(below[0] if top == "broker" else top) + quick
-    return own or [test for test in tests if "rare" not in test.marks and test.is_touched_by(str(path))]
+    return own or [test for test in tests if not test.marks & {"rare", "all"} and test.is_touched_by(str(path))]
 
 
 def choose_named(tests: list[Test], name: str) -> list[Test]:

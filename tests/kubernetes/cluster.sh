@@ -9,9 +9,9 @@
 #   outside COMMAND...            runs it on a host that reaches only $MACHINE_ADDRESS
 
 # shellcheck source=packages.sh
-. "$source_root/tests/kubernetes/packages.sh"
+. "${source_root:?}/tests/kubernetes/packages.sh"
 
-MACHINE_ADDRESS=10.250.0.1
+export MACHINE_ADDRESS=10.250.0.1 # machine.sh assigns it.
 
 inside() {
     "$KUBERNETES/enter" "$@"
@@ -23,7 +23,7 @@ outside() {
 
 # Works as check, but a failure ends the test.
 require() {
-    local before=$checks_failed
+    local before=${checks_failed:?}
     check "$@"
     [ "$checks_failed" -eq "$before" ] || finish
 }
@@ -103,7 +103,8 @@ cluster_start() {
     install_kubernetes
     require "the directory $KUBERNETES is new" mkdir -m 700 "$KUBERNETES"
     mkdir "$KUBERNETES/log"
-    "$@" env -i -C "$KUBERNETES" PATH="$PATH" CNI_PLUGINS="$CNI_PLUGINS" unshare --net --mount --pid --uts --mount-proc --kill-child \
+    "$@" env -i -C "$KUBERNETES" PATH="$PATH" CNI_PLUGINS="$CNI_PLUGINS" \
+        unshare --net --mount --pid --uts --mount-proc --kill-child \
         bash "$source_root/tests/kubernetes/machine.sh" < /dev/null > "$KUBERNETES/log/machine.log" 2>&1 &
     echo $! > "$KUBERNETES/pid"
     disown

@@ -5,7 +5,7 @@
 #   install_kubernetes    puts Kubernetes, etcd, CoreDNS and containerd into $PATH, and exports $CNI_PLUGINS
 
 # shellcheck source=../clients/cache.sh
-. "$source_root/tests/clients/cache.sh"
+. "${source_root:?}/tests/clients/cache.sh"
 
 conda_create() {
     # shellcheck disable=SC2086 # Each word is a package.

@@ -53,6 +53,11 @@ check_equal 'a change of broker/s3 runs those of the backup' '' "$(lacking "$all
 check 'and leaves most others out' test "$(wc -l < "$TEST_DIR/touched")" -lt $(($(wc -l < "$all") / 3))
 check_not 'the image is not built for a change of the daemon' grep -x container/build <(touched_by broker/commands/main.c)
 check 'but for one of its recipe' grep -qx container/build <(touched_by examples/container/Containerfile)
+with_kubelet=$(grep -lx use_cluster tests/kubernetes/*.sh | sed 's|^tests/||; s|\.sh$||' | paste -s -d '|')
+check_not 'ci starts no Kubernetes, whatever has changed' grep -xE "${with_kubelet:?}" \
+    <(touched_by tests/kubernetes/life.sh; touched_by tests/kubernetes/cluster.sh; touched_by examples/helm/topicfs/values.yaml)
+check_not 'nor in its spare time' grep -E " ($with_kubelet)\$" <(tests/run.sh --list ci 2> /dev/null)
+check_equal 'but its name does' kubernetes/life "$(chosen kubernetes/life)"
 check 'a changed script runs' grep -qx cluster/voters <(touched_by tests/cluster/voters.sh)
 check_equal 'a change to the files of a suite runs that suite' '' "$(touched_by tests/hostile/suite.py | lacking "$all" '^hostile/')"
 check_equal 'a changed page runs the tests of the pages' '' "$(touched_by examples/manual/topicfs-files.7.md | lacking "$all" '^readme/')"
@@ -80,7 +85,7 @@ while [ ${#parts[@]} -lt 8 ]; do
     [ -n "${parts[$part]:-}" ] || parts[$part]=$(SINCE=HEAD chosen ci)
 done
 check_equal 'the parts of the rotation have all the rest' '' \
-    "$(printf '%s\n' "${parts[@]}" | sort -u | lacking "$all" . | grep -vE 'upgrade@|container/build')"
+    "$(printf '%s\n' "${parts[@]}" | sort -u | lacking "$all" . | grep -vE "upgrade@|container/build|$with_kubelet")"
 
 check_equal 'a suite is named by its folder' "$(grep '^crash/' "$all")" "$(chosen crash)"
 check_equal 'a file of the product has its unit tests and its quick scripts' "$(grep '^mount/' "$quick")"$'\nunit/fs' "$(chosen fs/kinds/acls.c)"
