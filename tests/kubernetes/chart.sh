@@ -48,8 +48,8 @@ for type in NodePort LoadBalancer; do
 done
 check_not 'a setting changes the pods' cmp -s <(query "$pods" < default.out) <(render --set 'settings.num\.partitions=2' | query "$pods")
 rights='[the("Role").rules[] | "\(.verbs[]) \(.resources[])"] | join(", ")'
-check_equal 'the chart can read no Secret' 'get pods, get statefulsets/scale, create secrets' "$(query "$rights" < default.out)"
-check_equal "and makes none beside the user's token" 'get pods, get statefulsets/scale' "$(render --set token.existingSecret=own | query "$rights")"
+check_equal 'the chart has only the rights that it needs' 'get pods, get statefulsets/scale, create secrets' "$(query "$rights" < default.out)"
+check_equal "and makes no Secret beside the user's token" 'get pods, get statefulsets/scale' "$(render --set token.existingSecret=own | query "$rights")"
 
 awk '/^```$/ { file = "" } file { print > file } /^```yaml/ { file = "page-" NR ".yaml" }' "$source_root/examples/kubernetes.md"
 for file in page-*.yaml; do

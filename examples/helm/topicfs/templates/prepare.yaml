@@ -1,5 +1,5 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */}}
-{{- /* This hook runs scripts/prepare.sh. Its rights exist only while it runs, and it can read no Secret through them. */}}
+{{- /* This hook runs scripts/prepare.sh. Helm deletes its rights when it has succeeded. */}}
 {{- define "topicfs.hook" -}}
 {{ include "topicfs.metadata" (list (first .) "-prepare") }}
 annotations:
