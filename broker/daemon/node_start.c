@@ -115,6 +115,7 @@ static enum error port_open(struct node *node)
         .listeners = listeners,
         .listener_count = settings->listener_count,
         .limits = settings->limits,
+        .holds_clients = in_cluster(node),
         .raft_accepted = in_cluster(node) ? node_cluster_raft_accepted : NULL,
         .raft_context = node,
         .peer_left = node_cluster_peer_left,
@@ -405,6 +406,7 @@ static void serve(struct node *node)
         return;
     }
     node->state = NODE_RUNNING;
+    net_release_clients(node->net);
     registry_port_report(node);
     reserve_begin(node);
     http_port_show_pages(node->http, node->control.monitor, &node->core.broker);

@@ -10,6 +10,7 @@
 #include "net/budget.h"
 #include "net/frames.h"
 #include "net/mute.h"
+#include "net/order.h"
 #include "net/outbox.h"
 #include "net/stream.h"
 #include "secure/tls_relay.h"
@@ -570,6 +571,8 @@ static bool deadline_passed(const struct connection *connection, int64_t now_ms,
         return true;
     }
     *ret_reason = NULL;
+    if (order_is_early(connection))
+        return now_ms - connection->active_ms >= NET_HOLD_MS;
     if (door_open(connection))
         return false; /* The system's own probes find out when a node is gone. */
     return connection->open_requests == 0 && connection->unsent_bytes == 0 &&

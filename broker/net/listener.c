@@ -101,6 +101,7 @@ enum error net_open(const struct net_options *options, struct net **ret_net,
     net->limits = options->limits;
     atomic_init(&net->connections_max, accept_clients_max(options->limits.connections_max));
     atomic_init(&net->connections_per_ip_max, options->limits.connections_per_ip_max);
+    atomic_init(&net->holds_clients, options->holds_clients);
     net->peer_left = options->peer_left;
     net->raft_accepted = options->raft_accepted;
     net->rate_paid_ns = INT64_MIN;
@@ -150,6 +151,13 @@ enum error net_start(struct net *net, struct failure *failure)
 uint32_t net_connection_count(const struct net *net)
 {
     return atomic_load(&net->connection_count);
+}
+
+void net_release_clients(struct net *net)
+{
+    atomic_store(&net->holds_clients, false);
+    for (uint32_t i = 0; i < net->loop_count; i++)
+        loop_post_wake(&net->loops[i]);
 }
 
 void net_close(struct net *net, int64_t grace_ms, void (*closed)(void *context), void *context)

@@ -87,6 +87,7 @@ enum {
     NET_REMOTE_CONNECTIONS_MAX = 10000, /* Of one address, without max.connections.per.ip. */
     NET_RATE_BURST_SECONDS = 10, /* So many seconds' worth of connections may come at once. */
     NET_PROGRESS_BYTES = 1024,
+    NET_HOLD_MS = 10000, /* A held client is closed after this time, and tries another node. */
     NET_PEER_REQUESTS_MAX = 4096,     /* Of a node's connection, instead of
                                          connection_requests_max. */
     NET_PEER_SEND_TIMEOUT_MS = 10000, /* A node that takes nothing so long is gone. */
@@ -118,6 +119,7 @@ struct net_options {
     const struct net_listener_options *listeners;
     uint32_t listener_count;
     struct net_limits limits;
+    bool holds_clients; /* Only nodes are served until net_release_clients. */
     /* A node's connection for Raft (PEER_RAFT), after its proof was answered: the socket, which is
      * non-blocking, the callee's to close from here on. `address` is what the node says Raft knows
      * it by. On a loop's thread, outside the monitor. NULL: such connections are closed. */
@@ -141,6 +143,9 @@ bool net_is_loopback(const struct net *net, uint32_t listener);
 
 /* Starts the loops; requests are handled from here on. */
 enum error net_start(struct net *net, struct failure *failure);
+
+/* Starts the requests that holds_clients has kept waiting. Any thread, after net_start. */
+void net_release_clients(struct net *net);
 
 /* Other limits of max.connections and max.connections.per.ip: for connections that come from now
  * on. Any thread, until net_free. */

@@ -383,6 +383,7 @@ static void mailbox_arrived(uv_async_t *wake)
 
     if (revoked)
         end_revoked(loop);
+    order_release_early(loop);
     for (struct list *link; (link = list_take(&posted)) != NULL;)
         list_push(&loop->done, link);
     for (struct list *link; (link = list_take(&accepted)) != NULL;) {

@@ -105,6 +105,7 @@ struct io_loop {
     uint32_t connection_count; /* Also those whose requests have not all come back. */
     uint32_t connection_peak;  /* Since memory was last given back. */
     size_t held_bytes;         /* By its connections: net/budget.h */
+    bool has_early_clients; /* A connection may wait for net_release_clients. */
     bool settling;
     bool closing;
     bool handles_closed;
@@ -134,6 +135,7 @@ struct net {
     atomic_size_t held_bytes; /* Of all loops. */
     atomic_uint_fast64_t connection_ids;
     atomic_bool accept_paused; /* max.connections was reached. */
+    atomic_bool holds_clients;
     atomic_uint loops_running;
     uint32_t next_loop;   /* Loop 0's: where the next connection goes. */
     int64_t rate_paid_ns; /* Loop 0's: connections so far have used the rate up to this time. */

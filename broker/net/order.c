@@ -51,9 +51,21 @@ static bool overlaps_its_kind(enum api_key key)
     return key == API_PRODUCE || key == API_OFFSET_COMMIT;
 }
 
+/* Nodes are never held: they form the cluster, and their failover needs a quick refusal. */
+bool order_is_early(const struct connection *connection)
+{
+    return atomic_load(&connection->loop->net->holds_clients) && !list_empty(&connection->held) &&
+           connection->door == NULL && !connection->listener->nodes_only &&
+           !container_of(connection->held.next, struct exchange, step)->is_cancelled;
+}
+
 static void release_due(struct connection *connection)
 {
     while (!list_empty(&connection->held)) {
+        if (order_is_early(connection)) {
+            connection->loop->has_early_clients = true;
+            return;
+        }
         struct exchange *exchange = container_of(connection->held.next, struct exchange, step);
         enum api_key key = exchange->request.api->key;
         if (connection->changes > 0 && !(key == connection->change_key && overlaps_its_kind(key)))
@@ -88,6 +100,15 @@ void order_done(const struct exchange *exchange)
     release_due(exchange->connection);
 }
 
+void order_release_early(struct io_loop *loop)
+{
+    if (!loop->has_early_clients || atomic_load(&loop->net->holds_clients))
+        return;
+    loop->has_early_clients = false;
+    list_for_each(link, &loop->connections)
+        release_due(container_of(link, struct connection, link));
+}
+
 void connection_cancel(struct connection *connection, bool all)
 {
     bool inside = false;
@@ -107,4 +128,5 @@ void connection_cancel(struct connection *connection, bool all)
     }
     if (inside)
         monitor_leave(connection->loop->net->monitor);
+    release_due(connection); /* A cancelled request does not wait for the node's start. */
 }

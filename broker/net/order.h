@@ -4,6 +4,8 @@
  *
  *   decoded -> held -- no change is under way, or only appends of its own kind --> started
  *
+ * While the node starts, all requests of clients are held.
+ *
  * On the connection's loop, outside the monitor. */
 #ifndef BROKER_NET_ORDER_H
 #define BROKER_NET_ORDER_H
@@ -15,5 +17,11 @@ void order_add(struct exchange *exchange);
 
 /* Its handler is done: hands the requests that waited for it to the loop. */
 void order_done(const struct exchange *exchange);
+
+/* Whether the connection's next request waits for the node's start. */
+bool order_is_early(const struct connection *connection);
+
+/* Hands those requests to the loop, if the node has started. */
+void order_release_early(struct io_loop *loop);
 
 #endif
