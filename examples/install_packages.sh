@@ -24,7 +24,7 @@ test_packages=(attr bc bsdutils btrfs-progs bubblewrap busybox ca-certificates c
     inotify-tools iproute2 less lintian libcmocka-dev libfaketime llvm lsof make mold mypy nftables patch procps
     protobuf-compiler pyflakes3 python3-protobuf python3-venv python3-yaml rsync rust-coreutils shellcheck strace tar util-linux vde-switch
     vde-wirefilter vim zsh zstd
-    aardvark-dns catatonit debootstrap dnsmasq-base docker-compose iptables netavark netcat-openbsd podman qemu-user runc
+    aardvark-dns catatonit debootstrap dnsmasq-base docker-compose iptables libzookeeper-java netavark netcat-openbsd podman qemu-user runc
     "${service_packages[@]}")
 
 refuse() {

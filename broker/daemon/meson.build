@@ -28,7 +28,9 @@ daemon_sources = files(
     'registry_port.c',
     'reserve.c',
     'service_status.c',
+    'sole_broker.c',
     'token_keys.c',
+    'zookeeper.c',
 )
 daemon_library = static_library('daemon', daemon_sources,
     include_directories: root_include, dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, settings_dep, seccomp, uv, threads])

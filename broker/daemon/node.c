@@ -9,6 +9,7 @@
 #include "daemon/confinement.h"
 #include "daemon/notify.h"
 #include "daemon/process.h"
+#include "daemon/sole_broker.h"
 #include "fs/process/inspector.h"
 
 #include <stdio.h>
@@ -78,6 +79,22 @@ static void node_reset(struct node *node)
                           .mount_is_left = node->mount_is_left};
 }
 
+static enum error run_to_the_end(struct node *node)
+{
+    enum error error = sole_broker_begin(node->settings, &node->http->probes, &node->failure);
+    bool is_stopped = error == ERROR_CLOSING;
+    if (error == ERROR_NONE)
+        error = run_once(node);
+    while (error == ERROR_NONE && node->restarts) {
+        node_reset(node);
+        error = run_once(node);
+    }
+    enum error ending = sole_broker_end(error == ERROR_NONE ? &node->failure : NULL);
+    if (is_stopped)
+        return ERROR_NONE;
+    return error != ERROR_NONE ? error : ending;
+}
+
 static void process_end(struct node *node)
 {
     struct failure failure = {0};
@@ -127,11 +144,7 @@ int node_run(const struct options *options, const struct settings *settings,
         error = confine(settings, &node->failure);
     if (error == ERROR_NONE) {
         http_port_open(node->http, settings);
-        error = run_once(node);
-    }
-    while (error == ERROR_NONE && node->restarts) {
-        node_reset(node);
-        error = run_once(node);
+        error = run_to_the_end(node);
     }
     if (error != ERROR_NONE) {
         settings_file_name_line(options, &node->failure);

@@ -302,7 +302,8 @@ static const struct entry reports[] = {
      "has run alone. Nodes that ran alone are separate clusters, and topicfs.nodes does not join "
      "their data: found one cluster with empty directories and copy the topics into it."},
     {"settings_without_effect, config_without_effect",
-     "A key that is accepted and does nothing; topicfs --help=config says why."},
+     "A key that is accepted and does nothing; topicfs --help=config says why. In a container "
+     "the line also names unknown keys and variables: check their spelling."},
     {"share_dead_letter_failed, share_dead_letter_bare, share_dead_letter_dropped",
      "A dead letter waits because its topic refuses it, was written without key and value, or was "
      "not written. Dead letters in topicfs-groups(7) has the causes."},
@@ -342,6 +343,10 @@ static const struct entry reports[] = {
     {"truncation_failed",
      "A replica could not remove records that its leader does not have. Nothing is lost; check the "
      "disk, then restart the node. Until then the replica takes no writes."},
+    {"zookeeper_silent",
+     "ZooKeeper does not answer, so the node cannot tell whether it has other brokers. Each would "
+     "be a cluster of its own. For a single broker take zookeeper.connect out; for a cluster set "
+     "controller.quorum.voters."},
     {0},
 };
 

@@ -38,16 +38,22 @@ printf '%s\n' 'passwd: files' 'group: files' 'hosts: files dns' > etc/nsswitch.c
 # Kafka's commands, with and without .sh, where the images of Confluent, Apache and Bitnami have them.
 mkdir -p opt/kafka/bin opt/bitnami/kafka/bin
 for name in cub kafka-{acls,broker-api-versions,cluster,configs,console-consumer,console-producer} \
-    kafka-{consumer-groups,get-offsets,metadata-quorum,storage,topics,transactions}; do
+    kafka-{consumer-groups,get-offsets,metadata-quorum,server-start,storage,topics,transactions} zookeeper-server-start; do
     program=topicfs-tools
-    [ "$name" != kafka-storage ] || program=$name
+    [ ! -e "usr/bin/$name" ] || program=$name
     for link in {usr,opt/kafka,opt/bitnami/kafka}/bin/"$name"{,.sh}; do
         [ -e "$link" ] || ln -sr "usr/bin/$program" "$link"
     done
 done
 
-# The image runs under any uid. Testcontainers also changes the scripts in /etc/confluent/docker.
-writable=(var/lib/kafka/data bitnami/kafka mnt/kafka etc/confluent/docker home/appuser)
+# The image runs under any uid. Compose files write configuration before the start, and Testcontainers changes scripts.
+# A new volume gets the mode of the directory that it covers.
+writable=(var/lib/kafka/{,data} bitnami/kafka/{,config,data} kafka/{,data,logs} mnt/{kafka,shared/config} home/appuser
+    etc/confluent/docker etc/kafka/{,secrets} opt/kafka/{config,config/kraft,data,logs} opt/bitnami/kafka/config/{,certs}
+    var/log/kafka tmp/{kafka-logs,kraft-combined-logs} data)
 mkdir -p "${writable[@]}"
-chmod -R a+w "${writable[@]}"
+chmod a+w "${writable[@]}" etc/confluent/docker/*
+# Commands are relative to / in Apache's and Bitnami's images, and to Kafka's directory in Strimzi's and Debezium's.
+ln -s /opt /opt/kafka/{bin,config} home/appuser/
+ln -s /opt/kafka/bin kafka/
 install -d -m 1777 tmp

@@ -36,9 +36,8 @@ refuses() {
     check_equal "$1" "1 topicfs: $2" "$? $(grep -v '^time=' <<< "$said")"
 }
 
-refuses 'a misspelt variable is refused' \
-    'KAFKA_ADVERTIZED_LISTENERS: unknown key advertized.listeners; the nearest known one is advertised.listeners' \
-    -e KAFKA_ADVERTIZED_LISTENERS=PLAINTEXT://kafka:9092 "$IMAGE"
+refuses 'a misspelt variable of security is refused' \
+    'KAFKA_SUPER_USER: unknown key super.user; the nearest known one is super.users' -e KAFKA_SUPER_USER=User:ann "$IMAGE"
 mkdir "$TEST_DIR/closed"
 refuses 'a volume of another user is refused' \
     'cannot start: /var/lib/kafka/data/.lock: Permission denied: let user 1000 write there, or run the node as the owner' \

@@ -1,14 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Which variables are keys, how they spell them, and the defaults of the image. */
+/* Which variables are keys, and how they spell them. */
 #include "base/text.h"
 #include "base/typed_text.h"
-#include "config/node/endpoint.h"
 #include "config/node/environment_internal.h"
+#include "config/node/unknown_keys.h"
 
 #include <ctype.h>
 #include <fnmatch.h>
 #include <stdio.h>
-#include <strings.h>
 
 enum { NAME_BYTES = 256 };
 
@@ -32,29 +31,8 @@ static const char *const passed_over[] = {
     /* Read by name elsewhere in this file. */
     "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_MOUNTED_CONF_DIR", NULL};
 
-/* Apache Kafka ignores these keys too, and compose files often have them. */
-static const char *const keys_without_effect[] = {
-    /* Keys of clients and of topics. */
-    "security.protocol", "bootstrap.servers", "max.request.size", "max.partition.fetch.bytes",
-    "max.message.bytes", "fetch.message.max.bytes", "auto.offset.reset",
-    /* Keys of releases before 4.0. */
-    "port", "host.name", "advertised.port", "advertised.host.name", "advertised.host",
-    "offsets.commit.required.acks", "leader.imbalance.per.broker.percentage",
-    /* Features of other images. */
-    "rest.*", "kafka.rest.*", "schema.registry.url", "create.topics", "initial.controllers",
-    "kraft.version", "allow.plaintext.listener", "data.dir", "volume.dir",
-    /* Nodes do not log in to each other here. */
-    "inter.broker.user", "inter.broker.password", "controller.user", "controller.password",
-    "broker.user", "broker.password", NULL};
-
-static bool matches_any(const char *const *patterns, const char *text)
-{
-    for (; *patterns != NULL; patterns++) {
-        if (fnmatch(*patterns, text, 0) == 0)
-            return true;
-    }
-    return false;
-}
+/* These look like keys of security, but protect nothing in Kafka either. */
+static const char *const keys_without_effect[] = {"security.protocol", "rest.*", "kafka.rest.*", NULL};
 
 static bool begins_with(const char *text, const char *prefix)
 {
@@ -64,7 +42,7 @@ static bool begins_with(const char *text, const char *prefix)
 static bool is_passed_over(const char *name, const char *value)
 {
     bool is_service_address = fnmatch("*_PORT", name, 0) == 0 && strstr(value, "://") != NULL;
-    return is_service_address || matches_any(passed_over, name) || environment_is_of_security(name);
+    return is_service_address || key_matches_any(passed_over, name) || environment_is_of_security(name);
 }
 
 /* ---- the key of a variable ---- */
@@ -126,23 +104,6 @@ static const char *restore_listener(const struct config_set *config, char *key)
     return longest.size == 0 ? NULL : text + longest.size + 1;
 }
 
-/* Unknown keys of families such as "ssl." are accepted for the sake of other releases. A key that
- * differs from a known one in at most two adjacent letters is a mistake all the same. */
-static const char *misspelt_key(const char *key)
-{
-    if (config_find(CONFIG_NODE, key) != NULL)
-        return NULL;
-    const char *nearest = config_nearest(CONFIG_NODE, key);
-    size_t same = 0, size = strlen(key), nearest_size = strlen(nearest);
-    while (same < size && key[same] == nearest[same])
-        same++;
-    while (size > same && nearest_size > same && key[size - 1] == nearest[nearest_size - 1]) {
-        size--;
-        nearest_size--;
-    }
-    return size - same <= 2 && nearest_size - same <= 2 ? nearest : NULL;
-}
-
 /* ---- the value of a variable ---- */
 
 struct unescaping {
@@ -196,22 +157,22 @@ static void put_variable(struct translation *translation, const char *name, char
     const char *own_key = key;
     if (begins_with(key, listener_prefix))
         own_key = restore_listener(translation->config, key);
-    const char *meant = own_key == NULL ? NULL : misspelt_key(own_key);
-    if (matches_any(keys_without_effect, key))
+    /* Users of a listener that is not there can log in nowhere. */
+    if (own_key == NULL && fnmatch("*.sasl.jaas.config", key, 0) == 0)
         translation_without_effect(translation, name);
-    else if (fnmatch("*.command", key, 0) == 0)
-        translation_refuse(translation, name, "no command is run here: give the value itself");
     else if (own_key == NULL)
         translation_refuse(translation, name, "it names no listener of this node");
-    else if (meant != NULL)
+    else if (key_is_risky_mistake(own_key))
         translation_refuse(translation, name, "unknown key %.60s; the nearest known one is %s",
-                           own_key, meant);
-    else if (strcmp(key, "authorizer.class.name") == 0 &&
-             strcmp(value, "kafka.security.authorizer.AclAuthorizer") == 0)
-        translation_put(translation, name, key,
-                        "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+                           own_key, config_nearest(CONFIG_NODE, own_key));
     else
         translation_put(translation, name, key, value);
+}
+
+static bool is_ignored(const char *key)
+{
+    return key_matches_any(keys_without_effect, key) ||
+           (key_is_unknown(key) && !key_is_risky_mistake(key));
 }
 
 /* NAME_FILE gives NAME the text of a file, unless ".file" is a part of the key itself. */
@@ -255,6 +216,13 @@ static void apply_variable(struct translation *translation, const char *variable
         return;
     if (equals - variable >= NAME_BYTES)
         translation_refuse(translation, name, "the name is longer than any key");
+    if (fnmatch("*.command", key, 0) == 0 && equals[1] != '\0')
+        translation_refuse(translation, name, "only topicfs-start runs commands: give the value itself");
+    if (is_ignored(key)) {
+        if (equals[1] != '\0')
+            translation_without_effect(translation, name);
+        return;
+    }
     const char *value = translation_variable(translation, name);
     if (value != NULL) {
         bool is_file = translation_variable(
@@ -279,6 +247,9 @@ enum error environment_apply(const struct environment *environment, struct confi
     struct translation translation = translation_start(environment, config, failure);
     put_alias(&translation, "CLUSTER_ID", "cluster.id");
     put_alias(&translation, "KAFKA_KRAFT_CLUSTER_ID", "cluster.id");
+    put_alias(&translation, "ADVERTISED_HOST_NAME", "advertised.host.name");
+    put_alias(&translation, "ADVERTISED_PORT", "advertised.port");
+    put_alias(&translation, "ZOOKEEPER_CONNECT", "zookeeper.connect");
     for (int round = 0; round < ROUNDS; round++) {
         for (const char *const *at = environment->variables;
              translation.error == ERROR_NONE && *at != NULL; at++)
@@ -291,101 +262,11 @@ const char *environment_config_file(const struct environment *environment)
 {
     static const char *const paths[] = {"/mnt/shared/config/server.properties",
                                         "/bitnami/kafka/config/server.properties",
-                                        "/opt/bitnami/kafka/config/server.properties"};
+                                        "/opt/bitnami/kafka/config/server.properties",
+"/opt/kafka/config/server.properties"};
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         if (environment->exists(paths[i]))
             return paths[i];
     }
     return NULL;
-}
-
-/* ---- the defaults of the image ---- */
-
-static bool has_value(const struct config_set *config, const char *key)
-{
-    const char *value = config_set_get(config, key);
-    return value != NULL && value[0] != '\0';
-}
-
-/* The advertised listeners, on every address. */
-static void derive_listeners(struct translation *translation, const char *advertised)
-{
-    static const char name[] = "KAFKA_ADVERTISED_LISTENERS";
-    struct endpoint endpoints[ENDPOINTS_MAX];
-    struct failure wrong = {0};
-    uint32_t count = 0;
-    const char *list = "";
-    if (endpoint_parse_list("advertised.listeners", advertised, endpoints, &count, &wrong) !=
-        ERROR_NONE)
-        translation_refuse(translation, name, "%s", wrong.where);
-    for (uint32_t i = 0; i < count; i++)
-        list = translation_format(translation, "%s%s%s://:%u", list, i == 0 ? "" : ",",
-                                  endpoints[i].name, endpoints[i].port);
-    translation_put(translation, name, "listeners", list);
-}
-
-/* Without advertised listeners and voters, settings_listeners.c chooses. */
-static void default_listeners(struct translation *translation)
-{
-    const struct config_set *config = translation->config;
-    const char *advertised = config_set_get(config, "advertised.listeners");
-    if (has_value(config, "listeners"))
-        return;
-    if (advertised != NULL)
-        derive_listeners(translation, advertised);
-    else if ((has_value(config, "controller.quorum.voters") ||
-              has_value(config, "controller.quorum.bootstrap.servers")) &&
-             !has_value(config, "topicfs.nodes"))
-        translation_put(translation, "KAFKA_LISTENERS", "listeners", "PLAINTEXT://:9092");
-}
-
-static void default_data_directory(struct translation *translation)
-{
-    const struct environment *environment = translation->environment;
-    bool is_bitnami = environment->is_volume("/bitnami/kafka/data") ||
-                      environment->is_volume("/bitnami/kafka") ||
-                      environment->is_volume("/bitnami");
-    if (config_node_value(translation->config, "log.dirs", NULL) == NULL)
-        translation_put(translation, "KAFKA_LOG_DIRS", "log.dirs",
-                        is_bitnami ? "/bitnami/kafka/data" : "/var/lib/kafka/data");
-}
-
-/* Kafka lets everybody in unless it is told otherwise. Older bitnami images have a switch. */
-static void default_to_open(struct translation *translation)
-{
-    static const char name[] = "ALLOW_PLAINTEXT_LISTENER";
-    const char *value = translation_variable(translation, name);
-    bool allows = value == NULL || strcasecmp(value, "yes") == 0 ||
-                  strcasecmp(value, "true") == 0 || strcmp(value, "1") == 0;
-    translation_default(translation, name, "topicfs.insecure", allows ? "true" : "false");
-}
-
-/* Mistakes in the listeners are refused later, with the rest of the settings. */
-static void secure_listeners(struct translation *translation)
-{
-    const struct config_set *config = translation->config;
-    const char *list = config_node_value(config, "listeners", NULL);
-    const char *map = config_node_value(config, "listener.security.protocol.map", NULL);
-    bool has_tls = false, has_sasl = false;
-    struct slice element;
-    while (config_list_next(&list, &element)) {
-        struct endpoint listener;
-        if (endpoint_parse(element, &listener, NULL) != ERROR_NONE ||
-            endpoint_protocol(map, listener.name, &listener.protocol, NULL) != ERROR_NONE)
-            continue;
-        has_tls |= listener_protocol_has_tls(listener.protocol);
-        has_sasl |= listener_protocol_has_sasl(listener.protocol);
-    }
-    environment_secure(translation, has_tls, has_sasl);
-}
-
-enum error environment_complete(const struct environment *environment, struct config_set *config,
-                                struct failure *failure)
-{
-    struct translation translation = translation_start(environment, config, failure);
-    default_listeners(&translation);
-    default_data_directory(&translation);
-    default_to_open(&translation);
-    secure_listeners(&translation);
-    return translation_end(&translation);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Translates the variables of the images apache/kafka, cp-kafka and bitnami/kafka into node keys.
+/* Translates the variables of Kafka's images into node keys.
  *
  *   a mounted server.properties -> environment_apply -> --override -> environment_complete
  *

@@ -6,6 +6,7 @@
 #include "secure/credential.h"
 #include "secure/jaas.h"
 
+#include <fnmatch.h>
 #include <strings.h>
 
 /* ---- TLS, as in apache/kafka and cp-kafka ---- */
@@ -165,7 +166,9 @@ static void use_jaas_file(struct translation *translation, bool has_sasl)
     if ((path != NULL && !has_sasl) ||
         (options != NULL && strstr(options, "-Djavax.net.ssl.") != NULL))
         translation_without_effect(translation, reading.variable);
-    if (path == NULL)
+    /* Bitnami's image makes this file, from a mounted one or from its variables. */
+    if (path == NULL || (fnmatch("/opt/bitnami/kafka/conf*/kafka_jaas.conf", path, 0) == 0 &&
+                         !translation->environment->exists(path)))
         reading.variable = path = bitnami_file(translation, "kafka_jaas.conf");
     const char *text =
         path == NULL || !has_sasl ? NULL : translation_file(translation, reading.variable, path);
@@ -195,6 +198,10 @@ static void use_client_users(struct translation *translation, bool has_sasl)
     static const char name[] = "KAFKA_CLIENT_USERS", key[] = "topicfs.scram.credentials";
     const char *users = translation_variable(translation, name);
     const char *passwords = translation_variable(translation, "KAFKA_CLIENT_PASSWORDS");
+    if (users == NULL && passwords == NULL) { /* Older images had one user. */
+        users = translation_variable(translation, "KAFKA_CLIENT_USER");
+        passwords = translation_variable(translation, "KAFKA_CLIENT_PASSWORD");
+    }
     if (users == NULL && passwords == NULL)
         return;
     if (!has_sasl || config_set_get(translation->config, key) != NULL) {
@@ -231,7 +238,7 @@ bool environment_is_of_security(const char *name)
         if (strcmp(name, bitnami_tls[i]) == 0)
             return true;
     }
-    return strcmp(name, "KAFKA_CLIENT_USERS") == 0 || strcmp(name, "KAFKA_CLIENT_PASSWORDS") == 0;
+    return strcmp(name, "KAFKA_CLIENT_USERS") == 0 || strcmp(name, "KAFKA_CLIENT_PASSWORDS") == 0 || strcmp(name, "KAFKA_CLIENT_USER") == 0 || strcmp(name, "KAFKA_CLIENT_PASSWORD") == 0;
 }
 
 void environment_secure(struct translation *translation, bool has_tls, bool has_sasl)

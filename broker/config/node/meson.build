@@ -6,6 +6,7 @@ settings_library = static_library('settings', files(
     'data_origin.c',
     'endpoint.c',
     'environment.c',
+    'environment_defaults.c',
     'environment_security.c',
     'environment_steps.c',
     'options.c',
@@ -15,5 +16,6 @@ settings_library = static_library('settings', files(
     'settings_file.c',
     'settings_listeners.c',
     'settings_quorum.c',
+    'unknown_keys.c',
 ), dependencies: settings_needs)
 settings_dep = declare_dependency(link_with: settings_library, dependencies: settings_needs)

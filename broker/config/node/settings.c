@@ -7,6 +7,7 @@
 #include "config/node/data_origin.h"
 #include "config/node/environment.h"
 #include "config/node/settings_file.h"
+#include "config/node/unknown_keys.h"
 #include "fs/kernel/mount.h"
 #include "net/address.h"
 
@@ -22,7 +23,7 @@
 struct loading {
     struct config_set *config;
     struct failure *failure;
-    struct settings *tolerant; /* Keeps the warnings of put_tolerantly. NULL: it refuses instead. */
+    struct settings *tolerant; /* Keeps the warnings of put_tolerantly. NULL in a container. */
 };
 
 /* A line of JAAS text or of a private key in PEM is read as a key when the line before it is not
@@ -115,6 +116,20 @@ enum error settings_put_key(struct config_set *config, const char *key, const ch
     return put(&loading, key, value);
 }
 
+enum error settings_put_in_container(struct config_set *config, const char *key, const char *value,
+                                     struct failure *failure)
+{
+    static const char *const older_authorizers[] = {"kafka.security.authorizer.AclAuthorizer",
+                                                    "kafka.security.auth.SimpleAclAuthorizer", NULL};
+    if (key_is_old_address(key))
+        return config_set_put_agreed(config, CONFIG_NODE, key, value);
+    if (key_is_unknown(key) && !key_is_risky_mistake(key) && !may_be_of_secret(key))
+        return config_set_put_agreed(config, CONFIG_NODE, key, "");
+    if (strcmp(key, "authorizer.class.name") == 0 && key_matches_any(older_authorizers, value))
+        value = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+    return settings_put_key(config, key, value, failure);
+}
+
 /* Release 0.1 started with any value of these keys, because it lacked their features. */
 static bool was_ignored(const char *key)
 {
@@ -130,7 +145,9 @@ static bool was_ignored(const char *key)
 
 static enum error put_tolerantly(const struct loading *loading, const char *key, const char *value)
 {
-    if (loading->tolerant == NULL || !was_ignored(key))
+    if (loading->tolerant == NULL)
+        return settings_put_in_container(loading->config, key, value, loading->failure);
+    if (!was_ignored(key))
         return put(loading, key, value);
     struct failure why = {0};
     enum error error = settings_put_key(loading->config, key, value, &why);

@@ -57,6 +57,10 @@ enum error settings_load_keys(const struct options *options, struct config_set *
 enum error settings_put_key(struct config_set *config, const char *key, const char *value,
                             struct failure *failure);
 
+/* The same, but it also takes what older Kafkas took, and what Kafka ignores (unknown_keys.h). */
+enum error settings_put_in_container(struct config_set *config, const char *key, const char *value,
+                                     struct failure *failure);
+
 /* Overwrites the secret values of --override in the command line, which every user of the machine
  * can read. Call it after settings_load. */
 void settings_hide_secrets(const struct options *options);
@@ -76,6 +80,9 @@ enum error settings_choose_listeners(struct settings *settings, struct failure *
 
 /* The last part of settings_load: refuses what release 0.1 accepted by mistake. */
 enum error settings_check(struct settings *settings, struct failure *failure);
+
+/* A key whose value needs more than one broker; NULL: none is set so. */
+const char *settings_key_of_several_brokers(const struct settings *settings);
 
 /* Keeps the reason why a setting is wrong, for the warning of settings_report_tolerated. */
 void settings_tolerate(struct settings *settings, const char *format, ...)

@@ -185,32 +185,30 @@ static bool is_the_voter(const struct settings *settings)
     return *end == '@' && end != (const char *)voter.data && id == settings->node_id;
 }
 
-/* Brokers of ZooKeeper do not name each other, so a file does not tell whether its broker is the
- * only one. But their ids differ: at most one of them passes this test. A broker without an id
- * passes if its ZooKeeper is in its own container. */
-static enum error check_zookeeper(struct settings *settings, struct failure *failure)
+const char *settings_key_of_several_brokers(const struct settings *settings)
 {
     static const char *const factors[] = {"default.replication.factor", "min.insync.replicas",
                                           "offsets.topic.replication.factor",
                                           "transaction.state.log.replication.factor"};
-    static const char way_out[] = "for a cluster, give every broker controller.quorum.voters";
     for (size_t i = 0; i < sizeof factors / sizeof *factors; i++) {
         if (config_set_get(settings->config, factors[i]) != NULL &&
             config_node_number(settings->config, factors[i]) > 1)
-            return settings_refuse_new(settings, failure,
-                                       "zookeeper.connect forms no cluster here, and %s needs "
-                                       "several brokers: %s",
-                                       factors[i], way_out);
+            return factors[i];
     }
-    const char *servers = config_node_value(settings->config, "zookeeper.connect", NULL);
-    bool is_own =
-        strncmp(servers, "localhost:", 10) == 0 || strncmp(servers, "127.0.0.1:", 10) == 0;
-    if (settings->cluster.wanted_node_id == 1 || (settings->cluster.wanted_node_id < 0 && is_own))
+    return NULL;
+}
+
+/* Brokers of ZooKeeper do not name each other, so the settings seldom tell whether this one is
+ * alone. The node asks ZooKeeper when it starts (daemon/sole_broker.h). */
+static enum error check_zookeeper(struct settings *settings, struct failure *failure)
+{
+    const char *key = settings_key_of_several_brokers(settings);
+    if (key == NULL)
         return ERROR_NONE;
     return settings_refuse_new(settings, failure,
-                               "zookeeper.connect forms no cluster here: for a single broker, set "
-                               "broker.id=1 or take the key out; %s",
-                               way_out);
+                               "zookeeper.connect forms no cluster here, and %s needs several "
+                               "brokers: for a cluster, give every broker controller.quorum.voters",
+                               key);
 }
 
 static bool has_zookeeper(const struct settings *settings)

@@ -150,8 +150,6 @@ static void the_jvm_and_kubernetes_are_passed_over(void **state)
 static void mistakes_are_refused_by_name(void **state)
 {
     (void)state;
-    refuse(LIST("KAFKA_NUM_PARTITONS=2"), "KAFKA_NUM_PARTITONS: unknown key num.partitons; the "
-                                          "nearest known one is num.partitions");
     refuse(LIST("KAFKA_CFG_SSL_CLIENT_AUHT=required"),
            "KAFKA_CFG_SSL_CLIENT_AUHT: unknown key ssl.client.auht; the nearest known one is "
            "ssl.client.auth");
@@ -160,7 +158,7 @@ static void mistakes_are_refused_by_name(void **state)
            "one is controller.quorum.voters");
     refuse(LIST("KAFKA_NODE_ID=x"), "KAFKA_NODE_ID: node.id=x must be a whole number");
     refuse(LIST("KAFKA_NODE_ID_COMMAND=echo 1"),
-           "KAFKA_NODE_ID_COMMAND: no command is run here: give the value itself");
+           "KAFKA_NODE_ID_COMMAND: only topicfs-start runs commands: give the value itself");
     refuse(LIST("KAFKA_LISTENER_NAME_OUTSIDE_SSL_CLIENT_AUTH=required"),
            "KAFKA_LISTENER_NAME_OUTSIDE_SSL_CLIENT_AUTH: it names no listener of this node");
     refuse(LIST("KAFKA_NODE_ID_FILE=/id"), "KAFKA_NODE_ID_FILE: /id: no such file");
@@ -169,6 +167,56 @@ static void mistakes_are_refused_by_name(void **state)
            "password");
     refuse(LIST(SASL, "KAFKA_CLIENT_USERS=ann,bob", "KAFKA_CLIENT_PASSWORDS=one"),
            "KAFKA_CLIENT_USERS: KAFKA_CLIENT_PASSWORDS must have one password for each user");
+}
+
+static void unknown_variables_are_named_or_refused(void **state)
+{
+    (void)state;
+    accept_all(LIST("KAFKA_NUM_PARTITONS=2", "KAFKA_CFG_SEGMENT_BYTES=1", "KAFKA_NOTES_FILE=/none",
+                    "KAFKA_PASSWORD=a\\u", "KAFKA_TRANSACTION_STATE_LOG_MIN_IRS=1",
+                    "KAFKA_LISTENER_NAME_GONE_PLAIN_SASL_JAAS_CONFIG=secret"));
+    const char *const *names = LIST("KAFKA_NUM_PARTITONS", "KAFKA_CFG_SEGMENT_BYTES", "KAFKA_NOTES",
+        "KAFKA_PASSWORD", "transaction.state.log.min.irs", "KAFKA_LISTENER_NAME_GONE_PLAIN_SASL_JAAS_CONFIG");
+    for (; *names != NULL; names++)
+        expect(*names, "");
+    const char *const *risky = LIST("KAFKA_TOPICFS_BACKUP=a", "KAFKA_TOPCIFS_BACKUP_URL=a", "KAFKA_TOPICS_INSECURE=a",
+        "KAFKA_AUTHORIZER=a", "KAFKA_AUTORIZER_CLASS_NAME=a", "KAFKA_SUPERUSERS=a", "KAFKA_SLL_CLIENT_AUTH=a",
+        "KAFKA_SECURITY_PROTOCOL_MAP=a", "KAFKA_ENABLE_SASL=a", "KAFKA_QUORUM_VOTERS=a", "KAFKA_PROCESS_ROLE=a",
+        "KAFKA_ZOOKEPER_CONNECT=a");
+    for (; *risky != NULL; risky++) {
+        assert_int_equal(translate(LIST(*risky)), ERROR_INVALID_CONFIG);
+        assert_non_null(strstr(refusal.where, "the nearest known one is"));
+    }
+}
+
+static void old_keys_give_the_address(void **state)
+{
+    (void)state;
+    accept_all(LIST("KAFKA_ADVERTISED_HOST_NAME=a", "KAFKA_ADVERTISED_PORT=1"));
+    expect("listeners", "PLAINTEXT://:9092");
+    expect("advertised.listeners", "PLAINTEXT://a:1");
+    expect("advertised.port", NULL);
+    accept_all(LIST("ADVERTISED_HOST_NAME=a", "KAFKA_LISTENERS=PLAINTEXT://:2"));
+    expect("advertised.listeners", "PLAINTEXT://a:2");
+    accept_all(LIST("KAFKA_ADVERTISED_HOST_NAME=localhost", "KAFKA_PORT=9092"));
+    expect("listeners", NULL);
+    accept_all(LIST("KAFKA_ADVERTISED_HOST_NAME=a", "KAFKA_ADVERTISED_LISTENERS=B://b:3"));
+    expect("advertised.listeners", "B://b:3");
+}
+
+static void debeziums_variables_are_read(void **state)
+{
+    (void)state;
+    set_files(LIST("/kafka/data="));
+    accept_all(LIST("NODE_ID=4", "NODE_ROLE=controller", "KAFKA_LISTENERS=CONTROLLER://:1",
+                    "KAFKA_CONTROLLER_QUORUM_VOTERS=4@a:1"));
+    expect("node.id", "4");
+    expect("process.roles", "controller");
+    expect("controller.listener.names", "CONTROLLER");
+    expect("log.dirs", "/kafka/data");
+    set_files(LIST("/kafka/data=", "/var/lib/kafka/data/meta.properties="));
+    accept_all(LIST("NODE_ID=web", "NODE_ROLE=worker"));
+    expect("log.dirs", "/var/lib/kafka/data");
 }
 
 static void keys_of_one_listener_find_its_name(void **state)
@@ -289,6 +337,9 @@ int main(void)
         cmocka_unit_test_teardown(names_become_keys, forget),
         cmocka_unit_test_teardown(the_jvm_and_kubernetes_are_passed_over, forget),
         cmocka_unit_test_teardown(mistakes_are_refused_by_name, forget),
+        cmocka_unit_test_teardown(unknown_variables_are_named_or_refused, forget),
+        cmocka_unit_test_teardown(old_keys_give_the_address, forget),
+        cmocka_unit_test_teardown(debeziums_variables_are_read, forget),
         cmocka_unit_test_teardown(keys_of_one_listener_find_its_name, forget),
         cmocka_unit_test_teardown(stores_come_from_the_secrets_directory, forget),
         cmocka_unit_test_teardown(stores_come_from_bitnamis_directory, forget),

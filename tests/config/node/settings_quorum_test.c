@@ -86,11 +86,12 @@ static void settings_are_judged(void **state)
         {CONTAINER, ZOOKEEPER "broker.id=1 offsets.topic.replication.factor=1", "0 nodes"},
         {CONTAINER, ZOOKEEPER "broker.id=1 offsets.topic.replication.factor=3",
          "needs several brokers"},
-        {CONTAINER, ZOOKEEPER "broker.id=2", "for a single broker, set broker.id=1"},
-        {CONTAINER, ZOOKEEPER "broker.id=0", "for a single broker, set broker.id=1"},
-        {CONTAINER, "zookeeper.connect=zookeeper:2181", "for a single broker, set broker.id=1"},
-        {CONTAINER, "zookeeper.connect=localhost:2181", "0 nodes"},
-        {CONTAINER, "zookeeper.connect=localhost:2181 broker.id=2", "for a single broker"},
+        {CONTAINER, ZOOKEEPER "broker.id=0", "0 nodes"},
+        {CONTAINER, "zookeeper.connect=zookeeper:2181", "0 nodes"},
+        {CONTAINER, "segment.bytes=1 advertised.host.name=a", "0 nodes"},
+        {CONTAINER, "topicfs.token=a", "unknown key topicfs.token"},
+        {CONTAINER, "user_ann=a", "may be part of a secret"},
+        {MACHINE, "segment.bytes=1", "unknown key segment.bytes"},
         {MACHINE, "cluster.id=a\\b", "cluster.id may have 127"},
     };
     (void)state;
