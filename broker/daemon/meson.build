@@ -16,6 +16,7 @@ daemon_sources = files(
     'node.c',
     'node_cluster.c',
     'node_formation.c',
+    'node_haste.c',
     'node_minority.c',
     'node_mount.c',
     'node_readiness.c',

@@ -92,6 +92,8 @@ struct node {
     enum error core_error; /* The result of the core's start, and its step. */
     const char *core_step;
 
+    bool is_hasty; /* It founds without listening first: see node_haste.c. */
+    struct control_call haste_undone;
     struct control_call cluster_found;
     struct control_call core_started;
     struct control_call conflict_found;
@@ -150,6 +152,14 @@ void node_restart(struct node *node);
 
 /* After the loop: frees whatever node_start made. */
 void node_done(struct node *node);
+
+/* ---- node_haste.c ---- */
+
+/* Finishes an undoing, and sets is_hasty. Call it before the data directory is opened. */
+enum error node_haste_decide(struct node *node);
+
+/* A node of another cluster has called. This runs inside the monitor. */
+void node_haste_stranger_met(void *context);
 
 /* ---- node_mount.c ---- */
 

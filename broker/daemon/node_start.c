@@ -312,6 +312,8 @@ enum error node_start(struct node *node)
         error = bucket_open(node->settings->config, node->control.monitor, &node->bucket,
                             &node->failure);
     if (error == ERROR_NONE)
+        error = node_haste_decide(node);
+    if (error == ERROR_NONE)
         error = data_open(node->settings, executor, &node->data, &node->failure);
     if (error == ERROR_NONE)
         error = registry_port_bind(node);

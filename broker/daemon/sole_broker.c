@@ -62,12 +62,14 @@ static bool session_open(struct zookeeper *ret_session)
     enum finding finding = FINDING_NO_NAME;
     for (uint32_t i = 0; i < claim.server_count; i++) {
         struct address address;
-        if (address_resolve(claim.servers[i].host, claim.servers[i].port, &address, NULL) != ERROR_NONE)
+        if (address_resolve(claim.servers[i].host, claim.servers[i].port, &address, NULL) !=
+            ERROR_NONE)
             continue;
         if (claim.finding == FINDING_NO_NAME)
             claim.finding = FINDING_NO_ANSWER;
         int descriptor = zookeeper_dial(&address);
-        enum error error = descriptor < 0 ? ERROR_NOT_FOUND : zookeeper_open(descriptor, ret_session);
+        enum error error =
+            descriptor < 0 ? ERROR_NOT_FOUND : zookeeper_open(descriptor, ret_session);
         if (error == ERROR_NONE)
             return true;
         finding = finding_of(error);
@@ -92,7 +94,8 @@ static enum finding znode_check(void)
     }
     if (claim.contested_ms == 0)
         claim.contested_ms = clock_now_ms();
-    bool holder_lives = claim.was_ours || clock_now_ms() - claim.contested_ms > 2 * (int64_t)claim.session.session_ms;
+    bool holder_lives = claim.was_ours ||
+                        clock_now_ms() - claim.contested_ms > 2 * (int64_t)claim.session.session_ms;
     return holder_lives && claim.broker_id != 1 ? FINDING_TAKEN : FINDING_CONTESTED;
 }
 
@@ -131,7 +134,8 @@ static void *claim_keep(void *unused)
 
 /* ---- the start ---- */
 
-/* The text is HOST[:PORT],...[/CHROOT]. Each chroot is another Kafka cluster, and has its own znode. */
+/* The text is HOST[:PORT],...[/CHROOT]. Each chroot is another Kafka cluster, and has its own
+ * znode. */
 static void servers_read(const char *text)
 {
     char list[SERVERS_MAX * ENDPOINT_HOST_BYTES], server[ENDPOINT_HOST_BYTES + 32];
@@ -141,7 +145,8 @@ static void servers_read(const char *text)
         *at = '-';
     (void)snprintf(list, sizeof list, "%.*s", (int)size, text);
     struct slice element;
-    for (const char *rest = list; claim.server_count < SERVERS_MAX && config_list_next(&rest, &element);) {
+    for (const char *rest = list;
+         claim.server_count < SERVERS_MAX && config_list_next(&rest, &element);) {
         struct endpoint *next = &claim.servers[claim.server_count];
         (void)snprintf(server, sizeof server, "SERVER://%.*s%s", SLICE_PRINT(element),
                        memchr(element.data, ':', element.size) == NULL ? ":2181" : "");
@@ -180,7 +185,8 @@ static bool finding_await(struct probes *probes, enum finding *ret_finding)
     (void)sigaddset(&ending, SIGTERM);
     (void)sigaddset(&ending, SIGINT);
     (void)pthread_sigmask(SIG_BLOCK, &ending, &before);
-    report(REPORT_INFO, "cluster_waiting", "", "for=\"ZooKeeper, to see that this is its only broker\" lost=nothing");
+    report(REPORT_INFO, "cluster_waiting", "",
+           "for=\"ZooKeeper, to see that this is its only broker\" lost=nothing");
     probes_set_unready(probes, "waiting for ZooKeeper");
     while (!is_known && sigtimedwait(&ending, NULL, &pause) < 0) {
         int64_t now_ms = clock_now_ms();
@@ -196,7 +202,8 @@ static bool finding_await(struct probes *probes, enum finding *ret_finding)
 
 static enum error refuse_second(struct failure *failure)
 {
-    return failure_because(failure, ERROR_INVALID_CONFIG, NO_CLUSTER "another broker uses that ZooKeeper: " WAY_OUT);
+    return failure_because(failure, ERROR_INVALID_CONFIG,
+                           NO_CLUSTER "another broker uses that ZooKeeper: " WAY_OUT);
 }
 
 static enum error verdict_await(struct probes *probes, struct failure *failure)
@@ -209,15 +216,18 @@ static enum error verdict_await(struct probes *probes, struct failure *failure)
     if (finding == FINDING_TAKEN)
         return refuse_second(failure);
     if (claim.broker_id >= 0)
-        return failure_because(failure, ERROR_INVALID_CONFIG, NO_CLUSTER
-                               "ZooKeeper does not say whether this broker is alone: if it is, take the key out; " WAY_OUT);
-    report(REPORT_WARNING, "zookeeper_silent", "",
-           "reason=\"this broker runs alone, and cannot tell whether there are others\" lost=nothing "
-           "do=\"take zookeeper.connect out; " WAY_OUT "\"");
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               NO_CLUSTER "ZooKeeper does not say whether this broker is alone: if "
+                                          "it is, take the key out; " WAY_OUT);
+    report(
+        REPORT_WARNING, "zookeeper_silent", "",
+        "reason=\"this broker runs alone, and cannot tell whether there are others\" lost=nothing "
+        "do=\"take zookeeper.connect out; " WAY_OUT "\"");
     return ERROR_NONE;
 }
 
-enum error sole_broker_begin(const struct settings *settings, struct probes *probes, struct failure *failure)
+enum error sole_broker_begin(const struct settings *settings, struct probes *probes,
+                             struct failure *failure)
 {
     const char *servers = config_node_value(settings->config, "zookeeper.connect", NULL);
     if (!settings->container || settings->earlier_data || settings->cluster.node_count > 0 ||
@@ -233,7 +243,8 @@ enum error sole_broker_begin(const struct settings *settings, struct probes *pro
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the thread for ZooKeeper");
     /* Testcontainers names a ZooKeeper in the broker's own container, which may never run. */
     const char *host = claim.servers[0].host;
-    bool is_own = is_generated && (strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0);
+    bool is_own =
+        is_generated && (strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0);
     enum error error = claim.broker_id == 1 || is_own ? ERROR_NONE : verdict_await(probes, failure);
     claim.node_runs = error == ERROR_NONE;
     return error;

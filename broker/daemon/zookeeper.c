@@ -55,7 +55,8 @@ static enum error exchange(int descriptor, struct message *message)
     return ERROR_NONE;
 }
 
-static void request_begin(struct zookeeper *session, enum operation operation, struct message *ret_message)
+static void request_begin(struct zookeeper *session, enum operation operation,
+                          struct message *ret_message)
 {
     *ret_message = (struct message){.size = 4};
     session->request_id = session->request_id % INT32_MAX + 1;
@@ -64,7 +65,8 @@ static void request_begin(struct zookeeper *session, enum operation operation, s
 }
 
 /* `expected` is the one error code that the caller deals with. */
-static enum error request_run(const struct zookeeper *session, struct message *message, int32_t expected)
+static enum error request_run(const struct zookeeper *session, struct message *message,
+                              int32_t expected)
 {
     enum error error = exchange(session->descriptor, message);
     if (error != ERROR_NONE)

@@ -169,6 +169,9 @@ static const struct entry reports[] = {
      "rules and quotas for the new name, or correct the mapping rule if the name is none. Then set "
      "topicfs.principal.earlier.names=false (topicfs(1), TLS)."},
     {"files_scarce, accept_failed", "Raise the limit of open files (LimitNOFILE=)."},
+    {"founding_undone",
+     "The only voter had lost its disk, and founded a new cluster before its brokers called. It "
+     "joins them now. Any records of those seconds are in set-aside/founded."},
     {"group_offset_moved, group_offset_doubtful, group_rewound",
      "A partition has lost records that a group had read. The mount's reader goes on at the first "
      "lost offset, which has a new record. See WHEN A PARTITION LOSES RECORDS in "

@@ -105,7 +105,7 @@ struct io_loop {
     uint32_t connection_count; /* Also those whose requests have not all come back. */
     uint32_t connection_peak;  /* Since memory was last given back. */
     size_t held_bytes;         /* By its connections: net/budget.h */
-    bool has_early_clients; /* A connection may wait for net_release_clients. */
+    bool has_early_clients;    /* A connection may wait for net_release_clients. */
     bool settling;
     bool closing;
     bool handles_closed;

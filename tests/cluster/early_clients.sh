@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A client that finds the port of a starting node open waits for the node, and sees no error.
+# A single voter that founds its cluster at once still finds the brokers of its earlier one.
 limit_seconds=120
 . "$(dirname "$0")/kafka_keys.sh"
 
@@ -40,4 +41,16 @@ KAFKA_CLIENT_USERS=ann KAFKA_CLIENT_PASSWORDS=of-ann kafka_launch 1 $both listen
 asks_early 1 -P -t orders -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=PLAIN -X sasl.username=ann -X sasl.password=of-ann
 check 'a login waits for a single voter' wait "$client"
 check_not 'and is never disconnected' grep Disconnected "$TEST_DIR/kcat"
+wipe 1 && umount -l "$(mount_of 1)" 2> /dev/null
+
+cluster_settings=(controller.quorum.voters=0@node1:9093)
+kafka_launch 1 $both
+for number in 2 3; do kafka_launch $number broker; done
+for number in 1 2 3; do member_await $number || finish; done
+kcat -P -b "$(address_of 2)" -t orders <<< kept
+wait_for 20 has_voters 2 3 && wait_for 20 is_healthy 1
+wipe 1
+kafka_launch 1 $both
+check 'a single voter without a token loses its disk, and returns to its brokers' wait_for 30 prints '0 1 2' brokers_seen 1
+check 'with their records' wait_for 20 prints kept kcat -Cqe -b "$(address_of 1)" -t orders
 finish

@@ -46,11 +46,12 @@ has_topic() {
 # The tick makes sessions last 4 s, as the node asks, and expire on time.
 java -XX:TieredStopAtLevel=1 -Xmx64m -Dzookeeper.admin.enableServer=false -cp $zookeeper_jar \
     org.apache.zookeeper.server.ZooKeeperServerMain 2181 "$TEST_DIR/zookeeper" 200 > "$TEST_DIR/zookeeper.log" 2>&1 &
+NODE_PID=$! # The harness stops this process.
 check 'the mounted files are made' make_files
 make_image
 start_docker_api
 check 'ZooKeeper runs' wait_for 30 is_open 2181
-COMPOSE_HTTP_TIMEOUT=600 COMPOSE_PARALLEL_LIMIT=4 docker-compose -f compose.yaml up -d > "$TEST_DIR/compose.log" 2>&1 ||
+COMPOSE_HTTP_TIMEOUT=600 docker-compose -f compose.yaml up -d > "$TEST_DIR/compose.log" 2>&1 ||
     { tail "$TEST_DIR/compose.log"; fail 'all services come up'; finish; }
 
 login=(-X sasl.mechanism=PLAIN -X sasl.username=ann -X sasl.password=of-ann)

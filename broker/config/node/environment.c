@@ -32,7 +32,8 @@ static const char *const passed_over[] = {
     "KAFKA_KRAFT_CLUSTER_ID", "KAFKA_MOUNTED_CONF_DIR", NULL};
 
 /* These look like keys of security, but protect nothing in Kafka either. */
-static const char *const keys_without_effect[] = {"security.protocol", "rest.*", "kafka.rest.*", NULL};
+static const char *const keys_without_effect[] = {"security.protocol", "rest.*", "kafka.rest.*",
+                                                  NULL};
 
 static bool begins_with(const char *text, const char *prefix)
 {
@@ -42,7 +43,8 @@ static bool begins_with(const char *text, const char *prefix)
 static bool is_passed_over(const char *name, const char *value)
 {
     bool is_service_address = fnmatch("*_PORT", name, 0) == 0 && strstr(value, "://") != NULL;
-    return is_service_address || key_matches_any(passed_over, name) || environment_is_of_security(name);
+    return is_service_address || key_matches_any(passed_over, name) ||
+           environment_is_of_security(name);
 }
 
 /* ---- the key of a variable ---- */
@@ -217,7 +219,8 @@ static void apply_variable(struct translation *translation, const char *variable
     if (equals - variable >= NAME_BYTES)
         translation_refuse(translation, name, "the name is longer than any key");
     if (fnmatch("*.command", key, 0) == 0 && equals[1] != '\0')
-        translation_refuse(translation, name, "only topicfs-start runs commands: give the value itself");
+        translation_refuse(translation, name,
+                           "only topicfs-start runs commands: give the value itself");
     if (is_ignored(key)) {
         if (equals[1] != '\0')
             translation_without_effect(translation, name);
@@ -260,10 +263,9 @@ enum error environment_apply(const struct environment *environment, struct confi
 
 const char *environment_config_file(const struct environment *environment)
 {
-    static const char *const paths[] = {"/mnt/shared/config/server.properties",
-                                        "/bitnami/kafka/config/server.properties",
-                                        "/opt/bitnami/kafka/config/server.properties",
-"/opt/kafka/config/server.properties"};
+    static const char *const paths[] = {
+        "/mnt/shared/config/server.properties", "/bitnami/kafka/config/server.properties",
+        "/opt/bitnami/kafka/config/server.properties", "/opt/kafka/config/server.properties"};
     for (size_t i = 0; i < sizeof paths / sizeof paths[0]; i++) {
         if (environment->exists(paths[i]))
             return paths[i];

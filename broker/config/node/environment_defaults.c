@@ -26,7 +26,8 @@ static void default_place_in_quorum(struct translation *translation)
     if (!has_quorum(config) || has_value(config, "node.id") || has_value(config, "broker.id"))
         return;
     for (size_t i = 0; i < sizeof ids / sizeof *ids; i++)
-        translation_default(translation, ids[i], "node.id", translation_variable(translation, ids[i]));
+        translation_default(translation, ids[i], "node.id",
+                            translation_variable(translation, ids[i]));
     const char *role = translation_variable(translation, "NODE_ROLE");
     if (role != NULL && strcmp(role, "combined") != 0)
         translation_default(translation, "NODE_ROLE", "process.roles", role);
@@ -41,16 +42,19 @@ static void default_controller_name(struct translation *translation)
     while (config_list_next(&list, &element)) {
         if (endpoint_parse(element, &listener, NULL) == ERROR_NONE &&
             strcmp(listener.name, "CONTROLLER") == 0)
-            translation_default(translation, "KAFKA_LISTENERS", "controller.listener.names", "CONTROLLER");
+            translation_default(translation, "KAFKA_LISTENERS", "controller.listener.names",
+                                "CONTROLLER");
     }
 }
 
 /* Removes the key, so that no warning calls it a setting without effect. */
-static const char *take_value(struct translation *translation, const char *key, const char *otherwise)
+static const char *take_value(struct translation *translation, const char *key,
+                              const char *otherwise)
 {
     if (!has_value(translation->config, key))
         return otherwise;
-    const char *value = translation_format(translation, "%s", config_set_get(translation->config, key));
+    const char *value =
+        translation_format(translation, "%s", config_set_get(translation->config, key));
     (void)config_set_remove(translation->config, key);
     return value;
 }
@@ -61,21 +65,26 @@ static void use_old_address(struct translation *translation)
     static const char name[] = "KAFKA_ADVERTISED_HOST_NAME";
     const struct config_set *config = translation->config;
     const char *listeners = config_set_get(config, "listeners");
-    if (has_value(config, "advertised.listeners") || has_quorum(config) || has_value(config, "topicfs.nodes"))
+    if (has_value(config, "advertised.listeners") || has_quorum(config) ||
+        has_value(config, "topicfs.nodes"))
         return;
-    if (listeners != NULL && (strncmp(listeners, "PLAINTEXT:", strlen("PLAINTEXT:")) != 0 ||
-                              strchr(listeners, ',') != NULL || !has_value(config, "advertised.host.name")))
+    if (listeners != NULL &&
+        (strncmp(listeners, "PLAINTEXT:", strlen("PLAINTEXT:")) != 0 ||
+         strchr(listeners, ',') != NULL || !has_value(config, "advertised.host.name")))
         return;
-    const char *port = listeners != NULL ? strrchr(listeners, ':') + 1 : take_value(translation, "port", "9092");
+    const char *port =
+        listeners != NULL ? strrchr(listeners, ':') + 1 : take_value(translation, "port", "9092");
     const char *told_port = take_value(translation, "advertised.port", port);
     const char *host = take_value(translation, "advertised.host.name", "");
     if (strcmp(host, "0.0.0.0") == 0)
         host = "localhost";
-    bool is_local = host[0] == '\0' || strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0;
+    bool is_local =
+        host[0] == '\0' || strcmp(host, "localhost") == 0 || strcmp(host, "127.0.0.1") == 0;
     /* The image's default serves localhost:9092, and other containers too. */
     if (listeners == NULL && is_local && strcmp(port, "9092") == 0 && strcmp(told_port, port) == 0)
         return;
-    translation_default(translation, name, "listeners", translation_format(translation, "PLAINTEXT://:%s", port));
+    translation_default(translation, name, "listeners",
+                        translation_format(translation, "PLAINTEXT://:%s", port));
     translation_put(translation, name, "advertised.listeners",
                     translation_format(translation, "PLAINTEXT://%s:%s", host, told_port));
 }
@@ -126,7 +135,8 @@ static const char *data_directory(const struct environment *environment)
 static void default_data_directory(struct translation *translation)
 {
     if (config_node_value(translation->config, "log.dirs", NULL) == NULL)
-        translation_put(translation, "KAFKA_LOG_DIRS", "log.dirs", data_directory(translation->environment));
+        translation_put(translation, "KAFKA_LOG_DIRS", "log.dirs",
+                        data_directory(translation->environment));
 }
 
 /* Kafka lets everybody in unless it is told otherwise. Older bitnami images have a switch. */

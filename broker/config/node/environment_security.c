@@ -238,7 +238,8 @@ bool environment_is_of_security(const char *name)
         if (strcmp(name, bitnami_tls[i]) == 0)
             return true;
     }
-    return strcmp(name, "KAFKA_CLIENT_USERS") == 0 || strcmp(name, "KAFKA_CLIENT_PASSWORDS") == 0 || strcmp(name, "KAFKA_CLIENT_USER") == 0 || strcmp(name, "KAFKA_CLIENT_PASSWORD") == 0;
+    return strcmp(name, "KAFKA_CLIENT_USERS") == 0 || strcmp(name, "KAFKA_CLIENT_PASSWORDS") == 0 ||
+           strcmp(name, "KAFKA_CLIENT_USER") == 0 || strcmp(name, "KAFKA_CLIENT_PASSWORD") == 0;
 }
 
 void environment_secure(struct translation *translation, bool has_tls, bool has_sasl)

@@ -127,8 +127,9 @@ void translation_put(struct translation *translation, const char *variable, cons
                      const char *value)
 {
     if (translation->error == ERROR_NONE && value != NULL)
-        keep_error(translation, variable,
-                   settings_put_in_container(translation->config, key, value, translation->failure));
+        keep_error(
+            translation, variable,
+            settings_put_in_container(translation->config, key, value, translation->failure));
 }
 
 void translation_default(struct translation *translation, const char *variable, const char *key,

@@ -119,8 +119,8 @@ enum error settings_put_key(struct config_set *config, const char *key, const ch
 enum error settings_put_in_container(struct config_set *config, const char *key, const char *value,
                                      struct failure *failure)
 {
-    static const char *const older_authorizers[] = {"kafka.security.authorizer.AclAuthorizer",
-                                                    "kafka.security.auth.SimpleAclAuthorizer", NULL};
+    static const char *const older_authorizers[] = {
+        "kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer", NULL};
     if (key_is_old_address(key))
         return config_set_put_agreed(config, CONFIG_NODE, key, value);
     if (key_is_unknown(key) && !key_is_risky_mistake(key) && !may_be_of_secret(key))

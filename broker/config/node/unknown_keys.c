@@ -7,15 +7,27 @@
 #include <fnmatch.h>
 
 /* A typing error in one of these keys is refused. */
-static const char *const guarded_keys[] = {
-    "topicfs.*", "ssl.*", "*sasl.*", "*security.*", "authorizer.*", "super.users", "allow.everyone.*",
-    "principal.*", "*.policy.class.name", "connections.max.reauth.ms", "controller.quorum.voters",
-    "controller.quorum.bootstrap.servers", "process.roles", "zookeeper.connect", NULL};
+static const char *const guarded_keys[] = {"topicfs.*",
+                                           "ssl.*",
+                                           "*sasl.*",
+                                           "*security.*",
+                                           "authorizer.*",
+                                           "super.users",
+                                           "allow.everyone.*",
+                                           "principal.*",
+                                           "*.policy.class.name",
+                                           "connections.max.reauth.ms",
+                                           "controller.quorum.voters",
+                                           "controller.quorum.bootstrap.servers",
+                                           "process.roles",
+                                           "zookeeper.connect",
+                                           NULL};
 
 /* An unknown key with one of these words is refused, however far it is from a known one. */
 static const char *const guarded_words[] = {
-    "*topicfs*", "*authori[sz]*", "acl*", "*.acl*", "*security*", "*super*user*", "*client.auth*",
-    "tls.*", "*.tls", "*.ssl", "*.sasl", "*voters*", NULL};
+    "*topicfs*",    "*authori[sz]*", "acl*",  "*.acl*", "*security*",
+    "*super*user*", "*client.auth*", "tls.*", "*.tls",  "*.ssl",
+    "*.sasl",       "*voters*",      NULL};
 
 bool key_matches_any(const char *const *patterns, const char *key)
 {

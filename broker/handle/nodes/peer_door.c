@@ -102,6 +102,8 @@ static bool refuse_unaware(struct request *request, struct peer_answer answer)
     return true;
 }
 
+static bool foreign(const struct peer_transcript *said);
+
 static void hello_take(struct request *request, struct peer_hello_response *response)
 {
     const struct peer_hello_request *body = request->body;
@@ -115,6 +117,9 @@ static void hello_take(struct request *request, struct peer_hello_response *resp
         request_fail(request);
         return;
     }
+    /* A node of another cluster hangs up at this answer, and sends no proof. */
+    if (foreign(&door->transcript) && keeper->stranger_met != NULL)
+        keeper->stranger_met(keeper->context);
     door->state = PEER_DOOR_GREETED;
     door->is_direct = door->source_port != 0 && body->source_port == door->source_port;
     response->is_direct = door->is_direct;

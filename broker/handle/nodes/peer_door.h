@@ -61,6 +61,8 @@ struct peer_doorkeeper {
     /* A node with another recovery id was refused. `address` is its own, or empty. Inside the
      * monitor; may be NULL. */
     void (*parted)(void *context, struct slice address);
+    /* A node of another cluster says hello, without proof. Inside the monitor; may be NULL. */
+    void (*stranger_met)(void *context);
     /* What nodes show each other besides the token; NULL: nothing. */
     struct tls_context *certificates;
     void *context;

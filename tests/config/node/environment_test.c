@@ -175,14 +175,16 @@ static void unknown_variables_are_named_or_refused(void **state)
     accept_all(LIST("KAFKA_NUM_PARTITONS=2", "KAFKA_CFG_SEGMENT_BYTES=1", "KAFKA_NOTES_FILE=/none",
                     "KAFKA_PASSWORD=a\\u", "KAFKA_TRANSACTION_STATE_LOG_MIN_IRS=1",
                     "KAFKA_LISTENER_NAME_GONE_PLAIN_SASL_JAAS_CONFIG=secret"));
-    const char *const *names = LIST("KAFKA_NUM_PARTITONS", "KAFKA_CFG_SEGMENT_BYTES", "KAFKA_NOTES",
-        "KAFKA_PASSWORD", "transaction.state.log.min.irs", "KAFKA_LISTENER_NAME_GONE_PLAIN_SASL_JAAS_CONFIG");
+    const char *const *names =
+        LIST("KAFKA_NUM_PARTITONS", "KAFKA_CFG_SEGMENT_BYTES", "KAFKA_NOTES", "KAFKA_PASSWORD",
+             "transaction.state.log.min.irs", "KAFKA_LISTENER_NAME_GONE_PLAIN_SASL_JAAS_CONFIG");
     for (; *names != NULL; names++)
         expect(*names, "");
-    const char *const *risky = LIST("KAFKA_TOPICFS_BACKUP=a", "KAFKA_TOPCIFS_BACKUP_URL=a", "KAFKA_TOPICS_INSECURE=a",
-        "KAFKA_AUTHORIZER=a", "KAFKA_AUTORIZER_CLASS_NAME=a", "KAFKA_SUPERUSERS=a", "KAFKA_SLL_CLIENT_AUTH=a",
-        "KAFKA_SECURITY_PROTOCOL_MAP=a", "KAFKA_ENABLE_SASL=a", "KAFKA_QUORUM_VOTERS=a", "KAFKA_PROCESS_ROLE=a",
-        "KAFKA_ZOOKEPER_CONNECT=a");
+    const char *const *risky =
+        LIST("KAFKA_TOPICFS_BACKUP=a", "KAFKA_TOPCIFS_BACKUP_URL=a", "KAFKA_TOPICS_INSECURE=a",
+             "KAFKA_AUTHORIZER=a", "KAFKA_AUTORIZER_CLASS_NAME=a", "KAFKA_SUPERUSERS=a",
+             "KAFKA_SLL_CLIENT_AUTH=a", "KAFKA_SECURITY_PROTOCOL_MAP=a", "KAFKA_ENABLE_SASL=a",
+             "KAFKA_QUORUM_VOTERS=a", "KAFKA_PROCESS_ROLE=a", "KAFKA_ZOOKEPER_CONNECT=a");
     for (; *risky != NULL; risky++) {
         assert_int_equal(translate(LIST(*risky)), ERROR_INVALID_CONFIG);
         assert_non_null(strstr(refusal.where, "the nearest known one is"));
