@@ -45,6 +45,9 @@ wipe 1 && umount -l "$(mount_of 1)" 2> /dev/null
 
 cluster_settings=(controller.quorum.voters=0@node1:9093)
 kafka_launch 1 $both
+wait_for 20 has_reported 1 node_started
+check 'a single voter without a token does not listen 1.5 s for brokers' \
+    test "$(sed -n 's/.*node_started.*took_ms=//p' "$TEST_DIR/1/node.log")" -lt $((1500 * ${PATIENCE:-1}))
 for number in 2 3; do kafka_launch $number broker; done
 for number in 1 2 3; do member_await $number || finish; done
 kcat -P -b "$(address_of 2)" -t orders <<< kept

@@ -20,8 +20,8 @@ make_files() {
     printf '%s\r\n' port=9113 advertised.host.name=localhost retention.ms=1000 log.dirs=/opt/kafka/data > server.properties
     echo 'kafka-topics.sh --bootstrap-server localhost:9107 --create --topic made --partitions 3 &' > first/topics.sh
     echo of-the-store > secrets/password
-    openssl req -x509 -newkey rsa:2048 -nodes -keyout $key -out $certificate -subj /CN=localhost -days 30 &&
-        openssl pkcs12 -export -inkey $key -in $certificate -passout file:secrets/password -out secrets/store.p12 && chmod -R a+rX .
+    openssl req -x509 -newkey rsa:2048 -nodes -keyout "$key" -out "$certificate" -subj /CN=localhost -days 30 &&
+        openssl pkcs12 -export -inkey "$key" -in "$certificate" -passout file:secrets/password -out secrets/store.p12 && chmod -R a+rX .
 } 2> "$TEST_DIR/openssl.log"
 
 container_of() {
