@@ -26,7 +26,7 @@ check_equal 'the records are there after a restart' one "$(consume orders 0)"
 kill -KILL "$(pgrep -P "$(podman container inspect -f '{{.State.Pid}}' kafka)" -x topicfs)"
 check 'the container ends with the node' wait_for 10 container_ended kafka
 check_equal 'and has its status' 137 "$(container_status kafka)"
-podman run --rm --network none "$IMAGE" topicfs --container --override no.such.key=1 2> /dev/null
+podman run --rm --network none "$IMAGE" topicfs --container --override topicfs.no.such.key=1 2> /dev/null
 check_equal 'a refusal has status 1' 1 $?
 
 # A pid namespace alone is quick enough for many starts. Without -f the node stays in the foreground there.
