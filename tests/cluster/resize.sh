@@ -20,7 +20,7 @@ restart_container() {
         KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER KAFKA_LISTENERS=PLAINTEXT://:9092,CONTROLLER://:9093 \
         KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://node$number:9092 KAFKA_TOPICFS_TOKEN_FILE=$TEST_DIR/token \
         KAFKA_LOG_DIRS=$TEST_DIR/$number/data KAFKA_NUM_PARTITIONS=3 KAFKA_OFFSETS_TOPIC_NUM_PARTITIONS=3 \
-        nsenter --net="/run/netns/$cluster_name-$number" -- "$TOPICFS" --container >> "$TEST_DIR/$number/node.log" 2>&1 &
+        nsenter --net="/run/netns/$cluster_name-$number" -- "$TOPICFS" --container --no-mount >> "$TEST_DIR/$number/node.log" 2>&1 &
     member_pids[$number]=$!
 }
 
