@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What each health line and each warning means, and what the operator does about it. */
+/* The reference of health lines and warnings, with their meanings and remedies. */
 #ifndef BROKER_HEALTH_REFERENCE_H
 #define BROKER_HEALTH_REFERENCE_H
 

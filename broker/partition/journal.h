@@ -81,9 +81,9 @@ struct journal {
     /* While a record is written, the pool thread owns these and the members' entries. */
     struct work work;
     struct journal_draft *written;
-    struct list members; /* Those that are in no part. */
+    struct list members; /* The partitions that are in no part. */
     struct journal_record record;
-    uint8_t *record_memory; /* Of both drafts. */
+    uint8_t *record_memory; /* Holds both drafts. */
     size_t record_room;
     struct storage_file *file;
     uint64_t position;

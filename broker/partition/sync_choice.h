@@ -17,7 +17,7 @@ struct sync_bytes {
 
 /* One partition's load. Zero-initialised. */
 struct sync_load {
-    uint64_t mean_bytes; /* Of its last syncs. */
+    uint64_t mean_bytes; /* The mean size of its last syncs. */
     bool is_in_place;
 };
 
@@ -39,7 +39,7 @@ struct sync_choice {
     int64_t overhead_ended_ms;
     double journal_rate; /* Bytes a millisecond that the journal sustained before the trial. */
     double lead_ms;      /* The journal would need so long to catch up with the trial. */
-    uint32_t windows;    /* Of the trial. */
+    uint32_t windows;    /* The length of the trial so far. */
     uint32_t wins;       /* These two count trials in a row. */
     uint32_t losses;
     int64_t trial_after_ms;

@@ -23,7 +23,7 @@ struct credentials_cache {
     struct credentials current;
     bool is_renewing;
     struct file_state file;
-    int64_t asked_ms, renew_ms; /* Of a role, by clock_now_ms. */
+    int64_t asked_ms, renew_ms; /* A role's times, by clock_now_ms. */
     struct failure failure;     /* Of the last renewal. */
 };
 

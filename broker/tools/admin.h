@@ -26,7 +26,7 @@ struct admin_broker {
     struct admin_broker *next;
     const char *address, *host;
     uint16_t port;
-    uint32_t lane;                                /* Of its connection. */
+    uint32_t lane;                                /* Selects its connection. */
     const struct api_versions_response *versions; /* NULL: the last attempt has failed. */
 };
 
@@ -39,17 +39,17 @@ struct admin {
     int64_t retry_deadline_ms; /* 0: admin_retries has not begun to count. */
     struct admin_broker *asked;
     struct admin_broker *bootstrap; /* NULL: the next of `brokers` is tried. */
-    struct admin_broker *last;      /* Of the last attempt. */
+    struct admin_broker *last;      /* The broker of the last attempt. */
     struct admin_exchange *exchanges;
     uint32_t last_lane;
 
     struct monitor *monitor;
     struct peers *peers;
     sem_t woken;
-    _Atomic int64_t deadline_ms; /* Of the attempt. */
+    _Atomic int64_t deadline_ms; /* The attempt ends then. */
     /* Inside the monitor, about the broker `last`. */
     char reason[PEER_REASON_BYTES];
-    struct failure refusal; /* Of a greeting that no further attempt can mend. */
+    struct failure refusal; /* A failed handshake that is not retried. */
 };
 
 /* Reads --bootstrap-server and --command-config. Connects at the first request. */

@@ -21,7 +21,7 @@ struct proof {
     struct tls_session *tls; /* The dial's, also after a failure. NULL: the bytes are clear. */
     bool is_direct;          /* No proxy lies between the nodes. */
     bool wants_to_write;
-    char reason[PEER_REASON_BYTES]; /* Of the failure; with PENDING, the words for a timeout. */
+    char reason[PEER_REASON_BYTES]; /* The failure's text; with PENDING, a timeout's. */
 };
 
 struct prover {

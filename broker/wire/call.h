@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One request to another node and its answer, as a seam: real sockets below it in the daemon
- * (replicate/peer), a simulated network in the simulator.
+ * (broker/transport), a simulated network in the simulator.
  *
  *   call_init -> (fill body) -> call_start [inside the monitor] -> ... -> done(call) -> call_done
  *

@@ -25,8 +25,8 @@ struct fetch {
 
     /* Set by the protocol. Positions are the file's. */
     struct slice records; /* In the request's frame. The last batch may be cut short. */
-    uint64_t first_text;  /* Of the first batch. */
-    uint64_t text_start;  /* Of the log, at least if the point lies before it. */
+    uint64_t first_text;  /* The text position of the first batch. */
+    uint64_t text_start;  /* The log's start; set if the point lies before it. */
     bool has_anchor_text;
     uint64_t anchor_text; /* Where the leader has found the anchor's record. */
     struct failure miss;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the rows of the table of sources share. Private to fs/sources. Inside the monitor. */
+/* Shared code of the table of sources. Private to fs/sources. Inside the monitor. */
 #ifndef FS_ROWS_H
 #define FS_ROWS_H
 

@@ -90,7 +90,7 @@ struct source_find {
     struct remote_look look;
 };
 
-/* What a source remembers of one reader between its reads. */
+/* A source keeps this state between the reads of one reader. */
 struct source_cursor {
     struct source *source;      /* NULL: it is not open. */
     struct client_place *place; /* The reader relies on the records before it. */
@@ -101,7 +101,7 @@ struct source_cursor {
     int32_t fetch_bytes;   /* Grows while the reader goes straight on. 0: begin anew. */
     int32_t batch_bytes;   /* The size of a batch in the last fetch. */
     int64_t next_offset;   /* Behind the last fetch; 0: there was none. */
-    int64_t round_trip_ms; /* Of the last fetch. */
+    int64_t round_trip_ms; /* The duration of the last fetch. */
     bool is_streaming;     /* The last fetch followed the one before. */
     struct fetch *ahead;   /* The fetch behind the last one. May be NULL. */
 };
@@ -139,7 +139,7 @@ struct source_read {
     enum error error;
     struct source_batches batches; /* The owner takes them over. */
     bool has_skipped;              /* A leader no longer had the record at the point. */
-    int32_t epoch;                 /* Of the leader that was asked last. */
+    int32_t epoch;                 /* The epoch of the last leader asked. */
     int64_t cut_offset;            /* The first lost record; -1: not known. */
     struct failure miss;           /* Set if an object in the bucket is the reason. */
     struct client_damage damage;   /* The sender and the place of the last answer. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the mount can do with its cluster, and how. fs/sources/cluster.c has the rows and chooses
+/* The abilities of the mount's cluster. fs/sources/cluster.c has the rows and chooses
  * one. All other code asks tree_can() for the one property that it needs. */
 #ifndef FS_ABILITIES_H
 #define FS_ABILITIES_H

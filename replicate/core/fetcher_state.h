@@ -101,7 +101,7 @@ struct flight {
     uint32_t early_count;
     size_t early_bytes_max;
     struct codec_context codec;
-    uint64_t number;     /* Of all flights to this leader: a lane answers in this order. */
+    uint64_t number;     /* Counts the flights to this leader. A lane answers in order. */
     uint32_t generation; /* Of the session it was sent in. */
     bool sent;           /* Until its answer came. */
     bool landed;         /* Its parts are not all appended. */

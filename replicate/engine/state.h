@@ -54,7 +54,7 @@ struct old_disk {
     bool reported; /* That the disk is old. A new node's empty disk is not reported. */
 };
 
-/* What succession.c knows. */
+/* The state of succession.c. */
 struct succession {
     _Atomic uint64_t gone_id; /* News for the engine's thread; 0: none. */
     raft_time until_ms;

@@ -33,7 +33,7 @@ struct replica_node {
     struct caller caller;
     struct list calls; /* Started by this node. */
     uint64_t calls_started;
-    uint64_t lane_bytes[REPLICA_LANE_MAX + 1]; /* Of the answers that it got. */
+    uint64_t lane_bytes[REPLICA_LANE_MAX + 1]; /* The size of its answers. */
     bool lacks_lanes;                          /* As a leader of an older release. */
     bool fails_lanes;                          /* It cannot open any but lane 0. */
 };

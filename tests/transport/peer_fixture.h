@@ -74,7 +74,7 @@ struct asker {
     int64_t attempt_timeout_ms;
     atomic_int refused_count;
     atomic_int lost_count;
-    atomic_int closed_count; /* Those of the lost that were PEER_CLOSED. */
+    atomic_int closed_count; /* Counts the losses with PEER_CLOSED. */
     atomic_bool closed;
 };
 

@@ -43,7 +43,7 @@ struct replica_entry {
     struct log_lookup lookup;    /* While it waits the entry is in no list. */
     struct replica_fetch_request_replica_partition said; /* Last: its vote may wait for the log. */
     struct replica_key key;
-    int64_t sequence; /* Of the request that named it last. */
+    int64_t sequence; /* The number of the last request that named it. */
     int32_t leader_epoch;
     int32_t last_fetched_epoch;
     int32_t max_bytes;

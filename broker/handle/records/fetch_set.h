@@ -18,7 +18,7 @@ struct fetch_part {
     struct partition *partition; /* Counted, and `wait` waits on it. NULL: not looked up. */
     struct partition_wait wait;
     struct task download; /* Posted when its piece may have come from the bucket. */
-    enum error error;     /* Of looking it up for this request. */
+    enum error error;     /* The result of its look-up for this request. */
 
     struct slice topic;
     struct uuid topic_id;

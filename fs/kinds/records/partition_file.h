@@ -112,7 +112,7 @@ enum error partition_file_open(struct tree *tree, struct open_file *file);
 /* How old a leader's answer may be for stat(2). */
 enum { PARTITION_STAT_AGE_MS = 500 };
 
-/* Of a selection: the places to look for, and what was found. */
+/* A selection's places to look for, and the results. */
 void view_places(struct tree *tree, const struct inode *inode, struct source_find *find);
 void view_looked(struct inode *inode, const struct source_find *find);
 

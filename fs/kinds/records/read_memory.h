@@ -12,7 +12,7 @@
 struct open_file;
 struct tree;
 
-/* Of the whole mount. */
+/* The account of the whole mount. */
 struct read_memory {
     struct tree *tree;
     struct list holding; /* struct holder.link, by their last fetch. */
@@ -20,7 +20,7 @@ struct read_memory {
     struct timer sweep;
 };
 
-/* Of an open partition file. Its link needs list_init. */
+/* The share of one open partition file. Its link needs list_init. */
 struct holder {
     struct list link;
     size_t held_bytes;

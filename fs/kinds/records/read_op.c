@@ -33,7 +33,7 @@ struct read_op {
 
     struct feed feed;
     struct work work;
-    enum error error; /* Of the last walk. */
+    enum error error; /* The result of the last walk. */
     struct source_read source;
     bool has_asked; /* The reader should get past source.at. */
     struct source_wait wait;
