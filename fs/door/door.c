@@ -36,6 +36,7 @@ static enum error tree_make(struct files_door *door)
     guard_start(tree, NULL, door->broker->access != NULL);
     tree->guard.visitors = &door->visitors;
     tree->guard.stricter_rows = visitor_rows;
+    tree->guard.login_rows = login_rows;
     tree->first_transaction = FIRST_TRANSACTION;
     door->has_tree = true;
     return ERROR_NONE;

@@ -123,3 +123,11 @@ const struct guard_row visitor_rows[] = {
     {"cluster-version", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
     {NULL, {FREE}},
 };
+
+/* Without access rules Kafka's requests allow everything, but none reads a deleted topic. */
+const struct guard_row login_rows[] = {
+    {"trash", {FREE, FREE, ON(CLUSTER, ALTER), FREE, FREE}},
+    {"trash-list", {FREE}},
+    {"topic-configs", {FREE}}, /* A shrink reads the replication factors of deleted topics. */
+    {NULL, {FREE}},
+};

@@ -109,8 +109,20 @@ static bool new_name(struct node_op *op, char ret_name[FILE_NAME_BYTES_MAX + 1])
     return topic_name_valid(slice_of(ret_name));
 }
 
+/* A caller who brings a topic back gets at its records. True: the op has failed. */
+static bool move_is_forbidden(struct op *op)
+{
+    char reason[GUARD_REASON_BYTES];
+    enum error error = guard_check(op->tree, op->caller, op->inode, NEED_READ, reason);
+    if (error != ERROR_NONE)
+        op_complete(op, error, reason);
+    return error != ERROR_NONE;
+}
+
 static void trash_move(struct node_op *op)
 {
+    if (move_is_forbidden(&op->op))
+        return;
     char name[FILE_NAME_BYTES_MAX + 1], in_trash[FILE_NAME_BYTES_MAX + 1];
     if (topic_in_trash(op->op.tree, op->name) == NULL || !name_to_topic(op->name, in_trash)) {
         node_op_done(op, ERROR_NOT_FOUND);

@@ -92,6 +92,15 @@ static bool is_met(struct tree *tree, const struct principal *caller, const stru
                                                       demand->operation, demand->resource, name);
 }
 
+static bool lacks_login(struct tree *tree, const struct principal *caller,
+                        const struct inode *inode, enum need need)
+{
+    const struct guard_row *row = guard_row_of(tree->guard.login_rows, inode);
+    return row != NULL && row->demands[need][0].resource != 0 && !tree->guard.holds &&
+           strcmp(caller->name, "User:ANONYMOUS") == 0 &&
+           !config_node_boolean(tree->broker->config, "topicfs.trash.anonymous");
+}
+
 /* The first demand that the caller does not meet; NULL: it is allowed. */
 static const struct guard_demand *demand_unmet(struct tree *tree, const struct principal *caller,
                                                const struct inode *inode, enum need need)
@@ -100,7 +109,7 @@ static const struct guard_demand *demand_unmet(struct tree *tree, const struct p
     const struct guard_row *row = guard_row_of(tree->guard.stricter_rows, inode);
     if (row == NULL)
         row = guard_row_of(tree->guard.rows, inode);
-    if (row == NULL) /* The root has one. */
+    if (row == NULL || lacks_login(tree, caller, inode, need)) /* The root has a row. */
         return &everything;
     if (inode->class->allows != NULL &&
         inode->class->allows(tree, principal_user(caller), inode, (int)need))
@@ -218,7 +227,11 @@ enum error guard_check(struct tree *tree, const struct principal *caller, const 
         caller == NULL ? NULL : demand_unmet(tree, caller, inode, need);
     if (unmet == NULL)
         return ERROR_NONE;
-    explain(tree, caller, unmet, name_around(inode, unmet->resource), ret_reason);
+    if (lacks_login(tree, caller, inode, need))
+        (void)snprintf(ret_reason, GUARD_REASON_BYTES,
+                       "deleted topics need a login, or the node's topicfs.trash.anonymous=true");
+    else
+        explain(tree, caller, unmet, name_around(inode, unmet->resource), ret_reason);
     return guard_allows(tree, caller, inode, NEED_SEE) ? error_about(unmet->resource)
                                                        : ERROR_NOT_FOUND;
 }

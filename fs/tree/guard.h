@@ -35,6 +35,8 @@ struct guard {
     const struct guard_row *rows; /* Ended by a NULL name. */
     /* These take the place of `rows` for their own classes. May be NULL. */
     const struct guard_row *stricter_rows;
+    /* Without an authorizer, only a caller with a login meets these demands. May be NULL. */
+    const struct guard_row *login_rows;
     struct principals *principals;
     struct visitors *visitors; /* The door's tree has these in place of principals. */
     bool holds;                /* There is an authorizer. */

@@ -7,7 +7,7 @@ files() { "$TOPICFS" files -b "$BOOTSTRAP" "$@"; }
 feed() { printf '%b' "$1" | files "${@:2}"; }
 holds() { [ "$(cat "$1")" = "$2" ]; }
 into() { files "${@:2}" > "$1"; }
-start_node
+start_node topicfs.trash.anonymous=true
 cd "$TEST_DIR" || exit 1
 
 # ---- writing ----
@@ -111,6 +111,13 @@ stop_node
 check_not 'a reader fails when its node stops' wait $claimer
 check_error 'no node' "$BOOTSTRAP" files ls
 mount=no start_node
+files rm -r orders
+deleted=.trash/$(files ls .trash)
+for path in 0 0@-1 .raw/0 .json/0 .follow/0@start; do
+    check_error "by default $path in the trash needs a login" 'need a login' files cat "$deleted/$path"
+done
+check_error 'and so does its return' 'need a login' files mv "$deleted" back
+check_equal 'but not its settings' 1 "$(files cat "$deleted/.config/replication.factor")"
 echo "bootstrap.servers=$BOOTSTRAP" > client.properties
 check_equal 'a variable names the client file' kept "$(TOPICFS_CLIENT_CONFIG=client.properties "$TOPICFS" files cat again/0)"
 [ -r /etc/topicfs/server.properties ] || check_equal "a container's variables name the node" kept \
