@@ -61,6 +61,8 @@ def test_recipes(table: dict[str, set[str]]) -> None:
     check("each recipe is for a kind in the table", sorted(recipes.RECIPES.keys() - table.keys()))
     for kind, operations in table.items():
         tried = {operation for sample in recipes.RECIPES.get(kind, []) for operation in operations_of(sample)}
+        if kind in ("value", "transaction", "ack"):
+            tried.add("conclude")  # Only `topicfs files` calls it: tests/mount/door.sh.
         if kind in ("partition", "all"):
             tried.add("write_refused")  # It needs a rule that changes within a line: tests/fs/guard_test.c.
         check(f"each operation of the kind {kind} is in a recipe", sorted(operations - tried))
