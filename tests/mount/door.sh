@@ -17,6 +17,7 @@ check 'unless with -p' files mkdir -p orders .groups/billing/orders
 check 'a line is appended' files append orders/0 one
 check 'and a last one without a newline' feed 'two\nthree' append orders/0
 check 'a partition is added' files write orders/1 < /dev/null
+check 'an empty input gets a warning' grep -q 'only with -i' <(files append orders/1 < /dev/null 2>&1)
 check 'a blob is written' feed 'a\nb' write orders/.blob/1
 check_equal 'the mount has them' $'one\ntwo\nthree\n\\N\ta\\nb' "$(cat "$MOUNT/orders/0" "$MOUNT/orders/.kv/1")"
 check 'a setting is written' feed 604800000 write orders/.config/retention.ms

@@ -184,12 +184,17 @@ static bool input_read(struct files_run *run, uint8_t *block, size_t *ret_size)
 static bool input_send(struct files_run *run, const char *path)
 {
     uint8_t *block = tool_allocate(run->connection.tool, FILES_DATA_BYTES_MAX, 1);
+    bool is_empty = true;
     for (bool goes_on = true; goes_on;) {
         size_t size;
         goes_on = input_read(run, block, &size);
+        is_empty = is_empty && size == 0;
         if (!bytes_send(run, path, slice_from(block, size)))
             return false;
     }
+    if (is_empty)
+        tool_warn(run->connection.tool,
+                  "standard input is empty; kubectl exec and docker exec pass it only with -i");
     return true;
 }
 
