@@ -186,7 +186,7 @@ external: {type: NodePort, nodePort: $bootstrap_port}
 settings: {num.partitions: 6}
 YAML
     step "the image of $release is made" load_released_image
-    logged kubectl create secret generic logins --from-literal=admin="$(openssl rand -hex 16)"
+    logged kubectl create secret generic logins --from-literal=admin=$'\xef\xbb\xbf'"$(openssl rand -hex 16)"$'\r\n' # As on Windows.
     step 'a certificate is issued' issue_certificate 01
     step 'the chart installs with that image, logins, TLS and node ports' deploy --set-string "image.tag=$release"
     step 'the printed lines write the client files' write_client_files
@@ -257,6 +257,13 @@ reinstall() {
     check_cluster '0 1 2 3 4'
 }
 
+# A pod that is replaced in the middle of a shrink leaves the same state: a member without a pod.
+lose_the_last_pod() {
+    step 'the last pod is scaled away without a drain' kubectl scale statefulset topicfs --replicas=4
+    step 'the release follows' deploy --set nodes=4
+    check_cluster '0 1 2 3'
+}
+
 count_records() {
     local name
     rm ./*.runs
@@ -281,6 +288,7 @@ test_operations() {
     evict_a_pod
     lose_a_volume
     reinstall
+    lose_the_last_pod
     check_equal 'the token is still the first one' "${first_token:?}" "$(token)"
     count_records
 }

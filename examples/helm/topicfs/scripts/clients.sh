@@ -13,6 +13,7 @@ password_of() {
     local password
     [ -f "/etc/topicfs-logins/$1" ] || refuse "the Secret of logins.existingSecret has no key $1"
     password=$(< "/etc/topicfs-logins/$1")
+    password=${password%$'\r'} password=${password#$'\xef\xbb\xbf'} # A file from Windows may have both.
     [[ -n $password && $password != *[,\;[:space:]]* ]] ||
         refuse "logins.existingSecret: the password of $1 is empty, or has a comma, a semicolon or a blank"
     printf '%s\n' "$password"
