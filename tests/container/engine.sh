@@ -78,6 +78,9 @@ engine_start() {
     [[ $resolver != /run/* ]] || cp "$resolver" "$TEST_DIR/resolv.conf"
     # A copy of another test's mount would keep that test's node running after its umount.
     awk '$3 ~ /^fuse(\.|$)/ { print $2 }' /proc/self/mounts | xargs -r umount -cil 2> /dev/null
+    # A bridge takes the lowest hardware address of its ports. Unless it announces a change, an earlier container
+    # loses its gateway and name server for up to a minute.
+    echo 1 > /proc/sys/net/ipv4/conf/all/arp_notify
     mkdir -p "$TEST_DIR"/engine/{networks,storage} /var/lib/containers &&
         mount --bind "$TEST_DIR/engine/storage" /var/lib/containers &&
         mount -t tmpfs -o mode=755 run /run &&
