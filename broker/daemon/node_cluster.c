@@ -345,6 +345,13 @@ static void removed(void *context)
     node_removed(context);
 }
 
+static bool lacks_lease(void *context)
+{
+    const struct core *core = &((struct node *)context)->core;
+    return core_is_open(core) && !core->cluster_stopped &&
+           !partition_table_is_leased(core->broker.partitions);
+}
+
 static enum error sightings_make(struct node *node)
 {
     struct node_cluster *cluster = &node->cluster;
@@ -364,6 +371,7 @@ static enum error sightings_make(struct node *node)
         .incarnation_id = cluster->incarnation_id,
         .looked = looked_around,
         .removed = removed,
+        .lacks_lease = lacks_lease,
         .plausible = may_have_moved,
         .lineage = &cluster->founding.lineage,
         .lineage_met = node_minority_lineage_met,

@@ -6,6 +6,10 @@
 
 #include <stdio.h>
 
+/* A connection keeps the identity of its greeting, and this node has no id yet. So it leaves
+ * CALL_CONTROL to the sightings: the controller tells only a named node that it was removed. */
+#define GUEST_CHANNEL CALL_READ
+
 enum {
     ROUND_MS = 200,
     QUERY_TIMEOUT_MS = 2000,
@@ -173,7 +177,7 @@ static void join(struct bootstrap *bootstrap)
         .rack = bootstrap->rack[0] == '\0' ? SLICE_NULL : slice_of(bootstrap->rack),
     };
     call_init(&bootstrap->join, bootstrap->options.caller, api_find(API_NODE_JOIN), -1,
-              CALL_CONTROL, JOIN_TIMEOUT_MS);
+              GUEST_CHANNEL, JOIN_TIMEOUT_MS);
     bootstrap->join.host = bootstrap->join_at.host;
     bootstrap->join.port = bootstrap->join_at.port;
     bootstrap->join.body = &bootstrap->join_request;
@@ -308,8 +312,8 @@ static void query(struct bootstrap *bootstrap, struct bootstrap_peer *peer)
         .address = slice_of(bootstrap->own_address),
         .joins = bootstrap->options.self < 0,
     };
-    call_init(&peer->call, bootstrap->options.caller, api_find(API_CLUSTER_QUERY), -1, CALL_CONTROL,
-              QUERY_TIMEOUT_MS);
+    call_init(&peer->call, bootstrap->options.caller, api_find(API_CLUSTER_QUERY), -1,
+              GUEST_CHANNEL, QUERY_TIMEOUT_MS);
     peer->call.host = peer->address.host;
     peer->call.port = peer->address.port;
     peer->call.body = &peer->query;

@@ -343,16 +343,24 @@ static void look(struct sightings *sightings)
 
 static bool lost(const struct sightings *sightings)
 {
-    return quorum_leader_id(sightings->quorum) < 0;
+    const struct sightings_options *options = &sightings->options;
+    return quorum_leader_id(sightings->quorum) < 0 ||
+           (options->lacks_lease != NULL && options->lacks_lease(options->context));
+}
+
+static bool needs_timer(const struct sightings *sightings)
+{
+    return sightings->options.reminds || sightings->options.lacks_lease != NULL || lost(sightings);
 }
 
 static void timer_fired(struct timer *timer)
 {
     struct sightings *sightings = container_of(timer, struct sightings, timer);
     bool reminds = sightings->options.reminds;
-    if (!lost(sightings) && !reminds)
+    if (!needs_timer(sightings))
         return;
-    look(sightings);
+    if (lost(sightings) || reminds)
+        look(sightings);
     executor_timer_start(sightings->options.executor, timer,
                          reminds ? SIGHTINGS_REMIND_MS : SIGHTINGS_INTERVAL_MS);
 }
@@ -361,7 +369,7 @@ static void timer_fired(struct timer *timer)
 static void quorum_changed(struct quorum_watcher *watcher)
 {
     struct sightings *sightings = container_of(watcher, struct sightings, quorum_watcher);
-    if ((lost(sightings) || sightings->options.reminds) && !timer_running(&sightings->timer))
+    if (needs_timer(sightings) && !timer_running(&sightings->timer))
         executor_timer_start(sightings->options.executor, &sightings->timer, SIGHTINGS_INTERVAL_MS);
 }
 

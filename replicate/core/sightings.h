@@ -38,6 +38,9 @@ struct sightings_options {
     /* The controller said in a later look that the cluster has removed this node. Perhaps more than
      * once; must not stop the sightings from inside. */
     void (*removed)(void *context);
+    /* While it returns true the list is asked, although the quorum names a leader. Raft never
+     * forgets the leader of a node without a vote, which may have been removed. May be NULL. */
+    bool (*lacks_lease)(void *context);
     /* Whether a node of this id and uuid (NULL: proved to be it) may be elsewhere than where it
      * registered. */
     bool (*plausible)(void *context, int32_t node_id, const struct uuid *node_uuid);
