@@ -49,7 +49,7 @@ differences=''
 compare() {
     local name
     if [ -d "$MOUNT/$1" ]; then
-        into got ls "$1" && [ "$(sort got)" = "$(ls -A "$MOUNT/$1" | sort)" ] || differences+=" $1"
+        into got ls "$1" && [ "$(sort got)" = "$(find "$MOUNT/$1" -mindepth 1 -maxdepth 1 -printf '%f\n' | sort)" ] || differences+=" $1"
         local names=() name_list
         mapfile -t name_list < got
         for name in "${name_list[@]}"; do
