@@ -260,7 +260,7 @@ static bool replace_voter(struct voters *voters)
                 return make(voters, QUORUM_ASSIGN_VOTER, substitute);
             continue;
         }
-        /* Of two voters, the one that stays must lead before the other is removed and stops. */
+        /* With two voters, the staying voter must lead before the other is removed. */
         bool hands_over = id == voters->options->self && surplus && voter_count(voters) == 2;
         if (!majority_left(voters, id) && !hands_over)
             continue;
