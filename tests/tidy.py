@@ -31,6 +31,7 @@ MAY_INCLUDE: dict[str, set[str]] = {
     "base": set(),
     "record": {"base"},
     "schema": {"base", "record"},
+    "table": {"base", "record", "schema"},
     "wire": {"base"},
     "log": {"base", "record"},
     "partition": {"base", "record", "log"},
@@ -65,7 +66,7 @@ MAY_INCLUDE: dict[str, set[str]] = {
     # A file operation is the handler call a request would be, with the request's own structs; reads of
     # committed bytes go to the log without a loop.
     "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "client",
-           "health", "page", "schema", "registry"},
+           "health", "page", "schema", "registry", "table"},
     # A client of any Kafka cluster: a program of its own, and the connection of `topicfs backup`.
     "tools": {"base", "wire", "catalog", "secure", "login", "transport"},
     # What the keys mean for one node, in the structs of the rooms that it starts.
