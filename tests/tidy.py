@@ -57,6 +57,8 @@ MAY_INCLUDE: dict[str, set[str]] = {
     "net": {"base", "record", "wire", "secure", "handle"},
     "http": {"base"},
     "registry": {"base", "record", "schema", "wire", "catalog", "secure", "handle", "client", "http"},
+    "mirror": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle",
+               "client", "foreign", "schema", "registry"},
     # The controller implements what handlers ask of the cluster: handle/nodes/membership.h.
     "replicate": {"base", "record", "wire", "partition", "catalog", "secure", "handle", "transport"},
     "health": {"base", "catalog", "share", "handle"},
@@ -73,7 +75,8 @@ MAY_INCLUDE: dict[str, set[str]] = {
     "config/node": {"base", "catalog", "secure", "handle", "net", "replicate", "fs"},
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "share", "secure", "handle", "client", "net", "replicate", "fs", "http", "page",
-               "schema", "registry", "backup", "s3", "login", "health", "config/node", "transport"},
+               "schema", "registry", "backup", "s3", "login", "health", "config/node", "transport",
+               "foreign", "mirror"},
 }
 # The catalog stores settings, so its users know the keys.
 for rooms_below in MAY_INCLUDE.values():
@@ -95,7 +98,7 @@ FS_SOURCE_IDENTITY = re.compile(
 
 # Rooms that run in the simulator: no thread, lock, clock, socket or file but through the seams.
 SIMULATED = {"record", "wire", "log", "partition", "group", "transaction", "share", "config", "catalog",
-             "handle", "client", "foreign", "backup", "replicate/core", "replicate/recovery"}
+             "handle", "client", "foreign", "backup", "mirror", "replicate/core", "replicate/recovery"}
 OUTSIDE_WORLD = re.compile(
     r"#include \"base/clock\.h|#include <(pthread|threads|time|unistd|fcntl|dirent|poll|uv|raft|semaphore|signal"
     r"|sys/(socket|stat|time|mman|uio|epoll|random|eventfd|file)|netinet/\w+|arpa/\w+)(\.h|/.*)>")

@@ -141,6 +141,7 @@
     X(TOO_MANY_OPEN_FILES, 56, ENFILE, 0, "too many open files")                                   \
     X(NOT_PERMITTED, 44, EPERM, 0, "not permitted")                                                \
     X(READ_ONLY, 44, EROFS, 0, "mounted read-only")                                                \
+    X(MIRRORED, 44, EROFS, 0, "the topic is a mirror, and is read-only until its switch")          \
     X(PENDING, 6, EAGAIN, 1, "the disk has not answered yet")                                      \
     X(STALE, 3, ESTALE, 0, "deleted while open")
 

@@ -205,7 +205,8 @@ enum catalog_level {
     CATALOG_LEVEL_GROUP_TYPES,   /* Every node reads consumer, share and streams groups. */
     CATALOG_LEVEL_BACKUP,        /* Notes are kept, and every node takes part in a backup. */
     CATALOG_LEVEL_SETBACKS,      /* Every node handles logs that have lost records. */
-    CATALOG_LEVEL_NEWEST = CATALOG_LEVEL_SETBACKS
+    CATALOG_LEVEL_MIRRORS,       /* Every node refuses the producers of a mirrored topic. */
+    CATALOG_LEVEL_NEWEST = CATALOG_LEVEL_MIRRORS
 };
 extern const char catalog_level_feature[];
 int16_t catalog_level(const struct catalog *catalog);

@@ -22,6 +22,7 @@
 #include "handle/transactions/coordination.h"
 #include "handle/transactions/enrolment.h"
 #include "handle/transactions/marker_delivery.h"
+#include "mirror/mirrors.h"
 #include "registry/checks/checks.h"
 #include "registry/registry.h"
 
@@ -141,6 +142,9 @@ static enum error parts_make(struct core *core)
         error = trash_keeper_new(broker, &core->trash_keeper);
     if (error == ERROR_NONE && core->options.bucket != NULL)
         error = backup_new(broker, core->options.bucket, core->options.reporter, &core->backup);
+    if (error == ERROR_NONE && core->options.mirror_dialer != NULL)
+        error = mirrors_new(broker, core->options.mirror_dialer, core->options.reporter,
+                            &core->mirrors);
     return error;
 }
 
@@ -285,6 +289,7 @@ void core_stop_requests(struct core *core)
     core->broker.stopping = true;
     catch_up_stop(core->broker.catch_up);
     backup_stop(core->backup);
+    mirrors_stop(core->mirrors);
     group_logs_stop(core->group_logs);
     group_moves_stop(core->group_moves);
     trash_keeper_stop(core->trash_keeper);
@@ -339,8 +344,8 @@ bool core_quiet(const struct core *core)
            catch_up_idle(core->broker.catch_up) && audit_log_idle(core->broker.audit) &&
            share_state_quiet(&core->broker) && share_link_idle(&core->broker) &&
            registry_idle(core->broker.registry) && schema_checks_idle(core->broker.write_checks) &&
-           backup_idle(core->backup) && group_logs_idle(core->group_logs) &&
-           core->broker.page_waiters == 0;
+           backup_idle(core->backup) && mirrors_idle(core->mirrors) &&
+           group_logs_idle(core->group_logs) && core->broker.page_waiters == 0;
 }
 
 static void cluster_parts_free(struct core *core)
@@ -364,6 +369,8 @@ void core_stop(struct core *core)
     cluster_parts_free(core);
     backup_free(core->backup);
     core->backup = NULL;
+    mirrors_free(core->mirrors);
+    core->mirrors = NULL;
     share_link_free(&core->broker);
     audit_log_free(core->broker.audit);
     core->broker.audit = NULL;

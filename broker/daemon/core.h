@@ -55,6 +55,7 @@ struct core_options {
     bool founds_denying;                 /* A cluster that it founds denies by default. */
     struct adoption *adoption;           /* Topics of Apache Kafka's to be made; NULL: none. */
     struct bucket *bucket;               /* NULL: there is no backup. */
+    struct mirror_dialer *mirror_dialer; /* NULL: the node takes no part in mirroring. */
     struct caller *caller;               /* NULL: a cluster of one. */
     struct quorum *quorum;               /* NULL with the caller. */
     const struct founding *founding; /* Of one that founds the cluster with others, else NULL. */
@@ -106,6 +107,7 @@ struct core {
     struct core_options options;
     struct broker_follower *follower;
     struct backup *backup;            /* NULL without a bucket. */
+    struct mirrors *mirrors;          /* NULL without a dialer. */
     struct catalog_proposal proposal; /* Of the start and of registering again: one at a time. */
     const char *step;                 /* What the proposal is for. */
     void (*next)(struct core *core);

@@ -14,6 +14,7 @@
 #include "handle/cluster/cluster_view.h"
 #include "handle/security/access.h"
 #include "handle/topics/catch_up.h"
+#include "mirror/mirrors.h"
 
 #include <stdio.h>
 
@@ -24,8 +25,10 @@ static void tell_started(struct core *core, enum error error, const char *step)
     if (core->is_started || core->cluster_stopped)
         return;
     core->is_started = true;
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE) {
         backup_start(core->backup);
+        mirrors_start(core->mirrors);
+    }
     core->options.started(core->options.context, error, step);
 }
 

@@ -28,6 +28,7 @@ struct foreign_options {
     bool (*hides_topic)(void *context, struct slice name);
     bool ignores_text;       /* The mount option `compat`: topicfs is treated as any Kafka. */
     bool lacks_api_versions; /* The user says that the brokers are older than Kafka 0.10. */
+    bool keeps_cluster;      /* Another cluster at a bootstrap address counts as unreachable. */
     /* A line for `.errors` that belongs to no operation. `topic` may be null, and holds any bytes.
      * May be NULL. */
     void (*warn)(void *context, struct slice topic, enum error error, const char *line);

@@ -141,7 +141,8 @@ static enum error answer_take(struct foreign_cluster *cluster, struct foreign_no
         unfit = "the broker sends its clients back to the bootstrap address";
     else if (response->brokers_count == 0)
         unfit = "the broker does not know its cluster yet";
-    else if (node->id >= 0 && cluster_is_other(cluster, response->cluster_id))
+    else if ((node->id >= 0 || cluster->options.keeps_cluster) &&
+             cluster_is_other(cluster, response->cluster_id))
         unfit = "a broker of another cluster answers there";
     if (unfit != NULL) {
         node_lose(node, unfit);

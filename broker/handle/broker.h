@@ -73,6 +73,7 @@ struct broker {
     struct share_leader *share_leader;            /* share/leader.h; NULL: no share groups. */
     struct foreign *foreign;                      /* client/foreign.h; NULL: this is a node. */
     struct backup_service *backup;     /* handle/cluster/backup_service.h; NULL: no bucket. */
+    struct mirror_service *mirrors;    /* handle/cluster/mirror_service.h; NULL: none. */
     struct files_service *files;       /* handle/cluster/files_request.h; NULL: not served now. */
     struct producer_ids *producer_ids; /* handle/producer_ids.h; made by broker_follow_catalog. */
     /* The node's configuration in force: static, and over it what was altered while running. Given

@@ -59,6 +59,8 @@ wire_apis = [
     'list_partition_reassignments',
     'list_transactions',
     'metadata',
+    'mirror',
+    'mirror_progress',
     'node_heartbeat',
     'node_join',
     'offset_commit',

@@ -1,0 +1,71 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The notes of topics that are, or were, copied from another cluster (broker/mirror). Since
+ * CATALOG_LEVEL_MIRRORS.
+ *
+ *   created with its note --> copied --the controller: is_switched--> each leader seals --> open
+ *                             |   ^
+ *              the leader: stop   the operator: rewind */
+#ifndef BROKER_CATALOG_MIRRORING_H
+#define BROKER_CATALOG_MIRRORING_H
+
+#include "catalog/notes.h"
+
+#define NOTE_MIRRORED "mirrored" /* Topics and partitions have it. */
+
+enum {
+    MIRROR_NAME_BYTES = 65, /* These three count the NUL. */
+    MIRROR_CLUSTER_ID_BYTES = 128,
+    MIRRORED_NOTE_BYTES = 512
+};
+
+/* The controller writes it. */
+struct mirrored_topic {
+    char mirror[MIRROR_NAME_BYTES];
+    struct uuid source_id; /* The topic's id on the source; zero if the source has no ids. */
+    /* A partition's note counts only if it has the same turn. A rewind and a new mirror of the same
+     * topic raise it. */
+    uint32_t turn;
+    bool is_switched;             /* Final within a turn. Nothing is fetched any more. */
+    bool is_forced;               /* It was switched without the source. */
+    uint32_t switched_partitions; /* Partitions that were added later are ordinary ones. */
+    int64_t switched_ms;
+};
+
+enum mirrored_state {
+    MIRRORED_COPYING,
+    MIRRORED_STOPPED,   /* The source lacks records that the copy has. Set by the leader. */
+    MIRRORED_REWINDING, /* An order lets the leader set those aside, and go on. */
+    MIRRORED_SEALED     /* It takes records from producers. Set by the leader. */
+};
+
+struct mirrored_partition {
+    enum mirrored_state state;
+    /* STOPPED, REWINDING: the first offset that the source lacks. SEALED: the end of the copy. */
+    int64_t offset;
+    char remark[240]; /* STOPPED: the reason. SEALED: the transactions that were aborted. */
+};
+
+static inline struct catalog_note mirrored_note(const struct uuid *topic_id, int32_t partition)
+{
+    return (struct catalog_note){
+        .kind = NOTE_MIRRORED, .topic_id = *topic_id, .partition = partition};
+}
+
+/* False: the topic was never mirrored. */
+bool mirrored_topic_find(const struct catalog *catalog, const struct uuid *topic_id,
+                         struct mirrored_topic *ret_topic);
+void mirrored_topic_write(const struct mirrored_topic *topic, char ret_text[MIRRORED_NOTE_BYTES]);
+
+struct mirrored_partition mirrored_partition_of(const struct catalog *catalog,
+                                                const struct uuid *topic_id, int32_t partition);
+void mirrored_partition_write(const struct mirrored_partition *partition, uint32_t turn,
+                              char ret_text[MIRRORED_NOTE_BYTES]);
+
+/* Whether the partition refuses producers: it is mirrored, and not sealed yet. */
+bool mirrored_is_closed(const struct catalog *catalog, const struct uuid *topic_id,
+                        int32_t partition);
+
+/* Makes a TOPIC_CREATE give the topic this note in the same step. The text is borrowed. */
+void catalog_command_mirrors(struct catalog_command *command, const char *topic_note);
+
+#endif

@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The parts of a node's mirroring: made, started and ended together. */
+#include "mirror/mirrors.h"
+
+#include "base/memory.h"
+#include "mirror/source.h"
+
+/* Ends with NULL. The sources come last, because the other parts hold them. */
+static const struct mirror_part *const parts[] = {
+    &mirror_sources_part,
+    NULL,
+};
+
+enum error mirrors_new(struct broker *broker, struct mirror_dialer *dialer,
+                       struct partition_reporter *reporter, struct mirrors **ret_mirrors)
+{
+    struct mirrors *mirrors = memory_allocate(sizeof *mirrors);
+    if (mirrors == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    *mirrors = (struct mirrors){.broker = broker, .dialer = dialer, .reporter = reporter};
+    list_init(&mirrors->sources);
+    *ret_mirrors = mirrors;
+    broker->mirrors = &mirrors->service;
+    enum error error = ERROR_NONE;
+    for (size_t i = 0; parts[i] != NULL && error == ERROR_NONE; i++)
+        if (parts[i]->make != NULL)
+            error = parts[i]->make(mirrors);
+    return error;
+}
+
+void mirrors_start(struct mirrors *mirrors)
+{
+    if (mirrors == NULL || mirrors->is_stopped)
+        return;
+    for (size_t i = 0; parts[i] != NULL; i++)
+        if (parts[i]->start != NULL)
+            parts[i]->start(mirrors);
+}
+
+void mirrors_stop(struct mirrors *mirrors)
+{
+    if (mirrors == NULL || mirrors->is_stopped)
+        return;
+    mirrors->is_stopped = true;
+    for (size_t i = 0; parts[i] != NULL; i++)
+        parts[i]->stop(mirrors);
+}
+
+bool mirrors_idle(const struct mirrors *mirrors)
+{
+    for (size_t i = 0; mirrors != NULL && parts[i] != NULL; i++)
+        if (!parts[i]->idle(mirrors))
+            return false;
+    return true;
+}
+
+void mirrors_free(struct mirrors *mirrors)
+{
+    if (mirrors == NULL)
+        return;
+    for (size_t i = 0; parts[i] != NULL; i++)
+        parts[i]->free(mirrors);
+    mirrors->broker->mirrors = NULL;
+    memory_free(mirrors);
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One pass over the state that goes with a mirror's records. The controller runs it at intervals,
+ * and during a switch. It writes only the differences. Inside the monitor. */
+#ifndef BROKER_MIRROR_STATE_PASS_H
+#define BROKER_MIRROR_STATE_PASS_H
+
+#include "base/text.h"
+#include "mirror/definition.h"
+#include "mirror/source.h"
+
+enum mirror_pass_kind {
+    MIRROR_PASS_GROUPS,
+    MIRROR_PASS_SECURITY, /* Access rules, quotas, and the list of users. */
+    MIRROR_PASS_SCHEMAS,  /* From a registry's URL. `_schemas` is copied as any topic. */
+    MIRROR_PASS_KINDS
+};
+
+/* Zero-initialised. Its pointers are borrowed until `done`. It can be started again then. */
+struct mirror_pass {
+    enum mirror_pass_kind kind;
+    struct mirrors *mirrors;
+    struct mirror_source *source;
+    const struct mirror_definition *definition;
+    /* The last pass before these local topics switch: only their offsets are copied, exactly. NULL:
+     * an ordinary pass, for all topics of the mirror that are not switched. */
+    const struct uuid *switching;
+    uint32_t switching_count;
+    void (*done)(struct mirror_pass *pass); /* Once, never from inside. */
+
+    /* Results. The texts are bounded, and have a printable line for each finding. */
+    enum error error;      /* NONE: everything was copied. */
+    uint32_t count;        /* The groups, rules and quotas, or schemas that are mirrored. */
+    struct text troubles;  /* The reasons for `error`. They make health warn. */
+    struct text obstacles; /* They forbid a switch: a group has members on the source. */
+    struct text remarks;   /* Such as the users whose passwords cannot be copied. */
+
+    void *state; /* The implementation's own. It may keep a cache there between passes. */
+};
+
+void mirror_pass_start(struct mirror_pass *pass);
+/* `done` comes soon, and no write of the pass follows it. Accepts one that does not run. */
+void mirror_pass_cancel(struct mirror_pass *pass);
+/* Frees the results; not while it runs. */
+void mirror_pass_done(struct mirror_pass *pass);
+
+#endif
