@@ -87,6 +87,7 @@ MAY_INCLUDE["commands"] = set(MAY_INCLUDE)
 
 # The folders of fs/, from the top. A file includes its own folder and those below it.
 FS_LAYERS = ["kernel", "door", "kinds", "kinds/groups", "kinds/schemas", "kinds/transactions",
+             "kinds/keys", "kinds/tables", "kinds/derived",
              "kinds/work", "kinds/status", "kinds/all", "kinds/records", "kinds/values", "sources",
              "tree", "formats", "process"]
 FS_TABLE_OF_KINDS = "fs/kinds/kinds.h"

@@ -45,9 +45,6 @@ void source_find_finish(struct source_find *find, enum error error);
 void source_read_finish(struct source_read *read, enum error error);
 void source_wait_finish(struct source_wait *wait, int64_t end_offset);
 
-/* Whether the reader's place has to be checked with the leader before it reads on. */
-bool source_cursor_is_due(const struct source_cursor *cursor);
-
 /* ---- replica.c ---- */
 
 /* Brings source.replica up to date. */

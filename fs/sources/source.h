@@ -257,6 +257,9 @@ void source_cursor_close(struct source_cursor *cursor);
  * setback it reads no more until that is checked. */
 void source_cursor_rely(struct source_cursor *cursor, int64_t offset, int32_t epoch);
 
+/* Whether the reader's place has to be checked with the leader before it reads on. */
+bool source_cursor_is_due(const struct source_cursor *cursor);
+
 /* The memory that is fetched ahead for the reader, and the call that frees it. With `asks_less` the
  * reader's fetches begin small again. */
 size_t source_cursor_bytes(const struct source_cursor *cursor);
