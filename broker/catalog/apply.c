@@ -102,6 +102,7 @@ static bool is_ahead_of_level(const struct apply *apply)
     return (command->placed && level < CATALOG_LEVEL_PLACED) ||
            (command->leader_epoch != 0 && level < CATALOG_LEVEL_SECURITY) ||
            (command_needs_backup_level(command) && level < CATALOG_LEVEL_BACKUP) ||
+           (command_makes_mirror(command) && level < CATALOG_LEVEL_MIRRORS) ||
            (trash && level < CATALOG_LEVEL_TRASH) ||
            (command_needs_recovery_level(command) && level < CATALOG_LEVEL_RECOVERY);
 }

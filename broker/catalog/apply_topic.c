@@ -15,7 +15,8 @@ static enum error partition_begin(const struct image *image, const struct catalo
     enum error error = election_begin(&election, assignment, &partition);
     partition.placed = command->placed;
     partition.leader_epoch = command->leader_epoch;
-    if (command->note.key.size > 0 && election.keeps_setbacks) /* A restore makes it. */
+    bool is_restored = command->note.key.size > 0 && !command_makes_mirror(command);
+    if (is_restored && election.keeps_setbacks)
         partition.setback_epoch = command->leader_epoch;
     return error == ERROR_NONE ? partition_entry_new(&partition, ret_entry) : error;
 }

@@ -18,6 +18,7 @@ catalog_sources = files(
     'image_trash.c',
     'lost_nodes.c',
     'mirror.c',
+    'mirroring.c',
     'notes.c',
     'partition_changes.c',
     'placement.c',

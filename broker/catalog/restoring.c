@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Topics and partitions that a restore makes. They get their notes in the same apply, so no node
- * ever serves them empty. */
+ * ever serves them empty. A mirrored topic gets its note in the same way. */
 #include "catalog/restoring.h"
 
 #include "base/memory.h"
@@ -24,7 +24,8 @@ enum error restoring_check(const struct apply *apply)
     if (command->note.key.size == 0)
         return ERROR_NONE;
     const char *job = catalog_note_find(apply->catalog, catalog_cluster_note(NOTE_RESTORE));
-    if (job == NULL || !slice_equals_text(command->note_expected, job))
+    if (!command_makes_mirror(command) &&
+        (job == NULL || !slice_equals_text(command->note_expected, job)))
         return ERROR_INVALID_UPDATE_VERSION;
     if (command->leader_epoch < 0 || command->leader_epoch > INT32_MAX / 2 ||
         command->deleted_ms < 0 || command->deleted_ms > CATALOG_DELETED_MS_MAX ||
@@ -61,6 +62,8 @@ static enum error notes_put(const struct apply *apply, uint32_t first,
                             const struct catalog_pair *note)
 {
     const struct catalog_command *command = apply->command;
+    if (command_makes_mirror(command))
+        return note_put(apply->image, &command->topic_id, -1, note);
     uint32_t count = command->note.key.size == 0 ? 0 : command->assignment_count;
     enum error error = ERROR_NONE;
     for (uint32_t i = 0; i < count && error == ERROR_NONE; i++)

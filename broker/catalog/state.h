@@ -36,6 +36,8 @@ struct apply {
 
 bool command_needs_recovery_level(const struct catalog_command *command);
 bool command_needs_backup_level(const struct catalog_command *command);
+/* See catalog_command_mirrors. */
+bool command_makes_mirror(const struct catalog_command *command);
 
 /* One function a kind of command; each changes everything or, on error, nothing, and tells the
  * watchers. */
@@ -72,7 +74,7 @@ enum error note_put(struct image *image, const struct uuid *topic_id, int32_t pa
                     const struct catalog_pair *note);
 void notes_remove(struct image *image, const struct topic_entry *entry);
 
-/* ---- restoring.c: these do nothing for a command that is no restore's ---- */
+/* ---- restoring.c: these do nothing for a command without a note ---- */
 
 enum error restoring_check(const struct apply *apply);
 /* Gives a topic that is not in the image yet its directory and its place in the trash. */

@@ -1,0 +1,101 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The notes of mirrored topics as text.
+ *
+ *   a topic:      TURN SWITCHED FORCED SWITCHED_PARTITIONS SWITCHED_MS SOURCE_ID MIRROR
+ *   a partition:  TURN STATE OFFSET REMARK */
+#include "catalog/mirroring.h"
+
+#include "catalog/state.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+static int64_t take_number(const char **at)
+{
+    char *end;
+    int64_t number = strtoll(*at, &end, 10);
+    *at = end + (*end == ' ');
+    return number;
+}
+
+static void take_word(const char **at, char *ret_word, size_t room)
+{
+    size_t size = strcspn(*at, " ");
+    (void)snprintf(ret_word, room, "%.*s", (int)size, *at);
+    *at += size + ((*at)[size] == ' ');
+}
+
+bool mirrored_topic_find(const struct catalog *catalog, const struct uuid *topic_id,
+                         struct mirrored_topic *ret_topic)
+{
+    const char *at = catalog_note_find(catalog, mirrored_note(topic_id, -1));
+    char id[UUID_TEXT_BYTES];
+    if (at == NULL)
+        return false;
+    *ret_topic = (struct mirrored_topic){.turn = (uint32_t)take_number(&at)};
+    ret_topic->is_switched = take_number(&at) != 0;
+    ret_topic->is_forced = take_number(&at) != 0;
+    ret_topic->switched_partitions = (uint32_t)take_number(&at);
+    ret_topic->switched_ms = take_number(&at);
+    take_word(&at, id, sizeof id);
+    (void)uuid_from_text(id, &ret_topic->source_id);
+    take_word(&at, ret_topic->mirror, sizeof ret_topic->mirror);
+    return true;
+}
+
+void mirrored_topic_write(const struct mirrored_topic *topic, char ret_text[MIRRORED_NOTE_BYTES])
+{
+    char id[UUID_TEXT_BYTES];
+    uuid_to_text(&topic->source_id, id);
+    (void)snprintf(ret_text, MIRRORED_NOTE_BYTES, "%u %d %d %u %" PRId64 " %s %s", topic->turn,
+                   topic->is_switched, topic->is_forced, topic->switched_partitions,
+                   topic->switched_ms, id, topic->mirror);
+}
+
+struct mirrored_partition mirrored_partition_of(const struct catalog *catalog,
+                                                const struct uuid *topic_id, int32_t partition)
+{
+    struct mirrored_partition found = {.state = MIRRORED_COPYING};
+    struct mirrored_topic topic;
+    const char *at = catalog_note_find(catalog, mirrored_note(topic_id, partition));
+    if (at == NULL || !mirrored_topic_find(catalog, topic_id, &topic) ||
+        take_number(&at) != topic.turn)
+        return found;
+    int64_t state = take_number(&at);
+    found.state =
+        state < 0 || state > MIRRORED_SEALED ? MIRRORED_STOPPED : (enum mirrored_state)state;
+    found.offset = take_number(&at);
+    (void)snprintf(found.remark, sizeof found.remark, "%s", at);
+    return found;
+}
+
+void mirrored_partition_write(const struct mirrored_partition *partition, uint32_t turn,
+                              char ret_text[MIRRORED_NOTE_BYTES])
+{
+    (void)snprintf(ret_text, MIRRORED_NOTE_BYTES, "%u %d %" PRId64 " %s", turn,
+                   (int)partition->state, partition->offset, partition->remark);
+}
+
+bool mirrored_is_closed(const struct catalog *catalog, const struct uuid *topic_id,
+                        int32_t partition)
+{
+    struct mirrored_topic topic;
+    if (!mirrored_topic_find(catalog, topic_id, &topic))
+        return false;
+    return !topic.is_switched ||
+           ((uint32_t)partition < topic.switched_partitions &&
+            mirrored_partition_of(catalog, topic_id, partition).state != MIRRORED_SEALED);
+}
+
+void catalog_command_mirrors(struct catalog_command *command, const char *topic_note)
+{
+    command->note = (struct catalog_pair){slice_of(NOTE_MIRRORED), slice_of(topic_note)};
+    command->note_expected = command->resource_name = command->deleted_by = SLICE_EMPTY;
+}
+
+bool command_makes_mirror(const struct catalog_command *command)
+{
+    return command->kind == CATALOG_TOPIC_CREATE &&
+           slice_equals_text(command->note.key, NOTE_MIRRORED);
+}
