@@ -43,6 +43,8 @@ fs_sources = files(
     'kinds/all/merge.c',
     'kinds/all/range.c',
     'kinds/client_names.c',
+    'kinds/derived/cache.c',
+    'kinds/derived/cache_directory.c',
     'kinds/derived/scan.c',
     'kinds/groups/group_config.c',
     'kinds/groups/group_lag.c',

@@ -116,6 +116,7 @@ MUTABLE_GLOBALS = {
     "broker/base/report.c": "anyone may report, before anything else is set up",
     "broker/base/report_output.c": "a process has one standard error",
     "broker/http/client/shunned.c": "an address that does not answer fails every thread and every libcurl handle alike",
+    "fs/kinds/derived/cache.c": "the trees of the mount and of the door share one directory",
     "fs/tree/op.c": "libfuse gives no room for a request's number: the thread that carries it out has it",
 }
 

@@ -106,6 +106,8 @@ NODE_NUMBER(LONG, "topicfs.connection.send.timeout.ms", "300000", 100, INT64_MAX
 NODE_NUMBER(INT, "topicfs.partitions.max", "50000", -1, INT32_MAX, LIVE,
             "Partitions that all topics may have together before no more are made; -1: no limit. "
             "Internal topics are always made, and count."),
+NODE_NUMBER(LONG, "topicfs.files.cache.bytes", "4294967296", 1048576, INT64_MAX / 4, FIXED,
+            "Bytes of the data directory for the files of .parquet and the indexes of .keys."),
 NODE_NUMBER(INT, "topicfs.mount.keep.ms", "30000", 0, INT32_MAX, FIXED,
             "How long the mount waits for the next program when this one was killed or replaced: "
             "open files stay open, and whoever uses them waits. 0: it is dead at once."),

@@ -22,6 +22,7 @@ struct files_door {
     struct mount_options options;
     struct list sessions;
     struct visitors visitors;
+    struct derived_cache *cache; /* Every node has a door, but not every node has a tree. */
     bool has_tree;
     struct tree tree;
 };
@@ -158,8 +159,15 @@ enum error files_door_open(struct monitor *monitor, struct broker *broker,
     list_init(&door->sessions);
     visitors_init(&door->visitors);
     monitor_enter(monitor);
-    broker->files = &door->service;
+    door->cache = derived_cache_ref(broker, options);
+    if (door->cache != NULL)
+        broker->files = &door->service;
     monitor_leave(monitor);
+    if (door->cache == NULL) {
+        memory_free(door);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    derived_cache_resume(door->cache);
     *ret_door = door;
     return ERROR_NONE;
 }
@@ -215,6 +223,7 @@ void files_door_free(struct files_door *door)
     monitor_enter(door->monitor);
     if (door->has_tree)
         kinds_done(&door->tree);
+    derived_cache_unref(door->cache);
     monitor_leave(door->monitor);
     visitors_clear(&door->visitors);
     memory_free(door);

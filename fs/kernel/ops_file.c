@@ -56,7 +56,8 @@ static void open_info(struct node_op *op, struct fuse_file_info *ret_info)
 {
     *ret_info = (struct fuse_file_info){
         .flags = op->flags,
-        .direct_io = 1,
+        .direct_io = !op->file->ops->is_immutable,
+        .keep_cache = op->file->ops->is_immutable,
         .noflush = !has_flush(op->file),
         .fh = op->file->kernel_number,
     };

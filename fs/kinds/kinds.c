@@ -28,6 +28,7 @@ const struct file_ops *const file_kinds[] = {
 static void state_free(struct kinds_state *state)
 {
     client_producer_free(state->appending.producer);
+    derived_cache_unref(state->cache);
     memory_free(state);
 }
 
@@ -40,9 +41,11 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
     if (error != ERROR_NONE)
         return error;
     struct kinds_state *state = tree->kinds = memory_allocate(sizeof *state);
-    if (state != NULL)
+    if (state != NULL) {
         state->appending.producer = client_producer_new(broker);
-    if (state == NULL || state->appending.producer == NULL)
+        state->cache = derived_cache_ref(broker, options);
+    }
+    if (state == NULL || state->appending.producer == NULL || state->cache == NULL)
         error = ERROR_OUT_OF_MEMORY;
     else
         error = sources_init(tree);

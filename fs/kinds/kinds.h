@@ -7,6 +7,8 @@
 #ifndef FS_KINDS_H
 #define FS_KINDS_H
 
+#include "fs/kinds/derived/cache.h"
+#include "fs/kinds/derived/cache.h"
 #include "fs/tree/tree.h"
 
 struct notifier;

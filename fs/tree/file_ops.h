@@ -45,6 +45,8 @@ struct file_ops {
     bool has_own_inodes;
     /* Even a reader joins a group or begins a transaction, so `topicfs mount` needs -o write. */
     bool changes_by_reading;
+    /* An inode's bytes never change, so the kernel may cache and map them. */
+    bool is_immutable;
 
     /* Inside the monitor. */
     void (*init)(struct open_file *file);

@@ -2,12 +2,13 @@
 /* Mount options: one table of rows, a value each. */
 #include "fs/tree/options.h"
 
+#include <ctype.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { OPTION_BYTES_MAX = 128, TIMEOUT_SECONDS_MAX = 86400 };
+enum { OPTION_BYTES_MAX = 128, TIMEOUT_SECONDS_MAX = 86400, CACHE_BYTES_MIN = 1 << 20 };
 
 struct option_row {
     const char *text; /* The whole option as it is written. */
@@ -78,8 +79,26 @@ static bool timeout_parse(const char *text, struct mount_options *options)
     return true;
 }
 
+/* A number of bytes, perhaps with K, M, G or T behind it. */
+static bool cache_size_parse(const char *text, struct mount_options *options)
+{
+    static const char units[] = "KMGT";
+    char *end;
+    if (*text < '0' || *text > '9')
+        return false;
+    long long count = strtoll(text, &end, 10);
+    const char *unit = *end == '\0' ? NULL : strchr(units, toupper((unsigned char)*end));
+    int shift = unit == NULL ? 0 : 10 * (int)(unit - units + 1);
+    if (end[unit != NULL] != '\0' || count > (INT64_MAX / 4) >> shift)
+        return false;
+    options->cache_bytes = count << shift;
+    return options->cache_bytes >= CACHE_BYTES_MIN;
+}
+
 static bool option_apply(const char *option, struct mount_options *options)
 {
+    if (strncmp(option, "cache_size=", 11) == 0)
+        return cache_size_parse(option + 11, options);
     if (strncmp(option, "timeo=", 6) == 0)
         return timeout_parse(option + 6, options);
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {

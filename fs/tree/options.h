@@ -35,6 +35,8 @@ struct mount_options {
     int64_t
         write_timeout_ms; /* timeo=SECONDS: how long a write waits for its commit. Default 30. */
     int64_t answer_timeout_ms; /* Also timeo: for names and offsets. It has a default of its own. */
+    int64_t cache_bytes;       /* cache_size=BYTES. 0: topicfs.files.cache.bytes. */
+    const char *cache_directory; /* cache_dir=PATH of `topicfs mount`; borrowed. May be NULL. */
 };
 
 struct mount_options mount_options_default(bool is_root);

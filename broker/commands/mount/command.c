@@ -63,6 +63,8 @@ static bool own_option_take(struct parsing *parsing, char *option)
         command->properties_file = mount_option_value(option, "config");
     else if (mount_option_value(option, "registry") != NULL)
         command->registry = mount_option_value(option, "registry");
+    else if (mount_option_value(option, "cache_dir") != NULL)
+        command->options.cache_directory = mount_option_value(option, "cache_dir");
     else
         return is_among(option, without_effect);
     return true;
@@ -72,6 +74,9 @@ static void option_take(struct parsing *parsing, char *option, struct argp_state
 {
     struct command *command = parsing->command;
     struct failure failure = {0};
+    const char *cache = mount_option_value(option, "cache_dir");
+    if (cache != NULL && cache[0] != '/')
+        argp_error(state, "%s: cache_dir takes an absolute path", option);
     if (own_option_take(parsing, option))
         return;
     if (is_among(option, only_for_nodes))

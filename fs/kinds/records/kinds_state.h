@@ -12,13 +12,15 @@ struct kinds_state {
     struct appending appending;
     struct read_memory read_memory;
     struct size_spender size_spenders[SIZE_SPENDERS];
-    struct notifier *notifier; /* NULL: watchers are not notified. */
-    struct growth *growth;     /* NULL: the kernel is not notified. */
-    struct list transactions;  /* struct tx: open files, and aborts under way. */
-    struct list queues;        /* See fs/kinds/work/worker_queue.c. */
-    struct list made_groups;   /* See fs/kinds/groups/group_made.c. */
-    bool reads_metrics;        /* See fs/kinds/status/metrics.c. */
-    char schema_reason[400];   /* See schema_fetch.done. */
+    struct derived_cache *cache; /* fs/kinds/derived/cache.h; any thread. */
+    struct tables *tables;       /* Private to fs/kinds/tables/. NULL before the first use. */
+    struct notifier *notifier;   /* NULL: watchers are not notified. */
+    struct growth *growth;       /* NULL: the kernel is not notified. */
+    struct list transactions;    /* struct tx: open files, and aborts under way. */
+    struct list queues;          /* See fs/kinds/work/worker_queue.c. */
+    struct list made_groups;     /* See fs/kinds/groups/group_made.c. */
+    bool reads_metrics;          /* See fs/kinds/status/metrics.c. */
+    char schema_reason[400];     /* See schema_fetch.done. */
 };
 
 #endif

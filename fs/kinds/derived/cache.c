@@ -1,0 +1,591 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The lock is held across calls to the disk, so a close only counts down. The keeper's thread then
+ * closes the descriptor. It also watches the free space while the cache holds anything.
+ *
+ * The cache does not use the node's storage, because a write refused there makes the node give its
+ * partitions away. */
+#include "fs/kinds/derived/cache.h"
+
+#include "base/assertion.h"
+#include "base/polite.h"
+#include "base/table.h"
+#include "base/thread.h"
+#include "fs/kinds/derived/cache_directory.h"
+#include "fs/tree/options.h"
+#include "handle/broker.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <semaphore.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+enum {
+    BLOCK_BYTES = 4096,
+    FILES_MAX = 50000,
+    LOOK_NS = 250 * 1000 * 1000,
+    TOUCH_SECONDS = 3600, /* A file's mtime is its last use, this exactly. */
+    UNUSED_SECONDS = 2 * 86400,
+    NOTE_UNUSED_SECONDS = 35 * 86400,
+    NOTES_PART = 4,   /* Notes are kept before other files while they take less of the room. */
+    MARGIN_PART = 16, /* Of the disk. It stays free, so the disk does not count as almost full. */
+    SPARE_PART = 2,   /* The cache's share of the space beyond the margin. */
+    LEAST_PART = 64,  /* Of the free space: a large disk that is almost full still has a cache. */
+};
+
+struct derived_file {
+    struct derived_cache *cache;
+    UT_hash_handle hh;
+    struct list link; /* In cache->opened while it has a descriptor. */
+    int descriptor;
+    atomic_uint holds;
+    atomic_bool is_lost;
+    _Atomic uint64_t size;
+    time_t used_at;
+    char name[DERIVED_NAME_BYTES]; /* Begins with '.' until it is published. "": unlinked. */
+};
+
+struct derived_cache {
+    struct list link; /* In `caches`. */
+    const struct broker *broker;
+    uint32_t references;
+    uint64_t limit;
+    const char *chosen;
+    pthread_t keeper;
+    sem_t keeper_call;
+
+    pthread_mutex_t lock; /* Around the rest. */
+    bool has_keeper, is_ending;
+    int directory; /* -1 before the first use. */
+    struct derived_file *by_name;
+    struct list opened, closed, notes; /* The least recently used comes first. */
+    uint64_t used, used_by_notes;
+    uint64_t last_number;
+    char path[PATH_MAX];
+};
+
+static struct list caches = {&caches, &caches};
+
+/* ---- the files, under the lock ---- */
+
+static struct derived_file *file_of(struct list *link)
+{
+    return container_of(link, struct derived_file, link);
+}
+
+static uint64_t cost_of(uint64_t size)
+{
+    return (size + BLOCK_BYTES - 1) / BLOCK_BYTES * BLOCK_BYTES;
+}
+
+static bool is_note(const struct derived_file *file)
+{
+    const char *suffix = strrchr(file->name, '.');
+    return suffix != NULL && strcmp(suffix, DERIVED_NOTE_SUFFIX) == 0;
+}
+
+static struct derived_file *file_find(struct derived_cache *cache, const char *name)
+{
+    struct derived_file *file = NULL;
+    HASH_FIND_STR(cache->by_name, name, file);
+    return file;
+}
+
+static bool file_name(struct derived_file *file, const char *name)
+{
+    ASSERT(strlen(name) < sizeof file->name && strchr(name, '/') == NULL);
+    memcpy(file->name, name, strlen(name) + 1);
+    HASH_ADD_STR(file->cache->by_name, name, file);
+    if (file->hh.tbl == NULL)
+        file->name[0] = '\0';
+    file->cache->used_by_notes += is_note(file) ? BLOCK_BYTES : 0;
+    return file->hh.tbl != NULL;
+}
+
+static void file_unname(struct derived_file *file)
+{
+    if (file->name[0] == '\0')
+        return;
+    ASSERT(file->cache->by_name != NULL);
+    file->cache->used_by_notes -= is_note(file) ? BLOCK_BYTES : 0;
+    HASH_DEL(file->cache->by_name, file);
+    file->name[0] = '\0';
+}
+
+static void file_resize(struct derived_file *file, uint64_t size)
+{
+    file->cache->used += cost_of(size) - cost_of(file->size);
+    file->size = size;
+}
+
+static struct derived_file *file_new(struct derived_cache *cache, const char *name)
+{
+    struct derived_file *file = memory_allocate(sizeof *file);
+    if (file == NULL)
+        return NULL;
+    file->cache = cache;
+    file->descriptor = -1;
+    file->used_at = time(NULL);
+    list_init(&file->link);
+    if (file_name(file, name))
+        return file;
+    memory_free(file);
+    return NULL;
+}
+
+static void file_free(struct derived_file *file)
+{
+    file_unname(file);
+    file_resize(file, 0);
+    list_remove(&file->link);
+    memory_free(file);
+}
+
+static void file_remove(struct derived_file *file)
+{
+    if (file->name[0] != '\0') /* If it fails, the next start finds the file again. */
+        (void)unlinkat(file->cache->directory, file->name, 0);
+    file_unname(file);
+    if (file->descriptor < 0)
+        file_free(file);
+}
+
+/* For a file that is closed. */
+static void file_shelve(struct derived_file *file)
+{
+    list_remove(&file->link);
+    if (file->name[0] == '\0' || file->name[0] == '.')
+        file_remove(file);
+    else
+        list_push(is_note(file) ? &file->cache->notes : &file->cache->closed, &file->link);
+}
+
+static void closes_finish(struct derived_cache *cache)
+{
+    list_for_each_safe(link, &cache->opened)
+    {
+        struct derived_file *file = file_of(link);
+        if (atomic_load(&file->holds) > 0)
+            continue;
+        if (time(NULL) - file->used_at > TOUCH_SECONDS && futimens(file->descriptor, NULL) == 0)
+            file->used_at = time(NULL);
+        (void)close(file->descriptor);
+        file->descriptor = -1;
+        file_shelve(file);
+    }
+}
+
+/* ---- room, under the lock ---- */
+
+/* How many bytes the disk can spare for the cache, with those that it holds. */
+static uint64_t disk_share(const struct derived_cache *cache)
+{
+    struct statvfs disk;
+    if (fstatvfs(cache->directory, &disk) != 0 || disk.f_blocks == 0)
+        return UINT64_MAX;
+    uint64_t total = (uint64_t)disk.f_blocks * disk.f_frsize, margin = total / MARGIN_PART;
+    uint64_t available = (uint64_t)disk.f_bavail * disk.f_frsize + cache->used;
+    if (available < 3 * disk_full_bytes(total))
+        return 0;
+    uint64_t spare = available > margin ? (available - margin) / SPARE_PART : 0;
+    return spare > available / LEAST_PART ? spare : available / LEAST_PART;
+}
+
+/* Evicts closed files until `wanted` more bytes fit into `room`. */
+static bool room_make(struct derived_cache *cache, uint64_t room, uint64_t wanted)
+{
+    if (cache->used + wanted > room)
+        closes_finish(cache);
+    while (cache->used + wanted > room || HASH_COUNT(cache->by_name) > FILES_MAX) {
+        bool has_many_notes = cache->used_by_notes > room / NOTES_PART ||
+                              cache->used_by_notes / BLOCK_BYTES > FILES_MAX / 2;
+        struct list *link = has_many_notes ? list_take(&cache->notes) : NULL;
+        if (link == NULL)
+            link = list_take(&cache->closed);
+        if (link == NULL)
+            return false;
+        file_remove(file_of(link));
+    }
+    return true;
+}
+
+static void unused_remove(struct list *files, time_t seconds)
+{
+    while (!list_empty(files) && time(NULL) - file_of(files->next)->used_at > seconds)
+        file_remove(file_of(list_take(files)));
+}
+
+static void give_way(struct derived_cache *cache)
+{
+    uint64_t share = disk_share(cache);
+    closes_finish(cache);
+    unused_remove(&cache->closed, UNUSED_SECONDS);
+    unused_remove(&cache->notes, NOTE_UNUSED_SECONDS);
+    if (room_make(cache, share < cache->limit ? share : cache->limit, 0))
+        return;
+    list_for_each_safe(link, &cache->opened)
+    {
+        struct derived_file *file = file_of(link);
+        if (cache->used <= share)
+            break;
+        atomic_store(&file->is_lost, true);
+        if (ftruncate(file->descriptor, 0) == 0)
+            file_resize(file, 0);
+        file_remove(file);
+    }
+}
+
+static void *keeper_run(void *context)
+{
+    struct derived_cache *cache = context;
+    (void)pthread_mutex_lock(&cache->lock);
+    while (!cache->is_ending) {
+        struct timespec until;
+        give_way(cache);
+        bool is_empty = cache->used == 0 && list_empty(&cache->opened);
+        (void)pthread_mutex_unlock(&cache->lock);
+        (void)clock_gettime(CLOCK_MONOTONIC, &until);
+        until.tv_sec += (until.tv_nsec + LOOK_NS) / 1000000000;
+        until.tv_nsec = (until.tv_nsec + LOOK_NS) % 1000000000;
+        (void)(is_empty ? sem_wait(&cache->keeper_call)
+                        : sem_clockwait(&cache->keeper_call, CLOCK_MONOTONIC, &until));
+        while (sem_trywait(&cache->keeper_call) == 0)
+            continue;
+        (void)pthread_mutex_lock(&cache->lock);
+    }
+    (void)pthread_mutex_unlock(&cache->lock);
+    return NULL;
+}
+
+/* ---- the directory, under the lock ---- */
+
+static enum error refusal(const struct derived_cache *cache, int cause, struct failure *failure)
+{
+    enum error error = error_from_errno(cause);
+    if (!error_is_shortage(error))
+        error = ERROR_STORAGE;
+    return failure_because(failure, error, "the cache %.100s: %s: %s", cache->path, strerror(cause),
+                           cache->broker->data_directory == NULL
+                               ? "-o cache_dir names another place"
+                               : error_advice(error));
+}
+
+static int by_use(const struct derived_file *one, const struct derived_file *other)
+{
+    return (one->used_at > other->used_at) - (one->used_at < other->used_at);
+}
+
+/* Returns an errno. */
+static int files_load(struct derived_cache *cache)
+{
+    struct derived_file *file, *next;
+    DIR *names = opendir(cache->path);
+    if (names == NULL)
+        return errno;
+    for (const struct dirent *entry; (entry = readdir(names)) != NULL;) {
+        struct stat status;
+        if (strlen(entry->d_name) >= DERIVED_NAME_BYTES ||
+            fstatat(cache->directory, entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0 ||
+            !S_ISREG(status.st_mode))
+            continue;
+        file = file_new(cache, entry->d_name);
+        if (file == NULL) { /* It could not be counted. */
+            (void)unlinkat(cache->directory, entry->d_name, 0);
+            continue;
+        }
+        file->used_at = status.st_mtime;
+        file_resize(file, (uint64_t)status.st_size);
+    }
+    (void)closedir(names);
+    HASH_SORT(cache->by_name, by_use);
+    HASH_ITER(hh, cache->by_name, file, next)
+    {
+        file_shelve(file);
+    }
+    return 0;
+}
+
+/* Opens the directory at the first use, and again after a user has removed it. */
+static enum error cache_prepare(struct derived_cache *cache, struct failure *failure)
+{
+    struct stat status;
+    if (cache->directory >= 0 && fstat(cache->directory, &status) == 0 && status.st_nlink == 0) {
+        while (cache->by_name != NULL)
+            file_remove(cache->by_name);
+        (void)close(cache->directory);
+        cache->directory = -1;
+    }
+    if (!cache->has_keeper)
+        cache->has_keeper = thread_start(&cache->keeper, "files-cache", keeper_run, cache);
+    if (!cache->has_keeper)
+        return refusal(cache, ENOMEM, failure);
+    if (cache->directory >= 0)
+        return ERROR_NONE;
+    cache->directory =
+        cache_directory_open(cache->broker->data_directory, cache->chosen, cache->path);
+    if (cache->directory < 0)
+        return refusal(cache, errno, failure);
+    int cause = files_load(cache);
+    (void)sem_post(&cache->keeper_call);
+    if (cause == 0)
+        return ERROR_NONE;
+    (void)close(cache->directory);
+    cache->directory = -1;
+    return refusal(cache, cause, failure);
+}
+
+static enum error file_hold(struct derived_file *file, int flags, struct derived_file **ret_file,
+                            struct failure *failure)
+{
+    struct derived_cache *cache = file->cache;
+    if (file->descriptor < 0)
+        file->descriptor =
+            openat(cache->directory, file->name, flags | O_RDWR | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (file->descriptor < 0) {
+        int cause = errno;
+        if (cause == ENOENT || (flags & O_CREAT))
+            file_free(file);
+        return cause == ENOENT && !(flags & O_CREAT) ? ERROR_NOT_FOUND
+                                                     : refusal(cache, cause, failure);
+    }
+    atomic_fetch_add(&file->holds, 1);
+    list_remove(&file->link);
+    list_push(&cache->opened, &file->link);
+    *ret_file = file;
+    return ERROR_NONE;
+}
+
+/* ---- the cache ---- */
+
+struct derived_cache *derived_cache_ref(struct broker *broker, const struct mount_options *options)
+{
+    list_for_each(link, &caches)
+    {
+        struct derived_cache *cache = container_of(link, struct derived_cache, link);
+        if (cache->broker == broker) {
+            cache->references++;
+            return cache;
+        }
+    }
+    struct derived_cache *cache = memory_allocate(sizeof *cache);
+    if (cache == NULL)
+        return NULL;
+    int64_t limit = options->cache_bytes;
+    if (limit == 0)
+        limit = config_node_number(broker->config, "topicfs.files.cache.bytes");
+    *cache = (struct derived_cache){.broker = broker,
+                                    .references = 1,
+                                    .limit = (uint64_t)limit,
+                                    .chosen = options->cache_directory,
+                                    .lock = PTHREAD_MUTEX_INITIALIZER,
+                                    .directory = -1};
+    (void)sem_init(&cache->keeper_call, 0, 0);
+    list_init(&cache->opened);
+    list_init(&cache->closed);
+    list_init(&cache->notes);
+    list_push(&caches, &cache->link);
+    return cache;
+}
+
+void derived_cache_unref(struct derived_cache *cache)
+{
+    if (cache == NULL || --cache->references > 0)
+        return;
+    (void)pthread_mutex_lock(&cache->lock);
+    cache->is_ending = true;
+    (void)pthread_mutex_unlock(&cache->lock);
+    (void)sem_post(&cache->keeper_call);
+    if (cache->has_keeper)
+        (void)pthread_join(cache->keeper, NULL);
+    closes_finish(cache);
+    ASSERT(list_empty(&cache->opened));
+    while (cache->by_name != NULL)
+        file_free(cache->by_name);
+    if (cache->directory >= 0)
+        (void)close(cache->directory);
+    (void)sem_destroy(&cache->keeper_call);
+    list_remove(&cache->link);
+    memory_free(cache);
+}
+
+void derived_cache_resume(struct derived_cache *cache)
+{
+    char path[PATH_MAX];
+    if (cache->broker->data_directory == NULL)
+        return;
+    (void)snprintf(path, sizeof path, "%s/" DERIVED_NODE_DIRECTORY, cache->broker->data_directory);
+    (void)pthread_mutex_lock(&cache->lock);
+    if (access(path, F_OK) == 0) /* The first use meets the same failure, and tells it. */
+        (void)cache_prepare(cache, NULL);
+    (void)pthread_mutex_unlock(&cache->lock);
+}
+
+uint64_t derived_cache_limit(const struct derived_cache *cache)
+{
+    return cache->limit;
+}
+
+void derived_cache_list(struct derived_cache *cache, const char *prefix,
+                        void (*each)(void *context, const char *name), void *context)
+{
+    (void)pthread_mutex_lock(&cache->lock);
+    (void)cache_prepare(cache, NULL); /* After a failure it has no names. */
+    for (struct derived_file *file = cache->by_name; file != NULL; file = file->hh.next)
+        if (file->name[0] != '.' && strncmp(file->name, prefix, strlen(prefix)) == 0)
+            each(context, file->name);
+    (void)pthread_mutex_unlock(&cache->lock);
+}
+
+void derived_cache_remove(struct derived_cache *cache, const char *name)
+{
+    (void)pthread_mutex_lock(&cache->lock);
+    struct derived_file *file = file_find(cache, name);
+    if (file != NULL)
+        file_remove(file);
+    (void)pthread_mutex_unlock(&cache->lock);
+}
+
+/* ---- a file ---- */
+
+enum error derived_file_create(struct derived_cache *cache, struct derived_file **ret_file,
+                               struct failure *failure)
+{
+    char name[32];
+    (void)pthread_mutex_lock(&cache->lock);
+    enum error error = cache_prepare(cache, failure);
+    if (error == ERROR_NONE) {
+        (void)snprintf(name, sizeof name, ".new%llu", (unsigned long long)++cache->last_number);
+        struct derived_file *file = file_new(cache, name);
+        error = file == NULL ? refusal(cache, ENOMEM, failure)
+                             : file_hold(file, O_CREAT | O_TRUNC, ret_file, failure);
+    }
+    (void)pthread_mutex_unlock(&cache->lock);
+    (void)sem_post(&cache->keeper_call);
+    return error;
+}
+
+enum error derived_file_open(struct derived_cache *cache, const char *name,
+                             struct derived_file **ret_file, struct failure *failure)
+{
+    (void)pthread_mutex_lock(&cache->lock);
+    enum error error = cache_prepare(cache, failure);
+    if (error == ERROR_NONE) {
+        struct derived_file *file = file_find(cache, name);
+        error = file == NULL ? ERROR_NOT_FOUND : file_hold(file, 0, ret_file, failure);
+    }
+    (void)pthread_mutex_unlock(&cache->lock);
+    return error;
+}
+
+void derived_file_close(struct derived_file *file)
+{
+    if (file == NULL)
+        return;
+    struct derived_cache *cache = file->cache;
+    if (atomic_fetch_sub(&file->holds, 1) == 1)
+        (void)sem_post(&cache->keeper_call);
+}
+
+static enum error loss(struct failure *failure)
+{
+    return failure_because(failure, ERROR_STALE,
+                           "its file in the cache was removed, perhaps to make room on the disk: "
+                           "free space and try again");
+}
+
+static enum error file_grow(struct derived_file *file, uint64_t size, struct failure *failure)
+{
+    struct derived_cache *cache = file->cache;
+    if (file->is_lost)
+        return loss(failure);
+    if (size <= file->size)
+        return ERROR_NONE;
+    uint64_t share = disk_share(cache), wanted = cost_of(size) - cost_of(file->size);
+    if (room_make(cache, share < cache->limit ? share : cache->limit, wanted)) {
+        file_resize(file, size);
+        return ERROR_NONE;
+    }
+    if (share < cache->limit)
+        return refusal(cache, ENOSPC, failure);
+    return failure_because(failure, ERROR_DISK_FULL,
+                           "the files in use fill the cache of %llu bytes: raise -o cache_size, or "
+                           "a node's topicfs.files.cache.bytes",
+                           (unsigned long long)cache->limit);
+}
+
+static enum error transfer_failure(struct derived_cache *cache, int cause, struct failure *failure)
+{
+    (void)pthread_mutex_lock(&cache->lock);
+    enum error error = refusal(cache, cause, failure);
+    (void)pthread_mutex_unlock(&cache->lock);
+    return error;
+}
+
+enum error derived_file_write(struct derived_file *file, uint64_t at, const void *bytes,
+                              size_t size, struct failure *failure)
+{
+    (void)pthread_mutex_lock(&file->cache->lock);
+    enum error error = file_grow(file, at + size, failure);
+    (void)pthread_mutex_unlock(&file->cache->lock);
+    if (error != ERROR_NONE)
+        return error;
+    for (size_t done = 0; done < size;) {
+        ssize_t count = pwrite(file->descriptor, (const char *)bytes + done,
+                               polite_step(size - done), (off_t)(at + done));
+        if (count < 0 && errno != EINTR)
+            return transfer_failure(file->cache, errno, failure);
+        done += count < 0 ? 0 : (size_t)count;
+    }
+    return file->is_lost ? loss(failure) : ERROR_NONE;
+}
+
+enum error derived_file_read(struct derived_file *file, uint64_t at, void *bytes, size_t size,
+                             struct failure *failure)
+{
+    for (size_t done = 0; done < size;) {
+        ssize_t count =
+            pread(file->descriptor, (char *)bytes + done, size - done, (off_t)(at + done));
+        if (count < 0 && errno != EINTR)
+            return transfer_failure(file->cache, errno, failure);
+        if (count == 0)
+            return loss(failure);
+        done += count < 0 ? 0 : (size_t)count;
+    }
+    return file->is_lost ? loss(failure) : ERROR_NONE;
+}
+
+uint64_t derived_file_size(const struct derived_file *file)
+{
+    return file->size;
+}
+
+static enum error file_rename(struct derived_file *file, const char *name, struct failure *failure)
+{
+    struct derived_cache *cache = file->cache;
+    if (file->name[0] == '\0')
+        return loss(failure);
+    ASSERT(file->name[0] == '.' && name[0] != '.');
+    struct derived_file *other = file_find(cache, name);
+    if (other != NULL) /* ext4 would flush the new file before it replaces one. */
+        file_remove(other);
+    if (renameat(cache->directory, file->name, cache->directory, name) != 0)
+        return errno == ENOENT ? loss(failure) : refusal(cache, errno, failure);
+    file_unname(file);
+    if (file_name(file, name))
+        return ERROR_NONE;
+    (void)unlinkat(cache->directory, name, 0);
+    return refusal(cache, ENOMEM, failure);
+}
+
+enum error derived_file_publish(struct derived_file *file, const char *name, bool syncs,
+                                struct failure *failure)
+{
+    if (syncs && fdatasync(file->descriptor) != 0)
+        return transfer_failure(file->cache, errno, failure);
+    (void)pthread_mutex_lock(&file->cache->lock);
+    enum error error = file_rename(file, name, failure);
+    (void)pthread_mutex_unlock(&file->cache->lock);
+    return error;
+}
