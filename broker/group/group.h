@@ -185,6 +185,9 @@ struct offset_stamp {
     uint64_t topic; /* Made from the topic's id. 0: the offset has no stamp. */
     int32_t epoch;  /* The partition's leader epoch. */
     struct setback_fork fork;
+    /* The author of an offset that was stored while its topic was a mirror (copies.h). */
+    enum { STAMP_PLAIN, STAMP_COPIED, STAMP_LOCAL } author;
+    uint32_t mirror_turn;
 };
 
 enum offset_standing {
@@ -213,6 +216,7 @@ struct group_offset {
  * same GroupMetadata record): it is there until it is deleted. As group_join. */
 struct group_commit {
     bool taken_over; /* What GROUP_RULE_OLD had elsewhere: while others still have to wait. */
+    bool is_copy;    /* From a mirror's source. copies.c has looked at the members. */
     struct list link;
     struct task task;
     struct slice group_id, member_id, instance_id;

@@ -6,6 +6,8 @@
 
 #include "group/group.h"
 
+struct mirrored_topic;
+
 struct group_log {
     const char *topic; /* Valid until the monitor is left. */
     struct uuid topic_id;
@@ -21,6 +23,9 @@ struct group_logs {
     /* False: the leader has to be asked. group_offsets_compare follows its answer. */
     bool (*epoch_end)(struct group_logs *logs, const struct group_log *log, int32_t epoch,
                       struct setback_end *ret_end);
+    /* False: the topic was never mirrored. May be NULL. */
+    bool (*mirror_find)(struct group_logs *logs, struct slice kept,
+                        struct mirrored_topic *ret_mirror);
     /* Asks for a call of group_offsets_compare soon, but not from inside this call. */
     void (*wake)(struct group_logs *logs);
     struct partition_reporter *reporter; /* May be NULL. */

@@ -73,6 +73,7 @@ struct stored_offset {
     struct offset_stamp stamp;
     /* A comparison changes the offset and its stamp in memory first. */
     enum { OFFSET_STORED, OFFSET_UNSTORED, OFFSET_STORING } storing;
+    int64_t missed_ms; /* A mirror's source lacks it since this wall-clock time; 0: it has it. */
 };
 
 /* An offset as it was before a comparison moved it. */
@@ -337,6 +338,8 @@ void setbacks_wake(const struct group_coordinator *coordinator);
 struct group_offset offset_view(const struct group *group, const struct group_offset_entry *entry);
 /* Whether a commit of that offset is under way. */
 bool offset_is_being_committed(const struct group *group, const struct group_offset_entry *entry);
+/* Whether a client's commit for that topic is under way. */
+bool group_is_committing(const struct group *group, struct slice topic);
 /* Adds a tombstone for each offset of the topic, also for those of commits under way. A null topic
  * stands for all topics. */
 enum error group_write_tombstones_of_topic(struct group_write *write, struct slice topic);
@@ -345,6 +348,12 @@ enum error group_write_tombstones_of_topic(struct group_write *write, struct sli
 bool group_may_subscribe(const struct group *group, struct slice topic);
 bool group_is_of_consumers(const struct group *group);
 void group_offsets_expire(struct timer *timer);
+
+/* ---- copies.c ---- */
+/* Adds the author to the stamp of an offset that is written now. */
+void offset_stamp_author(const struct group *group, bool is_copy, struct group_offset *offset);
+/* The wall-clock time before which the offset does not age. */
+int64_t offset_held_until_ms(const struct group *group, const struct group_offset_entry *entry);
 
 /* ---- load.c ---- */
 void group_shards_init(struct group_coordinator *coordinator);

@@ -60,6 +60,7 @@ wire_apis = [
     'list_transactions',
     'metadata',
     'mirror',
+    'mirror_offsets',
     'mirror_progress',
     'node_heartbeat',
     'node_join',
