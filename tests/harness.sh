@@ -119,6 +119,7 @@ skip_all() {
 }
 
 finish() {
+    "${before_finish:-true}"
     # Whatever the test had its nodes do, none of them waited for the disk inside its monitor.
     ! grep -s event=disk_call_in_monitor "$NODE_LOG" "$TEST_DIR"/[0-9]*/node.log || fail 'the monitor never waits for the disk'
     finished=yes
@@ -333,6 +334,7 @@ kill_node() {
 clean_up() {
     local status=$?
     trap - EXIT
+    "${before_finish:-true}"
     if [ -n "$NODE_PID" ]; then
         kill -TERM "$NODE_PID" 2> /dev/null
         wait_for 5 node_ended || kill -KILL "$NODE_PID" 2> /dev/null

@@ -15,7 +15,6 @@ commands_sources = files(
     'files/connection.c',
     'files/local_node.c',
     'files/verbs.c',
-    'mount/brokers.c',
     'mount/command.c',
     'mount/life.c',
     'mount/properties.c',

@@ -105,3 +105,6 @@ NODE_NUMBER(LONG, "replica.alter.log.dirs.io.max.bytes.per.second", LONG_MAX_TEX
 NODE_NUMBER(INT, "num.replica.fetchers", "1", 1, INT32_MAX, LIVE,
             "Threads that receive replication, each with a connection to each leader; at most 32 "
             "are used. If it is not set, they follow the load, up to half of the cores."),
+NODE_TEXT(STRING, "topicfs.mirror.dir", "/etc/topicfs/mirrors", NULL, FIXED,
+          "The absolute path of the directory with the client files of mirrors. Such a file can "
+          "name commands, so only the operator may write there."),

@@ -7,11 +7,13 @@ daemon_sources = files(
     'background.c',
     'call_filter.c',
     'certificates.c',
+    'client_link.c',
     'confinement.c',
     'control.c',
     'data.c',
     'dead_rules.c',
     'http_port.c',
+    'mirror_files.c',
     'mount_point.c',
     'node.c',
     'node_cluster.c',
@@ -34,9 +36,9 @@ daemon_sources = files(
     'zookeeper.c',
 )
 daemon_library = static_library('daemon', daemon_sources,
-    include_directories: root_include, dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, settings_dep, seccomp, uv, threads])
+    include_directories: root_include, dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, login_dep, remote_registry_dep, settings_dep, seccomp, uv, threads])
 daemon_dep = declare_dependency(link_with: daemon_library, include_directories: root_include,
-    dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, settings_dep, seccomp, uv, threads])
+    dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, login_dep, remote_registry_dep, settings_dep, seccomp, uv, threads])
 commands_needs = [daemon_dep, admin_dep, foreign_dep, login_dep, peer_dep, recovery_dep, remote_registry_dep]
 commands_library = static_library('commands', commands_sources, dependencies: commands_needs)
 commands_dep = declare_dependency(link_with: commands_library, dependencies: commands_needs)

@@ -301,6 +301,15 @@ static void config_changed(const struct broker *broker)
                           (uint32_t)config_node_number(broker->config, "max.connections.per.ip"));
 }
 
+/* A mounted backup has the mirrors of its cluster in its catalog, and must not run them. */
+static struct mirror_dialer *mirror_dialer_of(struct node *node)
+{
+    if (node->settings->backup_files != NULL)
+        return NULL;
+    return mirror_files_init(&node->mirror_files, node->control.monitor, &node->core.broker,
+                             config_node_value(node->settings->config, "topicfs.mirror.dir", NULL));
+}
+
 enum error node_start(struct node *node)
 {
     struct executor *executor = monitor_executor(node->control.monitor);
@@ -526,6 +535,7 @@ static void core_begin(struct node *node)
         .founds_denying = founds_denying(node),
         .adoption = node->data.adoption,
         .bucket = node->bucket,
+        .mirror_dialer = mirror_dialer_of(node),
         .fetch_early_bytes_max = FETCH_EARLY_BYTES_MAX,
         .fetch_lanes_max = settings->budgets.replica_threads,
         .fetch_lane_rate = FETCH_LANE_RATE,

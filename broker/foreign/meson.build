@@ -1,5 +1,6 @@
 foreign_library = static_library('foreign', files(
     'admin.c',
+    'brokers.c',
     'cluster.c',
     'coordinators.c',
     'exchange.c',

@@ -18,11 +18,16 @@ enum { ANSWER_BYTES_MAX = 1 << 20, ARENA_BYTES_MAX = 16 << 20 };
 struct login *login_new(void)
 {
     char directory[PATH_MAX];
+    return login_new_in(getcwd(directory, sizeof directory));
+}
+
+struct login *login_new_in(const char *directory)
+{
     struct login *login = memory_allocate(sizeof *login);
     if (login == NULL)
         return NULL;
     (void)pthread_mutex_init(&login->mutex, NULL);
-    if (getcwd(directory, sizeof directory) == NULL)
+    if (directory == NULL)
         return login;
     login->directory = memory_copy_text(directory, strlen(directory));
     if (login->directory != NULL)

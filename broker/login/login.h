@@ -14,6 +14,8 @@ struct login;
 
 /* NULL: out of memory. */
 struct login *login_new(void);
+/* The same, but paths and commands begin in `directory` instead of the working directory. */
+struct login *login_new_in(const char *directory);
 /* Accepts NULL. No greeting is under way. */
 void login_free(struct login *login);
 

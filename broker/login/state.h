@@ -28,7 +28,7 @@ struct login_salt {
 struct login {
     struct login_property *properties;
     uint32_t property_count;
-    char *directory; /* The working directory at login_new. NULL: it has no name. */
+    char *directory; /* Relative paths begin here. NULL: it has no name. */
     bool has_java_properties;
 
     struct tls_client *tls; /* NULL: no TLS. */

@@ -8,6 +8,8 @@
 
 #include "foreign/foreign.h"
 
+enum { MIRROR_LOGIN_TIMEOUT_MS = 10000 };
+
 struct mirror_link {
     /* Set by the owner. */
     const char *client;              /* The file's name, without a directory. */

@@ -12,7 +12,7 @@
 
 #include <stdio.h>
 
-enum { START_TIMEOUT_MS = 10000, REST_MS = 2000, UNUSED_MS = 15000, DRAIN_STEP_MS = 10 };
+enum { REST_MS = 2000, UNUSED_MS = 15000, DRAIN_STEP_MS = 10 };
 
 struct source {
     struct mirror_source shown;
@@ -131,7 +131,7 @@ static void link_opened(struct mirror_link *link, const struct failure *failure)
                                             .bootstrap = link->bootstrap,
                                             .bootstrap_count = link->bootstrap_count,
                                             .keeps_cluster = true,
-                                            .start_timeout_ms = START_TIMEOUT_MS,
+                                            .start_timeout_ms = MIRROR_LOGIN_TIMEOUT_MS,
                                             .started = cluster_started,
                                             .context = source};
     source->state = STARTING;

@@ -1,5 +1,4 @@
 foreach name : [
-    'brokers_test',
     'progress_test',
 ]
     test(name, executable(name, name + '.c', dependencies: [commands_dep, simulation_dep, cmocka]), suite: 'unit')

@@ -2,6 +2,7 @@ foreign_fixture = static_library('foreign_fixture', 'cluster_fixture.c', 'fake_b
     dependencies: [foreign_dep, simulation_dep])
 foreach name : [
     'admin_test',
+    'brokers_test',
     'cluster_test',
     'groups_test',
     'fetch_test',

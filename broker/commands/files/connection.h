@@ -4,7 +4,7 @@
 #ifndef BROKER_COMMANDS_FILES_CONNECTION_H
 #define BROKER_COMMANDS_FILES_CONNECTION_H
 
-#include "commands/mount/brokers.h"
+#include "foreign/brokers.h"
 #include "handle/cluster/files_request.h"
 #include "login/login.h"
 #include "tools/tool.h"

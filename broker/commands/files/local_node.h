@@ -3,7 +3,7 @@
 #ifndef BROKER_COMMANDS_FILES_LOCAL_NODE_H
 #define BROKER_COMMANDS_FILES_LOCAL_NODE_H
 
-#include "commands/mount/brokers.h"
+#include "foreign/brokers.h"
 
 /* Gives the listeners for clients that speak `protocol`, from the service's configuration or the
  * container's variables. Without any, it gives localhost:9092. */

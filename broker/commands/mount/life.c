@@ -36,7 +36,7 @@ struct life {
     struct mounter *mounter;
     struct control control;
     struct control_call control_end;
-    struct peers *peers;
+    struct client_link link;
     struct foreign_cluster *cluster;
     struct registry *registry;
     struct mount *mount;
@@ -96,33 +96,7 @@ static void cluster_started(void *context, enum error error, const char *reason)
     event_raise(life, EVENT_STARTED);
 }
 
-/* ---- between the link, the login and the cluster ---- */
-
-static bool address_find(void *context, int32_t node_id, char ret_host[PEER_HOST_BYTES],
-                         uint16_t *ret_port)
-{
-    _Static_assert((int)PEER_HOST_BYTES == (int)FOREIGN_HOST_BYTES, "a host is copied");
-    struct foreign_address address;
-    if (!foreign_address_find(((struct life *)context)->cluster, node_id, &address))
-        return false;
-    memcpy(ret_host, address.host, sizeof address.host);
-    *ret_port = address.port;
-    return true;
-}
-
-static enum error greet(void *context, struct greeting *greeting)
-{
-    const struct life *life = context;
-    /* A token's command gets the user's time, and is named before the start gives up. */
-    greeting->timeout_ms = life->command->options.answer_timeout_ms;
-    return login_greet(life->properties->login, greeting);
-}
-
-static void link_reported(void *context, int32_t node_id, const char *host, uint16_t port,
-                          const char *reason)
-{
-    foreign_link_report(((struct life *)context)->cluster, node_id, host, port, reason);
-}
+/* ---- the cluster's callbacks ---- */
 
 static bool hides_topic(void *context, struct slice name)
 {
@@ -175,27 +149,22 @@ static enum error cluster_open(struct life *life, struct failure *failure)
 {
     const struct remote_properties *properties = life->properties;
     const struct command *command = life->command;
-    const char *client_id = login_value(properties->login, "client.id");
-    const struct peers_options link = {
-        .monitor = life->control.monitor,
-        .address = address_find,
-        .context = life,
-        .client = {.greet = greet,
-                   .reported = link_reported,
-                   .id = client_id != NULL ? client_id : "topicfs-mount",
-                   .address_family = properties->address_family}};
-    enum error error = peers_open(&link, &life->peers, failure);
+    life->link = (struct client_link){.properties = &properties->client,
+                                      .cluster = &life->cluster,
+                                      .id = "topicfs-mount",
+                                      .login_timeout_ms = command->options.answer_timeout_ms};
+    enum error error = client_link_open(&life->link, life->control.monitor, failure);
     if (error != ERROR_NONE)
         return error;
     const struct foreign_options options = {
         .executor = monitor_executor(life->control.monitor),
-        .link = peers_caller(life->peers),
-        .bootstrap = properties->brokers.each,
-        .bootstrap_count = properties->brokers.count,
-        .transactional_id = login_value(properties->login, "transactional.id"),
+        .link = peers_caller(life->link.peers),
+        .bootstrap = properties->client.brokers.each,
+        .bootstrap_count = properties->client.brokers.count,
+        .transactional_id = login_value(properties->client.login, "transactional.id"),
         .hides_topic = hides_topic,
         .ignores_text = command->compat,
-        .lacks_api_versions = login_lacks_api_versions(properties->login),
+        .lacks_api_versions = login_lacks_api_versions(properties->client.login),
         .warn = cluster_warned,
         .start_timeout_ms =
             command->waits_for_cluster ? NO_LIMIT_MS : command->options.answer_timeout_ms,
@@ -210,7 +179,7 @@ static enum error cluster_open(struct life *life, struct failure *failure)
 static enum error registry_open(struct life *life)
 {
     const struct remote_registry_options options = {
-        .access = life->properties->registry,
+        .access = life->properties->client.registry,
         .monitor = life->control.monitor,
         .broker = foreign_broker(life->cluster),
         .timeout_ms = life->command->options.answer_timeout_ms,
@@ -311,8 +280,8 @@ static void parts_stop(struct life *life)
     monitor_enter(monitor);
     foreign_stop(life->cluster);
     monitor_leave(monitor);
-    if (life->peers != NULL) {
-        peers_close(life->peers, peers_closed, life);
+    if (life->link.peers != NULL) {
+        peers_close(life->link.peers, peers_closed, life);
         (void)event_wait(life, EVENT_PEERS_CLOSED, NO_LIMIT_MS);
     }
     mount_free(life->mount);
@@ -322,7 +291,7 @@ static void parts_stop(struct life *life)
     monitor_enter(monitor);
     foreign_free(life->cluster);
     monitor_leave(monitor);
-    peers_free(life->peers);
+    peers_free(life->link.peers);
 }
 
 /* ---- the control thread ---- */

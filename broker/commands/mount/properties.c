@@ -6,23 +6,15 @@
 #include "catalog/catalog.h"
 #include "client/transaction.h"
 #include "record/codec.h"
-#include "registry/remote/access.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/socket.h>
 
 static const char *value_or(const struct remote_properties *properties, const char *key,
                             const char *otherwise)
 {
-    const char *value = login_value(properties->login, key);
-    return value != NULL ? value : otherwise;
-}
-
-static const char *registry_value(const void *login, const char *key)
-{
-    return login_value(login, key);
+    return client_property(&properties->client, key, otherwise);
 }
 
 static enum error login_load(struct login *login, const struct command *command,
@@ -33,37 +25,22 @@ static enum error login_load(struct login *login, const struct command *command,
         error = login_read(login, command->properties_file, failure);
     for (size_t i = 0; error == ERROR_NONE && i < command->property_count; i++)
         error = login_set(login, command->properties[i], failure);
-    return error == ERROR_NONE ? login_finish(login, failure) : error;
-}
-
-/* Finds the key's value among `words`, which end with NULL. The first is the default. */
-static enum error choice_find(const struct remote_properties *properties, const char *key,
-                              const char *const *words, size_t *ret_index, struct failure *failure)
-{
-    const char *value = value_or(properties, key, words[0]);
-    for (*ret_index = 0; words[*ret_index] != NULL; ++*ret_index)
-        if (strcasecmp(value, words[*ret_index]) == 0)
-            return ERROR_NONE;
-    return failure_because(failure, ERROR_INVALID_CONFIG, "%s cannot be \"%.100s\"", key, value);
+    return error;
 }
 
 static enum error choices_apply(struct remote_properties *properties, struct command *command,
                                 struct failure *failure)
 {
     static const char *const levels[] = {"read_committed", "read_uncommitted", NULL};
-    static const char *const family_names[] = {"any", "v4", "v6", NULL};
-    static const int families[] = {0, AF_INET, AF_INET6};
-    size_t level, family;
-    enum error error = choice_find(properties, "isolation.level", levels, &level, failure);
-    if (error == ERROR_NONE)
-        error = choice_find(properties, "broker.address.family", family_names, &family, failure);
+    size_t level;
+    enum error error =
+        client_property_choice(&properties->client, "isolation.level", levels, &level, failure);
     if (error != ERROR_NONE)
         return error;
     if (!command->names_isolation)
         command->options.read_uncommitted = level == 1;
     command->options.fails_below_start =
         strcmp(value_or(properties, "auto.offset.reset", ""), "error") == 0;
-    properties->address_family = families[family];
     return ERROR_NONE;
 }
 
@@ -117,36 +94,32 @@ static enum error brokers_choose(struct remote_properties *properties,
     const char *first = list + strspn(list, ", \t");
     size_t shown = command->is_from_fstab ? strlen(first) : strcspn(first, ",");
     (void)snprintf(properties->source, sizeof properties->source, "%.*s", (int)shown, first);
-    return brokers_parse(list, value_or(properties, "security.protocol", "plaintext"),
-                         &properties->brokers, failure);
+    return client_properties_finish(&properties->client, list, command->registry, failure);
 }
 
 enum error remote_properties_load(struct remote_properties *properties, struct command *command,
                                   struct failure *failure)
 {
-    properties->login = login_new();
-    if (properties->login == NULL)
+    properties->client.login = login_new();
+    if (properties->client.login == NULL)
         return ERROR_OUT_OF_MEMORY;
-    const struct registry_properties for_registry = {registry_value, properties->login};
-    enum error error = login_load(properties->login, command, failure);
+    enum error error = login_load(properties->client.login, command, failure);
     if (error == ERROR_NONE)
-        error =
-            registry_access_read(command->registry, &for_registry, &properties->registry, failure);
+        error = brokers_choose(properties, command, failure);
     if (error == ERROR_NONE)
         error = choices_apply(properties, command, failure);
     if (error == ERROR_NONE)
         error = writing_apply(properties, command, failure);
     if (error == ERROR_NONE)
         error = blacklist_compile(properties, failure);
-    return error == ERROR_NONE ? brokers_choose(properties, command, failure) : error;
+    return error;
 }
 
 void remote_properties_done(struct remote_properties *properties)
 {
     if (properties->has_blacklist)
         regfree(&properties->blacklist);
-    registry_access_free(properties->registry);
-    login_free(properties->login);
+    client_properties_done(&properties->client);
 }
 
 bool remote_properties_hide_topic(const struct remote_properties *properties, struct slice name)

@@ -4,18 +4,14 @@
 #ifndef BROKER_COMMANDS_MOUNT_PROPERTIES_H
 #define BROKER_COMMANDS_MOUNT_PROPERTIES_H
 
-#include "commands/mount/brokers.h"
 #include "commands/mount/command.h"
-#include "login/login.h"
+#include "daemon/client_link.h"
 
 #include <regex.h>
 
 struct remote_properties {
-    struct login *login;
-    struct brokers brokers;
-    struct registry_access *registry; /* NULL: there is none. */
-    char source[MOUNT_SOURCE_BYTES];  /* For /proc/mounts. */
-    int address_family;               /* 0: both. */
+    struct client_properties client;
+    char source[MOUNT_SOURCE_BYTES]; /* For /proc/mounts. */
     regex_t blacklist;
     bool has_blacklist;
 };

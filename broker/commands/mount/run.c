@@ -27,7 +27,7 @@ static enum error run(struct command *command, struct remote_properties *propert
         return error;
     if (background->forked)
         report_output_use_syslog("topicfs-mount");
-    if (login_value(properties->login, "plugin.library.paths") != NULL)
+    if (login_value(properties->client.login, "plugin.library.paths") != NULL)
         background_note(background, "plugin.library.paths and the unknown keys after it have no "
                                     "effect: plugins of librdkafka are not loaded");
     return life_run(command, properties, background, failure);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A list of brokers as Kafka's clients take it: [SCHEME://]HOST[:PORT], with commas or blanks
  * between. An IPv6 address with a port stands in brackets. Pure. */
-#ifndef BROKER_COMMANDS_MOUNT_BROKERS_H
-#define BROKER_COMMANDS_MOUNT_BROKERS_H
+#ifndef BROKER_FOREIGN_BROKERS_H
+#define BROKER_FOREIGN_BROKERS_H
 
 #include "foreign/foreign.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The forms are those of librdkafka's bootstrap.servers. */
-#include "commands/mount/brokers.h"
+#include "foreign/brokers.h"
 
 #include <stdio.h>
 #include <stdlib.h>

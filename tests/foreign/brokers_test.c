@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Lists of brokers on the command line of topicfs mount. */
-#include "commands/mount/brokers.h"
+#include "foreign/brokers.h"
 
 #include "base/text.h"
 
