@@ -7,6 +7,7 @@
 #include "commands/backup/files.h"
 #include "commands/diagnose/diagnose.h"
 #include "commands/files/command.h"
+#include "commands/mirror/command.h"
 #include "commands/mount/run.h"
 #include "commands/reaper.h"
 #include "commands/recover/recover_command.h"
@@ -45,10 +46,10 @@ static const struct option long_options[] = {
     {"options", required_argument, NULL, 'o'},  {"property", required_argument, NULL, 'X'},
     {"help", no_argument, NULL, 'h'},           {0}};
 
-/* A node's mount point may be called "files": then only options of a node follow. */
-static bool files_command_is_meant(int argc, char **argv)
+/* A node's mount point may be called "files" or "mirror": then only options of a node follow. */
+static bool command_is_meant(const char *word, int argc, char **argv)
 {
-    if (argc < 3 || strcmp(argv[1], "files") != 0)
+    if (argc < 3 || strcmp(argv[1], word) != 0)
         return false;
     for (int key;
          (key = getopt_long(argc - 1, argv + 1, "-:c:o:b:F:X:h", long_options, NULL)) >= 0;) {
@@ -141,8 +142,11 @@ int main(int argc, char **argv)
 {
     struct options options;
     char foreground[] = "-f";
-    if (files_command_is_meant(argc, argv)) /* The reaper would turn a SIGTERM into status 0. */
+    /* These two run without the reaper, which would turn a SIGTERM into status 0. */
+    if (command_is_meant("files", argc, argv))
         return files_command_run(argc - 1, argv + 1);
+    if (command_is_meant("mirror", argc, argv))
+        return mirror_command_run(argc - 1, argv + 1);
     bool is_reaped = reaper_start(argc, argv);
     if (argc > 0 && strcmp(argv[0], REMOTE_COMMAND) == 0)
         return remote_run(argc, argv);

@@ -13,8 +13,11 @@ commands_sources = files(
     'diagnose/diagnose.c',
     'files/command.c',
     'files/connection.c',
-    'files/local_node.c',
     'files/verbs.c',
+    'local_node.c',
+    'mirror/command.c',
+    'mirror/order.c',
+    'mount/brokers.c',
     'mount/command.c',
     'mount/life.c',
     'mount/properties.c',
@@ -22,4 +25,5 @@ commands_sources = files(
     'recover/recover_backup.c',
     'recover/recover_command.c',
     'reaper.c',
+    'session.c',
 )

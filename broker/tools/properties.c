@@ -159,7 +159,10 @@ void properties_warn_unused(struct properties *properties, const char *prefix)
 char **properties_brokers(struct properties *properties, uint32_t *ret_count)
 {
     struct tool *tool = properties->tool;
-    const char *list = properties_take(properties, "bootstrap.servers", tool->default_brokers);
+    const char *list = properties_take(properties, "bootstrap.servers", NULL);
+    if (list == NULL && tool->default_brokers != NULL && !tool_has(tool, "bootstrap-server"))
+        list = tool->default_brokers(
+            tool, properties_take_trimmed(properties, "security.protocol", "PLAINTEXT"));
     if (list == NULL || (tool_has(tool, "bootstrap-server") && !properties->keeps_brokers))
         list = tool_required(tool, "bootstrap-server");
     char **brokers = tool_split(tool, list, ',', ret_count);

@@ -7,10 +7,13 @@
 
 #include <ctype.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdarg.h>
+#include <unistd.h>
 
-enum { MESSAGE_BYTES = 2048, MATCH_STEPS_MAX = 1000000 };
+enum { MESSAGE_BYTES = 2048, MATCH_STEPS_MAX = 1000000, STATUS_OF_SIGNAL = 128 };
 
 void tool_print(const char *format, ...)
 {
@@ -68,6 +71,25 @@ char *tool_format(struct tool *tool, const char *format, ...)
     (void)vsnprintf(text, size, format, values);
     va_end(values);
     return text;
+}
+
+static void on_signal(int number)
+{
+    _exit(STATUS_OF_SIGNAL + number);
+}
+
+void tool_prepare_process(const struct tool *tool)
+{
+    /* A socket must not take the place of a closed stream, whose use has to fail. */
+    for (int stream = STDIN_FILENO; stream <= STDERR_FILENO; stream++) {
+        if (fcntl(stream, F_GETFD) < 0 && open("/", O_PATH | O_CLOEXEC) < 0)
+            tool_fail(tool, "a standard stream is closed: %s", strerror(errno));
+    }
+    (void)signal(SIGPIPE, SIG_IGN);
+    if (getpid() == 1) { /* A container's first process gets only the signals that it handles. */
+        (void)signal(SIGTERM, on_signal);
+        (void)signal(SIGINT, on_signal);
+    }
 }
 
 /* ---- errors of a broker ---- */

@@ -17,8 +17,9 @@ struct tool_argument {
 
 struct tool {
     const char *name;
-    const char *error_prefix;    /* If set, errors also go to standard output, behind this text. */
-    const char *default_brokers; /* NULL: the user must name them. */
+    const char *error_prefix; /* If set, errors also go to standard output, behind this text. */
+    /* Gives a list of HOST:PORT for a security.protocol. NULL: the user must name the brokers. */
+    const char *(*default_brokers)(struct tool *tool, const char *protocol);
     struct tool_argument *arguments;
     uint32_t argument_count;
     struct arena arena;
@@ -27,6 +28,9 @@ struct tool {
 /* `options` lists the names with blanks between them. "a|b" are two names of one option, "a=" needs
  * a value and "a?" may have one. Any other option is refused. Answers --help and --version. */
 void tool_parse(struct tool *tool, const char *options, int count, char **words);
+
+/* Prepares the standard streams and the signals for a command that uses sockets. */
+void tool_prepare_process(const struct tool *tool);
 
 bool tool_has(const struct tool *tool, const char *option);
 

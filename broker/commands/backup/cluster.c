@@ -1,74 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* topicfs backup status, now, repair, prune and restore: the verbs that ask a cluster. */
 #include "backup/restore.h"
+#include "base/assertion.h"
 #include "base/clock.h"
 #include "base/text.h"
 #include "commands/backup/command.h"
-#include "commands/backup/progress.h"
+#include "commands/session.h"
 #include "handle/cluster/backup_request.h"
-#include "tools/admin.h"
 #include "wire/api_backup.h"
 
 #include <errno.h>
-#include <poll.h>
 #include <sys/random.h>
 
-enum {
-    PAUSE_FIRST_MS = 10,
-    PAUSE_MAX_MS = 500,
-    PATIENT_MS = 2000,    /* A shorter wait for the cluster is not mentioned. */
-    ORDER_MS = 180000,    /* The node reads the bucket before it answers the order of a restore. */
-    CLOSED_TIMES_MAX = 5, /* A broker closes the connection after a request that it lacks. */
-};
+/* The node reads the bucket before it answers the order of a restore. */
+enum { ORDER_MS = 180000 };
 
-struct session {
-    struct tool *tool;
-    struct admin admin;
-    struct progress progress;
-    const char *advice; /* Follows the message that the cluster does not answer. */
+struct backup_session {
+    struct session session;
     const char *denial; /* Replaces the node's words about a missing right. May be NULL. */
-    int pause_ms;
-    bool takes_losses; /* The answer CORRUPT_MESSAGE does not end the command. */
+    bool takes_losses;  /* The answer CORRUPT_MESSAGE does not end the command. */
 };
 
-static void session_open(struct session *session, struct backup_command *command)
+static struct session *backup_session_open(struct backup_session *backup,
+                                           struct backup_command *command)
 {
-    *session = (struct session){.tool = &command->tool, .advice = "", .pause_ms = PAUSE_FIRST_MS};
-    admin_open(&session->admin, session->tool);
-    if (command->timeout_ms > 0)
-        session->admin.timeout_ms = command->timeout_ms;
+    *backup = (struct backup_session){0};
+    session_open(&backup->session, &command->tool, "backups", command->timeout_ms);
+    return &backup->session;
 }
 
-static void session_pause(struct session *session)
+static const void *attempt(struct session *session, const void *body, const char **ret_problem)
 {
-    (void)poll(NULL, 0, session->pause_ms);
-    session->pause_ms += session->pause_ms < PAUSE_MAX_MS ? session->pause_ms / 4 : 0;
-}
-
-/* A long command should outlive the node that it asked first. */
-static void nodes_learn(struct session *session)
-{
-    struct admin *admin = &session->admin;
-    const struct metadata_request no_topics = {.topics = WIRE_EMPTY};
-    const char *problem;
-    const struct metadata_response *metadata =
-        admin_try(admin, NULL, API_METADATA, &no_topics, &problem);
-    if (metadata == NULL || metadata->brokers_count < 2)
-        return;
-    char **all = tool_allocate(session->tool, (size_t)admin->broker_count + metadata->brokers_count,
-                               sizeof *all);
-    memcpy(all, admin->brokers, admin->broker_count * sizeof *all);
-    for (uint32_t i = 0; i < metadata->brokers_count; i++)
-        all[admin->broker_count++] =
-            tool_format(session->tool, "%.*s:%d", SLICE_PRINT(metadata->brokers[i].host),
-                        metadata->brokers[i].port);
-    admin->brokers = all;
-}
-
-/* NULL, and the problem, if another attempt may succeed. */
-static const struct backup_response *
-attempt(struct session *session, const struct backup_request *request, const char **ret_problem)
-{
+    const struct backup_session *backup = container_of(session, struct backup_session, session);
+    const struct backup_request *request = body;
     struct admin *admin = &session->admin;
     int64_t timeout_ms = admin->timeout_ms, request_timeout_ms = admin->request_timeout_ms;
     if ((request->action == BACKUP_RESTORE || request->action == BACKUP_REFILL) &&
@@ -81,50 +45,24 @@ attempt(struct session *session, const struct backup_request *request, const cha
     if (response == NULL || response->error_code == 0)
         return response;
     enum error error = error_from_kafka(response->error_code);
-    if (error == ERROR_CORRUPT_MESSAGE && session->takes_losses)
+    if (error == ERROR_CORRUPT_MESSAGE && backup->takes_losses)
         return response;
     *ret_problem = response->error_message.size == 0
                        ? error_text(error)
                        : tool_format(session->tool, "%.*s", SLICE_PRINT(response->error_message));
-    if (error == ERROR_CLUSTER_AUTHORIZATION_FAILED && session->denial != NULL)
-        *ret_problem = session->denial;
+    if (error == ERROR_CLUSTER_AUTHORIZATION_FAILED && backup->denial != NULL)
+        *ret_problem = backup->denial;
     if (error != ERROR_NOT_CONTROLLER && error != ERROR_NOT_LEADER_OR_FOLLOWER) {
         progress_clear(&session->progress);
         tool_fail(session->tool, "%s", *ret_problem);
     }
-    if (admin->broker_count > 1)
-        admin->bootstrap = NULL; /* Another node may have the majority. */
     return NULL;
 }
 
-/* Never returns NULL. */
 static const struct backup_response *ask(struct session *session,
                                          const struct backup_request *request)
 {
-    struct admin *admin = &session->admin;
-    const struct metadata_request no_topics = {.topics = WIRE_EMPTY};
-    int64_t began_ms = clock_now_ms();
-    uint32_t closed_times = 0;
-    for (bool has_warned = false;; admin_pause()) {
-        const char *problem = NULL, *unused;
-        const struct backup_response *response = attempt(session, request, &problem);
-        if (response != NULL)
-            return response;
-        bool is_lost = admin->last->versions == NULL;
-        int64_t waited_ms = clock_now_ms() - began_ms;
-        progress_clear(&session->progress);
-        if (waited_ms >= admin->timeout_ms)
-            tool_fail(session->tool, "gave up waiting for the cluster: %s%s", problem,
-                      session->advice);
-        bool serves = is_lost && admin_try(admin, NULL, API_METADATA, &no_topics, &unused) != NULL;
-        closed_times = serves ? closed_times + 1 : 0;
-        if (closed_times == CLOSED_TIMES_MAX)
-            tool_fail(session->tool, "%s is not topicfs, or a release without backups",
-                      admin->last->address);
-        if (!has_warned && waited_ms >= PATIENT_MS)
-            tool_warn(session->tool, "waiting for the cluster: %s", problem);
-        has_warned = has_warned || waited_ms >= PATIENT_MS;
-    }
+    return session_ask(session, attempt, request);
 }
 
 static struct backup_request request_of(enum backup_action action)
@@ -191,9 +129,9 @@ static void job_print(struct session *session, const struct backup_response *job
 
 int backup_status_run(struct backup_command *command)
 {
-    struct session session;
-    session_open(&session, command);
-    const struct backup_response *status = look(&session);
+    struct backup_session backup;
+    struct session *session = backup_session_open(&backup, command);
+    const struct backup_response *status = look(session);
     tool_print("url          %.*s%s\n", SLICE_PRINT(status->url),
                status->is_read_only ? " (read-only: this cluster saves nothing)" : "");
     if (status->generation.size > 0)
@@ -204,12 +142,12 @@ int backup_status_run(struct backup_command *command)
         time_print("saved", status->whole_ms, status->now_ms);
     if (status->current_ms > status->whole_ms)
         time_print("saved torn", status->current_ms, status->now_ms);
-    job_print(&session, status);
+    job_print(session, status);
     for (uint32_t i = 0; i < status->troubles_count; i++)
         tool_print("failing      %.*s, as node %d sees it: %.*s\n",
                    SLICE_PRINT(status->troubles[i].job), status->node_id,
                    SLICE_PRINT(status->troubles[i].reason));
-    admin_close(&session.admin);
+    admin_close(&session->admin);
     return status->troubles_count > 0 || status->restore_state == RESTORE_STUCK ? EXIT_UNSOUND
                                                                                 : EXIT_SUCCESS;
 }
@@ -223,8 +161,8 @@ static const struct backup_response *work_follow(struct session *session,
     if (getrandom(&request.save_id, sizeof request.save_id, 0) != sizeof request.save_id)
         tool_fail(session->tool, "getrandom: %s", strerror(errno));
     const struct backup_response *work = ask(session, &request);
-    nodes_learn(session);
-    int64_t tell_ms = clock_now_ms() + PATIENT_MS;
+    session_learn_nodes(session);
+    int64_t tell_ms = clock_now_ms() + SESSION_PATIENT_MS;
     struct slice told = SLICE_EMPTY;
     for (; work->checkpoint.size == 0 && work->error_code == 0; work = ask(session, &request)) {
         if (work->troubles_count > 0 && clock_now_ms() >= tell_ms &&
@@ -243,53 +181,53 @@ static const struct backup_response *work_follow(struct session *session,
 
 int backup_now_run(struct backup_command *command)
 {
-    struct session session;
-    session_open(&session, command);
-    const struct backup_response *save = work_follow(&session, request_of(BACKUP_SAVE), "saving");
+    struct backup_session backup;
+    struct session *session = backup_session_open(&backup, command);
+    const struct backup_response *save = work_follow(session, request_of(BACKUP_SAVE), "saving");
     tool_print("%.*s\n", SLICE_PRINT(save->checkpoint));
-    admin_close(&session.admin);
+    admin_close(&session->admin);
     return EXIT_SUCCESS;
 }
 
 int backup_repair_run(struct backup_command *command)
 {
-    struct session session;
+    struct backup_session backup;
     struct backup_request order = request_of(BACKUP_GIVE_UP);
     order.topic = slice_of(command->topic);
-    session_open(&session, command);
+    struct session *session = backup_session_open(&backup, command);
     if (order.topic.size > 0) {
-        struct slice named = ask(&session, &order)->error_message;
+        struct slice named = ask(session, &order)->error_message;
         tool_print("giving up the records that no disk has, of:\n%.*s", SLICE_PRINT(named));
     }
-    session.takes_losses = true;
+    backup.takes_losses = true;
     const struct backup_response *save = work_follow(
-        &session, request_of(order.topic.size > 0 ? BACKUP_SAVE : BACKUP_REPAIR), "repairing");
+        session, request_of(order.topic.size > 0 ? BACKUP_SAVE : BACKUP_REPAIR), "repairing");
     if (save->error_code == 0) {
         tool_print("the bucket has all that checkpoint %.*s needs\n",
                    SLICE_PRINT(save->checkpoint));
     } else {
-        const struct backup_response *status = look(&session);
+        const struct backup_response *status = look(session);
         if (status->troubles_count == 0)
             tool_print("%.*s\n", SLICE_PRINT(save->error_message));
         for (uint32_t i = 0; i < status->troubles_count; i++)
             tool_print("%.*s\n", SLICE_PRINT(status->troubles[i].reason));
     }
-    admin_close(&session.admin);
+    admin_close(&session->admin);
     return save->error_code == 0 ? EXIT_SUCCESS : EXIT_UNSOUND;
 }
 
 int backup_prune_run(struct backup_command *command)
 {
-    struct session session;
+    struct backup_session backup;
     struct backup_request request = request_of(BACKUP_PRUNE);
     char size[AMOUNT_BYTES];
     request.checkpoint = slice_of(command->checkpoint);
-    session_open(&session, command);
-    const struct backup_response *prune = work_follow(&session, request, "pruning");
+    struct session *session = backup_session_open(&backup, command);
+    const struct backup_response *prune = work_follow(session, request, "pruning");
     tool_print("removed %d checkpoint%s and %s of other objects; the newest is %.*s\n",
                prune->pruned_checkpoints, plural(prune->pruned_checkpoints),
                size_text(prune->pruned_bytes, size), SLICE_PRINT(prune->checkpoint));
-    admin_close(&session.admin);
+    admin_close(&session->admin);
     return EXIT_SUCCESS;
 }
 
@@ -301,7 +239,7 @@ static const struct backup_response *job_follow(struct session *session,
 {
     struct slice told = SLICE_EMPTY;
     session->advice = "; the restore goes on when it is back, and this command follows it again";
-    nodes_learn(session);
+    session_learn_nodes(session);
     while (job_runs(job) && (cancels || job->restore_state != RESTORE_STUCK)) {
         char head[PROGRESS_BYTES];
         (void)snprintf(head, sizeof head, "%d of %d partitions", job->restore_partitions_done,
@@ -370,7 +308,7 @@ static int outcome_print(struct session *session, const struct backup_response *
 
 int backup_restore_run(struct backup_command *command)
 {
-    struct session session;
+    struct backup_session backup;
     struct backup_request request = request_of(command->cancels      ? BACKUP_CANCEL
                                                : command->is_offline ? BACKUP_REFILL
                                                                      : BACKUP_RESTORE);
@@ -380,11 +318,11 @@ int backup_restore_run(struct backup_command *command)
     request.topic = slice_of(command->topic);
     request.new_name = slice_of(command->new_name);
     request.skips_damage = command->skips_damage;
-    session_open(&session, command);
+    struct session *session = backup_session_open(&backup, command);
     /* The first request only looks, so its refusal would name too small a right. */
-    session.denial = "not authorized: this needs ALTER on the cluster. Log in as one of "
-                     "super.users with --command-config: see RESTORING in topicfs-backup(7)";
-    const struct backup_response *job = look(&session);
+    backup.denial = "not authorized: this needs ALTER on the cluster. Log in as one of "
+                    "super.users with --command-config: see RESTORING in topicfs-backup(7)";
+    const struct backup_response *job = look(session);
     const char *name = command->new_name[0] != '\0' ? command->new_name : command->topic;
     bool joins = job_runs(job) && slice_equals_text(job->restore_topic, name);
     /* By now another checkpoint may be the newest. */
@@ -393,23 +331,23 @@ int backup_restore_run(struct backup_command *command)
         slice_equals(slice_from(job->restore_generation.data, request.generation.size),
                      request.generation))
         request.checkpoint = job->restore_checkpoint;
-    job = ask(&session, &request);
+    job = ask(session, &request);
     if (!command->cancels)
         (void)fprintf(stderr, "%s %s\n", joins ? "following the restore of" : "restoring",
-                      job_text(&session, job));
+                      job_text(session, job));
     if (job->error_message.size > 0)
-        tool_warn(session.tool, "%.*s", SLICE_PRINT(job->error_message));
+        tool_warn(session->tool, "%.*s", SLICE_PRINT(job->error_message));
     if (job->newer.size > 0)
-        tool_warn(session.tool, "%.*s", SLICE_PRINT(job->newer));
+        tool_warn(session->tool, "%.*s", SLICE_PRINT(job->newer));
     const struct backup_response *order = job;
     if (order->doubt.size > 0)
-        tool_warn(session.tool, "%.*s", SLICE_PRINT(order->doubt));
-    job = job_follow(&session, job, command->cancels);
-    int status = outcome_print(&session, job, command->cancels);
+        tool_warn(session->tool, "%.*s", SLICE_PRINT(order->doubt));
+    job = job_follow(session, job, command->cancels);
+    int status = outcome_print(session, job, command->cancels);
     if (order->is_half_copied) {
         tool_print("records are missing: %.*s\n", SLICE_PRINT(order->doubt));
         status = EXIT_UNSOUND;
     }
-    admin_close(&session.admin);
+    admin_close(&session->admin);
     return status;
 }

@@ -290,6 +290,13 @@ static int verbs_print(const char *word)
     return EXIT_SUCCESS;
 }
 
+static const char *default_brokers(struct tool *tool, const char *protocol)
+{
+    (void)tool;
+    (void)protocol;
+    return "localhost:9092";
+}
+
 int backup_command_run(int argc, char **argv)
 {
     const struct verb *verb = verbs;
@@ -298,7 +305,7 @@ int backup_command_run(int argc, char **argv)
     if (verb == verbs + VERB_COUNT)
         return verbs_print(argv[2]);
     struct backup_command command = {
-        .tool = {.name = "topicfs backup", .default_brokers = "localhost:9092"},
+        .tool = {.name = "topicfs backup", .default_brokers = default_brokers},
         .checkpoint = "",
         .generation = "",
         .topic = "",

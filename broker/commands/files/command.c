@@ -2,19 +2,16 @@
 /* The command line of `topicfs files`, and its login. */
 #include "commands/files/command.h"
 
-#include "commands/files/local_node.h"
 #include "commands/files/verbs.h"
+#include "commands/local_node.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <getopt.h>
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { EXIT_USAGE = 2, STATUS_OF_SIGNAL = 128, ARENA_BYTES_MAX = 1 << 30 };
+enum { EXIT_USAGE = 2, ARENA_BYTES_MAX = 1 << 30 };
 
 static const char help[] =
     "Usage: topicfs files [-b BROKERS] [-F CLIENT_FILE] [-X KEY=VALUE] COMMAND\n"
@@ -168,25 +165,6 @@ static void node_connect(struct command *command)
     files_connect(&command->run.connection, brokers);
 }
 
-static void on_signal(int number)
-{
-    _exit(STATUS_OF_SIGNAL + number);
-}
-
-static void process_prepare(const struct tool *tool)
-{
-    /* A socket must not take the place of a closed stream, whose use has to fail. */
-    for (int stream = STDIN_FILENO; stream <= STDERR_FILENO; stream++) {
-        if (fcntl(stream, F_GETFD) < 0 && open("/", O_PATH | O_CLOEXEC) < 0)
-            tool_fail(tool, "a standard stream is closed: %s", strerror(errno));
-    }
-    (void)signal(SIGPIPE, SIG_IGN);
-    if (getpid() == 1) { /* A container's first process gets only the signals that it handles. */
-        (void)signal(SIGTERM, on_signal);
-        (void)signal(SIGINT, on_signal);
-    }
-}
-
 int files_command_run(int argc, char **argv)
 {
     struct command command = {.tool.name = "topicfs files", .words = argv, .word_count = argc};
@@ -195,7 +173,7 @@ int files_command_run(int argc, char **argv)
     const struct verb *verb = words_read(&command);
     command.run.connection.tool = &command.tool;
     command.run.connection.changes = verb->changes;
-    process_prepare(&command.tool);
+    tool_prepare_process(&command.tool);
     node_connect(&command);
     bool is_done = verb->run(&command.run, command.word_count == 0 ? "." : command.words[0]);
     for (int i = 1; i < command.word_count; i++)

@@ -55,6 +55,8 @@ static const char documentation[] =
     "topicfs-mount(1).\n\n"
     "topicfs files COMMAND reads and writes a node's files without a mount, as to drain a node:\n"
     "see topicfs files --help.\n\n"
+    "topicfs mirror COMMAND copies another Kafka cluster with its offsets, and switches over: "
+    "see topicfs mirror --help.\n\n"
     "topicfs recover [OPTION...] makes the surviving nodes the cluster when its majority is lost "
     "for "
     "good. It prints a plan, and changes nothing without --confirm: see topicfs-cluster(7).\n\n"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads the listeners as the node has read them. */
-#include "commands/files/local_node.h"
+#include "commands/local_node.h"
 
 #include "config/node/settings.h"
 

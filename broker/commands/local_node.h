@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds the node of this machine or container. */
-#ifndef BROKER_COMMANDS_FILES_LOCAL_NODE_H
-#define BROKER_COMMANDS_FILES_LOCAL_NODE_H
+#ifndef BROKER_COMMANDS_LOCAL_NODE_H
+#define BROKER_COMMANDS_LOCAL_NODE_H
 
 #include "foreign/brokers.h"
 

@@ -1,0 +1,9 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* topicfs mirror: each command line becomes one Mirror request to the local cluster. */
+#ifndef BROKER_COMMANDS_MIRROR_COMMAND_H
+#define BROKER_COMMANDS_MIRROR_COMMAND_H
+
+/* `argv[0]` is the word "mirror". Returns the exit status. */
+int mirror_command_run(int argc, char **argv);
+
+#endif

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The order's id stays the same in every repetition, so the controller carries it out once. */
+#include "commands/mirror/order.h"
+
+#include "base/clock.h"
+#include "commands/local_node.h"
+#include "commands/session.h"
+
+#include <errno.h>
+#include <sys/random.h>
+
+/* The least time between two reasons for a wait, which may hold a count that keeps changing. */
+enum { REMARK_MS = 5000 };
+
+static const char *local_brokers(struct tool *tool, const char *protocol)
+{
+    struct brokers *brokers = tool_allocate(tool, 1, sizeof *brokers);
+    const char *list = "";
+    local_node_find(protocol, brokers);
+    for (uint32_t i = 0; i < brokers->count; i++)
+        list = tool_format(tool, "%s,%s:%u", list, brokers->each[i].host, brokers->each[i].port);
+    return list + 1;
+}
+
+static void lines_warn(const struct tool *tool, const char *prefix, struct slice text)
+{
+    for (size_t at = 0, size; at < text.size; at += size + 1) {
+        const uint8_t *line = text.data + at, *end = memchr(line, '\n', text.size - at);
+        size = end == NULL ? text.size - at : (size_t)(end - line);
+        tool_warn(tool, "%s%.*s", prefix, (int)size, line);
+    }
+}
+
+static const void *attempt(struct session *session, const void *request, const char **ret_problem)
+{
+    const struct mirror_response *response =
+        admin_try(&session->admin, NULL, API_MIRROR, request, ret_problem);
+    if (response == NULL || error_from_kafka(response->error_code) != ERROR_NOT_CONTROLLER)
+        return response;
+    *ret_problem = "no controller answers";
+    return NULL;
+}
+
+static const struct mirror_response *follow(struct session *session,
+                                            const struct mirror_request *request)
+{
+    struct slice told = SLICE_EMPTY;
+    int64_t remark_ms = clock_now_ms() + SESSION_PATIENT_MS;
+    for (bool is_first = true;; is_first = false) {
+        const struct mirror_response *response = session_ask(session, attempt, request);
+        if (!response->is_pending || response->error_code != 0)
+            return response;
+        if (is_first)
+            session_learn_nodes(session);
+        if (clock_now_ms() >= remark_ms && !slice_equals(response->text, told)) {
+            told = response->text;
+            remark_ms = clock_now_ms() + REMARK_MS;
+            lines_warn(session->tool, "waiting: ", told);
+        }
+        session_pause(session);
+    }
+}
+
+static int answer_print(const struct tool *tool, const struct mirror_response *response)
+{
+    if (response->error_code != 0) {
+        lines_warn(tool, "", tool_message(response->error_code, response->text));
+        if (error_from_kafka(response->error_code) == ERROR_CLUSTER_AUTHORIZATION_FAILED)
+            tool_warn(tool, "--command-config FILE gives the login for this cluster");
+        return EXIT_FAILURE;
+    }
+    if (response->text.size > 0)
+        tool_print("%.*s%s", SLICE_PRINT(response->text),
+                   slice_ends_with(response->text, "\n") ? "" : "\n");
+    if ((fflush(stdout) != 0 || ferror(stdout)) && errno != EPIPE)
+        tool_fail(tool, "standard output: %s", strerror(errno));
+    return EXIT_SUCCESS;
+}
+
+int mirror_command_send(struct mirror_command *command)
+{
+    struct tool *tool = &command->tool;
+    struct mirror_request *request = &command->request;
+    struct session session;
+    if (getrandom(&request->order_id, sizeof request->order_id, 0) < 0)
+        tool_fail(tool, "no random number: %s", strerror(errno));
+    tool->default_brokers = local_brokers;
+    session_open(&session, tool, "mirrors", command->timeout_ms);
+    if (command->changes)
+        session.advice = "; topicfs mirror status shows whether the order took effect";
+    int status = answer_print(tool, follow(&session, request));
+    admin_close(&session.admin);
+    return status;
+}
