@@ -35,6 +35,12 @@ const char *catalog_note_find(const struct catalog *catalog, struct catalog_note
                           note.kind);
 }
 
+const struct config_set *catalog_cluster_notes(const struct catalog *catalog)
+{
+    char name[NAME_BYTES];
+    return image_config_find(catalog->image, CATALOG_RESOURCE_NOTE, name_of(&UUID_ZERO, -1, name));
+}
+
 struct catalog_command catalog_note_command(struct catalog_note note, int32_t leader_epoch,
                                             const char *expected, const char *value)
 {

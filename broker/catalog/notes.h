@@ -27,6 +27,9 @@ static inline struct catalog_note catalog_cluster_note(const char *kind)
 /* NULL: there is none. Valid until the next apply. */
 const char *catalog_note_find(const struct catalog *catalog, struct catalog_note note);
 
+/* All notes of the cluster itself, by kind. Valid as long. */
+const struct config_set *catalog_cluster_notes(const struct catalog *catalog);
+
 /* The command that replaces `expected` with `value`. NULL stands for no note in both. The texts are
  * borrowed. Unless `leader_epoch` is -1, the partition must still be in that epoch.
  * Outcomes: INVALID_UPDATE_VERSION, the note has another value; FENCED_LEADER_EPOCH;

@@ -3,12 +3,14 @@
 #ifndef BROKER_MIRROR_DEFINITION_H
 #define BROKER_MIRROR_DEFINITION_H
 
+#include "base/text.h"
 #include "catalog/mirroring.h"
 
 enum { MIRRORS_MAX = 32, MIRROR_CLIENT_BYTES = 128, MIRROR_PATTERNS_BYTES = 4096 };
 
 /* The comments give each setting's key and default. Patterns are a shell's, with commas between. A
- * name counts if one matches it, and none that begins with "!". */
+ * name counts if one matches it, and none that begins with "!". With only such exclusions, every
+ * other name counts. */
 struct mirror_definition {
     char name[MIRROR_NAME_BYTES];
     char client[MIRROR_CLIENT_BYTES];         /* client: NAME.properties */
@@ -30,6 +32,35 @@ bool mirror_definition_find(const struct catalog *catalog, const char *name,
 bool mirror_definition_next(const struct catalog *catalog, const char *name,
                             struct mirror_definition *ret_definition);
 
+bool mirror_name_is_valid(struct slice name);
+
+/* A paused mirror with the default settings. The name is valid. */
+void mirror_definition_init(struct mirror_definition *definition, struct slice name);
+
+/* Changes one setting to a typed value; an empty one stands for the default. `client` may be a path
+ * in `directory`. False: `reason` has got a line, and nothing has changed. */
+bool mirror_definition_set(struct mirror_definition *definition, struct slice key,
+                           struct slice value, const char *directory, struct text *reason);
+
+/* "copying", "paused" or "switched". */
+const char *mirror_definition_state(const struct mirror_definition *definition);
+/* A line KEY=VALUE for each setting and for the state. */
+void mirror_definition_show(const struct mirror_definition *definition, struct text *text);
+/* The text of its note. */
+void mirror_definition_write(const struct mirror_definition *definition, struct text *text);
+
+#define NOTE_MIRROR "mirror."
+enum { MIRROR_KIND_BYTES = MIRROR_NAME_BYTES + 16 };
+
+/* The cluster's note of the kind PREFIX + NAME. It borrows `ret_kind`. */
+struct catalog_note mirror_note(const char *prefix, const char *name,
+                                char ret_kind[MIRROR_KIND_BYTES]);
+
+/* NULL, or why the text is no list of patterns. */
+const char *mirror_patterns_problem(struct slice patterns, bool is_for_topics);
 bool mirror_patterns_match(const char *patterns, struct slice name);
+/* For one element of such a list, without its "!". */
+bool mirror_pattern_matches(struct slice pattern, struct slice name);
+bool mirror_pattern_is_name(struct slice pattern);
 
 #endif

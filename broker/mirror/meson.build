@@ -1,4 +1,5 @@
 mirror_sources = files(
+    'definition.c',
     'mirrors.c',
     'source.c',
 )
