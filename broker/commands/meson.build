@@ -17,7 +17,6 @@ commands_sources = files(
     'local_node.c',
     'mirror/command.c',
     'mirror/order.c',
-    'mount/brokers.c',
     'mount/command.c',
     'mount/life.c',
     'mount/properties.c',
