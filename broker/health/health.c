@@ -14,6 +14,7 @@
 #include "handle/cluster/quorum_describe.h"
 #include "health/backup_state.h"
 #include "health/hanging.h"
+#include "health/mirror_state.h"
 #include "health/rack_loss.h"
 #include "health/token_change.h"
 #include "share/leader.h"
@@ -518,6 +519,7 @@ void health_write(struct text *text, struct broker *broker, uint32_t partitions_
     add_deletions(text, broker);
     rack_loss_write_health(text, broker);
     backup_write_health(text, broker);
+    mirror_write_health(text, broker);
     if (text->size == size_before)
         text_add(text, "ok\n");
 }

@@ -2,6 +2,7 @@ health_library = static_library('health', files(
     'backup_state.c',
     'hanging.c',
     'health.c',
+    'mirror_state.c',
     'rack_loss.c',
     'reference.c',
     'token_change.c',

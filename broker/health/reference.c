@@ -36,6 +36,11 @@ static const struct entry health_lines[] = {
                   "removed. Restore them from the backup, or give the records up: see \"A disk is "
                   "lost\" in topicfs-cluster(7)."},
     {"fenced", "The controller does not hear from this node. Check its network and its disk."},
+    {"late writes", "A producer wrote to a mirror's source after the switch. The line stays until "
+                    "the mirror is removed: see SWITCHING in topicfs-mirror(7)."},
+    {"mirror behind, mirror stopped, mirror trouble",
+     "A mirror lags by more than its lag.max.ms, has records that its source has lost, or cannot "
+     "copy something: see WATCHING in topicfs-mirror(7)."},
     {"no controller",
      "The voters are electing one, half of them or more are down, or this node is cut off. If it "
      "lasts, check its network and start the voters that the line names."},

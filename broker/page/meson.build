@@ -14,6 +14,7 @@ page_library = static_library('page', files(
     'status/frame.c',
     'status/groups.c',
     'status/listing.c',
+    'status/mirrors.c',
     'status/nodes.c',
     'status/overview.c',
     'status/partitions.c',

@@ -454,6 +454,7 @@ void metrics_write(struct text *text, const struct picture *picture, const struc
     add_latencies(text, broker);
     add_shares(text, &picture->shares);
     backup_write_metrics(text, &picture->backup);
+    mirror_write_metrics(text, &picture->mirrors, is_controller(picture));
     add_group_counts(text, picture);
     add_groups(text, picture);
     add_partitions(text, picture);

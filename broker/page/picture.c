@@ -522,7 +522,8 @@ static enum error take_health(struct picture *picture, struct broker *broker)
     health_write(&picture->health, broker, HEALTH_LINES);
     if (broker->no_mount != NULL && !broker->no_mount_is_fault)
         text_add(&picture->notes, "%s\n", broker->no_mount);
-    return picture->notes.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    return picture->notes.failed ? ERROR_OUT_OF_MEMORY
+                                 : mirror_figures_take(broker, &picture->arena, &picture->mirrors);
 }
 
 enum error picture_take(struct monitor *monitor, struct broker *broker, struct picture_scope scope,

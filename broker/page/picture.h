@@ -16,6 +16,7 @@
 #include "group/types.h"
 #include "handle/cluster/cluster_view.h"
 #include "health/backup_state.h"
+#include "health/mirror_state.h"
 #include "partition/sync_choice.h"
 #include "share/leader.h"
 
@@ -146,6 +147,7 @@ struct picture {
     size_t history_bytes;
     struct share_figures shares;
     struct backup_figures backup;
+    struct mirror_figures mirrors;
     struct sync_figures syncs;
     uint64_t schema_refused_records, schema_unavailable_batches;
     struct text health; /* See health.h. */

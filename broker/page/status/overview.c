@@ -63,6 +63,7 @@ void page_overview(struct view *view)
     plot_node_series(view, TRENDS_ALL_NODES);
     progress_list(view, TRENDS_ALL_NODES);
     nodes_table(view);
+    mirrors_table(view);
     topics_preview(view);
     groups_preview(view);
     if (picture->events.size == 0)

@@ -16,6 +16,7 @@ void page_node(struct view *view);
 void topics_preview(struct view *view);
 void groups_preview(struct view *view);
 void groups_of_topic(struct view *view, const struct picture_topic *topic);
+void mirrors_table(struct view *view); /* Nothing if there is no mirror. */
 void nodes_table(struct view *view);
 
 /* The partitions of a topic, or with `topic` NULL those that have a replica on the node. */
