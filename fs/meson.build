@@ -91,6 +91,7 @@ fs_sources = files(
     'kinds/records/topic_stat.c',
     'kinds/records/view_places.c',
     'kinds/records/xattr.c',
+    'kinds/mirrors.c',
     'kinds/root.c',
     'kinds/schemas/call.c',
     'kinds/schemas/schemas.c',

@@ -25,7 +25,7 @@ static int64_t time_left_ms(const struct client_request *request)
 
 static bool is_between_nodes(const struct client_request *request)
 {
-    return (int)request->api->key >= API_KEY_OWN_MIN;
+    return (int)request->api->key >= API_KEY_OWN_MIN && request->api->key != API_MIRROR;
 }
 
 static void response_free(struct client_request *request)

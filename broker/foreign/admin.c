@@ -575,5 +575,6 @@ const struct translation admin_translations[] = {
      .ended = change_ended,
      .goes_to_controller = true},
     {.key = API_INCREMENTAL_ALTER_CONFIGS, .start = alter_start, .ended = change_ended},
+    {.key = API_MIRROR},
     TRANSLATIONS_END,
 };

@@ -8,6 +8,7 @@
 
 enum {
     ASK_MS = 30000, /* It includes the login. Each waiting call has its own deadline. */
+    SLOT_MIRROR = FOREIGN_VERSION_SLOTS - 3,
     SLOT_TEXT_STAT = FOREIGN_VERSION_SLOTS - 2,
     SLOT_TEXT_READ = FOREIGN_VERSION_SLOTS - 1,
     FIRST_WITH_FEATURES = 3,
@@ -20,7 +21,9 @@ static int slot_of(int key)
 {
     if (key == API_TEXT_STAT || key == API_TEXT_READ)
         return key == API_TEXT_STAT ? SLOT_TEXT_STAT : SLOT_TEXT_READ;
-    return key >= 0 && key < SLOT_TEXT_STAT ? key : -1;
+    if (key == API_MIRROR)
+        return SLOT_MIRROR;
+    return key >= 0 && key < SLOT_MIRROR ? key : -1;
 }
 
 int16_t node_version(const struct foreign_node *node, enum api_key key, int16_t most)
@@ -53,6 +56,8 @@ static void versions_take(struct foreign_node *node, const struct api_versions_r
     for (uint32_t i = 0; i < response->supported_features_count; i++)
         if (slice_equals_text(response->supported_features[i].name, catalog_level_feature))
             is_topicfs = true;
+    if (!is_topicfs) /* Other brokers may use the number for something else. */
+        node->versions[SLOT_MIRROR].max = -1;
     node->offers_text = is_topicfs && node->versions[SLOT_TEXT_STAT].max >= 0 &&
                         node->versions[SLOT_TEXT_READ].max >= 0;
 }

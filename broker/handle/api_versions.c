@@ -47,6 +47,7 @@ static void each_advertised(const struct api_versions_request *body,
         return;
     each(context, api_find(API_TEXT_READ));
     each(context, api_find(API_TEXT_STAT));
+    each(context, api_find(API_MIRROR));
 }
 
 /* KIP-511: [a-zA-Z0-9](?:[a-zA-Z0-9\-.]*[a-zA-Z0-9])? */

@@ -89,7 +89,7 @@ const char *value_find(struct slice text, enum value_kind kind, struct slice *re
     struct slice line = SLICE_EMPTY;
     struct slice second;
     struct typed_text reader =
-        typed_text_start(text, kind == VALUE_SETTING ? TYPED_SETTINGS : TYPED_DATA);
+        typed_text_start(text, kind <= VALUE_ORDER ? TYPED_SETTINGS : TYPED_DATA);
     if (kind >= VALUE_DOCUMENT) {
         *ret_value = typed_without_mark(text);
         return reader.problem;
@@ -97,7 +97,7 @@ const char *value_find(struct slice text, enum value_kind kind, struct slice *re
     bool has_line = typed_text_next(&reader, &line);
     if (!has_line && reader.has_comment)
         line = SLICE_NULL;
-    *ret_value = kind == VALUE_SETTING ? typed_without_comment(line) : line;
+    *ret_value = kind <= VALUE_ORDER ? typed_without_comment(line) : line;
     if (has_line && typed_text_next(&reader, &second))
         return "a value is one line: open the file again to write another";
     return reader.problem;

@@ -17,6 +17,7 @@ enum { VALUE_TEXT_BYTES_MAX = 64 << 10 };
 
 enum value_kind {
     VALUE_SETTING,  /* One line. Blanks around it and comments are dropped. */
+    VALUE_ORDER,    /* The same, but the write that ends the line stores it. */
     VALUE_PASSWORD, /* One line. Blanks and '#' are data. */
     VALUE_DOCUMENT, /* The whole text, without a byte order mark. */
     VALUE_SCHEMA,   /* A document that must not be empty: see value_schema_is_due. */

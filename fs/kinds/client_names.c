@@ -14,6 +14,7 @@ const struct client_name client_names[] = {
     {"root", ".groups", PRESENCE_BY_NAME, false},
     {"root", ".health", PRESENCE_BY_NAME, false},
     {"root", ".help", PRESENCE_BY_NAME, false},
+    {"root", ".mirrors", PRESENCE_BY_NAME, false},
     {"root", ".schemas", PRESENCE_BY_NAME, true},
     {"root", ".tx", PRESENCE_BY_NAME, false},
 

@@ -10,6 +10,7 @@ extern const struct inode_class topic_class;       /* topic.c */
 extern const struct inode_class trash_topic_class; /* topic.c: a deleted one, in .trash/ */
 extern const struct inode_class trash_class;       /* trash.c */
 extern const struct inode_class users_class;       /* users.c */
+extern const struct inode_class mirrors_class;     /* mirrors.c */
 extern const struct inode_class acls_class;        /* acls.c */
 
 /* The root's entries besides topics; ended by a NULL name. */

@@ -82,6 +82,12 @@ const struct guard_row guard_rows[] = {
     {"schema-version",
      {ON(CLUSTER, DESCRIBE), FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
 
+    {"mirrors",
+     {FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), ON(CLUSTER, ALTER)}},
+    {"mirror",
+     {ON(CLUSTER, DESCRIBE), ON(CLUSTER, DESCRIBE), ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER),
+      ON(CLUSTER, ALTER)}},
+
     /* Deleted topics. */
     {"trash",
      {FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), ON(CLUSTER, ALTER), ON(CLUSTER, ALTER)}},

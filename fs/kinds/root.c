@@ -22,13 +22,21 @@ enum {
 };
 
 static const struct fixed_entry entries[] = {
-    {".acls", &acls_class, true},        {".brokers", &brokers_class, false},
-    {".cluster", &cluster_class, false}, {".config", &node_config_class, false},
-    {".errors", &errors_class, false},   {".groups", &groups_class, false},
-    {".health", &health_class, false},   {".help", &help_class, false},
-    {".metrics", &metrics_class, true},  {".schemas", &schemas_class, true},
-    {".trash", &trash_class, true},      {".tx", &tx_class, true},
-    {".users", &users_class, true},      {NULL, NULL, false},
+    {".acls", &acls_class, true},
+    {".brokers", &brokers_class, false},
+    {".cluster", &cluster_class, false},
+    {".config", &node_config_class, false},
+    {".errors", &errors_class, false},
+    {".groups", &groups_class, false},
+    {".health", &health_class, false},
+    {".help", &help_class, false},
+    {".metrics", &metrics_class, true},
+    {".mirrors", &mirrors_class, true},
+    {".schemas", &schemas_class, true},
+    {".trash", &trash_class, true},
+    {".tx", &tx_class, true},
+    {".users", &users_class, true},
+    {NULL, NULL, false},
 };
 
 static struct inode *topic_inode(struct tree *tree, struct inode *root,

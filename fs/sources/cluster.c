@@ -8,7 +8,7 @@
 
 #define TOPICFS_BROKERS                                                                            \
     .has_text_positions = true, .syncs = true, .makes_empty_queues = true,                         \
-    .has_partition_quota = true
+    .has_partition_quota = true, .has_mirrors = true
 
 #define AS_CLIENT                                                                                  \
     .has_watches = true, .server_word = "broker",                                                  \

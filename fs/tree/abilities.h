@@ -25,6 +25,7 @@ struct abilities {
     bool checks_rights; /* The access rules are known here. Otherwise only a refusal tells. */
     bool has_all_names; /* Otherwise it has those of `client_names`: no trash, users or metrics. */
     bool knows_health;  /* It sees the quorum and the disks. Otherwise it can only probe brokers. */
+    bool has_mirrors;
     bool moves_replicas;
     bool knows_coordinators;  /* They have the assignors and the limits of this program. */
     bool keeps_empty_groups;  /* A commit without offsets is known to make a group. */

@@ -41,9 +41,10 @@ static void only_our_own_client_is_told_of_text(void **state)
 {
     struct exchange exchange;
     const struct api_versions_response *answer = ask(*state, &exchange, 4, "topicfs");
-    assert_true(answer->api_keys[answer->api_keys_count - 3].api_key < API_KEY_OWN_MIN);
-    assert_int_equal(answer->api_keys[answer->api_keys_count - 2].api_key, API_TEXT_READ);
-    assert_int_equal(answer->api_keys[answer->api_keys_count - 1].api_key, API_TEXT_STAT);
+    assert_true(answer->api_keys[answer->api_keys_count - 4].api_key < API_KEY_OWN_MIN);
+    assert_int_equal(answer->api_keys[answer->api_keys_count - 3].api_key, API_TEXT_READ);
+    assert_int_equal(answer->api_keys[answer->api_keys_count - 2].api_key, API_TEXT_STAT);
+    assert_int_equal(answer->api_keys[answer->api_keys_count - 1].api_key, API_MIRROR);
     exchange_done(&exchange);
 }
 

@@ -10,6 +10,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -210,6 +211,19 @@ static bool mount_find(const struct diagnosis *diagnosis, char *ret_path, size_t
     return found;
 }
 
+/* In a process of its own. No file of the mount shows the contents of a client file. */
+static void mirrors_send(const char *mount, int out)
+{
+    glob_t found;
+    if (chdir(mount) != 0 || glob(".mirrors/*/*", 0, NULL, &found) != 0)
+        return;
+    for (size_t i = 0; i < found.gl_pathc; i++) {
+        (void)dprintf(out, "==> %s <==\n", found.gl_pathv[i]);
+        file_send(found.gl_pathv[i], out);
+    }
+    globfree(&found);
+}
+
 static void keep_mount(struct diagnosis *diagnosis)
 {
     static const struct {
@@ -231,6 +245,11 @@ static void keep_mount(struct diagnosis *diagnosis)
         (void)snprintf(path, sizeof path, "%s/%s", mount, files[i].path);
         answers = keep_file(diagnosis, files[i].name, path);
     }
+    struct text mirrors = {0};
+    if (answers)
+        (void)add_output(&mirrors, mirrors_send, mount);
+    if (mirrors.size > 0)
+        keep(diagnosis, "mirrors", &mirrors);
 }
 
 /* ---- versions and configuration ---- */

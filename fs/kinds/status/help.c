@@ -72,6 +72,13 @@ static const char others_part[] =
     "                                      shows each failure as it happens\n"
     "  getfattr -d -m user.kafka orders/0  offsets, leader and replicas of a file\n";
 
+static const char mirrors_part[] =
+    "  mkdir .mirrors/old                  a paused mirror of another Kafka, whose client file is\n"
+    "                                      /etc/topicfs/mirrors/old.properties; rmdir removes it\n"
+    "  echo start > .mirrors/old/.ctl      copy it with its offsets; also pause, switch "
+    "[PATTERNS]\n"
+    "  cat .mirrors/old/status             its lag and troubles; the settings lie beside it\n";
+
 static const char node_part[] =
     "\n"
     "Every node's mount shows the same, wherever leaders and replicas are. A node without a\n"
@@ -127,10 +134,12 @@ static void help_render(struct node_op *op)
 {
     const struct tree *tree = op->op.tree;
     if (tree_can(tree)->has_all_names) {
-        text_add(&op->text, "%s%s%s", topics_part, others_part, node_part);
+        text_add(&op->text, "%s%s%s%s", topics_part, others_part, mirrors_part, node_part);
     } else {
         foreign_entries_add(&op->text, topics_part);
         foreign_entries_add(&op->text, others_part);
+        if (tree_can(tree)->has_mirrors)
+            text_add(&op->text, "%s", mirrors_part);
         text_add(&op->text, "%s%s%s", foreign_part, tree->options.read_only ? read_only_part : "",
                  tree_can(tree)->has_text_positions ? "" : sizes_part);
     }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* topic/.info: one line a partition, tab-separated, under a line of column names. Offsets are the
  * leader's; where it does not answer, what this node's replica knows, or what was heard last. */
+#include "catalog/mirroring.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/status/status.h"
 #include "fs/sources/source.h"
@@ -99,11 +100,20 @@ static void add_reach(struct node_op *op, const struct text_stat_response_partit
                                             answer->last_stable_offset));
 }
 
+/* Whether a mirror still feeds the topic. */
+static bool is_mirrored(const struct node_op *op, const struct catalog_topic *topic,
+                        struct mirrored_topic *ret_note)
+{
+    return mirrored_topic_find(op->op.tree->broker->catalog, &topic->id, ret_note) &&
+           !ret_note->is_switched;
+}
+
 static void add_partition(struct node_op *op, const struct catalog_topic *topic,
                           const struct client_stat *stat)
 {
     struct catalog_partition partition;
     struct info_columns columns;
+    struct mirrored_topic note;
     struct text *text = &op->text;
     if (!catalog_partition_find(op->op.tree->broker->catalog, topic, stat->index, &partition))
         return;
@@ -127,11 +137,14 @@ static void add_partition(struct node_op *op, const struct catalog_topic *topic,
         text_add(text, "\t%lld", (long long)columns.local_start);
     else if (tier_keys_enabled(topic->config))
         text_add(text, "\t-");
+    if (is_mirrored(op, topic, &note))
+        text_add(text, "\t%s", note.mirror);
     text_add(text, "\n");
 }
 
 static void info_gathered(struct node_op *op)
 {
+    struct mirrored_topic note;
     const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
     if (topic == NULL) {
         node_op_done(op, ERROR_STALE);
@@ -141,8 +154,9 @@ static void info_gathered(struct node_op *op)
         text_add(&op->text, "partition\tleader\treplicas\tisr\tstart\tend\n");
     else
         text_add(&op->text,
-                 "partition\tleader\treplicas\tisr\tstart\thwm\tlso\tend\tsize\tts-last\tlag%s\n",
-                 tier_keys_enabled(topic->config) ? "\tlocal-start" : "");
+                 "partition\tleader\treplicas\tisr\tstart\thwm\tlso\tend\tsize\tts-last\tlag%s%s\n",
+                 tier_keys_enabled(topic->config) ? "\tlocal-start" : "",
+                 is_mirrored(op, topic, &note) ? "\tmirror" : "");
     for (uint32_t i = 0; i < leader_stats_of(op)->count; i++)
         add_partition(op, topic, &leader_stats_of(op)->each[i]);
     node_op_done(op, ERROR_NONE);

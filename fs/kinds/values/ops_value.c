@@ -173,6 +173,17 @@ static void give_input(struct node_op *op, const struct open_file *file, struct 
     op->by_maker = state_of(file)->is_restored;
 }
 
+/* Notes that the op has taken the value, in case the kernel repeats its request. */
+static void result_keep(struct op *op)
+{
+    struct open_file *file = node_op_of(op)->file;
+    (void)pthread_mutex_lock(&state_of(file)->writing);
+    state_of(file)->kept = (struct kept_value){
+        .request = op->request, .result = error_to_errno(op->error), .is_taken = true};
+    kept_value(op->tree, file);
+    (void)pthread_mutex_unlock(&state_of(file)->writing);
+}
+
 /* ---- write(2) ---- */
 
 static bool reply_checked(struct op *op)
@@ -194,6 +205,29 @@ static bool reply_checked(struct op *op)
     return op_reply_status(op);
 }
 
+static bool reply_ordered(struct op *op)
+{
+    struct node_op *node = node_op_of(op);
+    result_keep(op);
+    return op->error == ERROR_NONE ? reply_written(op->tree, op->fuse, node->number)
+                                   : op_reply_status(op);
+}
+
+/* Repeats the answer that the previous program had for this write. False: it had none. */
+static bool order_answer_again(struct tree *tree, struct fuse_req *request,
+                               const struct open_file *file, size_t size)
+{
+    (void)pthread_mutex_lock(&state_of(file)->writing);
+    bool has_answer = state_of(file)->kept.is_taken && is_repeated(file);
+    int result = state_of(file)->kept.result;
+    (void)pthread_mutex_unlock(&state_of(file)->writing);
+    if (has_answer && result == 0)
+        (void)reply_written(tree, request, size);
+    else if (has_answer)
+        (void)reply_errno(tree, request, result);
+    return has_answer;
+}
+
 /* Takes back the piece of a write that the kernel repeats: with O_APPEND it would be added twice.
  * Under the `writing` lock. */
 static void write_begin(const struct open_file *file)
@@ -211,6 +245,9 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
 {
     struct slice piece = io->bytes;
     off_t position = (off_t)io->position;
+    bool is_order = file->inode->class->value_kind == VALUE_ORDER;
+    if (is_order && order_answer_again(tree, request, file, piece.size))
+        return;
     (void)pthread_mutex_lock(&state_of(file)->writing);
     write_begin(file);
     state_of(file)->value.bytes_max = file->inode->class->value_bytes_max;
@@ -225,8 +262,11 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
                    (value_is_line(&state_of(file)->value) || typed_is_utf16(written(file))) &&
                    (!is_schema(file) || value_schema_is_due(&state_of(file)->value));
     state_of(file)->awaits_schema = false;
-    kept_value_from(tree, file, error == ERROR_NONE ? written(file).size - piece.size : 0);
     struct text input = is_line ? copy_value(file) : (struct text){0};
+    if (is_order && is_line) /* No close may carry it out again, in the next program either. */
+        value_reset(&state_of(file)->value);
+    else
+        kept_value_from(tree, file, error == ERROR_NONE ? written(file).size - piece.size : 0);
     (void)pthread_mutex_unlock(&state_of(file)->writing);
     if (was_refused && !is_lost) { /* The first reason stays the last line of .errors. */
         (void)reply_error(tree, request, error);
@@ -241,7 +281,8 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
         (void)reply_written(tree, request, piece.size);
         return;
     }
-    struct node_op *op = node_op_new(tree, request, file->inode, "write", reply_checked);
+    struct node_op *op =
+        node_op_new(tree, request, file->inode, "write", is_order ? reply_ordered : reply_checked);
     if (op == NULL) {
         text_done(&input);
         return;
@@ -249,8 +290,8 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
     give_input(op, file, input);
     op->file = file;
     op->number = piece.size;
-    op->may_go_on = true;
-    op->only_checks = true;
+    op->may_go_on = !is_order;
+    op->only_checks = !is_order;
     node_op_run(op, NEED_WRITE, store_value);
 }
 
@@ -271,14 +312,9 @@ static void value_truncate(struct node_op *op)
 
 static bool reply_stored(struct op *op)
 {
-    struct open_file *file = node_op_of(op)->file;
     if (op->fuse == NULL)
         return true;
-    (void)pthread_mutex_lock(&state_of(file)->writing);
-    state_of(file)->kept = (struct kept_value){
-        .request = op->request, .result = error_to_errno(op->error), .is_taken = true};
-    kept_value(op->tree, file);
-    (void)pthread_mutex_unlock(&state_of(file)->writing);
+    result_keep(op);
     return op_reply_status(op);
 }
 
@@ -440,7 +476,7 @@ static void value_fsync(struct tree *tree, struct fuse_req *request, struct open
 
 static void value_conclude(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
-    if (value_is_empty(&state_of(file)->value))
+    if (value_is_empty(&state_of(file)->value) && !state_of(file)->kept.is_taken)
         reply_refusal(tree, request, file->inode, "close", NULL, ERROR_INVALID_REQUEST,
                       "the input is empty, so nothing was changed");
     else
