@@ -13,7 +13,7 @@ fi
 "$here/gather.sh" "$1" "$2/usr" bash busybox fusermount3 umount nc.openbsd
 cd "$2"
 
-mkdir -p usr/sbin usr/lib/ssl etc/ssl/certs dev proc run sys
+mkdir -p usr/sbin usr/lib/ssl etc/ssl/certs etc/topicfs/mirrors dev proc run sys
 ln -s usr/bin usr/sbin usr/lib .
 ln -s usr/lib lib64
 # Health checks run nc -z, which busybox's nc lacks.

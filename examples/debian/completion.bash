@@ -12,6 +12,16 @@ _topicfs() {
         mapfile -t COMPREPLY < <(compgen -W "$(topicfs backup "${COMP_WORDS[2]}" --usage 2> /dev/null | grep -o -- '--[a-z-]*')" -- "$word")
         return
     fi
+    if [ "${COMP_WORDS[1]}" = mirror ] && [ "$COMP_CWORD" -ge 2 ]; then
+        if [[ $word == -* ]]; then
+            mapfile -t COMPREPLY < <(compgen -W "$(topicfs mirror --help 2> /dev/null | grep -o -- '--[a-z-]*')" -- "$word")
+        elif [ "$COMP_CWORD" -eq 2 ]; then
+            mapfile -t COMPREPLY < <(compgen -W 'start set list settings status pause switch rewind remove' -- "$word")
+        else
+            compopt -o default
+        fi
+        return
+    fi
     if [ "${COMP_WORDS[1]}" = mount ] && [ "$before" = -o ]; then
         mapfile -t COMPREPLY < <(compgen -W 'write sizes bg compat config= registry= timeo= rmdir=any allow_other' -- "$word")
         return

@@ -12,6 +12,17 @@ if [[ $words[2] == backup && $CURRENT == 3 && $PREFIX != -* ]]; then
     return
 fi
 
+if [[ $words[2] == mirror && $CURRENT -ge 3 ]]; then
+    if [[ $PREFIX == -* ]]; then
+        compadd -- $(topicfs mirror --help 2> /dev/null | grep -o -- '--[a-z-]*')
+    elif [[ $CURRENT == 3 ]]; then
+        compadd start set list settings status pause switch rewind remove
+    else
+        _files
+    fi
+    return
+fi
+
 _arguments -s \
     '(-f --foreground)'{-f,--foreground}'[stay in the foreground]' \
     '(-c --config)'{-c+,--config=}'[read the configuration from this file]:file:_files' \

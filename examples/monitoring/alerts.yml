@@ -51,6 +51,30 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The backup is {{ $value | humanizeDuration }} old: .health of {{ $labels.instance }} says why'
+      - alert: TopicfsMirrorBehind
+        expr: max without (instance, pod) (topicfs_mirror_behind) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Mirror {{ $labels.mirror }} lags by more than its lag.max.ms'
+      - alert: TopicfsMirrorTrouble
+        expr: max without (instance, pod) (topicfs_mirror_troubled) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Mirror {{ $labels.mirror }} cannot copy everything: .health says why'
+      - alert: TopicfsMirrorStopped
+        expr: max without (instance, pod) (topicfs_mirror_stopped_partitions) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'Mirror {{ $labels.mirror }} no longer copies {{ $value }} partitions'
+      - alert: TopicfsMirrorLateWrites
+        expr: max without (instance, pod) (topicfs_mirror_late_records) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The source of mirror {{ $labels.mirror }} got {{ $value }} records after the switch'
       - alert: TopicfsGroupFallsBehind
         expr: min_over_time(kafka_consumergroup_lag_sum[15m]) > 0 and delta(kafka_consumergroup_lag_sum[15m]) > 0
         for: 15m

@@ -24,6 +24,7 @@ logins: {existingSecret: logins}
 tls: {existingSecret: tls}
 external: {type: LoadBalancer, tlsSecret: public, annotations: {name: "kafka-{id}"}}
 backup: {url: "s3://bucket/prefix", region: north, existingSecret: s3}
+mirrors: {existingSecret: sources}
 topics: [{name: orders, partitions: 2, config: {retention.ms: 604800000}}]
 settings: {log.retention.ms: 604800000, auto.create.topics.enable: false, log.cleaner.min.cleanable.ratio: 0.25, super.users: "User:ann"}
 prometheus: {enabled: true, podMonitor: true, podMonitorLabels: {release: prometheus}}
@@ -47,6 +48,9 @@ for type in NodePort LoadBalancer; do
         <(render -f all.yaml --set "nodes=5,external.type=$type" | query "$pods")
 done
 check_not 'a setting changes the pods' cmp -s <(query "$pods" < default.out) <(render --set 'settings.num\.partitions=2' | query "$pods")
+check_equal "only the nodes get the mirrors' Secret" 'StatefulSet sources /etc/topicfs/mirrors' \
+    "$(query '.[] | .kind as $kind | .. | objects | select(.name == "mirrors") | .mountPath // "\($kind) \(.secret.secretName)"' < all.out | tac | xargs)"
+check_same 'reused values of an older chart need no mirrors' default.out <(render --set mirrors=null)
 rights='[the("Role").rules[] | "\(.verbs[]) \(.resources[])"] | join(", ")'
 check_equal 'the chart has only the rights that it needs' 'get pods, get statefulsets/scale, create secrets' "$(query "$rights" < default.out)"
 check_equal "and makes no Secret beside the user's token" 'get pods, get statefulsets/scale' "$(render --set token.existingSecret=own | query "$rights")"

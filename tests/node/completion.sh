@@ -32,17 +32,18 @@ cp "$source_root/examples/debian/completion.zsh" "$TEST_DIR/functions/_topicfs"
 cd "$TEST_DIR/here" || finish
 hostile='hostile $(touch taken);`touch taken` two'
 mkdir "$hostile"
-show="topicfs() { [ \"\$1\" != --help=config ] || { '$TOPICFS' --help=config; return; }; printf '<%s>' \"\$@\" >> said; echo >> said; }"
+show="topicfs() { [[ \"\$*\" != *--help* ]] || { '$TOPICFS' \"\$@\"; return; }; printf '<%s>' \"\$@\" >> said; echo >> said; }"
 tab=$'\t'
-# Runs the shell $1, prepared by line $2, and checks what three lines with a tab come to.
+# Runs the shell $1, prepared by line $2, and checks what four lines with a tab come to.
 completes() {
     : > said
     timeout 20 python3 "$TEST_DIR/type.py" "$1" "$2" "$show" "topicfs hos$tab" "topicfs --no-m$tab" \
-        "topicfs --override log.retention.by$tab" > "$TEST_DIR/$1.out" 2>&1
+        "topicfs --override log.retention.by$tab" "topicfs mirror sw${tab}old --with$tab" > "$TEST_DIR/$1.out" 2>&1
     check_equal "$1 completes a hostile name as a name" "<$hostile>" "$(sed -n '1{s|/>$|>|;p}' said)"
     check_not "$1 runs nothing that is in it" test -e taken
     check_equal "$1 completes an option" '<--no-mount>' "$(sed -n 2p said)"
     check_equal "$1 completes a key" '<--override><log.retention.bytes=>' "$(sed -n 3p said)"
+    check_equal "$1 completes an order for a mirror" '<mirror><switch><old><--without-source>' "$(sed -n 4p said)"
 }
 completes bash ". '$source_root/examples/debian/completion.bash'"
 completes zsh "fpath=('$TEST_DIR/functions' \$fpath); autoload -Uz compinit; compinit -u -D"

@@ -79,6 +79,10 @@ backup:
   # A ReadWriteMany claim may replace S3.
   existingClaim: ""
 
+mirrors:
+  # Its keys become the files of /etc/topicfs/mirrors, such as old.properties.
+  existingSecret: ""
+
 # The schema registry has port 8081, with the clients' TLS and logins.
 registry:
   enabled: true

@@ -131,6 +131,9 @@ spec:
             - {name: {{ $volume }}, mountPath: /etc/topicfs-{{ $volume }}, readOnly: true}
             {{- end }}
             {{- end }}
+            {{- if (.Values.mirrors).existingSecret }}
+            - {name: mirrors, mountPath: /etc/topicfs/mirrors, readOnly: true}
+            {{- end }}
             {{- if .Values.backup.existingClaim }}
             - {name: backup, mountPath: /var/lib/topicfs-backup}
             {{- end }}
@@ -144,6 +147,10 @@ spec:
         {{- if $secret }}
         - {name: {{ $volume }}, secret: {secretName: {{ quote $secret }}, defaultMode: 288}}  # 0440
         {{- end }}
+        {{- end }}
+        {{- with (.Values.mirrors).existingSecret }}
+        {{- /* Nodes must still start when this Secret is deleted after a move. */}}
+        - {name: mirrors, secret: {secretName: {{ quote . }}, optional: true, defaultMode: 288}}
         {{- end }}
         {{- with .Values.backup.existingClaim }}
         - {name: backup, persistentVolumeClaim: {claimName: {{ quote . }}}}
