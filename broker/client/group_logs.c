@@ -6,6 +6,7 @@
 #include "client/group_logs.h"
 
 #include "base/table.h"
+#include "catalog/mirroring.h"
 #include "catalog/restoring.h"
 #include "catalog/setback.h"
 #include "client/request.h"
@@ -91,6 +92,14 @@ static bool logs_find(struct group_logs *logs, struct slice kept, int32_t partit
                                   .is_open = found.setback_epoch == 0 ||
                                              is_open(broker->catalog, topic, &found)};
     return true;
+}
+
+static bool logs_mirror_find(struct group_logs *logs, struct slice kept,
+                             struct mirrored_topic *ret_mirror)
+{
+    const struct catalog *catalog = node_of(logs)->broker->catalog;
+    const struct catalog_topic *topic = catalog_held_find_directory(catalog, kept);
+    return topic != NULL && mirrored_topic_find(catalog, &topic->id, ret_mirror);
 }
 
 static void logs_wake(struct group_logs *logs)
@@ -282,8 +291,11 @@ enum error group_logs_new(struct broker *broker, struct partition_reporter *repo
     struct node_logs *node = memory_allocate(sizeof *node);
     if (node == NULL)
         return ERROR_OUT_OF_MEMORY;
-    node->logs = (struct group_logs){
-        .find = logs_find, .epoch_end = logs_epoch_end, .wake = logs_wake, .reporter = reporter};
+    node->logs = (struct group_logs){.find = logs_find,
+                                     .epoch_end = logs_epoch_end,
+                                     .mirror_find = logs_mirror_find,
+                                     .wake = logs_wake,
+                                     .reporter = reporter};
     node->broker = broker;
     node->round_timer.fire = round_run;
     node->again_timer.fire = again;

@@ -139,7 +139,7 @@ static void offsets_fetched(struct exchange *exchange, struct call *sent)
     exchange_pass(exchange, sent);
 }
 
-/* Only the status page asks for several groups at once, and a foreign mount has none. */
+/* After UNSUPPORTED_VERSION a caller with several groups asks for each alone. */
 static void offsets_fetch(struct exchange *exchange)
 {
     const struct offset_fetch_request *asked = exchange->asked->body;

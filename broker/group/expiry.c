@@ -6,9 +6,10 @@
 #include "base/assertion.h"
 #include "group/epochs/inside.h"
 
-static bool offset_expired(const struct group *group, const struct stored_offset *offset,
+static bool offset_expired(const struct group *group, const struct group_offset_entry *entry,
                            int64_t now_ms)
 {
+    const struct stored_offset *offset = &entry->committed;
     int64_t retention_ms = group->coordinator->options.config.offsets_retention_ms;
     if (offset->expire_timestamp_ms >= 0)
         return now_ms >= offset->expire_timestamp_ms;
@@ -18,7 +19,8 @@ static bool offset_expired(const struct group *group, const struct stored_offset
     if (group->protocol_type != NULL && group->state == GROUP_EMPTY &&
         group->state_timestamp_ms > since)
         since = group->state_timestamp_ms;
-    return now_ms - since >= retention_ms;
+    return now_ms - since >= retention_ms &&
+           offset_held_until_ms(group, entry) <= now_ms - retention_ms;
 }
 
 static void offsets_removed(struct group_write *write, enum error error)
@@ -57,7 +59,7 @@ static void submit_unless_empty(struct group_write *write, enum error error)
 static bool is_expired(const struct group *group, const struct group_offset_entry *entry,
                        int64_t now_ms)
 {
-    return list_empty(&entry->pending) && offset_expired(group, &entry->committed, now_ms) &&
+    return list_empty(&entry->pending) && offset_expired(group, entry, now_ms) &&
            ((group->state == GROUP_EMPTY && group->epochs == NULL) ||
             !group_may_subscribe(group, slice_of(entry->topic))) &&
            !offset_is_being_committed(group, entry);

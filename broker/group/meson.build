@@ -11,6 +11,7 @@ group_sources = files(
     'consumer/regex.c',
     'consumer/uniform.c',
     'coordinator.c',
+    'copies.c',
     'epochs/admission.c',
     'epochs/assigning.c',
     'epochs/fencing.c',

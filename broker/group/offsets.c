@@ -185,6 +185,7 @@ static enum error commit_write(struct group *group, struct group_commit *commit)
             continue;
         offset->commit_timestamp_ms = now_ms;
         offset->stamp = offset_stamp_now(group, offset);
+        offset_stamp_author(group, commit->is_copy, offset);
         error = group_write_offset(write, offset, commit->remove);
         count++;
     }
@@ -207,7 +208,7 @@ static enum error commit_now(struct group_coordinator *coordinator, struct group
     enum error error;
     if (commit->taken_over)
         error = group_shard_check(coordinator, commit->group_id);
-    else if (commit->remove || commit->is_transactional)
+    else if ((commit->remove && !commit->is_copy) || commit->is_transactional)
         error = group_coordinator_check_named(coordinator, commit->group_id);
     else
         error = group_coordinator_check(coordinator, commit->group_id);
@@ -222,11 +223,12 @@ static enum error commit_now(struct group_coordinator *coordinator, struct group
         group = group_make(coordinator, commit->group_id);
     if (group == NULL)
         return ERROR_COORDINATOR_NOT_AVAILABLE;
-    error = commit->remove ? remove_check(group, commit) : commit_check(group, commit);
+    if (!commit->is_copy)
+        error = commit->remove ? remove_check(group, commit) : commit_check(group, commit);
     int32_t metadata_max = coordinator->options.config.offset_metadata_max_bytes;
     for (uint32_t i = 0; i < commit->offset_count; i++) {
         struct group_offset *offset = &commit->offsets[i];
-        if (offset->metadata.size > (size_t)metadata_max && !commit->taken_over)
+        if (offset->metadata.size > (size_t)metadata_max && !commit->taken_over && !commit->is_copy)
             offset->error = ERROR_OFFSET_METADATA_TOO_LARGE;
     }
     group->writes++; /* Our own hold: a write that ends in here would free a new group below us. */
@@ -340,6 +342,18 @@ bool offset_is_being_committed(const struct group *group, const struct group_off
                 slice_equals_text(offset->topic, entry->topic))
                 return true;
         }
+    }
+    return false;
+}
+
+bool group_is_committing(const struct group *group, struct slice topic)
+{
+    list_for_each(link, &group->commits)
+    {
+        const struct group_commit *commit = commit_of(link);
+        for (uint32_t i = 0; !commit->is_copy && i < commit->offset_count; i++)
+            if (slice_equals(commit->offsets[i].topic, topic))
+                return true;
     }
     return false;
 }

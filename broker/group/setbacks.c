@@ -161,9 +161,9 @@ static void entry_compare(struct group *group, struct group_offset_entry *entry,
                       "the log lacks the leader epoch that the group has read last, so it may have "
                       "other records before this offset");
     }
-    stored->stamp = (struct offset_stamp){.topic = topic_mark(log),
-                                          .epoch = log->setback_epoch,
-                                          .fork = {log->setback_epoch, fork.offset}};
+    stored->stamp.topic = topic_mark(log);
+    stored->stamp.epoch = log->setback_epoch;
+    stored->stamp.fork = (struct setback_fork){log->setback_epoch, fork.offset};
     stored->storing = OFFSET_UNSTORED;
 }
 

@@ -20,6 +20,7 @@ enum {
     STORE_ARENA_BYTES = 64 << 20,
     STAMP_BYTES = 12,
     STAMP_WITH_FORK_BYTES = 24,
+    STAMP_WITH_AUTHOR_BYTES = 29,
     STAMP_HEADER_BYTES = 48,
 };
 
@@ -65,12 +66,15 @@ void group_write_in_transaction(struct group_write *write, int64_t producer_id,
 
 static struct slice stamp_write(const struct offset_stamp *stamp, uint8_t out[STAMP_HEADER_BYTES])
 {
-    uint8_t bytes[STAMP_WITH_FORK_BYTES];
+    uint8_t bytes[STAMP_WITH_AUTHOR_BYTES];
     store_be64(bytes, stamp->topic);
     store_be32(bytes + 8, (uint32_t)stamp->epoch);
     store_be32(bytes + 12, (uint32_t)stamp->fork.epoch);
     store_be64(bytes + 16, (uint64_t)stamp->fork.offset);
-    struct slice value = slice_from(bytes, stamp->fork.epoch > 0 ? sizeof bytes : STAMP_BYTES);
+    bytes[24] = (uint8_t)stamp->author;
+    store_be32(bytes + 25, stamp->mirror_turn);
+    size_t size = stamp->fork.epoch > 0 ? STAMP_WITH_FORK_BYTES : STAMP_BYTES;
+    struct slice value = slice_from(bytes, stamp->author == STAMP_PLAIN ? size : sizeof bytes);
     return slice_from(out, record_header_write(out, slice_of(stamp_key), value));
 }
 
@@ -86,6 +90,10 @@ static struct offset_stamp stamp_read(struct slice headers)
     if (value.size >= STAMP_WITH_FORK_BYTES) {
         stamp.fork.epoch = (int32_t)load_be32(value.data + 12);
         stamp.fork.offset = (int64_t)load_be64(value.data + 16);
+    }
+    if (value.size >= STAMP_WITH_AUTHOR_BYTES && value.data[24] <= STAMP_LOCAL) {
+        stamp.author = value.data[24];
+        stamp.mirror_turn = load_be32(value.data + 25);
     }
     return stamp.epoch < 0 || stamp.fork.offset < 0 ? (struct offset_stamp){0} : stamp;
 }

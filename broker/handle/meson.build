@@ -36,6 +36,7 @@ handle_library = static_library('handle', files(
     'groups/join_group.c',
     'groups/leave_group.c',
     'groups/list_groups.c',
+    'groups/mirror_offsets.c',
     'groups/offset_commit.c',
     'groups/offset_delete.c',
     'groups/offset_fetch.c',

@@ -17,6 +17,7 @@
 #include "wire/api_cluster_query.h"
 #include "wire/api_group_takeover.h"
 #include "wire/api_hand_over.h"
+#include "wire/api_mirror_offsets.h"
 #include "wire/api_node_heartbeat.h"
 #include "wire/api_node_join.h"
 #include "wire/api_propose.h"
@@ -138,6 +139,8 @@ static const struct handler_row rows[] = {
      offsetof(struct backup_round_response, error_code)},
     {API_GROUP_TAKEOVER, handle_group_takeover, FOR_NODES,
      offsetof(struct group_takeover_response, error_code)},
+    {API_MIRROR_OFFSETS, handle_mirror_offsets, FOR_NODES,
+     offsetof(struct mirror_offsets_response, error_code)},
     {API_RESTORE_TOPIC, handle_restore_topic, FOR_NODES,
      offsetof(struct restore_topic_response, error_code)},
 };

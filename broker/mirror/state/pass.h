@@ -34,7 +34,9 @@ struct mirror_pass {
     struct text obstacles; /* They forbid a switch: a group has members on the source. */
     struct text remarks;   /* Such as the users whose passwords cannot be copied. */
 
-    void *state; /* The implementation's own. It may keep a cache there between passes. */
+    /* The implementation's own. */
+    struct pass_run *run;
+    struct task task;
 };
 
 void mirror_pass_start(struct mirror_pass *pass);

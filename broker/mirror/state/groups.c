@@ -1,0 +1,245 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The start of the pass over groups: its topics, their local ends, and the fence. */
+#include "mirror/state/groups.h"
+
+#include "handle/groups/mirror_offsets.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { BEGINNINGS_MAX = 3, ENDS_WAIT_MS = 5000 };
+
+/* ---- topics ---- */
+
+static int by_name(const void *name, const void *topic)
+{
+    return slice_compare(*(const struct slice *)name, ((const struct pass_topic *)topic)->name);
+}
+
+const struct pass_topic *pass_topic_find(const struct group_work *work, struct slice name)
+{
+    return bsearch(&name, work->topics, work->topic_count, sizeof *work->topics, by_name);
+}
+
+static bool is_mirrored(const struct pass_run *run, const struct uuid *id,
+                        struct mirrored_topic *ret_note)
+{
+    return catalog_topic_find_id(run->local->catalog, id) != NULL &&
+           mirrored_topic_find(run->local->catalog, id, ret_note) && !ret_note->is_switched &&
+           strcmp(ret_note->mirror, run->pass->definition->name) == 0;
+}
+
+static bool is_chosen(const struct mirror_pass *pass, const struct uuid *id)
+{
+    for (uint32_t i = 0; i < pass->switching_count; i++)
+        if (uuid_equals(&pass->switching[i], id))
+            return true;
+    return pass->switching == NULL;
+}
+
+static bool topic_add(void *context, const struct catalog_topic *topic)
+{
+    struct pass_run *run = context;
+    struct group_work *work = run->work;
+    struct mirrored_topic note;
+    if (!is_mirrored(run, &topic->id, &note) || !is_chosen(run->pass, &topic->id))
+        return true;
+    /* The offsets of a topic that was made anew on the source point into other records. */
+    const struct catalog_topic *far =
+        catalog_topic_find(run->source->catalog, slice_of(topic->name));
+    if (far == NULL ||
+        (!uuid_is_zero(&note.source_id) && !uuid_equals(&far->id, &note.source_id))) {
+        if (work->is_last)
+            pass_fail(run, ERROR_UNKNOWN_TOPIC_OR_PARTITION,
+                      "the source does not show the topic %s, so its offsets cannot be copied",
+                      topic->name);
+        return true;
+    }
+    work->topic_ids[work->topic_count] =
+        (struct mirror_offsets_request_topic){.topic_id = topic->id, .turn = note.turn};
+    work->topics[work->topic_count++] = (struct pass_topic){
+        .name = pass_copy(run, slice_of(topic->name)),
+        .partition_count = topic->partition_count,
+        .ends = pass_array(run, &run->arena, topic->partition_count, sizeof(int64_t))};
+    work->partition_count += topic->partition_count;
+    return !run->is_over;
+}
+
+/* Behind the offset at which a partition has stopped, the source has other records. */
+static int64_t end_of(const struct pass_run *run, const struct client_stat *stat)
+{
+    if (stat->answer == NULL)
+        return COPY_UNKNOWN;
+    struct mirrored_partition note =
+        mirrored_partition_of(run->local->catalog, &stat->topic_id, stat->index);
+    int64_t end = stat->answer->high_watermark;
+    return note.state != MIRRORED_COPYING && note.offset >= 0 && note.offset < end ? note.offset
+                                                                                   : end;
+}
+
+static void ends_take(struct pass_run *run)
+{
+    const struct group_work *work = run->work;
+    const struct client_stat *stat = run->stats.each;
+    for (uint32_t i = 0; i < work->topic_count; i++)
+        for (uint32_t k = 0; k < work->topics[i].partition_count; k++)
+            work->topics[i].ends[k] = end_of(run, stat++);
+    client_stats_done(&run->stats);
+    run->stats = (struct client_stats){0};
+    run->next = pass_listing_begin;
+}
+
+static void ends_known(void *context)
+{
+    pass_release(context);
+}
+
+static void topics_choose(struct pass_run *run)
+{
+    struct group_work *work = run->work;
+    const struct catalog *catalog = run->local->catalog;
+    uint32_t most = catalog_topic_count(catalog);
+    work->fence = mirror_fence_of(catalog, slice_of(run->pass->definition->name));
+    work->topics = pass_array(run, &run->arena, most, sizeof *work->topics);
+    work->topic_ids = pass_array(run, &run->arena, most, sizeof *work->topic_ids);
+    if (!run->is_over)
+        catalog_topic_each(catalog, topic_add, run);
+    if (run->is_over || work->topic_count == 0)
+        return;
+    enum error error =
+        client_stats_init(&run->stats, run->local, SLICE_NULL, work->partition_count);
+    if (error != ERROR_NONE) {
+        pass_abort(run, error);
+        return;
+    }
+    struct client_stat *stat = run->stats.each;
+    for (uint32_t i = 0; i < work->topic_count; i++) {
+        for (uint32_t k = 0; k < work->topics[i].partition_count; k++, stat++) {
+            stat->topic_id = work->topic_ids[i].topic_id;
+            stat->index = (int32_t)k;
+        }
+    }
+    run->stats.must_be_exact = true;
+    run->stats.done = ends_known;
+    run->stats.context = run;
+    run->next = ends_take;
+    pass_hold(run);
+    client_stats_start(&run->stats, ENDS_WAIT_MS);
+}
+
+void pass_groups_begin(struct pass_run *run)
+{
+    const struct group_work *earlier = run->work;
+    struct group_work *work = run->work = pass_array(run, &run->arena, 1, sizeof *work);
+    if (work == NULL || strcmp(run->pass->definition->groups, "!*") == 0)
+        return;
+    work->is_last = run->pass->switching != NULL;
+    work->beginnings = earlier == NULL ? 1 : earlier->beginnings + 1;
+    run->next = topics_choose;
+    pass_results_clear(run);
+    pass_refresh(run);
+}
+
+/* ---- the fence ---- */
+
+void pass_fence_raise(struct pass_run *run)
+{
+    struct group_work *work = run->work;
+    char kind[MIRROR_FENCE_KIND_BYTES], present[24], raised[24];
+    (void)snprintf(present, sizeof present, "%lld", (long long)work->fence);
+    (void)snprintf(raised, sizeof raised, "%lld", (long long)work->fence + 1);
+    struct catalog_command command =
+        catalog_note_command(mirror_fence_note(slice_of(run->pass->definition->name), kind), -1,
+                             work->fence == 0 ? NULL : present, raised);
+    work->fence++;
+    run->next = pass_offsets_ask;
+    pass_propose(run, &command);
+}
+
+static bool is_outdated(struct pass_run *run)
+{
+    const struct group_work *work = run->work;
+    bool is_current =
+        mirror_fence_of(run->local->catalog, slice_of(run->pass->definition->name)) <= work->fence;
+    for (uint32_t i = 0; is_current && i < work->topic_count; i++) {
+        struct mirrored_topic note;
+        is_current = is_mirrored(run, &work->topic_ids[i].topic_id, &note) &&
+                     note.turn == work->topic_ids[i].turn;
+    }
+    if (is_current)
+        return false;
+    run->next = work->is_last || work->beginnings == BEGINNINGS_MAX ? NULL : pass_groups_begin;
+    pass_fail(run, ERROR_INVALID_UPDATE_VERSION, "the mirror changed while offsets were copied");
+    return true;
+}
+
+static enum error offsets_error(struct client_request *request)
+{
+    const struct mirror_offsets_request *body = request->body;
+    const struct mirror_offsets_response *response = request->response;
+    if (response->error_code != 0)
+        return error_from_kafka(response->error_code);
+    return body->groups_count == 0 || body->groups_count == response->groups_count ? ERROR_NONE
+                                                                                   : ERROR_NETWORK;
+}
+
+struct client_request *pass_offsets_request(struct pass_run *run, int32_t node_id)
+{
+    const struct group_work *work = run->work;
+    struct client_request *request = pass_request(run, run->local, API_MIRROR_OFFSETS, 0);
+    if (request == NULL)
+        return NULL;
+    struct mirror_offsets_request *body = request->body;
+    body->name = slice_of(run->pass->definition->name);
+    body->fence = work->fence;
+    body->is_last = work->is_last;
+    body->topics = work->topic_ids;
+    body->topics_count = work->topic_count;
+    request->target = client_to_node(node_id);
+    request->channel = CALL_PRODUCE;
+    request->error_of = offsets_error;
+    request->should_retry = client_never_retry;
+    return request;
+}
+
+bool pass_groups_wait(struct pass_run *run, void (*again)(struct pass_run *run))
+{
+    struct group_work *work = run->work;
+    int64_t now_ms = executor_monotonic_ms(run->local->executor);
+    if (is_outdated(run))
+        return true;
+    if (work->patient_until_ms == 0)
+        work->patient_until_ms = now_ms + PASS_WAIT_MS;
+    if (now_ms >= work->patient_until_ms)
+        return false;
+    work->backoff_ms = client_backoff_after(work->backoff_ms);
+    run->next = again;
+    pass_pause(run, work->backoff_ms);
+    return true;
+}
+
+/* ---- batches ---- */
+
+bool pass_batch_next(struct pass_run *run, uint32_t most)
+{
+    struct group_work *work = run->work;
+    struct pass_group *first = work->batch_end, *end = first;
+    pass_requests_free(run);
+    while (end < work->groups + work->group_count && end - first < most &&
+           end->node_id == first->node_id && end->type == first->type)
+        end++;
+    work->batch = first;
+    work->batch_end = end > first ? end : work->groups;
+    return end > first;
+}
+
+void pass_group_fail(struct pass_run *run, const struct pass_group *group, const char *what,
+                     enum error error)
+{
+    pass_fail(run, error, "the source does not give the %s of group %.*s: %s", what,
+              SLICE_PRINT(group->id),
+              error == ERROR_GROUP_AUTHORIZATION_FAILED
+                  ? "allow the login DESCRIBE and DESCRIBE_CONFIGS on the group, or leave the "
+                    "group out with --groups"
+                  : error_text(error));
+}

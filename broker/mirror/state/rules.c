@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Makes the copied access rules equal to the source's. A copied rule has the mirror's mark as its
+ * value in the catalog. CreateAcls clears that value, so the operator can make a rule his own. */
+#include "mirror/state/security.h"
+
+#include "handle/security/acls.h"
+
+#include <stdlib.h>
+
+struct wanted_rule {
+    struct slice pattern_text, rule_text;
+    struct acl_pattern pattern;
+    struct acl_rule rule;
+    bool is_withheld;
+};
+
+static int by_text(const void *left, const void *right)
+{
+    const struct wanted_rule *a = left, *b = right;
+    int order = slice_compare(a->pattern_text, b->pattern_text);
+    return order != 0 ? order : slice_compare(a->rule_text, b->rule_text);
+}
+
+/* ---- the operator keeps his rights on the cluster ---- */
+
+static bool principals_overlap(struct slice a, struct slice b)
+{
+    return slice_equals(a, b) || slice_equals_text(a, ACL_USER_TYPE "*") ||
+           slice_equals_text(b, ACL_USER_TYPE "*");
+}
+
+struct operator_search {
+    struct slice principal;
+    bool is_found;
+};
+
+static void operator_match(void *context, const char *key, const char *mark)
+{
+    struct operator_search *search = context;
+    struct acl_rule rule;
+    if (mark[0] == '\0' && acl_rule_parse(slice_of(key), &rule) && rule.permission == ACL_ALLOW &&
+        acl_rule_covers(&rule, ACL_ALTER) && principals_overlap(rule.principal, search->principal))
+        search->is_found = true;
+}
+
+/* Whether a rule of this cluster's own lets the principal alter the cluster. */
+static bool is_operator(const struct pass_run *run, struct slice principal)
+{
+    struct operator_search search = {.principal = principal};
+    config_set_each(catalog_resource_config(run->local->catalog, CATALOG_RESOURCE_ACL,
+                                            slice_of("CLUSTER LITERAL " ACL_CLUSTER_NAME)),
+                    operator_match, &search);
+    return search.is_found;
+}
+
+static void withhold(struct pass_run *run, struct wanted_rule *wanted, const char *reason)
+{
+    if (!wanted->is_withheld)
+        pass_tell(run, PASS_REMARK, "the rule %.*s %.*s was not copied: %s",
+                  SLICE_PRINT(wanted->pattern_text), SLICE_PRINT(wanted->rule_text), reason);
+    wanted->is_withheld = true;
+}
+
+/* Without a DENY, the rules that it limits would allow more than on the source. */
+static void denial_withhold(struct pass_run *run, struct wanted_rule *denial)
+{
+    const struct security_work *work = run->work;
+    withhold(run, denial, "it would lock out an operator of this cluster");
+    if (!slice_equals_text(denial->rule.principal, ACL_USER_TYPE "*"))
+        return;
+    for (struct wanted_rule *other = work->wanted; other < work->wanted + work->wanted_count;
+         other++)
+        if (other->pattern.resource == ACL_CLUSTER && other->rule.permission == ACL_ALLOW &&
+            (denial->rule.operation == ACL_ALL ||
+             acl_rule_covers(&other->rule, denial->rule.operation)))
+            withhold(run, other, "a DENY that limits it was not copied");
+}
+
+static void operators_protect(struct pass_run *run)
+{
+    const struct security_work *work = run->work;
+    const struct config_set *config = run->local->static_config;
+    const char *super_users = config_node_value(config, "super.users", NULL);
+    /* The first rule on the cluster ends the rights that everybody has there. */
+    bool needs_no_rule = config_node_boolean(config, "allow.everyone.if.no.acl.found") &&
+                         (super_users == NULL || super_users[0] == '\0') &&
+                         !is_operator(run, slice_of(ACL_USER_TYPE "*"));
+    for (struct wanted_rule *wanted = work->wanted; wanted < work->wanted + work->wanted_count;
+         wanted++) {
+        const struct acl_rule *rule = &wanted->rule;
+        if (wanted->pattern.resource != ACL_CLUSTER)
+            continue;
+        if (needs_no_rule) {
+            wanted->is_withheld = true;
+            pass_fail(run, ERROR_POLICY_VIOLATION,
+                      "the rule %.*s %.*s would lock you out: first allow yourself ALL on the "
+                      "cluster",
+                      SLICE_PRINT(wanted->pattern_text), SLICE_PRINT(wanted->rule_text));
+        } else if (rule->permission == ACL_DENY && is_operator(run, rule->principal) &&
+                   (acl_rule_covers(rule, ACL_ALTER) || acl_rule_covers(rule, ACL_DESCRIBE))) {
+            denial_withhold(run, wanted);
+        }
+    }
+}
+
+/* ---- writing ---- */
+
+struct revocation {
+    struct pass_run *run;
+    enum acl_permission permission;
+    struct slice pattern_text;
+};
+
+static void rule_revoke(void *context, const char *key, const char *mark)
+{
+    const struct revocation *revocation = context;
+    const struct security_work *work = revocation->run->work;
+    struct wanted_rule held = {.pattern_text = revocation->pattern_text,
+                               .rule_text = slice_of(key)};
+    if (strcmp(mark, work->mark) != 0 || !acl_rule_parse(held.rule_text, &held.rule) ||
+        held.rule.permission != revocation->permission)
+        return;
+    const struct wanted_rule *wanted =
+        bsearch(&held, work->wanted, work->wanted_count, sizeof held, by_text);
+    if (wanted == NULL || wanted->is_withheld)
+        pass_configure(revocation->run, CATALOG_RESOURCE_ACL, held.pattern_text,
+                       &(struct catalog_pair){.key = held.rule_text}, 1);
+}
+
+static void pattern_revoke(void *context, struct slice name, const struct config_set *kept)
+{
+    ((struct revocation *)context)->pattern_text = name;
+    config_set_each(kept, rule_revoke, context);
+}
+
+static void rules_change(struct pass_run *run, enum acl_permission added,
+                         enum acl_permission removed)
+{
+    const struct security_work *work = run->work;
+    catalog_resource_each(run->local->catalog, CATALOG_RESOURCE_ACL, pattern_revoke,
+                          &(struct revocation){.run = run, .permission = removed});
+    for (const struct wanted_rule *wanted = work->wanted;
+         wanted < work->wanted + work->wanted_count; wanted++) {
+        if (wanted->is_withheld || wanted->rule.permission != added)
+            continue;
+        run->pass->count++;
+        if (!acls_has(run->local, &wanted->pattern, &wanted->rule))
+            pass_configure(run, CATALOG_RESOURCE_ACL, wanted->pattern_text,
+                           &(struct catalog_pair){wanted->rule_text, slice_of(work->mark)}, 1);
+    }
+}
+
+static void rights_widen(struct pass_run *run)
+{
+    rules_change(run, ACL_ALLOW, ACL_DENY);
+}
+
+/* ---- reading ---- */
+
+/* False: it is a DENY that has no effect here. */
+static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
+                      const struct acl_rule *rule)
+{
+    struct security_work *work = run->work;
+    char pattern_text[ACL_TEXT_BYTES], rule_text[ACL_TEXT_BYTES];
+    if (!acl_pattern_format(pattern, pattern_text) || !acl_rule_format(rule, rule_text)) {
+        pass_tell(run, PASS_REMARK, "topicfs cannot hold %s rule for %.*s on %.*s",
+                  rule->permission == ACL_DENY ? "a DENY" : "an ALLOW",
+                  SLICE_PRINT(rule->principal), SLICE_PRINT(pattern->name));
+        return rule->permission != ACL_DENY;
+    }
+    const char *mistake = acls_mistake(run->local, pattern, rule);
+    if (mistake != NULL)
+        pass_tell(run, PASS_REMARK, "the rule %s %s matches no request here: %s", pattern_text,
+                  rule_text, mistake);
+    work->wanted[work->wanted_count++] =
+        (struct wanted_rule){.pattern_text = pass_copy(run, slice_of(pattern_text)),
+                             .rule_text = pass_copy(run, slice_of(rule_text)),
+                             .pattern = *pattern,
+                             .rule = *rule};
+    return true;
+}
+
+void pass_rules_copy(struct pass_run *run, const struct describe_acls_response *response)
+{
+    struct security_work *work = run->work;
+    size_t count = 0;
+    bool holds_denials = true;
+    for (uint32_t i = 0; i < response->resources_count; i++)
+        count += response->resources[i].acls_count;
+    work->wanted = pass_array(run, &run->arena, count, sizeof *work->wanted);
+    if (work->wanted == NULL)
+        return;
+    for (uint32_t i = 0; i < response->resources_count; i++) {
+        const struct describe_acls_response_describe_acls_resource *told = &response->resources[i];
+        struct acl_pattern pattern = {(enum acl_resource)told->resource_type,
+                                      (enum acl_pattern_type)told->pattern_type,
+                                      told->resource_name};
+        for (uint32_t k = 0; k < told->acls_count; k++) {
+            struct acl_rule rule = {(enum acl_permission)told->acls[k].permission_type,
+                                    (enum acl_operation)told->acls[k].operation, told->acls[k].host,
+                                    told->acls[k].principal};
+            holds_denials = rule_want(run, &pattern, &rule) && holds_denials;
+        }
+    }
+    qsort(work->wanted, work->wanted_count, sizeof *work->wanted, by_text);
+    operators_protect(run);
+    /* Rights narrow first, so that nobody has more in between than before or after. */
+    rules_change(run, ACL_DENY, ACL_ALLOW);
+    if (holds_denials)
+        run->next = rights_widen;
+    else
+        pass_fail(run, ERROR_INVALID_REQUEST,
+                  "no ALLOW rule is copied while the source has a DENY rule that topicfs cannot "
+                  "hold");
+}

@@ -1,0 +1,154 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Asks the source for its access rules, quotas and users, and lists the users that are missing. */
+#include "mirror/state/security.h"
+
+#include "handle/security/acls.h"
+#include "wire/api_describe_user_scram_credentials.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { RULES_VERSION = 3, QUOTAS_VERSION = 1 };
+
+struct missing_users {
+    struct missing_user {
+        struct slice name;
+        bool has_password;
+    } * each;
+    size_t count;
+};
+
+static int by_name(const void *left, const void *right)
+{
+    const struct missing_user *a = left, *b = right;
+    int order = slice_compare(a->name, b->name);
+    return order != 0 ? order : b->has_password - a->has_password;
+}
+
+static void principals_add(struct missing_users *users,
+                           const struct describe_acls_response_describe_acls_resource *resource)
+{
+    const size_t size = strlen(ACL_USER_TYPE);
+    for (uint32_t i = 0; i < resource->acls_count; i++) {
+        struct slice principal = resource->acls[i].principal;
+        if (principal.size > size && memcmp(principal.data, ACL_USER_TYPE, size) == 0 &&
+            !slice_equals_text(principal, ACL_USER_TYPE "*") &&
+            !slice_equals_text(principal, ACL_USER_TYPE "ANONYMOUS"))
+            users->each[users->count++].name =
+                slice_from(principal.data + size, principal.size - size);
+    }
+}
+
+static void users_list(struct pass_run *run)
+{
+    const struct security_work *work = run->work;
+    const struct describe_user_scram_credentials_response *scram = work->users->response;
+    const struct describe_acls_response *rules = work->rules->response;
+    uint32_t scram_count = work->users->error == ERROR_NONE ? scram->results_count : 0;
+    uint32_t resource_count = work->rules->error == ERROR_NONE ? rules->resources_count : 0;
+    size_t most = scram_count;
+    for (uint32_t i = 0; i < resource_count; i++)
+        most += rules->resources[i].acls_count;
+    struct missing_users users = {.each = pass_array(run, &run->arena, most, sizeof *users.each)};
+    if (users.each == NULL)
+        return;
+    for (uint32_t i = 0; i < scram_count; i++)
+        users.each[users.count++] = (struct missing_user){scram->results[i].user, true};
+    for (uint32_t i = 0; i < resource_count; i++)
+        principals_add(&users, &rules->resources[i]);
+    qsort(users.each, users.count, sizeof *users.each, by_name);
+    enum error error = work->users->error != ERROR_NONE ? work->users->error : work->rules->error;
+    if (error != ERROR_NONE && error != ERROR_SECURITY_DISABLED)
+        pass_tell(run, PASS_REMARK, "the source does not list all its users: %s",
+                  error_text(error));
+    for (size_t i = 0; i < users.count; i++) {
+        struct slice name = users.each[i].name;
+        if ((i == 0 || !slice_equals(name, users.each[i - 1].name)) &&
+            catalog_resource_config(run->local->catalog, CATALOG_RESOURCE_USER, name) == NULL)
+            pass_tell(run, PASS_REMARK, "user %.*s %s", SLICE_PRINT(name),
+                      users.each[i].has_password
+                          ? "is missing here: passwords cannot be copied"
+                          : "has access rules on the source, and no password here");
+    }
+}
+
+static void refusal_tell(struct pass_run *run, enum error error, const char *what,
+                         const char *operation)
+{
+    if (error == ERROR_CLUSTER_AUTHORIZATION_FAILED)
+        pass_fail(run, error, "the source does not give its %s: allow the login %s on the cluster",
+                  what, operation);
+    else
+        pass_fail(run, error, "the source does not give its %s: %s", what, error_text(error));
+}
+
+static void rules_take(struct pass_run *run, const struct client_request *request)
+{
+    if (request->error == ERROR_SECURITY_DISABLED)
+        pass_tell(run, PASS_REMARK, "the source has no authorizer, and so no access rules");
+    else if (request->error != ERROR_NONE)
+        refusal_tell(run, request->error, "access rules", "DESCRIBE");
+    else if (run->local->access == NULL)
+        pass_fail(run, ERROR_SECURITY_DISABLED,
+                  "the access rules were not copied: this cluster has no authorizer.class.name");
+    else
+        pass_rules_copy(run, request->response);
+}
+
+static void answers_take(struct pass_run *run)
+{
+    const struct security_work *work = run->work;
+    struct mirror_definition present;
+    /* A controller that was deposed meanwhile may get its answers after the switch. */
+    if (!mirror_definition_find(run->local->catalog, run->pass->definition->name, &present) ||
+        present.is_switched) {
+        users_list(run);
+        return;
+    }
+    if (run->pass->definition->copies_acls)
+        rules_take(run, work->rules);
+    if (work->quotas != NULL && work->quotas->error != ERROR_NONE)
+        refusal_tell(run, work->quotas->error, "quotas", "DESCRIBE_CONFIGS");
+    else if (work->quotas != NULL)
+        pass_quotas_copy(run, work->quotas->response);
+    users_list(run);
+}
+
+static enum error answer_error(struct client_request *request)
+{
+    const struct describe_acls_response *rules = request->response;
+    const struct describe_client_quotas_response *quotas = request->response;
+    const struct describe_user_scram_credentials_response *users = request->response;
+    if (request->api->key == API_DESCRIBE_ACLS)
+        return error_from_kafka(rules->error_code);
+    if (request->api->key == API_DESCRIBE_CLIENT_QUOTAS)
+        return error_from_kafka(quotas->error_code);
+    return error_from_kafka(users->error_code);
+}
+
+void pass_security_begin(struct pass_run *run)
+{
+    struct security_work *work = run->work = pass_array(run, &run->arena, 1, sizeof *work);
+    if (work == NULL)
+        return;
+    (void)snprintf(work->mark, sizeof work->mark, "%s@%s", run->pass->definition->name,
+                   run->pass->source->cluster_id);
+    work->rules = pass_request(run, run->source, API_DESCRIBE_ACLS, RULES_VERSION);
+    work->users = pass_request(run, run->source, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0);
+    if (run->pass->definition->copies_quotas)
+        work->quotas = pass_request(run, run->source, API_DESCRIBE_CLIENT_QUOTAS, QUOTAS_VERSION);
+    if (run->is_over)
+        return;
+    *(struct describe_acls_request *)work->rules->body =
+        (struct describe_acls_request){.resource_type_filter = ACL_ANY,
+                                       .pattern_type_filter = ACL_ANY,
+                                       .operation = ACL_ANY,
+                                       .permission_type = ACL_ANY};
+    ((struct describe_user_scram_credentials_request *)work->users->body)->users = NULL;
+    list_for_each(link, &run->requests)
+    {
+        pass_request_of(link)->error_of = answer_error;
+        pass_send(pass_request_of(link));
+    }
+    run->next = answers_take;
+}
