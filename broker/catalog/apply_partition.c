@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "catalog/ids.h"
+#include "catalog/mirroring.h"
 #include "catalog/partition_changes.h"
 
 #include <stdlib.h>
@@ -203,8 +204,9 @@ enum error apply_epoch_raise(struct apply *apply)
     enum error error = find_replica(apply, &entry, &present);
     if (error != ERROR_NONE)
         return error;
-    if (!image_node_find(apply->image, command->node_id)->fenced ||
-        command->partition.leader_epoch > INT32_MAX / 2)
+    bool may_raise = image_node_find(apply->image, command->node_id)->fenced ||
+                     mirrored_is_closed(apply->catalog, &command->topic_id, present.index);
+    if (!may_raise || command->partition.leader_epoch > INT32_MAX / 2)
         return ERROR_INVALID_REQUEST;
     struct election election = election_for(apply->image, entry, ELECTION_ANY);
     struct catalog_partition wanted = present;

@@ -2,7 +2,7 @@
 /* The notes of mirrored topics as text.
  *
  *   a topic:      TURN SWITCHED FORCED SWITCHED_PARTITIONS SWITCHED_MS SOURCE_ID MIRROR
- *   a partition:  TURN STATE OFFSET REMARK */
+ *   a partition:  TURN STATE OFFSET LEADER_EPOCH REMARK */
 #include "catalog/mirroring.h"
 
 #include "catalog/state.h"
@@ -66,6 +66,7 @@ struct mirrored_partition mirrored_partition_of(const struct catalog *catalog,
     found.state =
         state < 0 || state > MIRRORED_SEALED ? MIRRORED_STOPPED : (enum mirrored_state)state;
     found.offset = take_number(&at);
+    found.leader_epoch = (int32_t)take_number(&at);
     (void)snprintf(found.remark, sizeof found.remark, "%s", at);
     return found;
 }
@@ -73,8 +74,9 @@ struct mirrored_partition mirrored_partition_of(const struct catalog *catalog,
 void mirrored_partition_write(const struct mirrored_partition *partition, uint32_t turn,
                               char ret_text[MIRRORED_NOTE_BYTES])
 {
-    (void)snprintf(ret_text, MIRRORED_NOTE_BYTES, "%u %d %" PRId64 " %s", turn,
-                   (int)partition->state, partition->offset, partition->remark);
+    (void)snprintf(ret_text, MIRRORED_NOTE_BYTES, "%u %d %" PRId64 " %d %s", turn,
+                   (int)partition->state, partition->offset, partition->leader_epoch,
+                   partition->remark);
 }
 
 bool mirrored_is_closed(const struct catalog *catalog, const struct uuid *topic_id,
@@ -92,6 +94,19 @@ void catalog_command_mirrors(struct catalog_command *command, const char *topic_
 {
     command->note = (struct catalog_pair){slice_of(NOTE_MIRRORED), slice_of(topic_note)};
     command->note_expected = command->resource_name = command->deleted_by = SLICE_EMPTY;
+    command->leader_epoch = 2 * MIRRORED_EPOCH_LEAD; /* Enough for most sources. */
+}
+
+struct catalog_command mirrored_epoch_command(const struct catalog_node *leader,
+                                              const struct uuid *topic_id, int32_t partition,
+                                              int32_t leader_epoch)
+{
+    return (struct catalog_command){
+        .kind = CATALOG_EPOCH_RAISE,
+        .node_id = leader->id,
+        .node_epoch = leader->epoch,
+        .topic_id = *topic_id,
+        .partition = {.index = partition, .leader_epoch = leader_epoch}};
 }
 
 bool command_makes_mirror(const struct catalog_command *command)

@@ -42,7 +42,8 @@ struct mirrored_partition {
     enum mirrored_state state;
     /* STOPPED, REWINDING: the first offset that the source lacks. SEALED: the end of the copy. */
     int64_t offset;
-    char remark[240]; /* STOPPED: the reason. SEALED: the transactions that were aborted. */
+    int32_t leader_epoch; /* SEALED: the source's batches have lower ones. */
+    char remark[240];     /* STOPPED: the reason. SEALED: the transactions that were aborted. */
 };
 
 static inline struct catalog_note mirrored_note(const struct uuid *topic_id, int32_t partition)
@@ -67,5 +68,14 @@ bool mirrored_is_closed(const struct catalog *catalog, const struct uuid *topic_
 
 /* Makes a TOPIC_CREATE give the topic this note in the same step. The text is borrowed. */
 void catalog_command_mirrors(struct catalog_command *command, const char *topic_note);
+
+/* A consumer that has seen a higher leader epoch than a cluster's ignores that cluster's metadata.
+ * So a mirrored partition's epoch stays this far above the source's. */
+enum { MIRRORED_EPOCH_LEAD = 5000 };
+
+/* The leader of a closed partition raises its epoch to at least `leader_epoch`. */
+struct catalog_command mirrored_epoch_command(const struct catalog_node *leader,
+                                              const struct uuid *topic_id, int32_t partition,
+                                              int32_t leader_epoch);
 
 #endif

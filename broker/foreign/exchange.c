@@ -202,6 +202,8 @@ void exchange_send(struct exchange *exchange, enum api_key key, int16_t version,
     sent->call.body = body;
     sent->call.done = sent_ended;
     sent->call.arrived = key == API_FETCH ? fetched_convert : NULL;
+    if (exchange->asked->arrived == fetched_keep)
+        sent->call.arrived = NULL;
     sent->running = running;
     sent->answered = answered;
     sent->is_under_way = true;

@@ -3,6 +3,7 @@
 #include "foreign/fetched.h"
 
 #include "base/memory.h"
+#include "foreign/cluster.h"
 #include "record/old_messages.h"
 
 enum {
@@ -99,7 +100,18 @@ void fetched_convert(struct call *call)
     text_done(&out);
 }
 
+void fetched_keep(struct call *call)
+{
+    (void)call;
+}
+
 /* ---- requests ---- */
+
+uint64_t fetch_view(struct broker *broker, int32_t node_id)
+{
+    const struct foreign_node *node = node_find(cluster_of(broker), node_id);
+    return node == NULL ? 0 : node->view;
+}
 
 int16_t fetch_version(const struct exchange *exchange)
 {

@@ -14,6 +14,11 @@
  * messages of magic 0 or 1. A first message that is damaged becomes a damaged batch.
  * Outside the monitor. */
 void fetched_convert(struct call *call);
+/* For call.arrived of a client's Fetch on a lane: such messages are left as they are. */
+void fetched_keep(struct call *call);
+
+/* A number that changes whenever a connection to this broker is lost, as in its restart. */
+uint64_t fetch_view(struct broker *broker, int32_t node_id);
 
 /* The newest version that names topics as the cluster does. */
 int16_t fetch_version(const struct exchange *exchange);

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "catalog/mirroring.h"
 #include "catalog/restoring.h"
 #include "catalog/roles.h"
 #include "group/group.h"
@@ -15,6 +16,7 @@
 #include "handle/security/quotas.h"
 #include "handle/share/share_state.h"
 #include "handle/topics/tier_keys.h"
+#include "partition/mirrored.h"
 #include "partition/restoring.h"
 #include "record/codec.h"
 #include "transaction/transaction.h"
@@ -245,6 +247,19 @@ static bool is_closed(const struct broker *broker, const struct catalog_topic *t
            (!topic->internal && catalog_restore_closes_all(broker->catalog));
 }
 
+static void follow_mirroring(const struct broker *broker, struct partition *local)
+{
+    struct uuid id = partition_topic_id(local);
+    int32_t index = partition_index(local);
+    struct mirrored_partition noted = mirrored_partition_of(broker->catalog, &id, index);
+    bool is_sealed = noted.state == MIRRORED_SEALED;
+    partition_set_mirroring(local, (struct partition_mirroring){
+                                       .is_closed = mirrored_is_closed(broker->catalog, &id, index),
+                                       .is_rewinding = noted.state == MIRRORED_REWINDING,
+                                       .sealed_epoch = is_sealed ? noted.leader_epoch : 0,
+                                       .sealed_offset = is_sealed ? noted.offset : 0});
+}
+
 /* OUT_OF_MEMORY: it is not yet what the catalog says. */
 static enum error follow_partition(struct broker *broker, const struct catalog_topic *topic,
                                    const struct partition_config *config, int32_t index)
@@ -259,8 +274,10 @@ static enum error follow_partition(struct broker *broker, const struct catalog_t
         struct partition_assignment assignment = assignment_of(topic, &known, broker->node_id);
         error = partition_table_assign(broker->partitions, topic->name, &topic->id, index, config,
                                        &assignment, &local, NULL);
-        if (error == ERROR_NONE)
+        if (error == ERROR_NONE) {
             partition_set_restoring(local, is_closed(broker, topic, index));
+            follow_mirroring(broker, local);
+        }
     } else if (local != NULL) {
         partition_retire(local, known.doubted_epoch);
     }
@@ -281,7 +298,12 @@ static struct partition_config config_of(const struct broker *broker,
     }
     /* Records of any age name the ids of schemas. */
     bool has_schemas = strcmp(topic->name, "_schemas") == 0;
-    if (topic->deleted_ms != 0 || broker->only_reads || is_share_state || has_schemas) {
+    /* A mirror's log starts where the source's does. */
+    struct mirrored_topic mirrored;
+    bool is_mirror =
+        mirrored_topic_find(broker->catalog, &topic->id, &mirrored) && !mirrored.is_switched;
+    if (topic->deleted_ms != 0 || broker->only_reads || is_mirror || is_share_state ||
+        has_schemas) {
         config.log.retention_ms = -1;
         config.log.retention_bytes = -1;
     }
@@ -421,7 +443,7 @@ static bool close_or_open(void *context, const struct catalog_topic *topic)
     return true;
 }
 
-/* A restored partition opens when its note is removed. */
+/* A restored partition opens when its note is removed, and a mirrored one when it is sealed. */
 static void note_changed(struct catalog_watcher *watcher, struct slice name)
 {
     struct broker_follower *follower = container_of(watcher, struct broker_follower, watcher);
@@ -434,8 +456,15 @@ static void note_changed(struct catalog_watcher *watcher, struct slice name)
     if (!catalog_note_of_name(name, &note))
         return;
     const struct catalog_topic *topic = catalog_held_find_id(broker->catalog, &note.topic_id);
-    const struct partition *local =
+    if (topic != NULL && note.partition == -1) {
+        follow_topic(follower, topic);
+        (void)configure_topic(broker, topic);
+        return;
+    }
+    struct partition *local =
         partition_table_find_id(broker->partitions, &note.topic_id, note.partition);
+    if (local != NULL)
+        follow_mirroring(broker, local);
     if (topic != NULL && local != NULL && (uint32_t)note.partition < topic->partition_count &&
         partition_is_restoring(local) != is_closed(broker, topic, note.partition))
         partitions_changed(watcher, topic, &note.partition, 1);

@@ -83,6 +83,11 @@ void log_producer_expire(struct log *log, int64_t wall_clock_ms)
         producer_state_clear(&log->producers);
 }
 
+void log_producers_forget_below(struct log *log, int64_t offset)
+{
+    producer_state_forget_below(&log->producers, offset);
+}
+
 enum error log_producer_reserve(struct log *log, struct segment *segment,
                                 const struct batch_header *header)
 {

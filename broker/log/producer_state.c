@@ -348,6 +348,7 @@ static void marker_update(struct producer_state *state, struct producer *produce
     if (!marker_read(header, &control))
         return;
     epoch_begin(producer, header->producer_epoch);
+    producer->marker_end = batch_last_offset(header) + 1;
     producer->coordinator_epoch = control.coordinator_epoch;
     producer->last_timestamp = header->max_timestamp;
     int64_t first_offset = producer->transaction_start_offset;
@@ -429,6 +430,33 @@ void producer_state_expire(struct producer_state *state, int64_t wall_clock_ms,
         const struct producer *producer = &state->table[place];
         if (producer->id != PRODUCER_ID_NONE && producer->transaction_start_offset < 0 &&
             wall_clock_ms - producer->last_timestamp >= expiration_ms)
+            table_remove(state, place); /* Another may have moved here. */
+        else
+            place++;
+    }
+}
+
+/* False: nothing is left of it. */
+static bool producer_trim(struct producer *producer, int64_t offset)
+{
+    const struct producer before = *producer;
+    producer->batch_count = producer->batch_next = 0;
+    for (int age = before.batch_count; age > 0; age--) {
+        int at = (before.batch_next + PRODUCER_BATCHES_MAX - age) % PRODUCER_BATCHES_MAX;
+        if (before.batches[at].last_offset >= offset)
+            batch_push(producer, before.batches[at]);
+    }
+    if (producer->marker_end <= offset)
+        producer->coordinator_epoch = -1;
+    return producer->batch_count > 0 || producer->marker_end > offset ||
+           producer->transaction_start_offset >= 0;
+}
+
+void producer_state_forget_below(struct producer_state *state, int64_t offset)
+{
+    for (uint32_t place = 0; place < state->capacity;) {
+        struct producer *producer = &state->table[place];
+        if (producer->id != PRODUCER_ID_NONE && !producer_trim(producer, offset))
             table_remove(state, place); /* Another may have moved here. */
         else
             place++;

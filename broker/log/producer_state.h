@@ -29,6 +29,7 @@ struct producer {
     int64_t id; /* -1: a free place. */
     int64_t last_timestamp;
     int64_t transaction_start_offset; /* -1: none open. */
+    int64_t marker_end; /* Its last marker lies below. Only an upper bound after a snapshot. */
     int32_t coordinator_epoch;
     int16_t epoch; /* -1: unknown. */
     uint8_t batch_count;
@@ -106,6 +107,11 @@ void producer_state_expire(struct producer_state *state, int64_t wall_clock_ms,
 
 /* Forgets one, which has no open transaction. */
 void producer_state_forget(struct producer_state *state, int64_t id);
+
+/* Forgets the batches and markers below `offset`, and the producers that have no others. Open
+ * transactions stay. */
+void producer_state_forget_below(struct producer_state *state, int64_t offset);
+void log_producers_forget_below(struct log *log, int64_t offset);
 
 const struct producer *producer_state_find(const struct producer_state *state, int64_t id);
 

@@ -97,8 +97,7 @@ static void append_timed_out(struct timer *timer)
         queue_refuse_held(partition, ERROR_REQUEST_TIMED_OUT);
         return;
     }
-    bool too_few = partition->role == PARTITION_LEADER &&
-                   partition_isr_size(partition) < partition_min_insync(partition);
+    bool too_few = partition->role == PARTITION_LEADER && !partition_has_enough_replicas(partition);
     append_complete(append,
                     too_few ? ERROR_NOT_ENOUGH_REPLICAS_AFTER_APPEND : ERROR_REQUEST_TIMED_OUT);
 }
@@ -115,11 +114,13 @@ static enum error check_state(struct partition *partition, const struct partitio
         return ERROR_STORAGE;
     if (!partition_leads(partition) || !partition_table_is_leased(partition->table))
         return ERROR_NOT_LEADER_OR_FOLLOWER;
+    if (partition->mirroring.is_closed)
+        return ERROR_MIRRORED;
     if (partition->table->full)
         return ERROR_DISK_FULL;
     if (partition->sync_failed) /* Not a sequence out of order, for want of those before it. */
         return ERROR_STORAGE;
-    if (append->acks == -1 && partition_isr_size(partition) < partition_min_insync(partition))
+    if (append->acks == -1 && !partition_has_enough_replicas(partition))
         return ERROR_NOT_ENOUGH_REPLICAS;
     return partition_open(partition);
 }

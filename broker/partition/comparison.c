@@ -93,13 +93,23 @@ void partition_claim_ended(struct partition *partition, enum error error)
     isr_consider(partition);
 }
 
+/* The epochs of a mirror's batches do not tell when they were written here. */
+bool comparison_is_doubted(const struct partition *partition)
+{
+    return partition->doubted_epoch > 0 &&
+           log_epoch_latest(partition->log) < partition->doubted_epoch &&
+           (!partition_is_mirrored(partition) ||
+            partition->agreed_epoch < partition->doubted_epoch);
+}
+
 /* The high watermark lags behind the acknowledgements, after a crash by a checkpoint interval. So
  * records above it count too, if a doubted leader has taken over since they were written. */
 bool comparison_keeps(const struct partition *partition, int64_t offset)
 {
-    if (partition->topic->config.unclean_election || offset >= log_end_offset(partition->log))
+    if (offset >= log_end_offset(partition->log))
         return false;
-    return offset < partition->high_watermark ||
-           (partition->doubted_epoch > 0 &&
-            log_epoch_latest(partition->log) < partition->doubted_epoch);
+    if (partition_mirrors(partition)) /* It is rewound. */
+        return true;
+    return !partition->topic->config.unclean_election &&
+           (offset < partition->high_watermark || comparison_is_doubted(partition));
 }

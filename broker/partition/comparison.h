@@ -16,4 +16,7 @@ bool comparison_claims(struct partition *partition, struct partition_divergence 
 /* Whether a follower's records from `offset` on have to be set aside before they are cut. */
 bool comparison_keeps(const struct partition *partition, int64_t offset);
 
+/* Whether a leader from outside the ISR has taken over since the open log was last written. */
+bool comparison_is_doubted(const struct partition *partition);
+
 #endif

@@ -7,9 +7,11 @@
 
 static enum error leader_check(const struct partition_deletion *deletion)
 {
-    if (deletion->is_of_restore && partition_restores(deletion->partition))
+    const struct partition *partition = deletion->partition;
+    if (deletion->is_of_restore && (partition_restores(partition) || partition_mirrors(partition)))
         return ERROR_NONE;
-    return partition_check_leader(deletion->partition, -1);
+    enum error error = partition_check_leader(partition, -1);
+    return error == ERROR_NONE && partition_is_mirrored(partition) ? ERROR_MIRRORED : error;
 }
 
 static void deletion_end(struct partition_deletion *deletion, enum error error)

@@ -21,7 +21,7 @@ struct partition_deletion {
 
 /* Moves the log start. `done` comes once that is on stable storage, never from inside. */
 void partition_delete_records(struct partition *partition, struct partition_deletion *deletion);
-/* The same where partition_restores. */
+/* The same where partition_restores or partition_mirrors. */
 void partition_restore_start(struct partition *partition, struct partition_deletion *deletion);
 
 #endif

@@ -36,6 +36,7 @@ void partition_resume(struct partition *partition)
         partition_discard_log(partition);
     } else if (partition->log != NULL) {
         log_configure(partition->log, &partition->topic->config.log);
+        mirrored_forget_producers(partition);
         if (partition->role == PARTITION_LEADER && partition->epoch_start < 0) {
             followers_epoch_begun(partition);
             tiering_consider(partition);

@@ -52,8 +52,9 @@ void partition_marker_write(struct partition *partition, struct partition_marker
 bool partition_oldest_transaction(const struct partition *partition,
                                   struct log_producer *ret_producer)
 {
+    /* Only the source can end the transactions of a mirror. */
     return partition->role == PARTITION_LEADER && partition->log != NULL &&
-           log_oldest_transaction(partition->log, ret_producer);
+           !partition->mirroring.is_closed && log_oldest_transaction(partition->log, ret_producer);
 }
 
 /* ---- guards ---- */

@@ -219,6 +219,10 @@ static struct opening *opening_take(struct partition_table *table)
         .text_left_out = partition->text_left_out,
         .source = &table->piece_source,
     };
+    /* A source may have been compacted in the past, so recovery must not take a gap for damage. The
+     * open log gets the topic's settings again. */
+    if (partition->mirroring.is_closed || partition->mirroring.sealed_epoch > 0)
+        opening->options.config.compact_enabled = true;
     opening->high_watermark =
         log_directory_high_watermark(options->directory, topic, partition->index);
     /* A scan may take long on a sound disk; making a log does not. */

@@ -218,9 +218,9 @@ enum error replica_follows(const struct partition *partition, int32_t leader_epo
         return ERROR_STORAGE;
     if (partition->table->closing)
         return ERROR_CLOSING;
-    /* The bucket stands in for a leader. No node both follows and leads in one epoch. */
+    /* The bucket or a source stands in for a leader. No node follows and leads in one epoch. */
     bool follows = partition->role == PARTITION_FOLLOWER || partition_restores(partition) ||
-                   partition->awaits_pieces;
+                   partition_mirrors(partition) || partition->awaits_pieces;
     if (!follows || partition->leader_epoch != leader_epoch)
         return ERROR_FENCED_LEADER_EPOCH;
     return ERROR_NONE;
@@ -278,9 +278,13 @@ void replica_append_written(struct partition_replica_append *append, uint32_t co
 {
     if (error == ERROR_NONE)
         append->next += count;
+    if (error == ERROR_NONE &&
+        log_epoch_latest(append->partition->log) < append->partition->mirroring.sealed_epoch)
+        mirrored_forget_producers(append->partition);
     if (error == ERROR_NONE && append->partition->role == PARTITION_LEADER) {
         /* These records were committed before, so no end is told until they count again. */
-        if (log_epoch_latest(append->partition->log) < append->leader_epoch)
+        if (append->partition->is_restoring &&
+            log_epoch_latest(append->partition->log) < append->leader_epoch)
             append->partition->epoch_start = log_end_offset(append->partition->log);
         partition_tell(append->partition, PARTITION_NEWS_END);
         partition_commit(append->partition);

@@ -8,7 +8,7 @@
 #include "log/producer_state.h"
 #include "partition/handover.h"
 #include "partition/journal.h"
-#include "partition/partition.h"
+#include "partition/mirrored.h"
 #include "partition/refusals.h"
 #include "partition/retention.h"
 #include "partition/sync.h"
@@ -184,6 +184,7 @@ struct partition {
     struct partition_journal journal;
     struct log_queue queue;
     struct handover handover;
+    struct partition_mirroring mirroring;
 };
 
 /* Whoever holds a partition may hold its topic's name: former ones stay as long as the topic. */
@@ -590,8 +591,7 @@ void cleaner_stop(struct partition_table *table);
 void upkeep_start(struct partition_table *table);
 void upkeep_stop(struct partition_table *table);
 
-/* Descriptors are scarce: closes the files of all logs, which open them again when they are used.
- */
+/* Descriptors are scarce: closes the files of all logs. The next use opens them again. */
 void upkeep_files_close(struct partition *partition);
 
 /* Tells the directory this partition's offsets for the next checkpoint. */

@@ -233,7 +233,7 @@ bool partition_has_dropped_piece(const struct partition *partition, const struct
 
 bool partition_ends_below_pieces(struct partition *partition)
 {
-    if (!partition->topic->config.log.remote_enabled ||
+    if (!partition->topic->config.log.remote_enabled || partition->mirroring.is_rewinding ||
         (partition->log == NULL && partition->lent.log == NULL && partition_has_log(partition)))
         return false;
     struct partition_position own = loan_position(partition);

@@ -181,6 +181,10 @@ static enum error reset_run(struct log_loan *loan, struct log *log)
 static void reset_done(struct log_loan *loan, struct partition *partition, enum error error)
 {
     partition->high_watermark = log_visible_offset(partition->log);
+    if (partition_mirrors(partition)) {
+        followers_begin_anew(partition);
+        partition_tell(partition, PARTITION_NEWS_END | PARTITION_NEWS_START);
+    }
     look_for_failure(partition, error);
     truncation_end(truncation_of(loan), error);
 }
@@ -238,6 +242,11 @@ static void truncation_checkpointed(struct checkpoint_wait *wait, enum error err
         truncation_end(truncation, error);
 }
 
+static bool can_copy_again(const struct partition *partition)
+{
+    return partition->role == PARTITION_FOLLOWER || partition_mirrors(partition);
+}
+
 /* The next open would take what is cut now for damage, and the cleaner what comes in its place for
  * compacted. The offsets that say so are lowered: a checkpoint is owed then. */
 static enum error checkpoint_lower(struct partition *partition, int64_t offset)
@@ -260,7 +269,7 @@ static enum error checkpoint_lower_start(struct partition *partition, int64_t of
 {
     struct log_directory *directory = partition->table->options.directory;
     const char *topic = partition->topic->directory;
-    if (partition->role != PARTITION_FOLLOWER ||
+    if (!can_copy_again(partition) ||
         log_directory_start_offset(directory, topic, partition->index) <= offset)
         return ERROR_NONE;
     partition->checkpoint_owed = true;
@@ -273,9 +282,9 @@ static enum error checkpoint_lower_start(struct partition *partition, int64_t of
 static bool may_lack_values(const struct partition *partition, int64_t offset)
 {
     const struct log *log = partition->log;
-    return partition->role == PARTITION_FOLLOWER && partition->topic->config.compacted &&
+    return can_copy_again(partition) && partition->topic->config.compacted &&
            log_start_offset(log) < offset && offset < log_sealed_offset(log, log_end_offset(log)) &&
-           (offset < partition->high_watermark || log_epoch_latest(log) < partition->doubted_epoch);
+           (offset < partition->high_watermark || comparison_is_doubted(partition));
 }
 
 /* Sets the offset to cut at; *ret_end is where the log will end. */

@@ -2,19 +2,14 @@
 /* The end of a copy: the batches that a restore makes itself, the log start, and the wait until
  * all of that would survive this node. */
 #include "backup/restore/state.h"
-#include "base/assertion.h"
 #include "catalog/survivors.h"
+#include "partition/mirrored.h"
+#include "partition/sealing.h"
 #include "record/build.h"
 
 #include <stdio.h>
 
-enum {
-    GAP_MAX = 1 << 30,
-    MARKERS_MAX = 1024,
-    MARKER_BYTES_MAX = 96,
-    RESTORES_MAX = INT32_MAX / SURVIVORS_EPOCH_GAP,
-    PROPOSALS_MAX = 256
-};
+enum { RESTORES_MAX = INT32_MAX / SURVIVORS_EPOCH_GAP, PROPOSALS_MAX = 256 };
 
 /* Takes `made`, which is NULL after an error. */
 static void made_append(struct copy *copy, struct buffer *made, enum error error)
@@ -33,17 +28,8 @@ static void made_append(struct copy *copy, struct buffer *made, enum error error
 /* Recovery would take missing offsets for a torn write, unless the topic is compacted. */
 void seal_gap(struct copy *copy, int64_t end_offset, int64_t to_offset, int32_t leader_epoch)
 {
-    struct batch_options options = batch_options_default();
-    struct batch_builder builder;
     struct buffer *made = NULL;
-    if (end_offset > 0 && to_offset - end_offset > GAP_MAX)
-        to_offset = end_offset + GAP_MAX; /* The next step goes on. */
-    options.base_offset = to_offset - end_offset > GAP_MAX ? to_offset - GAP_MAX : end_offset;
-    options.last_offset_delta = (int32_t)(to_offset - 1 - options.base_offset);
-    options.leader_epoch = leader_epoch;
-    batch_builder_init(&builder, &options);
-    enum error error = batch_builder_finish(&builder, NULL, &made);
-    batch_builder_done(&builder);
+    enum error error = sealing_gap_make(end_offset, to_offset, leader_epoch, &made);
     made_append(copy, made, error);
 }
 
@@ -75,12 +61,8 @@ static void id_gap_append(struct copy *copy, int64_t end_offset)
 }
 
 struct marking {
-    struct copy *copy;
+    struct sealing_markers markers;
     bool forgets;
-    int64_t offset;
-    uint32_t count;
-    struct buffer *made;
-    enum error error;
 };
 
 /* Aborts an open transaction. Pieces that are taken by reference cannot be rewritten to hide their
@@ -91,27 +73,10 @@ static void marker_add(void *context, const struct log_producer *producer)
     bool is_open = producer->current_transaction_start_offset >= 0;
     bool is_forgotten = marking->forgets && producer->producer_epoch != PRODUCER_EPOCH_NONE &&
                         (producer->producer_id & RESTORE_PRODUCER_BIT) == 0;
-    if ((!is_open && !is_forgotten) || marking->count == MARKERS_MAX ||
-        marking->error != ERROR_NONE)
-        return;
-    struct transaction_marker abort = {
-        .producer_id = producer->producer_id,
-        .producer_epoch =
-            (int16_t)(marking->forgets ? PRODUCER_EPOCH_NONE : producer->producer_epoch),
-        .timestamp = executor_wall_clock_ms(marking->copy->restorer->broker->executor)};
-    struct buffer *batch = NULL;
-    if (marking->made == NULL)
-        marking->made = buffer_new((size_t)MARKERS_MAX * MARKER_BYTES_MAX);
-    marking->error =
-        marking->made == NULL ? ERROR_OUT_OF_MEMORY : batch_build_marker(&abort, &batch);
-    if (marking->error != ERROR_NONE)
-        return;
-    ASSERT(batch->size <= MARKER_BYTES_MAX);
-    batch_set_base_offset(batch->data, marking->offset + marking->count++);
-    batch_set_leader_epoch(batch->data, marking->copy->leader_epoch);
-    memcpy(marking->made->data + marking->made->size, batch->data, batch->size);
-    marking->made->size += batch->size;
-    buffer_unref(batch);
+    if (is_open || is_forgotten)
+        sealing_marker_add(
+            &marking->markers, producer->producer_id,
+            (int16_t)(marking->forgets ? PRODUCER_EPOCH_NONE : producer->producer_epoch));
 }
 
 void seal_step(struct copy *copy)
@@ -129,22 +94,29 @@ void seal_step(struct copy *copy)
                  copy->row.last_epoch < 0 ? copy->leader_epoch : copy->row.last_epoch);
         return;
     }
+    /* A mirror's next offsets, and its open transactions, belong to its source. */
+    if (partition_is_mirrored(copy->partition)) {
+        copy_move(copy, COPY_COMMITTING);
+        return;
+    }
     if (end == copy->row.end_offset && entry->has_schemas && !is_for_reading) {
         id_gap_append(copy, end);
         return;
     }
-    struct marking marking = {.copy = copy,
-                              .forgets = entry->is_by_reference && !is_for_reading &&
-                                         (flags & RESTORE_HIDES_PRODUCERS) != 0,
-                              .offset = end};
+    int64_t now_ms = executor_wall_clock_ms(copy->restorer->broker->executor);
+    struct marking marking = {
+        .markers = {.offset = end, .leader_epoch = copy->leader_epoch, .wall_clock_ms = now_ms},
+        .forgets =
+            entry->is_by_reference && !is_for_reading && (flags & RESTORE_HIDES_PRODUCERS) != 0};
+    struct sealing_markers *markers = &marking.markers;
     if (end > 0)
-        marking.error = partition_log(copy->partition, &log);
-    if (end > 0 && marking.error == ERROR_NONE && !copy->keeps_transactions) {
-        log_producer_expire(log, executor_wall_clock_ms(copy->restorer->broker->executor));
+        markers->error = partition_log(copy->partition, &log);
+    if (end > 0 && markers->error == ERROR_NONE && !copy->keeps_transactions) {
+        log_producer_expire(log, now_ms);
         log_producer_each(log, marker_add, &marking);
     }
-    if (marking.count > 0 || marking.error != ERROR_NONE)
-        made_append(copy, marking.made, marking.error);
+    if (markers->count > 0 || markers->error != ERROR_NONE)
+        made_append(copy, markers->batches, markers->error);
     else
         copy_move(copy, COPY_COMMITTING);
 }
@@ -161,24 +133,10 @@ static void start_moved(struct partition_deletion *deletion)
     copy_step(copy);
 }
 
-struct agreement {
-    int64_t start_offset, end_offset;
-    bool holds;
-};
-
-/* The high watermark says nothing of the log start, nor of adopted pieces. */
-static void replica_compare(void *context, const struct partition_replica_view *replica)
-{
-    struct agreement *agreement = context;
-    if (replica->in_isr && (replica->end_offset < agreement->end_offset ||
-                            replica->log_start_offset < agreement->start_offset))
-        agreement->holds = false;
-}
-
 /* False: the copy waits, or has failed. */
 static bool is_committed(struct copy *copy, int64_t end_offset)
 {
-    struct agreement agreement = {copy->row.start_offset, end_offset, true};
+    int64_t start_offset = copy->row.start_offset;
     bool is_durable;
     enum error error = partition_is_durable(copy->partition, end_offset, &is_durable);
     if (error == ERROR_NONE && !is_durable)
@@ -187,18 +145,17 @@ static bool is_committed(struct copy *copy, int64_t end_offset)
         copy_fail(copy, error, NULL);
         return false;
     }
-    if (is_durable && agreement.start_offset > 0 && !copy->has_start) {
+    if (is_durable && start_offset > 0 && !copy->has_start) {
         copy->is_busy = true;
         copy->operation = COPY_WRITES;
-        copy->deletion =
-            (struct partition_deletion){.offset = agreement.start_offset, .done = start_moved};
+        copy->deletion = (struct partition_deletion){.offset = start_offset, .done = start_moved};
         partition_restore_start(copy->partition, &copy->deletion);
         return false;
     }
-    partition_replica_each(copy->partition, replica_compare, &agreement);
-    if (!is_durable || !agreement.holds)
+    bool is_agreed = sealing_replicas_agree(copy->partition, start_offset, end_offset);
+    if (!is_durable || !is_agreed)
         copy_wait(copy);
-    return is_durable && agreement.holds;
+    return is_durable && is_agreed;
 }
 
 void seal_commit(struct copy *copy)

@@ -16,6 +16,7 @@
 #include "handle/records/write_checks.h"
 #include "handle/security/access.h"
 #include "handle/security/audit.h"
+#include "partition/mirrored.h"
 #include "record/build.h"
 #include "record/validate.h"
 #include "wire/api_produce.h"
@@ -111,6 +112,8 @@ static enum error find_partition(struct request *request,
         return absent;
     /* What another node leads is not looked at: that one may see it otherwise. */
     enum error error = partition_check_leader(partition, -1);
+    if (error == ERROR_NONE && partition_is_mirrored(partition))
+        return ERROR_MIRRORED;
     if (error == ERROR_NONE)
         *ret_partition = partition;
     return error;
@@ -318,6 +321,8 @@ static void part_answer(struct produce_part *part)
     } else {
         answer->base_offset = -1;
         part->produce->failed = true;
+        if (part->error == ERROR_MIRRORED)
+            answer->error_message = slice_of(error_text(part->error));
         produce_answer_refusal(answer, part->refusal, &part->produce->request->arena);
         fill_leader(part);
     }

@@ -2,6 +2,7 @@
 /* CreatePartitions: more partitions for topics that are there; every topic asked about is in the
  * answer. Kafka's ReplicationControlManager.createPartitions. */
 #include "base/assertion.h"
+#include "catalog/mirroring.h"
 #include "handle/handlers.h"
 #include "handle/proposal.h"
 #include "handle/records/duplicates.h"
@@ -114,6 +115,8 @@ static enum error plan(struct request *request, uint32_t index, const struct cat
         return ERROR_REQUEST_TIMED_OUT;
     if (topic == NULL)
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (mirrored_is_closed(request->broker->catalog, &topic->id, (int32_t)topic->partition_count))
+        return ERROR_MIRRORED;
     enum error error = check_count(request, asked, topic, ret_reason);
     if (error != ERROR_NONE)
         return error;

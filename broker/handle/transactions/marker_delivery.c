@@ -115,6 +115,13 @@ static void item_again(struct marker_item *item)
 
 /* INVALID_PRODUCER_EPOCH: the producer has gone on since, which it can only once this transaction
  * was over here. */
+/* A mirror takes no marker, and needs none: its source or its switch ends its transactions. */
+static bool is_settled(enum error error)
+{
+    return error == ERROR_NONE || error == ERROR_INVALID_PRODUCER_EPOCH ||
+           error_to_kafka(error) == error_to_kafka(ERROR_MIRRORED);
+}
+
 static void item_back(struct marker_item *item, enum error error)
 {
     struct marker_work *work = item->work;
@@ -123,7 +130,7 @@ static void item_back(struct marker_item *item, enum error error)
         work_settle(work);
     else if (error == ERROR_TRANSACTION_COORDINATOR_FENCED)
         work_end(work, error);
-    else if (error != ERROR_NONE && error != ERROR_INVALID_PRODUCER_EPOCH)
+    else if (!is_settled(error))
         item_again(item);
     else {
         work->left--;
