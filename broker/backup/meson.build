@@ -24,6 +24,7 @@ backup_sources = files(
     'restore/download.c',
     'restore/groups.c',
     'restore/job.c',
+    'restore/mirrors.c',
     'restore/order.c',
     'restore/order_newer.c',
     'restore/order_pieces.c',

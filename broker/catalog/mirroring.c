@@ -90,6 +90,26 @@ bool mirrored_is_closed(const struct catalog *catalog, const struct uuid *topic_
             mirrored_partition_of(catalog, topic_id, partition).state != MIRRORED_SEALED);
 }
 
+const char *mirrored_refusal(const struct catalog *catalog, struct uuid topic_id,
+                             char ret_text[MIRRORED_REFUSAL_BYTES])
+{
+    struct mirrored_topic topic = {.mirror = "NAME"};
+    (void)mirrored_topic_find(catalog, &topic_id, &topic);
+    (void)snprintf(ret_text, MIRRORED_REFUSAL_BYTES,
+                   "%s: write to its source, or run topicfs mirror switch %s",
+                   error_text(ERROR_MIRRORED), topic.mirror);
+    return ret_text;
+}
+
+enum error mirrored_error_from_kafka(int16_t code, struct slice message)
+{
+    if (code != error_to_kafka(ERROR_MIRRORED))
+        return error_from_kafka(code);
+    struct slice known = slice_of(error_text(ERROR_MIRRORED));
+    bool is_known = message.size >= known.size && memcmp(message.data, known.data, known.size) == 0;
+    return is_known ? ERROR_MIRRORED : error_from_kafka(code);
+}
+
 void catalog_command_mirrors(struct catalog_command *command, const char *topic_note)
 {
     command->note = (struct catalog_pair){slice_of(NOTE_MIRRORED), slice_of(topic_note)};

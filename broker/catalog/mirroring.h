@@ -11,6 +11,7 @@
 #include "catalog/notes.h"
 
 #define NOTE_MIRRORED "mirrored" /* Topics and partitions have it. */
+#define NOTE_MIRROR "mirror."    /* With a name: the cluster's note that defines a mirror. */
 
 enum {
     MIRROR_NAME_BYTES = 65, /* These three count the NUL. */
@@ -65,6 +66,13 @@ void mirrored_partition_write(const struct mirrored_partition *partition, uint32
 /* Whether the partition refuses producers: it is mirrored, and not sealed yet. */
 bool mirrored_is_closed(const struct catalog *catalog, const struct uuid *topic_id,
                         int32_t partition);
+
+/* The message that goes with ERROR_MIRRORED, which names the way out. Returns `ret_text`. */
+enum { MIRRORED_REFUSAL_BYTES = 200 };
+const char *mirrored_refusal(const struct catalog *catalog, struct uuid topic_id,
+                             char ret_text[MIRRORED_REFUSAL_BYTES]);
+/* As error_from_kafka. Kafka has no code for ERROR_MIRRORED, so only that message reveals it. */
+enum error mirrored_error_from_kafka(int16_t code, struct slice message);
 
 /* Makes a TOPIC_CREATE give the topic this note in the same step. The text is borrowed. */
 void catalog_command_mirrors(struct catalog_command *command, const char *topic_note);

@@ -2,6 +2,7 @@
 /* Builds the bodies of a Produce and of a sync, and reads their responses. */
 #include "client/produce.h"
 
+#include "catalog/mirroring.h"
 #include "wire/api_text_stat.h"
 
 /* Names topics by id, and the leader adds the partition to a transaction by itself (KIP-890). */
@@ -18,7 +19,8 @@ static enum error produce_error(struct client_request *request)
 {
     const struct produce_response_partition_produce_response *answer =
         client_produce_answer(request);
-    return answer == NULL ? ERROR_NETWORK : error_from_kafka(answer->error_code);
+    return answer == NULL ? ERROR_NETWORK
+                          : mirrored_error_from_kafka(answer->error_code, answer->error_message);
 }
 
 enum error client_produce_init(struct client_request *request, struct broker *broker,

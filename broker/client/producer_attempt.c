@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "catalog/mirroring.h"
 #include "client/produce.h"
 #include "wire/api_store_batch.h"
 
@@ -71,7 +72,7 @@ static enum error check_start(struct client_batch *batch, const struct partition
 static enum error store_error(struct client_request *request)
 {
     const struct store_batch_response *response = request->response;
-    return error_from_kafka(response->error_code);
+    return mirrored_error_from_kafka(response->error_code, response->error_message);
 }
 
 /* Produce does not take a batch that was copied from a log. */

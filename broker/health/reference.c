@@ -292,6 +292,11 @@ static const struct entry reports[] = {
      "The report file could not be opened anew after SIGHUP; check its directory."},
     {"replica_fetch_failed",
      "A replica cannot copy from its leader; if it lasts, look at both nodes."},
+    {"mirror_partition_stopped",
+     "The source of a mirror lacks records that this partition has. Nothing more is copied, and "
+     "nothing is deleted. See topicfs-mirror(7)."},
+    {"mirror_records_missed", "The source of a mirror has removed records before they were copied. "
+                              "The copy goes on. See topicfs-mirror(7)."},
     {"restore_damaged", "A restore cannot read an object of the backup. The line names it. See "
                         "RESTORING in topicfs-backup(7)."},
     {"restored_behind", "The checkpoint that is being restored may lack the newest records of this "

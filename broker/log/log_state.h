@@ -94,6 +94,7 @@ struct log {
     struct log_point stable;   /* The batch at the stable offset; segment NULL: unknown. */
     int64_t roll_jitter_ms;    /* Of the active segment. */
     struct epoch_cache epochs;
+    int64_t forgotten_offset; /* See log_producers_forget_below. */
     struct producer_state producers;
     struct log_ended *ended; /* Both offsets ascend: one that begins later and ends earlier than
                                 another changes nothing, and is left out. */

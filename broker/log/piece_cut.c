@@ -30,6 +30,7 @@ struct log_cut {
     uint32_t epoch_count;
     struct producer *producers; /* At the log's end. */
     uint32_t producer_count;
+    int64_t forgotten_offset;
 };
 
 /* ---- inside the monitor ---- */
@@ -95,6 +96,7 @@ static enum error state_take(struct log_cut *cut, const struct log *log)
         arena_allocate_array(&cut->arena, log->producers.count + 1, sizeof *cut->producers);
     if (cut->epochs == NULL || cut->producers == NULL)
         return ERROR_OUT_OF_MEMORY;
+    cut->forgotten_offset = log->forgotten_offset;
     for (; cut->epoch_count < log->epochs.count; cut->epoch_count++)
         cut->epochs[cut->epoch_count] = log->epochs.entries[cut->epoch_count];
     for (uint32_t i = 0; i < log->producers.capacity; i++) {
@@ -336,6 +338,8 @@ static enum error producers_find(struct cutting *cutting)
     }
     if (error == ERROR_NONE)
         error = producers_replay(cutting);
+    if (cut->forgotten_offset > 0)
+        producer_state_forget_below(state, cut->forgotten_offset);
     for (uint32_t i = 0; error == ERROR_NONE && i < cut->aborted_count; i++) {
         if (cut->aborted[i].last_offset >= end)
             error = aborted_open(state, &cut->aborted[i]);

@@ -180,9 +180,9 @@ enum error producer_state_load(struct producer_state *state, struct storage *sto
         producer_state_done(&loaded);
         return error;
     }
-    for (uint32_t place = 0; place < loaded.capacity; place++)
-        if (loaded.table[place].coordinator_epoch >= 0)
-            loaded.table[place].marker_end = offset;
+    for (uint32_t i = 0; i < loaded.capacity; i++)
+        if (loaded.table[i].coordinator_epoch >= 0)
+            loaded.table[i].marker_end = offset;
     producer_state_done(state);
     *state = loaded;
     return ERROR_NONE;

@@ -49,7 +49,6 @@ void mirror_definition_show(const struct mirror_definition *definition, struct t
 /* The text of its note. */
 void mirror_definition_write(const struct mirror_definition *definition, struct text *text);
 
-#define NOTE_MIRROR "mirror."
 enum { MIRROR_KIND_BYTES = MIRROR_NAME_BYTES + 16 };
 
 /* The cluster's note of the kind PREFIX + NAME. It borrows `ret_kind`. */

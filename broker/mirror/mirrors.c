@@ -3,10 +3,12 @@
 #include "mirror/mirrors.h"
 
 #include "base/memory.h"
+#include "mirror/copy/copier.h"
 #include "mirror/source.h"
 
 /* Ends with NULL. The sources come last, because the other parts hold them. */
 static const struct mirror_part *const parts[] = {
+    &mirror_copier_part,
     &mirror_sources_part,
     NULL,
 };

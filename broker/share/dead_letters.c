@@ -114,6 +114,8 @@ static void produced(struct share_call *call, enum error error, const void *resp
             error == ERROR_INVALID_RECORD
                 ? "the dead letter topic did not take the letters: switch its schema checks off, "
                   "and if it is compacted, set its cleanup.policy to delete"
+            : error == ERROR_MIRRORED
+                ? "the dead letter topic is a mirror: switch it, or name another one"
                 : "the dead letter topic did not take the letters");
 }
 

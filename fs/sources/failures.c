@@ -4,6 +4,7 @@
 #include "fs/sources/failures.h"
 
 #include "base/report.h"
+#include "catalog/mirroring.h"
 #include "catalog/restoring.h"
 #include "handle/broker.h"
 #include "handle/cluster/cluster_cause.h"
@@ -127,6 +128,8 @@ const char *failure_explain_as_node(struct tree *tree, const struct inode *inode
         return out;
     if (error_is_retriable(error))
         return index >= 0 ? reason_of_partition(tree, inode, index, error, out) : NULL;
+    if (error == ERROR_MIRRORED)
+        return mirrored_refusal(broker->catalog, inode->topic_id, out);
     /* As another node answered: of its own disk this one knows more. */
     if (error == ERROR_STORAGE && index >= 0 && disks_are_full(tree, inode, index, out))
         return out;

@@ -309,6 +309,7 @@ void prepare_catalog(struct restorer *restorer)
     restore_topic_each(restorer->plan.image, &restorer->job, prepare_topic, restorer);
     if (!restore_job_is_whole(&restorer->job) || !control_is_settled(restorer))
         return;
+    prepare_mirrors(restorer);
     resources_prepare(restorer);
     features_prepare(restorer);
     parent_prepare(restorer);

@@ -173,5 +173,6 @@ void refill_catalog(struct restorer *restorer)
     if (!control_is_settled(restorer))
         return;
     restore_topic_each(image, &restorer->job, topic_follow, restorer);
+    prepare_mirrors(restorer);
     resources_follow(restorer);
 }

@@ -204,6 +204,8 @@ void prepare_catalog(struct restorer *restorer);
 void prepare_last_rules(struct restorer *restorer);
 /* The same for one topic of the plan's image; the context is the restorer. */
 bool prepare_topic(void *context, const struct catalog_topic *source);
+/* mirrors.c: proposes the notes of the mirrors, once their topics exist. */
+void prepare_mirrors(struct restorer *restorer);
 /* The topic of this cluster that has the name or the directory. NULL: both are free. */
 const struct catalog_topic *prepare_obstacle(const struct restorer *restorer,
                                              const struct catalog_topic *source, struct slice name);

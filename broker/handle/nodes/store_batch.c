@@ -4,6 +4,7 @@
  *   checked (pool thread) -> its schemas checked -> appended -> answered */
 #include "base/assertion.h"
 #include "handle/handlers.h"
+#include "handle/records/produce_answer.h"
 #include "handle/records/write_checks.h"
 #include "handle/security/access.h"
 #include "record/validate.h"
@@ -26,6 +27,8 @@ static void store_end(struct batch_store *store, enum error error)
     struct store_batch_response *response = store->request->response;
     store->request->cancel = NULL;
     response->error_code = error_to_kafka(error);
+    if (error == ERROR_MIRRORED)
+        response->error_message = produce_answer_mirrored(store->request, store->partition);
     response->base_offset = error == ERROR_NONE ? store->append.base_offset : -1;
     response->log_start_offset = error == ERROR_NONE ? store->append.log_start_offset : -1;
     partition_unref(store->partition);

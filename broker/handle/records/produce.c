@@ -112,8 +112,6 @@ static enum error find_partition(struct request *request,
         return absent;
     /* What another node leads is not looked at: that one may see it otherwise. */
     enum error error = partition_check_leader(partition, -1);
-    if (error == ERROR_NONE && partition_is_mirrored(partition))
-        return ERROR_MIRRORED;
     if (error == ERROR_NONE)
         *ret_partition = partition;
     return error;
@@ -134,6 +132,11 @@ static void part_admit(struct produce_part *part,
     if (part->error != ERROR_NONE)
         return;
     (void)partition_ref(part->partition);
+    if (partition_is_mirrored(part->partition)) {
+        part->answer->error_message = produce_answer_mirrored(request, part->partition);
+        refuse(part, ERROR_MIRRORED);
+        return;
+    }
     const struct partition_config *config = partition_config(part->partition);
     part->compression_codec = config->compression_codec;
     part->compression_level = config->compression_level;
@@ -321,8 +324,6 @@ static void part_answer(struct produce_part *part)
     } else {
         answer->base_offset = -1;
         part->produce->failed = true;
-        if (part->error == ERROR_MIRRORED)
-            answer->error_message = slice_of(error_text(part->error));
         produce_answer_refusal(answer, part->refusal, &part->produce->request->arena);
         fill_leader(part);
     }

@@ -2,6 +2,7 @@
 /* Fills in the refused records (KIP-467) and the addresses of other leaders (KIP-951). */
 #include "handle/records/produce_answer.h"
 
+#include "catalog/mirroring.h"
 #include "handle/records/leader_hint.h"
 
 void produce_answer_refusal(struct produce_response_partition_produce_response *answer,
@@ -53,4 +54,11 @@ void produce_answer_endpoints(struct request *request, uint32_t partition_count)
             endpoint_add(request, topic->partition_responses[j].current_leader.leader_id,
                          partition_count);
     }
+}
+
+struct slice produce_answer_mirrored(struct request *request, const struct partition *partition)
+{
+    char text[MIRRORED_REFUSAL_BYTES];
+    (void)mirrored_refusal(request->broker->catalog, partition_topic_id(partition), text);
+    return arena_copy(&request->arena, slice_of(text));
 }

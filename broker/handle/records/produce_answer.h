@@ -14,4 +14,7 @@ void produce_answer_refusal(struct produce_response_partition_produce_response *
 /* Adds the address of each leader that the response names, once. */
 void produce_answer_endpoints(struct request *request, uint32_t partition_count);
 
+/* The message of ERROR_MIRRORED, in the arena of the request. Null without memory. */
+struct slice produce_answer_mirrored(struct request *request, const struct partition *partition);
+
 #endif

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Sets the records aside that the source lacks.
+ *
+ *   cut the log --> a setback --> all replicas and the backup have followed --> copy again
+ *
+ * The source may have other records under the same offsets and epochs. A replica or a backup that
+ * had missed the cut could not tell them from the old ones, so the copy waits for all of them. */
+#include "catalog/setback.h"
+#include "handle/cluster/backup_service.h"
+#include "mirror/copy/copying.h"
+#include "partition/tiering.h"
+
+#include <stdio.h>
+
+/* For the listeners of the setback to ask where the log ends. */
+enum { LISTENERS_MS = 1000 };
+
+static int64_t wall_clock_ms(const struct copying *copying)
+{
+    return executor_wall_clock_ms(copying->copier->broker->executor);
+}
+
+static void cut(struct copying *copying, int64_t offset)
+{
+    copying->is_busy = true;
+    copying->truncation = (struct partition_truncation){.done = write_truncated};
+    partition_truncate_replica(
+        copying->partition, copying->leader_epoch,
+        (struct partition_divergence){.epoch = copying->leader_epoch, .end_offset = offset},
+        &copying->truncation);
+}
+
+static void setback_agreed(struct proposal *proposal)
+{
+    struct copying *copying = container_of(proposal, struct copying, proposal);
+    if (proposal->outcome.error == ERROR_NONE)
+        copying->rewound_ms = wall_clock_ms(copying);
+    copying_proposed(proposal);
+}
+
+static void replica_check(void *context, const struct partition_replica_view *replica)
+{
+    struct copying *copying = context;
+    if (replica->end_offset < 0)
+        (void)snprintf(copying->trouble, sizeof copying->trouble,
+                       "the rewind waits for the replica on node %d", replica->node_id);
+}
+
+static bool others_have_followed(struct copying *copying)
+{
+    const struct backup_service *backup = copying->copier->broker->backup;
+    copying->trouble[0] = '\0';
+    if (wall_clock_ms(copying) - copying->rewound_ms < LISTENERS_MS)
+        return false;
+    if (backup != NULL &&
+        (backup->status.current_ms <= copying->rewound_ms ||
+         partition_uploaded(copying->partition).end_offset > copying->offsets.log_end_offset))
+        (void)snprintf(copying->trouble, sizeof copying->trouble,
+                       "the rewind waits for the next checkpoint of the backup");
+    partition_replica_each(copying->partition, replica_check, copying);
+    return copying->trouble[0] == '\0';
+}
+
+void mirror_rewind_step(struct copying *copying)
+{
+    /* A log that keeps no record begins at 0, because the source may start anywhere. */
+    int64_t offset =
+        copying->noted.offset > copying->offsets.log_start_offset ? copying->noted.offset : 0;
+    if (copying->offsets.log_end_offset > offset) {
+        cut(copying, offset);
+    } else if (copying->rewound_ms == 0) {
+        struct catalog_command command = catalog_setback_command(
+            &copying->name.topic_id, copying->name.index, copying->leader_epoch);
+        copying_propose(copying, &command, setback_agreed);
+    } else if (copying->mirrored.is_switched || others_have_followed(copying)) {
+        copying->source_end = copying->mark_offset = -1;
+        copying_note(copying, &(struct mirrored_partition){.state = MIRRORED_COPYING});
+    } else {
+        copying_wait(copying);
+    }
+}
