@@ -232,6 +232,7 @@ script_targets() {
     local pattern='^broker/daemon/'
     ! grep -qE ' (sim|runner)/' <<< "$plan" || pattern+='|^tests/sim/simulate(_cluster|_quorum)?$'
     ! grep -qE ' (mount|foreign|kafka)/' <<< "$plan" || pattern+='|^tests/(fs/list_kinds|kafka/|wire/message_echo)'
+    ! grep -q ' table/' <<< "$plan" || pattern+='|^tests/table/table_driver'
     # Only these depths compile the benchmarks, which no test runs.
     ! is_planned tidy/lint || pattern+='|^tests/(bench/|fs/mount_host)'
     ! grep -q ' backup/s3_contract' <<< "$plan" || pattern+='|^tests/s3/bucket_test$'

@@ -47,7 +47,7 @@ struct table_row {
 /* Takes the next bytes of the file. The writer returns its error. */
 typedef enum error (*table_sink)(void *context, struct slice bytes);
 
-/* One file. One thread at a time. It keeps about 32 MiB of rows, and calls the sink only from
+/* One file. One thread at a time. It keeps about 16 MiB of rows, and calls the sink only from
  * table_writer_add and table_writer_finish. */
 struct table_writer;
 
@@ -55,7 +55,8 @@ struct table_writer;
 enum error table_writer_new(struct table_layout *layout, table_sink sink, void *context,
                             struct table_writer **ret_writer);
 
-/* Adds exactly one row, whatever the record holds. After OUT_OF_MEMORY or an error of the sink, the
+/* Adds exactly one row, whatever the record holds. After OUT_OF_MEMORY, an error of the sink or
+ * TOO_LARGE (a record of about 2 GiB), the
  * writer can only be freed. */
 enum error table_writer_add(struct table_writer *writer, const struct table_row *row);
 

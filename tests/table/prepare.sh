@@ -5,7 +5,7 @@ table_dir=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 
 fetch_table_readers() {
     python3 -m venv "$1" &&
-        "$1/bin/pip" install --quiet --disable-pip-version-check --no-compile --only-binary :all: -r "$table_dir/requirements.txt"
+        "$1/bin/pip" install --quiet --disable-pip-version-check --only-binary :all: -r "$table_dir/requirements.txt"
 }
 
 # Sets $table_python to a Python that has duckdb, pyarrow, polars, fastavro and protobuf.

@@ -305,12 +305,32 @@ static bool decode(struct decoder *decoder, const struct avro_type *type,
     }
 }
 
+int64_t avro_steps_for(size_t size)
+{
+    return FREE_STEPS + STEPS_PER_BYTE * (int64_t)size;
+}
+
+bool avro_decode_part(const struct avro_type *type, struct slice *bytes, int64_t *steps,
+                      struct text *json)
+{
+    struct schema_problem problem;
+    struct decoder decoder = {.at = bytes->data,
+                              .end = bytes->data + bytes->size,
+                              .json = json,
+                              .size_max = json->size + SCHEMA_DECODED_BYTES_MAX,
+                              .steps = *steps,
+                              .problem = &problem};
+    bool is_decoded = decode(&decoder, type, NULL);
+    *bytes = slice_from(decoder.at, (size_t)(decoder.end - decoder.at));
+    *steps = decoder.steps;
+    return is_decoded;
+}
+
 enum error avro_decode(const struct schema *schema, struct schema_datum datum, struct text *json,
                        struct schema_problem *problem)
 {
     const struct avro_type *type = avro_of(schema)->type;
-    int64_t steps =
-        schema_steps_grant(datum, FREE_STEPS + STEPS_PER_BYTE * (int64_t)datum.bytes.size);
+    int64_t steps = schema_steps_grant(datum, avro_steps_for(datum.bytes.size));
     struct decoder decoder = {.at = datum.bytes.data,
                               .end = datum.bytes.data + datum.bytes.size,
                               .json = json,

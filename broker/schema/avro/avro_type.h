@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A parsed Avro schema (specification 1.12), for the files of this folder. */
+/* A parsed Avro schema (specification 1.12), for this folder and broker/table. */
 #ifndef BROKER_SCHEMA_AVRO_TYPE_H
 #define BROKER_SCHEMA_AVRO_TYPE_H
 
@@ -140,6 +140,14 @@ bool avro_json_integer(const struct jvalue *value, int64_t *ret_integer);
 
 /* Appends what must be equal in two definitions of one name. */
 void avro_print_definition(const struct avro_type *type, struct text *text);
+
+/* ---- avro_decode.c ---- */
+
+/* How many values a datum of this size may stand for. */
+int64_t avro_steps_for(size_t size);
+/* Takes one value from the front of `bytes`, and appends it as JSON. False: it is refused. */
+bool avro_decode_part(const struct avro_type *type, struct slice *bytes, int64_t *steps,
+                      struct text *json);
 
 /* ---- avro_logical.c ---- */
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A parsed JSON Schema of the drafts 4 to 2020-12, for the files of this folder. */
+/* A parsed JSON Schema of the drafts 4 to 2020-12, for this folder and broker/table. */
 #ifndef BROKER_SCHEMA_JSON_NODE_H
 #define BROKER_SCHEMA_JSON_NODE_H
 

@@ -1,49 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A Protobuf record as JSON, its check, and the name of its message. The mapping is the standard
  * one, with the file's field names and with zero values. */
-#include "schema/protobuf/protobuf.h"
+#include "schema/protobuf/decoder.h"
 
 #include "schema/json_print.h"
 
 #include <inttypes.h>
 
-struct decoder {
-    const struct protobuf_file *file;
-    struct text *json;
-    size_t size_max;
-    struct protobuf_scanner scanner;
-};
-
-static enum error print_message(struct decoder *decoder, const struct protobuf_message *message,
-                                struct protobuf_run parts, const struct schema_path *path,
-                                bool is_in_any);
-
-/* Takes the items of `field` from the front of `rest`. */
-static inline struct protobuf_run run_take(const struct protobuf_scanner *scanner,
-                                           struct protobuf_run *rest, uint32_t field)
-{
-    uint32_t first = rest->first;
-    while (rest->first < rest->end && scanner->items[rest->first].field == field)
-        rest->first++;
-    return (struct protobuf_run){first, rest->first};
-}
-
-static struct protobuf_run run_of(uint32_t item)
-{
-    return (struct protobuf_run){item, item + 1};
-}
-
-/* The last occurrence of a scalar counts. */
-static struct protobuf_item last_of(const struct decoder *decoder, struct protobuf_run run)
-{
-    return run.first < run.end ? decoder->scanner.items[run.end - 1]
-                               : (struct protobuf_item){.data = SLICE_EMPTY.data};
-}
-
-static struct slice bytes_of(struct protobuf_item item)
-{
-    return slice_from(item.data, item.value);
-}
+static enum error print_message(struct protobuf_decoder *decoder,
+                                const struct protobuf_message *message, struct protobuf_run parts,
+                                const struct schema_path *path, bool is_in_any);
 
 /* ---- checking ---- */
 
@@ -58,7 +24,7 @@ static enum error check_items(struct protobuf_scanner *scanner,
     enum error error = ERROR_NONE;
     while (rest.first < rest.end && error == ERROR_NONE) {
         uint32_t index = scanner->items[rest.first].field;
-        struct protobuf_run run = run_take(scanner, &rest, index);
+        struct protobuf_run run = protobuf_run_take(scanner, &rest, index);
         const struct protobuf_field *field = &message->fields[index % PROTOBUF_REPLACED];
         struct schema_path step = {.parent = path, .name = protobuf_field_name(field)};
         if (field->message == NULL)
@@ -68,7 +34,7 @@ static enum error check_items(struct protobuf_scanner *scanner,
         for (uint32_t i = run.first; field->is_repeated && i < run.end && error == ERROR_NONE;
              i++) {
             struct schema_path element = {.parent = &step, .index = i - run.first};
-            error = check_message(scanner, field->message, run_of(i), &element);
+            error = check_message(scanner, field->message, protobuf_run_of(i), &element);
         }
     }
     return error;
@@ -85,6 +51,27 @@ static enum error check_message(struct protobuf_scanner *scanner,
         error = check_items(scanner, message, (struct protobuf_run){first, scanner->count}, path);
     scanner->depth--;
     scanner->count = first;
+    return error;
+}
+
+enum error protobuf_message_enter(struct protobuf_scanner *scanner,
+                                  const struct protobuf_message *message, struct protobuf_run parts,
+                                  const struct schema_path *path, struct protobuf_run *ret_items)
+{
+    struct protobuf_run items = {.first = scanner->count};
+    enum error error = protobuf_scan(scanner, message, parts, path);
+    if (error != ERROR_NONE)
+        return error;
+    bool has_unknown = scanner->has_unknown;
+    items.end = scanner->count;
+    while (items.end > items.first && scanner->items[items.end - 1].field >= PROTOBUF_REPLACED)
+        items.end--;
+    scanner->depth++;
+    if (items.end < scanner->count)
+        error =
+            check_items(scanner, message, (struct protobuf_run){items.end, scanner->count}, path);
+    scanner->has_unknown = has_unknown;
+    *ret_items = items;
     return error;
 }
 
@@ -120,9 +107,7 @@ static void print_integer(struct text *json, enum protobuf_type type, uint64_t b
 {
     const struct protobuf_type_row *row = &protobuf_types[type];
     bool is_quoted = is_key || row->bits == 64;
-    bits = row->bits == 32 ? (uint32_t)bits : bits;
-    if (type == PROTOBUF_SINT32 || type == PROTOBUF_SINT64)
-        bits = bits >> 1 ^ (0 - (bits & 1));
+    bits = protobuf_integer_of(type, bits);
     if (is_quoted)
         put(json, '"');
     if (type == PROTOBUF_BOOL)
@@ -130,12 +115,12 @@ static void print_integer(struct text *json, enum protobuf_type type, uint64_t b
     else if (!row->is_signed && bits > INT64_MAX)
         text_add(json, "%" PRIu64, bits);
     else
-        text_add_number(json, row->is_signed && row->bits == 32 ? (int32_t)bits : (int64_t)bits);
+        text_add_number(json, (int64_t)bits);
     if (is_quoted)
         put(json, '"');
 }
 
-static void print_number(struct text *json, const struct protobuf_field *field, uint64_t bits)
+void protobuf_number_print(struct text *json, const struct protobuf_field *field, uint64_t bits)
 {
     const struct protobuf_constant *constant =
         field->enumeration == NULL ? NULL
@@ -160,7 +145,7 @@ static void print_number(struct text *json, const struct protobuf_field *field, 
         json_print_string(json, slice_of(constant->name));
 }
 
-static enum error check_size(const struct decoder *decoder, const struct schema_path *path)
+static enum error check_size(const struct protobuf_decoder *decoder, const struct schema_path *path)
 {
     if (decoder->json->size <= decoder->size_max)
         return ERROR_NONE;
@@ -168,15 +153,8 @@ static enum error check_size(const struct decoder *decoder, const struct schema_
                             "the record has more than %d bytes as JSON", SCHEMA_DECODED_BYTES_MAX);
 }
 
-/* A producer may have widened the field to 64 bits. A negative int32 has all of its upper bits. */
-static inline bool is_too_wide(const struct protobuf_field *field, uint64_t bits)
-{
-    return bits > UINT32_MAX && protobuf_types[field->type].bits == 32 &&
-           (field->type == PROTOBUF_SINT32 || (int64_t)bits != (int32_t)bits);
-}
-
-static enum error refuse_width(const struct decoder *decoder, const struct protobuf_field *field,
-                               const struct schema_path *path)
+static enum error refuse_width(const struct protobuf_decoder *decoder,
+                               const struct protobuf_field *field, const struct schema_path *path)
 {
     return schema_refuse_at(decoder->scanner.problem, ERROR_INVALID_RECORD, path,
                             "the number has more than 32 bits; expected %s",
@@ -184,31 +162,32 @@ static enum error refuse_width(const struct decoder *decoder, const struct proto
 }
 
 /* An empty run gives the zero value. */
-static enum error print_single(struct decoder *decoder, const struct protobuf_field *field,
+static enum error print_single(struct protobuf_decoder *decoder, const struct protobuf_field *field,
                                struct protobuf_run run, const struct schema_path *path)
 {
     if (field->message != NULL)
         return print_message(decoder, field->message, run, path, false);
-    struct protobuf_item item = last_of(decoder, run);
+    struct protobuf_item item = protobuf_last_of(decoder, run);
     if (field->type == PROTOBUF_STRING) {
-        if (!field->must_be_utf8 && !text_is_utf8(bytes_of(item)))
+        if (!field->must_be_utf8 && !text_is_utf8(protobuf_bytes_of(item)))
             return schema_refuse_at(decoder->scanner.problem, ERROR_INVALID_RECORD, path,
                                     "the string is not UTF-8; declare the field as bytes");
-        json_print_string(decoder->json, bytes_of(item));
+        json_print_string(decoder->json, protobuf_bytes_of(item));
     } else if (field->type == PROTOBUF_BYTES) {
-        json_print_base64(decoder->json, bytes_of(item));
-    } else if (is_too_wide(field, item.value)) {
+        json_print_base64(decoder->json, protobuf_bytes_of(item));
+    } else if (protobuf_is_too_wide(field, item.value)) {
         return refuse_width(decoder, field, path);
     } else {
         bool is_default = run.first == run.end && field->enumeration != NULL;
-        print_number(decoder->json, field,
-                     is_default ? (uint64_t)field->enumeration->first : item.value);
+        protobuf_number_print(decoder->json, field,
+                              is_default ? (uint64_t)field->enumeration->first : item.value);
     }
     return check_size(decoder, path);
 }
 
-static enum error print_field(struct decoder *decoder, const struct protobuf_field *field,
-                              struct protobuf_run run, const struct schema_path *path)
+enum error protobuf_field_print(struct protobuf_decoder *decoder,
+                                const struct protobuf_field *field, struct protobuf_run run,
+                                const struct schema_path *path)
 {
     if (!field->is_repeated)
         return print_single(decoder, field, run, path);
@@ -218,46 +197,48 @@ static enum error print_field(struct decoder *decoder, const struct protobuf_fie
     put(decoder->json, is_map ? '{' : '[');
     for (uint32_t i = run.first; i < run.end && error == ERROR_NONE; i++) {
         struct schema_path element = {.parent = path, .index = i - run.first};
-        struct slice packed = bytes_of(decoder->scanner.items[i]);
+        struct slice packed = protobuf_bytes_of(decoder->scanner.items[i]);
         uint64_t bits;
         if (!is_number || slice_is_null(packed)) {
-            error = print_single(decoder, field, run_of(i), &element);
+            error = print_single(decoder, field, protobuf_run_of(i), &element);
             put(decoder->json, ',');
             continue;
         }
         while (error == ERROR_NONE &&
                protobuf_number_take(&packed, protobuf_types[field->type].wire, &bits)) {
-            print_number(decoder->json, field, bits);
+            protobuf_number_print(decoder->json, field, bits);
             put(decoder->json, ',');
-            error = is_too_wide(field, bits) ? refuse_width(decoder, field, path)
-                                             : check_size(decoder, path);
+            error = protobuf_is_too_wide(field, bits) ? refuse_width(decoder, field, path)
+                                                      : check_size(decoder, path);
         }
     }
     put_end(decoder->json, is_map ? '}' : ']');
     return error;
 }
 
-static enum error print_members(struct decoder *decoder, const struct protobuf_message *message,
-                                struct protobuf_run rest, const struct schema_path *path)
+static enum error print_members(struct protobuf_decoder *decoder,
+                                const struct protobuf_message *message, struct protobuf_run rest,
+                                const struct schema_path *path)
 {
     enum error error = ERROR_NONE;
     for (uint32_t i = 0; i < message->field_count && error == ERROR_NONE; i++) {
         const struct protobuf_field *field = &message->fields[i];
-        struct protobuf_run run = run_take(&decoder->scanner, &rest, i);
+        struct protobuf_run run = protobuf_run_take(&decoder->scanner, &rest, i);
         struct schema_path step = {.parent = path, .name = protobuf_field_name(field)};
         if (run.first == run.end && !field->is_always_shown) {
             decoder->scanner.steps--;
             continue;
         }
         put_key(decoder->json, field);
-        error = print_field(decoder, field, run, &step);
+        error = protobuf_field_print(decoder, field, run, &step);
         put(decoder->json, ',');
     }
     return error;
 }
 
-static enum error print_object(struct decoder *decoder, const struct protobuf_message *message,
-                               struct protobuf_run items, const struct schema_path *path)
+static enum error print_object(struct protobuf_decoder *decoder,
+                               const struct protobuf_message *message, struct protobuf_run items,
+                               const struct schema_path *path)
 {
     put(decoder->json, '{');
     enum error error = print_members(decoder, message, items, path);
@@ -266,13 +247,14 @@ static enum error print_object(struct decoder *decoder, const struct protobuf_me
 }
 
 /* Fields that the schema lacks are shown as their bytes, so that a copy keeps them. */
-static enum error print_unknown(struct decoder *decoder, const struct protobuf_message *message,
-                                struct protobuf_run parts, bool is_closed)
+static enum error print_unknown(struct protobuf_decoder *decoder,
+                                const struct protobuf_message *message, struct protobuf_run parts,
+                                bool is_closed)
 {
     struct text *json = decoder->json;
     struct text bytes = {0};
     for (uint32_t i = parts.first; i < parts.end; i++)
-        protobuf_unknown_copy(message, bytes_of(decoder->scanner.items[i]), 0, &bytes);
+        protobuf_unknown_copy(message, protobuf_bytes_of(decoder->scanner.items[i]), 0, &bytes);
     enum error error = bytes.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
     json_print_word(json, "\"@unknown\":");
     if (error == ERROR_NONE)
@@ -282,7 +264,7 @@ static enum error print_unknown(struct decoder *decoder, const struct protobuf_m
     return error;
 }
 
-static enum error print_with_unknown(struct decoder *decoder,
+static enum error print_with_unknown(struct protobuf_decoder *decoder,
                                      const struct protobuf_message *message,
                                      struct protobuf_run parts, struct protobuf_run items,
                                      const struct schema_path *path, bool is_in_any)
@@ -296,27 +278,30 @@ static enum error print_with_unknown(struct decoder *decoder,
     return error != ERROR_NONE ? error : print_unknown(decoder, message, parts, !is_in_any);
 }
 
-static enum error print_entry(struct decoder *decoder, const struct protobuf_message *entry,
-                              struct protobuf_run rest, const struct schema_path *path)
+static enum error print_entry(struct protobuf_decoder *decoder,
+                              const struct protobuf_message *entry, struct protobuf_run rest,
+                              const struct schema_path *path)
 {
-    struct protobuf_run key = run_take(&decoder->scanner, &rest, 0);
+    struct protobuf_run key = protobuf_run_take(&decoder->scanner, &rest, 0);
     enum error error = ERROR_NONE;
     if (entry->fields[0].type == PROTOBUF_STRING)
         error = print_single(decoder, &entry->fields[0], key, path);
-    else if (is_too_wide(&entry->fields[0], last_of(decoder, key).value))
+    else if (protobuf_is_too_wide(&entry->fields[0], protobuf_last_of(decoder, key).value))
         error = refuse_width(decoder, &entry->fields[0], path);
     else
-        print_integer(decoder->json, entry->fields[0].type, last_of(decoder, key).value, true);
+        print_integer(decoder->json, entry->fields[0].type, protobuf_last_of(decoder, key).value,
+                      true);
     put(decoder->json, ':');
     return error != ERROR_NONE ? error : print_single(decoder, &entry->fields[1], rest, path);
 }
 
 /* The bytes of a type that the schema does not import are shown as they are. */
-static enum error print_any(struct decoder *decoder, struct protobuf_run rest,
+static enum error print_any(struct protobuf_decoder *decoder, struct protobuf_run rest,
                             const struct schema_path *path)
 {
-    struct slice url = bytes_of(last_of(decoder, run_take(&decoder->scanner, &rest, 0)));
-    struct slice value = bytes_of(last_of(decoder, rest));
+    struct slice url = protobuf_bytes_of(
+        protobuf_last_of(decoder, protobuf_run_take(&decoder->scanner, &rest, 0)));
+    struct slice value = protobuf_bytes_of(protobuf_last_of(decoder, rest));
     const struct protobuf_message *type = protobuf_message_of_url(decoder->file, url);
     enum error error = ERROR_NONE;
     put(decoder->json, '{');
@@ -337,34 +322,27 @@ static enum error print_any(struct decoder *decoder, struct protobuf_run rest,
     return error;
 }
 
-static bool print_time(struct decoder *decoder, enum protobuf_form form, struct protobuf_run rest)
-{
-    struct protobuf_run seconds = run_take(&decoder->scanner, &rest, 0);
-    struct calendar_time time = {.seconds = (int64_t)last_of(decoder, seconds).value,
-                                 .nanoseconds = (int32_t)last_of(decoder, rest).value};
-    return protobuf_time_print(form, time, decoder->json);
-}
-
-static bool print_mask(struct decoder *decoder, struct protobuf_run paths)
+static bool print_mask(struct protobuf_decoder *decoder, struct protobuf_run paths)
 {
     for (uint32_t i = paths.first; i < paths.end; i++) {
-        if (!protobuf_mask_is_printable(bytes_of(decoder->scanner.items[i])))
+        if (!protobuf_mask_is_printable(protobuf_bytes_of(decoder->scanner.items[i])))
             return false;
     }
     put(decoder->json, '"');
     for (uint32_t i = paths.first; i < paths.end; i++) {
-        protobuf_mask_print(bytes_of(decoder->scanner.items[i]), decoder->json);
+        protobuf_mask_print(protobuf_bytes_of(decoder->scanner.items[i]), decoder->json);
         put(decoder->json, ',');
     }
     put_end(decoder->json, '"');
     return true;
 }
 
-static enum error print_value(struct decoder *decoder, const struct protobuf_message *message,
-                              struct protobuf_run items, const struct schema_path *path)
+static enum error print_value(struct protobuf_decoder *decoder,
+                              const struct protobuf_message *message, struct protobuf_run items,
+                              const struct schema_path *path)
 {
     const uint64_t exponent = UINT64_C(0x7ff) << 52;
-    struct protobuf_item item = last_of(decoder, items); /* Without one: null_value. */
+    struct protobuf_item item = protobuf_last_of(decoder, items); /* Without one: null_value. */
     const struct protobuf_field *kind = &message->fields[item.field];
     /* "NaN" would come back as a string. */
     if (kind->type == PROTOBUF_DOUBLE && (item.value & exponent) == exponent)
@@ -374,19 +352,20 @@ static enum error print_value(struct decoder *decoder, const struct protobuf_mes
 }
 
 /* A time or a mask that has no string is shown as an object of its fields. */
-static enum error print_form(struct decoder *decoder, const struct protobuf_message *message,
-                             struct protobuf_run items, const struct schema_path *path)
+static enum error print_form(struct protobuf_decoder *decoder,
+                             const struct protobuf_message *message, struct protobuf_run items,
+                             const struct schema_path *path)
 {
     switch (message->form) {
     case PROTOBUF_ANY:
         return print_any(decoder, items, path);
     case PROTOBUF_WRAPPER:
-        return print_field(decoder, &message->fields[0], items, path);
+        return protobuf_field_print(decoder, &message->fields[0], items, path);
     case PROTOBUF_VALUE:
         return print_value(decoder, message, items, path);
     case PROTOBUF_TIMESTAMP:
     case PROTOBUF_DURATION:
-        if (print_time(decoder, message->form, items))
+        if (protobuf_time_print(message->form, protobuf_time_of(decoder, items), decoder->json))
             return ERROR_NONE;
         break;
     case PROTOBUF_FIELD_MASK:
@@ -399,33 +378,24 @@ static enum error print_form(struct decoder *decoder, const struct protobuf_mess
     return print_object(decoder, message, items, path);
 }
 
-static enum error print_message(struct decoder *decoder, const struct protobuf_message *message,
-                                struct protobuf_run parts, const struct schema_path *path,
-                                bool is_in_any)
+static enum error print_message(struct protobuf_decoder *decoder,
+                                const struct protobuf_message *message, struct protobuf_run parts,
+                                const struct schema_path *path, bool is_in_any)
 {
     struct protobuf_scanner *scanner = &decoder->scanner;
-    struct protobuf_run items = {.first = scanner->count};
-    enum error error = protobuf_scan(scanner, message, parts, path);
+    struct protobuf_run items;
+    enum error error = protobuf_message_enter(scanner, message, parts, path, &items);
     if (error != ERROR_NONE)
         return error;
-    bool has_unknown = scanner->has_unknown;
-    items.end = scanner->count;
-    while (items.end > items.first && scanner->items[items.end - 1].field >= PROTOBUF_REPLACED)
-        items.end--;
-    scanner->depth++;
-    if (items.end < scanner->count)
-        error =
-            check_items(scanner, message, (struct protobuf_run){items.end, scanner->count}, path);
-    if (error == ERROR_NONE && has_unknown)
+    if (scanner->has_unknown)
         error = print_with_unknown(decoder, message, parts, items, path, is_in_any);
-    else if (error == ERROR_NONE && message->is_map_entry)
+    else if (message->is_map_entry)
         error = print_entry(decoder, message, items, path);
-    else if (error == ERROR_NONE && is_in_any && message->form == PROTOBUF_PLAIN)
+    else if (is_in_any && message->form == PROTOBUF_PLAIN)
         error = print_members(decoder, message, items, path);
-    else if (error == ERROR_NONE)
+    else
         error = print_form(decoder, message, items, path);
-    scanner->depth--;
-    scanner->count = items.first;
+    protobuf_message_leave(scanner, items);
     return error != ERROR_NONE ? error : check_size(decoder, path);
 }
 
@@ -448,7 +418,7 @@ static enum error check(const struct protobuf_message *message, struct schema_da
     protobuf_scanner_init(&scanner, datum.bytes, problem);
     int64_t steps = scanner.steps = schema_steps_grant(datum, scanner.steps);
     scanner.refuses_unknown = refuses_unknown;
-    enum error error = check_message(&scanner, message, run_of(0), NULL);
+    enum error error = check_message(&scanner, message, protobuf_run_of(0), NULL);
     schema_steps_spend(datum, steps - scanner.steps);
     protobuf_scanner_done(&scanner);
     return error;
@@ -456,9 +426,9 @@ static enum error check(const struct protobuf_message *message, struct schema_da
 
 /* The registry client of kafkajs writes no path. Such a record is taken for the first message if
  * all of it fits that. */
-static enum error message_find(const struct protobuf_file *file, struct schema_datum *datum,
-                               const struct protobuf_message **ret_message,
-                               struct schema_problem *problem)
+enum error protobuf_message_of_datum(const struct protobuf_file *file, struct schema_datum *datum,
+                                     const struct protobuf_message **ret_message,
+                                     struct schema_problem *problem)
 {
     *ret_message = protobuf_message_take(file, datum);
     if (*ret_message != NULL)
@@ -476,15 +446,16 @@ enum error protobuf_decode(const struct schema *schema, struct schema_datum datu
                            struct text *json, struct schema_problem *problem)
 {
     const struct protobuf_message *message;
-    struct decoder decoder; /* Clearing the scanner's items would take longer than a record. */
+    struct protobuf_decoder
+        decoder; /* Clearing the scanner's items would take longer than a record. */
     decoder.file = protobuf_of(schema);
     decoder.json = json;
     decoder.size_max = json->size + SCHEMA_DECODED_BYTES_MAX;
-    enum error error = message_find(decoder.file, &datum, &message, problem);
+    enum error error = protobuf_message_of_datum(decoder.file, &datum, &message, problem);
     if (error != ERROR_NONE)
         return error;
     protobuf_scanner_init(&decoder.scanner, datum.bytes, problem);
-    error = print_message(&decoder, message, run_of(0), NULL, false);
+    error = print_message(&decoder, message, protobuf_run_of(0), NULL, false);
     protobuf_scanner_done(&decoder.scanner);
     text_add_bytes(json, "", 0); /* The NUL. */
     return error;
@@ -502,7 +473,7 @@ enum error protobuf_name(const struct schema *schema, struct schema_datum datum,
                          struct schema_problem *problem)
 {
     const struct protobuf_message *message;
-    enum error error = message_find(protobuf_of(schema), &datum, &message, problem);
+    enum error error = protobuf_message_of_datum(protobuf_of(schema), &datum, &message, problem);
     if (error == ERROR_NONE)
         json_print_word(name, message->name);
     return error;

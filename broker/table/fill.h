@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Turns the values of one datum into cells of the columns that their shapes are bound to. */
+#ifndef BROKER_TABLE_FILL_H
+#define BROKER_TABLE_FILL_H
+
+#include "base/calendar.h"
+#include "table/parquet/cells.h"
+#include "table/shape.h"
+
+enum { FILL_BYTES_MAX = 64 << 20 /* The cells of one datum. */ };
+
+/* How much of a datum the columns hold. */
+enum fill_fit {
+    FIT_WHOLE,
+    FIT_PARTLY, /* A number was rounded, or the datum has a field that its schema lacks. */
+    FIT_MISSING /* A value was left out. The problem names the first. */
+};
+
+struct filling {
+    struct cells cells;
+    const struct shape_root *root; /* NULL until it is known. */
+    enum fill_fit fit;
+    /* Why the datum was given up, with a problem. If it is NONE then, the decoder has the reason.
+     */
+    enum error error;
+    struct schema_problem problem;
+    struct text scratch;
+    struct arena arena; /* For one datum. */
+};
+
+/* Whether the value is wanted as JSON, or not at all. Either way, fill_json takes it. */
+static inline bool fill_wants_json(const struct shape *shape)
+{
+    return shape->column == NULL || shape->column->type.kind == COLUMN_JSON;
+}
+
+/* The emptied scratch text. */
+static inline struct text *fill_scratch(struct filling *filling)
+{
+    filling->scratch.size = 0;
+    return &filling->scratch;
+}
+
+static inline void fill_partly(struct filling *filling)
+{
+    if (filling->fit == FIT_WHOLE)
+        filling->fit = FIT_PARTLY;
+}
+
+/* Leaves a value out. `shape` is NULL for the whole datum. */
+void fill_missing(struct filling *filling, const struct shape *shape, const char *why);
+
+/* Begins a datum of this type. NULL, also as the result: the type is beyond SHAPE_ROOTS_MAX. */
+const struct shape *fill_root(struct filling *filling, const struct shape_root *root);
+
+/* Begins a struct, a list or a map. The struct of the value's fields is the row itself. */
+static inline void fill_begin(struct filling *filling, const struct shape *shape)
+{
+    if (shape->column->parent != NULL)
+        cells_add(&filling->cells, shape->column);
+}
+
+/* These three return false if the datum must be given up. */
+
+/* Begins an entry of a list or a map. */
+bool fill_entry(struct filling *filling, const struct shape *shape);
+/* Takes the scratch text. */
+bool fill_json(struct filling *filling, const struct shape *shape);
+/* Refuses a map with a repeated key. `start` is fill_keys_size before its first entry. */
+bool fill_check_keys(struct filling *filling, const struct shape *map, size_t start);
+
+size_t fill_keys_size(const struct filling *filling, const struct shape *map);
+
+/* A boolean, an integer, a time or a decimal, in units of the shape's scale. */
+void fill_number(struct filling *filling, const struct shape *shape, __int128_t value);
+
+static inline void fill_integer(struct filling *filling, const struct shape *shape, int64_t value)
+{
+    if (shape->column->type.kind <= COLUMN_INT64)
+        cells_add_integer(&filling->cells, shape->column, value);
+    else
+        fill_number(filling, shape, value);
+}
+
+/* A float or a double by its bits. */
+void fill_real_bits(struct filling *filling, const struct shape *shape, uint64_t bits);
+/* For a shape with microseconds. */
+void fill_time(struct filling *filling, const struct shape *shape, struct calendar_time time);
+/* UTF-8, which is parsed if the column has UUIDs, dates or timestamps. */
+void fill_string(struct filling *filling, const struct shape *shape, struct slice text);
+
+/* Whether a timestamp in milliseconds can be written. One that overflows in microseconds would fail
+ * whole queries in readers that convert it. */
+static inline bool fill_takes_milliseconds(int64_t value)
+{
+    return value > INT64_MIN / 1024 && value < INT64_MAX / 1024;
+}
+
+#endif

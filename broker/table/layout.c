@@ -1,0 +1,356 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Merges the shapes of schemas into columns, names them, and finds the columns of a schema. */
+#include "table/layout.h"
+
+#include "base/table.h"
+#include "table/parquet/metadata.h"
+
+#include <isa-l/crc64.h>
+#include <zstd.h>
+
+/* Raise it with any change to the bytes of a file. The release is in the fingerprint too, because
+ * files hold the decoders' JSON and their reasons. */
+enum { WRITER_VERSION = 1 };
+
+enum { SUFFIX_BYTES_MAX = 8 };
+
+/* A column is known by the name of its field, and by its name in the file without case. */
+enum name_space { FIELD_NAMES, FILE_NAMES };
+
+struct name_key {
+    uint32_t parent;
+    uint8_t space;
+    uint8_t name[LAYOUT_NAME_BYTES_MAX + SUFFIX_BYTES_MAX];
+};
+
+struct layout_name {
+    UT_hash_handle hh;
+    struct column *column;
+    uint8_t key[];
+};
+
+static unsigned key_fill(struct name_key *key, const struct column *parent, enum name_space space,
+                         struct slice name)
+{
+    *key = (struct name_key){.parent = parent->index, .space = (uint8_t)space};
+    for (size_t i = 0; i < name.size; i++) {
+        bool is_folded = space == FILE_NAMES && name.data[i] >= 'A' && name.data[i] <= 'Z';
+        key->name[i] = is_folded ? name.data[i] | 0x20 : name.data[i];
+    }
+    return (unsigned)(offsetof(struct name_key, name) + name.size);
+}
+
+static struct column *name_find(const struct table_layout *layout, const struct column *parent,
+                                enum name_space space, struct slice name)
+{
+    struct name_key key;
+    struct layout_name *found;
+    if (name.size > sizeof key.name)
+        return NULL;
+    unsigned size = key_fill(&key, parent, space, name);
+    HASH_FIND(hh, layout->names, &key, size, found);
+    return found == NULL ? NULL : found->column;
+}
+
+static void name_add(struct table_layout *layout, struct column *column, enum name_space space)
+{
+    struct name_key key;
+    unsigned size = key_fill(&key, column->parent, space, column->name);
+    struct layout_name *entry = arena_allocate(&layout->arena, sizeof *entry + size);
+    if (entry != NULL) {
+        entry->column = column;
+        memcpy(entry->key, &key, size);
+        HASH_ADD_KEYPTR(hh, layout->names, entry->key, size, entry);
+    }
+    layout->failed |= entry == NULL || entry->hh.tbl == NULL;
+}
+
+/* NULL: the layout has failed. `parent` may then be NULL too. */
+static struct column *column_add(struct table_layout *layout, struct column *parent,
+                                 struct slice name, enum column_kind kind)
+{
+    struct column *column = arena_allocate(&layout->arena, sizeof *column);
+    name = arena_copy(&layout->arena, name);
+    if (parent == NULL || column == NULL || slice_is_null(name)) {
+        layout->failed = true;
+        return NULL;
+    }
+    *column = (struct column){
+        .name = name, .type.kind = kind, .index = layout->column_count++, .parent = parent};
+    *(parent->last == NULL ? &parent->first : &parent->last->next) = column;
+    parent->last = column;
+    return column;
+}
+
+/* A column of the table itself. It takes its name before any field can. */
+static struct column *own_add(struct table_layout *layout, const char *name, enum column_kind kind)
+{
+    struct column *column = column_add(layout, &layout->root, slice_of(name), kind);
+    if (column != NULL)
+        name_add(layout, column, FILE_NAMES);
+    return column;
+}
+
+/* ---- merging ---- */
+
+/* NULL: the field gets no column. */
+static struct column *field_of(struct table_layout *layout, struct column *parent,
+                               struct slice name)
+{
+    if (parent == NULL || name.size > LAYOUT_NAME_BYTES_MAX ||
+        memchr(name.data, '\0', name.size) != NULL)
+        return NULL;
+    struct column *column = name_find(layout, parent, FIELD_NAMES, name);
+    if (column != NULL || layout->column_count >= LAYOUT_COLUMNS_MAX)
+        return column;
+    column = column_add(layout, parent, name, COLUMN_NULL);
+    if (column != NULL)
+        name_add(layout, column, FIELD_NAMES);
+    return column;
+}
+
+/* Returns the column of a list's elements or of a map's values. */
+static struct column *entries_add(struct table_layout *layout, struct column *column, bool is_map)
+{
+    struct column *entries =
+        column_add(layout, column, slice_of(is_map ? "key_value" : "list"), COLUMN_ENTRIES);
+    struct column *key = is_map ? column_add(layout, entries, slice_of("key"), COLUMN_NULL) : NULL;
+    if (key != NULL)
+        key->is_required = true;
+    return column_add(layout, entries, slice_of(is_map ? "value" : "element"), COLUMN_NULL);
+}
+
+static void merge(struct table_layout *layout, struct column *column, const struct shape *shape)
+{
+    if (column == NULL || layout->failed || shape->type.kind == COLUMN_NULL)
+        return;
+    column->type = column_type_widen(column->type, shape->type);
+    enum column_kind kind = column->type.kind;
+    for (uint32_t i = 0; kind == COLUMN_STRUCT && i < shape->count; i++)
+        merge(layout, field_of(layout, column, shape->children[i].name), &shape->children[i]);
+    if (kind != COLUMN_LIST && kind != COLUMN_MAP)
+        return;
+    if (column->first == NULL && entries_add(layout, column, kind == COLUMN_MAP) == NULL)
+        return;
+    struct column *child = column->first->first;
+    for (uint32_t i = 0; child != NULL; i++, child = child->next) {
+        merge(layout, child, &shape->children[i]);
+        if (child->is_required && child->type.kind == COLUMN_JSON)
+            column->type.kind = COLUMN_JSON;
+    }
+}
+
+static void merge_root(struct table_layout *layout, struct layout_side *side,
+                       const struct shape_root *root)
+{
+    bool is_key = side == &layout->key;
+    if (!slice_is_null(root->inner_name)) {
+        if (side->messages == NULL)
+            side->messages = own_add(layout, is_key ? "_key_messages" : "_messages", COLUMN_STRUCT);
+        merge(layout, field_of(layout, side->messages, root->inner_name), &root->shape);
+    } else if (side->fields != NULL && root->shape.type.kind == COLUMN_STRUCT) {
+        merge(layout, side->fields, &root->shape);
+    } else if (root->shape.type.kind != COLUMN_NULL) {
+        if (side->whole == NULL)
+            side->whole = own_add(layout, "_value", COLUMN_NULL);
+        merge(layout, side->whole, &root->shape);
+    }
+}
+
+/* Frees the text. */
+static void fingerprint_add(struct table_layout *layout, struct text *text)
+{
+    text_add(text, "\n%zu\n", text->size);
+    layout->failed |= text->failed;
+    if (!text->failed)
+        layout->fingerprint =
+            crc64_ecma_refl(layout->fingerprint, (const uint8_t *)text->bytes, text->size);
+    text_done(text);
+}
+
+/* Returns whether the records can have types of several names. */
+static bool merge_schemas(struct table_layout *layout, struct layout_side *side,
+                          struct table_schemas list)
+{
+    struct slice name = SLICE_NULL;
+    bool has_several = false;
+    for (uint32_t i = 0; i < list.count && !layout->failed; i++) {
+        struct shapes shapes;
+        struct text text = {0};
+        layout->failed |= shapes_init(&shapes, list.schemas[i]) != ERROR_NONE;
+        for (uint32_t k = 0; k < shapes.root_count && !layout->failed; k++) {
+            has_several |= !slice_is_null(name) && !slice_equals(name, shapes.roots[k].full_name);
+            name = shapes.roots[k].full_name;
+            merge_root(layout, side, &shapes.roots[k]);
+        }
+        shapes_done(&shapes);
+        text_add(&text, "%d %d ", side == &layout->key, schema_format_of(list.schemas[i]));
+        layout->failed |= schema_print(list.schemas[i], SCHEMA_FORM_STORED, &text) != ERROR_NONE;
+        fingerprint_add(layout, &text);
+    }
+    return has_several;
+}
+
+/* ---- the finished tree ---- */
+
+static void rename_apart(struct table_layout *layout, struct column *column)
+{
+    char room[LAYOUT_NAME_BYTES_MAX + SUFFIX_BYTES_MAX] = "";
+    struct slice name = slice_from(room, 0);
+    unsigned number = 2;
+    do
+        name.size =
+            (size_t)snprintf(room, sizeof room, "%.*s_%u", SLICE_PRINT(column->name), number++);
+    while (name_find(layout, column->parent, FILE_NAMES, name) != NULL);
+    column->name = arena_copy(&layout->arena, name);
+    layout->failed |= slice_is_null(column->name);
+    name_add(layout, column, FILE_NAMES);
+}
+
+static void settle(struct table_layout *layout, struct column *column)
+{
+    /* Parquet has no struct without fields. */
+    if (column->type.kind == COLUMN_STRUCT && column->first == NULL)
+        column->type.kind = COLUMN_JSON;
+    if (column->type.kind == COLUMN_JSON)
+        column->first = column->last = NULL;
+    /* Two rounds, so that a suffix never takes the name of another field. */
+    for (struct column *child = column->first; child != NULL; child = child->next) {
+        if (child->name.size > 0 && name_find(layout, column, FILE_NAMES, child->name) == NULL)
+            name_add(layout, child, FILE_NAMES);
+    }
+    for (struct column *child = column->first; child != NULL; child = child->next) {
+        if (name_find(layout, column, FILE_NAMES, child->name) != child)
+            rename_apart(layout, child);
+        settle(layout, child);
+    }
+}
+
+static void headers_add(struct table_layout *layout)
+{
+    struct column *header = entries_add(layout, own_add(layout, "_headers", COLUMN_LIST), false);
+    if (header == NULL)
+        return;
+    header->type.kind = COLUMN_STRUCT;
+    layout->header = header;
+    layout->header_key = column_add(layout, header, slice_of("key"), COLUMN_STRING);
+    layout->header_value = column_add(layout, header, slice_of("value"), COLUMN_STRING);
+    layout->header_key_bytes = column_add(layout, header, slice_of("key_bytes"), COLUMN_BYTES);
+    layout->header_value_bytes = column_add(layout, header, slice_of("value_bytes"), COLUMN_BYTES);
+}
+
+static void columns_add(struct table_layout *layout, struct table_schemas keys,
+                        struct table_schemas values)
+{
+    struct layout_side *key = &layout->key;
+    struct layout_side *value = &layout->value;
+    layout->partition = own_add(layout, "_partition", COLUMN_INT32);
+    layout->offset = own_add(layout, "_offset", COLUMN_INT64);
+    layout->timestamp = own_add(layout, "_timestamp", COLUMN_TIMESTAMP);
+    key->whole = own_add(layout, "_key", keys.count > 0 ? COLUMN_NULL : COLUMN_STRING);
+    if (layout->timestamp == NULL || key->whole == NULL)
+        return;
+    layout->timestamp->type.scale = 3;
+    value->fields = &layout->root;
+    if (merge_schemas(layout, value, values))
+        value->type = own_add(layout, "_type", COLUMN_STRING);
+    value->text = own_add(layout, "_text", COLUMN_STRING);
+    value->json = own_add(layout, "_json", COLUMN_JSON);
+    value->bytes = own_add(layout, "_bytes", COLUMN_BYTES);
+    value->schema_id = own_add(layout, "_schema_id", COLUMN_INT32);
+    layout->tombstone = own_add(layout, "_tombstone", COLUMN_BOOLEAN);
+    headers_add(layout);
+    if (merge_schemas(layout, key, keys))
+        key->type = own_add(layout, "_key_type", COLUMN_STRING);
+    key->text = key->whole;
+    if (key->whole->type.kind != COLUMN_STRING)
+        key->text = own_add(layout, "_key_text", COLUMN_STRING);
+    if (keys.count > 0) {
+        key->json = own_add(layout, "_key_json", COLUMN_JSON);
+        key->schema_id = own_add(layout, "_key_schema_id", COLUMN_INT32);
+    }
+    key->bytes = own_add(layout, "_key_bytes", COLUMN_BYTES);
+    layout->error = own_add(layout, "_error", COLUMN_STRING);
+}
+
+enum error table_layout_new(struct table_schemas keys, struct table_schemas values,
+                            struct table_layout **ret_layout)
+{
+    struct table_layout *layout = memory_allocate(sizeof *layout);
+    if (layout == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    atomic_init(&layout->holds, 1);
+    arena_init(&layout->arena, SIZE_MAX / 2); /* The limits on columns and names bound it. */
+    layout->root = (struct column){.name = slice_of("record"), .type.kind = COLUMN_STRUCT};
+    layout->column_count = 1;
+    columns_add(layout, keys, values);
+    settle(layout, &layout->root);
+
+    struct text text = {0};
+    text_add(&text, "%d %u ", WRITER_VERSION, ZSTD_versionNumber());
+    parquet_describe_file(&layout->root, &(struct text){0}, 0, 0, &text);
+    fingerprint_add(layout, &text);
+    if (layout->failed) {
+        table_layout_release(layout);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    *ret_layout = layout;
+    return ERROR_NONE;
+}
+
+struct table_layout *table_layout_hold(struct table_layout *layout)
+{
+    atomic_fetch_add_explicit(&layout->holds, 1, memory_order_relaxed);
+    return layout;
+}
+
+void table_layout_release(struct table_layout *layout)
+{
+    if (layout == NULL || atomic_fetch_sub_explicit(&layout->holds, 1, memory_order_acq_rel) > 1)
+        return;
+    HASH_CLEAR(hh, layout->names);
+    arena_done(&layout->arena);
+    memory_free(layout);
+}
+
+uint64_t table_layout_fingerprint(const struct table_layout *layout)
+{
+    return layout->fingerprint;
+}
+
+/* ---- binding ---- */
+
+static void bind_shape(const struct table_layout *layout, const struct column *column,
+                       struct shape *shape)
+{
+    if (column == NULL)
+        return;
+    struct column_type type = column_type_widen(column->type, shape->type);
+    if (type.kind != column->type.kind || type.scale != column->type.scale ||
+        type.precision != column->type.precision)
+        return;
+    for (uint32_t i = 0; i < shape->count && type.kind != COLUMN_JSON; i++) {
+        struct shape *child = &shape->children[i];
+        if (type.kind == COLUMN_STRUCT)
+            bind_shape(layout, name_find(layout, column, FIELD_NAMES, child->name), child);
+        else
+            bind_shape(layout, i == 0 ? column->first->first : column->first->last, child);
+        if (type.kind == COLUMN_MAP && shape->children[0].column == NULL)
+            return;
+    }
+    shape->column = column;
+}
+
+void layout_bind(const struct table_layout *layout, const struct layout_side *side,
+                 struct shapes *shapes)
+{
+    for (uint32_t i = 0; i < shapes->root_count; i++) {
+        struct shape_root *root = &shapes->roots[i];
+        bool has_fields = side->fields != NULL && root->shape.type.kind == COLUMN_STRUCT;
+        if (slice_is_null(root->inner_name))
+            bind_shape(layout, has_fields ? side->fields : side->whole, &root->shape);
+        else if (side->messages != NULL)
+            bind_shape(layout, name_find(layout, side->messages, FIELD_NAMES, root->inner_name),
+                       &root->shape);
+    }
+}

@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The values of one row group, column by column. A new cell belongs to the newest cell of its
+ * column's parent, and a cell of the root is a row. A null is a missing cell, so it costs nothing,
+ * and the fields of a struct may come in any order. */
+#ifndef BROKER_TABLE_PARQUET_CELLS_H
+#define BROKER_TABLE_PARQUET_CELLS_H
+
+#include "base/byteorder.h"
+#include "base/text.h"
+#include "table/parquet/column.h"
+
+struct column_cells {
+    uint32_t count;
+    /* The number of each cell's parent cell, as uint32_t. It leaves out the first cells, for as
+     * long as cell N belongs to parent N. */
+    struct text parents;
+    /* An int64_t or a double for each cell, or 4 bytes of length and the bytes. */
+    struct text values;
+    struct {
+        uint64_t mark;
+        uint32_t count;
+        size_t parents_size, values_size;
+    } before; /* The state before the first change since that mark. */
+};
+
+struct cells {
+    struct column_cells *columns; /* By index. */
+    uint32_t column_count;
+    size_t size; /* Counts the values, and 4 bytes for each cell. */
+    uint64_t mark;
+    size_t marked_size;
+    bool failed; /* Memory was refused, and the cells are of no use. */
+};
+
+/* False: out of memory. */
+bool cells_init(struct cells *cells, uint32_t column_count);
+void cells_done(struct cells *cells);
+void cells_clear(struct cells *cells);
+
+static inline void cells_mark(struct cells *cells)
+{
+    cells->mark++;
+    cells->marked_size = cells->size;
+}
+
+/* Removes the cells that were added since the mark. */
+void cells_roll_back(struct cells *cells);
+
+static inline char *cells_extend(struct cells *cells, struct text *text, size_t size)
+{
+    if (text->capacity - text->size <= size && !text_reserve(text, size)) {
+        cells->failed = true;
+        return NULL;
+    }
+    text->size += size;
+    return text->bytes + text->size - size;
+}
+
+static inline void cells_add_row(struct cells *cells)
+{
+    cells->columns[0].count++;
+}
+
+/* Begins a struct, a list, a map or one of their entries. */
+static inline void cells_add(struct cells *cells, const struct column *column)
+{
+    struct column_cells *own = &cells->columns[column->index];
+    uint32_t parent = cells->columns[column->parent->index].count - 1;
+    if (own->before.mark != cells->mark) {
+        own->before.mark = cells->mark;
+        own->before.count = own->count;
+        own->before.parents_size = own->parents.size;
+        own->before.values_size = own->values.size;
+    }
+    if (parent != own->count || own->parents.size > 0) {
+        char *out = cells_extend(cells, &own->parents, sizeof parent);
+        if (out != NULL)
+            memcpy(out, &parent, sizeof parent);
+    }
+    own->count++;
+    cells->size += sizeof parent;
+}
+
+static inline char *cells_add_value(struct cells *cells, const struct column *leaf, size_t size)
+{
+    cells_add(cells, leaf);
+    cells->size += size;
+    return cells_extend(cells, &cells->columns[leaf->index].values, size);
+}
+
+/* For the physical types BOOLEAN, INT32 and INT64. */
+static inline void cells_add_integer(struct cells *cells, const struct column *leaf, int64_t value)
+{
+    char *out = cells_add_value(cells, leaf, sizeof value);
+    if (out != NULL)
+        memcpy(out, &value, sizeof value);
+}
+
+static inline void cells_add_real(struct cells *cells, const struct column *leaf, double value)
+{
+    char *out = cells_add_value(cells, leaf, sizeof value);
+    if (out != NULL)
+        memcpy(out, &value, sizeof value);
+}
+
+/* For the physical types BYTES and FIXED. `bytes` is not null. */
+static inline void cells_add_bytes(struct cells *cells, const struct column *leaf,
+                                   struct slice bytes)
+{
+    char *out = cells_add_value(cells, leaf, 4 + bytes.size);
+    if (out == NULL)
+        return;
+    store_le32(out, (uint32_t)bytes.size);
+    memcpy(out + 4, bytes.data, bytes.size);
+}
+
+/* Reads one value of cells_add_bytes, and moves behind it. */
+static inline struct slice cells_next_bytes(const char **at)
+{
+    struct slice bytes = slice_from(*at + 4, load_le32(*at));
+    *at += 4 + bytes.size;
+    return bytes;
+}
+
+/* Parquet's levels of a column: an entry for each cell, and for each null or empty list at or above
+ * the column. */
+struct levels {
+    const uint16_t *definitions, *repetitions;
+    size_t count;
+    uint16_t definition_max, repetition_max;
+    void *memory; /* The caller frees it. The arrays may be those of the parent. */
+};
+
+/* `parent` is NULL for the root. False: out of memory. */
+bool cells_levels(const struct cells *cells, const struct column *column,
+                  const struct levels *parent, struct levels *ret_levels);
+
+#endif

@@ -1,0 +1,1 @@
+executable('table_driver', 'table_driver.c', dependencies: table_dep)
