@@ -68,6 +68,46 @@ static void names_read_call(struct session *session)
                      left < session->read_size ? left : session->read_size);
 }
 
+static bool page_take(struct op *op)
+{
+    session_of(op->fuse)->listing = node_op_of(op)->listing;
+    node_op_of(op)->listing = (struct listing){0};
+    return op_reply_status(op);
+}
+
+static void page_call(struct session *session)
+{
+    struct node_op *op = node_op_new(session->tree, session_as_request(session), session->found,
+                                     "readdir", page_take);
+    if (op == NULL)
+        return;
+    op->value = (int64_t)session->page_end;
+    node_op_run(op, NEED_LIST, session->found->class->list);
+}
+
+static enum error names_add(struct session *session, struct text *names);
+
+static void page_listed(struct session *session)
+{
+    session->position = session->file->text.size = 0;
+    if (session->error_number == 0)
+        session->error_number = error_to_errno(names_add(session, &session->file->text));
+    if (session->error_number == 0)
+        session_step(session, names_read_call, session_finish);
+    else
+        session_finish(session);
+}
+
+static void names_read(struct session *session)
+{
+    if (session->page_end == 0 || session->position < session->file->text.size) {
+        session_step(session, names_read_call, session_finish);
+        return;
+    }
+    session->found = inode_ref(session->file->inode);
+    session_step(session, page_call, page_listed);
+}
+
 static void write_call(struct session *session)
 {
     const struct file_io io = {
@@ -134,7 +174,7 @@ static void file_act(struct session *session)
              (action == FILES_WRITE && session->input.size == 0))
         session_finish(session);
     else if (action == FILES_READ && S_ISDIR(file->inode->class->mode))
-        session_step(session, names_read_call, session_finish);
+        names_read(session);
     else if (action == FILES_READ && !file->is_writable && file->ops->read != NULL)
         session_step(session, read_call, session_finish);
     else if (action == FILES_WRITE && file->is_writable && file->ops->write != NULL)
@@ -192,6 +232,9 @@ static enum error names_add(struct session *session, struct text *names)
 {
     if (!inode_alive(session->tree, session->found))
         return ERROR_STALE;
+    const struct listing *page = &session->listing;
+    session->page_end =
+        page->is_page && page->count > 0 ? listing_position(page, page->count - 1) : 0;
     for (uint32_t i = 0; i < session->listing.count; i++) {
         const char *name = listing_name(&session->listing, i);
         enum error error = name_check(session, name);

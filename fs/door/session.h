@@ -51,6 +51,7 @@ struct session {
 
     struct open_file *file;
     uint64_t position;
+    uint64_t page_end; /* A large directory goes on behind this position. 0: it does not. */
     bool appends;
 };
 

@@ -28,8 +28,24 @@ void listing_add(struct listing *listing, bool is_directory, const char *name)
     listing->starts[listing->count++] = (uint32_t)start;
 }
 
+void listing_add_at(struct listing *listing, const char *name, uint64_t position)
+{
+    listing_add(listing, false, name);
+    text_add_bytes(&listing->positions, &position, sizeof position);
+    listing->failed |= listing->positions.failed;
+}
+
+uint64_t listing_position(const struct listing *listing, uint32_t index)
+{
+    uint64_t position = (uint64_t)index + LISTING_POSITION_MIN;
+    if (listing->positions.size > 0)
+        memcpy(&position, listing->positions.bytes + index * sizeof position, sizeof position);
+    return position;
+}
+
 void listing_done(struct listing *listing)
 {
+    text_done(&listing->positions);
     text_done(&listing->bytes);
     memory_free(listing->starts);
     *listing = (struct listing){0};

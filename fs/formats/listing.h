@@ -14,7 +14,17 @@ struct listing {
     uint32_t count;
     uint32_t capacity;
     bool failed; /* Memory was refused. */
+    /* A large directory gives only the names behind the position op->value, for about op->number
+     * bytes. An empty page is its end. A name keeps its position while others come and go. */
+    bool is_page;
+    struct text positions;
 };
+
+enum { LISTING_POSITION_MIN = 3 /* "." and ".." come before. */ };
+
+/* Adds a file to a page. Positions rise. */
+void listing_add_at(struct listing *listing, const char *name, uint64_t position);
+uint64_t listing_position(const struct listing *listing, uint32_t index);
 
 /* Adds an entry; a refusal is remembered in `failed`. */
 void listing_add(struct listing *listing, bool is_directory, const char *name);

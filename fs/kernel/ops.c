@@ -184,7 +184,7 @@ static void ops_rmdir(fuse_req_t request, fuse_ino_t parent, const char *name)
     ops_run(op, op->op.inode->class->remove_directory);
 }
 
-/* Only topics in the trash get another name: they come back. */
+/* Only keys, and topics in the trash, get another name. */
 static void ops_rename(fuse_req_t request, fuse_ino_t parent, const char *name,
                        fuse_ino_t new_parent, const char *new_name, unsigned flags)
 {
@@ -246,6 +246,7 @@ static void ops_opendir(fuse_req_t request, fuse_ino_t number, struct fuse_file_
         error = open_file_new(tree, inode, fuse_req_ctx(request)->uid, &file);
     if (file != NULL) {
         file->caller = caller;
+        file->is_relisted = true; /* A program may seek before its first read. */
         kept_open(tree, file);
     }
     monitor_leave(tree->monitor);
@@ -330,15 +331,17 @@ static void reply_entries(fuse_req_t request, struct tree *tree, struct open_fil
     bool enters = !inside && file->inode->class->entry != NULL; /* Else names are all there is. */
     if (enters)
         monitor_enter(tree->monitor);
+    if (file->listing.is_page && offset > 2)
+        offset = 2;
     for (uint64_t at = offset; at < (uint64_t)file->listing.count + 2; at++) {
         struct fuse_entry_param entry;
         const char *name = entry_at(tree, file, at, plus, &entry);
         if (name == NULL)
             continue;
-        size_t needed = plus ? fuse_add_direntry_plus(request, block + used, size - used, name,
-                                                      &entry, (off_t)(at + 1))
-                             : fuse_add_direntry(request, block + used, size - used, name,
-                                                 &entry.attr, (off_t)(at + 1));
+        off_t next = (off_t)(at < 2 ? at + 1 : listing_position(&file->listing, (uint32_t)at - 2));
+        size_t needed =
+            plus ? fuse_add_direntry_plus(request, block + used, size - used, name, &entry, next)
+                 : fuse_add_direntry(request, block + used, size - used, name, &entry.attr, next);
         if (needed > size - used) {
             if (entry.ino != 0)
                 inode_unref(&tree->inodes, inode_of(tree, entry.ino), 1);
@@ -375,7 +378,7 @@ static void read_directory(fuse_req_t request, fuse_ino_t number, size_t size, o
 {
     struct tree *tree = tree_of(request);
     struct open_file *file = file_of(tree, info);
-    if (offset > 0 && !file->is_relisted) {
+    if (offset > 0 && !file->is_relisted && !file->listing.is_page) {
         reply_entries(request, tree, file, size, (uint64_t)offset, plus, false);
         return;
     }

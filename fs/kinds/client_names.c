@@ -23,8 +23,11 @@ const struct client_name client_names[] = {
     {"topic", ".decoded", PRESENCE_BY_NAME, true},
     {"topic", ".follow", PRESENCE_BY_NAME, false},
     {"topic", ".info", PRESENCE_LISTED, false},
+    {"topic", ".keys", PRESENCE_BY_NAME, false},
     {"topic", ".parsed", PRESENCE_BY_NAME, false},
     {"topic", ".raw", PRESENCE_BY_NAME, false},
+    {"keys", ".decoded", PRESENCE_BY_NAME, true},
+    {"keys", ".history", PRESENCE_BY_NAME, false},
     {"follow/", ".decoded", PRESENCE_BY_NAME, true},
     {"follow/", ".parsed", PRESENCE_BY_NAME, false},
 #define ROWS(name)                                                                                 \

@@ -7,6 +7,7 @@
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/directories.h"
 #include "fs/kinds/groups/groups.h"
+#include "fs/kinds/keys/keys.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/growth.h"
 #include "fs/kinds/records/notifier.h"
@@ -21,8 +22,17 @@
 #include "fs/tree/resume.h"
 
 const struct file_ops *const file_kinds[] = {
-    &partition_file_ops, &all_file_ops,   &blob_file_ops,   &queue_file_ops,   &ack_file_ops,
-    &tx_file_ops,        &value_file_ops, &report_file_ops, &growing_file_ops, NULL,
+    &partition_file_ops,
+    &all_file_ops,
+    &blob_file_ops,
+    &queue_file_ops,
+    &ack_file_ops,
+    &tx_file_ops,
+    &value_file_ops,
+    &report_file_ops,
+    &growing_file_ops,
+    &key_file_ops,
+    NULL,
 };
 
 static void state_free(struct kinds_state *state)
@@ -59,6 +69,8 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
     list_init(&state->transactions);
     list_init(&state->queues);
     list_init(&state->made_groups);
+    list_init(&state->key_indexes);
+    list_init(&state->key_drafts);
     read_memory_init(&state->read_memory, tree);
     return ERROR_NONE;
 }
@@ -123,6 +135,7 @@ void kinds_close(struct tree *tree)
     ASSERT(list_empty(&tree->parked));
     while (!list_empty(&tree->open_files))
         open_file_free(tree, container_of(tree->open_files.next, struct open_file, link));
+    keys_close(tree);
     inode_table_close(&tree->inodes);
     remotes_release_replicas(tree);
     appending_close(tree);

@@ -2,6 +2,7 @@
 /* A topic's directory: partitions by number, `.info`, `.config/`, and unlisted P@SEL views. */
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/directories.h"
+#include "fs/kinds/keys/keys.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/topic_stat.h"
 #include "fs/kinds/status/status.h"
@@ -14,6 +15,7 @@ static const struct fixed_entry entries[] = {
     {".follow", &follow_class, true},
     /* The same records again: whoever walks through a mount meets them once. */
     {".blob", &blob_directory_class, true},
+    {".keys", &keys_class, true},
     {".raw", &raw_view.directory, true},
     {".decoded", &decoded_view.directory, true},
 #define ENTRY(name) {"." #name, &name##_view.directory, true},

@@ -29,7 +29,7 @@ struct open_file {
     bool is_rendered;          /* `text` is what reading gives. */
     pid_t opener;              /* The thread whose open(2) it was. */
     bool is_looked_up_again;   /* By the opener: see is_by_appender. */
-    bool is_relisted;          /* A directory of another life: its names are to be listed again. */
+    bool is_relisted;          /* A directory whose names this program has not listed yet. */
     bool is_kept;              /* See fs/tree/kept.h. */
     uint64_t written_request;  /* The last write(2) that the program before has carried out, */
     uint64_t written_bytes;    /* and its result. */

@@ -36,6 +36,7 @@ enum kept_kind {
     KEPT_SUBJECTS, /* For `.decoded`: line_encoder.latest and its set's topic_mark, 16 bytes. */
     KEPT_WRITER,   /* A pid_t: the last process but the opener that wrote, if a close can wait. */
     KEPT_PIECE,    /* struct kept_value: a newer head for KEPT_VALUE, whose text has only grown. */
+    KEPT_KEY_FILE, /* struct kept_key_file, the key behind it. KEPT_TEXT has the value. */
     KEPT_FILE_KINDS_END,
     /* By that of a request: */
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */
@@ -67,6 +68,8 @@ struct kept_inode {
     char class_name[24];
     int64_t base_offset;      /* The log start that text_base stands for. */
     uint64_t decoded_edition; /* Of the lines that positions in `.decoded` were counted by. */
+    uint64_t key_size;        /* These two are the attributes of a file in `.keys`. */
+    int64_t key_time_ms;
 };
 
 struct kept_anchor {
@@ -234,6 +237,18 @@ struct kept_value {
     uint8_t is_taken;     /* `request` is a close or an fsync. */
     uint8_t is_resolved;  /* See value_resolve. For older programs `is_refused` is set too. */
     uint8_t is_left;      /* A close has left the value for the release. */
+};
+
+struct kept_key_file {
+    uint32_t size;
+    int32_t partition;
+    int64_t least_timestamp;
+    uint64_t request;  /* The last write(2), */
+    uint64_t accepted; /* its size, */
+    pid_t writer;      /* and its thread. */
+    uint8_t is_changed;
+    uint8_t is_refused;
+    uint8_t is_left; /* A close has left the value for the release. */
 };
 
 /* Copies as much as both sides know, and gives what lies behind the struct. Null: it is none. */

@@ -47,6 +47,9 @@ mkdir "$one/.groups/workers"
 echo share > "$one/.groups/workers/.type"
 make_placed jobs 3
 make_placed _schemas 3
+make_placed users 3
+echo 1 > "$one/users/.keys/lost"
+check_equal 'a key is in the index' lost "$(ls "$one/users/.keys")"
 echo compact > "$one/_schemas/.config/cleanup.policy"
 seq 20 >> "$one/jobs/0"
 check_equal 'the partition is read' "$(seq 20)" "$(cat "$one/jobs/0")"
@@ -65,10 +68,12 @@ rm -r "${TEST_DIR:?}/3/data"
 for topic in jobs _schemas; do check "$topic has no leader" wait_for 30 has_no_leader "$topic"; done
 member_start 3 6<&- 7<&- 8<&- 9<&-
 new_id=$(sed -n 's/^node.id=//p' "$TEST_DIR/3/data/meta.properties")
-for topic in jobs _schemas; do
+for topic in jobs _schemas users; do
     echo true > "$one/$topic/.config/unclean.leader.election.enable"
     check "$topic starts empty" wait_for 30 is_known leader_of "$topic" 0
 done
+printf 'new\t1\n' >> "$one/users/.kv/0"
+check_equal 'the keys are those of the new log, which is as long' new "$(ls "$one/users/.keys")"
 seq 101 130 >> "$one/jobs/0"
 check_equal 'the queue gets every new job, though the log has grown past its start offset' "$(seq 101 130)" "$(work 1 30)"
 check 'the leader reports that' wait_for 5 grep -q 'event=share_start_moved.* first=0 last=19 ' "$TEST_DIR"/?/node.log

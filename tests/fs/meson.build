@@ -10,6 +10,7 @@ foreach name : [
     'inspector_test',
     'json_read_test',
     'keeper_test',
+    'key_store_test',
     'kv_test',
     'ledger_test',
     'lines_test',

@@ -102,6 +102,7 @@ static enum error batch_begin(struct scan *scan, size_t *bytes)
     if (error != ERROR_NONE)
         return error;
     *bytes += header.size;
+    scan->has_transactions |= batch_is_transactional(&header);
     scan->batch_end = batch_last_offset(&header) + 1;
     if (batch_is_control(&header) || scan->batch_end <= scan->offset) {
         offset_reach(scan, scan->batch_end);
@@ -303,9 +304,7 @@ void scan_start(struct scan *scan)
     scan->lag_until_ms = scan->stalls = 0;
     scan->work = (struct work){.run = walk_run, .done = walk_done};
     if (tree->options.read_uncommitted) {
-        (void)snprintf(scan->reason, sizeof scan->reason,
-                       "these files show committed records only: use a mount without "
-                       "isolation=read_uncommitted");
+        (void)snprintf(scan->reason, sizeof scan->reason, SCAN_UNCOMMITTED_REASON);
         scan_end(scan, ERROR_NOT_PERMITTED);
     } else if (scan->has_window) {
         walk_start(scan);

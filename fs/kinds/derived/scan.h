@@ -38,12 +38,13 @@ struct scan {
         SCAN_CUT,     /* The log has lost records before `place`. Drop all that came from it. */
     } loss;
     char reason[REASON_BYTES]; /* For `.errors`. Empty: the error says it all. */
+    bool has_transactions;     /* It has met a batch of a transaction. */
+    bool is_refused;           /* The error is that of `record`. */
     bool is_running;
 
     /* Private. */
     enum { SCAN_WAITING, SCAN_WALKING, SCAN_ENDING } step;
     atomic_bool is_stopped;
-    bool is_refused; /* The error is that of `record`. */
     bool has_window, has_walk;
     bool had_reached; /* The source reached the limit before this read. */
     uint32_t stalls;  /* Reads in a row that brought nothing new. */
@@ -59,6 +60,9 @@ struct scan {
     struct task task;
     struct timer timer;
 };
+
+#define SCAN_UNCOMMITTED_REASON                                                                    \
+    "these files show committed records only: use a mount without isolation=read_uncommitted"
 
 /* The tree waits for a running scan as for an op. A mount that shows uncommitted records gets
  * NOT_PERMITTED. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One append under way, for the files named append*.c only.
+/* One append under way, for the files named append*.c and for keys/key_put.c.
  *
  *   append.c (write) or append_tail.c --> append_route.c --> append_build.c --> append_send.c
  *        ^                                 which partition    lines to batches   client/producer.h
@@ -50,6 +50,7 @@ struct append_op {
     uint32_t pending;
     /* Completes the op. Inside the monitor. */
     void (*finish)(struct append_op *op, const struct append_outcome *outcome);
+    void *context;      /* For `finish`. */
     struct timer grace; /* Runs after an interrupt. */
     /* A build that lacks schemas or settings waits for them, with a copy of its bytes. */
     struct text copy;
@@ -78,6 +79,11 @@ enum error append_build(struct append_op *op);
  * short is refused and stays, so that the writer can go on with it. So does a line whose rest was
  * refused. */
 enum error append_build_tail(struct append_op *op);
+
+/* ---- append_tail.c ---- */
+
+/* Saves the op's one batch as KEPT_TAIL, which the next program sends by itself. */
+void append_tail_save(const struct append_op *op);
 
 /* ---- append_send.c ---- */
 

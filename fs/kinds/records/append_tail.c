@@ -93,7 +93,7 @@ static struct append_op *tail_new(struct tree *tree, struct inode *inode, struct
     return op;
 }
 
-static void tail_save(const struct append_op *op)
+void append_tail_save(const struct append_op *op)
 {
     struct kept *kept = op->op.tree->kept;
     const struct client_batch *sent = &op->batches->sent;
@@ -134,7 +134,7 @@ static enum error tail_build(struct append_op *op)
     if (inode_is_blob(op->file->inode))
         kept_drop(tree->kept, KEPT_KEY, op->file->kernel_number);
     if (op->batches != NULL)
-        tail_save(op);
+        append_tail_save(op);
     kept_end(tree->kept);
     (void)pthread_mutex_unlock(&appender->writing);
     return error;
@@ -203,7 +203,7 @@ static enum error tail_resume(struct tree *tree, uint64_t id, const struct kept_
     op->op.caller = user[0] == '\0' ? NULL : principals_named(tree->guard.principals, user);
     memcpy(op->topic_id.bytes, was->topic_id, sizeof was->topic_id);
     (void)append_batch_add(op, &op->batches, was->partition, &append); /* The first is embedded. */
-    tail_save(op);
+    append_tail_save(op);
     op_settle(&op->op);
     return ERROR_NONE;
 }

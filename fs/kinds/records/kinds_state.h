@@ -19,8 +19,10 @@ struct kinds_state {
     struct list transactions;    /* struct tx: open files, and aborts under way. */
     struct list queues;          /* See fs/kinds/work/worker_queue.c. */
     struct list made_groups;     /* See fs/kinds/groups/group_made.c. */
-    bool reads_metrics;          /* See fs/kinds/status/metrics.c. */
-    char schema_reason[400];     /* See schema_fetch.done. */
+    struct list key_indexes;     /* These two are private to fs/kinds/keys/. */
+    struct list key_drafts;
+    bool reads_metrics;      /* See fs/kinds/status/metrics.c. */
+    char schema_reason[400]; /* See schema_fetch.done. */
 };
 
 #endif

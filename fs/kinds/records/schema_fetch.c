@@ -29,6 +29,7 @@ struct schema_job {
     struct tree *tree;
     struct inode *inode;    /* A reader's, or NULL. */
     struct open_file *file; /* A writer's, or NULL. */
+    struct schema_set *set;
     int32_t partition;
     int64_t unknown_to;
     uint64_t topic_mark; /* The registry's, when the loads began. */
@@ -150,7 +151,7 @@ static enum error answers_take(const struct schema_job *job, struct schema_set *
 static enum error answers_store(const struct schema_job *job)
 {
     if (job->file == NULL) {
-        enum error error = answers_take(job, &records_of(job->inode)->schemas);
+        enum error error = answers_take(job, job->set);
         if (job->inode->is_kept)
             decoded_inode_save(job->tree, job->inode, NULL);
         return error;
@@ -238,6 +239,7 @@ static struct schema_job *job_new(struct schema_fetch *fetch, struct tree *tree,
     if (job != NULL) {
         *job = (struct schema_job){.fetch = fetch,
                                    .tree = tree,
+                                   .set = cursor->set,
                                    .partition = cursor->partition,
                                    .unknown_to = cursor->wanted_to,
                                    .timer.fire = timer_fired,

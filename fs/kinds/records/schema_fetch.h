@@ -18,7 +18,7 @@ struct schema_fetch {
     void (*done)(struct schema_fetch *fetch, enum error error, const char *reason);
 };
 
-/* Adds what a reader's cursor wants to the inode's set. The records below `end_offset` exist
+/* Adds what a reader's cursor wants to the cursor's set. The records below `end_offset` exist
  * already, so an answer holds for them too. A follower waits without a deadline. */
 void schema_fetch_for_reader(struct schema_fetch *fetch, struct tree *tree, struct inode *inode,
                              struct schema_cursor *cursor, int64_t end_offset);

@@ -1,0 +1,461 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The kind "key". An open file has a copy of the value, which it edits as any file. If the copy has
+ * changed, the last close(2) or an fsync(2) appends it as one record. The state of a writer is used
+ * inside the monitor only. */
+#include "client/produce.h"
+#include "fs/kinds/keys/key_draft.h"
+#include "fs/kinds/keys/key_op.h"
+#include "fs/kinds/records/appender.h"
+#include "fs/kinds/values/small_file.h"
+
+enum { LOOKUP_AGE_MS = 100, STORING_LOOK_MS = 5 };
+
+struct key_file {
+    struct text key;
+    struct kept_key_file kept; /* Up to date but for `size`, `is_refused` and `is_changed`. */
+    bool is_changed;
+    bool is_storing;
+    enum error refused; /* A write or a store has failed, so nothing more is stored. */
+};
+
+static struct key_file *state_of(const struct open_file *file)
+{
+    return file->state;
+}
+
+bool key_file_is_changed(const struct open_file *file)
+{
+    return state_of(file)->is_changed && state_of(file)->refused == ERROR_NONE;
+}
+
+/* A value that is being stored counts as changed: the kernel repeats that request. */
+static void state_save(struct tree *tree, struct open_file *file)
+{
+    struct key_file *state = state_of(file);
+    state->kept.size = sizeof state->kept;
+    state->kept.is_changed = state->is_changed || state->is_storing;
+    state->kept.is_refused = state->refused != ERROR_NONE;
+    if (file->is_writable && !list_empty(&file->link))
+        kept_put_with(tree->kept, KEPT_KEY_FILE, file->kernel_number, &state->kept,
+                      sizeof state->kept, key_bytes(&state->key));
+}
+
+static void op_end(struct node_op *op)
+{
+    node_op_done(op, ERROR_NONE);
+}
+
+/* NULL: it is answered. */
+static struct node_op *file_op_new(struct tree *tree, struct fuse_req *request,
+                                   struct open_file *file, const char *verb,
+                                   bool (*reply)(struct op *op))
+{
+    struct node_op *op = node_op_new(tree, request, file->inode, verb, reply);
+    if (op != NULL) {
+        op->file = file;
+        op->op.caller = file->caller;
+    }
+    return op;
+}
+
+/* ---- opening ---- */
+
+static void open_end(struct settings_wait *wait)
+{
+    char reason[REASON_BYTES];
+    struct key_op *key = container_of(wait, struct key_op, settings);
+    struct node_op *op = key->op;
+    struct key_found *found = &key->query.found;
+    struct inode *inode = op->found != NULL ? op->found : op->op.inode;
+    struct key_version place = {0};
+    if (node_op_opens_to_change(op)) {
+        if (!key_put_place(key, &place))
+            return;
+        enum error error = key_put_check(op->op.tree, inode, key_bytes(&found->key), 0, -1, reason);
+        if (error != ERROR_NONE) {
+            op_complete(&op->op, error, reason);
+            return;
+        }
+    }
+    struct open_file *file = open_file_begin(op, inode);
+    if (file == NULL)
+        return;
+    *state_of(file) = (struct key_file){
+        .key = found->key,
+        .kept = {.partition = place.partition, .least_timestamp = place.timestamp},
+        .is_changed = file->is_writable && ((op->flags & O_TRUNC) || !key_found_has_value(found))};
+    found->key = (struct text){0};
+    file->is_rendered = true;
+    open_file_set_unended(op->op.tree, file, state_of(file)->is_changed);
+    key_inode_of(inode)->size = op->text.size;
+    if (key_found_has_value(found))
+        key_inode_of(inode)->time_ms = found->latest.timestamp;
+    node_op_done(op, ERROR_NONE);
+}
+
+static void open_found(struct key_op *key)
+{
+    struct node_op *op = key->op;
+    bool has_value = key_found_has_value(&key->query.found);
+    key->settings.done = open_end;
+    if (!has_value && (op->flags & O_ACCMODE) == O_RDONLY)
+        node_op_done(op, ERROR_NOT_FOUND);
+    else if (has_value && op->found != NULL && (op->flags & O_EXCL))
+        node_op_done(op, ERROR_EXISTS);
+    else if (!node_op_opens_to_change(op) ||
+             !topic_settings_await(op->op.tree, &op->op.inode->topic_id, &key->settings))
+        open_end(&key->settings);
+}
+
+static void key_open(struct node_op *op, struct inode *inode)
+{
+    struct key_inode *state = key_inode_of(inode);
+    int64_t age_ms = executor_monotonic_ms(tree_executor(op->op.tree)) - state->found_ms;
+    state->found_ms = 0;
+    if (op->found != NULL && !(op->flags & O_APPEND))
+        op->flags |= O_TRUNC; /* The key may have got a value since its look-up. */
+    if (!appender_refuses(op, inode))
+        key_op_ask(op, inode->file_name, (op->flags & O_TRUNC) ? KEY_FACTS : KEY_VALUE,
+                   age_ms < LOOKUP_AGE_MS ? KEYS_AS_FOUND : KEYS_OF_NOW, open_found);
+}
+
+/* ---- reading and editing ---- */
+
+static struct text *text_of(struct open_file *file)
+{
+    struct key_draft *draft = key_draft_of(file->inode);
+    return draft != NULL ? &draft->text : &file->text;
+}
+
+static bool reply_read(struct op *op)
+{
+    struct slice bytes = key_bytes(&node_op_of(op)->text);
+    return op->error != ERROR_NONE ? op_reply_status(op)
+                                   : reply_data(op->tree, op->fuse, bytes.data, bytes.size);
+}
+
+static void read_start(struct node_op *op)
+{
+    const struct text *text = text_of(op->file);
+    size_t left = (uint64_t)op->value < text->size ? text->size - (size_t)op->value : 0;
+    if (left > 0)
+        text_add_bytes(&op->text, text->bytes + op->value, left < op->number ? left : op->number);
+    node_op_done(op, ERROR_NONE);
+}
+
+void key_file_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                   const struct file_io *io)
+{
+    if (!file->is_writable && key_draft_of(file->inode) == NULL) {
+        small_file_read(tree, request, file, io);
+        return;
+    }
+    struct node_op *op = file_op_new(tree, request, file, "read", reply_read);
+    if (op == NULL)
+        return;
+    op->value = (int64_t)io->position;
+    op->number = io->size;
+    node_op_run(op, NEED_READ, read_start);
+}
+
+static void edit_save(const struct node_op *op, size_t old_size, size_t at)
+{
+    struct tree *tree = op->op.tree;
+    struct open_file *file = op->file;
+    struct key_file *state = state_of(file);
+    const struct text *text = &file->text;
+    state->is_changed = true;
+    state->kept.writer = op->thread;
+    state->kept.request = state->refused == ERROR_NONE ? op->op.request : 0;
+    state->kept.accepted = op->input.size;
+    key_inode_of(file->inode)->size = text->size;
+    open_file_set_unended(tree, file, true);
+    if (tree->kept == NULL)
+        return;
+    kept_begin(tree->kept);
+    if (at < old_size || old_size == 0)
+        kept_put(tree->kept, KEPT_TEXT, file->kernel_number, text->bytes, text->size);
+    else if (text->size > old_size)
+        ledger_add(kept_ledger(tree->kept), (struct ledger_key){KEPT_TEXT, file->kernel_number},
+                   slice_from(text->bytes + old_size, text->size - old_size));
+    state_save(tree, file);
+    kept_end(tree->kept);
+}
+
+/* Gives the text this size, and puts op->input at `at`. False: the op has failed. */
+static bool edit(struct node_op *op, uint64_t at, uint64_t size)
+{
+    char reason[REASON_BYTES] = "an earlier call on this open file failed: open it again";
+    struct open_file *file = op->file;
+    struct key_draft *draft = key_draft_of(file->inode);
+    enum error *refused = draft != NULL ? &draft->refused : &state_of(file)->refused;
+    struct text *text = text_of(file);
+    size_t old_size = text->size;
+    bool has_first = draft == NULL && at == 0 && op->input.size > 0;
+    if (*refused == ERROR_NONE || size == 0)
+        *refused = key_put_check(op->op.tree, file->inode,
+                                 draft != NULL ? SLICE_NULL : key_bytes(&state_of(file)->key), size,
+                                 has_first ? op->input.data[0] : -1, reason);
+    if (*refused == ERROR_NONE && size > old_size && !text_reserve(text, size - old_size))
+        *refused = ERROR_OUT_OF_MEMORY;
+    if (*refused == ERROR_NONE) {
+        if (at > old_size)
+            memset(text->bytes + old_size, 0, at - old_size);
+        if (op->input.size > 0)
+            memcpy(text->bytes + at, op->input.data, op->input.size);
+        text->size = size;
+    }
+    if (draft == NULL)
+        edit_save(op, old_size, at);
+    if (*refused == ERROR_NONE)
+        return true;
+    op_complete(&op->op, *refused, *refused == ERROR_OUT_OF_MEMORY ? NULL : reason);
+    return false;
+}
+
+static bool reply_edited(struct op *op)
+{
+    return op->error != ERROR_NONE ? op_reply_status(op)
+                                   : reply_written(op->tree, op->fuse, node_op_of(op)->input.size);
+}
+
+static void write_start(struct node_op *op)
+{
+    uint64_t size = text_of(op->file)->size;
+    uint64_t at = (op->flags & O_APPEND) ? size : op->number;
+    if (edit(op, at, at + op->input.size > size ? at + op->input.size : size))
+        node_op_done(op, ERROR_NONE);
+}
+
+/* The rest of the value must not be stored without this piece. */
+static void piece_lose(struct tree *tree, struct open_file *file, enum error error)
+{
+    struct key_draft *draft = key_draft_of(file->inode);
+    monitor_enter(tree->monitor);
+    if (draft != NULL) {
+        draft->refused = error;
+    } else {
+        state_of(file)->refused = error;
+        state_save(tree, file);
+    }
+    monitor_leave(tree->monitor);
+}
+
+void key_file_write(struct tree *tree, struct fuse_req *request, struct open_file *file,
+                    const struct file_io *io)
+{
+    open_file_hold(file);
+    struct node_op *op = file_op_new(tree, request, file, "write", reply_edited);
+    if (op == NULL) {
+        piece_lose(tree, file, ERROR_OUT_OF_MEMORY);
+    } else {
+        op->input = io->bytes; /* An op of a writer starts at once. */
+        op->number = io->position;
+        op->flags = io->appends ? O_APPEND : 0;
+        op->thread = request_thread(tree, request);
+        node_op_run(op, NEED_WRITE, write_start);
+    }
+    open_file_release_outside(tree, file);
+}
+
+static void key_write_refused(struct tree *tree, struct open_file *file, struct slice bytes)
+{
+    (void)bytes;
+    piece_lose(tree, file, ERROR_TOPIC_AUTHORIZATION_FAILED);
+}
+
+void key_file_truncate(struct node_op *op)
+{
+    if (op->file == NULL)
+        node_op_fail(op, ERROR_NOT_PERMITTED, "a key is cut through an open file: use ftruncate");
+    else if (edit(op, op->number, op->number))
+        op->truncated(op);
+}
+
+/* ---- storing ---- */
+
+static void handed_over(struct tree *tree, struct open_file *file)
+{
+    state_of(file)->is_storing = false;
+    state_save(tree, file);
+}
+
+static void stored(struct tree *tree, struct open_file *file, enum error error)
+{
+    if (error != ERROR_NONE)
+        state_of(file)->refused = error;
+    handed_over(tree, file);
+}
+
+static void synced(struct node_op *op)
+{
+    if (op->request.error == ERROR_NONE)
+        node_op_done(op, ERROR_NONE);
+    else
+        node_op_fail(op, op->request.error,
+                     "the record is stored, but is not known to be on stable storage: %s",
+                     error_text(op->request.error));
+}
+
+static void sync_start(struct node_op *op)
+{
+    struct tree *tree = op->op.tree;
+    if (!(op->flags & O_SYNC) || !tree_can(tree)->syncs) {
+        node_op_done(op, ERROR_NONE);
+    } else if (node_op_request(op, API_TEXT_STAT, 0)) {
+        if (client_sync_fill(&op->request, op->op.inode->topic_id,
+                             state_of(op->file)->kept.partition))
+            node_op_send(op, tree->options.write_timeout_ms, synced);
+        else
+            node_op_done(op, ERROR_OUT_OF_MEMORY);
+    }
+}
+
+static void store_start(struct node_op *op)
+{
+    struct open_file *file = op->file;
+    struct key_file *state = state_of(file);
+    if (state->is_storing && op->op.fuse != NULL) { /* An interrupted call has begun it. */
+        node_op_again(op, STORING_LOOK_MS, store_start);
+    } else if (state->refused != ERROR_NONE) {
+        op->op.verb = NULL; /* The first reason stays the last line of .errors. */
+        op->op.caller = NULL;
+        node_op_done(op, state->refused);
+    } else if (!state->is_changed) {
+        sync_start(op);
+    } else {
+        const struct key_version place = {.partition = state->kept.partition,
+                                          .timestamp = state->kept.least_timestamp};
+        state->is_changed = false;
+        state->is_storing = true;
+        key_put_start(&(struct key_put){op, key_bytes(&state->key), key_bytes(&file->text), &place,
+                                        1, file, handed_over, stored, sync_start});
+    }
+}
+
+static bool reply_stored(struct op *op)
+{
+    return op->fuse == NULL || op_reply_status(op);
+}
+
+static void key_fsync(struct tree *tree, struct fuse_req *request, struct open_file *file)
+{
+    struct node_op *op = file_op_new(tree, request, file, "fsync", reply_stored);
+    if (op == NULL)
+        return;
+    op->flags = O_SYNC;
+    node_op_run(op, NEED_READ, file->is_writable ? store_start : op_end);
+}
+
+static void key_abandon(struct tree *tree, struct open_file *file)
+{
+    struct key_file *state = state_of(file);
+    monitor_enter(tree->monitor);
+    if (key_file_is_changed(file)) {
+        state->refused = ERROR_OPERATION_NOT_ATTEMPTED;
+        state_save(tree, file);
+        appender_note(tree, file, ERROR_INTERRUPTED,
+                      "the writer was killed: the key keeps its value");
+    }
+    monitor_leave(tree->monitor);
+}
+
+/* Whether a value is to be stored. That of a killed writer is dropped. */
+static bool has_value(struct tree *tree, struct open_file *file)
+{
+    monitor_enter(tree->monitor);
+    bool is_due = key_file_is_changed(file);
+    pid_t writer = state_of(file)->kept.writer;
+    monitor_leave(tree->monitor);
+    if (!is_due ||
+        (!writer_is_killed(file->opener) && (writer == file->opener || !writer_is_killed(writer))))
+        return is_due;
+    key_abandon(tree, file);
+    return false;
+}
+
+static void release_await(struct node_op *op)
+{
+    late_begin(op->op.tree, &op->file->late, op->file->inode, LATE_RELEASE_MS);
+    state_of(op->file)->kept.is_left = true;
+    state_save(op->op.tree, op->file);
+    node_op_done(op, ERROR_NONE);
+}
+
+static void key_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
+{
+    enum close_kind kind = CLOSE_LAST;
+    if (has_value(tree, file))
+        kind = writer_close_kind(request_thread(tree, request), file->opener, file->inode->number);
+    struct node_op *op = file_op_new(tree, request, file, "close", reply_stored);
+    if (op != NULL)
+        node_op_run(op, NEED_WRITE,
+                    kind == CLOSE_LAST      ? store_start
+                    : kind == CLOSE_UNKNOWN ? release_await
+                                            : op_end);
+}
+
+static void key_release(struct tree *tree, struct open_file *file)
+{
+    if (!file->is_writable || !has_value(tree, file))
+        return;
+    struct node_op *op = file_op_new(tree, NULL, file, "close", reply_stored);
+    if (op != NULL) {
+        node_op_run(op, NEED_WRITE, store_start);
+        return;
+    }
+    monitor_enter(tree->monitor);
+    appender_note(tree, file, ERROR_OUT_OF_MEMORY, "the value is not stored");
+    monitor_leave(tree->monitor);
+}
+
+/* ---- the hand-over ---- */
+
+static void key_save(struct tree *tree, struct open_file *file, struct kept_file *saved)
+{
+    (void)saved;
+    state_save(tree, file);
+}
+
+static enum error key_resume(struct tree *tree, struct open_file *file,
+                             const struct kept_file *saved)
+{
+    struct key_file *state = state_of(file);
+    struct slice key = kept_read(kept_left(tree->kept, KEPT_KEY_FILE, file->kernel_number),
+                                 &state->kept, sizeof state->kept);
+    key_inode_of(file->inode)->size = file->text.size;
+    if (slice_is_null(key))
+        return saved->is_writable ? ERROR_STALE : ERROR_NONE;
+    text_add_bytes(&state->key, key.data, key.size);
+    state->is_changed = state->kept.is_changed;
+    state->refused = state->kept.is_refused ? ERROR_OPERATION_NOT_ATTEMPTED : ERROR_NONE;
+    file->written_request = state->kept.request;
+    file->written_bytes = state->kept.accepted;
+    if (state->is_changed && state->kept.is_left)
+        late_begin(tree, &file->late, file->inode, REPEATED_RELEASE_MS);
+    return state->key.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+static void key_done(struct tree *tree, struct open_file *file)
+{
+    (void)tree;
+    text_done(&state_of(file)->key);
+}
+
+const struct file_ops key_file_ops = {
+    .name = "key",
+    .state_size = sizeof(struct key_file),
+    .has_own_inodes = true,
+    .open = key_open,
+    .truncate = key_file_truncate,
+    .read = key_file_read,
+    .write = key_file_write,
+    .write_refused = key_write_refused,
+    .fsync = key_fsync,
+    .flush = key_flush,
+    .abandon = key_abandon,
+    .release = key_release,
+    .save = key_save,
+    .resume = key_resume,
+    .done = key_done,
+};

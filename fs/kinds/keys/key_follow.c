@@ -1,0 +1,274 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Brings an index up to the ends of the partitions, and notices when it no longer fits the log. */
+#include "fs/kinds/keys/key_round.h"
+#include "fs/kinds/records/reason.h"
+#include "handle/broker.h"
+
+enum {
+    BUILD_RECORDS = 10000, /* A round that has to read more takes turns with others. */
+    BUILDS_MAX = 2,
+    TURN_MS = 20,
+    COMMIT_WAIT_MS = 1000,
+    GAP_TRUST_MS = 15000,
+    ATTEMPTS_MAX = 8,
+};
+
+static void scan_next(struct key_index *index);
+
+/* ---- gaps ---- */
+
+/* Compaction keeps a tombstone for delete.retention.ms, so a younger gap cannot hide one. The
+ * setting may have been lower meanwhile. It is therefore trusted in full only for a partition with
+ * transactions, whose markers leave gaps all the time. */
+static int64_t gap_trust_ms(struct key_index *index, const struct key_reach *reach)
+{
+    const struct catalog_topic *topic = inode_topic(index->tree, index->directory);
+    struct append_settings settings = append_settings_of(index->tree, index->directory);
+    if (topic == NULL || settings.is_guessed)
+        return GAP_TRUST_MS;
+    int64_t kept_ms = INT64_MAX;
+    if (settings.compacted)
+        kept_ms =
+            broker_partition_config(index->tree->broker, topic->config).log.delete_retention_ms;
+    return reach->has_transactions || kept_ms < GAP_TRUST_MS ? kept_ms : GAP_TRUST_MS;
+}
+
+static bool has_doubt(const struct key_index *index, uint32_t partition)
+{
+    return index->store.reaches[partition].has_gap && !index->parts[partition].is_new;
+}
+
+static void gaps_judge(struct settings_wait *wait)
+{
+    struct key_index *index = container_of(wait, struct key_index, settings);
+    int64_t now_ms = executor_wall_clock_ms(tree_executor(index->tree));
+    for (uint32_t i = 0; i < index->part_count; i++) {
+        struct key_reach *reach = &index->store.reaches[i];
+        int64_t age_ms = now_ms - reach->checked_ms;
+        if (has_doubt(index, i) && (age_ms < 0 || age_ms >= gap_trust_ms(index, reach))) {
+            key_round_rebuild(index, ERROR_NONE);
+            return;
+        }
+        reach->has_gap = false;
+        reach->checked_ms = index->began_ms;
+    }
+    key_round_answer(index, ERROR_NONE);
+}
+
+static void gaps_check(struct key_index *index)
+{
+    bool needs_settings = false;
+    for (uint32_t i = 0; i < index->part_count; i++)
+        needs_settings = needs_settings || has_doubt(index, i);
+    index->step = STEP_WAITING;
+    index->settings.done = gaps_judge;
+    if (!needs_settings ||
+        !topic_settings_await(index->tree, &index->directory->topic_id, &index->settings))
+        gaps_judge(&index->settings);
+}
+
+/* ---- scanning ---- */
+
+static enum error record_take(struct scan *scan, const struct record *record)
+{
+    struct key_index *index = container_of(scan, struct key_index, scan);
+    struct key_part *part = &index->parts[index->next_part];
+    const struct key_reach *reach = &index->store.reaches[index->next_part];
+    if (!part->is_unproven && record->offset >= reach->offset)
+        return key_store_add(&index->store, (int32_t)index->next_part, record);
+    part->is_unproven =
+        record->offset + 1 != reach->last_end || key_record_mark(record) != reach->last_mark;
+    return part->is_unproven ? ERROR_STALE : ERROR_NONE;
+}
+
+static void scan_ended(struct scan *scan)
+{
+    struct key_index *index = container_of(scan, struct key_index, scan);
+    const struct key_part *part = &index->parts[index->next_part];
+    struct key_reach *reach = &index->store.reaches[index->next_part];
+    const struct failure *failure = &index->store.failure;
+    enum error error = scan->error;
+    reach->place = scan->place;
+    reach->has_transactions |= scan->has_transactions;
+    scan_close(scan);
+    reason_set(index, failure->code != ERROR_NONE ? failure->where : scan->reason);
+    if (is_stopped(index)) {
+        key_round_answer(index, ERROR_INTERRUPTED);
+    } else if (scan->loss == SCAN_REMOVED) {
+        key_round_follow(index);
+    } else if (error == ERROR_STALE || (error == ERROR_NONE && part->is_unproven)) {
+        if (scan->loss == SCAN_CUT)
+            text_done(&index->own);
+        key_round_rebuild(index, ERROR_NONE);
+    } else if (failure->code != ERROR_NONE) {
+        /* A new index has no rows of deleted keys, so it may fit. Half of one is of no use. */
+        key_round_rebuild(index, index->parts[0].is_new && part->is_new ? error : ERROR_NONE);
+    } else if (error != ERROR_NONE) {
+        key_round_answer(index, error);
+    } else {
+        reach->has_gap |= scan->offset > reach->offset;
+        reach->offset = scan->offset;
+        index->next_part++;
+        scan_next(index);
+    }
+}
+
+static void scan_next(struct key_index *index)
+{
+    for (; index->next_part < index->part_count; index->next_part++) {
+        const struct key_part *part = &index->parts[index->next_part];
+        const struct key_reach *reach = &index->store.reaches[index->next_part];
+        int64_t offset = part->is_unproven ? reach->last_end - 1 : reach->offset;
+        if (offset >= part->limit_offset && !scan_place_is_due(part->source, reach->place))
+            continue;
+        index->step = STEP_WORKING;
+        index->store.failure = (struct failure){0};
+        index->scan = (struct scan){.source = part->source,
+                                    .offset = offset,
+                                    .limit_offset = part->limit_offset,
+                                    .place = reach->place,
+                                    .is_brief = !index->is_building,
+                                    .record = record_take,
+                                    .done = scan_ended};
+        scan_start(&index->scan);
+        return;
+    }
+    gaps_check(index);
+}
+
+static void turn_await(struct timer *timer)
+{
+    struct key_index *index = container_of(timer, struct key_index, timer);
+    uint32_t others = 0;
+    index->is_building = false;
+    list_for_each(link, &index->tree->kinds->key_indexes) others +=
+        container_of(link, struct key_index, link)->is_building;
+    index->is_building = others < BUILDS_MAX;
+    if (index->is_building)
+        scan_next(index);
+    else
+        timer_set(index, TURN_MS, turn_await);
+}
+
+/* ---- the ends of the partitions ---- */
+
+static void ends_take(struct key_index *index)
+{
+    uint64_t backlog = 0;
+    for (uint32_t i = 0; i < index->part_count; i++) {
+        struct key_part *part = &index->parts[i];
+        struct key_reach *reach = &index->store.reaches[i];
+        struct source_extent extent = source_extent(part->source);
+        int64_t start = extent.offsets.log_start_offset;
+        bool is_shorter = extent.end_offset < reach->offset;
+        if (part->is_unproven ? is_shorter || start < reach->start_offset
+                              : is_shorter && extent.offsets.log_end_offset < reach->offset) {
+            key_round_rebuild(index, ERROR_NONE);
+            return;
+        }
+        reach->start_offset = start > reach->start_offset ? start : reach->start_offset;
+        reach->offset = start > reach->offset ? start : reach->offset;
+        if (reach->last_end <= reach->start_offset) { /* No row of it counts. */
+            part->is_new = true;
+            part->is_unproven = false;
+            reach->checked_ms = index->began_ms;
+        }
+        part->limit_offset = extent.end_offset;
+        if (extent.end_offset > reach->offset)
+            backlog += (uint64_t)(extent.end_offset - reach->offset);
+    }
+    index->next_part = 0;
+    if (backlog > BUILD_RECORDS)
+        turn_await(&index->timer);
+    else
+        scan_next(index);
+}
+
+/* A follower has an acknowledged record a moment before it hears that the record is committed. */
+static bool awaits_commit(struct key_index *index, struct key_part *part,
+                          const struct source_extent *extent)
+{
+    struct catalog_partition partition;
+    const struct broker *broker = index->tree->broker;
+    if (part->limit_offset < 0)
+        part->limit_offset = extent->offsets.log_end_offset;
+    if (!part->source->ops->has_live_extent || extent->offsets.high_watermark >= part->limit_offset)
+        return false;
+    const struct catalog_topic *topic = inode_topic(index->tree, index->directory);
+    return topic != NULL &&
+           catalog_partition_find(broker->catalog, topic, part->source->index, &partition) &&
+           partition.leader != broker->node_id;
+}
+
+static void ends_await(struct timer *timer)
+{
+    char out[REASON_BYTES];
+    struct key_index *index = container_of(timer, struct key_index, timer);
+    struct tree *tree = index->tree;
+    int64_t waited_ms = executor_monotonic_ms(tree_executor(tree)) - index->found_ms;
+    bool waits = false;
+    for (uint32_t i = 0; i < index->part_count; i++) {
+        struct key_part *part = &index->parts[i];
+        struct source_extent extent = source_extent(part->source);
+        enum error error = part->find.error != ERROR_NONE ? part->find.error : extent.error;
+        if (error == ERROR_NONE && extent.state != EXTENT_KNOWN && extent.state != EXTENT_UNUSED) {
+            key_round_follow(index); /* The replica has left this node. */
+            return;
+        }
+        if (error == ERROR_PENDING || (error == ERROR_NONE && extent.may_lag)) {
+            waits = true;
+            error = waited_ms < part->find.timeout_ms ? ERROR_NONE : ERROR_REQUEST_TIMED_OUT;
+        }
+        if (error != ERROR_NONE) {
+            reason_set(index, reason_of_records(tree, index->directory, (int32_t)i, error, out));
+            key_round_end(index, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
+            return;
+        }
+        waits |= waited_ms < COMMIT_WAIT_MS && awaits_commit(index, part, &extent);
+    }
+    if (waits)
+        timer_set(index, waited_ms < TURN_MS ? 1 : TURN_MS, ends_await);
+    else
+        ends_take(index);
+}
+
+static void find_count(struct key_index *index)
+{
+    if (--index->finds_left > 0)
+        return;
+    index->found_ms = executor_monotonic_ms(tree_executor(index->tree));
+    ends_await(&index->timer);
+}
+
+static void find_ended(struct source_find *find)
+{
+    find_count(container_of(find, struct key_part, find)->index);
+}
+
+void key_round_follow(struct key_index *index)
+{
+    struct tree *tree = index->tree;
+    if (is_stopped(index) || inode_topic(tree, index->directory) == NULL) {
+        key_round_end(index, is_stopped(index) ? ERROR_INTERRUPTED : ERROR_STALE);
+        return;
+    }
+    if (++index->attempts > ATTEMPTS_MAX) {
+        reason_set(index, "the log or the cache kept changing under the key index: try again");
+        key_round_end(index, ERROR_STORAGE);
+        return;
+    }
+    reason_set(index, NULL);
+    index->step = STEP_WAITING;
+    index->began_ms = executor_wall_clock_ms(tree_executor(tree));
+    index->finds_left = index->part_count + 1;
+    for (uint32_t i = 0; i < index->part_count; i++) {
+        struct key_part *part = &index->parts[i];
+        part->limit_offset = -1;
+        part->find = (struct source_find){
+            .source = part->source,
+            .timeout_ms = tree_answer_wait_ms(tree, tree->options.write_timeout_ms),
+            .done = find_ended};
+        source_find_start(&part->find);
+    }
+    find_count(index);
+}

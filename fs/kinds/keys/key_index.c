@@ -1,0 +1,370 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The start and the end of a round, and the life of the open indexes. */
+#include "fs/kinds/keys/key_index.h"
+
+#include "base/memory.h"
+#include "fs/kinds/keys/key_round.h"
+
+enum {
+    IDLE_INDEXES_MAX = 8,
+    IDLE_MS = 60000,
+    OWN_IDLE_MS = 900000, /* Kafka's longest transaction, by default. */
+    OWN_BYTES_MAX = 4 << 20,
+    SAVE_BYTES = 256 << 10,
+};
+
+static void round_start(struct key_index *index);
+
+static struct key_query *query_at(struct list *link)
+{
+    return container_of(link, struct key_query, link);
+}
+
+static void work_start(struct key_index *index, void (*run)(struct work *),
+                       void (*done)(struct work *))
+{
+    index->step = STEP_WORKING;
+    index->work = (struct work){.run = run, .done = done};
+    executor_work_as(tree_executor(index->tree),
+                     index->store.unsaved_bytes >= SAVE_BYTES ? WORK_UPKEEP : WORK_REQUEST,
+                     &index->work);
+}
+
+/* ---- sources ---- */
+
+static void source_inode_close(struct inode *inode)
+{
+    source_close(inode->state);
+}
+
+/* A cancelled fetch holds the inode until it ends, so the source lies in one that has no name. */
+struct source *key_source_get(struct tree *tree, struct inode *directory, int32_t partition)
+{
+    static const struct inode_ops attributes = {.state_size = sizeof(struct source),
+                                                .close = source_inode_close,
+                                                .done = source_inode_close};
+    static const struct inode_class class = {.name = "key-source", .attributes = &attributes};
+    const struct inode_key key = {
+        &class, directory, NULL, partition, slice_from(&partition, sizeof partition), ""};
+    struct inode *inode = inode_get(&tree->inodes, &key);
+    return inode == NULL ? NULL : source_bind(inode->state, tree, inode, partition);
+}
+
+static enum error parts_grow(struct key_index *index)
+{
+    const struct catalog_topic *topic = inode_topic(index->tree, index->directory);
+    if (topic == NULL)
+        return ERROR_STALE;
+    if (topic->partition_count <= index->part_count)
+        return ERROR_NONE;
+    index->is_current = false;
+    struct key_part *parts = memory_resize(index->parts, topic->partition_count * sizeof *parts);
+    if (parts != NULL)
+        index->parts = parts;
+    if (parts == NULL || key_store_grow(&index->store, topic->partition_count) != ERROR_NONE)
+        return ERROR_OUT_OF_MEMORY;
+    while (index->part_count < topic->partition_count) {
+        struct source *source =
+            key_source_get(index->tree, index->directory, (int32_t)index->part_count);
+        if (source == NULL)
+            return ERROR_OUT_OF_MEMORY;
+        parts[index->part_count++] = (struct key_part){.index = index, .source = source};
+    }
+    return ERROR_NONE;
+}
+
+/* ---- the end of a round ---- */
+
+static void index_free(struct key_index *index)
+{
+    struct tree *tree = index->tree;
+    executor_timer_stop(tree_executor(tree), &index->timer);
+    list_remove(&index->review.link);
+    list_remove(&index->link);
+    for (uint32_t i = 0; i < index->part_count; i++)
+        inode_unref(&tree->inodes, index->parts[i].source->inode, 1);
+    inode_unref(&tree->inodes, index->directory, 1);
+    key_store_done(&index->store);
+    text_done(&index->own);
+    memory_free(index->parts);
+    memory_free(index);
+}
+
+static void idle_over(struct timer *timer)
+{
+    index_free(container_of(timer, struct key_index, timer));
+}
+
+static void index_rest(struct key_index *index)
+{
+    if (index->tree->closing)
+        index_free(index);
+    else
+        timer_set(index, index->own.size > 0 ? OWN_IDLE_MS : IDLE_MS, idle_over);
+}
+
+void key_round_end(struct key_index *index, enum error error)
+{
+    struct tree *tree = index->tree;
+    index->step = STEP_WORKING;
+    index->is_building = false;
+    index->is_current = error == ERROR_NONE;
+    for (struct list *link; (link = list_take(&index->asking)) != NULL;) {
+        struct key_query *query = query_at(link);
+        query->index = NULL;
+        query->error = error;
+        query->reason = index->reason[0] != '\0' ? index->reason : NULL;
+        query->done(query);
+    }
+    index->step = STEP_IDLE;
+    if (list_empty(&index->waiting))
+        index_rest(index);
+    else
+        round_start(index);
+    atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
+}
+
+/* ---- loading and clearing ---- */
+
+static void prepare_run(struct work *work)
+{
+    struct key_index *index = container_of(work, struct key_index, work);
+    if (index->must_clear)
+        key_store_clear(&index->store);
+    else
+        key_store_load(&index->store);
+    for (uint32_t i = 0; i < index->part_count; i++)
+        index->parts[i].is_unproven = index->store.reaches[i].offset > 0;
+}
+
+static void prepare_done(struct work *work)
+{
+    struct key_index *index = container_of(work, struct key_index, work);
+    index->is_loaded = true;
+    index->must_clear = false;
+    if (index->error == ERROR_NONE)
+        key_round_follow(index);
+    else
+        key_round_end(index, index->error);
+}
+
+void key_round_rebuild(struct key_index *index, enum error error)
+{
+    index->error = error;
+    index->must_clear = true;
+    work_start(index, prepare_run, prepare_done);
+}
+
+/* ---- answering ---- */
+
+static void answer_run(struct work *work)
+{
+    struct key_index *index = container_of(work, struct key_index, work);
+    struct key_store *store = &index->store;
+    if (store->unsaved_bytes >= SAVE_BYTES)
+        (void)key_store_save(store); /* The rows stay in memory, so the answers are right. */
+    store->failure = (struct failure){0};
+    list_for_each(link, &index->asking)
+    {
+        struct key_query *query = query_at(link);
+        key_found_done(&query->found);
+        listing_done(&query->listing);
+        if (index->error == ERROR_NONE)
+            index->error = query->name[0] != '\0'
+                               ? key_store_find(store, query->name, &query->found)
+                               : key_store_list(store, query->after, query->count, &query->listing);
+    }
+}
+
+static void answer_done(struct work *work)
+{
+    struct key_index *index = container_of(work, struct key_index, work);
+    if (index->store.failure.code != ERROR_NONE)
+        key_round_rebuild(index, ERROR_NONE);
+    else
+        key_round_end(index, index->error);
+}
+
+/* Gives the store those of the mount's own records that no scan has passed yet. */
+static enum error own_rows_offer(struct key_index *index)
+{
+    struct key_store *store = &index->store;
+    uint8_t *bytes = (uint8_t *)index->own.bytes;
+    enum error error = ERROR_NONE;
+    size_t kept = 0;
+    key_rows_done(&store->ahead);
+    for (size_t at = 0, size; at < index->own.size; at += size) {
+        struct key_row row;
+        key_row_read(bytes + at, &row);
+        size = key_row_size(bytes + at);
+        bool is_known = (uint32_t)row.version.partition < index->part_count;
+        if (is_known && row.version.offset < store->reaches[row.version.partition].offset)
+            continue;
+        if (is_known && error == ERROR_NONE)
+            error = key_rows_add(&store->ahead, &row);
+        memmove(bytes + kept, bytes + at, size);
+        kept += size;
+    }
+    index->own.size = kept;
+    if (kept == 0)
+        text_done(&index->own);
+    return error;
+}
+
+void key_round_answer(struct key_index *index, enum error error)
+{
+    index->error = error == ERROR_NONE ? own_rows_offer(index) : error;
+    work_start(index, answer_run, answer_done);
+}
+
+/* ---- the start of a round ---- */
+
+static void round_start(struct key_index *index)
+{
+    bool needs_ends = false;
+    atomic_fetch_add_explicit(&index->tree->operations, 1, memory_order_relaxed);
+    executor_timer_stop(tree_executor(index->tree), &index->timer);
+    list_move(&index->waiting, &index->asking);
+    index->store.is_stopped = true;
+    list_for_each(link, &index->asking)
+    {
+        needs_ends |= query_at(link)->age == KEYS_OF_NOW;
+        index->must_clear |= query_at(link)->age == KEYS_REBUILT;
+        if (!query_at(link)->is_withdrawn)
+            index->store.is_stopped = false;
+    }
+    for (uint32_t i = 0; i < index->part_count; i++)
+        index->parts[i].is_new = false;
+    reason_set(index, NULL);
+    index->attempts = 0;
+    index->error = is_stopped(index) ? ERROR_INTERRUPTED : parts_grow(index);
+    if (index->error != ERROR_NONE)
+        key_round_end(index, index->error);
+    else if (!index->is_loaded || index->must_clear)
+        work_start(index, prepare_run, prepare_done);
+    else if (needs_ends || !index->is_current)
+        key_round_follow(index);
+    else
+        key_round_answer(index, ERROR_NONE);
+}
+
+static void round_review(struct task *task)
+{
+    struct key_index *index = container_of(task, struct key_index, review);
+    list_for_each(link, &index->asking)
+    {
+        if (!query_at(link)->is_withdrawn)
+            return;
+    }
+    index->store.is_stopped = true;
+    scan_stop(&index->scan);
+    if (index->step != STEP_WAITING)
+        return;
+    for (uint32_t i = 0; i < index->part_count; i++)
+        source_find_stop(&index->parts[i].find);
+    topic_settings_wait_stop(&index->settings);
+    key_round_end(index, ERROR_INTERRUPTED);
+}
+
+/* ---- the open indexes ---- */
+
+/* NULL: out of memory. */
+static struct key_index *index_get(struct tree *tree, struct inode *directory)
+{
+    struct list *indexes = &tree->kinds->key_indexes;
+    struct key_index *index, *oldest = NULL;
+    uint32_t idle_count = 0;
+    list_for_each(link, indexes)
+    {
+        index = container_of(link, struct key_index, link);
+        if (index->directory == directory) {
+            list_remove(link);
+            list_push(indexes, link);
+            return index;
+        }
+        if (index->step == STEP_IDLE && index->own.size == 0 && idle_count++ == 0)
+            oldest = index;
+    }
+    if (idle_count >= IDLE_INDEXES_MAX)
+        index_free(oldest);
+    if ((index = memory_allocate(sizeof *index)) == NULL)
+        return NULL;
+    index->tree = tree;
+    index->directory = inode_ref(directory);
+    index->store.cache = tree->kinds->cache;
+    index->store.topic_id = directory->topic_id;
+    index->store.last_id = executor_random(tree_executor(tree));
+    index->store.memory_bytes = KEY_STORE_MEMORY_BYTES;
+    index->review.run = round_review;
+    list_init(&index->review.link);
+    list_init(&index->waiting);
+    list_init(&index->asking);
+    list_push(indexes, &index->link);
+    timer_set(index, IDLE_MS, idle_over);
+    return index;
+}
+
+void key_query_start(struct tree *tree, struct inode *directory, struct key_query *query)
+{
+    struct key_index *index = query->index = index_get(tree, directory);
+    if (index == NULL) {
+        query->error = ERROR_OUT_OF_MEMORY;
+        query->reason = NULL;
+        query->done(query);
+        return;
+    }
+    list_push(&index->waiting, &query->link);
+    if (index->step == STEP_IDLE)
+        round_start(index);
+}
+
+void key_query_withdraw(struct key_query *query)
+{
+    struct key_index *index = query->index;
+    query->is_withdrawn = true;
+    if (index != NULL && list_empty(&index->review.link))
+        executor_post(tree_executor(index->tree), &index->review);
+}
+
+bool key_index_has_room(struct tree *tree, struct inode *directory)
+{
+    struct key_index *index = index_get(tree, directory);
+    return index == NULL || index->own.size < OWN_BYTES_MAX;
+}
+
+static void own_row_drop(struct text *own, const struct key_row *newer)
+{
+    uint8_t *bytes = (uint8_t *)own->bytes;
+    for (size_t at = 0, size; at < own->size; at += size) {
+        struct key_row row;
+        key_row_read(bytes + at, &row);
+        size = key_row_size(bytes + at);
+        if (row.version.partition == newer->version.partition &&
+            row.version.offset < newer->version.offset && slice_equals(row.key, newer->key)) {
+            own->size -= size;
+            memmove(bytes + at, bytes + at + size, own->size - at);
+            return;
+        }
+    }
+}
+
+/* Without memory the record is shown when a scan reaches it. */
+void key_index_show(struct tree *tree, struct inode *directory, const struct key_row *row)
+{
+    struct key_index *index = tree->closing ? NULL : index_get(tree, directory);
+    if (index == NULL)
+        return;
+    own_row_drop(&index->own, row);
+    if (key_row_write(row, &index->own) && index->step == STEP_IDLE)
+        index_rest(index);
+}
+
+void key_indexes_close(struct tree *tree)
+{
+    list_for_each_safe(link, &tree->kinds->key_indexes)
+    {
+        struct key_index *index = container_of(link, struct key_index, link);
+        if (index->step == STEP_IDLE) /* The others are freed at the end of their round. */
+            index_free(index);
+    }
+}

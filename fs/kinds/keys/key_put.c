@@ -1,0 +1,215 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Appends a key's value or its tombstones, once even if the node restarts meanwhile. */
+#include "base/memory.h"
+#include "fs/kinds/keys/key_op.h"
+#include "fs/kinds/records/append_op.h"
+#include "fs/kinds/records/reason.h"
+#include "record/build.h"
+#include "record/partitioner.h"
+
+#include <stdio.h>
+
+struct putting {
+    struct key_put put; /* Its key and its value lie in `bytes`. */
+    uint8_t bytes[];
+};
+
+enum error key_put_check(struct tree *tree, const struct inode *inode, struct slice key,
+                         uint64_t size, int first_byte, char ret_reason[REASON_BYTES])
+{
+    const struct catalog_topic *topic = inode_topic(tree, inode);
+    const struct record record = {.key = key, .value = slice_from("", size)};
+    size_t most = (size_t)append_settings_of(tree, inode).batch_bytes_max;
+    struct schema_rules rules = {0};
+    if (size > most || record_size(&record, 0, 0) > most ||
+        BATCH_HEADER_BYTES + record_size(&record, 0, 0) > most) {
+        ret_reason[0] = '\0';
+        (void)reason_of_records(tree, inode, 0, ERROR_MESSAGE_TOO_LARGE, ret_reason);
+        return ERROR_MESSAGE_TOO_LARGE;
+    }
+    if (topic != NULL && tree->broker->write_checks != NULL)
+        rules = schema_rules_of(tree->broker->config, topic->config);
+    bool is_key = rules.key.checks_id && !slice_is_null(key) &&
+                  (key.size < SCHEMA_PREFIX_BYTES || key.data[0] != 0);
+    if (!is_key && !(rules.value.checks_id && first_byte > 0))
+        return ERROR_NONE;
+    (void)snprintf(ret_reason, REASON_BYTES,
+                   "the topic checks schemas, and this %s names none: append it to .decoded/all",
+                   is_key ? "key" : "value");
+    return ERROR_INVALID_RECORD;
+}
+
+bool key_put_place(struct key_op *key, struct key_version *ret_place)
+{
+    struct key_name name;
+    struct node_op *op = key->op;
+    const struct key_found *found = &key->query.found;
+    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    (void)key_name_read(key->query.name, &name);
+    if (topic == NULL) {
+        node_op_done(op, ERROR_STALE);
+    } else if (name.is_shortened && found->version_count == 0) {
+        node_op_fail(op, ERROR_NAME_TOO_LONG,
+                     "this name stands for a long key that the topic lacks: append it to .kv/all");
+    } else if (!key_index_has_room(op->op.tree, keys_around(op->op.inode))) {
+        node_op_fail(op, ERROR_REQUEST_TIMED_OUT,
+                     "4 MiB of written keys wait behind an open transaction or a lagging replica, "
+                     "so nothing is stored: try again later");
+    } else {
+        *ret_place = (struct key_version){
+            .partition = found->version_count > 0
+                             ? found->latest.partition
+                             : partition_of_key(key_bytes(&found->key), topic->partition_count)};
+        /* It has to beat the key's records in other partitions. */
+        if (found->version_count > 1 && found->latest.timestamp < INT64_MAX)
+            ret_place->timestamp = found->latest.timestamp + 1;
+        return true;
+    }
+    return false;
+}
+
+static enum error batch_add(struct append_op *append, struct append_batch **end,
+                            const struct key_put *put, const struct key_version *place)
+{
+    struct batch_builder builder;
+    struct codec_context codecs;
+    struct batch_options options = batch_options_default();
+    const struct append_settings *settings = &append->settings;
+    int64_t time_ms = executor_wall_clock_ms(tree_executor(append->op.tree));
+    options.codec = settings->codec;
+    options.level = settings->level;
+    options.size_bytes_max = (size_t)settings->batch_bytes_max;
+    if (settings->append_time) {
+        options.timestamp_type = TIMESTAMP_APPEND;
+        options.append_timestamp = time_ms;
+    } else if (!slice_is_null(put->value) && place->timestamp > time_ms) {
+        time_ms = place->timestamp;
+    }
+    struct partition_append built = {.facts = {.max_timestamp = time_ms,
+                                               .offsets_in_order = true,
+                                               .text_bytes = put->value.size + 1}};
+    codec_context_init(&codecs);
+    batch_builder_init(&builder, &options);
+    enum error error = batch_builder_append_next(&builder, time_ms, put->key, put->value);
+    if (error == ERROR_NONE)
+        error = batch_builder_finish(&builder, &codecs, &built.buffer);
+    batch_builder_done(&builder);
+    codec_context_done(&codecs);
+    if (error != ERROR_NONE)
+        return error == ERROR_TOO_LARGE ? ERROR_MESSAGE_TOO_LARGE : error;
+    struct append_batch *batch = append_batch_add(append, end, place->partition, &built);
+    if (batch == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    batch->ordinal = slice_is_null(put->value); /* A rename has both under one request. */
+    struct partition_append *sent = &batch->sent.append;
+    return batch_header_read(sent->batch, sent->size, &sent->facts.header);
+}
+
+static void records_show(const struct append_op *append, const struct key_put *put)
+{
+    for (const struct append_batch *batch = append->batches; batch != NULL; batch = batch->next) {
+        const struct partition_append *sent = &batch->sent.append;
+        const struct key_row row = {key_order(put->key),
+                                    put->key,
+                                    {sent->base_offset, sent->facts.max_timestamp,
+                                     batch->sent.partition,
+                                     slice_is_null(put->value) ? -1 : (int32_t)put->value.size},
+                                    put->value};
+        if (sent->end_offset > 0) /* The previous program may have had the answer. */
+            key_index_show(append->op.tree, keys_around(append->op.inode), &row);
+    }
+}
+
+static void put_finish(struct append_op *append, const struct append_outcome *outcome)
+{
+    struct putting *putting = append->context;
+    const struct key_put *put = &putting->put;
+    struct tree *tree = append->op.tree;
+    struct node_op *op = put->op;
+    enum error error = outcome->error;
+    const char *reason = error == ERROR_NONE ? NULL : outcome->reason;
+    if (error == ERROR_NONE)
+        records_show(append, put);
+    kept_begin(tree->kept);
+    kept_drop(tree->kept, KEPT_TAIL, append->id);
+    kept_batches_drop(tree->kept, append->id);
+    if (put->file != NULL)
+        put->stored(tree, put->file, error);
+    kept_end(tree->kept);
+    if (put->file != NULL)
+        open_file_release(tree, put->file);
+    /* Only one of the two ops writes the failure to .errors. */
+    op_complete(&append->op, op->op.complete ? error : ERROR_NONE, reason);
+    if (!op->op.complete && error == ERROR_NONE)
+        put->then(op);
+    else if (!op->op.complete)
+        op_complete(&op->op, error, reason);
+    op_unref(&op->op);
+    memory_free(putting);
+}
+
+static bool put_reply(struct op *op)
+{
+    (void)op;
+    return true;
+}
+
+/* The op is entered. NULL: out of memory. */
+static struct append_op *append_new(const struct key_put *put)
+{
+    struct op *op = &put->op->op;
+    struct putting *putting = memory_allocate(sizeof *putting + put->key.size + put->value.size);
+    struct append_op *append =
+        putting == NULL ? NULL : append_op_new(op->tree, NULL, op->inode, op->verb);
+    if (append == NULL) {
+        memory_free(putting);
+        return NULL;
+    }
+    putting->put = *put;
+    putting->put.key.data = memcpy(putting->bytes, put->key.data, put->key.size);
+    if (!slice_is_null(put->value))
+        putting->put.value.data =
+            memcpy(putting->bytes + put->key.size, put->value.data, put->value.size);
+    atomic_fetch_add_explicit(&op->references, 1, memory_order_relaxed);
+    if (put->file != NULL)
+        open_file_hold(put->file);
+    append->context = putting;
+    append->finish = put_finish;
+    append->settings = append_settings_of(op->tree, op->inode);
+    append->id = op->request != 0 ? op->request : kernel_number(kept_life(op->tree->kept), append);
+    append->op.reply = put_reply;
+    append->op.caller = op->caller;
+    append->op.is_late = op->fuse == NULL;
+    op_enter(&append->op);
+    return append;
+}
+
+void key_put_start(const struct key_put *put)
+{
+    struct tree *tree = put->op->op.tree;
+    struct append_op *append = append_new(put);
+    if (append == NULL) {
+        if (put->file != NULL)
+            put->stored(tree, put->file, ERROR_OUT_OF_MEMORY);
+        node_op_done(put->op, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    enum error error = ERROR_NONE;
+    struct append_batch **end = &append->batches;
+    for (uint32_t i = 0; i < put->place_count && error == ERROR_NONE; i++) {
+        if (put->places[i].size >= 0)
+            error = batch_add(append, end, put, &put->places[i]);
+        end = *end == NULL ? end : &(*end)->next;
+    }
+    if (error == ERROR_NONE && append->op.is_late) {
+        kept_begin(tree->kept);
+        append_tail_save(append);
+        put->handed_over(tree, put->file);
+        kept_end(tree->kept);
+    }
+    if (error == ERROR_NONE)
+        append_send(append);
+    else
+        append_refuse(append, error);
+    op_settle(&append->op);
+}

@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* An open index and its round, for key_index.c and key_follow.c only. While a round is at
+ * STEP_WORKING, a pool thread has the store and the queries in `asking`. */
+#ifndef FS_KEY_ROUND_H
+#define FS_KEY_ROUND_H
+
+#include "fs/kinds/derived/scan.h"
+#include "fs/kinds/keys/key_index.h"
+#include "fs/kinds/records/kinds_state.h"
+
+#include <stdio.h>
+
+struct key_part {
+    struct key_index *index;
+    struct source *source;
+    struct source_find find;
+    int64_t limit_offset;
+    bool is_new;      /* This round reads it from its start. */
+    bool is_unproven; /* It was loaded, and its last record was not seen in the log yet. */
+};
+
+struct key_index {
+    struct list link; /* In kinds_state.key_indexes; the one used last is at the end. */
+    struct tree *tree;
+    struct inode *directory; /* Referenced. */
+    struct key_store store;
+    struct key_part *parts;
+    uint32_t part_count;
+    struct text own; /* The rows of key_index_show. */
+    bool is_loaded, is_current;
+    struct list waiting;
+    struct timer timer;
+    struct task review;
+
+    /* The round. */
+    enum { STEP_IDLE, STEP_WAITING, STEP_WORKING } step;
+    struct list asking;
+    bool must_clear, is_building;
+    uint32_t attempts, finds_left, next_part;
+    int64_t began_ms, found_ms; /* Wall clock, and monotonic. */
+    enum error error;
+    char reason[REASON_BYTES];
+    struct scan scan;
+    struct settings_wait settings;
+    struct work work;
+};
+
+/* Reads every partition to its end, and goes on with one of the next three. */
+void key_round_follow(struct key_index *index);
+/* Clears the index. The round then begins again, or ends with the error. */
+void key_round_rebuild(struct key_index *index, enum error error);
+/* After an error it only saves the progress. */
+void key_round_answer(struct key_index *index, enum error error);
+/* It may free the index. */
+void key_round_end(struct key_index *index, enum error error);
+
+static inline void timer_set(struct key_index *index, int64_t delay_ms,
+                             void (*fire)(struct timer *))
+{
+    index->timer.fire = fire;
+    executor_timer_start(tree_executor(index->tree), &index->timer, delay_ms);
+}
+
+static inline void reason_set(struct key_index *index, const char *reason)
+{
+    (void)snprintf(index->reason, sizeof index->reason, "%s", reason == NULL ? "" : reason);
+}
+
+static inline bool is_stopped(const struct key_index *index)
+{
+    return index->store.is_stopped || index->tree->closing;
+}
+
+#endif

@@ -1,0 +1,17 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* TOPIC/.keys/: a file for each key, which holds its latest value.
+ *
+ *   keys.c (names), key_file.c (open files) --> key_op.c --> key_index.h --> key_store.h
+ *      '--> key_draft.c (temporary files)   '--> key_put.c --> the producer */
+#ifndef FS_KEYS_H
+#define FS_KEYS_H
+
+#include "fs/tree/tree.h"
+
+extern const struct inode_class keys_class;
+extern const struct file_ops key_file_ops;
+
+/* For kinds_close. */
+void keys_close(struct tree *tree);
+
+#endif

@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# TOPIC/.keys from afar, of a node as topicfs and as any Kafka. The mount's cache grants no right and hides no lack of room.
+. "$(dirname "$0")/../harness.sh"
+. "$(dirname "$0")/mounts.bash"
+. "$(dirname "$0")/keys.bash"
+needs kcat jq
+
+far=$TEST_DIR/far
+start_node authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer allow.everyone.if.no.acl.found=true \
+    transaction.state.log.num.partitions=1 log.retention.ms=-1
+for options in write write,compat; do
+    mount_remote far "$BOOTSTRAP" -o "$options,cache_dir=$TEST_DIR/cache"
+    check_keys "$far" "${options#*,}" "$BOOTSTRAP"
+    unmount_remote far
+done
+
+mkdir "$MOUNT/many" "$MOUNT/huge"
+seq 20000 | sed 's/.*/&\t&/' >> "$MOUNT/many/.kv/0"
+seq -f $'%01000g\tvalue' 17000 >> "$MOUNT/huge/.kv/0"
+mount_remote far "$BOOTSTRAP" -o "compat,cache_size=2M,cache_dir=$TEST_DIR/cache"
+check_error 'an index that does not fit is an error' 'No space left' cat "$far/huge/.keys/absent"
+check 'with the way out' grep -q cache_size "$far/.errors"
+check_equal 'a smaller one still fits' 777 "$(cat "$far/many/.keys/777")"
+check_error 'a read-only mount writes no key' 'Read-only' key_put "$far/many/.keys/777" x
+check_error 'and removes none' 'Read-only' rm -f "$far/many/.keys/777"
+unmount_remote far
+
+echo 'TOPIC LITERAL many ALLOW DESCRIBE * User:ANONYMOUS' > "$MOUNT/.acls"
+mount_remote far "$BOOTSTRAP" -o "compat,cache_dir=$TEST_DIR/cache"
+check_error 'a saved index needs READ too' 'Permission denied' cat "$far/many/.keys/777"
+unmount_remote far
+mount_remote far "$BOOTSTRAP" -o isolation=read_uncommitted
+check_error 'a mount of uncommitted records has no keys' 'not permitted' cat "$far/compat/.keys/k1"
+unmount_remote far
+stop_node
+finish

@@ -1,0 +1,111 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# TOPIC/.keys on one node: names, programs that write, schemas, access rules and topicfs files.
+TEST_LOGS=/tmp # Another user comes in.
+. "$(dirname "$0")/../harness.sh"
+. "$source_root/tests/foreign/keys.bash"
+needs kcat jq python3 rsync setpriv
+
+chmod 755 "$TEST_DIR"
+echo 'uid 61001 User:ann' > "$TEST_DIR/principals"
+start_node authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer allow.everyone.if.no.acl.found=true \
+    "topicfs.mount.principals.file=$TEST_DIR/principals" transaction.state.log.num.partitions=1 log.retention.ms=-1
+cd "$TEST_DIR" || exit 1
+check_keys "$MOUNT" users "$BOOTSTRAP"
+check_not 'the directory is not listed' grep -q keys <(ls -A "$MOUNT/users")
+cp -r "$MOUNT/users/.keys" copied
+rsync -a "$MOUNT/users/.keys/" synced
+check_equal 'cp -r and rsync copy every key' '400 v9' "$(diff -r copied synced && key_names copied | wc -l) $(cat synced/k9)"
+rm -rf "$MOUNT/users" 2> /dev/null
+check_equal 'rm -r of the topic deletes no key' 400 "$(key_names "$MOUNT/users/.keys" | wc -l)"
+
+# ---- names ----
+mkdir "$MOUNT"/{odd,t,typed}
+keys=$MOUNT/odd/.keys long=$(printf 'x%.0s' {1..300})
+for key in '' . .. .history a/b 'a\0b' '\xff' 'é ü' 50% a~ 'a\nb' "${long}1" "${long}2"; do
+    echo "{\"key_b64\":\"$(printf %b "$key" | base64 -w 0)\",\"payload\":\"v\"}"
+done >> "$MOUNT/odd/.json/0"
+check_equal 'any key has a name' '%2E,%2E.,%2Ehistory,%FF,%~empty,50%25,a%00b,a%0Ab,a%2Fb,a%7E,LONG,LONG,é ü' \
+    "$(key_names "$keys" | sed -E 's/^x{200}%~[0-9A-F]{32}$/LONG/' | paste -sd ,)"
+for file in "$keys"/*; do printf w >> "$file"; done
+check_same 'by which it is read and written' <(head -n 13 "$MOUNT/odd/.kv/0" | LC_ALL=C sed 's/$/w/' | sort) <(tail -n +14 "$MOUNT/odd/.kv/0" | sort)
+check_error 'a name that no key has is refused' 'Invalid argument' key_put "$keys/.env" x
+check 'and the right one is named' grep -q 'the file %2Eenv' "$MOUNT/.errors"
+check_error 'so is the name of an unknown long key' 'too long' key_put "$keys/x%~$(printf %032d 0)" x
+
+# ---- programs that write ----
+keys=$MOUNT/t/.keys seen=0
+check_records() { # WORDS RECORDS: those since the last call.
+    ls "$keys" > /dev/null # It waits for a value that is stored after its close.
+    check_equal "$1" "$2" "$(tail -n +$((seen + 1)) "$MOUNT/t/.kv/0" | tr '\t' = | paste -sd ' ')"
+    seen=$(wc -l < "$MOUNT/t/.kv/0")
+}
+{ echo one; /bin/echo two; echo three; } > "$keys/a"
+check_records 'several commands write one record' 'a=one\ntwo\nthree\n'
+touch "$keys/a" "$keys/b"
+check_records 'touch makes an empty value, and changes none' 'b='
+truncate -s 4 "$keys/a"
+sed -i s/one/sed/ "$keys/a"
+check_records 'truncate and sed -i write one each' 'a=one\n a=sed\n'
+mkdir source && printf rsync > source/a && printf car > sedan1234
+check 'rsync writes into the directory' rsync -a source/ "$keys/"
+mv sedan1234 "$keys/"
+mv "$keys/a" "$keys/c"
+check_records 'rsync and mv leave no other record' 'a=rsync sedan1234=car c=rsync a=\N'
+if command -v vim > /dev/null; then
+    HOME=$TEST_DIR vim -N -u NONE -i NONE --not-a-term --cmd 'set backupskip=' -c s/rsync/vim/ -c wq "$keys/c" < /dev/null > vim.out 2>&1
+    check_records 'nor does vim' 'c=vim\n'
+else
+    skip 'vim is not installed'
+fi
+{ bash -c 'exec > "$0"; printf half; kill -9 $$' "$keys/c"; } 2> /dev/null
+check_error 'a value that is too large fails in write' 'Message too long' dd if=/dev/zero of="$keys/c" bs=600k count=2
+check_records 'neither that nor a killed writer stores a part' ''
+check 'an open file keeps its value and its size' python3 - "$keys/sedan1234" << 'PYTHON'
+import os, pathlib, sys
+path = pathlib.Path(sys.argv[1])
+with path.open() as old:
+    path.write_text("a longer value")
+    assert path.read_text() == "a longer value"
+    assert (os.fstat(old.fileno()).st_size, old.read()) == (3, "car")
+PYTHON
+
+# ---- schemas ----
+echo '{"type":"record","name":"P","fields":[{"name":"cents","type":"long"}]}' > "$MOUNT/.schemas/typed-value/new"
+printf '{"key":"tea","payload":{"cents":%d}}\n' 1 2 >> "$MOUNT/typed/.decoded/0"
+keys=$MOUNT/typed/.keys
+check_same 'the decoded form is the line of .decoded' <(tail -n 1 "$MOUNT/typed/.decoded/0") "$keys/.decoded/tea"
+check_same 'and the history has all such lines' "$MOUNT/typed/.decoded/0" "$keys/.history/tea"
+echo true > "$MOUNT/typed/.config/confluent.value.schema.validation"
+check_error 'a shell hears that text lacks a schema' 'Invalid argument' key_put "$keys/tea" text
+check_error 'an unknown schema fails at close' 'Invalid argument' cp <(printf '\0\0\0\0\77\2') "$keys/tea"
+cp "$keys/tea" "$keys/coffee"
+check_equal 'an encoded value passes' 2 "$(jq .payload.cents "$keys/.decoded/coffee")"
+
+# ---- topicfs files ----
+files() { "$TOPICFS" files -b "$BOOTSTRAP" "$@"; }
+printf door | files write t/.keys/d
+check_equal 'topicfs files writes and reads a key' 'door door' "$(files cat t/.keys/d) $(cat "$MOUNT/t/.keys/d")"
+files rm t/.keys/d
+seq -f $'%g\tv' 10000 >> "$MOUNT/t/.kv/0"
+check_equal 'removes it, and lists many pages' "$({ seq 10000; printf '%s\n' b c sedan1234; } | sort)" "$(files ls t/.keys | sort)"
+
+# ---- access rules ----
+ann() { setpriv --reuid=61001 --regid=61001 --clear-groups "$@"; }
+keys=$MOUNT/t/.keys
+if [ "$(id -u)" -eq 0 ]; then
+    echo 'TOPIC LITERAL t ALLOW WRITE * User:ann' > "$MOUNT/.acls"
+    for name in '' c absent .history/c .decoded/; do check_error "without READ, .keys/$name tells nothing" 'Permission denied' ann ls "$keys/$name"; done
+    printf '%s\n' 'TOPIC LITERAL t ALLOW READ * User:ann' 'remove TOPIC LITERAL t ALLOW WRITE * User:ann' > "$MOUNT/.acls"
+    check_equal 'READ shows a value' v "$(ann cat "$keys/1")"
+    check_error 'but writes none' 'Permission denied' ann cp /dev/null "$keys/1"
+    check_error 'and removes none' 'Permission denied' ann rm -f "$keys/1"
+else
+    skip 'only root can call as another user'
+fi
+rmdir "$MOUNT/t" && mkdir "$MOUNT/t"
+check_equal 'a new topic of the same name has no keys' '' "$(ls "$keys" 2>&1)"
+check_equal 'the deleted one keeps its own' v "$(cat "$MOUNT"/.trash/t@*/.keys/1)"
+check_error 'for reading' 'not permitted' rm -f "$MOUNT"/.trash/t@*/.keys/1
+stop_node
+finish
