@@ -100,6 +100,19 @@ if [ "$(id -u)" -eq 0 ]; then
     check_equal 'READ shows a value' v "$(ann cat "$keys/1")"
     check_error 'but writes none' 'Permission denied' ann cp /dev/null "$keys/1"
     check_error 'and removes none' 'Permission denied' ann rm -f "$keys/1"
+    echo 'TOPIC LITERAL t ALLOW WRITE * User:ann' > "$MOUNT/.acls"
+    check_error 'a value of which the rules have refused a piece is not stored' 'Permission denied' python3 - "$MOUNT" << 'PYTHON'
+import contextlib, os, pathlib, sys
+rules, rule = pathlib.Path(sys.argv[1], ".acls"), "TOPIC LITERAL t ALLOW WRITE * User:ann\n"
+os.seteuid(61001)
+file = os.open(f"{sys.argv[1]}/t/.keys/1", os.O_WRONLY | os.O_TRUNC)
+os.seteuid(0)
+rules.write_text(f"remove {rule}")
+with contextlib.suppress(PermissionError):
+    os.write(file, b"piece")
+rules.write_text(rule)
+os.close(file)
+PYTHON
 else
     skip 'only root can call as another user'
 fi

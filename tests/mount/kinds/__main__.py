@@ -65,6 +65,8 @@ def test_recipes(table: dict[str, set[str]]) -> None:
             tried.add("conclude")  # Only `topicfs files` calls it: tests/mount/door.sh.
         if kind in ("partition", "all"):
             tried.add("write_refused")  # It needs a rule that changes within a line: tests/fs/guard_test.c.
+        if kind == "key":
+            tried.add("write_refused")  # The same: tests/mount/keys.sh.
         check(f"each operation of the kind {kind} is in a recipe", sorted(operations - tried))
     manual = " ".join(MANUAL.read_text().split())
     check("the manual states each exception", [quote for quote in recipes.EXCEPTIONS if quote not in manual])

@@ -43,6 +43,7 @@ COMMIT = "write commit\n"
 SCHEMA = '{"type":"fixed","name":"n","size":$N}\n'
 ANY_SCHEMA = ("put .schemas/$P/compatibility NONE\n",)
 STRINGS = ('put .schemas/$P-value/new "string"\n',)
+KEY = ("put $P/.kv/0 k\tvalue\n",)
 RULE = "TOPIC LITERAL $P ALLOW READ * User:u$N\n"
 RULES = r"TOPIC LITERAL $P\sALLOW READ \* User:u(\d+)"
 
@@ -127,6 +128,12 @@ RECIPES: dict[str, list[Sample]] = {
         Writer("$P/.blob/all", ("open replace", "truncate", "set_key <$N>", "write value", "fsync", "close"),
                truth=holds("$P/.kv/0")),
     ],
+    "key": [
+        Writer("$P/.keys/k", replace("<$N", ">"), may_be_lost_unseen=UNSEEN_CLOSE),
+        Writer("$P/.keys/k", ("truncate", "write <$N>", "fsync"), APPEND, KEY, piece="write x"),
+        Writer("", ("put $P/.keys/<$N> v", "unlink $P/.keys/<$N>"), truth=matches("$P/.kv/0", r"<(\d+)>\t\\N")),
+        text("$P/.keys/k", KEY), text("$P/.keys/.history/k", KEY),
+    ],
     "queue": [
         Writer(".groups/$P/$P/next", ("line", "write ack\n"), ("open both",), GROUP, truth=counts(OFFSET),
                needs_leader=False, before_stop=("open both", "line", "write ack\n"), ends_at_signal=FOLLOWER),
@@ -185,6 +192,9 @@ RECIPES: dict[str, list[Sample]] = {
     ],
 }
 
+# The last release lacks these kinds, and the test of the upgrade begins with it.
+UNRELEASED = {"key"}
+
 # Directories have no table of operations, but their changes are writes too.
 NAMES: list[Sample] = [
     Writer("", ("mkdir $P-$N",), truth=matches("", r"$P-(\d+)"), needs_leader=False),
@@ -209,4 +219,5 @@ def every_sample() -> list[tuple[str, Sample]]:
 
 def all_samples(node: Node) -> list[tuple[str, Sample]]:
     return [(kind, sample) for kind, sample in every_sample()
-            if (node.has_rules or not sample.needs_rules) and not (node.way == "far" and sample.needs_node)]
+            if (node.has_rules or not sample.needs_rules) and not (node.way == "far" and sample.needs_node)
+            and not (node.way == "upgrade" and kind in UNRELEASED)]
