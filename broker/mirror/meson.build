@@ -20,6 +20,7 @@ mirror_sources = files(
     'state/quotas.c',
     'state/rules.c',
     'state/run.c',
+    'state/schemas.c',
     'state/security.c',
     'state/settings.c',
     'state/store.c',

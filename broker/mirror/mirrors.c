@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "mirror/copy/copier.h"
 #include "mirror/source.h"
+#include "mirror/state/pass.h"
 
 /* Ends with NULL. The sources come last, because the other parts hold them. */
 static const struct mirror_part *const parts[] = {
@@ -22,6 +23,7 @@ enum error mirrors_new(struct broker *broker, struct mirror_dialer *dialer,
     *mirrors = (struct mirrors){.broker = broker, .dialer = dialer, .reporter = reporter};
     list_init(&mirrors->sources);
     *ret_mirrors = mirrors;
+    mirrors->service.schema_importer_next = mirror_schema_importer_next;
     broker->mirrors = &mirrors->service;
     enum error error = ERROR_NONE;
     for (size_t i = 0; parts[i] != NULL && error == ERROR_NONE; i++)

@@ -63,7 +63,8 @@ struct candidate {
 struct change {
     struct registry *registry;
     struct registry_request *request;
-    struct list link; /* In the writer's queue, or in that of the candidates. */
+    struct registry_import *import; /* Not NULL: it holds the request. */
+    struct list link;               /* In the writer's queue, or in that of the candidates. */
     struct registry_wait wait;
     int64_t deadline_ms;
     uint64_t first_generation;
@@ -99,6 +100,13 @@ void step_delete_version(struct change *change);
 void step_delete_subject(struct change *change);
 void step_settings(struct change *change);
 void step_delete_context(struct change *change);
+
+/* import.c */
+void step_import_subjects(struct change *change);
+/* Ends the change and returns true, if a mirror forbids its write. */
+bool change_refuse_if_mirrored(struct change *change);
+/* The leader epoch in which the topic was switched without its source; 0: it was not. */
+int32_t registry_forced_epoch(const struct registry *registry);
 
 /* judge.c. Each starts a job of the pool, which ends with change_step or ends the change. */
 const struct level *level_find(struct slice name); /* NULL: there is no such level. */

@@ -31,6 +31,9 @@ struct registry_question {
     int32_t number;
     const struct schema_tag *tags; /* They had no schema when they were loaded. */
     uint32_t tag_count;
+    /* These two are only for a registry behind a URL. */
+    bool with_deleted;         /* QUESTION_SUBJECTS also gives the deleted ones. */
+    atomic_bool *is_cancelled; /* It ends the call in place of the stop. May be NULL. */
     /* For each item, right before a `done` without an error. */
     void (*each)(struct registry_question *question, const struct registry_item *item);
     /* Once, as a task. `reason` is empty if the error says it all. */
@@ -54,10 +57,13 @@ const char *registry_silence(const struct registry *registry);
 
 /* ---- for remote/ ---- */
 
+struct registry_export;
+
 struct registry_back_end {
     void (*ask)(struct registry *, struct registry_question *);
     void (*load_start)(struct registry *, struct registry_load *);
     void (*request_start)(struct registry *, struct registry_request *);
+    enum error (*export_start)(struct registry *, struct registry_export *);
     bool (*has_schema)(const struct registry *, const struct schema_tag *, struct slice topic);
     const char *(*silence)(const struct registry *);
 };

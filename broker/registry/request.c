@@ -3,6 +3,7 @@
 #include "base/assertion.h"
 #include "handle/security/audit.h"
 #include "registry/change.h"
+#include "registry/import.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -197,6 +198,8 @@ void change_step(struct change *change)
         registry_refresh(registry, &change->wait);
     else if (change->only_fences)
         change_write(change);
+    else if (change->import != NULL)
+        step_import_subjects(change);
     else if (change->request->action <= REGISTRY_CHECK)
         step_with_schema(change);
     else if (change->request->action == REGISTRY_DELETE_VERSION)
@@ -279,7 +282,8 @@ static void change_begin(struct change *change)
         registry_refresh(change->registry, &change->wait);
 }
 
-void registry_request_start(struct registry *registry, struct registry_request *request)
+static void request_start(struct registry *registry, struct registry_request *request,
+                          struct registry_import *import)
 {
     registry->under_way++;
     request->registry = registry;
@@ -297,7 +301,21 @@ void registry_request_start(struct registry *registry, struct registry_request *
     change->request = request;
     change->id = request->id;
     change->version = request->version;
-    change_begin(change);
+    change->import = import;
+    if (import != NULL)
+        registry_refresh(registry, &change->wait);
+    else
+        change_begin(change);
+}
+
+void registry_request_start(struct registry *registry, struct registry_request *request)
+{
+    request_start(registry, request, NULL);
+}
+
+void registry_import_start(struct registry *registry, struct registry_import *import)
+{
+    request_start(registry, &import->request, import);
 }
 
 void registry_request_done(struct registry_request *request)

@@ -25,7 +25,7 @@ enum schema_record_kind {
     SCHEMA_RECORD_HIGHEST_ID, /* No id up to `id` may be given again. */
     SCHEMA_RECORD_CLAIM,      /* The node `id` asks the others to let it write next. */
     SCHEMA_RECORD_ID_GAP,     /* The next `id` ids are skipped, for the setback in the leader epoch
-                                 `version`. */
+                                 `version`. With -1 the next new id needs a gap. */
 };
 
 struct schema_record {

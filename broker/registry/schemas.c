@@ -441,19 +441,23 @@ static const struct registry_schema *schema_shared(const struct change *change,
     return schema_find_id(change->registry, known->context, known->id) == known ? known : NULL;
 }
 
-/* After a setback, clients and stored records may have ids that the topic has lost. */
+/* After a setback, an import or a switch without the source, clients and stored records may have
+ * ids that the topic lacks. */
 static int32_t id_take(struct change *change)
 {
     const struct registry *registry = change->registry;
     const struct broker *broker = registry->broker;
+    int32_t epoch = registry_forced_epoch(registry);
+    if (epoch < registry->setback_epoch)
+        epoch = registry->setback_epoch;
     bool was_deleted = registry->highest_id == 0 &&
                        deletion_is_open(broker->catalog, broker->config, REGISTRY_TOPIC);
-    if (registry->gap_epoch >= registry->setback_epoch && !was_deleted)
+    if (registry->gap_epoch >= epoch && !registry->owes_gap && !was_deleted)
         return registry->highest_id + 1;
     const struct schema_record gap = {
         .kind = SCHEMA_RECORD_ID_GAP,
         .id = survivors_schema_id_gap(executor_wall_clock_ms(registry->broker->executor)),
-        .version = registry->setback_epoch};
+        .version = epoch};
     change_add(change, &gap, NULL);
     return state_id_after_gap(registry, gap.id) + 1;
 }

@@ -373,6 +373,7 @@ bool state_apply(struct registry *registry, const struct schema_record *record)
     }
     if (record->kind == SCHEMA_RECORD_ID_GAP) {
         registry->highest_id = state_id_after_gap(registry, record->id);
+        registry->owes_gap = record->version == -1;
         if (record->version > registry->gap_epoch)
             registry->gap_epoch = record->version;
         return true;
@@ -413,6 +414,7 @@ void state_empty(struct registry *registry)
     index_done(&registry->referrers);
     registry->upheaval = ++registry->generation;
     registry->highest_id = registry->gap_epoch = 0;
+    registry->owes_gap = false;
     registry->claim_until_ms = 0;
     registry->next = -1;
     registry->topic_id = UUID_ZERO;

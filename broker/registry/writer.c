@@ -440,6 +440,8 @@ void change_write(struct change *change)
     struct registry *registry = change->registry;
     struct registry_writer *writer = &registry->writer;
     struct buffer *batch = NULL;
+    if (change_refuse_if_mirrored(change))
+        return;
     enum error error = records_take(change, &batch);
     if (writer->change == NULL)
         turn_give(writer, change);

@@ -24,6 +24,8 @@ struct mirror_service {
     const struct mirror_summary *summaries; /* In name order; valid until the monitor is left. */
     uint32_t summary_count;
     int64_t copied_bytes; /* By this node since its start. */
+    /* Replaces `name` with the next mirror that imports schemas from a URL; "" gives the first. */
+    bool (*schema_importer_next)(const struct catalog *catalog, char name[MIRROR_NAME_BYTES]);
     /* Handlers: Mirror for commands and files, and MirrorProgress between nodes. */
     void (*order)(struct mirror_service *service, struct request *request);
     void (*progress)(struct mirror_service *service, struct request *request);

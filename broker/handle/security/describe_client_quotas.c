@@ -137,6 +137,10 @@ static void add_entity(void *context, struct slice name, const struct config_set
     struct arena *arena = &listing->request->arena;
     entry *result = &listing->response->entries[listing->response->entries_count++];
     listing->failed = !entity_fill(arena, &entity, result) || !values_fill(arena, kept, result);
+    if (result->values_count == 0) { /* Only the marks of a mirror are left. */
+        *result = (entry){0};
+        listing->response->entries_count--;
+    }
 }
 
 void handle_describe_client_quotas(struct request *request)

@@ -134,6 +134,7 @@ void mirror_pass_start(struct mirror_pass *pass)
     static void (*const first_steps[MIRROR_PASS_KINDS])(struct pass_run *) = {
         [MIRROR_PASS_GROUPS] = pass_groups_begin,
         [MIRROR_PASS_SECURITY] = pass_security_begin,
+        [MIRROR_PASS_SCHEMAS] = pass_schemas_begin,
     };
     ASSERT(pass->run == NULL);
     results_free(pass);

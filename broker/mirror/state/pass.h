@@ -45,4 +45,7 @@ void mirror_pass_cancel(struct mirror_pass *pass);
 /* Frees the results; not while it runs. */
 void mirror_pass_done(struct mirror_pass *pass);
 
+/* For struct mirror_service. */
+bool mirror_schema_importer_next(const struct catalog *catalog, char name[MIRROR_NAME_BYTES]);
+
 #endif

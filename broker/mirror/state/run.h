@@ -36,6 +36,7 @@ struct pass_run {
 
 /* The first steps. */
 void pass_groups_begin(struct pass_run *run);
+void pass_schemas_begin(struct pass_run *run);
 void pass_security_begin(struct pass_run *run);
 
 /* ---- findings (pass.c): each is one line, and is escaped ---- */

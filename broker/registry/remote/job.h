@@ -54,7 +54,8 @@ struct remote_wish {
 /* remote.c */
 void remote_job_start(struct remote *remote, struct remote_job *job);
 
-/* questions.c, changes.c */
+/* export.c, questions.c, changes.c */
+enum error remote_export_start(struct registry *registry, struct registry_export *export);
 void remote_ask(struct registry *registry, struct registry_question *question);
 void remote_request_start(struct registry *registry, struct registry_request *request);
 

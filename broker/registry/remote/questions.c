@@ -96,11 +96,12 @@ static enum error list_take_all(struct asking *asking, struct talk *talk, bool h
 /* A registry that knows no `offset` sends the same names again, which ends the listing too. */
 static enum error subjects_get(struct asking *asking, struct talk *talk)
 {
+    const char *query = asking->question->with_deleted ? "?deleted=true" : "";
     for (size_t offset = 0;;) {
         size_t before = asking->items.size;
-        enum error error = offset == 0
-                               ? talk_get(talk, "/subjects", SLICE_NULL, "%s", "")
-                               : talk_get(talk, "/subjects", SLICE_NULL, "?offset=%zu", offset);
+        enum error error = offset == 0 ? talk_get(talk, "/subjects", SLICE_NULL, "%s", query)
+                                       : talk_get(talk, "/subjects", SLICE_NULL, "%s%coffset=%zu",
+                                                  query, query[0] == '\0' ? '?' : '&', offset);
         if (error == ERROR_NONE)
             error = list_take_all(asking, talk, true);
         if (error != ERROR_NONE || jvalue_length(talk->root) < PAGE_NAMES_MIN ||
@@ -205,6 +206,8 @@ static enum error tags_get(struct asking *asking, struct talk *talk)
 static enum error asking_run(struct remote_job *job, struct talk *talk)
 {
     struct asking *asking = container_of(job, struct asking, job);
+    if (asking->question->is_cancelled != NULL)
+        talk->channel.is_stopped = asking->question->is_cancelled;
     switch (asking->question->kind) {
     case QUESTION_SUBJECTS:
         return subjects_get(asking, talk);

@@ -80,6 +80,7 @@ enum error remote_registry_new(const struct remote_registry_options *options,
     static const struct registry_back_end back_end = {.ask = remote_ask,
                                                       .load_start = remote_load_start,
                                                       .request_start = remote_request_start,
+                                                      .export_start = remote_export_start,
                                                       .has_schema = remote_has_schema,
                                                       .silence = silence};
     const struct registry_access *access = options->access;
