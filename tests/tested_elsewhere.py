@@ -24,6 +24,7 @@ REPLICA = "reached only through a table of partitions: tests/sim, with its fault
 TOKENS = "a provider on the net: tests/clients/oauthbearer.sh"
 LOGINS = "through properties and greetings: tests/login/, tests/foreign/logins.sh and logins_apache.sh"
 AUDIT = "both ends of one topic: tests/client/audit_log_test.c"
+PASSES = "through whole passes: tests/mirror/state/pass_test.c, and groups.sh, security.sh and schemas.sh in tests/mirror"
 QUOTAS = "through the requests: tests/handle/quotas_test.c"
 REMOTE = "a mount without a node: tests/foreign/files.sh, program.sh and silent.sh"
 AVRO = "through records both ways: tests/schema/avro_codec_test.c"
@@ -65,6 +66,21 @@ TESTED_ELSEWHERE = {
     "broker/backup/restore/starts.c": "with its user: tests/backup/restore.sh",
     "broker/catalog/deletions.c": "with its users: tests/mount/decoded.sh",
     "broker/catalog/setback.c": "with a listener: tests/client/group_logs_test.c",
+    "broker/group/copies.c": PASSES,
+    "broker/handle/groups/mirror_offsets.c": PASSES,
+    "broker/mirror/state/groups.c": PASSES,
+    "broker/mirror/state/listing.c": PASSES,
+    "broker/mirror/state/members.c": PASSES,
+    "broker/mirror/state/offsets.c": PASSES,
+    "broker/mirror/state/pass.c": PASSES,
+    "broker/mirror/state/quotas.c": PASSES,
+    "broker/mirror/state/rules.c": PASSES,
+    "broker/mirror/state/run.c": PASSES,
+    "broker/mirror/state/schemas.c": PASSES,
+    "broker/mirror/state/security.c": PASSES,
+    "broker/mirror/state/settings.c": PASSES,
+    "broker/mirror/state/store.c": PASSES,
+    "broker/registry/remote/export.c": PASSES,
     "broker/group/setbacks.c": "with its seam: tests/client/group_logs_test.c",
     "broker/handle/cluster/backup_round.c": "between nodes: tests/backup/rounds.sh",
     "broker/commands/backup/cluster.c": "tests/backup/commands.sh",

@@ -172,7 +172,7 @@ static bool has_all_named(const struct group_work *work, const char *patterns)
 {
     for (const char *at = patterns;; at++) {
         size_t size = strcspn(at, ",");
-        if (size == 0 || strcspn(at, "*?[!\\") < size ||
+        if (size == 0 || *at == '!' || !mirror_pattern_is_name(slice_from(at, size)) ||
             group_among(work->groups, work->group_count, slice_from(at, size)) == NULL)
             return false;
         at += size;

@@ -133,12 +133,15 @@ static void pattern_revoke(void *context, struct slice name, const struct config
     config_set_each(kept, rule_revoke, context);
 }
 
-static void rules_change(struct pass_run *run, enum acl_permission added,
-                         enum acl_permission removed)
+static void rules_remove(struct pass_run *run, enum acl_permission removed)
 {
-    const struct security_work *work = run->work;
     catalog_resource_each(run->local->catalog, CATALOG_RESOURCE_ACL, pattern_revoke,
                           &(struct revocation){.run = run, .permission = removed});
+}
+
+static void rules_add(struct pass_run *run, enum acl_permission added)
+{
+    const struct security_work *work = run->work;
     for (const struct wanted_rule *wanted = work->wanted;
          wanted < work->wanted + work->wanted_count; wanted++) {
         if (wanted->is_withheld || wanted->rule.permission != added)
@@ -150,14 +153,30 @@ static void rules_change(struct pass_run *run, enum acl_permission added,
     }
 }
 
-static void rights_widen(struct pass_run *run)
+/* In between nobody may get a right that he has neither before nor after. So a DENY comes first and
+ * goes last. New rules come before old ones go, since a resource without rules may be open to all.
+ */
+static void denials_remove(struct pass_run *run)
 {
-    rules_change(run, ACL_ALLOW, ACL_DENY);
+    rules_remove(run, ACL_DENY);
+}
+
+static void grants_remove(struct pass_run *run)
+{
+    rules_remove(run, ACL_ALLOW);
+    if (!((const struct security_work *)run->work)->lacks_denial)
+        run->next = denials_remove;
+}
+
+static void grants_add(struct pass_run *run)
+{
+    rules_add(run, ACL_ALLOW);
+    run->next = grants_remove;
 }
 
 /* ---- reading ---- */
 
-/* False: it is a DENY that has no effect here. */
+/* False: it is a DENY that topicfs cannot hold. */
 static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
                       const struct acl_rule *rule)
 {
@@ -185,7 +204,6 @@ void pass_rules_copy(struct pass_run *run, const struct describe_acls_response *
 {
     struct security_work *work = run->work;
     size_t count = 0;
-    bool holds_denials = true;
     for (uint32_t i = 0; i < response->resources_count; i++)
         count += response->resources[i].acls_count;
     work->wanted = pass_array(run, &run->arena, count, sizeof *work->wanted);
@@ -200,16 +218,14 @@ void pass_rules_copy(struct pass_run *run, const struct describe_acls_response *
             struct acl_rule rule = {(enum acl_permission)told->acls[k].permission_type,
                                     (enum acl_operation)told->acls[k].operation, told->acls[k].host,
                                     told->acls[k].principal};
-            holds_denials = rule_want(run, &pattern, &rule) && holds_denials;
+            work->lacks_denial |= !rule_want(run, &pattern, &rule);
         }
     }
     qsort(work->wanted, work->wanted_count, sizeof *work->wanted, by_text);
     operators_protect(run);
-    /* Rights narrow first, so that nobody has more in between than before or after. */
-    rules_change(run, ACL_DENY, ACL_ALLOW);
-    if (holds_denials)
-        run->next = rights_widen;
-    else
+    rules_add(run, ACL_DENY);
+    run->next = work->lacks_denial ? grants_remove : grants_add;
+    if (work->lacks_denial)
         pass_fail(run, ERROR_INVALID_REQUEST,
                   "no ALLOW rule is copied while the source has a DENY rule that topicfs cannot "
                   "hold");

@@ -14,6 +14,7 @@ struct security_work {
     struct client_request *rules, *quotas, *users;
     struct wanted_rule *wanted; /* rules.c */
     uint32_t wanted_count;
+    bool lacks_denial; /* The source has a DENY that topicfs cannot hold. */
 };
 
 /* It sets the next step. */
