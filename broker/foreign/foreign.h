@@ -47,6 +47,9 @@ enum error foreign_open(const struct foreign_options *options,
 /* For fs and the client. Its `registry` is the owner's to set and to free. */
 struct broker *foreign_broker(struct foreign_cluster *cluster);
 
+/* The id that the cluster itself tells for a topic of the catalog. Zero: it tells none. */
+struct uuid foreign_topic_id(struct broker *broker, struct slice name);
+
 /* For the link: the advertised address of a broker. False: it is not known. */
 bool foreign_address_find(struct foreign_cluster *cluster, int32_t node_id,
                           struct foreign_address *ret_address);

@@ -20,6 +20,12 @@ struct foreign_topic *topic_find(struct foreign_cluster *cluster, struct slice n
     return topic;
 }
 
+struct uuid foreign_topic_id(struct broker *broker, struct slice name)
+{
+    const struct foreign_topic *topic = topic_find(cluster_of(broker), name);
+    return topic != NULL ? topic->id : UUID_ZERO;
+}
+
 static const struct catalog_topic *shown_of(struct foreign_cluster *cluster,
                                             const struct foreign_topic *topic)
 {

@@ -9,6 +9,7 @@ handle_library = static_library('handle', files(
     'cluster/cluster_nodes.c',
     'cluster/cluster_partition.c',
     'cluster/backup_round.c',
+    'cluster/mirror_request.c',
     'cluster/cluster_query.c',
     'cluster/cluster_view.c',
     'cluster/disk_level.c',

@@ -6,6 +6,7 @@
 #include "handle/cluster/backup_request.h"
 #include "handle/cluster/backup_service.h"
 #include "handle/cluster/files_request.h"
+#include "handle/cluster/mirror_request.h"
 #include "handle/handlers.h"
 #include "handle/security/access.h"
 #include "handle/security/quotas.h"
@@ -18,6 +19,7 @@
 #include "wire/api_group_takeover.h"
 #include "wire/api_hand_over.h"
 #include "wire/api_mirror_offsets.h"
+#include "wire/api_mirror_progress.h"
 #include "wire/api_node_heartbeat.h"
 #include "wire/api_node_join.h"
 #include "wire/api_propose.h"
@@ -119,6 +121,7 @@ static const struct handler_row rows[] = {
     {API_ADD_RAFT_VOTER, handle_add_raft_voter, FOR_CLIENTS, 0},
     {API_REMOVE_RAFT_VOTER, handle_remove_raft_voter, FOR_CLIENTS, 0},
     {API_BACKUP, handle_backup, FOR_ANYBODY, 0},
+    {API_MIRROR, handle_mirror, FOR_ANYBODY, 0},
     {API_FILES, handle_files, FOR_ANYBODY, 0},
     {API_TEXT_READ, handle_text_read, FOR_ANYBODY, 0},
     {API_TEXT_STAT, handle_text_stat, FOR_ANYBODY, 0},
@@ -135,6 +138,8 @@ static const struct handler_row rows[] = {
     {API_HAND_OVER, handle_hand_over, FOR_NODES, offsetof(struct hand_over_response, error_code)},
     {API_STORE_BATCH, handle_store_batch, FOR_NODES,
      offsetof(struct store_batch_response, error_code)},
+    {API_MIRROR_PROGRESS, handle_mirror_progress, FOR_NODES,
+     offsetof(struct mirror_progress_response, error_code)},
     {API_BACKUP_ROUND, handle_backup_round, FOR_NODES,
      offsetof(struct backup_round_response, error_code)},
     {API_GROUP_TAKEOVER, handle_group_takeover, FOR_NODES,

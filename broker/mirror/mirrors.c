@@ -3,12 +3,14 @@
 #include "mirror/mirrors.h"
 
 #include "base/memory.h"
+#include "mirror/control/control.h"
 #include "mirror/copy/copier.h"
 #include "mirror/source.h"
 #include "mirror/state/pass.h"
 
 /* Ends with NULL. The sources come last, because the other parts hold them. */
 static const struct mirror_part *const parts[] = {
+    &mirror_control_part,
     &mirror_copier_part,
     &mirror_sources_part,
     NULL,

@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A job's proposals. They all travel at once, so a thousand cost few syncs. */
+#include "base/memory.h"
+#include "handle/proposal.h"
+#include "mirror/control/job.h"
+
+enum { PROPOSAL_MS = 30000, OPENED_NOTE_BYTES = 128 << 10 };
+
+struct change {
+    struct proposal proposal;
+    struct mirror_job *job;
+    enum error *ret_error;
+    uint32_t new_partitions;
+};
+
+static void change_ended(struct proposal *proposal)
+{
+    struct change *change = container_of(proposal, struct change, proposal);
+    if (*change->ret_error == ERROR_NONE)
+        *change->ret_error = proposal->outcome.error;
+    change->job->broker->partitions_pending -= change->new_partitions;
+    mirror_job_operation_ended(change->job);
+    memory_free(change);
+}
+
+void mirror_change(struct mirror_job *job, const struct catalog_command *command,
+                   enum error *ret_error)
+{
+    struct change *change = memory_allocate(sizeof *change);
+    if (ret_error == NULL)
+        ret_error = &job->change_error;
+    if (change == NULL) {
+        *ret_error = ERROR_OUT_OF_MEMORY;
+        return;
+    }
+    *change = (struct change){.proposal.done = change_ended,
+                              .job = job,
+                              .ret_error = ret_error,
+                              .new_partitions = command->assignment_count};
+    job->broker->partitions_pending += change->new_partitions;
+    job->operations++;
+    proposal_start(job->broker, command, PROPOSAL_MS, &change->proposal);
+}
+
+void mirror_change_note(struct mirror_job *job, struct catalog_note note, const char *value)
+{
+    const char *present = catalog_note_find(job->broker->catalog, note);
+    struct catalog_command command = catalog_note_command(note, -1, present, value);
+    if (!slice_equals(slice_of(present), slice_of(value)))
+        mirror_change(job, &command, NULL);
+}
+
+void mirror_change_topic(struct mirror_job *job, const struct uuid *id,
+                         const struct mirrored_topic *topic)
+{
+    char text[MIRRORED_NOTE_BYTES];
+    mirrored_topic_write(topic, text);
+    mirror_change_note(job, mirrored_note(id, -1), text);
+}
+
+void mirror_change_definition(struct mirror_job *job)
+{
+    char kind[MIRROR_KIND_BYTES];
+    struct text text = {0};
+    mirror_definition_write(&job->definition, &text);
+    if (text.failed) {
+        job->change_error = ERROR_OUT_OF_MEMORY;
+        text_done(&text);
+        return;
+    }
+    struct catalog_command command = catalog_note_command(
+        mirror_note(NOTE_MIRROR, job->definition.name, kind), -1, job->note, text.bytes);
+    mirror_change(job, &command, NULL);
+    memory_free(job->note);
+    job->note = text.bytes;
+}
+
+/* ---- the names of switched topics: the notes opened0.NAME, opened1.NAME... hold ",a,b," ---- */
+
+static struct catalog_note opened_note(const struct mirror_job *job, uint32_t index,
+                                       char ret_kind[MIRROR_KIND_BYTES])
+{
+    char prefix[24];
+    (void)snprintf(prefix, sizeof prefix, "opened%u.", index);
+    return mirror_note(prefix, job->definition.name, ret_kind);
+}
+
+static const char *opened_names(const struct mirror_job *job, uint32_t index)
+{
+    char kind[MIRROR_KIND_BYTES];
+    return catalog_note_find(job->broker->catalog, opened_note(job, index, kind));
+}
+
+static uint32_t opened_count(const struct mirror_job *job)
+{
+    uint32_t count = 0;
+    while (opened_names(job, count) != NULL)
+        count++;
+    return count;
+}
+
+bool mirror_opened_has(const struct mirror_job *job, const char *topic)
+{
+    char wanted[TOPIC_NAME_BYTES_MAX + sizeof ",,"];
+    const char *names;
+    (void)snprintf(wanted, sizeof wanted, ",%s,", topic);
+    for (uint32_t i = 0; (names = opened_names(job, i)) != NULL; i++)
+        if (strstr(names, wanted) != NULL)
+            return true;
+    return false;
+}
+
+/* Names that do not fit into one note are left to the routine's next turn. */
+void mirror_opened_update(struct mirror_job *job)
+{
+    char kind[MIRROR_KIND_BYTES];
+    struct text added = {0}, all = {0};
+    struct mirrored_topic note;
+    for (const struct catalog_topic *topic = NULL;
+         added.size < OPENED_NOTE_BYTES && (topic = mirror_job_topic_next(job, topic, &note));)
+        if (note.is_switched && !mirror_opened_has(job, topic->name))
+            text_add(&added, "%s,", topic->name);
+    uint32_t index = opened_count(job);
+    bool appends = index > 0 && strlen(opened_names(job, index - 1)) < OPENED_NOTE_BYTES;
+    index -= appends;
+    if (added.size > 0)
+        text_add(&all, "%s%s", appends ? opened_names(job, index) : ",", added.bytes);
+    if (added.failed || all.failed)
+        job->change_error = ERROR_OUT_OF_MEMORY;
+    else if (added.size > 0)
+        mirror_change_note(job, opened_note(job, index, kind), all.bytes);
+    text_done(&added);
+    text_done(&all);
+}
+
+void mirror_opened_remove(struct mirror_job *job)
+{
+    char kind[MIRROR_KIND_BYTES];
+    for (uint32_t i = opened_count(job); i-- > 0 && job->change_error == ERROR_NONE;)
+        mirror_change_note(job, opened_note(job, i, kind), NULL);
+}

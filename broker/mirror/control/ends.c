@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Asks the source's leaders where partitions end, and counts the records behind a sealed end. */
+#include "base/memory.h"
+#include "base/report.h"
+#include "mirror/control/job.h"
+
+#include <inttypes.h>
+
+static void ends_answered(void *context)
+{
+    mirror_job_operation_ended(context);
+}
+
+void mirror_ends_done(struct mirror_ends *ends)
+{
+    client_stats_done(&ends->stats);
+    memory_free(ends->topics);
+    ends->topics = NULL;
+}
+
+bool mirror_ends_start(struct mirror_job *job, struct mirror_ends *ends,
+                       bool (*is_wanted)(const struct mirror_job *, const struct found_topic *))
+{
+    const struct mirror_findings *findings = &job->discovery.found;
+    uint32_t count = 0;
+    mirror_ends_done(ends);
+    for (uint32_t i = 0; i < findings->count; i++)
+        count += is_wanted(job, &findings->topics[i]) ? findings->topics[i].partition_count : 0;
+    ends->topics = memory_allocate_array(count, sizeof(struct found_topic *));
+    if (ends->topics == NULL ||
+        client_stats_init(&ends->stats, job->source->broker, SLICE_NULL, count) != ERROR_NONE)
+        return false;
+    for (uint32_t i = 0, at = 0; i < findings->count; i++) {
+        struct found_topic *found = &findings->topics[i];
+        uint32_t partitions = is_wanted(job, found) ? found->partition_count : 0;
+        for (uint32_t k = 0; k < partitions; k++, at++) {
+            ends->topics[at] = found;
+            ends->stats.each[at].topic_id = found->route_id;
+            ends->stats.each[at].index = (int32_t)k;
+        }
+    }
+    ends->stats.must_be_exact = ends->stats.read_uncommitted = true;
+    ends->stats.done = ends_answered;
+    ends->stats.context = job;
+    job->operations++;
+    client_stats_start(&ends->stats, MIRROR_SOURCE_WAIT_MS);
+    return true;
+}
+
+/* ---- late writes ---- */
+
+static bool is_switched(const struct mirror_job *job, const struct found_topic *found)
+{
+    (void)job;
+    return found->verdict == FOUND_SWITCHED;
+}
+
+bool mirror_late_ask(struct mirror_job *job)
+{
+    return mirror_ends_start(job, &job->ends, is_switched);
+}
+
+/* The first offset of the source's partition that was not copied. -1: that is not final yet. */
+static int64_t copied_end(const struct mirror_job *job, const struct found_topic *found,
+                          int32_t index, struct mirrored_topic *ret_note)
+{
+    const struct catalog_topic *local = mirror_own_topic(job, found->name, ret_note);
+    if (local == NULL)
+        return -1;
+    if ((uint32_t)index >= ret_note->switched_partitions ||
+        (!uuid_is_zero(&ret_note->source_id) &&
+         !uuid_equals(&ret_note->source_id, &found->source_id)))
+        return 0;
+    struct mirrored_partition copy = mirrored_partition_of(job->broker->catalog, &local->id, index);
+    return copy.state == MIRRORED_SEALED ? copy.offset : -1;
+}
+
+void mirror_late_count(struct mirror_job *job)
+{
+    struct text text = {0};
+    struct mirror_lines lines = mirror_lines_to(&text, "", MIRROR_LINES_MANY);
+    struct mirrored_topic note;
+    int64_t records = 0;
+    char detail[40];
+    job->late_unchecked = 0;
+    for (uint32_t i = 0; i < job->ends.stats.count; i++) {
+        const struct client_stat *stat = &job->ends.stats.each[i];
+        int64_t end = copied_end(job, job->ends.topics[i], stat->index, &note);
+        job->late_unchecked += stat->answer == NULL;
+        if (stat->answer == NULL || end < 0 || stat->answer->high_watermark <= end)
+            continue;
+        int64_t late = stat->answer->high_watermark - end;
+        records = mirror_sum(records, late);
+        mirror_line(&lines,
+                    "%s/%d: %" PRId64 " late record%s on the source from offset %" PRId64
+                    ", %s the switch",
+                    job->ends.topics[i]->name, stat->index, late, mirror_plural(late), end,
+                    note.is_forced ? "not copied before" : "written after");
+    }
+    (void)mirror_lines_end(&lines);
+    mirror_ends_done(&job->ends);
+    (void)snprintf(detail, sizeof detail, "records=%" PRId64, records);
+    if (records > 0 && job->late_records == 0)
+        mirror_control_report(job, REPORT_WARNING, "mirror_late_writes", detail);
+    /* A partition that does not answer takes no late write back. */
+    if (job->late_unchecked > 0 && records < job->late_records) {
+        text_done(&text);
+        return;
+    }
+    text_done(&job->late_writes);
+    job->late_writes = text;
+    job->late_records = records;
+}

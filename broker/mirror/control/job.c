@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A job's life, and its routine between orders.
+ *
+ *   rest -> discover -> apply -> look for late writes -> rest        the passes run beside it */
+#include "base/assertion.h"
+#include "base/memory.h"
+#include "mirror/control/order.h"
+
+enum {
+    DISCOVERY_MS = 2000,
+    DISCOVERY_MS_PER_TOPIC = 3, /* Each discovery lists all topics of the source. */
+    AFTER_SWITCH_MS = 3000,
+};
+
+static const int64_t pass_interval_ms[MIRROR_PASS_KINDS] = {
+    [MIRROR_PASS_GROUPS] = 2000, [MIRROR_PASS_SECURITY] = 5000, [MIRROR_PASS_SCHEMAS] = 5000};
+
+void mirror_job_operation_ended(struct mirror_job *job)
+{
+    ASSERT(job->operations > 0);
+    if (--job->operations == 0)
+        mirror_control_wake(job->control);
+}
+
+const struct catalog_topic *mirror_job_topic_next(const struct mirror_job *job,
+                                                  const struct catalog_topic *after,
+                                                  struct mirrored_topic *ret_note)
+{
+    const struct catalog *catalog = job->broker->catalog;
+    do
+        after = catalog_topic_next(catalog, after == NULL ? SLICE_NULL : slice_of(after->name));
+    while (after != NULL && mirror_own_topic(job, after->name, ret_note) == NULL);
+    return after;
+}
+
+static const char *stored_note(const struct mirror_job *job)
+{
+    char kind[MIRROR_KIND_BYTES];
+    return catalog_note_find(job->broker->catalog,
+                             mirror_note(NOTE_MIRROR, job->definition.name, kind));
+}
+
+bool mirror_job_load(struct mirror_job *job)
+{
+    char name[MIRROR_NAME_BYTES];
+    const char *note = stored_note(job);
+    ASSERT(!mirror_job_has_passes(job));
+    memcpy(name, job->definition.name, sizeof name);
+    if (!mirror_definition_find(job->broker->catalog, name, &job->definition))
+        mirror_definition_init(&job->definition, slice_of(name));
+    memory_free(job->note);
+    job->note = note == NULL ? NULL : memory_copy_text(note, strlen(note));
+    mirror_contact_load(job);
+    return note == NULL || job->note != NULL;
+}
+
+enum error mirror_job_connect(struct mirror_job *job)
+{
+    struct failure failure = {0};
+    if (job->source != NULL)
+        return ERROR_NONE;
+    enum error error = mirror_source_take(job->control->mirrors, job->definition.client,
+                                          job->definition.cluster_id, &job->source, &failure);
+    if (error == ERROR_NONE) {
+        (void)snprintf(job->address, sizeof job->address, "%s", job->source->address);
+    } else if (error != ERROR_PENDING) {
+        job->source_failure = failure;
+        job->has_looked = true;
+    }
+    return error;
+}
+
+/* ---- passes ---- */
+
+static void text_replace(struct text *text, const struct text *with)
+{
+    text_done(text);
+    if (with->size > 0)
+        text_add_bytes(text, with->bytes, with->size);
+}
+
+static void pass_ended(struct mirror_pass *pass)
+{
+    struct mirror_job_pass *run = container_of(pass, struct mirror_job_pass, pass);
+    struct mirror_job *job = run->job;
+    run->is_running = false;
+    mirror_control_wake(job->control);
+    if (run->is_cancelled || pass->switching != NULL)
+        return;
+    run->has_run = true;
+    run->due_ms = mirror_now_ms(job->control) + pass_interval_ms[pass->kind];
+    if (pass->error == ERROR_NONE || pass->count > run->count)
+        run->count = pass->count;
+    text_replace(&run->troubles, &pass->troubles);
+    text_replace(&run->remarks, &pass->remarks);
+    if (pass->error != ERROR_NONE && run->troubles.size == 0)
+        text_add(&run->troubles, "groups, rules or schemas are not copied: %s\n",
+                 error_text(pass->error));
+    if (pass->error == ERROR_NONE && pass->kind == MIRROR_PASS_GROUPS)
+        job->groups_ms = run->began_ms;
+}
+
+void mirror_job_pass(struct mirror_job *job, enum mirror_pass_kind kind,
+                     const struct uuid *switching, uint32_t count)
+{
+    struct mirror_job_pass *run = &job->passes[kind];
+    ASSERT(!run->is_running);
+    run->job = job;
+    run->is_running = true;
+    run->is_cancelled = false;
+    run->began_ms = mirror_wall_ms(job->control);
+    run->pass.kind = kind;
+    run->pass.mirrors = job->control->mirrors;
+    run->pass.source = job->source;
+    run->pass.definition = &job->definition;
+    run->pass.switching = switching;
+    run->pass.switching_count = count;
+    run->pass.done = pass_ended;
+    mirror_pass_start(&run->pass);
+}
+
+bool mirror_job_has_passes(const struct mirror_job *job)
+{
+    for (size_t i = 0; i < MIRROR_PASS_KINDS; i++)
+        if (job->passes[i].is_running)
+            return true;
+    return false;
+}
+
+static void passes_schedule(struct mirror_job *job)
+{
+    if (job->source == NULL || job->definition.is_switched || !job->has_looked ||
+        job->source_failure.code != ERROR_NONE)
+        return;
+    for (enum mirror_pass_kind kind = 0; kind < MIRROR_PASS_KINDS; kind++)
+        if (!job->passes[kind].is_running &&
+            job->passes[kind].due_ms <= mirror_now_ms(job->control))
+            mirror_job_pass(job, kind, NULL, 0);
+}
+
+/* ---- the routine ---- */
+
+static void routine_begin(struct mirror_job *job);
+
+static void routine_rest(struct mirror_job *job)
+{
+    job->has_looked = true;
+    job->due_ms =
+        mirror_now_ms(job->control) +
+        (job->definition.is_switched ? AFTER_SWITCH_MS : DISCOVERY_MS) +
+        (int64_t)catalog_topic_count(job->source->broker->catalog) * DISCOVERY_MS_PER_TOPIC;
+    job->step = routine_begin;
+}
+
+static void routine_count(struct mirror_job *job)
+{
+    mirror_late_count(job);
+    routine_rest(job);
+}
+
+static void routine_applied(struct mirror_job *job)
+{
+    mirror_topics_applied(job);
+    job->step = mirror_late_ask(job) ? routine_count : routine_rest;
+}
+
+static void routine_apply(struct mirror_job *job)
+{
+    if (job->source_failure.code != ERROR_NONE) {
+        routine_rest(job);
+        return;
+    }
+    mirror_topics_apply(job);
+    mirror_opened_update(job);
+    job->step = routine_applied;
+}
+
+static void routine_begin(struct mirror_job *job)
+{
+    mirror_contact_store(job);
+    if (job->definition.is_paused || mirror_now_ms(job->control) < job->due_ms ||
+        mirror_job_connect(job) != ERROR_NONE)
+        return;
+    mirror_discovery_start(job, job->discovery.found.count == 0 ? DISCOVER_ALL_SETTINGS : 0);
+    job->step = routine_apply;
+}
+
+/* ---- the job ---- */
+
+struct mirror_job *mirror_job_find(struct mirror_control *control, const char *name)
+{
+    list_for_each(link, &control->jobs)
+    {
+        struct mirror_job *job = container_of(link, struct mirror_job, link);
+        if (strcmp(job->definition.name, name) == 0)
+            return job;
+    }
+    return NULL;
+}
+
+bool mirror_job_provide(struct mirror_control *control, const char *name)
+{
+    if (mirror_job_find(control, name) != NULL)
+        return true;
+    struct mirror_job *job = memory_allocate(sizeof *job);
+    if (job == NULL)
+        return false;
+    job->control = control;
+    job->broker = control->broker;
+    job->is_cancelled = true;
+    mirror_definition_init(&job->definition, slice_of(name));
+    if (list_empty(&control->jobs))
+        control->rounds.leads_since_ms = mirror_now_ms(control);
+    list_push(&control->jobs, &job->link);
+    return true;
+}
+
+static void job_free(struct mirror_job *job)
+{
+    for (size_t i = 0; i < MIRROR_PASS_KINDS; i++) {
+        mirror_pass_done(&job->passes[i].pass);
+        text_done(&job->passes[i].troubles);
+        text_done(&job->passes[i].remarks);
+    }
+    mirror_findings_done(&job->discovery.found);
+    text_done(&job->late_writes);
+    list_remove(&job->link);
+    memory_free(job->note);
+    memory_free(job);
+}
+
+/* Proposals cannot be cancelled, so the job waits for them. */
+static void job_cancel(struct mirror_job *job)
+{
+    job->is_cancelled = true;
+    mirror_discovery_cancel(job);
+    client_stats_cancel(&job->ends.stats);
+    client_stats_cancel(&job->first_ends.stats);
+    client_gather_cancel(&job->probes);
+    for (size_t i = 0; i < MIRROR_PASS_KINDS; i++) {
+        job->passes[i].is_cancelled = true;
+        job->passes[i].due_ms = 0;
+        if (job->passes[i].is_running)
+            mirror_pass_cancel(&job->passes[i].pass);
+    }
+}
+
+static bool must_begin_again(const struct mirror_job *job)
+{
+    if (!mirror_control_leads(job->control) || mirror_order_due(job) != job->order)
+        return true;
+    if (job->order == NULL && !slice_equals(slice_of(job->note), slice_of(stored_note(job))))
+        return true;
+    return job->source != NULL && job->source->is_closed &&
+           (job->order == NULL || !job->order->is_storing);
+}
+
+/* False: the job is freed, or has to try again. */
+static bool begin_again(struct mirror_job *job)
+{
+    bool has_worked = job->step != NULL;
+    mirror_ends_done(&job->ends);
+    mirror_ends_done(&job->first_ends);
+    client_gather_done(&job->probes);
+    mirror_source_release(job->source);
+    job->source = NULL;
+    job->order = NULL;
+    /* A later mirror of this name gets a new job, without these findings. */
+    if (!mirror_control_leads(job->control) ||
+        (stored_note(job) == NULL && (has_worked || mirror_order_due(job) == NULL))) {
+        mirror_control_wake(job->control);
+        job_free(job);
+        return false;
+    }
+    if (!mirror_job_load(job))
+        return false;
+    job->order = mirror_order_due(job);
+    job->step = job->order != NULL ? mirror_order_begin : routine_begin;
+    job->is_cancelled = false;
+    job->due_ms = 0;
+    return true;
+}
+
+void mirror_job_advance(struct mirror_job *job)
+{
+    for (void (*last)(struct mirror_job *) = NULL;;) {
+        if (!job->is_cancelled && must_begin_again(job))
+            job_cancel(job);
+        if (job->is_cancelled) {
+            if (job->operations > 0 || mirror_job_has_passes(job) || !begin_again(job))
+                return;
+            last = NULL;
+        }
+        if (job->operations > 0 || job->step == last)
+            break;
+        last = job->step;
+        job->step(job);
+    }
+    if (job->order == NULL)
+        passes_schedule(job);
+}

@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A job is the controller's work for one mirror. It holds nothing that a new controller could not
+ * find again. An operation that ends only wakes the control's timer, and the timer moves every job
+ * and order on. So nothing is freed from inside a callback. */
+#ifndef BROKER_MIRROR_CONTROL_JOB_H
+#define BROKER_MIRROR_CONTROL_JOB_H
+
+#include "client/stats.h"
+#include "mirror/control/discovery.h"
+#include "mirror/control/lines.h"
+#include "mirror/control/progress.h"
+#include "mirror/state/pass.h"
+
+enum { MIRROR_SOURCE_WAIT_MS = 8000, MIRROR_TROUBLES_BYTES = 4 * MIRROR_LINE_BYTES };
+
+struct mirror_control {
+    struct mirrors *mirrors;
+    struct broker *broker;
+    struct catalog_watcher watcher;
+    struct timer timer;
+    bool is_started;
+    struct list jobs;    /* Only the controller has jobs and orders. */
+    struct list orders;  /* order.h. The oldest comes first. */
+    struct list waiters; /* requests.c */
+    struct mirror_rounds rounds;
+    uint64_t audited[16]; /* Marks of the last orders that came in through this node. */
+    uint32_t audited_count;
+    /* summaries.c */
+    struct mirror_summary summaries[MIRRORS_MAX];
+    char troubles[MIRRORS_MAX][MIRROR_TROUBLES_BYTES];
+    int64_t told_ms, aged_ms;
+};
+
+/* One kind of pass, with the results of the last run that was not cancelled. */
+struct mirror_job_pass {
+    struct mirror_pass pass;
+    struct mirror_job *job;
+    bool is_running, is_cancelled, has_run;
+    int64_t due_ms;
+    int64_t began_ms; /* Wall clock. */
+    uint32_t count;
+    struct text troubles, remarks;
+};
+
+/* The source's offsets for every partition of some of the found topics. */
+struct mirror_ends {
+    struct client_stats stats;
+    struct found_topic **topics; /* One for each stat. Valid until the next discovery. */
+};
+
+struct mirror_job {
+    struct list link;
+    struct mirror_control *control;
+    struct broker *broker;
+    struct mirror_definition definition; /* It changes only while no pass runs. */
+    char *note;                          /* Its text in the catalog; NULL: there is none. */
+    struct mirror_source *source;        /* NULL: it is not held. */
+    struct failure source_failure;       /* Why the last attempt or discovery failed. */
+    char address[272];
+    bool has_looked; /* A discovery, or an attempt at one, has ended. */
+
+    struct mirror_order *order; /* NULL: the job does its routine. */
+    /* The next step of the order or the routine. It runs when no operation is under way, again and
+     * again until it names another. Passes do not count as operations. */
+    void (*step)(struct mirror_job *job);
+    uint32_t operations;
+    bool is_cancelled;
+    int64_t due_ms;
+    enum error change_error; /* The first since it was cleared. */
+
+    struct mirror_discovery discovery;
+    struct mirror_job_pass passes[MIRROR_PASS_KINDS];
+    struct mirror_ends ends, first_ends;
+    struct client_gather probes;
+
+    /* On the wall clock; 0: not known. The copy has everything that the source had at that time. */
+    int64_t records_ms, groups_ms;
+    int64_t contact_due_ms;
+    int64_t late_records;
+    uint32_t late_unchecked; /* Switched partitions whose end the source did not tell. */
+    struct text late_writes;
+};
+
+static inline int64_t mirror_now_ms(const struct mirror_control *control)
+{
+    return executor_monotonic_ms(control->broker->executor);
+}
+
+static inline int64_t mirror_wall_ms(const struct mirror_control *control)
+{
+    return executor_wall_clock_ms(control->broker->executor);
+}
+
+/* Adds two counts of records. A source may name any offset. */
+static inline int64_t mirror_sum(int64_t a, int64_t b)
+{
+    return a > INT64_MAX - b ? INT64_MAX : a + b;
+}
+
+/* ---- control.c ---- */
+
+void mirror_control_wake(struct mirror_control *control);
+bool mirror_control_leads(const struct mirror_control *control);
+/* A line in this node's log. */
+void mirror_control_report(struct mirror_job *job, int level, const char *event,
+                           const char *detail);
+
+/* ---- job.c ---- */
+
+struct mirror_job *mirror_job_find(struct mirror_control *control, const char *name);
+/* Makes the job if it is missing. False: out of memory. */
+bool mirror_job_provide(struct mirror_control *control, const char *name);
+/* May free the job. */
+void mirror_job_advance(struct mirror_job *job);
+void mirror_job_operation_ended(struct mirror_job *job);
+/* Reads `definition` and `note` from the catalog. False: out of memory. */
+bool mirror_job_load(struct mirror_job *job);
+/* Sets `source`, or else `source_failure` unless the result is PENDING. */
+enum error mirror_job_connect(struct mirror_job *job);
+bool mirror_job_has_passes(const struct mirror_job *job);
+/* `switching` as in struct mirror_pass. */
+void mirror_job_pass(struct mirror_job *job, enum mirror_pass_kind kind,
+                     const struct uuid *switching, uint32_t count);
+/* The mirror's next local topic in name order, with its note. NULL begins and ends the walk. */
+const struct catalog_topic *mirror_job_topic_next(const struct mirror_job *job,
+                                                  const struct catalog_topic *after,
+                                                  struct mirrored_topic *ret_note);
+
+/* ---- changes.c: each proposal is an operation ---- */
+
+/* A failure goes to `ret_error`, or to job->change_error if that is NULL. */
+void mirror_change(struct mirror_job *job, const struct catalog_command *command,
+                   enum error *ret_error);
+/* These replace the value that the catalog has now. A NULL value removes the note. */
+void mirror_change_note(struct mirror_job *job, struct catalog_note note, const char *value);
+void mirror_change_topic(struct mirror_job *job, const struct uuid *id,
+                         const struct mirrored_topic *topic);
+void mirror_change_definition(struct mirror_job *job);
+
+/* The names of switched topics outlive the topics, so that a deleted one is not mirrored again. */
+bool mirror_opened_has(const struct mirror_job *job, const char *topic);
+void mirror_opened_update(struct mirror_job *job);
+void mirror_opened_remove(struct mirror_job *job);
+
+/* ---- ends.c ---- */
+
+/* An operation. False: out of memory. */
+bool mirror_ends_start(struct mirror_job *job, struct mirror_ends *ends,
+                       bool (*is_wanted)(const struct mirror_job *, const struct found_topic *));
+void mirror_ends_done(struct mirror_ends *ends);
+/* The first starts job->ends for the switched topics, and the second compares them. */
+bool mirror_late_ask(struct mirror_job *job);
+void mirror_late_count(struct mirror_job *job);
+
+/* ---- losses.c: what a switch without the source may have left behind ---- */
+
+#define NOTE_CONTACT "contact."
+
+/* The catalog keeps `records_ms` and `groups_ms` for the next controller. */
+void mirror_contact_load(struct mirror_job *job);
+void mirror_contact_store(struct mirror_job *job);
+
+struct mirror_loss {
+    int64_t source_end_offset; /* -1: not known. */
+    int64_t records_ms, groups_ms;
+};
+
+void mirror_losses_store(struct mirror_job *job, const struct catalog_topic *topic);
+struct mirror_loss mirror_loss_of(const struct catalog *catalog, const struct uuid *topic_id,
+                                  int32_t partition);
+void mirror_losses_show(const struct mirror_job *job, struct text *text);
+
+/* ---- status.c ---- */
+
+/* Fills all but the summary's `troubles`, which go to the lines. */
+void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_summary,
+                           struct mirror_lines *troubles);
+/* Whether the lag of some partition is not known exactly. */
+bool mirror_status_lacks_reports(const struct mirror_job *job);
+void mirror_problem_show(const struct found_topic *found, struct mirror_lines *lines);
+/* Both return whether the mirror has a trouble. */
+bool mirror_status_show(struct mirror_job *job, struct text *text);
+bool mirror_status_show_partitions(struct mirror_job *job, struct text *text);
+
+/* ---- summaries.c ---- */
+
+struct mirror_progress_request;
+
+void mirror_summaries_make(struct mirror_control *control);
+/* False: out of memory. */
+bool mirror_summaries_write(const struct mirror_control *control, struct arena *arena,
+                            struct mirror_progress_request *body);
+void mirror_summaries_read(struct mirror_control *control,
+                           const struct mirror_progress_request *body);
+/* On the other nodes: shows when the controller has fallen silent. */
+void mirror_summaries_age(struct mirror_control *control);
+
+/* ---- requests.c ---- */
+
+void mirror_request_handle(struct mirror_service *service, struct request *request);
+void mirror_requests_advance(struct mirror_control *control);
+
+#endif

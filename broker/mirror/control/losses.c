@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The last that was known of the source, kept for and after a switch without it.
+ *
+ *   the cluster's note contact.NAME:  RECORDS_MS GROUPS_MS
+ *   a partition's note forced:        SOURCE_END_OFFSET RECORDS_MS GROUPS_MS */
+#include "mirror/control/job.h"
+
+#include <inttypes.h>
+
+#define NOTE_FORCED "forced"
+
+enum { CONTACT_MS = 600000, CONTACT_RETRY_MS = 5000, NUMBERS_BYTES = 72 };
+
+static int64_t number_take(const char **at)
+{
+    char *end;
+    int64_t number = strtoll(*at, &end, 10);
+    *at = end;
+    return number;
+}
+
+static struct mirror_loss contact_stored(const struct mirror_job *job)
+{
+    char kind[MIRROR_KIND_BYTES];
+    struct mirror_loss stored = {0};
+    const char *at = catalog_note_find(job->broker->catalog,
+                                       mirror_note(NOTE_CONTACT, job->definition.name, kind));
+    if (at != NULL) {
+        stored.records_ms = number_take(&at);
+        stored.groups_ms = number_take(&at);
+    }
+    return stored;
+}
+
+void mirror_contact_load(struct mirror_job *job)
+{
+    struct mirror_loss stored = contact_stored(job);
+    if (job->records_ms == 0)
+        job->records_ms = stored.records_ms;
+    if (job->groups_ms == 0)
+        job->groups_ms = stored.groups_ms;
+}
+
+/* The times matter once they stand still. Before that a rare update is enough. */
+void mirror_contact_store(struct mirror_job *job)
+{
+    char kind[MIRROR_KIND_BYTES], text[NUMBERS_BYTES];
+    struct mirror_loss stored = contact_stored(job);
+    bool stands_still = job->definition.is_paused || job->source_failure.code != ERROR_NONE;
+    int64_t step_ms = stands_still ? 1000 : CONTACT_MS;
+    if (mirror_now_ms(job->control) < job->contact_due_ms ||
+        (llabs(job->records_ms - stored.records_ms) < step_ms &&
+         job->groups_ms - stored.groups_ms < step_ms))
+        return;
+    job->contact_due_ms = mirror_now_ms(job->control) + CONTACT_RETRY_MS;
+    (void)snprintf(text, sizeof text, "%" PRId64 " %" PRId64, job->records_ms, job->groups_ms);
+    mirror_change_note(job, mirror_note(NOTE_CONTACT, job->definition.name, kind), text);
+}
+
+void mirror_losses_store(struct mirror_job *job, const struct catalog_topic *topic)
+{
+    char text[NUMBERS_BYTES];
+    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
+        const struct mirror_place *place = mirror_place_of(job->control, &topic->id, i);
+        int64_t records_ms = place->records_ms;
+        if (records_ms == 0 && job->records_ms > topic->created_ms)
+            records_ms = job->records_ms;
+        (void)snprintf(text, sizeof text, "%" PRId64 " %" PRId64 " %" PRId64,
+                       place->source_end_offset, records_ms,
+                       job->groups_ms >= topic->created_ms ? job->groups_ms : 0);
+        mirror_change_note(job, (struct catalog_note){NOTE_FORCED, topic->id, i}, text);
+    }
+}
+
+struct mirror_loss mirror_loss_of(const struct catalog *catalog, const struct uuid *topic_id,
+                                  int32_t partition)
+{
+    struct mirror_loss loss = {.source_end_offset = -1};
+    const char *at =
+        catalog_note_find(catalog, (struct catalog_note){NOTE_FORCED, *topic_id, partition});
+    if (at != NULL) {
+        loss.source_end_offset = number_take(&at);
+        loss.records_ms = number_take(&at);
+        loss.groups_ms = number_take(&at);
+    }
+    return loss;
+}
+
+/* ---- the report ---- */
+
+struct losses {
+    struct mirror_lines missing, unsure, aborted;
+    int64_t records_ms, groups_ms, switched_ms;
+};
+
+static const char *time_text(int64_t wall_ms, char ret_text[TIME_TEXT_BYTES])
+{
+    return wall_ms > 0 ? text_time(wall_ms, ret_text) : "an unknown time";
+}
+
+static void partition_show(const struct catalog *catalog, const struct catalog_topic *topic,
+                           int32_t index, const struct mirrored_topic *note, struct losses *all)
+{
+    char time[TIME_TEXT_BYTES];
+    struct mirrored_partition copy = mirrored_partition_of(catalog, &topic->id, index);
+    if (copy.state != MIRRORED_SEALED)
+        return;
+    if (copy.remark[0] != '\0')
+        mirror_line(&all->aborted, "%s/%d: %s", topic->name, index, copy.remark);
+    if (!note->is_forced)
+        return;
+    struct mirror_loss loss = mirror_loss_of(catalog, &topic->id, index);
+    if (loss.source_end_offset > copy.offset)
+        mirror_line(&all->missing,
+                    "%s/%d: offsets %" PRId64 " to %" PRId64
+                    " are missing, and later ones may be missing",
+                    topic->name, index, copy.offset, loss.source_end_offset - 1);
+    else
+        mirror_line(&all->unsure,
+                    "%s/%d: records written after %s may be missing, from offset %" PRId64,
+                    topic->name, index, time_text(loss.records_ms, time), copy.offset);
+    if (loss.records_ms < all->records_ms)
+        all->records_ms = loss.records_ms;
+    if (loss.groups_ms < all->groups_ms) {
+        all->groups_ms = loss.groups_ms;
+        all->switched_ms = note->switched_ms;
+    }
+}
+
+void mirror_losses_show(const struct mirror_job *job, struct text *text)
+{
+    char time[TIME_TEXT_BYTES];
+    struct mirrored_topic note;
+    struct losses all = {.missing = mirror_lines_to(text, "missing:   ", MIRROR_LINES_MANY),
+                         .unsure = mirror_lines_to(text, "missing:   ", MIRROR_LINES_FEW),
+                         .aborted = mirror_lines_to(text, "torn:      ", MIRROR_LINES_MANY),
+                         .records_ms = INT64_MAX,
+                         .groups_ms = INT64_MAX};
+    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
+        for (uint32_t i = 0; note.is_switched && i < note.switched_partitions; i++)
+            partition_show(job->broker->catalog, own, (int32_t)i, &note, &all);
+    (void)mirror_lines_end(&all.missing);
+    (void)mirror_lines_end(&all.aborted);
+    if (all.records_ms == INT64_MAX)
+        return;
+    if (all.unsure.count > all.unsure.most)
+        text_add(text, "missing:   the same for %u more partitions; status --partitions has each\n",
+                 all.unsure.count - all.unsure.most);
+    text_add(text,
+             "torn:      a transaction that ended on the source after %s may be torn: committed in "
+             "one partition, and aborted or absent in another\n",
+             time_text(all.records_ms, time));
+    text_add(text, "missing:   group offsets committed after %s may be missing",
+             time_text(all.groups_ms, time));
+    if (all.groups_ms > 0)
+        text_add(text, "; the copied ones were %" PRId64 " s old at the switch",
+                 (all.switched_ms - all.groups_ms + 999) / 1000);
+    text_add(text, "\n");
+}

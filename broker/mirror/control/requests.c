@@ -1,0 +1,313 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The Mirror request. Each node answers from its own catalog where it can, and passes the rest on
+ * to the controller. There a request waits a short time for its order or for fresh figures. */
+#include "base/crc32c.h"
+#include "handle/cluster/mirror_request.h"
+#include "handle/security/audit_request.h"
+#include "mirror/control/order.h"
+
+enum { SETTINGS_MAX = 32, ORDER_WAIT_MS = 400, LOOK_WAIT_MS = 2500, PASS_ON_MS = 6000 };
+
+/* It lives in its request's arena. */
+struct waiter {
+    struct list link;
+    struct mirror_control *control;
+    struct request *request;
+    char name[MIRROR_NAME_BYTES];
+    struct mirror_order *order; /* NULL: it waits for `round`, or for `call`. */
+    uint64_t round;
+    int64_t until_ms;
+    bool is_passed_on, is_cancelled;
+    struct call call;
+};
+
+static bool has_verb(const struct request *request, const char *verb)
+{
+    return slice_equals_text(((const struct mirror_request *)request->body)->verb, verb);
+}
+
+static void answer(struct request *request, enum error error, const struct text *text)
+{
+    if (text->failed)
+        request_end(request, false);
+    else
+        mirror_request_answer(request, error, slice_from(text->bytes, text->size));
+}
+
+/* Frees the text. */
+static void answer_with(struct request *request, enum error error, struct text *text)
+{
+    answer(request, error, text);
+    text_done(text);
+}
+
+static void refuse(struct request *request, enum error error, const char *reason)
+{
+    mirror_request_answer(request, error, slice_of(reason));
+}
+
+static void refuse_unknown(struct request *request, const char *name)
+{
+    struct text text = {0};
+    text_add(&text, "there is no mirror %s\n", name);
+    answer_with(request, ERROR_RESOURCE_NOT_FOUND, &text);
+}
+
+/* ---- on the controller ---- */
+
+static bool is_fresh(const struct waiter *waiter)
+{
+    const struct mirror_control *control = waiter->control;
+    list_for_each(link, &control->jobs)
+    {
+        const struct mirror_job *job = container_of(link, struct mirror_job, link);
+        bool is_asked = waiter->name[0] == '\0' || strcmp(waiter->name, job->definition.name) == 0;
+        if (is_asked && (control->rounds.ended < waiter->round ||
+                         (!job->has_looked && !job->definition.is_paused)))
+            return false;
+    }
+    return true;
+}
+
+static void look_answer(struct waiter *waiter)
+{
+    struct request *request = waiter->request;
+    struct mirror_response *response = request->response;
+    struct mirror_definition each = {0};
+    struct text text = {0};
+    uint32_t count = 0;
+    while (mirror_definition_next(request->broker->catalog, each.name, &each)) {
+        struct mirror_job *job = mirror_job_find(waiter->control, each.name);
+        if (waiter->name[0] != '\0' && strcmp(waiter->name, each.name) != 0)
+            continue;
+        text_add(&text, "%s", count++ > 0 ? "\n" : "");
+        if (job == NULL)
+            text.failed = true;
+        else if (has_verb(request, "status") ? mirror_status_show(job, &text)
+                                             : mirror_status_show_partitions(job, &text))
+            response->has_trouble = true;
+    }
+    if (count == 0 && waiter->name[0] != '\0')
+        refuse_unknown(request, waiter->name);
+    else if (count == 0)
+        mirror_request_answer(request, ERROR_NONE, slice_of("there are no mirrors\n"));
+    else
+        answer_with(request, ERROR_NONE, &text);
+}
+
+static void order_answer(struct waiter *waiter)
+{
+    struct mirror_order *order = waiter->order;
+    ((struct mirror_response *)waiter->request->response)->is_pending = !order->is_ended;
+    order->waiters--;
+    order->asked_ms = mirror_now_ms(waiter->control);
+    if (!order->is_ended && order->is_storing) /* The text may be the result already. */
+        mirror_request_answer(waiter->request, ERROR_NONE, slice_of("storing the changes\n"));
+    else
+        answer(waiter->request, order->error, &order->text);
+}
+
+static void waiter_advance(struct waiter *waiter)
+{
+    struct mirror_control *control = waiter->control;
+    bool leads = mirror_control_leads(control);
+    if (!waiter->is_cancelled && leads && mirror_now_ms(control) < waiter->until_ms &&
+        !(waiter->order != NULL ? waiter->order->is_ended : is_fresh(waiter)))
+        return;
+    list_remove(&waiter->link);
+    if (waiter->order != NULL)
+        order_answer(waiter);
+    else if (leads)
+        look_answer(waiter);
+    else
+        refuse(waiter->request, ERROR_NOT_CONTROLLER, "the controller has changed\n");
+}
+
+static void waiter_cancel(struct request *request)
+{
+    struct waiter *waiter = request->handler_state;
+    if (waiter->is_cancelled)
+        return;
+    waiter->is_cancelled = true;
+    if (waiter->is_passed_on)
+        call_cancel(&waiter->call);
+    if (waiter->order != NULL)
+        waiter->order->was_left = waiter->order->waiters == 1;
+    mirror_control_wake(waiter->control);
+}
+
+void mirror_requests_advance(struct mirror_control *control)
+{
+    list_for_each_safe(link, &control->waiters)
+    {
+        struct waiter *waiter = container_of(link, struct waiter, link);
+        if (!waiter->is_passed_on)
+            waiter_advance(waiter);
+        else if (control->mirrors->is_stopped)
+            waiter_cancel(waiter->request);
+    }
+}
+
+static void waiter_park(struct waiter *waiter, int64_t wait_ms)
+{
+    waiter->until_ms = mirror_now_ms(waiter->control) + wait_ms;
+    waiter->request->handler_state = waiter;
+    waiter->request->cancel = waiter_cancel;
+    list_push(&waiter->control->waiters, &waiter->link);
+    mirror_control_wake(waiter->control);
+}
+
+static void serve(struct waiter *waiter)
+{
+    struct request *request = waiter->request;
+    const struct mirror_request *body = request->body;
+    if (!mirror_verb_is_order(body->verb)) {
+        waiter->round = mirror_round_want(waiter->control);
+        waiter_park(waiter, LOOK_WAIT_MS);
+    } else if (catalog_level(request->broker->catalog) < CATALOG_LEVEL_MIRRORS) {
+        /* A new cluster reaches the level a moment after its start, so the client asks again. */
+        refuse(request, ERROR_NOT_CONTROLLER,
+               "not every node is known to run a release that has mirrors\n");
+    } else if ((waiter->order = mirror_order_get(waiter->control, body)) == NULL) {
+        refuse(request, ERROR_NOT_CONTROLLER, "the controller has no room for another order\n");
+    } else {
+        waiter->order->waiters++;
+        waiter->order->was_left = false;
+        waiter_park(waiter, ORDER_WAIT_MS);
+    }
+}
+
+/* ---- on any node ---- */
+
+static void controller_answered(struct call *call)
+{
+    struct waiter *waiter = container_of(call, struct waiter, call);
+    struct mirror_response *response = waiter->request->response;
+    const struct mirror_response *theirs = call->response;
+    list_remove(&waiter->link);
+    if (call->error != ERROR_NONE) {
+        refuse(waiter->request, ERROR_NOT_CONTROLLER, "the controller does not answer\n");
+    } else {
+        response->is_pending = theirs->is_pending;
+        response->has_trouble = theirs->has_trouble;
+        mirror_request_answer(waiter->request, error_from_kafka(theirs->error_code), theirs->text);
+    }
+    call_done(call);
+}
+
+static void pass_on(struct waiter *waiter)
+{
+    struct request *request = waiter->request;
+    struct broker *broker = request->broker;
+    int32_t controller = broker_controller_id(broker);
+    /* Passing on another node's request could go round. */
+    if (controller < 0 || controller == broker->node_id || !waiter->control->is_started ||
+        broker->stopping || request->requester.peer_node_id != PEER_CLIENT) {
+        refuse(request, ERROR_NOT_CONTROLLER, "the cluster has no controller\n");
+    } else if (catalog_level(broker->catalog) < CATALOG_LEVEL_MIRRORS) {
+        refuse(request, ERROR_NOT_CONTROLLER,
+               "not every node is known to run a release that has mirrors\n");
+    } else {
+        waiter->is_passed_on = true;
+        waiter_park(waiter, PASS_ON_MS);
+        call_init(&waiter->call, broker->caller, request->api, controller, CALL_READ, PASS_ON_MS);
+        waiter->call.body = request->body;
+        waiter->call.done = controller_answered;
+        call_start(broker->executor, &waiter->call);
+    }
+}
+
+/* An order is audited when it comes in, because it may take effect after its client has gone. */
+static void audit(struct mirror_control *control, const struct request *request)
+{
+    enum { KEPT = sizeof control->audited / sizeof control->audited[0] };
+    const struct mirror_request *body = request->body;
+    struct text change = {0};
+    text_add(&change, "order to %.*s mirror %.*s%s", SLICE_PRINT(body->verb),
+             SLICE_PRINT(body->name), body->is_without_source ? " without the source" : "");
+    if (body->topics.size > 0)
+        text_add(&change, " topics=%.*s", SLICE_PRINT(body->topics));
+    for (uint32_t i = 0; i < body->settings_count; i++)
+        text_add(&change, " %.*s=%.*s", SLICE_PRINT(body->settings[i].key),
+                 SLICE_PRINT(body->settings[i].value));
+    uint64_t mark = (uint64_t)body->order_id ^ crc32c(0, change.bytes, change.size);
+    bool is_repeated = false;
+    for (uint32_t i = 0; i < KEPT && i < control->audited_count; i++)
+        is_repeated = is_repeated || control->audited[i] == mark;
+    if (!is_repeated) {
+        control->audited[control->audited_count++ % KEPT] = mark;
+        audit_done(request, "CLUSTER", SLICE_EMPTY,
+                   change.failed ? body->verb : slice_of(change.bytes));
+    }
+    text_done(&change);
+}
+
+/* The verbs list, settings and check. */
+static void definitions_answer(struct request *request, const char *name)
+{
+    const struct catalog *catalog = request->broker->catalog;
+    struct mirror_definition definition = {0};
+    struct text text = {0};
+    enum error error = ERROR_NONE;
+    if (has_verb(request, "list")) {
+        while (mirror_definition_next(catalog, definition.name, &definition))
+            text_add(&text, "%s\n", definition.name);
+    } else if (!mirror_definition_find(catalog, name, &definition)) {
+        refuse_unknown(request, name);
+        return;
+    } else if (has_verb(request, "settings")) {
+        mirror_definition_show(&definition, &text);
+    } else if (!mirror_settings_change(request->broker, request->body, &definition, &text)) {
+        error = ERROR_INVALID_CONFIG;
+    }
+    answer_with(request, error, &text);
+}
+
+/* False: the request has been answered. */
+static bool is_well_formed(struct request *request, bool needs_name)
+{
+    const struct mirror_request *body = request->body;
+    const char *problem = mirror_patterns_problem(body->topics, true);
+    struct text text = {0};
+    if ((needs_name || body->name.size > 0) && !mirror_name_is_valid(body->name))
+        text_add(&text, "a mirror's name has 1 to 64 letters, digits, dots, hyphens and "
+                        "underscores, and does not begin with a dot or a hyphen\n");
+    else if (body->settings_count > SETTINGS_MAX)
+        text_add(&text, "an order has at most %d settings\n", SETTINGS_MAX);
+    else if (problem != NULL)
+        text_add(&text, "the topics %s\n", problem);
+    else
+        return true;
+    answer_with(request, ERROR_INVALID_REQUEST, &text);
+    return false;
+}
+
+void mirror_request_handle(struct mirror_service *service, struct request *request)
+{
+    struct mirror_control *control = container_of(service, struct mirrors, service)->control;
+    const struct mirror_request *body = request->body;
+    struct waiter *waiter = arena_allocate(&request->arena, sizeof *waiter);
+    bool is_order = mirror_verb_is_order(body->verb);
+    bool is_of_settings = has_verb(request, "settings") || has_verb(request, "check");
+    if (waiter == NULL) {
+        request_end(request, false);
+        return;
+    }
+    if (!is_well_formed(request, is_order || is_of_settings))
+        return;
+    *waiter = (struct waiter){.control = control, .request = request};
+    (void)snprintf(waiter->name, sizeof waiter->name, "%.*s", SLICE_PRINT(body->name));
+    if (is_order && request->requester.peer_node_id == PEER_CLIENT)
+        audit(control, request);
+    if (is_of_settings || has_verb(request, "list"))
+        definitions_answer(request, waiter->name);
+    else if (has_verb(request, "origins"))
+        request_end(request, mirror_origins_write(request->broker->catalog, &request->arena,
+                                                  request->response));
+    else if (!is_order && !has_verb(request, "status") && !has_verb(request, "partitions"))
+        refuse(request, ERROR_INVALID_REQUEST, "this node does not know the verb\n");
+    else if (mirror_control_leads(control))
+        serve(waiter);
+    else
+        pass_on(waiter);
+}

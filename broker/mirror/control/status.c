@@ -1,0 +1,359 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Measures a mirror, and writes its status and its table of partitions. */
+#include "mirror/control/job.h"
+#include "registry/registry.h"
+
+#include <inttypes.h>
+
+enum { UNREPORTED_MS = 15000 };
+
+/* One partition as the catalog and its leader's last report show it. */
+struct row {
+    struct mirrored_partition copy;
+    const struct mirror_place *place;
+    bool is_closed;
+    int64_t lag_records, lag_ms;
+    const char *trouble; /* NULL: there is none, or it is stopped. */
+};
+
+static struct row row_of(const struct mirror_job *job, const struct catalog_topic *topic,
+                         const struct mirrored_topic *note, int32_t index)
+{
+    const struct mirror_control *control = job->control;
+    const struct mirror_place *place = mirror_place_of(control, &topic->id, index);
+    struct row row = {.copy = mirrored_partition_of(job->broker->catalog, &topic->id, index),
+                      .place = place};
+    row.is_closed = row.copy.state != MIRRORED_SEALED;
+    if (!row.is_closed)
+        return row;
+    int64_t wall_ms = mirror_wall_ms(control);
+    int64_t silent_ms = place->round == control->rounds.ended && place->round > 0
+                            ? 0
+                            : mirror_now_ms(control) - place->reported_ms;
+    if (place->round == 0) { /* It is new, or the controller is. */
+        struct client_target target = client_to_leader(topic->id, index);
+        struct client_route route;
+        silent_ms = client_target_find(job->broker, &target, &route) == ERROR_NONE
+                        ? 0
+                        : mirror_now_ms(control) - control->rounds.leads_since_ms;
+    }
+    if (silent_ms > UNREPORTED_MS)
+        row.trouble = "no leader reports on the copy";
+    else if (row.copy.state != MIRRORED_STOPPED)
+        row.trouble = place->trouble != NULL ? place->trouble : place->warning;
+    if (note->is_switched)
+        return row;
+    row.lag_ms = place->lag_ms + silent_ms;
+    bool stands_still = job->definition.is_paused || job->source_failure.code != ERROR_NONE;
+    int64_t known_ms = place->records_ms == 0 && stands_still ? job->records_ms : place->records_ms;
+    if (!place->is_verified && known_ms > 0 && wall_ms - known_ms > row.lag_ms)
+        row.lag_ms = wall_ms - known_ms;
+    if (place->end_offset >= 0 && place->source_end_offset > place->end_offset)
+        row.lag_records = place->source_end_offset - place->end_offset;
+    return row;
+}
+
+static int32_t rows_of(const struct catalog_topic *topic, const struct mirrored_topic *note)
+{
+    return (int32_t)(note->is_switched ? note->switched_partitions : topic->partition_count);
+}
+
+/* ---- measuring ---- */
+
+/* Many partitions of a node often have the same trouble, and then share a line. */
+struct shared_troubles {
+    struct {
+        const char *trouble, *topic;
+        int32_t node_id, partition;
+        uint32_t others;
+    } each[MIRROR_LINES_FEW];
+    uint32_t count;
+};
+
+static void trouble_add(struct shared_troubles *shared, const char *topic, int32_t index,
+                        const struct row *row, struct mirror_lines *lines)
+{
+    for (uint32_t i = 0; i < shared->count; i++) {
+        if (shared->each[i].node_id == row->place->node_id &&
+            strcmp(shared->each[i].trouble, row->trouble) == 0) {
+            shared->each[i].others++;
+            return;
+        }
+    }
+    if (shared->count == MIRROR_LINES_FEW) {
+        mirror_line(lines, "%s/%d: %s", topic, index, row->trouble);
+        return;
+    }
+    shared->each[shared->count].trouble = row->trouble;
+    shared->each[shared->count].topic = topic;
+    shared->each[shared->count].node_id = row->place->node_id;
+    shared->each[shared->count++].partition = index;
+}
+
+static void troubles_show(const struct shared_troubles *shared, struct mirror_lines *lines)
+{
+    for (uint32_t i = 0; i < shared->count; i++) {
+        char others[40] = "", node[32] = "";
+        if (shared->each[i].others > 0)
+            (void)snprintf(others, sizeof others, " and %u more", shared->each[i].others);
+        if (shared->each[i].node_id >= 0)
+            (void)snprintf(node, sizeof node, " on node %d", shared->each[i].node_id);
+        mirror_line(lines, "%s/%d%s%s: %s", shared->each[i].topic, shared->each[i].partition,
+                    others, node, shared->each[i].trouble);
+    }
+}
+
+static void partitions_measure(struct mirror_job *job, struct mirror_summary *summary,
+                               struct mirror_lines *troubles)
+{
+    struct shared_troubles shared = {0};
+    struct mirrored_topic note;
+    int64_t records_ms = INT64_MAX;
+    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));) {
+        const struct found_topic *found = mirror_found(&job->discovery.found, slice_of(own->name));
+        bool is_lost = !note.is_switched && found != NULL && found->verdict == FOUND_LOST;
+        summary->topics++;
+        summary->switched_topics += note.is_switched;
+        for (int32_t i = 0; i < rows_of(own, &note); i++) {
+            struct row row = row_of(job, own, &note, i);
+            bool is_stopped = !note.is_switched && row.copy.state == MIRRORED_STOPPED;
+            summary->partitions++;
+            summary->stopped_partitions += is_stopped || is_lost;
+            summary->lag_records = mirror_sum(summary->lag_records, row.lag_records);
+            if (row.lag_ms > summary->lag_ms)
+                summary->lag_ms = row.lag_ms;
+            if (!note.is_switched && row.place->records_ms < records_ms)
+                records_ms = row.place->records_ms;
+            if (is_stopped && !is_lost)
+                mirror_line(troubles,
+                            "%s/%d is stopped: %s. To set the records from offset %" PRId64
+                            " aside and go on: topicfs mirror rewind %s --topics %s",
+                            own->name, i, row.copy.remark, row.copy.offset, summary->name,
+                            own->name);
+            else if (row.trouble != NULL && !is_lost)
+                trouble_add(&shared, own->name, i, &row, troubles);
+        }
+    }
+    troubles_show(&shared, troubles);
+    if (records_ms > 0 && records_ms < INT64_MAX)
+        job->records_ms = records_ms;
+}
+
+static bool is_copying(const struct mirror_job *job)
+{
+    return !job->definition.is_paused && !job->definition.is_switched;
+}
+
+void mirror_problem_show(const struct found_topic *found, struct mirror_lines *lines)
+{
+    mirror_line(lines, "topic %s%s: %s", found->name,
+                found->verdict == FOUND_SKIPPED ? " is skipped"
+                : found->verdict == FOUND_LOST  ? " is stopped"
+                                                : "",
+                found->problem);
+}
+
+void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_summary,
+                           struct mirror_lines *troubles)
+{
+    const struct mirror_findings *findings = &job->discovery.found;
+    struct mirrored_topic note;
+    bool has_source = job->source_failure.code == ERROR_NONE;
+    *ret_summary = (struct mirror_summary){.late_records = job->late_records};
+    memcpy(ret_summary->name, job->definition.name, sizeof ret_summary->name);
+    (void)snprintf(ret_summary->state, sizeof ret_summary->state, "%s",
+                   mirror_definition_state(&job->definition));
+    if (is_copying(job) && !has_source)
+        mirror_line(troubles, "node %d cannot read the source: %s", job->broker->node_id,
+                    job->source_failure.where);
+    mirror_lines_add(troubles, &job->late_writes);
+    for (uint32_t i = 0; i < findings->count; i++) {
+        const struct found_topic *found = &findings->topics[i];
+        if (found->problem != NULL &&
+            (mirror_own_topic(job, found->name, &note) == NULL || !note.is_switched))
+            mirror_problem_show(found, troubles);
+    }
+    partitions_measure(job, ret_summary, troubles);
+    for (size_t i = 0; i < MIRROR_PASS_KINDS && is_copying(job) && has_source; i++)
+        mirror_lines_add(troubles, &job->passes[i].troubles);
+    ret_summary->is_behind = ret_summary->lag_ms > job->definition.lag_max_ms;
+    (void)mirror_lines_end(troubles);
+}
+
+/* ---- the status ---- */
+
+static void patterns_remark(const struct mirror_job *job, struct mirror_lines *lines)
+{
+    const struct mirror_findings *findings = &job->discovery.found;
+    const char *patterns = job->definition.topics;
+    for (struct slice pattern; config_list_next(&patterns, &pattern);) {
+        bool matches = pattern.data[0] == '!';
+        for (uint32_t i = 0; i < findings->count && !matches; i++)
+            matches = mirror_pattern_matches(pattern, slice_of(findings->topics[i].name));
+        if (!matches)
+            mirror_line(lines, "the pattern %.*s matches no topic that the source shows this login",
+                        SLICE_PRINT(pattern));
+    }
+}
+
+static void remarks_show(const struct mirror_job *job, struct text *text)
+{
+    const struct mirror_findings *findings = &job->discovery.found;
+    struct mirror_lines lines = mirror_lines_to(text, "note:      ", MIRROR_LINES_MANY);
+    if (job->definition.is_switched && job->source_failure.code != ERROR_NONE)
+        mirror_line(&lines, "the source cannot be checked for late writes: %s",
+                    job->source_failure.where);
+    else if (job->late_unchecked > 0)
+        mirror_line(&lines, "%u partition%s of the source cannot be checked for late writes",
+                    job->late_unchecked, mirror_plural(job->late_unchecked));
+    if (!job->definition.is_paused && !job->has_looked)
+        mirror_line(&lines, "the source has not answered this controller yet");
+    if (is_copying(job) && findings->topics != NULL)
+        patterns_remark(job, &lines);
+    for (size_t i = 0; i < MIRROR_PASS_KINDS; i++)
+        mirror_lines_add(&lines, &job->passes[i].remarks);
+    for (uint32_t i = 0; i < findings->count; i++) {
+        const struct found_topic *found = &findings->topics[i];
+        if (found->remark != NULL)
+            mirror_line(&lines, "topic %s %s", found->name, found->remark);
+        if (found->refused_settings != NULL && found->verdict != FOUND_SKIPPED)
+            mirror_line(&lines, "topic %s does not get the source's %s", found->name,
+                        found->refused_settings);
+    }
+    (void)mirror_lines_end(&lines);
+}
+
+static void passes_show(const struct mirror_job *job, struct text *text)
+{
+    const struct mirror_definition *definition = &job->definition;
+    const struct mirror_job_pass *passes = job->passes;
+    struct mirrored_topic note;
+    if (passes[MIRROR_PASS_GROUPS].has_run && job->groups_ms > 0)
+        text_add(text, "groups:    %u, copied %" PRId64 " s ago\n",
+                 passes[MIRROR_PASS_GROUPS].count,
+                 (mirror_wall_ms(job->control) - job->groups_ms) / 1000);
+    if (passes[MIRROR_PASS_SECURITY].has_run &&
+        (definition->copies_acls || definition->copies_quotas))
+        text_add(text, "security:  %u access rules and quotas\n",
+                 passes[MIRROR_PASS_SECURITY].count);
+    if (mirror_own_topic(job, REGISTRY_TOPIC, &note) != NULL)
+        text_add(text, "schemas:   in the topic " REGISTRY_TOPIC "\n");
+    else if (!definition->copies_schemas || job->discovery.found.topics == NULL)
+        return;
+    else if (job->discovery.found.has_registry)
+        text_add(text, "schemas:   %u, from schema.registry.url\n",
+                 passes[MIRROR_PASS_SCHEMAS].count);
+    else if (mirror_found(&job->discovery.found, slice_of(REGISTRY_TOPIC)) == NULL)
+        text_add(text, "schemas:   none: the login sees no topic " REGISTRY_TOPIC
+                       ", and the client file has no schema.registry.url\n");
+}
+
+bool mirror_status_show(struct mirror_job *job, struct text *text)
+{
+    const struct mirror_definition *definition = &job->definition;
+    struct mirror_summary summary;
+    struct text found = {0};
+    struct mirror_lines troubles = mirror_lines_to(&found, "", MIRROR_LINES_MANY);
+    struct mirror_lines head = mirror_lines_to(text, "", UINT32_MAX);
+    struct mirror_lines shown = mirror_lines_to(text, "trouble:   ", UINT32_MAX);
+    mirror_status_measure(job, &summary, &troubles);
+    mirror_line(&head, "mirror:    %s", summary.name);
+    mirror_line(&head, "state:     %s", summary.state);
+    mirror_line(&head, "source:    %s%s%s%s%s", definition->client,
+                job->address[0] != '\0' ? ", " : "", job->address,
+                definition->cluster_id[0] != '\0' ? ", cluster " : "", definition->cluster_id);
+    mirror_line(&head, "topics:    %u with %u partition%s, %u switched", summary.topics,
+                summary.partitions, mirror_plural(summary.partitions), summary.switched_topics);
+    if (!definition->is_switched) {
+        text_add(text, "lag:       %s%" PRId64 " record%s, %.1f s\n",
+                 mirror_status_lacks_reports(job) ? "at least " : "", summary.lag_records,
+                 mirror_plural(summary.lag_records), (double)summary.lag_ms / 1000);
+        passes_show(job, text);
+    }
+    if (summary.is_behind)
+        mirror_line(&shown, "the copy is behind by more than lag.max.ms=%" PRId64,
+                    definition->lag_max_ms);
+    mirror_lines_add(&shown, &found);
+    text_done(&found);
+    mirror_losses_show(job, text);
+    remarks_show(job, text);
+    return shown.count > 0;
+}
+
+bool mirror_status_lacks_reports(const struct mirror_job *job)
+{
+    struct mirrored_topic note;
+    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
+        for (int32_t i = 0; !note.is_switched && i < rows_of(own, &note); i++) {
+            const struct mirror_place *place = mirror_place_of(job->control, &own->id, i);
+            if (!place->is_verified || place->trouble != NULL ||
+                place->round < job->control->rounds.ended)
+                return true;
+        }
+    return false;
+}
+
+/* ---- the table ---- */
+
+static const char *state_of(const struct mirror_job *job, const struct mirrored_topic *note,
+                            const struct row *row)
+{
+    if (note->is_switched)
+        return row->is_closed ? "switching" : note->is_forced ? "forced" : "switched";
+    if (row->copy.state != MIRRORED_COPYING)
+        return row->copy.state == MIRRORED_STOPPED ? "stopped" : "rewinding";
+    return job->definition.is_paused ? "paused" : "copying";
+}
+
+static void number_show(struct text *text, int64_t number)
+{
+    if (number < 0)
+        text_add(text, " %12s", "-");
+    else
+        text_add(text, " %12" PRId64, number);
+}
+
+static void row_show(const struct mirror_job *job, const struct catalog_topic *topic,
+                     const struct mirrored_topic *note, int32_t index, struct text *text)
+{
+    struct row row = row_of(job, topic, note, index);
+    struct mirror_lines rest = mirror_lines_to(text, " ", 1);
+    struct mirror_loss loss = mirror_loss_of(job->broker->catalog, &topic->id, index);
+    char time[TIME_TEXT_BYTES];
+    int64_t end = row.is_closed ? row.place->end_offset : row.copy.offset;
+    int64_t source_end = row.is_closed     ? row.place->source_end_offset
+                         : note->is_forced ? loss.source_end_offset
+                                           : -1;
+    text_add(text, " %9d %-9s", index, state_of(job, note, &row));
+    number_show(text, end);
+    number_show(text, source_end);
+    number_show(text, note->is_switched || end < 0 || source_end < 0 ? -1 : row.lag_records);
+    number_show(text, note->is_switched ? -1 : row.lag_ms);
+    if (!row.is_closed && note->is_forced)
+        mirror_line(&rest, "records written after %s may be missing%s%s",
+                    loss.records_ms > 0 ? text_time(loss.records_ms, time) : "an unknown time",
+                    row.copy.remark[0] != '\0' ? "; " : "", row.copy.remark);
+    else if (row.trouble != NULL || row.copy.remark[0] != '\0')
+        mirror_line(&rest, "%s", row.trouble != NULL ? row.trouble : row.copy.remark);
+    else
+        text_add(text, "\n");
+}
+
+bool mirror_status_show_partitions(struct mirror_job *job, struct text *text)
+{
+    struct mirrored_topic note;
+    struct text status = {0};
+    int width = (int)strlen("TOPIC");
+    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
+        width = (int)strlen(own->name) > width ? (int)strlen(own->name) : width;
+    text_add(text, "%-*s %9s %-9s %12s %12s %12s %12s %s\n", width, "TOPIC", "PARTITION", "STATE",
+             "END", "SOURCE_END", "LAG", "LAG_MS", "REMARK");
+    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
+        for (int32_t i = 0; i < rows_of(own, &note); i++) {
+            text_add(text, "%-*s", width, own->name);
+            row_show(job, own, &note, i, text);
+        }
+    bool has_trouble = mirror_status_show(job, &status);
+    text_done(&status);
+    return has_trouble;
+}
