@@ -115,6 +115,16 @@ fs_sources = files(
     'kinds/status/info.c',
     'kinds/status/metrics.c',
     'kinds/status/status.c',
+    'kinds/tables/census.c',
+    'kinds/tables/directory.c',
+    'kinds/tables/edition.c',
+    'kinds/tables/file.c',
+    'kinds/tables/making.c',
+    'kinds/tables/name.c',
+    'kinds/tables/ranges.c',
+    'kinds/tables/stored.c',
+    'kinds/tables/survey.c',
+    'kinds/tables/tags.c',
     'kinds/topic.c',
     'kinds/transactions/handover.c',
     'kinds/transactions/reasons.c',
@@ -178,6 +188,6 @@ fs_sources = files(
     'tree/visitors.c',
 )
 fs_library = static_library('topicfs-fs', fs_sources,
-    include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, jansson, seccomp, threads])
+    include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, table_dep, jansson, seccomp, threads])
 fs_dep = declare_dependency(link_with: fs_library, include_directories: root_include,
-    dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, jansson, seccomp, threads])
+    dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, table_dep, jansson, seccomp, threads])

@@ -24,6 +24,7 @@ const struct client_name client_names[] = {
     {"topic", ".follow", PRESENCE_BY_NAME, false},
     {"topic", ".info", PRESENCE_LISTED, false},
     {"topic", ".keys", PRESENCE_BY_NAME, false},
+    {"topic", ".parquet", PRESENCE_BY_NAME, false},
     {"topic", ".parsed", PRESENCE_BY_NAME, false},
     {"topic", ".raw", PRESENCE_BY_NAME, false},
     {"keys", ".decoded", PRESENCE_BY_NAME, true},

@@ -14,6 +14,7 @@
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/reason.h"
 #include "fs/kinds/schemas/schemas.h"
+#include "fs/kinds/tables/tables.h"
 #include "fs/kinds/transactions/tx.h"
 #include "fs/kinds/values/small_file.h"
 #include "fs/kinds/work/worker.h"
@@ -32,6 +33,7 @@ const struct file_ops *const file_kinds[] = {
     &report_file_ops,
     &growing_file_ops,
     &key_file_ops,
+    &table_file_ops,
     NULL,
 };
 
@@ -136,6 +138,7 @@ void kinds_close(struct tree *tree)
     while (!list_empty(&tree->open_files))
         open_file_free(tree, container_of(tree->open_files.next, struct open_file, link));
     keys_close(tree);
+    tables_close(tree);
     inode_table_close(&tree->inodes);
     remotes_release_replicas(tree);
     appending_close(tree);
@@ -146,6 +149,7 @@ void kinds_done(struct tree *tree)
     ASSERT(list_empty(&tree->kinds->transactions));
     tree_done(tree);
     sources_done(tree);
+    tables_done(tree);
     made_groups_free(tree);
     state_free(tree->kinds);
 }

@@ -8,7 +8,6 @@
 #define FS_KINDS_H
 
 #include "fs/kinds/derived/cache.h"
-#include "fs/kinds/derived/cache.h"
 #include "fs/tree/tree.h"
 
 struct notifier;

@@ -6,6 +6,7 @@
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/topic_stat.h"
 #include "fs/kinds/status/status.h"
+#include "fs/kinds/tables/tables.h"
 #include "fs/kinds/view.h"
 
 /* A copy holds every listed file, so only files that can be put back are listed: not `.info`. */
@@ -16,6 +17,7 @@ static const struct fixed_entry entries[] = {
     /* The same records again: whoever walks through a mount meets them once. */
     {".blob", &blob_directory_class, true},
     {".keys", &keys_class, true},
+    {".parquet", &table_directory_class, true},
     {".raw", &raw_view.directory, true},
     {".decoded", &decoded_view.directory, true},
 #define ENTRY(name) {"." #name, &name##_view.directory, true},

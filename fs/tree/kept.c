@@ -216,7 +216,7 @@ void kept_open(struct tree *tree, struct open_file *file)
         file->ops->save(tree, file, &value);
     kept_put_with(kept, KEPT_FILE, file->kernel_number, &value, sizeof value,
                   slice_of(file->caller == NULL ? "" : file->caller->name));
-    if (file->is_rendered)
+    if (file->is_rendered || (file->is_relisted && file->text.size > 0))
         kept_put(kept, KEPT_TEXT, file->kernel_number, file->text.bytes, file->text.size);
     ledger_end(kept->ledger);
     file->is_kept = true;

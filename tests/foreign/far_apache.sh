@@ -70,7 +70,7 @@ wait_for 120 is_whole 1 || { fail 'Apache Kafka starts'; tail -n 5 "$TEST_DIR/1/
 if is_part scripts; then
     scripts=()
     for script in "$(dirname "$0")"/apache/*.sh; do
-        APACHE=$(address_of 1) "$(dirname "$0")/apache/run" "$script" > "$TEST_DIR/$(basename "$script").out" 2>&1 &
+        APACHE=$(address_of 1) APACHE_REGISTRY=http://$cluster_net.8:8081 "$(dirname "$0")/apache/run" "$script" > "$TEST_DIR/$(basename "$script").out" 2>&1 &
         scripts[$!]=$(basename "$script")
     done
     for pid in "${!scripts[@]}"; do

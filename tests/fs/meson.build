@@ -25,6 +25,7 @@ foreach name : [
     'pool_test',
     'principals_test',
     'proc_test',
+    'ranges_test',
     'receivers_test',
     'selector_test',
     'steps_test',

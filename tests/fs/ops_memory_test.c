@@ -2,6 +2,7 @@
 /* The mount's operations when memory runs out: the Nth allocation is refused, for every N. Each
  * answers an error, once, leaves nothing behind, and does its work when tried again. */
 #include "base/memory.h"
+#include "base/tree_removal.h"
 #include "elsewhere_fixture.h"
 
 #include <cmocka.h>
@@ -286,6 +287,41 @@ static void decoded_files_survive_refused_memory(void **state)
     kernel_umount(&kernel);
 }
 
+/* Each call makes the file anew. */
+static int read_table(struct kernel *kernel)
+{
+    char path[256];
+    (void)snprintf(path, sizeof path, "%s/files.cache", kernel->tree.broker->data_directory);
+    long countdown = memory_fault_pause();
+    (void)tree_remove(AT_FDCWD, path);
+    memory_fault_resume(countdown);
+    int error = kernel_list(kernel, "grows/.parquet", text, sizeof text);
+    if (error != 0 || strstr(text, "listing-failed") != NULL)
+        return error != 0 ? error : ENOMEM;
+    const char *name = strstr(text, "0000-000000000000-000000000000-");
+    assert_non_null(name);
+    (void)snprintf(path, sizeof path, "grows/.parquet/%.*s", (int)strcspn(name, " \n"), name);
+    error = kernel_cat(kernel, path, text, sizeof text);
+    if (error == 0)
+        assert_memory_equal(text, "PAR1", 4);
+    return error;
+}
+
+static void tables_survive_refused_memory(void **state)
+{
+    struct kernel kernel;
+    char directory[] = "/tmp/topicfs-tables-XXXXXX";
+    begin(&kernel, *state);
+    assert_non_null(mkdtemp(directory));
+    kernel.tree.broker->data_directory = directory;
+    fixture_raise_level(*state);
+    assert_int_equal(store(&kernel, ".schemas/grows-value/new", "\"int\"\n"), 0);
+    assert_int_equal(append_decoded(&kernel), 0);
+    sweep(&kernel, read_table, 0);
+    kernel_umount(&kernel);
+    assert_int_equal(tree_remove(AT_FDCWD, directory), ERROR_NONE);
+}
+
 /* A write that succeeds has had its whole effect. */
 static int change_rules(struct kernel *kernel)
 {
@@ -354,6 +390,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_BROKER(operations_survive_refused_memory),
         WITH_BROKER(decoded_files_survive_refused_memory),
+        WITH_BROKER(tables_survive_refused_memory),
         WITH_BROKER(rules_survive_refused_memory),
         WITH_BROKER(writes_in_a_cluster_survive_refused_memory),
         WITH_BROKER(operations_elsewhere_survive_refused_memory),

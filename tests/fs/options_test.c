@@ -31,7 +31,8 @@ static void every_option_is_read(void **state)
     assert_true(options.covers);
     assert_true(options.notifies);
 
-    assert_int_equal(mount_options_parse("acks=all,rw", &options, NULL), ERROR_NONE);
+    assert_int_equal(mount_options_parse("acks=all,rw,cache_size=3g", &options, NULL), ERROR_NONE);
+    assert_int_equal(options.cache_bytes, INT64_C(3) << 30);
     assert_int_equal(options.acks, -1);
     assert_false(options.read_only);
 }
@@ -52,8 +53,17 @@ static void what_fstab_holds_is_accepted(void **state)
 static void an_unknown_option_is_refused_by_name(void **state)
 {
     (void)state;
-    static const char *const refused[] = {"akcs=1",  "acks=2", "acks",     "ro=1",
-                                          "timeo=0", "timeo=", "timeo=1x", "timeo=99999999"};
+    static const char *const refused[] = {"akcs=1",
+                                          "acks=2",
+                                          "acks",
+                                          "ro=1",
+                                          "timeo=0",
+                                          "timeo=",
+                                          "timeo=1x",
+                                          "timeo=99999999",
+                                          "cache_size=1K",
+                                          "cache_size=2GB",
+                                          "cache_size=9999999T"};
     for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
         struct mount_options options = mount_options_default(false);
         struct failure failure = {0};

@@ -479,6 +479,11 @@ enum error derived_file_open(struct derived_cache *cache, const char *name,
     return error;
 }
 
+void derived_file_hold(struct derived_file *file)
+{
+    atomic_fetch_add(&file->holds, 1);
+}
+
 void derived_file_close(struct derived_file *file)
 {
     if (file == NULL)

@@ -55,6 +55,8 @@ enum error derived_file_create(struct derived_cache *cache, struct derived_file 
 /* NOT_FOUND: it was never made, or is evicted. */
 enum error derived_file_open(struct derived_cache *cache, const char *name,
                              struct derived_file **ret_file, struct failure *failure);
+/* The file needs one more close. Also inside the monitor. */
+void derived_file_hold(struct derived_file *file);
 /* Also inside the monitor: it never waits for the disk. Accepts NULL. */
 void derived_file_close(struct derived_file *file);
 

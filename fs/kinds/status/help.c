@@ -25,6 +25,7 @@ static const char topics_part[] =
     "  jq .payload orders/.decoded/0       the same, decoded by their schemas; >> encodes\n"
     "  cat users/.keys/ann                 the latest value of a key; > writes it, rm deletes it,\n"
     "                                      ls lists; also .keys/.decoded/ann, .keys/.history/ann\n"
+    "  ls orders/.parquet                  the records as Parquet files, for DuckDB and others\n"
     "  cp photo.jpg orders/.blob/0         a file as one record; .bin/0 has values of any bytes,\n"
     "                                      each prefixed with its length\n"
     "  cp -r orders /backup/               save a topic; cp -r /backup/orders . brings it back\n"

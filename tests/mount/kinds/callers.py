@@ -77,7 +77,9 @@ class Script:
         return self.mount + b"/" + path
 
     def do_open(self, mode: bytes) -> None:
-        self.file = checked(libc.open(self.path, FLAGS[mode.decode()], 0o666))
+        directory, name = os.path.split(self.path)
+        path = os.path.join(directory, os.listdir(directory)[0]) if name == b"*" else self.path
+        self.file = checked(libc.open(path, FLAGS[mode.decode()], 0o666))
 
     def do_close(self, _: bytes) -> None:
         file, self.file = self.file, -1

@@ -187,13 +187,16 @@ RECIPES: dict[str, list[Sample]] = {
         text("$P/.info"), text(".help"), of_node(text(".metrics")), text(".groups/$P/.lag", GROUP),
         text(".schemas/$P/latest", ('put .schemas/$P/new "string"\n',)),
     ],
+    "table": [
+        text("$P/.parquet/*", ("fill $P/0",)),
+    ],
     "growing": [
         Reader(".errors", ("read",), READ, feed=FAILURES, same_as=".errors"),
     ],
 }
 
 # The last release lacks these kinds, and the test of the upgrade begins with it.
-UNRELEASED = {"key"}
+UNRELEASED = {"key", "table"}
 
 # Directories have no table of operations, but their changes are writes too.
 NAMES: list[Sample] = [

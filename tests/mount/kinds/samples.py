@@ -2,6 +2,7 @@
 """The terms in which recipes.py describes a kind of file.
 
 A sample works on a place of its own: `$P` is the name of its topic, group, subject and user.
+The name `*` is the first one that its directory lists.
 A step is a system call and its argument; see Script in callers.py. `$N` numbers the items that a
 writer writes, and `<$N>` is how an item is recognised in a file of any format."""
 

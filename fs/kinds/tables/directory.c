@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The directory `.parquet`. Globs take a failed readdir(3) for the end of the names. So a listing
+ * that fails has the one name FAILURE_NAME, and opening that file gives the error. */
+#include "base/memory.h"
+#include "fs/kinds/tables/state.h"
+#include "fs/kinds/tables/tables.h"
+#include "fs/tree/kept.h"
+
+#define FAILURE_NAME "listing-failed.parquet"
+
+/* ---- the file that stands for a failure ---- */
+
+static void failure_open(struct node_op *op, struct inode *inode)
+{
+    const struct trouble *trouble = &table_of(inode->parent)->listing_trouble;
+    if (trouble->error != ERROR_NONE)
+        node_op_fail(op, trouble->error, "%s", trouble->reason);
+    else
+        node_op_fail(op, ERROR_STALE, "the listing was not complete: list the directory again");
+}
+
+static void failure_stat(struct tree *tree, struct inode *inode, struct stat *stat)
+{
+    (void)tree, (void)inode;
+    stat->st_size = stat->st_blocks = 1; /* polars skips an empty file. */
+}
+
+static const struct inode_class failure_class = {
+    .name = "table-failure",
+    .mode = S_IFREG | 0444,
+    .file = &(const struct file_ops){.name = "table-failure", .open = failure_open},
+    .attributes = &(const struct inode_ops){.stat = failure_stat},
+};
+
+/* ---- a listing is one snapshot, also across a hand-over ---- */
+
+static void listing_end(struct node_op *op)
+{
+    const struct text *names = &op->listing.bytes;
+    if (op->file != NULL && !op->listing.failed)
+        kept_put(op->op.tree->kept, KEPT_TEXT, op->file->kernel_number, names->bytes, names->size);
+    node_op_done(op, ERROR_NONE);
+}
+
+/* Each saved name has a letter in front: see struct listing. */
+static void listing_resume(struct node_op *op)
+{
+    const struct text *names = &op->file->text;
+    for (size_t at = 0; at < names->size; at += strlen(names->bytes + at) + 1)
+        listing_add(&op->listing, false, names->bytes + at + 1);
+    listing_end(op);
+}
+
+static void listing_fail(struct node_op *op, enum error error, const char *reason)
+{
+    char path[1024];
+    struct tree *tree = op->op.tree;
+    if (op->file == NULL) { /* `topicfs files` reports errors. */
+        op_complete(&op->op, error, reason);
+        return;
+    }
+    guard_note(tree, op->op.caller, "readdir", inode_path(op->op.inode, path, sizeof path), error,
+               reason);
+    listing_add(&op->listing, false, FAILURE_NAME);
+    listing_end(op);
+}
+
+/* ---- the directory ---- */
+
+struct listing_wait {
+    struct table_wait wait;
+    struct node_op *op;
+};
+
+static void listed(struct table_wait *wait, const struct trouble *trouble)
+{
+    char name[TABLE_NAME_BYTES];
+    struct node_op *op = container_of(wait, struct listing_wait, wait)->op;
+    struct table *table = table_of(op->op.inode);
+    if (trouble->error != ERROR_NONE) {
+        table->listing_trouble = *trouble;
+        listing_fail(op, trouble->error, trouble->reason);
+        return;
+    }
+    table->listings++;
+    table->listing_trouble.error = table->making_trouble.error = ERROR_NONE;
+    for (size_t i = 0; i < table->name_count; i++)
+        listing_add(&op->listing, false, table_name_print(&table->names[i], name));
+    listing_end(op);
+}
+
+static void listing_cancel(void *state)
+{
+    struct listing_wait *own = state;
+    census_leave(own->op->op.inode, &own->wait);
+}
+
+static void directory_list(struct node_op *op)
+{
+    static const struct op_state_class class = {sizeof(struct listing_wait), listing_cancel, NULL};
+    char reason[GUARD_REASON_BYTES];
+    enum error error = guard_check(op->op.tree, op->op.caller, op->op.inode, NEED_READ, reason);
+    if (error != ERROR_NONE) {
+        listing_fail(op, error, reason);
+        return;
+    }
+    if (op->value > 0 && op->file->text.size > 0) { /* The position of readdir(3). */
+        listing_resume(op);
+        return;
+    }
+    struct listing_wait *own = node_op_state(op, &class);
+    if (own == NULL)
+        return;
+    *own = (struct listing_wait){.wait.done = listed, .op = op};
+    census_await(op->op.tree, op->op.inode, &own->wait);
+}
+
+static void directory_lookup(struct node_op *op)
+{
+    struct table_name name;
+    if (strcmp(op->name, FAILURE_NAME) == 0)
+        node_op_found(op, inode_fixed(op->op.tree, op->op.inode, &failure_class, FAILURE_NAME));
+    else if (table_name_parse(op->name, &name))
+        node_op_found(op, table_file_get(op->op.tree, op->op.inode, &name));
+    else
+        node_op_done(op, ERROR_NOT_FOUND);
+}
+
+static void directory_done(struct inode *inode)
+{
+    struct table *table = table_of(inode);
+    for (uint32_t i = 0; i < table->partition_count; i++)
+        ranges_reset(&table->partitions[i].ranges, 0);
+    for (size_t i = 0; i < TABLE_EDITIONS_KEPT; i++)
+        edition_release(table->editions[i]);
+    memory_free(table->partitions);
+    memory_free(table->names);
+}
+
+const struct inode_class table_directory_class = {
+    .name = "table",
+    .mode = S_IFDIR | 0755, /* A copy gets this mode, and its owner adds files to it. */
+    .attributes =
+        &(const struct inode_ops){.state_size = sizeof(struct table), .done = directory_done},
+    .lookup = directory_lookup,
+    .list = directory_list,
+};

@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A Parquet file. A look-up never waits, because the kernel locks the directory for it.
+ *
+ * DuckDB and pyarrow skip a file whose stat(2) fails, and polars skips an empty one. So a file that
+ * cannot be made has the size 1, and its open(2) fails. */
+#include "base/assertion.h"
+#include "fs/kinds/tables/state.h"
+#include "fs/kinds/tables/tables.h"
+#include "fs/tree/values.h"
+
+enum {
+    FAILED_SIZE = 1,
+    UNKNOWN_SIZE = INT32_MAX, /* stat(2) asks again. sendfile(2) would stop at too small a size. */
+    NAME_SECONDS = 1,
+    STAT_SECONDS = 60,
+};
+
+/* ---- an op that waits for the file ---- */
+
+struct file_wait {
+    struct table_wait wait;
+    struct node_op *op;
+    struct work reading;
+    struct failure failure;
+};
+
+static void wait_cancel(void *state)
+{
+    list_remove(&((struct file_wait *)state)->wait.link);
+}
+
+static const struct op_state_class wait_class = {sizeof(struct file_wait), wait_cancel, NULL};
+
+static void file_await(struct node_op *op, bool needs_bytes,
+                       void (*done)(struct table_wait *, const struct trouble *))
+{
+    struct file_wait *own = node_op_state(op, &wait_class);
+    if (own == NULL)
+        return;
+    *own = (struct file_wait){.wait = {.needs_bytes = needs_bytes, .done = done}, .op = op};
+    list_init(&own->wait.link);
+    making_await(op->op.tree, op->op.inode, &own->wait);
+}
+
+static void wait_end(struct table_wait *wait, const struct trouble *trouble)
+{
+    struct node_op *op = container_of(wait, struct file_wait, wait)->op;
+    if (trouble->error == ERROR_NONE)
+        node_op_done(op, ERROR_NONE);
+    else
+        node_op_fail(op, trouble->error, "%s", trouble->reason);
+}
+
+/* ---- attributes ---- */
+
+static void file_stat(struct tree *tree, struct inode *inode, struct stat *stat)
+{
+    const struct table_facts *facts = &table_file_of(inode)->facts;
+    (void)tree;
+    stat->st_size = facts->size == 0 ? UNKNOWN_SIZE : (off_t)facts->size;
+    stat->st_blocks = (stat->st_size + 511) / 512;
+    stat_set_time(stat, facts->time_ms);
+}
+
+static bool is_unsized(struct tree *tree, struct inode *inode)
+{
+    (void)tree;
+    return table_file_of(inode)->facts.size == 0;
+}
+
+static void stat_end(struct node_op *op)
+{
+    guard_stat(op->op.tree, op->op.caller, op->op.inode, &op->found_stat);
+    if (is_unsized(op->op.tree, op->op.inode))
+        op->found_stat.st_size = op->found_stat.st_blocks = FAILED_SIZE;
+    node_op_done(op, ERROR_NONE);
+}
+
+static void sized(struct table_wait *wait, const struct trouble *trouble)
+{
+    char path[1024];
+    struct node_op *op = container_of(wait, struct file_wait, wait)->op;
+    if (trouble->error != ERROR_NONE)
+        guard_note(op->op.tree, op->op.caller, "stat", inode_path(op->op.inode, path, sizeof path),
+                   trouble->error, trouble->reason);
+    stat_end(op);
+}
+
+static void file_getattr(struct node_op *op)
+{
+    if (guard_allows(op->op.tree, op->op.caller, op->op.inode, NEED_READ))
+        file_await(op, false, sized);
+    else
+        stat_end(op);
+}
+
+static void file_describe(const struct inode *inode, struct inode_entry *entry)
+{
+    (void)inode;
+    if (entry->stat.st_size == UNKNOWN_SIZE)
+        return;
+    entry->name_seconds = NAME_SECONDS;
+    entry->stat_seconds = STAT_SECONDS;
+}
+
+/* ---- reading ---- */
+
+static size_t size_within(const struct table_file *file, uint64_t position, size_t size)
+{
+    uint64_t left = position < file->facts.size ? file->facts.size - position : 0;
+    return left < size ? left : size;
+}
+
+static bool missed_reply(struct op *op)
+{
+    const struct node_op *node = node_op_of(op);
+    if (op->error != ERROR_NONE)
+        return op_reply_status(op);
+    return reply_data(op->tree, op->fuse, node->input_text.bytes, node->number);
+}
+
+static void missed_run(struct work *work)
+{
+    struct file_wait *own = container_of(work, struct file_wait, reading);
+    struct node_op *op = own->op;
+    own->failure.code = !text_reserve(&op->input_text, op->number)
+                            ? ERROR_OUT_OF_MEMORY
+                            : derived_file_read(own->wait.bytes, (uint64_t)op->value,
+                                                op->input_text.bytes, op->number, &own->failure);
+}
+
+static void missed_answer(struct node_op *op)
+{
+    const struct file_wait *own = node_op_state(op, &wait_class);
+    node_op_fail(op, own->failure.code, "%s", own->failure.where);
+}
+
+static void missed_done(struct work *work)
+{
+    struct file_wait *own = container_of(work, struct file_wait, reading);
+    derived_file_close(own->wait.bytes);
+    node_op_wake(own->op);
+}
+
+static void missed_ready(struct table_wait *wait, const struct trouble *trouble)
+{
+    struct file_wait *own = container_of(wait, struct file_wait, wait);
+    if (trouble->error != ERROR_NONE) {
+        wait_end(wait, trouble);
+        return;
+    }
+    derived_file_hold(wait->bytes);
+    node_op_wait(own->op, missed_answer);
+    own->reading = (struct work){.run = missed_run, .done = missed_done};
+    executor_work(tree_executor(own->op->op.tree), &own->reading);
+}
+
+static void missed_start(struct node_op *op)
+{
+    file_await(op, true, missed_ready);
+}
+
+/* The cache has lost the file since its open(2), or the previous program has opened it. */
+static void missed_read(struct tree *tree, struct fuse_req *request, struct open_file *opened,
+                        uint64_t position, size_t size)
+{
+    struct node_op *op = node_op_new(tree, request, opened->inode, "read", missed_reply);
+    if (op == NULL)
+        return;
+    op->op.caller = opened->caller;
+    op->value = (int64_t)position;
+    op->number = size;
+    node_op_run(op, NEED_READ, missed_start);
+}
+
+/* Only a read holds the cached file, because a query may open more files than the cache holds. */
+static void file_read(struct tree *tree, struct fuse_req *request, struct open_file *opened,
+                      const struct file_io *io)
+{
+    struct failure failure = {0};
+    struct table_file *file = table_file_of(opened->inode);
+    size_t size = size_within(file, io->position, io->size);
+    struct derived_file *bytes =
+        file->is_checked ? stored_file_open(tree, opened->inode, &file->facts, true) : NULL;
+    if (bytes == NULL) {
+        missed_read(tree, request, opened, io->position, size);
+        return;
+    }
+    ASSERT(size <= tree->blocks.block_size);
+    uint8_t *block = block_pool_take(&tree->blocks);
+    if (block == NULL)
+        (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
+    else if (derived_file_read(bytes, io->position, block, size, &failure) != ERROR_NONE)
+        reply_refusal(tree, request, opened->inode, "read", NULL, failure.code, failure.where);
+    else
+        (void)reply_data(tree, request, block, size);
+    block_pool_give(&tree->blocks, block);
+    derived_file_close(bytes);
+}
+
+/* ---- an open file ---- */
+
+static void file_open(struct node_op *op, struct inode *inode)
+{
+    if (!open_file_refuses_writing(op) && open_file_begin(op, inode) != NULL)
+        file_await(op, true, wait_end);
+}
+
+/* The size must never shrink under a reader, even if the next program cannot make the file. */
+static void file_save(struct tree *tree, struct open_file *opened, struct kept_file *saved)
+{
+    const struct table_facts *facts = &table_file_of(opened->inode)->facts;
+    (void)tree;
+    saved->text_base = facts->size;
+    saved->first_offset = facts->time_ms;
+    saved->limit_offset = (int64_t)facts->checksum;
+}
+
+static enum error file_resume(struct tree *tree, struct open_file *opened,
+                              const struct kept_file *saved)
+{
+    (void)tree;
+    table_file_of(opened->inode)->facts =
+        (struct table_facts){saved->text_base, saved->first_offset, (uint64_t)saved->limit_offset};
+    return ERROR_NONE;
+}
+
+const struct file_ops table_file_ops = {
+    .name = "table",
+    .is_immutable = true,
+    .open = file_open,
+    .read = file_read,
+    .save = file_save,
+    .resume = file_resume,
+};
+
+static const struct inode_ops file_attributes = {
+    .state_size = sizeof(struct table_file),
+    .stat = file_stat,
+    .must_wait = is_unsized,
+    .getattr = file_getattr,
+    .describe = file_describe,
+};
+
+static const struct inode_class file_class = {
+    .name = "table-file",
+    .mode = S_IFREG | 0444,
+    .file = &table_file_ops,
+    .attributes = &file_attributes,
+};
+
+struct inode *table_file_get(struct tree *tree, struct inode *directory,
+                             const struct table_name *name)
+{
+    char text[TABLE_NAME_BYTES];
+    struct inode *inode = inode_fixed(tree, directory, &file_class, table_name_print(name, text));
+    if (inode != NULL)
+        table_file_of(inode)->name = *name;
+    return inode;
+}

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A small sorted array. */
+#include "fs/kinds/tables/tags.h"
+
+#include "base/memory.h"
+
+bool tag_of_record(const struct record *record, bool is_key, struct schema_tag *ret_tag,
+                   struct schema_datum *ret_datum)
+{
+    /* Ids begin at 1, and a small number of 8 bytes would look like the id 0. */
+    return !slice_is_null(is_key ? record->key : record->value) &&
+           schema_envelope_read(record, is_key, ret_tag, ret_datum) &&
+           (ret_tag->id > 0 || !uuid_is_zero(&ret_tag->guid));
+}
+
+int tag_compare(const void *one, const void *other)
+{
+    const struct schema_tag *a = one, *b = other;
+    if (a->id == 0 || b->id == 0)
+        return memcmp(&a->guid, &b->guid, sizeof a->guid);
+    return (a->id > b->id) - (a->id < b->id);
+}
+
+enum error used_tags_add(struct used_tags *tags, const struct schema_tag *tag, int64_t offset)
+{
+    uint32_t low = 0, high = tags->count;
+    while (low < high) {
+        uint32_t middle = (low + high) / 2;
+        int order = tag_compare(tag, &tags->each[middle]);
+        if (order == 0) {
+            tags->each[middle].last_offset = offset;
+            return ERROR_NONE;
+        }
+        if (order < 0)
+            high = middle;
+        else
+            low = middle + 1;
+    }
+    if (low == USED_TAGS_MAX)
+        return ERROR_NONE;
+    if (tags->count < USED_TAGS_MAX) {
+        struct used_tag *more = memory_resize(tags->each, (tags->count + 1) * sizeof *more);
+        if (more == NULL)
+            return ERROR_OUT_OF_MEMORY;
+        tags->each = more;
+        tags->count++;
+    }
+    memmove(&tags->each[low + 1], &tags->each[low], (tags->count - 1 - low) * sizeof *tags->each);
+    tags->each[low] = (struct used_tag){.tag = *tag, .last_offset = offset};
+    return ERROR_NONE;
+}
+
+void used_tags_trim(struct used_tags *tags, int64_t offset)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < tags->count; i++)
+        if (tags->each[i].last_offset >= offset)
+            tags->each[kept++] = tags->each[i];
+    tags->count = kept;
+}

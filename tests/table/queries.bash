@@ -1,0 +1,38 @@
+# SPDX-License-Identifier: Apache-2.0
+# DuckDB over TOPIC/.parquet, for the scripts of several suites. Read it after the harness: it puts duckdb on the PATH.
+# shellcheck shell=bash disable=SC2154 source=/dev/null # The harness sets the variables.
+. "$source_root/tests/clients/cache.sh"
+
+fetch_duckdb() {
+    python3 -m venv "$1/venv" &&
+        "$1/venv/bin/pip" install --quiet --disable-pip-version-check --only-binary :all: -r "$source_root/tests/table/duckdb_requirements.txt" &&
+        install -m 755 "$1"/venv/lib/*/site-packages/duckdb_cli/duckdb "$1/duckdb" && rm -r "$1/venv"
+}
+duckdb_directory=$(cache_for duckdb "$source_root/tests/table/duckdb_requirements.txt")
+prepare "$duckdb_directory" fetch_duckdb
+PATH=$duckdb_directory:$PATH
+
+# query_files DIRECTORY COLUMNS [CLAUSES]
+query_files() { duckdb -csv -noheader -c "set autoinstall_known_extensions = false; select $2 from '$1/*.parquet' ${3:-}"; }
+# query TOPIC_DIRECTORY COLUMNS [CLAUSES]
+query() { query_files "$1/.parquet" "${@:2}"; }
+# Prints the names and the checksums of a topic's files.
+table_sums() { (cd "$1/.parquet" && sha256sum -- *); }
+
+# order_schema [MORE_FIELDS]
+order_schema() { echo "{\"type\":\"record\",\"name\":\"Order\",\"fields\":[{\"name\":\"id\",\"type\":\"long\"}${1:-}]}"; }
+# orders FIRST LAST [DAY]: lines for .decoded or .parsed. Each later day of April 2026 ends a file.
+orders() { seq "$1" "$2" | sed "s/.*/{\"ts\":$((1775001600000 + ${3:-0} * 86400000)),\"key\":\"k&\",\"payload\":{\"id\":&}}/"; }
+
+# delete_records HOST:PORT TOPIC OFFSET: moves the start of partition 0.
+delete_records() {
+    python3 - "$@" << 'PYTHON'
+import socket, struct, sys
+host, port = sys.argv[1].split(":")
+topic = sys.argv[2].encode()
+request = struct.pack(f">hhihih{len(topic)}siiqi", 21, 0, 1, 0, 1, len(topic), topic, 1, 0, int(sys.argv[3]), 60000)
+with socket.create_connection((host, int(port))) as link, link.makefile("rb") as answers:
+    link.sendall(struct.pack(">i", len(request)) + request)
+    sys.exit(answers.read(int.from_bytes(answers.read(4), "big"))[-2:] != b"\0\0")
+PYTHON
+}
