@@ -28,7 +28,7 @@ far_open() {
 # The arguments are further options of the mount.
 far_mount() {
     [ -z "$far_pid" ] || return 0
-    nsenter --net="/run/netns/$cluster_name-$far" -- "$TOPICFS" mount -f -F "$TEST_DIR/client" -o write,rmdir=any "$@" \
+    nsenter --net="/run/netns/$cluster_name-$far" -- "$TOPICFS" mount -f -F "$TEST_DIR/client" -o "write,rmdir=any,cache_dir=$TEST_DIR/cache" "$@" \
         "$far_bootstrap" "$MOUNT" >> "$TEST_DIR/$far/node.log" 2>&1 &
     far_pid=$!
     member_pids[$far]=$!

@@ -7,6 +7,9 @@ limit_seconds=2400
 
 needs unshare setpriv kcat systemd-analyze lintian bc bwrap inotifywait jq lsof openssl rsync runuser zstd
 [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root for a system of its own"
+# shellcheck source=tests/table/queries.bash
+. "$source_root/tests/table/queries.bash"
+ln -s "$(command -v duckdb)" "$TEST_DIR/duckdb" # For the tour.
 
 check 'the package builds' "$source_root/examples/package.sh" "$TEST_DIR/package"
 package=$(echo "$TEST_DIR"/package/*.deb)
@@ -40,6 +43,7 @@ mount -t overlay root -o "lowerdir=/,upperdir=$directory/layer/upper,workdir=$di
 cp "$package" "$directory/layer/root/package.deb"
 cp "$directory/before.deb" "$directory/inside.sh" "$directory/layer/root/"
 cd "$directory/layer/root"
+install -m 755 "$directory/duckdb" usr/bin/duckdb
 mkdir checkout
 cp -r "$source/README.md" "$source/examples" "$source/tests/package/inside/as_user.sh" checkout/
 chmod -R a+rX checkout
@@ -227,7 +231,7 @@ boot_systemd() {
     mkdir "$TEST_DIR/booted"
     { sed -n '/^export/,/^same()/p' "$TEST_DIR/inside.sh"; cat "$TEST_DIR/booted.sh"; } > "$TEST_DIR/booted/inside.sh"
     { sed '/^# Not chroot/,$d' "$TEST_DIR/system.sh"; cat "$TEST_DIR/boot.sh"; } > "$TEST_DIR/booted/system.sh"
-    cp "$TEST_DIR/before.deb" "$TEST_DIR/booted/"
+    cp -P "$TEST_DIR"/{before.deb,duckdb} "$TEST_DIR/booted/"
     (
         echo "$BASHPID" > "$group/cgroup.procs"
         exec timeout --kill-after=5 400 unshare --mount --pid --net --cgroup --ipc --uts --fork --kill-child \

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # The README's five minutes: the commands, and what they must print. Source it after harness.sh.
 # shellcheck shell=bash disable=SC2154 # The harness sets the variables.
+# shellcheck source=tests/table/queries.bash
+. "$source_root/tests/table/queries.bash"
 
 # Prints the lines of the sh blocks of page $1. Each is a command of its own.
 tour_commands() {
@@ -33,6 +35,9 @@ tour_check() {
     check_equal 'a queue gives each job once' $'1\n2\n3' \
         "$(output_of 'for _ in 1 2 3; do head -n 1 /mnt/kafka/.groups/workers/errands/take; done')"
     check_equal 'jq reads an Avro record' 1999 "$(output_of 'jq .payload.cents /mnt/kafka/quotes/.decoded/0')"
+    check_equal 'a key has its latest value' paid "$(output_of "cat $topic/.keys/order-42")"
+    check 'and takes a new one' grep -q '/order-42:shipped$' <(output_of "grep -r shipped $topic/.keys")
+    check_equal 'DuckDB sums a column' $'sum(cents)\n1999' "$(output_of "$(grep ^duckdb "$1/commands")")"
     check_equal 'the node is well' ok "$(output_of 'cat /mnt/kafka/.health' | cut -c 1-2)"
     check 'the reason of a refusal is told' grep -q 'mkdir.*two.*EINVAL.*a topic name is' <(output_of 'tail -n 1 /mnt/kafka/.errors')
     check 'the manual is a page' [ "$(output_of 'cat /mnt/kafka/.help' | wc -l)" -ge 20 ]
