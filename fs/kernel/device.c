@@ -106,6 +106,17 @@ void device_wake_poll(int device, uint64_t poll_handle)
     device_write(device, 0, FUSE_NOTIFY_POLL, &body, sizeof body);
 }
 
+void device_prune(int device, const uint64_t inodes[PRUNE_INODES])
+{
+    enum { NOTIFY_PRUNE = 9 }; /* Protocol 7.45, which Debian's headers lack. */
+    struct {
+        uint32_t count, unused[3];
+        uint64_t inodes[PRUNE_INODES];
+    } body = {.count = PRUNE_INODES};
+    memcpy(body.inodes, inodes, sizeof body.inodes);
+    device_write(device, 0, NOTIFY_PRUNE, &body, sizeof body);
+}
+
 bool device_clone(int device)
 {
     uint32_t from = (uint32_t)device;

@@ -10,6 +10,8 @@
 
 #include "base/slice.h"
 
+#include "fs/tree/kernel_ops.h"
+
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -51,6 +53,9 @@ bool device_clone(int device);
 
 /* Whoever polls that file looks again. */
 void device_wake_poll(int device, uint64_t poll_handle);
+
+/* See kernel_ops.prune. A kernel before 6.18 refuses it, which does no harm. */
+void device_prune(int device, const uint64_t inodes[PRUNE_INODES]);
 
 /* Answers a request for the root's attributes; or any other with an errno. */
 void device_answer_root(int device, uint64_t answer_to, mode_t mode, uid_t uid, gid_t gid);

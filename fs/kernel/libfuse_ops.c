@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The interface of fs/tree/kernel_ops.h, implemented with libfuse. */
+#include "fs/kernel/device.h"
 #include "fs/kernel/ops.h"
 
 static struct request_origin origin_of(fuse_req_t request)
@@ -28,6 +29,11 @@ static void raise_size(struct fuse_session *session, uint64_t inode, uint64_t si
     (void)fuse_lowlevel_notify_store(session, inode, (off_t)size - 1, &byte, 0);
 }
 
+static void prune(struct fuse_session *session, const uint64_t inodes[PRUNE_INODES])
+{
+    device_prune(fuse_session_fd(session), inodes);
+}
+
 const struct kernel_ops libfuse_ops = {
     .reply_errno = fuse_reply_err,
     .reply_written = fuse_reply_write,
@@ -38,4 +44,5 @@ const struct kernel_ops libfuse_ops = {
     .wake_poll = wake_poll,
     .drop_pages = drop_pages,
     .raise_size = raise_size,
+    .prune = prune,
 };

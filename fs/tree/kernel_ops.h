@@ -23,6 +23,8 @@ struct request_origin {
     struct principal *visitor; /* A client of a listener; NULL: a user of this machine. */
 };
 
+enum { PRUNE_INODES = 32 };
+
 struct kernel_ops {
     /* These three return 0 when the kernel took the answer. */
     int (*reply_errno)(struct fuse_req *request, int number);
@@ -47,6 +49,8 @@ struct kernel_ops {
     void (*drop_pages)(struct fuse_session *session, uint64_t inode, uint64_t position);
     /* Stores a newline as the file's last byte in the page cache, which raises its size. */
     void (*raise_size)(struct fuse_session *session, uint64_t inode, uint64_t size);
+    /* Asks the kernel to forget those of these inodes that nothing uses. It never waits. */
+    void (*prune)(struct fuse_session *session, const uint64_t inodes[PRUNE_INODES]);
 };
 
 #endif

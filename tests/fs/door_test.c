@@ -149,6 +149,29 @@ static void refused_memory_gives_no_wrong_result(void **state)
     }
 }
 
+static void refused_memory_gives_no_wrong_key(void **state)
+{
+    (void)state;
+    bool has_fired = true;
+    for (long countdown = 0; has_fired; countdown++) {
+        door_fixture_open(&door);
+        door.broker->broker.data_directory = "/dev/null"; /* A small index needs no cache. */
+        assert_true(append("orders/.kv/1", "k\told\nk\tone\ngone\tx\n"));
+        memory_fault_arm(countdown);
+        bool is_stored = append("orders/.keys/k", "+");
+        int removed = ask(2, FILES_REMOVE_FILE, "orders/.keys/gone");
+        bool is_right = !cat("orders/.keys/.history/k") || strstr(got, "\"one\"") != NULL;
+        has_fired = memory_fault_fired();
+        memory_fault_arm(-1);
+        assert_true(is_right && removed != ENOENT);
+        assert_true(has_fired || (is_stored && removed == 0));
+        assert_true(cat("orders/.keys/k"));
+        assert_true(strcmp(got, "one+") == 0 || (!is_stored && strcmp(got, "one") == 0));
+        assert_true(removed != 0 || ask(3, FILES_STAT, "orders/.keys/gone") == ENOENT);
+        door_fixture_close(&door);
+    }
+}
+
 static void another_node_gets_the_origin_beside_the_name(void **state)
 {
     const struct requester client = {.principal = slice_of("User:ann"),
@@ -200,6 +223,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(a_result_between_two_requests_is_kept, setup, teardown),
         cmocka_unit_test_setup_teardown(requests_are_bounded, setup, teardown),
         cmocka_unit_test_setup_teardown(refused_memory_gives_no_wrong_result, setup, teardown),
+        cmocka_unit_test(refused_memory_gives_no_wrong_key),
         cmocka_unit_test(another_node_gets_the_origin_beside_the_name),
         cmocka_unit_test(only_the_latest_visitors_keep_errors),
     };

@@ -436,6 +436,17 @@ static enum error key_resume(struct tree *tree, struct open_file *file,
     return state->key.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
+/* Otherwise the hand-over store would keep every key that `grep -r` has read. */
+static void key_close(struct tree *tree, struct open_file *file)
+{
+    struct inode *inode = file->inode;
+    if (!file->is_writable && inode->open_files == 1 &&
+        inode->kernel_number == kernel_number(tree->inodes.life, inode)) {
+        kept_inode_gone(tree->kept, inode);
+        inode->is_kept = false;
+    }
+}
+
 static void key_done(struct tree *tree, struct open_file *file)
 {
     (void)tree;
@@ -457,5 +468,6 @@ const struct file_ops key_file_ops = {
     .release = key_release,
     .save = key_save,
     .resume = key_resume,
+    .close = key_close,
     .done = key_done,
 };

@@ -161,6 +161,9 @@ static void ends_take(struct key_index *index)
         struct source_extent extent = source_extent(part->source);
         int64_t start = extent.offsets.log_start_offset;
         bool is_shorter = extent.end_offset < reach->offset;
+        if (part->setback_epoch != source_setback_epoch(part->source))
+            text_done(&index->own); /* The log may have lost them. */
+        part->setback_epoch = source_setback_epoch(part->source);
         if (part->is_unproven ? is_shorter || start < reach->start_offset
                               : is_shorter && extent.offsets.log_end_offset < reach->offset) {
             key_round_rebuild(index, ERROR_NONE);

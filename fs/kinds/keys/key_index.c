@@ -68,7 +68,8 @@ static enum error parts_grow(struct key_index *index)
             key_source_get(index->tree, index->directory, (int32_t)index->part_count);
         if (source == NULL)
             return ERROR_OUT_OF_MEMORY;
-        parts[index->part_count++] = (struct key_part){.index = index, .source = source};
+        parts[index->part_count++] = (struct key_part){
+            .index = index, .source = source, .setback_epoch = source_setback_epoch(source)};
     }
     return ERROR_NONE;
 }

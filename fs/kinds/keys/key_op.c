@@ -127,6 +127,11 @@ static void scan_ended(struct scan *scan)
         _Static_assert(HISTORY_MIB_MAX == 16, "the reason names it");
         reading_end(reading, scan->error,
                     "the records of this key are more than 16 MiB: search .json/all for them");
+    } else if (scan->error == ERROR_REQUEST_TIMED_OUT &&
+               source_extent(scan->source).end_offset < scan->limit_offset) {
+        reading_end(reading, scan->error,
+                    "the key's last record lies behind an open transaction, or this node lacks it: "
+                    "try again later");
     } else if (scan->error != ERROR_NONE) {
         reading_end(reading, scan->error, scan->reason[0] != '\0' ? scan->reason : NULL);
     } else {

@@ -15,6 +15,7 @@ struct key_part {
     struct source *source;
     struct source_find find;
     int64_t limit_offset;
+    int32_t setback_epoch;
     bool is_new;      /* This round reads it from its start. */
     bool is_unproven; /* It was loaded, and its last record was not seen in the log yet. */
 };

@@ -24,14 +24,32 @@ static void key_stat(struct tree *tree, struct inode *inode, struct stat *stat)
         stat_set_time(stat, key_inode_of(inode)->time_ms);
 }
 
+static void attributes_set(struct tree *tree, struct inode *inode, struct key_inode attributes)
+{
+    *key_inode_of(inode) = attributes;
+    if (atomic_exchange(&inode->is_kept, false)) /* The hand-over store has the old ones. */
+        kept_directory(tree, inode);
+}
+
+/* The kernel keeps inodes until the machine is short of memory, and a topic may have millions. */
+static void old_inodes_prune(struct tree *tree, const struct inode *found)
+{
+    struct kinds_state *state = tree->kinds;
+    uint64_t *oldest = &state->found_keys[state->found_keys_next];
+    if (state->found_keys_next % PRUNE_INODES == 0 && *oldest != 0 && tree->kernel->prune != NULL)
+        tree->kernel->prune(tree->session, oldest);
+    *oldest = found->kernel_number;
+    state->found_keys_next = (state->found_keys_next + 1) % FOUND_KEYS_MAX;
+}
+
 /* op->number and op->value are the size and the time. */
 static void key_found(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
-    *key_inode_of(op->found) =
-        (struct key_inode){op->number, op->value, executor_monotonic_ms(tree_executor(tree))};
-    if (atomic_exchange(&op->found->is_kept, false))
-        kept_directory(tree, op->found);
+    attributes_set(
+        tree, op->found,
+        (struct key_inode){op->number, op->value, executor_monotonic_ms(tree_executor(tree))});
+    old_inodes_prune(tree, op->found);
     guard_stat(tree, op->op.caller, op->found, &op->found_stat);
     node_op_found_end(op);
 }
@@ -45,9 +63,7 @@ static void key_inode_save(struct tree *tree, const struct inode *inode, struct 
 
 static void key_inode_resume(struct tree *tree, struct inode *inode, const struct kept_inode *saved)
 {
-    *key_inode_of(inode) = (struct key_inode){saved->key_size, saved->key_time_ms, 0};
-    inode->is_kept = false; /* It was saved without these. */
-    kept_directory(tree, inode);
+    attributes_set(tree, inode, (struct key_inode){saved->key_size, saved->key_time_ms, 0});
 }
 
 static const struct inode_ops key_attributes = {
