@@ -68,6 +68,12 @@ with path.open() as old:
     path.write_text("a longer value")
     assert path.read_text() == "a longer value"
     assert (os.fstat(old.fileno()).st_size, old.read()) == (3, "car")
+found = os.open(path, os.O_PATH)
+(path.parent.parent / ".kv/0").open("a").write(f"{path.name}\t{'x' * 9000}\n")
+with open("sent", "wb") as sent:
+    os.path.exists(path.parent / "other")  # The index follows, between the look-up and the open.
+    os.sendfile(sent.fileno(), os.open(f"/proc/self/fd/{found}", os.O_RDONLY), 0, 1 << 20)
+assert pathlib.Path("sent").read_text() == "x" * 9000
 PYTHON
 
 # ---- schemas ----

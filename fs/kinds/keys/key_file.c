@@ -60,6 +60,16 @@ static struct node_op *file_op_new(struct tree *tree, struct fuse_req *request,
 
 /* ---- opening ---- */
 
+/* The value may have grown since the look-up, and sendfile(2) ends at the size that the kernel has.
+ * No read can hold a page yet, and the kernel drops the pages when the file is open. */
+static void size_set(struct tree *tree, struct inode *inode, uint64_t size)
+{
+    if (size > key_inode_of(inode)->size && inode->open_files == 1 &&
+        tree->kernel->raise_size != NULL)
+        tree->kernel->raise_size(tree->session, inode->kernel_number, size);
+    key_inode_of(inode)->size = size;
+}
+
 static void open_end(struct settings_wait *wait)
 {
     char reason[REASON_BYTES];
@@ -87,7 +97,7 @@ static void open_end(struct settings_wait *wait)
     found->key = (struct text){0};
     file->is_rendered = true;
     open_file_set_unended(op->op.tree, file, state_of(file)->is_changed);
-    key_inode_of(inode)->size = op->text.size;
+    size_set(op->op.tree, inode, op->text.size);
     if (key_found_has_value(found))
         key_inode_of(inode)->time_ms = found->latest.timestamp;
     node_op_done(op, ERROR_NONE);
