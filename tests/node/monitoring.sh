@@ -12,7 +12,7 @@ mkdir "$TEST_DIR/backup"
 start_node topicfs.http.listener=127.0.0.1:0 "topicfs.backup.url=$TEST_DIR/backup"
 wait_for 20 grep -q event=http_started "$NODE_LOG"
 http=$(sed -n 's/.* event=http_started .* port=//p' "$NODE_LOG" | tail -n 1)
-mkdir "$MOUNT/orders"
+mkdir "$MOUNT/orders" "$MOUNT/.mirrors/old"
 kcat -b "$BOOTSTRAP" -P -t orders -p 0 < <(seq 10)
 kcat -b "$BOOTSTRAP" -G billing -X auto.offset.reset=earliest -c 10 -q orders > /dev/null 2> "$TEST_DIR/kcat.err"
 

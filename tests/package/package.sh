@@ -105,6 +105,7 @@ say 'a full disk refuses the installation' sh -c '! dpkg -i /package.deb 2> /tmp
 say 'and nothing of it stays' test ! -e /usr/bin/topicfs
 umount /etc/topicfs
 say 'the release before installs' dpkg -i /before.deb
+same 'only root writes client files, and the service reads them' '2750 root topicfs' "$(stat -c '%a %U %G' /etc/topicfs/mirrors)"
 say 'the units are sound' systemd-analyze verify topicfs.service topicfs@one.service
 say 'the service starts as its own user' start_service
 [ "$TOUR" = no ] || /checkout/as_user.sh

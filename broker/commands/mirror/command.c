@@ -21,6 +21,7 @@ static const char help[] =
     "  settings NAME            print the settings\n"
     "  status [NAME]            print the lag and the troubles\n"
     "    --partitions           print a line for each partition of NAME\n"
+    "    --check                exit with status 3 if a mirror needs attention\n"
     "  pause NAME               stop copying until the next start\n"
     "  switch NAME              wait until the source is quiet and all is copied,\n"
     "                           then open the topics for producers; this is final\n"
@@ -55,6 +56,7 @@ enum option_key {
     KEY_CLIENT = 'F',
     KEY_TOPICS = 't',
     KEY_SETTING = 's', /* The option's name is the setting's key. */
+    KEY_CHECK = 'k',
     KEY_LAG = 'l',
     KEY_PARTITIONS = 'p',
     KEY_WITHOUT_SOURCE = 'w'
@@ -76,6 +78,7 @@ static const struct option options[] = {{"bootstrap-server", required_argument, 
                                         {"no-quotas", no_argument, NULL, KEY_SETTING},
                                         {"lag-max-ms", required_argument, NULL, KEY_LAG},
                                         {"partitions", no_argument, NULL, KEY_PARTITIONS},
+                                        {"check", no_argument, NULL, KEY_CHECK},
                                         {"without-source", no_argument, NULL, KEY_WITHOUT_SOURCE},
                                         {0}};
 
@@ -89,7 +92,7 @@ static const struct verb {
     {"set", 1, 1, true, {KEY_CLIENT, KEY_TOPICS, KEY_SETTING, KEY_LAG}},
     {"list", 0, 0, false, {0}},
     {"settings", 1, 1, false, {0}},
-    {"status", 0, 1, false, {KEY_PARTITIONS}},
+    {"status", 0, 1, false, {KEY_PARTITIONS, KEY_CHECK}},
     {"pause", 1, 1, true, {0}},
     {"switch", 1, 1, true, {KEY_TOPICS, KEY_WITHOUT_SOURCE}},
     {"rewind", 1, 1, true, {KEY_TOPICS}},
@@ -200,6 +203,8 @@ static void option_take(struct mirror_command *command, const struct verb *verb,
                                    : tool_format(tool, " takes no --%s", option->name));
     else if (key == KEY_PARTITIONS)
         request->verb = slice_of("partitions");
+    else if (key == KEY_CHECK)
+        command->checks = true;
     else if (key == KEY_WITHOUT_SOURCE)
         request->is_without_source = true;
     else if (key == KEY_TOPICS && strchr(verb->keys, KEY_SETTING) == NULL)

@@ -11,6 +11,7 @@
 
 /* The least time between two reasons for a wait, which may hold a count that keeps changing. */
 enum { REMARK_MS = 5000 };
+enum { EXIT_TROUBLE = 3 };
 
 static const char *local_brokers(struct tool *tool, const char *protocol)
 {
@@ -61,8 +62,10 @@ static const struct mirror_response *follow(struct session *session,
     }
 }
 
-static int answer_print(const struct tool *tool, const struct mirror_response *response)
+static int answer_print(const struct mirror_command *command,
+                        const struct mirror_response *response)
 {
+    const struct tool *tool = &command->tool;
     if (response->error_code != 0) {
         lines_warn(tool, "", tool_message(response->error_code, response->text));
         if (error_from_kafka(response->error_code) == ERROR_CLUSTER_AUTHORIZATION_FAILED)
@@ -74,7 +77,7 @@ static int answer_print(const struct tool *tool, const struct mirror_response *r
                    slice_ends_with(response->text, "\n") ? "" : "\n");
     if ((fflush(stdout) != 0 || ferror(stdout)) && errno != EPIPE)
         tool_fail(tool, "standard output: %s", strerror(errno));
-    return EXIT_SUCCESS;
+    return command->checks && response->has_trouble ? EXIT_TROUBLE : EXIT_SUCCESS;
 }
 
 int mirror_command_send(struct mirror_command *command)
@@ -88,7 +91,7 @@ int mirror_command_send(struct mirror_command *command)
     session_open(&session, tool, "mirrors", command->timeout_ms);
     if (command->changes)
         session.advice = "; topicfs mirror status shows whether the order took effect";
-    int status = answer_print(tool, follow(&session, request));
+    int status = answer_print(command, follow(&session, request));
     admin_close(&session.admin);
     return status;
 }

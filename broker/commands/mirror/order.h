@@ -11,6 +11,7 @@ struct mirror_command {
     struct mirror_request request;
     int64_t timeout_ms; /* For a cluster that does not answer. 0: the client file's limit. */
     bool changes;
+    bool checks; /* A mirror's trouble gives exit status 3. */
 };
 
 /* Returns the exit status. */

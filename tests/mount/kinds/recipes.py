@@ -177,6 +177,8 @@ RECIPES: dict[str, list[Sample]] = {
                truth=logs_in, needs_leader=False, may_fail=PASSWORD),
         Writer(".schemas/$P/new", replace(SCHEMA), prepare=ANY_SCHEMA, truth=matches(".schemas/$P", r"(\d+)"),
                needs_leader=False),
+        of_node(Writer(".mirrors/$P/.ctl", ("write pau", "write se\n"), APPEND, ("mkdir .mirrors/$P",), True,
+                       truth=shows_last(".mirrors/$P/state", "paused\n"), needs_leader=False)),
         Writer(".brokers/1/.ctl", replace("undrain\n"), needs_rules=True,
                truth=shows_last(".brokers/1/state", "online\n"), needs_leader=False),
         text("$P/.config/cleanup.policy"), text(OFFSET, GROUP), text(".groups/$P/.config/share.isolation.level", GROUP),

@@ -1,0 +1,67 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# topicfs mirror: its command line, how it finds and logs in to its cluster, and what it says while it waits.
+mount=no
+. "$(dirname "$0")/../harness.sh"
+. "$source_root/tests/mirror/mirror.bash"
+needs kcat
+cd "$TEST_DIR" || finish
+
+site_start old
+start_node "topicfs.mirror.dir=$MIRRORS"
+seq 5 | at old produce orders 0
+
+status_of() {
+    "$@" > out 2> err
+    echo $?
+}
+
+check_equal '--help succeeds' 0 "$(status_of "$TOPICFS" mirror --help)"
+check_not 'and fits a terminal' grep '.\{81\}' out
+while IFS='|' read -r line text; do
+    read -ra words <<< "$line"
+    check_equal "$line is wrong usage" '2 1' "$(status_of mirror "${words[@]}") $(grep -cF -- "$text" err)"
+done << 'END'
+begin old|unknown command begin
+start|name is missing
+status --partitions|name is missing
+start old new|too many: new
+start old --fast|unknown option --fast
+start old --topics|no value follows
+start old --topics a --topics b|twice
+start old --acls --no-acls|opposite
+switch old --topics=|empty
+switch old --timeout 0|whole seconds
+switch old -F old.properties|--command-config
+remove old --topics a|takes no --topics
+rewind old|needs --topics
+END
+
+check_equal 'an unknown mirror is refused' 1 "$(status_of mirror pause old)"
+cp "$MIRRORS/old.properties" .
+check_error 'a client file elsewhere is refused' "$MIRRORS" mirror start old -F ./old.properties
+check_equal 'and leaves no mirror' '' "$(mirror list)"
+check 'a relative path into the directory works' mirror set old -F mirrors/old.properties --topics 'o*' --groups g \
+    --no-schemas --acls --quotas --rate 1000000 --lag-max-ms 99000
+check_equal 'each option is a setting' \
+    'acls=true client=old.properties groups=g lag.max.ms=99000 quotas=true rate=1000000 schemas=false state=paused topics=o*' \
+    "$(mirror settings old | sort | xargs)"
+check 'options may precede the command' "$TOPICFS" mirror -b "$BOOTSTRAP" start old --no-acls
+check 'records arrive' wait_for 20 has_same_records "${site_address[old]}" "$BOOTSTRAP" orders
+check 'the status lists partitions' grep -q '^orders' <(mirror status old --partitions)
+check 'a sound mirror passes --check' mirror status --check
+check_equal 'a full output fails' 1 "$(mirror list > /dev/full 2> err || echo $?)"
+echo "bootstrap.servers=$BOOTSTRAP" > local.properties
+check_equal "a pod's variable names the cluster" old "$(TOPICFS_CLIENT_CONFIG=local.properties "$TOPICFS" mirror list)"
+[ -r /etc/topicfs/server.properties ] || check_equal "a container's variables name the node" old \
+    "$(KAFKA_LISTENERS=INSIDE://$BOOTSTRAP KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=INSIDE:PLAINTEXT "$TOPICFS" mirror list)"
+
+check 'the mirror switches' mirror switch old
+echo late | at old produce orders 0
+has_trouble() { [ "$(status_of mirror status old --check)" = 3 ]; }
+check 'a late write fails --check' wait_for 30 has_trouble
+check 'but not a plain status' mirror status old
+
+stop_node
+check_error 'a cluster that is down is named' "$BOOTSTRAP" mirror list --timeout 1
+finish
