@@ -84,9 +84,6 @@ const struct guard_row guard_rows[] = {
 
     {"mirrors",
      {FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), ON(CLUSTER, ALTER)}},
-    {"mirror",
-     {ON(CLUSTER, DESCRIBE), ON(CLUSTER, DESCRIBE), ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER),
-      ON(CLUSTER, ALTER)}},
 
     /* Deleted topics. */
     {"trash",

@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-enum { POLL_MS = 50 };
+enum { POLL_MS = 50, REPORT_WAIT_MS = 5000 /* For a controller; ls -l waits too. */ };
 
 /* ---- the request ---- */
 
@@ -52,11 +52,7 @@ static void order_answered(struct node_op *op)
     const struct mirror_request *body = request->body;
     const struct mirror_response *response = request->response;
     const struct order *order = node_op_state(op, &order_state);
-    if (request->error == ERROR_NOT_CONTROLLER) {
-        node_op_fail(op, request->error, "no controller has answered in time: see .health");
-        return;
-    }
-    if (request->error != ERROR_NONE) {
+    if (response == NULL) {
         tree_can(op->op.tree)
             ->request_fail(op, &request->target, request->error, request->maybe_applied);
         return;
@@ -84,8 +80,9 @@ static enum error controller_error(struct client_request *request)
 static void order_send(struct node_op *op)
 {
     const struct tree *tree = op->op.tree;
+    int64_t wait_ms = op->need >= NEED_WRITE ? tree->options.write_timeout_ms : REPORT_WAIT_MS;
     op->request.error_of = controller_error;
-    node_op_send(op, tree_answer_wait_ms(tree, tree->options.write_timeout_ms), order_answered);
+    node_op_send(op, tree_answer_wait_ms(tree, wait_ms), order_answered);
 }
 
 /* Prepares the request for order_send. NULL: the op is complete. */

@@ -128,6 +128,7 @@ static void every_row_is_of_a_file(void **state)
                                         ".cluster/quorum",
                                         ".cluster/racks",
                                         ".metrics",
+                                        ".mirrors",
                                         ".tx",
                                         ".config",
                                         ".health",

@@ -92,7 +92,7 @@ exec 3> "$m/.ctl"
 printf switch >&3
 say 3 ' busy' &
 writer=$!
-check 'the switch waits for it' wait_for 20 grep -q billing "$m/status"
+check 'the switch waits for it' wait_for 20 grep -q request_wait_answer /proc/$writer/wchan
 kill -USR2 "$NODE_PID"
 wait "$NODE_PID"
 start_node "${settings[@]}" 3>&-

@@ -38,7 +38,9 @@ static const void *attempt(struct session *session, const void *request, const c
         admin_try(&session->admin, NULL, API_MIRROR, request, ret_problem);
     if (response == NULL || error_from_kafka(response->error_code) != ERROR_NOT_CONTROLLER)
         return response;
-    *ret_problem = "no controller answers";
+    struct slice why = tool_message(response->error_code, response->text);
+    *ret_problem =
+        tool_format(session->tool, "%.*s", (int)why.size - slice_ends_with(why, "\n"), why.data);
     return NULL;
 }
 
