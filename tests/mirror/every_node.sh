@@ -12,9 +12,10 @@ cluster_start "topicfs.mirror.dir=$MIRRORS"
 # The nodes reach the source over the bridge. A first start chooses its port.
 site_start old
 site_stop old
-far=$cluster_net.254:${site_address[old]#*:}
+far=$cluster_net.254:9092
 echo "bootstrap.servers=$far" > "$MIRRORS/old.properties"
-site_start old "listeners=PLAINTEXT://0.0.0.0:${far#*:}" "advertised.listeners=PLAINTEXT://$far" group.initial.rebalance.delay.ms=0
+site_start old "listeners=PLAINTEXT://${site_address[old]},FAR://$far" topicfs.insecure=true \
+    listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT group.initial.rebalance.delay.ms=0
 seq 3 | at old produce orders 0
 first=$(settled controller)
 second=$((first % 3 + 1))

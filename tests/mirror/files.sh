@@ -79,26 +79,25 @@ exec 3>&- 4>&-
 check_equal 'its close repeats nothing' paused "$(cat "$m/state")"
 printf start > "$m/.ctl"
 check_equal 'an order needs no newline' copying "$(cat "$m/state")"
-check_not 'rm -r removes nothing' rm -r "$m"
+check_error 'rm -r removes nothing' 'not permitted' rm -r "$m"
 check 'the copies arrive' arrives busy
 check 'both' arrives last
+check_error 'rmdir leaves no read-only topic behind' 'not permitted' rmdir "$m"
 check_equal 'a sound mirror is healthy' ok "$(cat "$MOUNT/.health")"
 
 # ---- a switch that waits across a hand-over ----
 kcat -b "${site_address[old]}" -G billing -X auto.offset.reset=earliest -X auto.commit.interval.ms=100 -q busy > /dev/null &
 consumer=$!
 check 'a group reads on the source' wait_for 20 grep -qsx 3 old/mount/.groups/billing/busy/0
-exec 3> "$m/.ctl"
-printf switch >&3
-say 3 ' busy' &
+{ printf switch && : 4> begun && echo ' busy'; } > "$m/.ctl" &
 writer=$!
+wait_for 20 test -e begun
 check 'the switch waits for it' wait_for 20 grep -q request_wait_answer /proc/$writer/wchan
 kill -USR2 "$NODE_PID"
 wait "$NODE_PID"
-start_node "${settings[@]}" 3>&-
+start_node "${settings[@]}"
 kill $consumer
 check 'the write ends well in the next program' wait $writer
-exec 3>&-
 check 'its topic is open' append_line "$MOUNT/busy/0" new
 check_not 'and no other' append_line "$MOUNT/last/0" new
 

@@ -29,7 +29,7 @@ static const char help[] =
     "    --without-source       open them now; records may be missing\n"
     "  rewind NAME --topics PATTERNS\n"
     "                           set aside records that the source lacks, and go on\n"
-    "  remove NAME              forget the mirror; its topics stay\n\n"
+    "  remove NAME              forget a switched mirror; its topics stay\n\n"
     "Settings stay until they are given again:\n"
     "  -F, --client FILE        the source's address and login: a client file in\n"
     "                           /etc/topicfs/mirrors on each node (NAME.properties)\n"

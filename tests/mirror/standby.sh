@@ -1,0 +1,38 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# The commands of A SECOND DATACENTRE in topicfs-mirror(7): east is lost, west takes over, and east comes back.
+. "$(dirname "$0")/../harness.sh"
+. "$source_root/tests/mirror/mirror.bash"
+needs kcat
+
+# Runs the section's command that begins with $2 on site $1.
+follow() {
+    local words
+    read -ra words < <(sed -n '/^# A SECOND DATACENTRE/,/^# [^A]/s/^    topicfs mirror //p' \
+        "$source_root/examples/manual/topicfs-mirror.7.md" | grep "^$2" | tr -d "'")
+    check "$1: topicfs mirror ${words[*]}" at "$1" mirror "${words[@]}"
+}
+agree() { wait_for 30 has_same_records "${site_address[east]}" "${site_address[west]}" orders; }
+
+site_start east
+site_start west
+echo both | at east produce orders 0
+check 'west stands by' at west mirror start east --acls --quotas
+check 'and has the records' agree
+site_stop west
+echo unseen | at east produce orders 0
+site_kill east
+site_start west
+
+follow west 'switch east'
+echo west | at west produce orders 0
+site_start east
+check 'west removes its mirror' at west mirror remove east
+for order in start status rewind switch; do follow east "$order west"; done
+echo east | at east produce orders 0
+check_equal "east goes on behind west's records" 'both west east' "$(at east consume orders 0 | xargs)"
+check 'and has set its own aside' grep -rq unseen "$TEST_DIR/east/data/set-aside"
+check 'east removes its mirror' at east mirror remove west
+check 'west stands by again' at west mirror start east
+check 'and has all records' agree
+finish
