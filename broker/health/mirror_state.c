@@ -6,6 +6,21 @@
 #include "handle/broker.h"
 #include "handle/cluster/mirror_service.h"
 
+static void add_lag(struct text *text, const struct mirror_summary *mirror)
+{
+    text_add(text, "mirror behind: %s lags by %lld s", mirror->name,
+             (long long)(mirror->lag_ms / 1000));
+    if (mirror->lag_records > 0) /* Otherwise the source has not told its ends for that long. */
+        text_add(text, " and at least %lld record%s", (long long)mirror->lag_records,
+                 mirror->lag_records == 1 ? "" : "s");
+    if (strcmp(mirror->state, "paused") == 0)
+        text_add(text, ": it is paused. To go on: topicfs mirror start %s\n", mirror->name);
+    else
+        text_add(
+            text,
+            ": if the lag does not fall, check the source, the network and the mirror's rate\n");
+}
+
 static void add_health(struct text *text, const struct mirror_summary *mirror)
 {
     const char *name = mirror->name;
@@ -21,13 +36,7 @@ static void add_health(struct text *text, const struct mirror_summary *mirror)
                  name, mirror->stopped_partitions, mirror->stopped_partitions == 1 ? "" : "s",
                  name);
     if (mirror->is_behind)
-        text_add(
-            text, "mirror behind: %s lags by %lld s and at least %lld record%s: %s\n", name,
-            (long long)(mirror->lag_ms / 1000), (long long)mirror->lag_records,
-            mirror->lag_records == 1 ? "" : "s",
-            strcmp(mirror->state, "paused") == 0
-                ? "it is paused; start it again"
-                : "if the lag does not fall, check the source, the network and the mirror's rate");
+        add_lag(text, mirror);
     if (mirror->late_records > 0)
         text_add(
             text,

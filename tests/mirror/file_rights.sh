@@ -36,6 +36,7 @@ for shell in as_user in_far; do
     check_not "$shell: and so does the status" $shell 'cat .mirrors/old/status'
 done
 check_error 'the door hides the mirror' 'No such file' files cat .mirrors/old/status
+check_error 'the command asks for a login' --command-config mirror status --timeout 1
 check_error 'the command names the right' DESCRIBE mirror status --command-config login
 
 allow DESCRIBE

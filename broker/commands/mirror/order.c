@@ -36,6 +36,10 @@ static const void *attempt(struct session *session, const void *request, const c
 {
     const struct mirror_response *response =
         admin_try(&session->admin, NULL, API_MIRROR, request, ret_problem);
+    const char *protocol = login_value(session->admin.login, "security.protocol");
+    if (response == NULL && (protocol == NULL || strcasecmp(protocol, "plaintext") == 0))
+        *ret_problem =
+            tool_format(session->tool, "%s (TLS or a login needs --command-config)", *ret_problem);
     if (response == NULL || error_from_kafka(response->error_code) != ERROR_NOT_CONTROLLER)
         return response;
     struct slice why = tool_message(response->error_code, response->text);

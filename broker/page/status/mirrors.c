@@ -39,8 +39,10 @@ void mirrors_table(struct view *view)
     for (const struct row *row; (row = listing_next(&listing)) != NULL;) {
         const struct mirror_summary *mirror = row->item;
         bool has_lag = mirror->topics > mirror->switched_topics;
+        /* The source may have grown since its last answer. */
+        bool may_be_more = mirror->troubles[0] != '\0' || strcmp(mirror->state, "paused") == 0;
         const int64_t numbers[] = {mirror->topics, mirror->switched_topics, mirror->partitions,
-                                   mirror->stopped_partitions, has_lag ? mirror->lag_records : -1};
+                                   mirror->stopped_partitions};
         view_name(view, slice_of(mirror->name));
         listing_cell(&listing);
         add_state(view, mirror);
@@ -48,6 +50,8 @@ void mirrors_table(struct view *view)
             listing_cell(&listing);
             view_number(view, numbers[i], false);
         }
+        listing_cell(&listing);
+        view_number(view, has_lag ? mirror->lag_records : -1, may_be_more);
         listing_cell(&listing);
         if (has_lag)
             view_duration(view, mirror->lag_ms / 1000);

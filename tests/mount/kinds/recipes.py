@@ -197,8 +197,8 @@ RECIPES: dict[str, list[Sample]] = {
     ],
 }
 
-# The last release lacks these kinds, and the test of the upgrade begins with it.
-UNRELEASED = {"key", "table"}
+# The last release lacks these kinds and directories, and the test of the upgrade begins with it.
+UNRELEASED = {"key", "table", ".mirrors"}
 
 # Directories have no table of operations, but their changes are writes too.
 NAMES: list[Sample] = [
@@ -225,4 +225,4 @@ def every_sample() -> list[tuple[str, Sample]]:
 def all_samples(node: Node) -> list[tuple[str, Sample]]:
     return [(kind, sample) for kind, sample in every_sample()
             if (node.has_rules or not sample.needs_rules) and not (node.way == "far" and sample.needs_node)
-            and not (node.way == "upgrade" and kind in UNRELEASED)]
+            and not (node.way == "upgrade" and UNRELEASED & {kind, sample.path.split("/")[0]})]
