@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Requests with chosen producer ids, for partition 0 of a topic: by_request.py ADDRESS VERB TOPIC [NUMBER...].
+
+Each verb is a function here. Those that make bytes ignore the address and the topic.
+"""
+import hashlib
+import pathlib
+import struct
+import sys
+import zlib
+from typing import Any
+
+TESTS = pathlib.Path(__file__).resolve().parent.parent
+sys.path[:0] = [str(TESTS / "hostile"), str(TESTS / "clients" / "beside")]
+
+import kafka  # noqa: E402  pylint: disable=wrong-import-position
+import protocol  # noqa: E402  pylint: disable=wrong-import-position
+
+ADDRESS, VERB, TOPIC = sys.argv[1:4]
+TRANSACTIONAL = 16
+
+
+def ask(name: str, version: int, **body: Any) -> Any:
+    return protocol.Connection(ADDRESS).ask(name, version, body)
+
+
+def write(producer: int, epoch: int, sequence: int, attributes: int = 0) -> None:
+    """Three records. Prints the error, the first offset and the message."""
+    records = b"".join(kafka.record(b"by %d" % producer, delta, b"key %d" % delta) for delta in range(3))
+    batch = kafka.batch(records=records, count=3, producer=producer, epoch=epoch, sequence=sequence, attributes=attributes)
+    answer = ask("produce", 9, TransactionalId="id" if attributes else None, Acks=-1, TimeoutMs=50000,
+                 TopicData=[{"Name": TOPIC, "PartitionData": [{"Records": batch}]}])
+    part = answer["Responses"][0]["PartitionResponses"][0]
+    print(part["ErrorCode"], part["BaseOffset"], *filter(None, [part["ErrorMessage"]]))
+
+
+def begin(producer: int, epoch: int, sequence: int) -> None:
+    """The same in a transaction, where the broker asks no coordinator."""
+    write(producer, epoch, sequence, TRANSACTIONAL)
+
+
+def end(producer: int, epoch: int, coordinator_epoch: int, commits: int) -> None:
+    answer = ask("write_txn_markers", 1, Markers=[{
+        "ProducerId": producer, "ProducerEpoch": epoch, "TransactionResult": commits == 1,
+        "CoordinatorEpoch": coordinator_epoch, "Topics": [{"Name": TOPIC, "PartitionIndexes": [0]}]}])
+    print(answer["Markers"][0]["Topics"][0]["Partitions"][0]["ErrorCode"])
+
+
+def delete(offset: int) -> None:
+    answer = ask("delete_records", 2, TimeoutMs=50000, Topics=[{"Name": TOPIC, "Partitions": [{"Offset": offset}]}])
+    print(answer["Topics"][0]["Partitions"][0]["ErrorCode"])
+
+
+def grow(count: int) -> None:
+    answer = ask("create_partitions", 3, TimeoutMs=50000, Topics=[{"Name": TOPIC, "Count": count, "Assignments": None}])
+    print(answer["Results"][0]["ErrorCode"])
+
+
+def offset_at(timestamp: int) -> int:
+    answer = ask("list_offsets", 4, ReplicaId=-1, Topics=[{"Name": TOPIC, "Partitions": [{"Timestamp": timestamp}]}])
+    return int(answer["Topics"][0]["Partitions"][0]["Offset"])
+
+
+def ends() -> None:
+    print(offset_at(-2), offset_at(-1))
+
+
+def digest() -> None:
+    """Both ends, and a hash of all batches as they are fetched."""
+    start, stop = offset_at(-2), offset_at(-1)
+    offset, whole = start, hashlib.sha256()
+    while offset < stop:
+        answer = ask("fetch", 11, Topics=[{"Topic": TOPIC, "Partitions": [{"FetchOffset": offset, "PartitionMaxBytes": 1}]}])
+        batch = answer["Responses"][0]["Partitions"][0]["Records"]
+        if not batch:
+            sys.exit(1)
+        base, length, delta = struct.unpack_from(">qi11xi", batch)
+        whole.update(batch[:12 + length])
+        offset = base + delta + 1
+    print(start, stop, whole.hexdigest())
+
+
+def segment(*offsets: int) -> None:
+    """The bytes of a log with one record at each of these offsets."""
+    for offset in offsets:
+        sys.stdout.buffer.write(kafka.batch(records=kafka.record(b"value", key=b"%d" % offset), base_offset=offset))
+
+
+def old_segment() -> None:
+    """The bytes of a log with one message of format 1."""
+    message = struct.pack(">bbqii", 1, 0, kafka.now_ms(), -1, 3) + b"old"
+    sys.stdout.buffer.write(struct.pack(">qiI", 0, 4 + len(message), zlib.crc32(message)) + message)
+
+
+globals()[VERB](*map(int, sys.argv[4:]))
