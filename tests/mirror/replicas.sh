@@ -69,7 +69,7 @@ member_start "$away"
 check 'and ends' wait "$rewind"
 check 'no replica keeps the old records' all_show_the_source 1 2 3
 
-wait_for 30 isr_is_full orders 0
+wait_for 30 isr_is_full orders 0 3
 check 'the mirror switches' mirror switch old
 wait_for 30 leader_find
 member_kill "$leader"
