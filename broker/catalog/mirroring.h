@@ -44,7 +44,8 @@ struct mirrored_partition {
     /* STOPPED, REWINDING: the first offset that the source lacks. SEALED: the end of the copy. */
     int64_t offset;
     int32_t leader_epoch; /* SEALED: the source's batches have lower ones. */
-    char remark[240];     /* STOPPED: the reason. SEALED: the transactions that were aborted. */
+    /* COPYING with offset 0: why the copy may be wrong, until a rewind. */
+    char remark[240]; /* STOPPED: the reason. SEALED: the transactions that were aborted. */
 };
 
 static inline struct catalog_note mirrored_note(const struct uuid *topic_id, int32_t partition)

@@ -170,8 +170,8 @@ def measure_switch(bench: Bench, mirror: Mirror) -> None:
     mirror.copy(topic)
     mirror.target.reach(topic, count, count)
     bench.settle(0)
-    cpu = mirror.cpu_seconds()
-    time.sleep(5)
+    cpu, begun = mirror.cpu_seconds(), time.monotonic()
+    contenders.wait_for("five idle seconds", lambda: time.monotonic() - begun >= 5, pause_s=0.05)
     table.print_cells(f"{count:,} idle partitions", f"{(mirror.cpu_seconds() - cpu) / 5:.1%} of a core", "", "", "")
     table.print_cells("their switch", f"{mirror.order('switch', topic):.2f} s", "", "", "under 5 s")
 

@@ -176,6 +176,29 @@ static void silent_producers_are_forgotten(void **state)
     producer_state_done(&producers);
 }
 
+/* A producer with batches on both sides keeps the later ones. Open transactions stay. */
+static void batches_below_an_offset_are_forgotten(void **state)
+{
+    (void)state;
+    struct producer_state producers;
+    producer_state_init(&producers);
+    for (int64_t id = 0; id < 100; id++) {
+        struct batch_header header = batch_of(id, 3, 1, 1, id);
+        header.attributes = id == 5 ? BATCH_TRANSACTIONAL : 0;
+        take(&producers, header);
+    }
+    take(&producers, batch_of(7, 3, 0, 1, 100));
+
+    producer_state_forget_below(&producers, 100);
+
+    assert_int_equal(producers.count, 2);
+    assert_int_equal(producer_state_oldest_transaction(&producers), 5);
+    appends(&producers, batch_of(6, 0, 0, 1, 101));
+    appends(&producers, batch_of(7, 3, 1, 1, 101));
+    refused(&producers, batch_of(7, 3, 2, 1, 101), ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    producer_state_done(&producers);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -184,6 +207,7 @@ int main(void)
         cmocka_unit_test(epochs_fence),
         cmocka_unit_test(transactions_open_and_end),
         cmocka_unit_test(a_compressed_marker_ends_no_transaction),
+        cmocka_unit_test(batches_below_an_offset_are_forgotten),
         cmocka_unit_test(silent_producers_are_forgotten),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

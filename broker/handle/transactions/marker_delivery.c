@@ -113,8 +113,6 @@ static void item_again(struct marker_item *item)
         executor_timer_start(work->broker->executor, &work->timer, work->pause_ms);
 }
 
-/* INVALID_PRODUCER_EPOCH: the producer has gone on since, which it can only once this transaction
- * was over here. */
 /* A mirror takes no marker, and needs none: its source or its switch ends its transactions. */
 static bool is_settled(enum error error)
 {
@@ -122,6 +120,8 @@ static bool is_settled(enum error error)
            error_to_kafka(error) == error_to_kafka(ERROR_MIRRORED);
 }
 
+/* INVALID_PRODUCER_EPOCH: the producer has gone on since, which it can only once this transaction
+ * was over here. */
 static void item_back(struct marker_item *item, enum error error)
 {
     struct marker_work *work = item->work;

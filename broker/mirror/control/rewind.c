@@ -76,7 +76,7 @@ static void partitions_rewind(struct mirror_job *job)
         for (int32_t i = 0; i < (int32_t)own->partition_count; i++) {
             struct mirrored_partition copy =
                 mirrored_partition_of(job->broker->catalog, &own->id, i);
-            if (copy.state == MIRRORED_COPYING)
+            if (copy.state == MIRRORED_COPYING && copy.remark[0] == '\0')
                 continue;
             copy.state = MIRRORED_REWINDING;
             mirror_order_store(job);

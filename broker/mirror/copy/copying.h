@@ -23,7 +23,7 @@ enum {
     COPYING_PROPOSAL_MS = 10000,
     COPYING_POLL_MS = 100, /* For conditions whose end wakes no waiter. */
     COPYING_FETCH_BYTES = 4 << 20,
-    COPYING_TEXT_BYTES = 240
+    COPYING_TEXT_BYTES = sizeof((struct mirrored_partition){0}).remark
 };
 
 struct mirror_copier {
@@ -144,6 +144,7 @@ struct copying {
     char trouble[COPYING_TEXT_BYTES];
     char warning[COPYING_TEXT_BYTES];
     int64_t warned_ms;
+    int64_t empty_ms; /* The log had no record then. 0: not known. */
 };
 
 enum pull_kind {

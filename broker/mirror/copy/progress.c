@@ -47,7 +47,8 @@ int64_t progress_lag_ms(struct copying *copying)
 {
     int64_t lag_ms = copier_now_ms(copying->copier) - copying->caught_up_ms;
     bool is_behind = copying->offsets.high_watermark < copying->source_end;
-    if (copying->has_caught_up || !is_behind)
+    bool is_cut_off = copying->trouble[0] != '\0' || lag_ms >= WAITING_MS;
+    if (copying->has_caught_up || !(is_behind || is_cut_off))
         return !is_behind && copying->puller != NULL && lag_ms < WAITING_MS ? 0 : lag_ms;
     struct log *log = copying_log(copying);
     int64_t newest_ms = log == NULL ? -1 : log_newest_timestamp(log);
@@ -83,6 +84,9 @@ static struct mirror_progress progress_of(struct copying *copying)
         .lag_ms = progress_lag_ms(copying),
         .trouble = copying->trouble[0] == '\0' || is_passing ? NULL : copying->trouble,
         .warning = copying->warning[0] == '\0' ? NULL : copying->warning};
+    if (progress.trouble == NULL && copying->noted.state == MIRRORED_COPYING &&
+        !copying->mirrored.is_switched && copying->noted.remark[0] != '\0')
+        progress.trouble = copying->noted.remark;
     struct log_producer oldest;
     if (log != NULL && log_oldest_transaction(log, &oldest))
         log_producer_each(log, open_count, &progress.open_transactions);

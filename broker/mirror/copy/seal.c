@@ -77,7 +77,7 @@ void mirror_seal_step(struct copying *copying)
         return;
     struct log *log = copying_log(copying);
     struct mirrored_partition note = copying->noted;
-    bool are_named = note.state == MIRRORED_COPYING && note.remark[0] != '\0';
+    bool are_named = note.state == MIRRORED_COPYING && note.offset > 0;
     struct survey survey = {
         .copier = copying->copier,
         .has_ids_reserved = true,

@@ -5,6 +5,8 @@
 
 #include <stdio.h>
 
+enum { LASTING_DOUBT_MS = 60000 };
+
 static struct answer_part *first_part(const struct copying *copying)
 {
     return container_of(copying->parts.next, struct answer_part, link);
@@ -54,23 +56,51 @@ static void restart_at(struct copying *copying, int64_t offset)
                             &copying->truncation);
 }
 
-static void tombstones_check(struct copying *copying, const struct partition_batches *batches)
+/* Whether the source may have compacted tombstones away that the copy needs. Returns for how long
+ * the copy was behind, or 0. */
+static int64_t tombstones_missed_ms(struct copying *copying,
+                                    const struct partition_batches *batches)
 {
     const struct log_config *config = &partition_config(copying->partition)->log;
+    int64_t now_ms = copier_now_ms(copying->copier);
     int64_t end = copying->offsets.log_end_offset, records = 0;
-    if (!config->compact_enabled || end == copying->offsets.log_start_offset ||
-        copying->warning[0] != '\0')
-        return;
+    if (end == copying->offsets.log_start_offset)
+        copying->empty_ms = now_ms;
     for (uint32_t i = 0; i < batches->count; i++)
         records += batches->facts[i].header.record_count;
-    if (end + records > batch_last_offset(&batches->facts[batches->count - 1].header) ||
-        progress_lag_ms(copying) <= config->delete_retention_ms)
-        return;
-    (void)snprintf(copying->warning, sizeof copying->warning,
+    if (!config->compact_enabled ||
+        end + records > batch_last_offset(&batches->facts[batches->count - 1].header))
+        return 0;
+    int64_t lag_ms = progress_lag_ms(copying);
+    if (copying->empty_ms > 0 && now_ms - copying->empty_ms < lag_ms)
+        lag_ms = now_ms - copying->empty_ms;
+    return lag_ms > config->delete_retention_ms ? lag_ms : 0;
+}
+
+/* The note keeps the doubt until a rewind, and forbids a planned switch. A short lag gets only a
+ * warning, because no new copy could keep within so short a retention. True: the note comes first.
+ */
+static bool tombstones_check(struct copying *copying, const struct partition_batches *batches)
+{
+    struct mirrored_partition note = {.state = MIRRORED_COPYING};
+    int64_t lag_ms = tombstones_missed_ms(copying, batches);
+    bool is_lasting = lag_ms > LASTING_DOUBT_MS;
+    if (lag_ms == 0 || copying->noted.remark[0] != '\0' ||
+        (!is_lasting && copying->warning[0] != '\0'))
+        return false;
+    (void)snprintf(is_lasting ? note.remark : copying->warning, COPYING_TEXT_BYTES,
                    "the copy was more than delete.retention.ms behind at offset %lld, so it may "
-                   "keep keys that the source has deleted",
-                   (long long)end);
-    warning_report(copying);
+                   "keep keys that the source has deleted%s",
+                   (long long)copying->offsets.log_end_offset,
+                   is_lasting ? ": topicfs mirror rewind copies it anew" : "");
+    if (!is_lasting) {
+        warning_report(copying);
+        return false;
+    }
+    progress_report(copying, REPORT_WARNING, "mirror_records_missed", note.remark);
+    compare_again(copying, INT64_MAX);
+    copying_note(copying, &note);
+    return true;
 }
 
 /* ---- fetched batches ---- */
@@ -108,8 +138,8 @@ void write_part(struct copying *copying)
         return;
     for (uint32_t i = 0; i < batches->count; i++) /* Only the seal waits for it. */
         (void)copier_reserve_producer_id(copying->copier, batches->facts[i].header.producer_id);
-    tombstones_check(copying, batches);
-    batches_append(copying, batches, part_appended);
+    if (!tombstones_check(copying, batches))
+        batches_append(copying, batches, part_appended);
 }
 
 /* ---- batches that are made here ---- */
