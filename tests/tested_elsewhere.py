@@ -25,6 +25,7 @@ TOKENS = "a provider on the net: tests/clients/oauthbearer.sh"
 LOGINS = "through properties and greetings: tests/login/, tests/foreign/logins.sh and logins_apache.sh"
 AUDIT = "both ends of one topic: tests/client/audit_log_test.c"
 PASSES = "through whole passes: tests/mirror/state/pass_test.c, and groups.sh, security.sh and schemas.sh in tests/mirror"
+COPIES = "needs two clusters: the simulator, and copies.sh, losses.sh, replicas.sh and old_logs.sh in tests/mirror"
 QUOTAS = "through the requests: tests/handle/quotas_test.c"
 REMOTE = "a mount without a node: tests/foreign/files.sh, program.sh and silent.sh"
 AVRO = "through records both ways: tests/schema/avro_codec_test.c"
@@ -63,6 +64,10 @@ TESTED_ELSEWHERE = {
     **{f"broker/backup/{name}.c": "with the bucket's losses: tests/backup/losses_test.c"
        for name in ("inventory", "rounds/watch")},
     "broker/backup/rounds/age.c": "with the bucket's absence: tests/backup/losses_test.c",
+    **{f"broker/mirror/copy/{name}.c": COPIES
+       for name in ("answer", "compare", "copier", "copying", "progress", "puller", "rewind", "route", "seal", "write")},
+    **{f"broker/{name}.c": COPIES
+       for name in ("backup/restore/mirrors", "catalog/mirroring", "partition/mirrored", "partition/sealing")},
     "broker/backup/restore/starts.c": "with its user: tests/backup/restore.sh",
     "broker/catalog/deletions.c": "with its users: tests/mount/decoded.sh",
     "broker/catalog/setback.c": "with a listener: tests/client/group_logs_test.c",

@@ -242,11 +242,6 @@ static void truncation_checkpointed(struct checkpoint_wait *wait, enum error err
         truncation_end(truncation, error);
 }
 
-static bool can_copy_again(const struct partition *partition)
-{
-    return partition->role == PARTITION_FOLLOWER || partition_mirrors(partition);
-}
-
 /* The next open would take what is cut now for damage, and the cleaner what comes in its place for
  * compacted. The offsets that say so are lowered: a checkpoint is owed then. */
 static enum error checkpoint_lower(struct partition *partition, int64_t offset)
@@ -269,7 +264,7 @@ static enum error checkpoint_lower_start(struct partition *partition, int64_t of
 {
     struct log_directory *directory = partition->table->options.directory;
     const char *topic = partition->topic->directory;
-    if (!can_copy_again(partition) ||
+    if ((partition->role != PARTITION_FOLLOWER && !partition_mirrors(partition)) ||
         log_directory_start_offset(directory, topic, partition->index) <= offset)
         return ERROR_NONE;
     partition->checkpoint_owed = true;
@@ -282,7 +277,7 @@ static enum error checkpoint_lower_start(struct partition *partition, int64_t of
 static bool may_lack_values(const struct partition *partition, int64_t offset)
 {
     const struct log *log = partition->log;
-    return can_copy_again(partition) && partition->topic->config.compacted &&
+    return partition->role == PARTITION_FOLLOWER && partition->topic->config.compacted &&
            log_start_offset(log) < offset && offset < log_sealed_offset(log, log_end_offset(log)) &&
            (offset < partition->high_watermark || comparison_is_doubted(partition));
 }

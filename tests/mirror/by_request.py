@@ -18,6 +18,7 @@ import protocol  # noqa: E402  pylint: disable=wrong-import-position
 
 ADDRESS, VERB, TOPIC = sys.argv[1:4]
 TRANSACTIONAL = 16
+ID_NOT_FOUND = 105
 
 
 def ask(name: str, version: int, **body: Any) -> Any:
@@ -28,14 +29,28 @@ def write(producer: int, epoch: int, sequence: int, attributes: int = 0) -> None
     """Three records. Prints the error, the first offset and the message."""
     records = b"".join(kafka.record(b"by %d" % producer, delta, b"key %d" % delta) for delta in range(3))
     batch = kafka.batch(records=records, count=3, producer=producer, epoch=epoch, sequence=sequence, attributes=attributes)
-    answer = ask("produce", 9, TransactionalId="id" if attributes else None, Acks=-1, TimeoutMs=50000,
+    answer = ask("produce", 9, TransactionalId=str(producer) if attributes else None, Acks=-1, TimeoutMs=50000,
                  TopicData=[{"Name": TOPIC, "PartitionData": [{"Records": batch}]}])
     part = answer["Responses"][0]["PartitionResponses"][0]
     print(part["ErrorCode"], part["BaseOffset"], *filter(None, [part["ErrorMessage"]]))
 
 
+def init(count: int, epoch: int) -> None:
+    """Gives the first producer ids of a new cluster to transactional ids. It fails while their coordinator loads."""
+    ask("find_coordinator", 3, Key="0", KeyType=1)
+    if ask("describe_transactions", 0, TransactionalIds=["0"])["TransactionStates"][0]["ErrorCode"] != ID_NOT_FOUND:
+        sys.exit(1)
+    for producer in range(count):
+        for _ in range(epoch + 1):
+            answer = ask("init_producer_id", 1, TransactionalId=str(producer), TransactionTimeoutMs=900000)
+            if answer["ProducerId"] != producer:
+                sys.exit(1)
+
+
 def begin(producer: int, epoch: int, sequence: int) -> None:
-    """The same in a transaction, where the broker asks no coordinator."""
+    """As `write`, in the transaction of a producer of `init`."""
+    ask("add_partitions_to_txn", 3, V3AndBelowTransactionalId=str(producer), V3AndBelowProducerId=producer,
+        V3AndBelowProducerEpoch=epoch, V3AndBelowTopics=[{"Name": TOPIC, "Partitions": [0]}])
     write(producer, epoch, sequence, TRANSACTIONAL)
 
 

@@ -4,8 +4,7 @@
 
 needs kcat python3
 old=$TEST_DIR/old/mount new=$TEST_DIR/new/mount
-# Transactions then need no coordinator, so a test can choose their producer ids.
-chosen_ids=transaction.partition.verification.enable=false
+one_coordinator=transaction.state.log.num.partitions=1
 
 # ask SITE VERB TOPIC [NUMBER...]: see by_request.py.
 ask() {

@@ -5,19 +5,21 @@
 . "$(dirname "$0")/mirror.bash"
 . "$(dirname "$0")/copies.bash"
 
-site_start old "$chosen_ids"
-new_settings=("$chosen_ids" log.retention.check.interval.ms=100 transaction.state.log.num.partitions=1)
+site_start old "$one_coordinator"
+new_settings=("$one_coordinator" log.retention.check.interval.ms=100)
 site_start new "${new_settings[@]}"
+wait_for 20 ask old init - 6 7
+wait_for 20 ask new init - 6 0 # The same ids.
 mkdir "$old"/{plain,paid,open,trimmed,emptied,far,gaps,large,kept,missed}
 for codec in none gzip zstd; do seq 1000 | kcat -P -b "${site_address[old]}" -t plain -p 0 -z "$codec"; done
 {
     ask old write paid 1 0 0
     ask old begin paid 2 7 0 && ask old end paid 2 8 50 1
-    ask old begin paid 3 0 0 && ask old end paid 3 0 50 0
-    ask old begin open 4 9 0
+    ask old begin paid 3 7 0 && ask old end paid 3 7 50 0
+    ask old begin open 4 7 0
     ask old write trimmed 1 0 0 && ask old write trimmed 1 0 3 && ask old delete trimmed 4
     ask old write emptied 1 0 0 && ask old delete emptied 3
-    ask old begin missed 5 0 0
+    ask old begin missed 5 7 0
 } > "$TEST_DIR/answers"
 check_not 'the source takes the batches' grep -v '^0' "$TEST_DIR/answers"
 ask old segment - 9000000000 > "$old/far/.raw/0"
@@ -48,12 +50,12 @@ check_equal 'so are a marker, DeleteRecords and CreatePartitions' '44 44 44' \
 check_error 'and a write to the file' 'Read-only file system' append_line "$new/paid/0" line
 check '.errors names the way out' grep -q "$way_out" "$new/.errors"
 mkdir "$new/own"
-in_transaction() { echo line | kcat -P -b "${site_address[new]}" -t "$1" -p 0 -X transactional.id=one -m 60; }
+in_transaction() { echo line | kcat -P -b "${site_address[new]}" -t "$1" -p 0 -X transactional.id=one -m 60 2> /dev/null; }
 check_not 'a transaction with a mirror fails' in_transaction paid
 check 'and ends, so that its id can be used again' in_transaction own
 
 site_kill new
-{ ask old end missed 5 0 0 1 && ask old write missed 6 0 0 && ask old delete missed 4; } > /dev/null
+{ ask old end missed 5 7 0 1 && ask old write missed 6 0 0 && ask old delete missed 4; } > /dev/null
 site_start new "${new_settings[@]}"
 check 'gaps and starts survive a kill' is_copied gaps far emptied trimmed
 check 'a copy that fell below the start goes on there' is_copied missed

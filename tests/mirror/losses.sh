@@ -18,12 +18,13 @@ backup() {
 mkdir "$TEST_DIR/bucket"
 new_settings=("topicfs.backup.url=$TEST_DIR/bucket" topicfs.backup.interval.ms=1000)
 topics=(short last refilled anew emptied whole)
-site_start old "$chosen_ids"
+site_start old "$one_coordinator"
 site_start new "${new_settings[@]}"
+wait_for 20 ask old init - 2 0
 for topic in "${topics[@]}"; do mkdir "$old/$topic" && lines "$topic" first 7; done
 site_stop old
 cp -a "$TEST_DIR/old/data" "$TEST_DIR/old/earlier"
-site_start old "$chosen_ids"
+site_start old "$one_coordinator"
 lines short lost 5 && lines last lost 1 && lines refilled lost 9 && lines emptied lost 2
 ask old delete emptied 9 > /dev/null
 check 'the mirror starts' at new mirror start old
@@ -34,7 +35,7 @@ cp "$new/refilled/0" "$TEST_DIR/refilled"
 check 'it pauses' at new mirror pause old
 site_stop old
 rm -r "$TEST_DIR/old/data" && mv "$TEST_DIR/old/earlier" "$TEST_DIR/old/data"
-site_start old "$chosen_ids"
+site_start old "$one_coordinator"
 lines refilled other 20 # Under the same offsets and the same leader epoch.
 rm -r "$old/anew" 2> /dev/null || rmdir "$old/anew"
 mkdir "$old/anew" && lines anew other 10

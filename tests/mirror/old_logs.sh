@@ -14,11 +14,12 @@ data=$TEST_DIR/apache-kafka/data
 first=00000000000000000000.log
 
 prepare_java
-apache_settings=$chosen_ids$'\nlog.cleanup.policy=compact,delete'
+apache_settings=$one_coordinator$'\nlog.cleanup.policy=compact,delete'
 PORT='' BOOTSTRAP=''
 start_apache_kafka
 site_address[old]=$APACHE
 echo "bootstrap.servers=$APACHE" > "$MIRRORS/old.properties"
+wait_for 60 ask old init - 2 0
 for topic in trimmed lost unended late-ancient late-tail; do echo key:value | kcat -P -K: -b "$APACHE" -t "$topic"; done
 cp "$data/lost-0/$first" "$TEST_DIR/lost"
 { ask old write trimmed 1 0 0 && ask old delete trimmed 2 && ask old write lost 1 0 0 && ask old begin unended 1 0 0; } > /dev/null

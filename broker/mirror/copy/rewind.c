@@ -63,9 +63,11 @@ static bool others_have_followed(struct copying *copying)
 
 void mirror_rewind_step(struct copying *copying)
 {
-    /* A log that keeps no record begins at 0, because the source may start anywhere. */
-    int64_t offset =
-        copying->noted.offset > copying->offsets.log_start_offset ? copying->noted.offset : 0;
+    /* Compaction on either side may have removed values that are the newest of their keys again. A
+     * log that keeps no record begins at 0, because the source may start anywhere. */
+    bool keeps_records = !partition_config(copying->partition)->compacted &&
+                         copying->noted.offset > copying->offsets.log_start_offset;
+    int64_t offset = keeps_records ? copying->noted.offset : 0;
     if (copying->offsets.log_end_offset > offset) {
         cut(copying, offset);
     } else if (copying->rewound_ms == 0) {
