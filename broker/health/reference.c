@@ -292,6 +292,8 @@ static const struct entry reports[] = {
      "The report file could not be opened anew after SIGHUP; check its directory."},
     {"replica_fetch_failed",
      "A replica cannot copy from its leader; if it lasts, look at both nodes."},
+    {"mirror_late_writes", "The source of a mirror has records that were not copied before the "
+                           "switch. topicfs mirror status names the partitions."},
     {"mirror_partition_stopped",
      "The source of a mirror lacks records that this partition has. Nothing more is copied, and "
      "nothing is deleted. See topicfs-mirror(7)."},

@@ -21,7 +21,8 @@ static bool topic_carry(void *context, const struct catalog_topic *saved)
 
 static void definition_carry(void *context, const char *kind, const char *value)
 {
-    if (strncmp(kind, NOTE_MIRROR, strlen(NOTE_MIRROR)) == 0)
+    if (strncmp(kind, NOTE_MIRROR, strlen(NOTE_MIRROR)) == 0 ||
+        strncmp(kind, NOTE_MIRROR_OPENED, strlen(NOTE_MIRROR_OPENED)) == 0)
         (void)control_note(context, catalog_cluster_note(kind), value); /* Or in the next step. */
 }
 

@@ -81,7 +81,7 @@ static struct catalog_note opened_note(const struct mirror_job *job, uint32_t in
                                        char ret_kind[MIRROR_KIND_BYTES])
 {
     char prefix[24];
-    (void)snprintf(prefix, sizeof prefix, "opened%u.", index);
+    (void)snprintf(prefix, sizeof prefix, NOTE_MIRROR_OPENED "%u.", index);
     return mirror_note(prefix, job->definition.name, ret_kind);
 }
 

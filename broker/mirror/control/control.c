@@ -98,6 +98,7 @@ static void control_start(struct mirrors *mirrors)
 {
     struct mirror_definition first;
     mirrors->control->is_started = true;
+    mirrors->control->started_ms = mirror_now_ms(mirrors->control);
     if (mirror_definition_next(mirrors->broker->catalog, "", &first))
         mirror_control_wake(mirrors->control);
 }

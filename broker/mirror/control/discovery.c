@@ -59,7 +59,9 @@ bool mirror_origins_write(const struct catalog *catalog, struct arena *arena,
             continue;
         bool has_mirror = strcmp(definition.name, note.mirror) == 0 ||
                           mirror_definition_find(catalog, note.mirror, &definition);
-        struct slice cluster = arena_copy(arena, slice_of(has_mirror ? definition.cluster_id : ""));
+        struct slice cluster =
+            arena_copy(arena, slice_of(has_mirror ? definition.cluster_id
+                                                  : note.mirror + strspn(note.mirror, "-")));
         if (slice_is_null(cluster))
             return false;
         response->origins[response->origins_count++] =

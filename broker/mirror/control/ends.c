@@ -110,4 +110,5 @@ void mirror_late_count(struct mirror_job *job)
     text_done(&job->late_writes);
     job->late_writes = text;
     job->late_records = records;
+    job->contact_due_ms = 0; /* A new count is stored at once. */
 }

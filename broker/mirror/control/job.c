@@ -4,12 +4,16 @@
  *   rest -> discover -> apply -> look for late writes -> rest        the passes run beside it */
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "catalog/restoring.h"
 #include "mirror/control/order.h"
 
 enum {
     DISCOVERY_MS = 2000,
     DISCOVERY_MS_PER_TOPIC = 3, /* Each discovery lists all topics of the source. */
     AFTER_SWITCH_MS = 3000,
+    PASS_REST_FACTOR = 5, /* A long pass is followed by a longer rest. */
+    PASS_REST_MAX_MS = 300000,
+    GROUPS_REST_MAX_MS = 10000,
 };
 
 static const int64_t pass_interval_ms[MIRROR_PASS_KINDS] = {
@@ -79,6 +83,17 @@ static void text_replace(struct text *text, const struct text *with)
         text_add_bytes(text, with->bytes, with->size);
 }
 
+static int64_t pass_rest_ms(const struct mirror_job_pass *run)
+{
+    int64_t least_ms = pass_interval_ms[run->pass.kind];
+    int64_t rest_ms = PASS_REST_FACTOR * (mirror_wall_ms(run->job->control) - run->began_ms);
+    /* The age of the offsets decides how much is read twice after a disaster. */
+    int64_t most_ms = run->pass.kind == MIRROR_PASS_GROUPS ? GROUPS_REST_MAX_MS : PASS_REST_MAX_MS;
+    if (run->pass.error != ERROR_NONE || rest_ms < least_ms)
+        return least_ms;
+    return rest_ms < most_ms ? rest_ms : most_ms;
+}
+
 static void pass_ended(struct mirror_pass *pass)
 {
     struct mirror_job_pass *run = container_of(pass, struct mirror_job_pass, pass);
@@ -88,7 +103,7 @@ static void pass_ended(struct mirror_pass *pass)
     if (run->is_cancelled || pass->switching != NULL)
         return;
     run->has_run = true;
-    run->due_ms = mirror_now_ms(job->control) + pass_interval_ms[pass->kind];
+    run->due_ms = mirror_now_ms(job->control) + pass_rest_ms(run);
     if (pass->error == ERROR_NONE || pass->count > run->count)
         run->count = pass->count;
     text_replace(&run->troubles, &pass->troubles);
@@ -175,11 +190,25 @@ static void routine_apply(struct mirror_job *job)
     job->step = routine_applied;
 }
 
+/* The restore of another topic must not hold up the mirror. */
+static bool is_being_restored(const struct mirror_job *job)
+{
+    const struct catalog *catalog = job->broker->catalog;
+    struct mirrored_topic note;
+    if (catalog_note_find(catalog, catalog_cluster_note(NOTE_RESTORE)) == NULL)
+        return false;
+    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
+        for (int32_t i = 0; i < (int32_t)own->partition_count; i++)
+            if (catalog_is_restoring(catalog, &own->id, i))
+                return true;
+    return catalog_restore_closes_all(catalog) || catalog_awaits_refill(catalog);
+}
+
 static void routine_begin(struct mirror_job *job)
 {
     mirror_contact_store(job);
     if (job->definition.is_paused || mirror_now_ms(job->control) < job->due_ms ||
-        mirror_job_connect(job) != ERROR_NONE)
+        is_being_restored(job) || mirror_job_connect(job) != ERROR_NONE)
         return;
     mirror_discovery_start(job, job->discovery.found.count == 0 ? DISCOVER_ALL_SETTINGS : 0);
     job->step = routine_apply;

@@ -19,6 +19,7 @@ struct mirror_control {
     struct catalog_watcher watcher;
     struct timer timer;
     bool is_started;
+    int64_t started_ms;
     struct list jobs;    /* Only the controller has jobs and orders. */
     struct list orders;  /* order.h. The oldest comes first. */
     struct list waiters; /* requests.c */
@@ -156,7 +157,7 @@ void mirror_late_count(struct mirror_job *job);
 
 #define NOTE_CONTACT "contact."
 
-/* The catalog keeps `records_ms` and `groups_ms` for the next controller. */
+/* The catalog keeps `records_ms`, `groups_ms` and `late_records` for the next controller. */
 void mirror_contact_load(struct mirror_job *job);
 void mirror_contact_store(struct mirror_job *job);
 

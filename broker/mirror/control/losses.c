@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The last that was known of the source, kept for and after a switch without it.
  *
- *   the cluster's note contact.NAME:  RECORDS_MS GROUPS_MS
+ *   the cluster's note contact.NAME:  RECORDS_MS GROUPS_MS LATE_RECORDS
  *   a partition's note forced:        SOURCE_END_OFFSET RECORDS_MS GROUPS_MS */
 #include "mirror/control/job.h"
 
@@ -19,41 +19,50 @@ static int64_t number_take(const char **at)
     return number;
 }
 
-static struct mirror_loss contact_stored(const struct mirror_job *job)
+struct contact {
+    int64_t records_ms, groups_ms, late_records;
+};
+
+static struct contact contact_stored(const struct mirror_job *job)
 {
     char kind[MIRROR_KIND_BYTES];
-    struct mirror_loss stored = {0};
+    struct contact stored = {0};
     const char *at = catalog_note_find(job->broker->catalog,
                                        mirror_note(NOTE_CONTACT, job->definition.name, kind));
     if (at != NULL) {
         stored.records_ms = number_take(&at);
         stored.groups_ms = number_take(&at);
+        stored.late_records = number_take(&at);
     }
     return stored;
 }
 
 void mirror_contact_load(struct mirror_job *job)
 {
-    struct mirror_loss stored = contact_stored(job);
+    struct contact stored = contact_stored(job);
     if (job->records_ms == 0)
         job->records_ms = stored.records_ms;
     if (job->groups_ms == 0)
         job->groups_ms = stored.groups_ms;
+    if (!job->has_looked && job->late_records == 0)
+        job->late_records = stored.late_records;
 }
 
 /* The times matter once they stand still. Before that a rare update is enough. */
 void mirror_contact_store(struct mirror_job *job)
 {
     char kind[MIRROR_KIND_BYTES], text[NUMBERS_BYTES];
-    struct mirror_loss stored = contact_stored(job);
+    struct contact stored = contact_stored(job);
     bool stands_still = job->definition.is_paused || job->source_failure.code != ERROR_NONE;
     int64_t step_ms = stands_still ? 1000 : CONTACT_MS;
-    if (mirror_now_ms(job->control) < job->contact_due_ms ||
-        (llabs(job->records_ms - stored.records_ms) < step_ms &&
-         job->groups_ms - stored.groups_ms < step_ms))
+    bool has_changed = llabs(job->records_ms - stored.records_ms) >= step_ms ||
+                       job->groups_ms - stored.groups_ms >= step_ms ||
+                       job->late_records != stored.late_records;
+    if (!has_changed || mirror_now_ms(job->control) < job->contact_due_ms)
         return;
     job->contact_due_ms = mirror_now_ms(job->control) + CONTACT_RETRY_MS;
-    (void)snprintf(text, sizeof text, "%" PRId64 " %" PRId64, job->records_ms, job->groups_ms);
+    (void)snprintf(text, sizeof text, "%" PRId64 " %" PRId64 " %" PRId64, job->records_ms,
+                   job->groups_ms, job->late_records);
     mirror_change_note(job, mirror_note(NOTE_CONTACT, job->definition.name, kind), text);
 }
 
@@ -106,15 +115,17 @@ static void partition_show(const struct catalog *catalog, const struct catalog_t
     if (copy.state != MIRRORED_SEALED)
         return;
     if (copy.remark[0] != '\0')
-        mirror_line(&all->aborted, "%s/%d: %s", topic->name, index, copy.remark);
+        mirror_line(&all->aborted, "%s/%d: open transactions were aborted: %s", topic->name, index,
+                    copy.remark);
     if (!note->is_forced)
         return;
     struct mirror_loss loss = mirror_loss_of(catalog, &topic->id, index);
     if (loss.source_end_offset > copy.offset)
         mirror_line(&all->missing,
                     "%s/%d: offsets %" PRId64 " to %" PRId64
-                    " are missing, and later ones may be missing",
-                    topic->name, index, copy.offset, loss.source_end_offset - 1);
+                    " are missing, and all that was written after %s may be missing",
+                    topic->name, index, copy.offset, loss.source_end_offset - 1,
+                    time_text(loss.records_ms, time));
     else
         mirror_line(&all->unsure,
                     "%s/%d: records written after %s may be missing, from offset %" PRId64,

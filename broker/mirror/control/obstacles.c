@@ -58,7 +58,8 @@ static void copy_compare(struct mirror_job *job, const char *name, int32_t index
     else if (place->is_verified && place->end_offset < end)
         mirror_line(lines, "%s/%d is behind by %" PRId64 " record%s", name, index,
                     end - place->end_offset, mirror_plural(end - place->end_offset));
-    else if (!place->is_verified || place->end_offset != end || place->source_end_offset != end ||
+    else if (!place->is_verified || place->heard_ms < job->order->quiet_ms ||
+             place->end_offset != end || place->source_end_offset != end ||
              mirrored_partition_of(job->broker->catalog, &own->id, index).state != MIRRORED_COPYING)
         mirror_line(lines, "%s/%d: the copy has not been compared with the source yet", name,
                     index);

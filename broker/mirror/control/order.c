@@ -101,7 +101,8 @@ static void overrule(struct mirror_control *control, const struct mirror_order *
     {
         struct mirror_order *older = order_of(link);
         bool waits = older->begin == mirror_start_begin ||
-                     (older->begin == mirror_switch_begin && !older->body.is_without_source);
+                     (older->begin == mirror_switch_begin && !older->body.is_without_source &&
+                      newer->begin != mirror_remove_begin);
         if (waits && !older->is_ended && !older->has_stored &&
             strcmp(older->name, newer->name) == 0)
             order_abandon(older, ERROR_POLICY_VIOLATION,

@@ -28,6 +28,7 @@ struct mirror_order {
     /* For the steps. */
     uint64_t round;
     int64_t until_ms, index;
+    int64_t quiet_ms; /* When the attempt got the first ends. */
     uint32_t attempts;
     struct uuid *chosen; /* The local topics that are to switch. */
     uint32_t chosen_count;

@@ -164,6 +164,19 @@ static bool text_set(char **text, struct slice value)
     return *text != NULL || slice_is_null(value);
 }
 
+/* The lag of a copy that has never caught up is only the age of its topic. It lacks older records
+ * too. */
+static int64_t records_ms_of(const struct mirror_control *control, const reported_partition *told)
+{
+    const struct catalog_topic *topic =
+        catalog_topic_find_id(control->broker->catalog, &told->topic_id);
+    int64_t whole_ms = mirror_wall_ms(control) -
+                       (told->lag_ms > told->heard_ago_ms ? told->lag_ms : told->heard_ago_ms);
+    bool is_first_copy =
+        told->end_offset < told->source_end_offset && whole_ms <= topic->created_ms + ANSWER_MS;
+    return is_first_copy ? 0 : whole_ms;
+}
+
 /* A new leader may not reach the source, so the table keeps what the former one knew of it. */
 static void place_update(struct mirror_control *control, int32_t node_id,
                          const reported_partition *told)
@@ -186,8 +199,9 @@ static void place_update(struct mirror_control *control, int32_t node_id,
         place->end_offset = told->end_offset;
     if (told->source_end_offset >= 0)
         place->source_end_offset = told->source_end_offset;
+    place->heard_ms = place->reported_ms - told->heard_ago_ms;
     if (place->is_verified)
-        place->records_ms = mirror_wall_ms(control) - told->lag_ms;
+        place->records_ms = records_ms_of(control, told);
 }
 
 /* ---- rounds ---- */

@@ -16,6 +16,7 @@ struct mirror_place {
     int64_t reported_ms;
     int64_t end_offset, source_end_offset;
     bool is_verified;
+    int64_t heard_ms;   /* When the source last agreed with the copy. */
     int64_t lag_ms;     /* At the time of the report. */
     int64_t records_ms; /* As in struct mirror_job. */
     char *trouble, *warning;

@@ -6,7 +6,13 @@
 #include "handle/security/audit_request.h"
 #include "mirror/control/order.h"
 
-enum { SETTINGS_MAX = 32, ORDER_WAIT_MS = 400, LOOK_WAIT_MS = 2500, PASS_ON_MS = 6000 };
+enum {
+    SETTINGS_MAX = 32,
+    ORDER_WAIT_MS = 400,
+    LOOK_WAIT_MS = 2500,
+    PASS_ON_MS = 6000,
+    LEVEL_WAIT_MS = 15000,
+};
 
 /* It lives in its request's arena. */
 struct waiter {
@@ -51,6 +57,15 @@ static void refuse_unknown(struct request *request, const char *name)
     struct text text = {0};
     text_add(&text, "there is no mirror %s\n", name);
     answer_with(request, ERROR_RESOURCE_NOT_FOUND, &text);
+}
+
+/* A new cluster reaches the level a moment after its start, so then the client asks again. */
+static void refuse_for_level(const struct mirror_control *control, struct request *request)
+{
+    bool is_new =
+        !control->is_started || mirror_now_ms(control) - control->started_ms < LEVEL_WAIT_MS;
+    refuse(request, is_new ? ERROR_NOT_CONTROLLER : ERROR_POLICY_VIOLATION,
+           "not every node is known to run a release that has mirrors: upgrade all nodes first\n");
 }
 
 /* ---- on the controller ---- */
@@ -164,10 +179,6 @@ static void serve(struct waiter *waiter)
     if (!mirror_verb_is_order(body->verb)) {
         waiter->round = mirror_round_want(waiter->control);
         waiter_park(waiter, LOOK_WAIT_MS);
-    } else if (catalog_level(request->broker->catalog) < CATALOG_LEVEL_MIRRORS) {
-        /* A new cluster reaches the level a moment after its start, so the client asks again. */
-        refuse(request, ERROR_NOT_CONTROLLER,
-               "not every node is known to run a release that has mirrors\n");
     } else if ((waiter->order = mirror_order_get(waiter->control, body)) == NULL) {
         refuse(request, ERROR_NOT_CONTROLLER, "the controller has no room for another order\n");
     } else {
@@ -204,9 +215,6 @@ static void pass_on(struct waiter *waiter)
     if (controller < 0 || controller == broker->node_id || !waiter->control->is_started ||
         broker->stopping || request->requester.peer_node_id != PEER_CLIENT) {
         refuse(request, ERROR_NOT_CONTROLLER, "the cluster has no controller\n");
-    } else if (catalog_level(broker->catalog) < CATALOG_LEVEL_MIRRORS) {
-        refuse(request, ERROR_NOT_CONTROLLER,
-               "not every node is known to run a release that has mirrors\n");
     } else {
         waiter->is_passed_on = true;
         waiter_park(waiter, PASS_ON_MS);
@@ -306,6 +314,8 @@ void mirror_request_handle(struct mirror_service *service, struct request *reque
                                                   request->response));
     else if (!is_order && !has_verb(request, "status") && !has_verb(request, "partitions"))
         refuse(request, ERROR_INVALID_REQUEST, "this node does not know the verb\n");
+    else if (catalog_level(request->broker->catalog) < CATALOG_LEVEL_MIRRORS)
+        refuse_for_level(control, request);
     else if (mirror_control_leads(control))
         serve(waiter);
     else

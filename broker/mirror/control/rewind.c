@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-enum { REWIND_MIN_MS = 30000 };
+enum { COMPARISON_MS = 15000, REWIND_MIN_MS = 30000 };
 
 static void partition_set(struct mirror_job *job, const struct catalog_topic *topic, int32_t index,
                           uint32_t turn, const struct mirrored_partition *partition)
@@ -110,8 +110,7 @@ static void remade_topics_stop(struct mirror_job *job)
     static const struct mirrored_partition stopped = {
         .state = MIRRORED_STOPPED, .remark = "the source has made the topic anew"};
     struct mirrored_topic note;
-    if (mirror_order_lacks_source(job) || !mirror_order_check_patterns(job))
-        return;
+
     for (const struct catalog_topic *own = NULL; (own = chosen_next(job, own, &note));) {
         const struct found_topic *lost = lost_of(job, own);
         if (lost != NULL && lost->partition_count < own->partition_count) {
@@ -129,6 +128,41 @@ static void remade_topics_stop(struct mirror_job *job)
     job->step = ids_replace;
 }
 
+/* A partition that has not been compared with the source might stop right after the order. */
+static void comparisons_await(struct mirror_job *job)
+{
+    struct mirror_order *order = job->order;
+    struct mirror_lines lines = mirror_lines_to(&order->text, "", MIRROR_LINES_FEW);
+    struct mirrored_topic note;
+    if (job->control->rounds.ended < order->round)
+        return;
+    text_done(lines.text);
+    for (const struct catalog_topic *own = NULL; (own = chosen_next(job, own, &note));) {
+        for (int32_t i = 0; lost_of(job, own) == NULL && i < (int32_t)own->partition_count; i++) {
+            const struct mirror_place *place = mirror_place_of(job->control, &own->id, i);
+            if ((!place->is_verified || place->round < order->round) &&
+                mirrored_partition_of(job->broker->catalog, &own->id, i).state == MIRRORED_COPYING)
+                mirror_line(&lines, "%s/%d has not been compared with the source: %s", own->name, i,
+                            place->trouble != NULL ? place->trouble : "it waits for its leader");
+        }
+    }
+    if (mirror_lines_end(&lines) == 0)
+        job->step = remade_topics_stop;
+    else if (mirror_now_ms(job->control) < order->until_ms)
+        order->round = mirror_round_want(job->control);
+    else
+        mirror_order_end(job, ERROR_POLICY_VIOLATION);
+}
+
+static void source_judge(struct mirror_job *job)
+{
+    if (mirror_order_lacks_source(job) || !mirror_order_check_patterns(job))
+        return;
+    job->order->round = mirror_round_want(job->control);
+    job->order->until_ms = mirror_now_ms(job->control) + COMPARISON_MS;
+    job->step = comparisons_await;
+}
+
 void mirror_rewind_begin(struct mirror_job *job)
 {
     if (job->order->topics[0] == '\0')
@@ -138,5 +172,5 @@ void mirror_rewind_begin(struct mirror_job *job)
                             "only a mirror that is copying can rewind, and this one is %s",
                             mirror_definition_state(&job->definition));
     else if (mirror_order_discover(job, 0))
-        job->step = remade_topics_stop;
+        job->step = source_judge;
 }

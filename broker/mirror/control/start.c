@@ -83,8 +83,9 @@ static void definition_remove(struct mirror_job *job)
     job->step = mirror_order_finish;
 }
 
-/* The note stays, but a later mirror of the same name must not take the topic for its own. A
- * closed topic in the trash is switched, so that it is an ordinary one if it is restored. */
+/* The note stays, but a later mirror of the same name must not take the topic for its own. So it
+ * names "-" and the source's id. A closed topic in the trash is switched, so that it is an ordinary
+ * one if it is restored. */
 static bool topic_release(void *context, const struct catalog_topic *topic)
 {
     struct mirror_job *job = context;
@@ -94,7 +95,7 @@ static bool topic_release(void *context, const struct catalog_topic *topic)
         return true;
     if (!note.is_switched)
         mirror_switch_mark(job, topic, true, &note);
-    (void)snprintf(note.mirror, sizeof note.mirror, "-");
+    (void)snprintf(note.mirror, sizeof note.mirror, "-%.63s", job->definition.cluster_id);
     mirror_change_topic(job, &topic->id, &note);
     return true;
 }

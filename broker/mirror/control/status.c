@@ -167,6 +167,9 @@ void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_su
         mirror_line(troubles, "node %d cannot read the source: %s", job->broker->node_id,
                     job->source_failure.where);
     mirror_lines_add(troubles, &job->late_writes);
+    if (job->late_records > 0 && job->late_writes.size == 0)
+        mirror_line(troubles, "the source had %" PRId64 " late record%s when it last answered",
+                    job->late_records, mirror_plural(job->late_records));
     for (uint32_t i = 0; i < findings->count; i++) {
         const struct found_topic *found = &findings->topics[i];
         if (found->problem != NULL &&
@@ -332,7 +335,7 @@ static void row_show(const struct mirror_job *job, const struct catalog_topic *t
     if (!row.is_closed && note->is_forced)
         mirror_line(&rest, "records written after %s may be missing%s%s",
                     loss.records_ms > 0 ? text_time(loss.records_ms, time) : "an unknown time",
-                    row.copy.remark[0] != '\0' ? "; " : "", row.copy.remark);
+                    row.copy.remark[0] != '\0' ? "; aborted: " : "", row.copy.remark);
     else if (row.trouble != NULL || row.copy.remark[0] != '\0')
         mirror_line(&rest, "%s", row.trouble != NULL ? row.trouble : row.copy.remark);
     else

@@ -298,7 +298,8 @@ static void quiet_begin(struct mirror_job *job)
     groups_pass(job);
     mirror_job_pass(job, MIRROR_PASS_SECURITY, NULL, 0);
     mirror_job_pass(job, MIRROR_PASS_SCHEMAS, NULL, 0);
-    job->due_ms = mirror_now_ms(job->control) + QUIET_MS;
+    job->order->quiet_ms = mirror_now_ms(job->control);
+    job->due_ms = job->order->quiet_ms + QUIET_MS;
     job->step = quiet_await;
 }
 
