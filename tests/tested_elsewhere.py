@@ -518,6 +518,12 @@ TESTED_ELSEWHERE = {
     "broker/commands/files/command.c": "tests/mount/door.sh",
     "broker/commands/files/connection.c": "tests/mount/door.sh",
     "broker/commands/local_node.c": "tests/mount/door.sh",
+    "broker/handle/cluster/mirror_request.c": "tests/mirror/file_rights.sh",
+    "broker/mirror/definition.c": "tests/mirror/bad_input.sh, and tests/fuzz/mirror_settings_fuzz.c",
+    **{f"broker/mirror/control/{name}.c": "the simulator; switch.sh, going_back.sh, bad_input.sh and controller.sh in tests/mirror"
+       for name in ("changes", "control", "discovery", "ends", "job", "lines", "losses", "obstacles", "order",
+                    "progress", "requests", "rewind", "settings", "start", "status", "summaries", "switch", "topics",
+                    "verdicts")},
     "broker/commands/mirror/command.c": "tests/mirror/command.sh",
     "broker/commands/mirror/order.c": "tests/mirror/command.sh",
     "broker/commands/session.c": "tests/mirror/every_node.sh",

@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Typed settings of a mirror, as KEY=VALUE with semicolons between. No value may name a file
+ * outside the directory, or come back from the catalog as other settings. */
+#include "base/assertion.h"
+#include "base/memory.h"
+#include "mirror/definition.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *input, size_t size);
+
+static struct slice take_until(struct slice *rest, char separator)
+{
+    const uint8_t *end = memchr(rest->data, separator, rest->size);
+    struct slice taken = {rest->data, end != NULL ? (size_t)(end - rest->data) : rest->size};
+    rest->data += taken.size + (end != NULL);
+    rest->size -= taken.size + (end != NULL);
+    return taken;
+}
+
+static void round_trip(const struct mirror_definition *definition)
+{
+    char kind[MIRROR_KIND_BYTES];
+    struct mirror_definition found;
+    struct text written = {0}, again = {0};
+    struct catalog *catalog;
+    uint8_t *bytes;
+    size_t size;
+    mirror_definition_write(definition, &written);
+    struct catalog_command command = catalog_note_command(
+        mirror_note(NOTE_MIRROR, definition->name, kind), -1, NULL, written.bytes);
+    ASSERT(catalog_new(NULL, &catalog) == ERROR_NONE);
+    ASSERT(catalog_command_encode(&command, &bytes, &size) == ERROR_NONE);
+    ASSERT(catalog_apply(catalog, 1, 1, bytes, size).error == ERROR_NONE);
+    ASSERT(mirror_definition_next(catalog, "", &found));
+    mirror_definition_write(&found, &again);
+    ASSERT(strcmp(written.bytes, again.bytes) == 0);
+    text_done(&written);
+    text_done(&again);
+    memory_free(bytes);
+    catalog_free(catalog);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *input, size_t size)
+{
+    struct mirror_definition definition;
+    mirror_definition_init(&definition, slice_of("old"));
+    for (struct slice rest = {input, size}; rest.size > 0;) {
+        struct slice value = take_until(&rest, ';'), key = take_until(&value, '=');
+        struct text reason = {0};
+        if (!mirror_definition_set(&definition, key, value, "/etc/mirrors/", &reason))
+            ASSERT(strchr(reason.bytes, '\n') == reason.bytes + reason.size - 1);
+        text_done(&reason);
+    }
+    ASSERT(strchr(definition.client, '/') == NULL && definition.client[0] != '.');
+    ASSERT(definition.bytes_per_second >= 0 && definition.lag_max_ms > 0);
+    (void)mirror_patterns_match(definition.groups, slice_of(definition.topics));
+    round_trip(&definition);
+    return 0;
+}
