@@ -37,6 +37,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'schema_record_fuzz': registry_dep,
         'segment_fuzz': log_fixture_dep,
         'share_ranges_fuzz': share_dep,
+        'table_fuzz': table_dep,
         'tls_store_fuzz': secure_dep,
         'token_fuzz': secure_dep,
         'topology_fuzz': group_dep,
