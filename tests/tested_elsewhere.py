@@ -29,6 +29,7 @@ COPIES = "needs two clusters: the simulator, and copies.sh, losses.sh, replicas.
 QUOTAS = "through the requests: tests/handle/quotas_test.c"
 REMOTE = "a mount without a node: tests/foreign/files.sh, program.sh and silent.sh"
 AVRO = "through records both ways: tests/schema/avro_codec_test.c"
+PARQUET_ROWS = "through whole files, which four readers read: tests/table/readers.sh"
 PROTOBUF = "through whole files and records: tests/schema/protobuf_test.c"
 JSON_SCHEMA = "through whole schemas: tests/schema/json_schema_test.c"
 REGISTRY = "through requests and records: tests/registry/request_test.c, state_test.c"
@@ -463,6 +464,17 @@ TESTED_ELSEWHERE = {
     "broker/schema/protobuf/protobuf_schema.c": PROTOBUF,
     "broker/schema/protobuf/protobuf_strings.c": PROTOBUF,
     "broker/schema/schema.c": AVRO,
+    "broker/table/fill.c": PARQUET_ROWS,
+    "broker/table/from_avro.c": PARQUET_ROWS,
+    "broker/table/from_json.c": PARQUET_ROWS,
+    "broker/table/from_protobuf.c": PARQUET_ROWS,
+    "broker/table/parquet/bounds.c": PARQUET_ROWS,
+    "broker/table/parquet/cells.c": PARQUET_ROWS,
+    "broker/table/parquet/encodings.c": PARQUET_ROWS,
+    "broker/table/parquet/file.c": PARQUET_ROWS,
+    "broker/table/parquet/metadata.c": PARQUET_ROWS,
+    "broker/table/parquet/thrift.c": PARQUET_ROWS,
+    "broker/table/shape.c": PARQUET_ROWS,
     "broker/registry/edits.c": REGISTRY,
     "broker/registry/contract_read.c": "tests/registry/contract_test.c",
     "broker/registry/find.c": "tests/registry/contract_test.c",

@@ -29,6 +29,7 @@ void fill_missing(struct filling *filling, const struct shape *shape, const char
 const struct shape *fill_root(struct filling *filling, const struct shape_root *root)
 {
     filling->root = root;
+    filling->size_max = filling->cells.size + FILL_BYTES_MAX;
     if (root == NULL) {
         fill_missing(filling, NULL, "the table has no columns for this type");
         return NULL;
@@ -38,30 +39,39 @@ const struct shape *fill_root(struct filling *filling, const struct shape_root *
     return &root->shape;
 }
 
-static bool has_room(struct filling *filling, size_t size)
+void fill_roll_back(struct filling *filling)
 {
-    if (filling->cells.size - filling->cells.marked_size + size <= FILL_BYTES_MAX)
-        return !filling->cells.failed;
+    const struct shape *shape = filling->root == NULL ? NULL : &filling->root->shape;
+    if (shape == NULL || shape->column == NULL)
+        return;
+    if (!slice_is_null(filling->root->inner_name))
+        cells_roll_back(&filling->cells, shape->column->parent);
+    else if (shape->column->parent != NULL)
+        cells_roll_back(&filling->cells, shape->column);
+    for (uint32_t i = 0; shape->column->parent == NULL && i < shape->count; i++) {
+        if (shape->children[i].column != NULL)
+            cells_roll_back(&filling->cells, shape->children[i].column);
+    }
+}
+
+bool fill_has_room(struct filling *filling, size_t size)
+{
+    if (filling->cells.size + size <= filling->size_max)
+        return true;
     filling->error = schema_refuse(&filling->problem, ERROR_TOO_LARGE,
                                    "the record has more than %d bytes as columns", FILL_BYTES_MAX);
     return false;
 }
 
-bool fill_entry(struct filling *filling, const struct shape *shape)
-{
-    cells_add(&filling->cells, shape->column->first);
-    return has_room(filling, 0);
-}
-
 bool fill_json(struct filling *filling, const struct shape *shape)
 {
     struct slice json = slice_from(filling->scratch.bytes, filling->scratch.size);
-    if (filling->scratch.failed || !has_room(filling, json.size))
+    if (filling->scratch.failed || !fill_has_room(filling, json.size))
         return false;
     if (shape->column != NULL) {
         cells_add_bytes(&filling->cells, shape->column, json);
     } else {
-        filling->cells.size += json.size; /* Bounds the work for values that are left out. */
+        filling->size_max -= json.size; /* Bounds the work for values that are left out. */
         fill_missing(filling, shape, "the table has no column of this name and type");
     }
     return true;
@@ -106,11 +116,10 @@ bool fill_check_keys(struct filling *filling, const struct shape *map, size_t st
 
 static __int128_t power_of_ten(int32_t exponent)
 {
-    __int128_t power = 1;
-    for (; exponent >= 6; exponent -= 6)
-        power *= 1000000;
-    for (; exponent > 0; exponent--)
-        power *= 10;
+    static const int32_t powers[] = {1, 10, 100, 1000, 10000, 100000, 1000000, 10000000};
+    __int128_t power = powers[exponent % 8];
+    for (; exponent >= 8; exponent -= 8)
+        power *= 100000000;
     return power;
 }
 
@@ -210,7 +219,8 @@ void fill_string(struct filling *filling, const struct shape *shape, struct slic
             fill_missing(filling, shape, "expected a time such as 2026-08-23T10:00:00Z");
         break;
     default:
-        if (has_room(filling, text.size)) /* One byte can stand for a long symbol of an enum. */
+        if (fill_has_room(filling,
+                          text.size)) /* One byte can stand for a long symbol of an enum. */
             cells_add_bytes(&filling->cells, shape->column, text);
     }
 }

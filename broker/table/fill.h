@@ -20,6 +20,7 @@ struct filling {
     struct cells cells;
     const struct shape_root *root; /* NULL until it is known. */
     enum fill_fit fit;
+    size_t size_max; /* The datum is given up when the cells outgrow it. */
     /* Why the datum was given up, with a problem. If it is NONE then, the decoder has the reason.
      */
     enum error error;
@@ -53,6 +54,9 @@ void fill_missing(struct filling *filling, const struct shape *shape, const char
 /* Begins a datum of this type. NULL, also as the result: the type is beyond SHAPE_ROOTS_MAX. */
 const struct shape *fill_root(struct filling *filling, const struct shape_root *root);
 
+/* Removes the datum's cells. */
+void fill_roll_back(struct filling *filling);
+
 /* Begins a struct, a list or a map. The struct of the value's fields is the row itself. */
 static inline void fill_begin(struct filling *filling, const struct shape *shape)
 {
@@ -60,10 +64,17 @@ static inline void fill_begin(struct filling *filling, const struct shape *shape
         cells_add(&filling->cells, shape->column);
 }
 
-/* These three return false if the datum must be given up. */
+/* These four return false if the datum must be given up. */
+
+bool fill_has_room(struct filling *filling, size_t size);
 
 /* Begins an entry of a list or a map. */
-bool fill_entry(struct filling *filling, const struct shape *shape);
+static inline bool fill_entry(struct filling *filling, const struct shape *shape)
+{
+    cells_add(&filling->cells, shape->column->first);
+    return filling->cells.size <= filling->size_max || fill_has_room(filling, 0);
+}
+
 /* Takes the scratch text. */
 bool fill_json(struct filling *filling, const struct shape *shape);
 /* Refuses a map with a repeated key. `start` is fill_keys_size before its first entry. */

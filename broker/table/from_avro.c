@@ -122,8 +122,7 @@ struct reader {
     int64_t steps;
 };
 
-static bool read_value(struct reader *reader, const struct shape *shape,
-                       const struct avro_type *type);
+static bool read_values(struct reader *reader, const struct shape *shapes, uint32_t count);
 
 static inline bool take_long(struct reader *reader, int64_t *ret_value)
 {
@@ -197,15 +196,6 @@ static bool read_bytes(struct reader *reader, const struct shape *shape,
     return true;
 }
 
-static bool read_children(struct reader *reader, const struct shape *shape)
-{
-    for (uint32_t i = 0; i < shape->count; i++) {
-        if (!read_value(reader, &shape->children[i], shape->children[i].source))
-            return false;
-    }
-    return true;
-}
-
 static bool read_blocks(struct reader *reader, const struct shape *shape)
 {
     bool is_map = shape->type.kind == COLUMN_MAP;
@@ -217,38 +207,47 @@ static bool read_blocks(struct reader *reader, const struct shape *shape)
         if (count == 0)
             return !is_map || fill_check_keys(reader->filling, shape, start);
         for (; count != 0; count += count < 0 ? 1 : -1) {
-            if (!fill_entry(reader->filling, shape) || !read_children(reader, shape))
+            if (!fill_entry(reader->filling, shape) ||
+                !read_values(reader, shape->children, shape->count))
                 return false;
         }
     }
 }
 
-static bool read_union(struct reader *reader, const struct shape *shape,
-                       const struct avro_type *type)
+/* Moves on to the union's branch and its shape, unless the whole union is wanted as JSON. */
+static inline bool take_branch(struct reader *reader, const struct shape **shape,
+                               const struct avro_type **type)
 {
     struct slice start = reader->rest;
     int64_t index;
-    if (!take_index(reader, type, &index))
+    if (!take_index(reader, *type, &index))
         return false;
-    const struct avro_type *branch = type->branches[index];
-    if (branch->kind == AVRO_NULL || !is_choice(type))
-        return read_value(reader, shape, branch);
-    if (fill_wants_json(shape)) {
-        reader->rest = start;
-        return read_json(reader, shape, type);
+    const struct avro_type *branch = (*type)->branches[index];
+    const struct shape *choice = *shape;
+    if (branch->kind != AVRO_NULL && is_choice(*type)) {
+        if (fill_wants_json(choice)) {
+            reader->rest = start;
+            return true;
+        }
+        bool follows_null = index == choice->count || choice->children[index].source != branch;
+        fill_begin(reader->filling, choice);
+        *shape = &choice->children[index - follows_null];
     }
-    bool follows_null = index == shape->count || shape->children[index].source != branch;
-    fill_begin(reader->filling, shape);
-    return read_value(reader, &shape->children[index - follows_null], branch);
+    *type = branch;
+    return true;
 }
 
-static bool read_value(struct reader *reader, const struct shape *shape,
-                       const struct avro_type *type)
+/* Inlined, because a call would cost as much as most values do. */
+static inline __attribute__((always_inline)) bool read_value(struct reader *reader,
+                                                             const struct shape *shape)
 {
+    const struct avro_type *type = shape->source;
     struct filling *filling = reader->filling;
     struct slice bytes;
     int64_t number;
-    if (fill_wants_json(shape) && type->kind != AVRO_NULL && type->kind != AVRO_UNION)
+    if (type->kind == AVRO_UNION && !take_branch(reader, &shape, &type))
+        return false;
+    if (fill_wants_json(shape) && type->kind != AVRO_NULL)
         return read_json(reader, shape, type);
     if (--reader->steps < 0)
         return false;
@@ -280,15 +279,22 @@ static bool read_value(struct reader *reader, const struct shape *shape,
         return true;
     case AVRO_RECORD:
         fill_begin(filling, shape);
-        return read_children(reader, shape);
+        return read_values(reader, shape->children, shape->count);
     case AVRO_ARRAY:
     case AVRO_MAP:
         return read_blocks(reader, shape);
-    case AVRO_UNION:
-        return read_union(reader, shape, type);
     default:
         return read_bytes(reader, shape, type);
     }
+}
+
+static bool read_values(struct reader *reader, const struct shape *shapes, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (!read_value(reader, &shapes[i]))
+            return false;
+    }
+    return true;
 }
 
 static bool fill(struct filling *filling, const struct shapes *shapes, struct schema_datum datum)
@@ -304,9 +310,11 @@ static bool fill(struct filling *filling, const struct shapes *shapes, struct sc
         return true;
     if (type->kind == AVRO_BYTES) { /* As in avro_decode, it has no length. */
         struct avro_type bare = {.kind = AVRO_FIXED, .size = (int64_t)datum.bytes.size};
-        return read_value(&reader, shape, &bare);
+        struct shape whole = *shape;
+        whole.source = &bare;
+        return read_values(&reader, &whole, 1);
     }
-    return read_value(&reader, shape, shape->source) && reader.rest.size == 0;
+    return read_values(&reader, shape, 1) && reader.rest.size == 0;
 }
 
 const struct table_format table_avro = {find_roots, describe, fill};

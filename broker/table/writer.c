@@ -131,7 +131,7 @@ static enum error datum_add(struct filling *filling, const struct layout_side *c
     struct text *json = &filling->scratch;
     filling->fit = FIT_WHOLE;
     filling->error = ERROR_NONE;
-    cells_mark(cells);
+    filling->root = NULL;
     bool is_filled = table_format_of(shapes->schema)->fill(filling, shapes, datum);
     enum error error = filling->error;
     /* The decoder has the words for a damaged datum, and the JSON for one that did not fit. */
@@ -140,7 +140,7 @@ static enum error datum_add(struct filling *filling, const struct layout_side *c
     if (error == ERROR_NONE && !is_filled)
         error = schema_refuse(&filling->problem, ERROR_TOO_LARGE, "the record has too many values");
     if (error != ERROR_NONE) {
-        cells_roll_back(cells);
+        fill_roll_back(filling);
         return error;
     }
     if (columns->type != NULL && filling->root != NULL && filling->root->full_name.size > 0)
@@ -158,8 +158,6 @@ static void part_add(struct table_writer *writer, struct side *side, const struc
     const struct layout_side *columns = side->columns;
     struct cells *cells = &writer->filling.cells;
     const char *reason = part->problem;
-    if (slice_is_null(bytes))
-        return;
     if (part->schema_id != 0 && columns->schema_id != NULL)
         cells_add_integer(cells, columns->schema_id, part->schema_id);
     if (part->schema != NULL) {
@@ -215,8 +213,10 @@ enum error table_writer_add(struct table_writer *writer, const struct table_row 
     else if (record->timestamp != TIMESTAMP_NONE)
         cells_add_integer(cells, layout->timestamp, record->timestamp);
     headers_add(cells, layout, record);
-    part_add(writer, &writer->key, &row->key, record->key);
-    part_add(writer, &writer->value, &row->value, record->value);
+    if (!slice_is_null(record->key))
+        part_add(writer, &writer->key, &row->key, record->key);
+    if (!slice_is_null(record->value))
+        part_add(writer, &writer->value, &row->value, record->value);
     if (reasons->size > 0)
         cells_add_bytes(cells, layout->error, slice_from(reasons->bytes, reasons->size));
     if (cells->failed || reasons->failed || writer->filling.scratch.failed)

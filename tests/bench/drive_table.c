@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* drive_table [RECORDS [FORMAT]]: the processor time of making Parquet from records of six fields, beside
- * that of printing their lines of `.decoded`. */
+/* drive_table [RECORDS [FORMAT]]: the processor time of making Parquet from records of six fields,
+ * beside that of printing their lines of `.decoded`. */
 #include "base/assertion.h"
 #include "fs/formats/decoded.h"
 #include "table/table.h"
 
-enum { SAMPLES = 1 << 17, FILE_ROWS = 1000000 };
+enum { SAMPLES = 1 << 17, FILE_ROWS = 500000 };
 
 static const char *const texts[SCHEMA_FORMAT_COUNT] = {
     [SCHEMA_AVRO] =
@@ -76,7 +76,7 @@ static enum error count_bytes(void *size, struct slice bytes)
     return ERROR_NONE;
 }
 
-static size_t write_files(const struct schema *schema, int64_t count)
+static size_t write_file(const struct schema *schema, int64_t count)
 {
     struct table_layout *layout;
     size_t size = 0;
@@ -84,18 +84,16 @@ static size_t write_files(const struct schema *schema, int64_t count)
                             &layout) == ERROR_NONE);
     struct record record = {0};
     struct table_row row = {.record = &record, .value = {.schema = schema, .schema_id = 1}};
-    while (record.offset < count) {
-        struct table_writer *writer;
-        ASSERT(table_writer_new(layout, count_bytes, &size, &writer) == ERROR_NONE);
-        for (int i = 0; i < FILE_ROWS && record.offset < count; i++, record.offset++) {
-            struct schema_tag tag;
-            sample(&record);
-            ASSERT(schema_envelope_read(&record, false, &tag, &row.value.datum));
-            ASSERT(table_writer_add(writer, &row) == ERROR_NONE);
-        }
-        ASSERT(table_writer_finish(writer) == ERROR_NONE);
-        table_writer_free(writer);
+    struct table_writer *writer;
+    ASSERT(table_writer_new(layout, count_bytes, &size, &writer) == ERROR_NONE);
+    for (; record.offset < count; record.offset++) {
+        struct schema_tag tag;
+        sample(&record);
+        ASSERT(schema_envelope_read(&record, false, &tag, &row.value.datum));
+        ASSERT(table_writer_add(writer, &row) == ERROR_NONE);
     }
+    ASSERT(table_writer_finish(writer) == ERROR_NONE);
+    table_writer_free(writer);
     table_layout_release(layout);
     return size;
 }
@@ -112,14 +110,20 @@ int main(int argc, char **argv)
         ASSERT(schema_parse(format, slice_of(texts[format]), NULL, 0, &schema, &problem) ==
                ERROR_NONE);
         make_samples(schema);
-        clock_t start = clock();
-        print_lines(schema, count);
-        clock_t middle = clock();
-        size_t size = write_files(schema, count);
+        clock_t printing = 0, writing = 0;
+        size_t size = 0;
+        for (int64_t left = count; left > 0; left -= FILE_ROWS) {
+            clock_t start = clock();
+            print_lines(schema, left < FILE_ROWS ? left : FILE_ROWS);
+            clock_t middle = clock();
+            size += write_file(schema, left < FILE_ROWS ? left : FILE_ROWS);
+            printing += middle - start;
+            writing += clock() - middle;
+        }
         double unit = 1e9 / CLOCKS_PER_SEC / (double)count;
         printf("%-8s  a record as Parquet: %.0f ns, %.1f bytes; as a line: %.0f ns\n",
-               schema_format_name(format), (double)(clock() - middle) * unit,
-               (double)size / (double)count, (double)(middle - start) * unit);
+               schema_format_name(format), (double)writing * unit, (double)size / (double)count,
+               (double)printing * unit);
         schema_release(schema);
     }
     text_done(&samples);

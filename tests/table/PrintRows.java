@@ -5,6 +5,7 @@ import java.io.PrintWriter;
 import java.nio.file.Path;
 import java.util.HexFormat;
 import java.util.StringJoiner;
+import java.util.stream.Stream;
 import org.apache.parquet.ParquetReadOptions;
 import org.apache.parquet.conf.PlainParquetConfiguration;
 import org.apache.parquet.example.data.Group;
@@ -42,7 +43,9 @@ public class PrintRows {
                 var schema = reader.getFileMetaData().getSchema();
                 for (var pages = reader.readNextRowGroup(); pages != null; pages = reader.readNextRowGroup()) {
                     var rows = new ColumnIOFactory().getColumnIO(schema).getRecordReader(pages, new GroupRecordConverter(schema));
-                    for (long i = 0; i < pages.getRowCount(); i++) out.println(json(rows.read()));
+                    // All rows are read first. In 1.18.0 getBytes() of a fixed value moves the reader's own position,
+                    // whichever program wrote the file.
+                    for (Group row : Stream.generate(rows::read).limit(pages.getRowCount()).toList()) out.println(json(row));
                 }
             }
         }

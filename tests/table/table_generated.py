@@ -32,7 +32,7 @@ def integers(bits: int, signed: bool = True) -> Callable[[], int]:
 
 
 def reals() -> Callable[[], float]:
-    special = random.choice([[0.0, -0.0], [math.nan, math.inf, -math.inf], []])
+    special: list[float] = random.choice([[0.0, -0.0], [math.nan, math.inf, -math.inf], []])
     return lambda: random.choice([*special, random.uniform(-1e6, 1e6)])
 
 

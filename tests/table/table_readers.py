@@ -98,7 +98,7 @@ def check_row_groups(driver: str, folder: Path) -> None:
     """The first group ends by its rows, and the second by its bytes."""
     job = Job("row_groups")
     schema = record("R", word=["null", "string"], items={"type": "array", "items": "long"})
-    values = [{"word": f"w{i}" if i % 3 else None, "items": list(range(i % 4))} for i in range(1000)]
+    values: list[Any] = [{"word": f"w{i}" if i % 3 else None, "items": list(range(i % 4))} for i in range(1000)]
     values.append({"word": "x" * 2 ** 20, "items": []})
     data = [avro_bytes(schema, value) for value in values]
     picks = random.choices(range(1000), k=125000) + [1000] * 17 + [1, 2, 3]

@@ -32,6 +32,9 @@ def values_without_a_schema(job: Job) -> None:
 def keys_with_a_schema(job: Job) -> None:
     schema = job.schema(JSON, {"properties": {"id": {"type": "integer"}}}, KEYS)
     job.add(0, None, {"_key": {"id": 1}, "_key_json": {"id": 1, "x": 2}}, b'{"id":1,"x":2}', schema)
+    schema = job.schema(AVRO, record("K", id="long"), UNLISTED)
+    job.add(0, b"v", {"_text": "v", "_key_bytes": b"\2xx", "_error": "key: 2 bytes follow the last field"}, b"\2xx", schema)
+    job.add(0, None, {"_key": {"id": 2}}, b"\4", schema)
     job.add(0, None, {"_key_text": "plain"}, b"plain")
     job.add(9, b"v", {"_key_bytes": b"k", "_error": "key: not registered; value: not registered"}, b"k", 9)
 
@@ -103,7 +106,7 @@ def protobuf_corners(job: Job) -> None:
     schema = job.schema(PROTOBUF, """syntax = "proto3"; package p;
         import "google/protobuf/struct.proto"; import "google/protobuf/timestamp.proto";
         message A { int32 n = 1; A next = 2; google.protobuf.Timestamp at = 3; google.protobuf.Value any = 4;
-                    message In { string n = 1; } }
+                    message In { string n = 1; int32 m = 2; } }
         message B { enum E { ZERO = 0; } E e = 1; oneof o { int32 x = 2; int32 y = 3; } }""")
     job.add(schema, b"\0", {"_type": "p.A", "n": 0})
     job.add(schema, b"\0\x12\2\x08\5\x08\1\x08\2\x22\2\x20\1", {"_type": "p.A", "n": 2, "next": {"n": 5}, "any": True})
@@ -111,7 +114,8 @@ def protobuf_corners(job: Job) -> None:
     job.add(schema, b"\0\x1a\4\x08\1\x10\1",
             {"_type": "p.A", "n": 0, "at": SECOND, "_json": {"n": 0, "at": "1970-01-01T00:00:01.000000001Z"}})
     job.add(schema, b"\2\2\x08\x09\x18\1\x10\2", {"_type": "p.B", "e": "9", "x": 2})
-    job.add(schema, b"\4\0\0\x0a\1s", {"_type": "p.A.In", "_messages": {"A.In": {"n": "s"}}})
+    job.add(schema, b"\4\0\0\x0a\1x\x10\x80\x80\x80\x80\x10", {"_error": "value: m: the number has more than 32 bits; expected int32"})
+    job.add(schema, b"\4\0\0\x0a\1s", {"_type": "p.A.In", "_messages": {"A.In": {"n": "s", "m": 0}}})
     job.add(schema, b"\0\x08\1\x12\1\x08", {"_error": "value: next.n: the value is cut off or damaged; expected int32"})
 
 
@@ -120,11 +124,12 @@ def json_corners(job: Job) -> None:
         "n": {"type": "integer"}, "x": {"type": "number"}, "self": {"$ref": "#"}, "open": {"type": "object"},
         "at": {"type": "string", "format": "date-time"}, "in": {"properties": {"a": {"type": "boolean"}}}}})
     job.add(schema, b'{"self":{"n":1},"open":{"k":12345678901234567890123}}', {"self": {"n": 1}, "open": {"k": 12345678901234567890123}})
+    row: Any
     for value, row in [({"in": {"a": True, "b": 1}}, {"in": {"a": True}}), ({"x": 2 ** 53 + 1}, {"x": 2.0 ** 53}),
                        ({"n": 2 ** 63}, {"_error": "value: n: expected an integer of 64 bits"}),
                        ({"n": 1, "at": "noon"}, {"n": 1, "_error": "value: at: expected a time such as 2026-08-23T10:00:00Z"}),
                        ([1], {"_error": "value: the value has another type than its schema gives"})]:
-        job.add(schema, json.dumps(value).encode(), {"_json": value, **dict(row)})
+        job.add(schema, json.dumps(value).encode(), {"_json": value, **row})
 
 
 RULES = [no_rows, values_without_a_schema, keys_with_a_schema, names_that_collide, types_that_change, mixed_formats, avro_corners,

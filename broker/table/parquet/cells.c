@@ -39,37 +39,52 @@ void cells_clear(struct cells *cells)
 {
     for (uint32_t i = 0; i < cells->column_count; i++) {
         struct column_cells *own = &cells->columns[i];
-        own->count = 0;
+        own->count = own->row = 0;
         shorten(&own->parents, 0, own->parents.size);
         shorten(&own->values, 0, own->values.size);
     }
     cells->size = 0;
 }
 
-void cells_roll_back(struct cells *cells)
-{
-    for (uint32_t i = 1; i < cells->column_count; i++) {
-        struct column_cells *own = &cells->columns[i];
-        if (own->before.mark != cells->mark)
-            continue;
-        own->count = own->before.count;
-        shorten(&own->parents, own->before.parents_size, own->before.parents_size);
-        shorten(&own->values, own->before.values_size, own->before.values_size);
-    }
-    cells->size = cells->marked_size;
-}
-
-static inline bool belongs_to(const struct column_cells *own, uint32_t cell, uint32_t parent)
+/* UINT32_MAX: there is no such cell. */
+static inline uint32_t parent_of(const struct column_cells *own, uint32_t cell)
 {
     const uint32_t *parents = (const uint32_t *)own->parents.bytes;
     uint32_t left_out = own->count - (uint32_t)(own->parents.size / sizeof *parents);
-    return cell < own->count && (cell < left_out ? cell : parents[cell - left_out]) == parent;
+    return cell < left_out ? cell : cell < own->count ? parents[cell - left_out] : UINT32_MAX;
 }
 
-static void define_optional(const struct column_cells *own, struct levels parent,
-                            uint16_t *definitions)
+/* Keeps the cells that belong to the parent's first cells. */
+static void keep(struct cells *cells, const struct column *column, uint32_t parent_count)
 {
-    if (own->count == parent.count) { /* No nulls. */
+    struct column_cells *own = &cells->columns[column->index];
+    uint32_t count = own->count;
+    while (count > 0 && parent_of(own, count - 1) >= parent_count)
+        count--;
+    if (count == own->count)
+        return;
+    size_t removed = (own->count - count) * sizeof(uint32_t);
+    size_t parents_size = own->parents.size > removed ? own->parents.size - removed : 0;
+    size_t size =
+        column_physical(column) >= PHYSICAL_BYTES ? own->row_start : count * sizeof(int64_t);
+    cells->size -= removed + own->values.size - size;
+    own->count = count;
+    shorten(&own->parents, parents_size, parents_size);
+    shorten(&own->values, size, size);
+    for (const struct column *child = column->first; child != NULL; child = child->next)
+        keep(cells, child, count);
+}
+
+void cells_roll_back(struct cells *cells, const struct column *column)
+{
+    ASSERT(column->parent->index == 0);
+    if (!cells->failed)
+        keep(cells, column, cells->columns[0].count - 1);
+}
+
+static void define_optional(struct column_cells own, struct levels parent, uint16_t *definitions)
+{
+    if (own.count == parent.count) { /* No nulls. */
         definitions[0] = parent.definition_max + 1;
         for (size_t done = 1; done < parent.count; done *= 2) {
             size_t left = parent.count - done;
@@ -79,23 +94,23 @@ static void define_optional(const struct column_cells *own, struct levels parent
     }
     uint32_t cell = 0;
     for (uint32_t i = 0, parent_cell = 0; i < parent.count; i++) {
-        bool is_present =
-            parent.definitions[i] == parent.definition_max && belongs_to(own, cell, parent_cell++);
+        bool is_present = parent.definitions[i] == parent.definition_max &&
+                          parent_of(&own, cell) == parent_cell++;
         definitions[i] = parent.definitions[i] + is_present;
         cell += is_present;
     }
-    ASSERT(cell == own->count);
+    ASSERT(cell == own.count);
 }
 
-static size_t define_repeated(const struct column_cells *own, struct levels parent,
-                              uint16_t *definitions, uint16_t *repetitions)
+static size_t define_repeated(struct column_cells own, struct levels parent, uint16_t *definitions,
+                              uint16_t *repetitions)
 {
     size_t count = 0;
     uint32_t cell = 0;
     for (uint32_t i = 0, parent_cell = 0; i < parent.count; i++) {
         size_t first = count;
         if (parent.definitions[i] == parent.definition_max) {
-            for (; belongs_to(own, cell, parent_cell); cell++, count++) {
+            for (; parent_of(&own, cell) == parent_cell; cell++, count++) {
                 definitions[count] = parent.definition_max + 1;
                 repetitions[count] = parent.repetition_max + 1;
             }
@@ -105,7 +120,7 @@ static size_t define_repeated(const struct column_cells *own, struct levels pare
             definitions[count++] = parent.definitions[i];
         repetitions[first] = parent.repetitions[i];
     }
-    ASSERT(cell == own->count);
+    ASSERT(cell == own.count);
     return count;
 }
 
@@ -133,9 +148,9 @@ bool cells_levels(const struct cells *cells, const struct column *column,
     ret_levels->definitions = ret_levels->memory = memory;
     if (is_repeated) {
         ret_levels->repetitions = memory + most;
-        ret_levels->count = define_repeated(own, *parent, memory, memory + most);
+        ret_levels->count = define_repeated(*own, *parent, memory, memory + most);
     } else {
-        define_optional(own, *parent, memory);
+        define_optional(*own, *parent, memory);
     }
     return true;
 }

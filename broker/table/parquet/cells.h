@@ -16,19 +16,15 @@ struct column_cells {
     struct text parents;
     /* An int64_t or a double for each cell, or 4 bytes of length and the bytes. */
     struct text values;
-    struct {
-        uint64_t mark;
-        uint32_t count;
-        size_t parents_size, values_size;
-    } before; /* The state before the first change since that mark. */
+    /* For bytes: the size of `values` before the first cell of this row. */
+    uint32_t row;
+    size_t row_start;
 };
 
 struct cells {
     struct column_cells *columns; /* By index. */
     uint32_t column_count;
     size_t size; /* Counts the values, and 4 bytes for each cell. */
-    uint64_t mark;
-    size_t marked_size;
     bool failed; /* Memory was refused, and the cells are of no use. */
 };
 
@@ -37,14 +33,8 @@ bool cells_init(struct cells *cells, uint32_t column_count);
 void cells_done(struct cells *cells);
 void cells_clear(struct cells *cells);
 
-static inline void cells_mark(struct cells *cells)
-{
-    cells->mark++;
-    cells->marked_size = cells->size;
-}
-
-/* Removes the cells that were added since the mark. */
-void cells_roll_back(struct cells *cells);
+/* Removes the newest row's cells from a child of the root, and from the columns below it. */
+void cells_roll_back(struct cells *cells, const struct column *column);
 
 static inline char *cells_extend(struct cells *cells, struct text *text, size_t size)
 {
@@ -61,31 +51,25 @@ static inline void cells_add_row(struct cells *cells)
     cells->columns[0].count++;
 }
 
-/* Begins a struct, a list, a map or one of their entries. */
-static inline void cells_add(struct cells *cells, const struct column *column)
+/* Returns the room for the cell's value. */
+static inline __attribute__((always_inline)) char *
+cells_add_value(struct cells *cells, const struct column *column, size_t size)
 {
     struct column_cells *own = &cells->columns[column->index];
     uint32_t parent = cells->columns[column->parent->index].count - 1;
-    if (own->before.mark != cells->mark) {
-        own->before.mark = cells->mark;
-        own->before.count = own->count;
-        own->before.parents_size = own->parents.size;
-        own->before.values_size = own->values.size;
-    }
-    if (parent != own->count || own->parents.size > 0) {
+    cells->size += sizeof parent + size;
+    if (parent != own->count++ || own->parents.size > 0) {
         char *out = cells_extend(cells, &own->parents, sizeof parent);
         if (out != NULL)
             memcpy(out, &parent, sizeof parent);
     }
-    own->count++;
-    cells->size += sizeof parent;
+    return size > 0 ? cells_extend(cells, &own->values, size) : NULL;
 }
 
-static inline char *cells_add_value(struct cells *cells, const struct column *leaf, size_t size)
+/* Begins a struct, a list, a map or one of their entries. */
+static inline void cells_add(struct cells *cells, const struct column *column)
 {
-    cells_add(cells, leaf);
-    cells->size += size;
-    return cells_extend(cells, &cells->columns[leaf->index].values, size);
+    (void)cells_add_value(cells, column, 0);
 }
 
 /* For the physical types BOOLEAN, INT32 and INT64. */
@@ -107,6 +91,11 @@ static inline void cells_add_real(struct cells *cells, const struct column *leaf
 static inline void cells_add_bytes(struct cells *cells, const struct column *leaf,
                                    struct slice bytes)
 {
+    struct column_cells *own = &cells->columns[leaf->index];
+    if (own->row != cells->columns[0].count) {
+        own->row = cells->columns[0].count;
+        own->row_start = own->values.size;
+    }
     char *out = cells_add_value(cells, leaf, 4 + bytes.size);
     if (out == NULL)
         return;

@@ -3,6 +3,7 @@
  * they leave zstd a fraction of the bytes. */
 #include "table/parquet/encodings.h"
 
+#include "base/assertion.h"
 #include "base/memory.h"
 #include "base/varint.h"
 
@@ -13,8 +14,9 @@ enum {
     DELTA_BLOCK = 128,
     DELTA_PARTS = 4,
     DELTA_PART = DELTA_BLOCK / DELTA_PARTS,
-    DICTIONARY_VALUES_MAX = 4096,
-    DICTIONARY_SLOT_BITS = 14,
+    DICTIONARY_VALUES_MAX = 32768,
+    DICTIONARY_SLOT_BITS = 17,
+    DICTIONARY_TRIAL = 4096, /* It is given up if none of the first values repeats. */
     DICTIONARY_PROBES_MAX = 32,
 };
 
@@ -52,7 +54,8 @@ static void encode_runs(const uint16_t *values, size_t count, unsigned width, st
     uint8_t *header = NULL; /* That of the packed run that is open. */
     for (size_t i = 0; i < count;) {
         size_t run = i == 0 && is_run(values, count) ? count : 1;
-        if (run == 1 && count - i > 2 * GROUP && is_run(values + i, 2 * GROUP + 1)) {
+        if (run == 1 && count - i > 2 * GROUP && values[i] == values[i + 1] &&
+            values[i] == values[i + GROUP] && is_run(values + i, 2 * GROUP + 1)) {
             while (i + run < count && values[i + run] == values[i])
                 run++;
         }
@@ -186,13 +189,12 @@ void parquet_encode_delta(const struct column_cells *cells, struct text *out)
 struct dictionary {
     /* The index of a value plus 1, or 0. Probes do not wrap around. */
     uint16_t slots[(1 << DICTIONARY_SLOT_BITS) + DICTIONARY_PROBES_MAX];
-    struct slice values[DICTIONARY_VALUES_MAX];
-    uint16_t count;
+    uint32_t starts[DICTIONARY_VALUES_MAX]; /* Positions in the distinct values. */
     uint16_t indexes[];
 };
 
 /* The value's length lies in front of it, so a read of its last 4 bytes is always safe. */
-static inline size_t slot_of(struct slice value)
+static inline size_t slot_of(struct slice value, unsigned bits)
 {
     const uint64_t odd = 0x9e3779b97f4a7c15;
     uint64_t hash = (value.size << 32 | load_le32(value.data + value.size - 4)) * odd;
@@ -200,27 +202,38 @@ static inline size_t slot_of(struct slice value)
         hash = (hash ^ hash >> 32 ^ load_le64(value.data + i - 4)) * odd;
     if (value.size > 8)
         hash = (hash ^ hash >> 32 ^ load_le32(value.data + value.size - 8)) * odd;
-    return (hash ^ hash >> 32) * odd >> (64 - DICTIONARY_SLOT_BITS);
+    return (hash ^ hash >> 32) * odd >> (64 - bits);
 }
 
-static bool dictionary_fill(struct dictionary *dictionary, const struct column_cells *cells)
+static bool dictionary_fill(struct dictionary *dictionary, const struct column_cells *cells,
+                            struct column_cells *distinct)
 {
+    uint32_t most =
+        cells->count / 2 < DICTIONARY_VALUES_MAX ? cells->count / 2 : DICTIONARY_VALUES_MAX;
+    unsigned bits = width_of(4 * most - 1);
+    ASSERT(bits > 0 && bits <= DICTIONARY_SLOT_BITS);
     const char *at = cells->values.bytes;
-    memset(dictionary->slots, 0, sizeof dictionary->slots);
-    dictionary->count = 0;
+    memset(dictionary->slots, 0, ((1U << bits) + DICTIONARY_PROBES_MAX) * sizeof(uint16_t));
+    distinct->count = 0;
+    distinct->values.size = 0;
     for (uint32_t i = 0; i < cells->count; i++) {
         struct slice value = cells_next_bytes(&at);
-        uint16_t *slot = &dictionary->slots[slot_of(value)];
-        for (int probes = 1; *slot != 0 && !slice_equals(dictionary->values[*slot - 1], value);
-             slot++) {
-            if (++probes > DICTIONARY_PROBES_MAX)
+        uint16_t *slot = &dictionary->slots[slot_of(value, bits)];
+        for (int probes = 1; *slot != 0; slot++, probes++) {
+            const char *known = distinct->values.bytes + dictionary->starts[*slot - 1];
+            if (slice_equals(cells_next_bytes(&known), value))
+                break;
+            if (probes == DICTIONARY_PROBES_MAX)
                 return false;
         }
         if (*slot == 0) {
-            if (dictionary->count == DICTIONARY_VALUES_MAX || dictionary->count >= cells->count / 2)
+            if (distinct->count == most || (i == DICTIONARY_TRIAL && distinct->count == i))
                 return false;
-            dictionary->values[dictionary->count++] = value;
-            *slot = dictionary->count;
+            dictionary->starts[distinct->count++] = (uint32_t)distinct->values.size;
+            *slot = (uint16_t)distinct->count;
+            text_add_bytes(&distinct->values, value.data - 4, value.size + 4);
+            if (distinct->values.failed)
+                return false;
         }
         dictionary->indexes[i] = *slot - 1;
     }
@@ -234,20 +247,13 @@ bool parquet_encode_dictionary(const struct column_cells *cells, struct column_c
         return false;
     struct dictionary *dictionary =
         memory_allocate_raw(sizeof *dictionary + cells->count * sizeof dictionary->indexes[0]);
-    out->failed |= dictionary == NULL;
-    if (dictionary != NULL && dictionary_fill(dictionary, cells)) {
-        distinct->count = dictionary->count;
-        distinct->values.size = 0;
-        for (uint32_t i = 0; i < dictionary->count; i++)
-            text_add_bytes(&distinct->values, dictionary->values[i].data - 4,
-                           dictionary->values[i].size + 4);
-        uint8_t width = (uint8_t)width_of((dictionary->count - 1U) | 1);
+    bool is_filled = dictionary != NULL && dictionary_fill(dictionary, cells, distinct);
+    out->failed |= dictionary == NULL || distinct->values.failed;
+    if (is_filled) {
+        uint8_t width = (uint8_t)width_of((distinct->count - 1) | 1);
         text_add_bytes(out, &width, 1);
         encode_runs(dictionary->indexes, cells->count, width, out);
-        out->failed |= distinct->values.failed;
-        memory_free(dictionary);
-        return !out->failed;
     }
     memory_free(dictionary);
-    return false;
+    return is_filled;
 }
