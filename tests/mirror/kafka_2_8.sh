@@ -31,7 +31,8 @@ printf '%s\n' broker.id=0 "listeners=PLAINTEXT://$old" "zookeeper.connect=127.0.
     authorizer.class.name=kafka.security.authorizer.AclAuthorizer super.users=User:ANONYMOUS > kafka.properties
 "${jvm[@]}" org.apache.zookeeper.server.ZooKeeperServerMain zookeeper.properties > zookeeper.log 2>&1 &
 zookeeper_pid=$!
-trap 'kill -KILL "$zookeeper_pid" "${kafka_pid:-}"; rmdir "${reservations[@]}"; clean_up' EXIT
+trap '{ kill -KILL "$zookeeper_pid" "${kafka_pid:-}"; wait "$zookeeper_pid" "${kafka_pid:-}"; } 2> /dev/null
+    rmdir "${reservations[@]}"; clean_up' EXIT
 kafka_start
 start_node "topicfs.mirror.dir=$MIRRORS" authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS
 echo "bootstrap.servers=$old" > "$MIRRORS/old.properties"

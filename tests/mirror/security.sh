@@ -20,10 +20,11 @@ printf '%s\n' {TOPIC,GROUP}' LITERAL * ALLOW ALL * User:ANONYMOUS' 'TOPIC PREFIX
     "$cluster DENY ALTER * User:ANONYMOUS" >> $far/.acls
 printf '%s\n' "$cluster ALLOW ALL * User:ANONYMOUS" 'TOPIC PREFIXED ord ALLOW READ * User:bob' >> "$MOUNT/.acls"
 
+mirror start old
+obstacle 'hidden groups forbid a switch' 'the source may hide groups'
 mirror start old --acls --quotas
 check 'the right for rules is named' wait_for 40 status_has 'access rules: allow the login DESCRIBE on'
 check 'and that for quotas' status_has 'quotas: allow the login DESCRIBE_CONFIGS on'
-obstacle 'hidden groups forbid a switch' 'the source may hide groups'
 mirror pause old
 printf '%s\n' "$cluster ALLOW "{DESCRIBE,DESCRIBE_CONFIGS}' * User:ANONYMOUS' >> $far/.acls
 mirror start old

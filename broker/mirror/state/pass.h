@@ -30,7 +30,7 @@ struct mirror_pass {
     /* Results. The texts are bounded, and have a printable line for each finding. */
     enum error error;      /* NONE: everything was copied. */
     uint32_t count;        /* The groups, rules and quotas, or schemas that are mirrored. */
-    struct text troubles;  /* The reasons for `error`. They make health warn. */
+    struct text troubles;  /* The reasons for `error`. They warn, and forbid a switch. */
     struct text obstacles; /* They forbid a switch: a group has members on the source. */
     struct text remarks;   /* Such as the users whose passwords cannot be copied. */
 

@@ -65,10 +65,8 @@ static void exports_end(struct pass_run *run)
     for (uint32_t i = 0; i < work->export_count; i++)
         if (work->exports[i].has_more && work->writes > 0)
             return;
-    for (size_t at = 0; at < conflicts->size; at += strlen(conflicts->bytes + at) + 1) {
+    for (size_t at = 0; at < conflicts->size; at += strlen(conflicts->bytes + at) + 1)
         pass_fail(run, ERROR_DUPLICATE_RESOURCE, "%s", conflicts->bytes + at);
-        pass_tell(run, PASS_OBSTACLE, "%s", conflicts->bytes + at);
-    }
     for (uint32_t i = 0; i < work->export_count; i++) {
         const struct registry_export *export = &work->exports[i];
         if (export->error != ERROR_NONE)
