@@ -1,14 +1,13 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # topicfs mirror: its command line, how it finds and logs in to its cluster, and what it says while it waits.
-mount=no
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/mirror/mirror.bash"
 needs kcat
 cd "$TEST_DIR" || finish
 
-site_start old
-start_node "topicfs.mirror.dir=$MIRRORS"
+mount=no site_start old
+mount=no start_node "topicfs.mirror.dir=$MIRRORS"
 seq 5 | at old produce orders 0
 
 status_of() {
