@@ -9,6 +9,7 @@ Each build follows a restart without the cache. Its memory is the growth of the 
 
 import argparse
 import concurrent.futures
+import os
 import pathlib
 import random
 import re
@@ -33,6 +34,7 @@ class Node(contenders.Topicfs):
         self.stop()
         for cache in list(self.bench.folder.glob("**/files.cache")):
             shutil.rmtree(cache)
+        os.sync()  # The syncs of produce must not wait for an earlier run.
         self.start(None, True)
 
     def any_key(self) -> pathlib.Path:

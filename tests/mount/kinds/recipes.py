@@ -131,7 +131,7 @@ RECIPES: dict[str, list[Sample]] = {
     "key": [
         Writer("$P/.keys/k", replace("<$N", ">"), may_be_lost_unseen=UNSEEN_CLOSE),
         Writer("$P/.keys/k", ("truncate", "write <$N>", "fsync"), APPEND, KEY, piece="write x"),
-        Writer("", ("put $P/.keys/<$N> v", "unlink $P/.keys/<$N>"), truth=matches("$P/.kv/0", r"<(\d+)>\t\\N")),
+        Writer("", ("put $P/.kv/0 <$N>\tv\n", "unlink $P/.keys/<$N>"), truth=matches("$P/.kv/0", r"<(\d+)>\t\\N")),
         text("$P/.keys/k", KEY), text("$P/.keys/.history/k", KEY),
     ],
     "queue": [
