@@ -23,18 +23,9 @@
 #include "fs/tree/resume.h"
 
 const struct file_ops *const file_kinds[] = {
-    &partition_file_ops,
-    &all_file_ops,
-    &blob_file_ops,
-    &queue_file_ops,
-    &ack_file_ops,
-    &tx_file_ops,
-    &value_file_ops,
-    &report_file_ops,
-    &growing_file_ops,
-    &key_file_ops,
-    &table_file_ops,
-    NULL,
+    &partition_file_ops, &all_file_ops, &blob_file_ops,  &queue_file_ops,
+    &ack_file_ops,       &tx_file_ops,  &value_file_ops, &report_file_ops,
+    &growing_file_ops,   &key_file_ops, &table_file_ops, NULL,
 };
 
 static void state_free(struct kinds_state *state)
