@@ -214,7 +214,7 @@ def measure_distance(bench: Bench, mirror: Mirror) -> None:
     with long_link() as (near, far), table.stopped_afterwards(source, mirror.target):
         source.begin("replicated", f"listeners=PLAINTEXT://{source.address},FAR://{near}:{port}",
                      f"advertised.listeners=PLAINTEXT://{source.address},FAR://{far}:{port}",
-                     "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT")
+                     "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT", "topicfs.insecure=true")
         bench.settle(1 << 29)
         begun = time.monotonic()
         socket.create_connection((far, port), 10).close()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Requests with chosen producer ids, for partition 0 of a topic: by_request.py ADDRESS VERB TOPIC [NUMBER...].
+"""Requests with chosen producer ids, for partition 0 of some topics: by_request.py ADDRESS VERB TOPICS [NUMBER...].
 
 Each verb is a function here. Those that make bytes ignore the address and the topic.
 """
@@ -16,7 +16,8 @@ sys.path[:0] = [str(TESTS / "hostile"), str(TESTS / "clients" / "beside")]
 import kafka  # noqa: E402  pylint: disable=wrong-import-position
 import protocol  # noqa: E402  pylint: disable=wrong-import-position
 
-ADDRESS, VERB, TOPIC = sys.argv[1:4]
+ADDRESS, VERB, TOPICS = sys.argv[1:4]
+TOPIC: str
 TRANSACTIONAL = 16
 ID_NOT_FOUND = 105
 
@@ -35,12 +36,12 @@ def write(producer: int, epoch: int, sequence: int, attributes: int = 0) -> None
     print(part["ErrorCode"], part["BaseOffset"], *filter(None, [part["ErrorMessage"]]))
 
 
-def init(count: int, epoch: int) -> None:
-    """Gives the first producer ids of a new cluster to transactional ids. It fails while their coordinator loads."""
+def init(first: int, last: int, epoch: int) -> None:
+    """Takes the next producer ids of a new cluster; its mount has taken 0. It fails while the coordinator loads."""
     ask("find_coordinator", 3, Key="0", KeyType=1)
     if ask("describe_transactions", 0, TransactionalIds=["0"])["TransactionStates"][0]["ErrorCode"] != ID_NOT_FOUND:
         sys.exit(1)
-    for producer in range(count):
+    for producer in range(first, last + 1):
         for _ in range(epoch + 1):
             answer = ask("init_producer_id", 1, TransactionalId=str(producer), TransactionTimeoutMs=900000)
             if answer["ProducerId"] != producer:
@@ -107,4 +108,5 @@ def old_segment() -> None:
     sys.stdout.buffer.write(struct.pack(">qiI", 0, 4 + len(message), zlib.crc32(message)) + message)
 
 
-globals()[VERB](*map(int, sys.argv[4:]))
+for TOPIC in TOPICS.split():
+    globals()[VERB](*map(int, sys.argv[4:]))

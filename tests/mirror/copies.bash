@@ -17,10 +17,8 @@ prints() {
 
 # Waits until partition 0 of each topic has the same ends and bytes on both sites.
 is_copied() {
-    local topic wanted
-    for topic; do
-        wanted=$(ask old digest "$topic") && wait_for 20 prints "$wanted" ask new digest "$topic" || return 1
-    done
+    local wanted
+    wanted=$(ask old digest "$*") && wait_for 20 prints "$wanted" ask new digest "$*"
 }
 
 status_has() {

@@ -8,8 +8,8 @@
 site_start old "$one_coordinator"
 new_settings=("$one_coordinator" log.retention.check.interval.ms=100)
 site_start new "${new_settings[@]}"
-wait_for 20 ask old init - 6 7
-wait_for 20 ask new init - 6 0 # The same ids.
+check 'the source has producers' wait_for 20 ask old init - 1 5 7
+check 'this cluster has the same ids' wait_for 20 ask new init - 1 5 0
 mkdir "$old"/{plain,paid,open,trimmed,emptied,far,gaps,large,kept,missed}
 for codec in none gzip zstd; do seq 1000 | kcat -P -b "${site_address[old]}" -t plain -p 0 -z "$codec"; done
 {

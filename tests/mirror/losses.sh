@@ -20,7 +20,7 @@ new_settings=("topicfs.backup.url=$TEST_DIR/bucket" topicfs.backup.interval.ms=1
 topics=(short last refilled anew emptied whole)
 site_start old "$one_coordinator"
 site_start new "${new_settings[@]}"
-wait_for 20 ask old init - 2 0
+check 'the source has a producer' wait_for 20 ask old init - 1 1 0
 for topic in "${topics[@]}"; do mkdir "$old/$topic" && lines "$topic" first 7; done
 site_stop old
 cp -a "$TEST_DIR/old/data" "$TEST_DIR/old/earlier"
@@ -37,7 +37,7 @@ site_stop old
 rm -r "$TEST_DIR/old/data" && mv "$TEST_DIR/old/earlier" "$TEST_DIR/old/data"
 site_start old "$one_coordinator"
 lines refilled other 20 # Under the same offsets and the same leader epoch.
-rm -r "$old/anew" 2> /dev/null || rmdir "$old/anew"
+rmdir "$old/anew"
 mkdir "$old/anew" && lines anew other 10
 ask old begin whole 1 0 0 > /dev/null
 check 'it resumes' at new mirror start old
@@ -45,7 +45,7 @@ check 'a shorter log stops its partition' wait_for 20 status_has 'short.*from of
 check 'also if it lacks one record' wait_for 20 status_has 'last.*from offset 7 to 7'
 check 'or has grown again' wait_for 20 status_has 'refilled.*from offset 7 to 15'
 check 'or if the copy has no record left' wait_for 20 status_has 'emptied.*lacks'
-check 'and so does a topic that was made anew' wait_for 20 status_has 'anew.*made anew'
+check 'and so does a topic that was made anew' wait_for 20 status_has 'anew is stopped'
 check 'the others go on' is_copied whole
 check_same 'nothing is deleted or appended' "$TEST_DIR/refilled" "$new/refilled/0"
 check_equal 'in neither' '0 7' "$(ask new ends anew)"

@@ -19,7 +19,7 @@ PORT='' BOOTSTRAP=''
 start_apache_kafka
 site_address[old]=$APACHE
 echo "bootstrap.servers=$APACHE" > "$MIRRORS/old.properties"
-wait_for 60 ask old init - 2 0
+wait_for 60 ask old init - 0 1 0
 for topic in trimmed lost unended late-ancient late-tail; do echo key:value | kcat -P -K: -b "$APACHE" -t "$topic"; done
 cp "$data/lost-0/$first" "$TEST_DIR/lost"
 { ask old write trimmed 1 0 0 && ask old delete trimmed 2 && ask old write lost 1 0 0 && ask old begin unended 1 0 0; } > /dev/null

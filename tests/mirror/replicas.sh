@@ -10,7 +10,7 @@
 source_start() {
     site_start old "listeners=PLAINTEXT://$cluster_net.254:9092,LOCAL://${site_address[old]}" \
         "advertised.listeners=PLAINTEXT://$cluster_net.254:9092,LOCAL://${site_address[old]}" \
-        listener.security.protocol.map=PLAINTEXT:PLAINTEXT,LOCAL:PLAINTEXT
+        listener.security.protocol.map=PLAINTEXT:PLAINTEXT,LOCAL:PLAINTEXT topicfs.insecure=true
 }
 
 leader_find() {

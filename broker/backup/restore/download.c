@@ -8,6 +8,7 @@
 #include "base/assertion.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
+#include "partition/mirrored.h"
 
 #include <stdlib.h>
 
@@ -151,8 +152,10 @@ static void part_add(struct download *download, struct download_part wanted)
     struct download_part *part = &download->parts[download->part_count++];
     *part = wanted;
     part->download = download;
+    /* A mirror's batches stay as the source has them. Its switch forgets their producers. */
     part->hides_producers = (download->restorer->job.flags & RESTORE_HIDES_PRODUCERS) != 0 &&
-                            !part->copy->entry->is_by_reference;
+                            !part->copy->entry->is_by_reference &&
+                            !partition_is_mirrored(part->copy->partition);
     list_push(&part->copy->parts, &part->link);
     download->users++;
 }

@@ -67,15 +67,17 @@ void compare_lacks(struct copying *copying, int64_t source_end)
 void compare_batch(struct copying *copying, const struct batch_header *first)
 {
     struct comparison *comparison = &copying->comparison;
-    if (first != NULL && batches_differ(&comparison->own, first))
+    if (first != NULL && batches_differ(&comparison->own, first)) {
         compare_lacks(copying, INT64_MAX);
-    else
-        compare_starts(copying, batch_last_offset(&comparison->own) + 1);
+        return;
+    }
+    comparison->agreed = batch_last_offset(&comparison->own) + 1;
+    probe_end(copying);
 }
 
 void compare_starts(struct copying *copying, int64_t source_start)
 {
-    copying->comparison.agreed = source_start;
+    copying->comparison.agreed = copying->comparison.source_start = source_start;
     probe_end(copying);
 }
 
@@ -148,6 +150,19 @@ static void loss_found(struct copying *copying)
             (long long)comparison->differs, (long long)copying->offsets.log_end_offset - 1);
 }
 
+/* Whether the log ends with records from before the source's switch, of which none could be
+ * compared. The source may never have had them, so following its start would delete the only copy.
+ */
+static bool is_uncomparable(struct copying *copying)
+{
+    const struct partition_offsets *offsets = &copying->offsets;
+    bool is_taken_over = copying->created_ms < copying->mirrored.switched_ms;
+    return is_taken_over && offsets->log_start_offset < offsets->log_end_offset &&
+           copying->comparison.source_start >= offsets->log_end_offset &&
+           log_epoch_latest(copying_log(copying)) <=
+               copying->route.leader_epoch - MIRRORED_EPOCH_LEAD;
+}
+
 bool compare_next(struct copying *copying)
 {
     struct comparison *comparison = &copying->comparison;
@@ -157,12 +172,21 @@ bool compare_next(struct copying *copying)
         comparison->agreed = copying->offsets.log_start_offset;
         comparison->differs = comparison->differs < end ? comparison->differs : end;
         comparison->tries_last = true;
-        copying->asked.last_fetched_epoch = -1;
+        comparison->source_start = -1;
+        /* A log whose records are all deleted still knows its last epoch. */
+        copying->asked.last_fetched_epoch = end == 0 ? -1 : log_epoch_latest(copying_log(copying));
     }
     if (comparison->state == COMPARISON_RUNS && comparison->agreed < comparison->differs)
         return probe_make(copying);
     if (comparison->state == COMPARISON_RUNS && comparison->differs < end) {
         loss_found(copying);
+        return false;
+    }
+    if (comparison->state == COMPARISON_RUNS && is_uncomparable(copying)) {
+        copying_stop(copying, copying->offsets.log_start_offset,
+                     "the source starts at offset %lld, so it is not known whether it ever had "
+                     "this cluster's last records",
+                     (long long)comparison->source_start);
         return false;
     }
     comparison->state = COMPARISON_AGREED;
