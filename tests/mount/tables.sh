@@ -98,18 +98,19 @@ for name in far any bare; do unmount_remote $name; done
 TMPDIR=$TEST_DIR/tmp "$TOPICFS" mount "$TEST_DIR/bucket" "$TEST_DIR/backup" 2> /dev/null
 check_equal 'so has a backup' "$sums" "$(table_sums "$TEST_DIR/backup/orders")"
 fusermount3 -u "$TEST_DIR/backup"
+check_error 'topicfs files tells a failed stat' 'list the directory again' files stat "${names[1]/00349-/00348-}"
 rm -r "$cache"
 check_equal 'topicfs files lists them' "$(ls orders/.parquet)" "$(files ls orders/.parquet)"
 check_same 'and reads them, after the cache was removed' <(files cat "${names[1]}") "${names[1]}"
 
 # ---- a growing topic ----
 for ((day = 0; day < 30; day++)); do
-    for ((line = 0; line < 10; line++)); do orders 1 20 $day >> grows/.parsed/0; done
+    for ((line = 0; line < 2; line++)); do orders 1 100 $day >> grows/.parsed/0; done
 done &
 writer=$!
 while query grows 'count(*) = count(distinct _offset) and count(*) = coalesce(max(_offset) + 1, 0)' 2>&1; kill -0 $writer 2> /dev/null; do :; done > "$TEST_DIR/grown"
 check_equal 'no query of a growing topic has a gap or a record twice' true "$(sort -u "$TEST_DIR/grown")"
-yes "$(printf '%0100000d' 0)" | head -n 500 | sed 's/.*/{"ts":1,"payload":"&"}/' >> large/.json/0
+yes "$(printf '{"ts":1,"payload":"%0100000d"}' 0)" | head -n 500 | dd bs=1M iflag=fullblock status=none >> large/.json/0
 check_equal 'large records fill ranges by their size' 500,232 "$(query large "count(*), max(_offset) filter (filename not like '%provisional%')")"
 ls large/.parquet > "$TEST_DIR/before"
 echo '{"ts":1,"payload":"more"}' >> large/.json/0

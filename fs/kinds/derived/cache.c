@@ -26,7 +26,7 @@ enum {
     BLOCK_BYTES = 4096,
     FILES_MAX = 50000,
     LOOK_NS = 250 * 1000 * 1000,
-    TOUCH_SECONDS = 3600, /* A file's mtime is its last use, this exactly. */
+    TOUCH_SECONDS = 3600, /* A file's mtime is its last use, to within this time. */
     UNUSED_SECONDS = 2 * 86400,
     NOTE_UNUSED_SECONDS = 35 * 86400,
     NOTES_PART = 4,   /* Notes are kept before other files while they take less of the room. */

@@ -80,6 +80,10 @@ static void sized(struct table_wait *wait, const struct trouble *trouble)
 {
     char path[1024];
     struct node_op *op = container_of(wait, struct file_wait, wait)->op;
+    if (trouble->error != ERROR_NONE && op->op.tree->guard.visitors != NULL) {
+        wait_end(wait, trouble); /* `topicfs files` reports errors. */
+        return;
+    }
     if (trouble->error != ERROR_NONE)
         guard_note(op->op.tree, op->op.caller, "stat", inode_path(op->op.inode, path, sizeof path),
                    trouble->error, trouble->reason);

@@ -28,7 +28,7 @@ struct making {
     struct list waits;
     enum { MAKING_WORKING, MAKING_LISTING, MAKING_QUEUED, MAKING_FINDING, MAKING_SCANNING } step;
     bool has_turn;
-    bool runs_alone; /* The cache had no room for it beside the others. */
+    bool runs_alone; /* The second try: the cache was removed, or had no room beside the others. */
     struct trouble trouble;
     struct table_wait census_wait;
     struct source source;
@@ -154,6 +154,7 @@ static enum error writer_open(struct making *making)
 static enum error records_refuse(struct making *making)
 {
     making->has_other_records = true;
+    survey_forget(making->tree, making->inode, making->name.partition);
     return failure_because(&making->failure, ERROR_STALE, RECORDS_REASON);
 }
 
@@ -215,7 +216,8 @@ static void finish_done(struct work *work)
     trouble_set(&making->trouble, making->failure.code, making->failure.where);
     if (making->has_other_records && listed_as(table, &making->name) != NULL)
         table->partitions[making->name.partition].is_doubted = true;
-    if (making->trouble.error != ERROR_DISK_FULL || making->runs_alone ||
+    bool is_cache_at_fault = making->failure.where[0] != '\0' && !making->has_other_records;
+    if (!is_cache_at_fault || making->tree->closing || making->runs_alone ||
         list_empty(&making->waits)) {
         making_end(making);
         return;

@@ -108,6 +108,9 @@ void survey_start(struct survey *survey, struct tree *tree, struct inode *direct
 /* Makes `done` come soon. Accepts an idle one. */
 void survey_stop(struct survey *survey);
 
+/* Removes the saved ranges of a partition. Outside the monitor. */
+void survey_forget(struct tree *tree, const struct inode *inode, int32_t index);
+
 /* Fills `trouble` for a find that has failed. */
 void trouble_of_find(struct trouble *trouble, const struct source_find *find, enum error error);
 

@@ -41,6 +41,12 @@ void stored_note_write(struct tree *tree, const struct inode *inode, const char 
     derived_file_close(file);
 }
 
+void stored_note_remove(struct tree *tree, const struct inode *inode, const char *name)
+{
+    char whole[DERIVED_NAME_BYTES];
+    derived_cache_remove(tree->kinds->cache, name_with(inode, name, DERIVED_NOTE_SUFFIX, whole));
+}
+
 void stored_note_read(struct tree *tree, const struct inode *inode, const char *name,
                       struct text *ret_bytes)
 {

@@ -19,6 +19,7 @@ const char *stored_name(const struct inode *inode, const char *name, char out[DE
 
 void stored_note_write(struct tree *tree, const struct inode *inode, const char *name,
                        struct slice bytes);
+void stored_note_remove(struct tree *tree, const struct inode *inode, const char *name);
 /* Fills an empty text, which the caller frees. It stays empty without a sound note. */
 void stored_note_read(struct tree *tree, const struct inode *inode, const char *name,
                       struct text *ret_bytes);

@@ -42,9 +42,9 @@ void trouble_of_find(struct trouble *trouble, const struct source_find *find, en
 
 /* ---- the note, on a pool thread ---- */
 
-static const char *note_name(const struct survey *survey, char out[NOTE_NAME_BYTES])
+static const char *note_name(int32_t index, char out[NOTE_NAME_BYTES])
 {
-    (void)snprintf(out, NOTE_NAME_BYTES, "%d.ranges", survey->source.index);
+    (void)snprintf(out, NOTE_NAME_BYTES, "%d.ranges", index);
     return out;
 }
 
@@ -54,7 +54,8 @@ static void load_run(struct work *work)
     struct text bytes = {0};
     struct survey *survey = container_of(work, struct survey, work);
     struct table_partition *partition = survey->partition;
-    stored_note_read(survey->source.tree, survey->source.inode, note_name(survey, name), &bytes);
+    stored_note_read(survey->source.tree, survey->source.inode,
+                     note_name(survey->source.index, name), &bytes);
     (void)ranges_load(&partition->ranges, slice_from(bytes.bytes, bytes.size));
     partition->saved_end = partition->ranges.head.end;
     partition->is_loaded = true;
@@ -69,10 +70,17 @@ static void save_run(struct work *work)
     struct table_partition *partition = survey->partition;
     ranges_save(&partition->ranges, &bytes);
     if (!bytes.failed)
-        stored_note_write(survey->source.tree, survey->source.inode, note_name(survey, name),
+        stored_note_write(survey->source.tree, survey->source.inode,
+                          note_name(survey->source.index, name),
                           slice_from(bytes.bytes, bytes.size));
     partition->saved_end = partition->ranges.head.end;
     text_done(&bytes);
+}
+
+void survey_forget(struct tree *tree, const struct inode *inode, int32_t index)
+{
+    char name[NOTE_NAME_BYTES];
+    stored_note_remove(tree, inode, note_name(index, name));
 }
 
 /* ---- the end ---- */
