@@ -41,6 +41,7 @@ echo lost >> "$east/orders/0"
 kill -STOP "${site_pid[east]}"
 check 'a switch without the source does not wait for it' at west mirror switch east --without-source
 check 'and the topics take records' append_line "$west/orders/0" 4
+check_error 'no planned switch calls that exact' 'already switched without' at west mirror switch east
 site_kill east
 site_kill west
 site_start west "${settings[@]}"

@@ -71,6 +71,8 @@ static void partitions_rewind(struct mirror_job *job)
         return;
     text_done(lines.text);
     for (const struct catalog_topic *own = NULL; (own = chosen_next(job, own, &note));) {
+        const char *policy =
+            config_topic_value(job->broker->config, own->config, "cleanup.policy", NULL);
         if (lost_of(job, own) != NULL)
             mirror_verdict_find(job, lost_of(job, own));
         for (int32_t i = 0; i < (int32_t)own->partition_count; i++) {
@@ -81,8 +83,11 @@ static void partitions_rewind(struct mirror_job *job)
             copy.state = MIRRORED_REWINDING;
             mirror_order_store(job);
             partition_set(job, own, i, note.turn, &copy);
-            mirror_line(&lines, "%s/%d: the records from offset %" PRId64 " go to set-aside",
-                        own->name, i, copy.offset);
+            mirror_line(&lines, "%s/%d: the records from offset %" PRId64 " go to set-aside%s",
+                        own->name, i, copy.offset,
+                        strstr(policy, "compact") != NULL
+                            ? "; a compacted partition is copied anew from its start"
+                            : "");
         }
     }
     if (mirror_lines_end(&lines) == 0)

@@ -172,8 +172,8 @@ void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_su
                     job->late_records, mirror_plural(job->late_records));
     for (uint32_t i = 0; i < findings->count; i++) {
         const struct found_topic *found = &findings->topics[i];
-        if (found->problem != NULL &&
-            (mirror_own_topic(job, found->name, &note) == NULL || !note.is_switched))
+        bool is_own = mirror_own_topic(job, found->name, &note) != NULL;
+        if (found->problem != NULL && (is_own ? !note.is_switched : !job->definition.is_paused))
             mirror_problem_show(found, troubles);
     }
     partitions_measure(job, ret_summary, troubles);

@@ -47,6 +47,17 @@ static bool topics_choose(struct mirror_job *job)
     return true;
 }
 
+/* Counts the chosen topics that are switched already. */
+static uint32_t switched_count(const struct mirror_job *job, bool is_forced)
+{
+    struct mirrored_topic note;
+    uint32_t count = 0;
+    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
+        count +=
+            note.is_switched && note.is_forced == is_forced && mirror_order_chooses(job, own->name);
+    return count;
+}
+
 /* ---- opening the topics ---- */
 
 /* A leader that has lost records since the comparison seals a shorter log. */
@@ -166,6 +177,9 @@ static void attempt_begin(struct mirror_job *job);
 
 static void refuse(struct mirror_job *job)
 {
+    uint32_t open = switched_count(job, false) + switched_count(job, true);
+    if (open > 0) /* A controller may have died in the middle of this order. */
+        text_add(&job->order->text, "%u of the chosen topics had switched already\n", open);
     text_add(&job->order->text, "the switch is refused, and the mirror goes on copying\n");
     mirror_order_end(job, ERROR_POLICY_VIOLATION);
 }
@@ -344,6 +358,34 @@ static void losses_store(struct mirror_job *job)
     job->step = topics_mark;
 }
 
+/* ---- the order ---- */
+
+/* Whether the source could have a topic for the order that the mirror does not know yet. */
+static bool may_find_more(const struct mirror_job *job)
+{
+    const char *patterns = job->order->topics;
+    struct mirrored_topic note;
+    if (job->definition.is_switched || job->order->has_stored)
+        return false;
+    for (struct slice pattern; config_list_next(&patterns, &pattern);) {
+        const struct catalog_topic *topic = catalog_topic_find(job->broker->catalog, pattern);
+        if (topic == NULL || mirror_own_topic(job, topic->name, &note) == NULL)
+            return true;
+    }
+    return is_whole(job);
+}
+
+/* A planned switch of topics that are all switched. It does not need the source. */
+static void repeat(struct mirror_job *job)
+{
+    if (switched_count(job, false) == 0 && switched_count(job, true) > 0)
+        mirror_order_refuse(job, ERROR_POLICY_VIOLATION,
+                            "these topics were already switched without the source; topicfs mirror "
+                            "status says what may be missing");
+    else if (mirror_order_check_patterns(job))
+        job->step = mirror_mark;
+}
+
 void mirror_switch_begin(struct mirror_job *job)
 {
     struct mirror_order *order = job->order;
@@ -352,9 +394,8 @@ void mirror_switch_begin(struct mirror_job *job)
     if (order->body.is_without_source) {
         order->round = mirror_round_want(job->control);
         job->step = losses_store;
-    } else if (order->chosen_count == 0 && (job->definition.is_switched || order->has_stored)) {
-        if (mirror_order_check_patterns(job))
-            job->step = mirror_mark;
+    } else if (order->chosen_count == 0 && !may_find_more(job)) {
+        repeat(job);
     } else if (job->definition.is_paused) {
         mirror_order_refuse(job, ERROR_POLICY_VIOLATION,
                             "the mirror is paused: start it first, or switch --without-source");
