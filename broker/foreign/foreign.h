@@ -33,6 +33,7 @@ struct foreign_options {
      * May be NULL. */
     void (*warn)(void *context, struct slice topic, enum error error, const char *line);
     int64_t start_timeout_ms;
+    bool gives_up_early; /* The start fails sooner if every bootstrap address keeps failing. */
     /* Once, as a task: the brokers are known, or `reason` says why not. Not after foreign_stop. */
     void (*started)(void *context, enum error error, const char *reason);
     void *context;

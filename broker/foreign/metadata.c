@@ -17,6 +17,7 @@ enum {
     PATIENCE_FOR_ALL_MS = 3000, /* Added for a list of all topics. */
     STREAK_OF_ONE_BROKER = 4,
     FAILURES_FOR_BOOTSTRAP = 3, /* Each third of the failing requests in a row goes to one. */
+    FAILURES_TO_GIVE_UP = 6,
     VERSION_WITHOUT_CREATION = 4,
     VERSION_WITH_EPOCHS = 9, /* Kafka's own client does not trust the epochs of older ones. */
 };
@@ -211,6 +212,14 @@ static void failed(struct foreign_metadata *metadata, enum error error, int64_t 
         waiting_again(metadata, metadata->served.next);
 }
 
+static bool start_is_hopeless(const struct foreign_cluster *cluster)
+{
+    for (uint32_t i = 0; i < cluster->options.bootstrap_count; i++)
+        if (!node_is_troubled(&cluster->bootstrap[i]))
+            return false;
+    return !cluster->has_started && cluster->metadata.failures >= FAILURES_TO_GIVE_UP;
+}
+
 static void answered(struct call *call)
 {
     struct foreign_cluster *cluster = container_of(call, struct foreign_cluster, metadata.call);
@@ -224,6 +233,8 @@ static void answered(struct call *call)
         succeeded(metadata, metadata->ended_ms - metadata->sent_ms);
     else
         failed(metadata, error, metadata->ended_ms - metadata->sent_ms);
+    if (cluster->options.gives_up_early && start_is_hopeless(cluster))
+        refreshes_end(&metadata->waiting, ERROR_REQUEST_TIMED_OUT);
     while (list_empty(&metadata->urgent) && !list_empty(&metadata->confirming)) {
         struct foreign_refreshing *refreshing = refreshing_of(metadata->confirming.next);
         refresh_end(refreshing, refreshing->error);

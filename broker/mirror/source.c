@@ -131,6 +131,7 @@ static void link_opened(struct mirror_link *link, const struct failure *failure)
                                             .bootstrap = link->bootstrap,
                                             .bootstrap_count = link->bootstrap_count,
                                             .keeps_cluster = true,
+                                            .gives_up_early = true,
                                             .start_timeout_ms = MIRROR_LOGIN_TIMEOUT_MS,
                                             .started = cluster_started,
                                             .context = source};

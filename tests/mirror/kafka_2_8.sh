@@ -39,7 +39,8 @@ echo "bootstrap.servers=$old" > "$MIRRORS/old.properties"
 
 seq 10 | write orders -p 0 -z zstd -H from=shop
 seq 10 | write orders -p 1 -X transactional.id=shop
-admin TopicCommand --create --topic ancient --config message.format.version=0.10.2
+admin TopicCommand --create --topic ancient --config message.format.version=0.10.2 --config segment.bytes=5000 \
+    --config message.timestamp.difference.max.ms=900000
 seq 3 | write ancient -p 0
 for group in billing audit; do offsets commit "$old" $group orders 4 note; done
 admin AclCommand --add --allow-principal User:ann --operation Read --topic orders
@@ -50,6 +51,8 @@ mirror start old --acls --quotas
 check 'the records are copied' wait_for 40 has_same_records "$old" "$BOOTSTRAP" orders
 check 'and the offsets' wait_for 40 prints $'4\n4' cat "$MOUNT"/.groups/{billing,audit}/orders/0
 check_equal 'and the retention in force' 604800000 "$(cat "$MOUNT/orders/.config/retention.ms")"
+check_equal 'and the one limit on timestamps' 900000 "$(sort -u "$MOUNT"/ancient/.config/message.timestamp.{before,after}.max.ms)"
+check 'a value that this cluster refuses is named' status_has 'ancient does not get .* segment.bytes=5000'
 check 'the old message format is named' wait_for 40 status_has 'ancient.*format'
 check 'and the user' wait_for 40 status_has 'user ann is missing'
 check 'the rule is copied' grep -q 'orders.ALLOW READ \* User:ann' "$MOUNT/.acls"

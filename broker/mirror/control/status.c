@@ -211,7 +211,7 @@ static void remarks_show(const struct mirror_job *job, struct text *text)
                     job->late_unchecked, mirror_plural(job->late_unchecked));
     if (!job->definition.is_paused && !job->has_looked)
         mirror_line(&lines, "the source has not answered this controller yet");
-    if (is_copying(job) && findings->topics != NULL)
+    if (is_copying(job) && job->has_looked && job->source_failure.code == ERROR_NONE)
         patterns_remark(job, &lines);
     for (size_t i = 0; i < MIRROR_PASS_KINDS; i++)
         mirror_lines_add(&lines, &job->passes[i].remarks);
