@@ -11,8 +11,8 @@
 #include "catalog/notes.h"
 
 #define NOTE_MIRROR_OPENED "opened" /* So begin the notes with the names of switched topics. */
-#define NOTE_MIRRORED "mirrored" /* Topics and partitions have it. */
-#define NOTE_MIRROR "mirror."    /* With a name: the cluster's note that defines a mirror. */
+#define NOTE_MIRRORED "mirrored"    /* Topics and partitions have it. */
+#define NOTE_MIRROR "mirror."       /* With a name: the cluster's note that defines a mirror. */
 
 enum {
     MIRROR_NAME_BYTES = 65, /* These three count the NUL. */

@@ -16,26 +16,35 @@ static struct slice take_until(struct slice *rest, char separator)
     return taken;
 }
 
+static void apply(struct catalog *catalog, int64_t index, const struct catalog_command *command)
+{
+    uint8_t *bytes;
+    size_t size;
+    ASSERT(catalog_command_encode(command, &bytes, &size) == ERROR_NONE);
+    ASSERT(catalog_apply(catalog, index, 1, bytes, size).error == ERROR_NONE);
+    memory_free(bytes);
+}
+
 static void round_trip(const struct mirror_definition *definition)
 {
     char kind[MIRROR_KIND_BYTES];
     struct mirror_definition found;
     struct text written = {0}, again = {0};
     struct catalog *catalog;
-    uint8_t *bytes;
-    size_t size;
     mirror_definition_write(definition, &written);
     struct catalog_command command = catalog_note_command(
         mirror_note(NOTE_MIRROR, definition->name, kind), -1, NULL, written.bytes);
     ASSERT(catalog_new(NULL, &catalog) == ERROR_NONE);
-    ASSERT(catalog_command_encode(&command, &bytes, &size) == ERROR_NONE);
-    ASSERT(catalog_apply(catalog, 1, 1, bytes, size).error == ERROR_NONE);
+    apply(catalog, 1,
+          &(struct catalog_command){.kind = CATALOG_FEATURE_SET,
+                                    .feature = slice_of(catalog_level_feature),
+                                    .feature_level = CATALOG_LEVEL_MIRRORS});
+    apply(catalog, 2, &command);
     ASSERT(mirror_definition_next(catalog, "", &found));
     mirror_definition_write(&found, &again);
     ASSERT(strcmp(written.bytes, again.bytes) == 0);
     text_done(&written);
     text_done(&again);
-    memory_free(bytes);
     catalog_free(catalog);
 }
 

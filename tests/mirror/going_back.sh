@@ -14,6 +14,8 @@ seq 3 >> "$east/orders/0"
 check 'west mirrors east' at west mirror start east
 check 'and north mirrors west' at north mirror start west --topics orders
 check 'records pass along the chain' wait_for 15 holds "$north/orders/0" '1 2 3'
+check 'west has compared every partition' wait_for 15 says west '^lag: +0 records'
+check 'and copied the offsets' wait_for 15 says west '^groups: '
 for site in east west north; do
     check_error "east cannot mirror $site" 'would be a loop' at east mirror start $site
 done
@@ -33,7 +35,6 @@ check 'and can be removed without its topics' at east mirror remove west
 exec 5> "$east/.tx"
 echo '{"topic":"paid","payload":"torn"}' >&5
 check 'an open transaction is copied' wait_for 15 says west '^paid +0 copying +1 ' east --partitions
-check 'and the offsets' wait_for 15 says west '^groups: '
 check 'the copy falls behind' at west mirror pause east
 echo commit >&5
 exec 5>&-
