@@ -18,7 +18,7 @@ for topic in secret emptied passed; do echo first >> "$old/$topic/0"; done
 printf '%s\n' "${rules[@]}" 'TOPIC LITERAL secret DENY READ * User:*' > "$old/.acls"
 check 'the mirror starts' at new mirror start old --rate 100000
 check 'a missing right is named' wait_for 20 status_has 'secret.*needs READ'
-printf '%s\n' "${rules[@]}" > "$old/.acls"
+echo 'remove TOPIC LITERAL secret DENY READ * User:*' > "$old/.acls"
 check 'the copy begins once it is given' is_copied secret emptied passed
 
 began_us=${EPOCHREALTIME/[.,]/}

@@ -4,7 +4,6 @@
  * Leader epochs reveal most losses. But a source that comes back on an old disk may write other
  * records under the same offsets and epochs. So the last batch is fetched again, and compared. If
  * it differs, a binary search finds the first that does. */
-#include "log/tier.h"
 #include "mirror/copy/copying.h"
 
 enum {
@@ -47,13 +46,10 @@ static bool batches_differ(const struct batch_header *own, const struct batch_he
     if (theirs->base_offset > batch_last_offset(own) || own->record_count == 0 ||
         theirs->record_count == 0)
         return false;
-    if (own->leader_epoch != theirs->leader_epoch)
-        return true;
-    return own->size > 0 &&
-           (own->base_offset != theirs->base_offset ||
-            own->last_offset_delta != theirs->last_offset_delta ||
-            own->producer_id != theirs->producer_id ||
-            (own->crc != theirs->crc && !is_compacted(own) && !is_compacted(theirs)));
+    return own->leader_epoch != theirs->leader_epoch || own->base_offset != theirs->base_offset ||
+           own->last_offset_delta != theirs->last_offset_delta ||
+           own->producer_id != theirs->producer_id ||
+           (own->crc != theirs->crc && !is_compacted(own) && !is_compacted(theirs));
 }
 
 void compare_lacks(struct copying *copying, int64_t source_end)
@@ -83,16 +79,14 @@ void compare_starts(struct copying *copying, int64_t source_start)
 
 /* ---- questions ---- */
 
-/* The first batch at or behind `offset`. Of one in the bucket only the epoch is known. */
+/* The first batch at or behind `offset`, which may have to come from the bucket. */
 static enum error own_read(struct copying *copying, int64_t offset, struct batch_header *ret_header)
 {
     struct log *log = copying_log(copying);
     struct log_slice found;
     struct slice bytes;
-    *ret_header = (struct batch_header){
-        .base_offset = offset, .leader_epoch = log_epoch_at(log, offset), .record_count = 1};
-    if (offset < log_local_start(log))
-        return ERROR_NONE;
+    *ret_header =
+        (struct batch_header){.base_offset = offset, .leader_epoch = log_epoch_at(log, offset)};
     enum error error = log_read(log, offset, 1, true, LOG_READ_END, &copying->lookup, &found);
     if (error != ERROR_NONE || found.size == 0)
         return error;

@@ -71,7 +71,7 @@ struct comparison {
     int64_t agreed, differs; /* That offset lies between these two. */
     bool tries_last;         /* `differs` is likely to be exact. */
     int64_t offset;          /* The offset that is being compared, */
-    struct batch_header own; /* and its batch, without bytes. Size 0: it is in the bucket. */
+    struct batch_header own; /* and its batch, without bytes. */
     int64_t source_start;    /* -1: no compared offset was below it. */
     int64_t lost_since_ms;   /* 0: no loss is suspected. */
 };
