@@ -7,8 +7,8 @@
 The source and the target are one node each. The target syncs, as by default. MirrorMaker runs between the same
 two nodes with its own defaults, and is left out without --kafka.
 
-  catching-up  1 GiB of records of 1 KiB in 6 partitions. Only the last three quarters count, so MirrorMaker's start
-               and most of its compiling do not. CPU is the target's, plus MirrorMaker's
+  catching-up  512 MiB of records of 1 KiB in 6 partitions. Only the last three quarters count, so MirrorMaker's start
+               does not. CPU is the target's, plus MirrorMaker's
   lag          under 20 MiB/s, the time from a record's acknowledgement until the target has committed it
   switch       `topicfs mirror switch` of 1,000 partitions with records, and the target's CPU while they are idle
   distance     one partition, with each IP packet delayed by 25 ms each way. It needs root and /dev/net/tun
@@ -117,7 +117,7 @@ def sides_of(mirror: Mirror) -> list[Mirror]:
 
 def measure_catching_up(bench: Bench, mirror: Mirror) -> None:
     def run(side: Mirror) -> Result:
-        topic = side.source.fill(PARTITIONS, int(1024 * BATCHES_PER_MIB * bench.scale))
+        topic = side.source.fill(PARTITIONS, int(512 * BATCHES_PER_MIB * bench.scale))
         bench.settle(2 << 30)
         with table.stopped_afterwards(side):
             return side.catch_up(topic, PARTITIONS)

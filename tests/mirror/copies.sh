@@ -27,8 +27,8 @@ ask old delete far 9000000000 > /dev/null
 echo compact > "$old/gaps/.config/cleanup.policy"
 ask old segment - 3 10 500 > "$old/gaps/.raw/0"
 echo delete > "$old/gaps/.config/cleanup.policy"
-echo 9000000 > "$old/large/.config/max.message.bytes"
-head -c 6000000 /dev/zero | kcat -P -b "${site_address[old]}" -t large -p 0 -X message.max.bytes=9000000
+echo 9900000 > "$old/large/.config/max.message.bytes"
+head -c 8500000 /dev/zero | kcat -P -b "${site_address[old]}" -t large -p 0 -X message.max.bytes=9000000
 echo 1000 > "$old/large/.config/max.message.bytes"
 echo kept >> "$old/kept/0"
 echo 1 > "$old/kept/.config/retention.ms" # The source's next round of retention is minutes away.

@@ -22,7 +22,7 @@
 enum {
     COPYING_PROPOSAL_MS = 10000,
     COPYING_POLL_MS = 100, /* For conditions whose end wakes no waiter. */
-    COPYING_FETCH_BYTES = 4 << 20,
+    COPYING_FETCH_BYTES = 8 << 20,
     COPYING_TEXT_BYTES = sizeof((struct mirrored_partition){0}).remark
 };
 
