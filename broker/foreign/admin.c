@@ -272,7 +272,7 @@ static bool is_replaced(const struct change *change)
 static void delete_refuse(struct change *change)
 {
     struct exchange *exchange = change->exchange;
-    struct delete_topics_response *response = exchange_answer(exchange, NULL);
+    struct delete_topics_response *response = exchange_response(exchange, NULL);
     if (response == NULL || (response->responses = arena_allocate(
                                  &exchange->asked->arena, sizeof *response->responses)) == NULL) {
         exchange_end(exchange, ERROR_OUT_OF_MEMORY);
@@ -421,7 +421,7 @@ static void alter_answer(struct change *change, struct call *sent, int16_t code,
                          struct slice message)
 {
     struct exchange *exchange = change->exchange;
-    struct incremental_alter_configs_response *response = exchange_answer(exchange, sent);
+    struct incremental_alter_configs_response *response = exchange_response(exchange, sent);
     if (response == NULL || (response->responses = arena_allocate(
                                  &exchange->asked->arena, sizeof *response->responses)) == NULL) {
         exchange_end(exchange, ERROR_OUT_OF_MEMORY);

@@ -110,7 +110,7 @@ void exchange_pass(struct exchange *exchange, struct call *sent)
     exchange_end(exchange, ERROR_NONE);
 }
 
-void *exchange_answer(struct exchange *exchange, struct call *sent)
+void *exchange_response(struct exchange *exchange, struct call *sent)
 {
     struct call *asked = exchange->asked;
     void *response = arena_allocate(&asked->arena, asked->api->response.size);

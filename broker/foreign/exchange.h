@@ -63,9 +63,9 @@ void exchange_pass(struct exchange *exchange, struct call *sent);
 
 /* Makes the client's response, with its defaults, in asked->arena. With `sent`, which may be NULL,
  * it may point into that call's response and frame. NULL: out of memory. */
-void *exchange_answer(struct exchange *exchange, struct call *sent);
+void *exchange_response(struct exchange *exchange, struct call *sent);
 
-/* With NONE after exchange_answer; otherwise an error of struct call. Requests that are under way
+/* With NONE after exchange_response; otherwise an error of struct call. Requests that are under way
  * are cancelled. The exchange lives until `ended`, which comes as a task. Until then further
  * calls that would send or end do nothing. */
 void exchange_end(struct exchange *exchange, enum error error);

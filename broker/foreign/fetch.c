@@ -50,7 +50,7 @@ static void timer_set(struct fetching *fetching, int64_t delay_ms, void (*fire)(
 static void answer_without_records(struct fetching *fetching, enum error error)
 {
     struct exchange *exchange = fetching->exchange;
-    struct fetch_response *response = exchange_answer(exchange, NULL);
+    struct fetch_response *response = exchange_response(exchange, NULL);
     struct {
         struct fetch_response_fetchable_topic_response topic;
         struct fetch_response_partition_data data;

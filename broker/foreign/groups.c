@@ -78,7 +78,7 @@ static void classic_describe(struct exchange *exchange)
             send_as(exchange, body, exchange_pass);                                                \
             return;                                                                                \
         }                                                                                          \
-        struct name##_response *answer = exchange_answer(exchange, NULL);                          \
+        struct name##_response *answer = exchange_response(exchange, NULL);                        \
         struct name##_response_described_group *groups =                                           \
             arena_allocate_array(&exchange->asked->arena, body->group_ids_count, sizeof *groups);  \
         if (answer == NULL || groups == NULL) {                                                    \
@@ -288,7 +288,7 @@ static void share_fetch(struct exchange *exchange)
 
 static void start_offsets_refuse(struct exchange *exchange, enum error error)
 {
-    struct describe_share_group_offsets_response *answer = exchange_answer(exchange, NULL);
+    struct describe_share_group_offsets_response *answer = exchange_response(exchange, NULL);
     struct describe_share_group_offsets_response_group *group =
         arena_allocate(&exchange->asked->arena, sizeof *group);
     if (answer == NULL || group == NULL) {
@@ -348,7 +348,7 @@ struct founder {
 
 static void founding_end(struct exchange *exchange, enum error error)
 {
-    struct alter_share_group_offsets_response *answer = exchange_answer(exchange, NULL);
+    struct alter_share_group_offsets_response *answer = exchange_response(exchange, NULL);
     if (answer != NULL)
         answer->error_code = error_to_kafka(error);
     exchange_end(exchange, answer == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE);

@@ -36,7 +36,7 @@ static void produce_refuse(struct exchange *exchange, enum error error, struct s
 {
     const struct produce_request *body = exchange->asked->body;
     struct arena *arena = &exchange->asked->arena;
-    struct produce_response *response = exchange_answer(exchange, NULL);
+    struct produce_response *response = exchange_response(exchange, NULL);
     struct produce_response_topic_produce_response *topic =
         response == NULL ? NULL : arena_allocate(arena, sizeof *topic);
     struct produce_response_partition_produce_response *answer =
@@ -205,7 +205,7 @@ static void init_start(struct exchange *exchange)
         send_as_asked(exchange);
         return;
     }
-    struct init_producer_id_response *response = exchange_answer(exchange, NULL);
+    struct init_producer_id_response *response = exchange_response(exchange, NULL);
     if (response != NULL)
         response->error_code = error_to_kafka(ERROR_UNSUPPORTED_VERSION);
     exchange_end(exchange, response == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE);

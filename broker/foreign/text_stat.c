@@ -320,7 +320,7 @@ static bool question_make(struct exchange *exchange, enum question question)
 void text_stat_translate(struct exchange *exchange)
 {
     const struct text_stat_request *body = exchange->asked->body;
-    struct text_stat_response *response = exchange_answer(exchange, NULL);
+    struct text_stat_response *response = exchange_response(exchange, NULL);
     struct stating *stat = exchange->state = arena_allocate(&exchange->arena, sizeof *stat);
     int16_t version = exchange_version(exchange, API_LIST_OFFSETS, LIST_OFFSETS_NEWEST);
     bool is_made = response != NULL && stat != NULL;
