@@ -11,7 +11,6 @@ foreach name : [
     test('foreign_' + name, executable(name, name + '.c', link_with: foreign_fixture,
         dependencies: [foreign_dep, simulation_dep]), suite: 'unit')
 endforeach
-# The kernel's fixture without the node's, which has an exchange_answer of its own.
 test('foreign_produce_test', executable('produce_test', 'produce_test.c', 'writer_fixture.c', '../fs/kernel_fixture.c',
     link_with: foreign_fixture, include_directories: include_directories('..'),
     dependencies: [fs_dep, foreign_dep, simulation_dep]), suite: 'unit')

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Apache Kafka as the source, with logs as its earlier releases have left them, and after a loss of records.
-# shellcheck disable=SC2034,SC2154 # The fragments of tests/clients read and set variables.
+# shellcheck disable=SC1091,SC2034,SC2154 # The fragments of tests/clients read and set variables.
 limit_seconds=300
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/mirror.bash"
