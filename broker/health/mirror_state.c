@@ -38,12 +38,11 @@ static void add_health(struct text *text, const struct mirror_summary *mirror)
     if (mirror->is_behind)
         add_lag(text, mirror);
     if (mirror->late_records > 0)
-        text_add(
-            text,
-            "late writes: the source of mirror %s got %lld record%s after the switch, which "
-            "this cluster lacks. Move their producers here. For the partitions: topicfs mirror "
-            "status %s\n",
-            name, (long long)mirror->late_records, mirror->late_records == 1 ? "" : "s", name);
+        text_add(text,
+                 "late writes: the source of mirror %s got %lld record%s that the switch did not "
+                 "copy. Move any producers that are left. For the partitions: topicfs mirror "
+                 "status %s\n",
+                 name, (long long)mirror->late_records, mirror->late_records == 1 ? "" : "s", name);
 }
 
 void mirror_write_health(struct text *text, const struct broker *broker)

@@ -111,6 +111,8 @@ rmdir old/mount/last
 echo anew | at old produce last 0
 check 'a topic that is made anew stops' health_has '^mirror stopped: old no longer copies 1 partition,'
 check 'and is counted' grep -qx 'topicfs_mirror_stopped_partitions{mirror="old"} 1' "$MOUNT/.metrics"
+check_not 'neither has a second line' grep '^mirror trouble' "$MOUNT/.health"
+check 'or a second alert' grep -qx 'topicfs_mirror_troubled{mirror="old"} 0' "$MOUNT/.metrics"
 check 'rewind takes the order' put "$m/.ctl" 'rewind last'
 check 'and follows the source' arrives last
 put "$m/lag.max.ms" 1000

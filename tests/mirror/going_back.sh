@@ -28,6 +28,12 @@ check 'a drill opens one topic' at west mirror switch east --topics drill --with
 check 'the mirror in the other direction notices' wait_for 15 says east 'topic drill is skipped: the source has switched'
 check 'it is started again' at east mirror start west
 check 'and leaves the live topic open' append_line "$east/drill/0" live
+# The read is the writer's pace: it ends when the pipe is closed.
+exec 6> >(while read -r -t 0.1 || [ $? -gt 128 ]; do echo tick >> "$east/drill/0" || exit 1; done)
+writer=$!
+check_error 'no start takes over a topic that is being written' 'drill/0 is still written here' at east mirror start west --topics own,drill
+exec 6>&-
+check 'and its producer is not disturbed' wait $writer
 check 'it pauses' at east mirror pause west
 rmdir "$east/own" "$west/own"
 check 'and can be removed without its topics' at east mirror remove west

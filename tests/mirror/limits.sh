@@ -34,7 +34,13 @@ check_error 'as a mirror' 'Read-only' append_line "$new/secret/0" line
 check 'which resumes' at new mirror start old
 check 'and goes on' is_copied secret
 
+check 'the rate falls' at new mirror set old --rate 1000
+check 'the mirror pauses again' at new mirror pause old
+for _ in {1..30}; do printf '%100000s\n' line >> "$old/bulk/0"; done
+check 'and resumes' at new mirror start old
+check 'far behind' wait_for 20 status_has '^lag: [a-z ]*[1-9]'
 check 'a forced switch' at new mirror switch old --without-source
+check 'names the offsets that it lacks' status_has "^missing: *bulk/0: offsets $(wc -l < "$new/bulk/0") to 59 are missing"
 for topic in emptied passed; do
     echo 'only on the old site' >> "$old/$topic/0"
     seq 5 >> "$new/$topic/0"

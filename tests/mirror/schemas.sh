@@ -9,7 +9,7 @@
 
 declare -A url=()
 for site in old planned forced imported; do
-    mount=no site_start $site topicfs.registry.listener=127.0.0.1:0
+    site_start $site topicfs.registry.listener=127.0.0.1:0
     site_do $site find_registry
     url[$site]=$REGISTRY
 done
@@ -49,6 +49,12 @@ check 'a local id of another schema is named' wait_for 40 status_has 'schema id 
 obstacle 'it forbids a switch' 'schema id 1 '
 mirror pause old
 call DELETE '/subjects/local{,?permanent=true}' > /dev/null
+
+use forced
+add local Local '' > /dev/null
+mirror start old
+check_error 'no topic switches while its schema ids mean other schemas' 'topic _schemas is skipped' mirror switch old --topics orders
+check 'the local schemas are deleted' rmdir forced/mount/_schemas
 
 for site in planned forced imported; do
     use $site

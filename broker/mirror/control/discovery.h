@@ -38,7 +38,7 @@ struct found_topic {
     bool is_described;       /* This discovery has asked for the settings. */
     struct uuid compared_id; /* The local topic that they were compared with; zero: none. */
     enum error settings_error;
-    struct catalog_pair *settings; /* Those that have to change here. */
+    struct catalog_pair *settings; /* The settings that have to change here. */
     uint32_t setting_count;
     const char *refused_settings;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Asks the source's leaders where partitions end, and counts the records behind a sealed end. */
+/* Asks the leaders where partitions end, and counts the records behind a sealed end. */
 #include "base/memory.h"
 #include "base/report.h"
 #include "mirror/control/job.h"
@@ -18,24 +18,40 @@ void mirror_ends_done(struct mirror_ends *ends)
     ends->topics = NULL;
 }
 
-bool mirror_ends_start(struct mirror_job *job, struct mirror_ends *ends,
+/* The number of the topic's partitions in that cluster, and its id there. */
+static uint32_t partitions_in(const struct mirror_job *job, const struct broker *cluster,
+                              const struct found_topic *found, struct uuid *ret_id)
+{
+    *ret_id = found->route_id;
+    if (cluster != job->broker)
+        return found->partition_count;
+    const struct catalog_topic *local = catalog_topic_find(cluster->catalog, slice_of(found->name));
+    if (local == NULL)
+        return 0;
+    *ret_id = local->id;
+    return local->partition_count;
+}
+
+bool mirror_ends_start(struct mirror_job *job, struct broker *cluster, struct mirror_ends *ends,
                        bool (*is_wanted)(const struct mirror_job *, const struct found_topic *))
 {
+    struct uuid id;
     const struct mirror_findings *findings = &job->discovery.found;
     uint32_t count = 0;
     mirror_ends_done(ends);
     for (uint32_t i = 0; i < findings->count; i++)
-        count += is_wanted(job, &findings->topics[i]) ? findings->topics[i].partition_count : 0;
+        if (is_wanted(job, &findings->topics[i]))
+            count += partitions_in(job, cluster, &findings->topics[i], &id);
     ends->topics = memory_allocate_array(count, sizeof(struct found_topic *));
     if (ends->topics == NULL ||
-        client_stats_init(&ends->stats, job->source->broker, SLICE_NULL, count) != ERROR_NONE)
+        client_stats_init(&ends->stats, cluster, SLICE_NULL, count) != ERROR_NONE)
         return false;
     for (uint32_t i = 0, at = 0; i < findings->count; i++) {
         struct found_topic *found = &findings->topics[i];
-        uint32_t partitions = is_wanted(job, found) ? found->partition_count : 0;
+        uint32_t partitions = is_wanted(job, found) ? partitions_in(job, cluster, found, &id) : 0;
         for (uint32_t k = 0; k < partitions; k++, at++) {
             ends->topics[at] = found;
-            ends->stats.each[at].topic_id = found->route_id;
+            ends->stats.each[at].topic_id = id;
             ends->stats.each[at].index = (int32_t)k;
         }
     }
@@ -57,7 +73,7 @@ static bool is_switched(const struct mirror_job *job, const struct found_topic *
 
 bool mirror_late_ask(struct mirror_job *job)
 {
-    return mirror_ends_start(job, &job->ends, is_switched);
+    return mirror_ends_start(job, job->source->broker, &job->ends, is_switched);
 }
 
 /* The first offset of the source's partition that was not copied. -1: that is not final yet. */

@@ -13,7 +13,7 @@ enum {
     AFTER_SWITCH_MS = 3000,
     PASS_REST_FACTOR = 5, /* A long pass is followed by a longer rest. */
     PASS_REST_MAX_MS = 300000,
-    GROUPS_REST_MAX_MS = 10000,
+    GROUPS_REST_MS = 10000, /* Only a pass that took longer rests longer. */
 };
 
 static const int64_t pass_interval_ms[MIRROR_PASS_KINDS] = {
@@ -86,12 +86,14 @@ static void text_replace(struct text *text, const struct text *with)
 static int64_t pass_rest_ms(const struct mirror_job_pass *run)
 {
     int64_t least_ms = pass_interval_ms[run->pass.kind];
-    int64_t rest_ms = PASS_REST_FACTOR * (mirror_wall_ms(run->job->control) - run->began_ms);
+    int64_t took_ms = mirror_now_ms(run->job->control) - run->started_ms;
+    int64_t rest_ms = run->pass.error == ERROR_NONE ? PASS_REST_FACTOR * took_ms : took_ms;
     /* The age of the offsets decides how much is read twice after a disaster. */
-    int64_t most_ms = run->pass.kind == MIRROR_PASS_GROUPS ? GROUPS_REST_MAX_MS : PASS_REST_MAX_MS;
-    if (run->pass.error != ERROR_NONE || rest_ms < least_ms)
+    if (run->pass.kind == MIRROR_PASS_GROUPS && rest_ms > GROUPS_REST_MS)
+        rest_ms = took_ms > GROUPS_REST_MS ? took_ms : GROUPS_REST_MS;
+    if (rest_ms < least_ms)
         return least_ms;
-    return rest_ms < most_ms ? rest_ms : most_ms;
+    return rest_ms < PASS_REST_MAX_MS ? rest_ms : PASS_REST_MAX_MS;
 }
 
 static void pass_ended(struct mirror_pass *pass)
@@ -124,6 +126,7 @@ void mirror_job_pass(struct mirror_job *job, enum mirror_pass_kind kind,
     run->is_running = true;
     run->is_cancelled = false;
     run->began_ms = mirror_wall_ms(job->control);
+    run->started_ms = mirror_now_ms(job->control);
     run->pass.kind = kind;
     run->pass.mirrors = job->control->mirrors;
     run->pass.source = job->source;

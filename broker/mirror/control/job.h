@@ -37,13 +37,13 @@ struct mirror_job_pass {
     struct mirror_pass pass;
     struct mirror_job *job;
     bool is_running, is_cancelled, has_run;
-    int64_t due_ms;
-    int64_t began_ms; /* Wall clock. */
+    int64_t started_ms, due_ms;
+    int64_t began_ms; /* The start on the wall clock. */
     uint32_t count;
     struct text troubles, remarks;
 };
 
-/* The source's offsets for every partition of some of the found topics. */
+/* One cluster's offsets for every partition of some of the found topics. */
 struct mirror_ends {
     struct client_stats stats;
     struct found_topic **topics; /* One for each stat. Valid until the next discovery. */
@@ -67,7 +67,7 @@ struct mirror_job {
     uint32_t operations;
     bool is_cancelled;
     int64_t due_ms;
-    enum error change_error; /* The first since it was cleared. */
+    enum error change_error; /* The first error of a proposal since it was cleared. */
 
     struct mirror_discovery discovery;
     struct mirror_job_pass passes[MIRROR_PASS_KINDS];
@@ -145,8 +145,8 @@ void mirror_opened_remove(struct mirror_job *job);
 
 /* ---- ends.c ---- */
 
-/* An operation. False: out of memory. */
-bool mirror_ends_start(struct mirror_job *job, struct mirror_ends *ends,
+/* An operation. `cluster` is the source's broker or the local one. False: out of memory. */
+bool mirror_ends_start(struct mirror_job *job, struct broker *cluster, struct mirror_ends *ends,
                        bool (*is_wanted)(const struct mirror_job *, const struct found_topic *));
 void mirror_ends_done(struct mirror_ends *ends);
 /* The first starts job->ends for the switched topics, and the second compares them. */
@@ -173,9 +173,10 @@ void mirror_losses_show(const struct mirror_job *job, struct text *text);
 
 /* ---- status.c ---- */
 
-/* Fills all but the summary's `troubles`, which go to the lines. */
+/* Fills all but the summary's `troubles`, which go to the lines. Late writes and stopped partitions
+ * go to `counted`, because the summary has numbers for them. The caller ends the lines. */
 void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_summary,
-                           struct mirror_lines *troubles);
+                           struct mirror_lines *troubles, struct mirror_lines *counted);
 /* Whether the lag of some partition is not known exactly. */
 bool mirror_status_lacks_reports(const struct mirror_job *job);
 void mirror_problem_show(const struct found_topic *found, struct mirror_lines *lines);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The last that was known of the source, kept for and after a switch without it.
+/* Keeps the source's last known state, so that a switch without the source can name its losses.
  *
  *   the cluster's note contact.NAME:  RECORDS_MS GROUPS_MS LATE_RECORDS
  *   a partition's note forced:        SOURCE_END_OFFSET RECORDS_MS GROUPS_MS */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The reasons why a planned switch cannot be exact now. */
+/* The reasons why a planned switch cannot be exact now, or a local topic must stay open. */
 #include "mirror/control/order.h"
+#include "registry/registry.h"
 
 #include <inttypes.h>
 
@@ -18,6 +19,13 @@ static bool stopped_add(struct mirror_job *job, const struct catalog_topic *topi
     return lines->count > before;
 }
 
+/* The records of any topic may hold the source's schema ids. */
+static bool is_needed(const struct mirror_job *job, const struct found_topic *found)
+{
+    return mirror_order_chooses(job, found->name) ||
+           (job->definition.copies_schemas && strcmp(found->name, REGISTRY_TOPIC) == 0);
+}
+
 bool mirror_obstacles_of_topics(struct mirror_job *job, struct text *text, bool *ret_is_final)
 {
     const struct mirror_findings *findings = &job->discovery.found;
@@ -27,7 +35,7 @@ bool mirror_obstacles_of_topics(struct mirror_job *job, struct text *text, bool 
     for (uint32_t i = 0; i < findings->count; i++) {
         const struct found_topic *found = &findings->topics[i];
         if (found->verdict == FOUND_IGNORED || found->verdict == FOUND_SWITCHED ||
-            !mirror_order_chooses(job, found->name))
+            !is_needed(job, found))
             continue;
         const struct catalog_topic *own = mirror_own_topic(job, found->name, &note);
         if (found->problem != NULL) {
@@ -101,6 +109,26 @@ bool mirror_obstacles_of_ends(struct mirror_job *job, struct text *text)
     uint32_t count = mirror_lines_end(&written);
     count += mirror_lines_end(&open);
     return count + mirror_lines_end(&behind) > 0;
+}
+
+bool mirror_obstacles_of_takeover(struct mirror_job *job, struct text *text)
+{
+    const struct client_stats *before = &job->first_ends.stats, *after = &job->ends.stats;
+    struct mirror_lines lines = mirror_lines_to(text, "", MIRROR_LINES_FEW);
+    if (!has_same_partitions(before, after)) {
+        mirror_line(&lines, "this cluster's topics or partitions have just changed");
+        return true;
+    }
+    for (uint32_t i = 0; i < after->count; i++) {
+        const struct client_stat *first = &before->each[i], *last = &after->each[i];
+        const char *name = job->ends.topics[i]->name;
+        if (first->answer == NULL || last->answer == NULL)
+            mirror_line(&lines, "%s/%d cannot be checked for producers here: %s", name, last->index,
+                        error_text(last->answer == NULL ? last->error : first->error));
+        else if (first->answer->log_end_offset != last->answer->log_end_offset)
+            mirror_line(&lines, "%s/%d is still written here", name, last->index);
+    }
+    return mirror_lines_end(&lines) > 0;
 }
 
 bool mirror_obstacles_of_pass(struct mirror_job *job, enum mirror_pass_kind kind, bool with_errors,

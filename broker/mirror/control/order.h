@@ -91,6 +91,8 @@ void mirror_switch_mark(const struct mirror_job *job, const struct catalog_topic
 bool mirror_obstacles_of_topics(struct mirror_job *job, struct text *text, bool *ret_is_final);
 /* Compares job->ends with job->first_ends, and with the copy as of the order's round. */
 bool mirror_obstacles_of_ends(struct mirror_job *job, struct text *text);
+/* Compares the same two when they hold local ends. */
+bool mirror_obstacles_of_takeover(struct mirror_job *job, struct text *text);
 bool mirror_obstacles_of_pass(struct mirror_job *job, enum mirror_pass_kind kind, bool with_errors,
                               struct text *text);
 

@@ -9,9 +9,9 @@
 struct mirror_control;
 struct mirror_service;
 
-/* The last that is known of a closed partition. The fields are those of copy/copier.h. */
+/* The latest report on a closed partition. The fields are those of copy/copier.h. */
 struct mirror_place {
-    uint64_t round; /* The last one in which its leader reported. 0: none. */
+    uint64_t round; /* The last round in which its leader reported. 0: none. */
     int32_t node_id;
     int64_t reported_ms;
     int64_t end_offset, source_end_offset;

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The orders that change a definition: set, pause, remove and start.
  *
- *   start: discover -> every node connects -> store the settings -> make the topics -> unpause */
+ *   start: discover -> the topics to take over are quiet -> every node connects
+ *          -> store the settings -> make the topics -> unpause */
 #include "mirror/control/order.h"
 #include "wire/api_mirror_progress.h"
 
-enum { PROBE_MS = 3000, PROBE_AGAIN_MS = 40, FIRST_REPORTS_MS = 1500 };
+enum { PROBE_MS = 3000, PROBE_AGAIN_MS = 40, FIRST_REPORTS_MS = 1500, TAKEOVER_QUIET_MS = 3000 };
 
 bool mirror_settings_change(const struct broker *broker, const struct mirror_request *body,
                             struct mirror_definition *definition, struct text *reasons)
@@ -217,6 +218,51 @@ static void start_probe(struct mirror_job *job)
     job->step = start_probed;
 }
 
+static bool is_returning(const struct mirror_job *job, const struct found_topic *found)
+{
+    (void)job;
+    return found->verdict == FOUND_RETURNING;
+}
+
+static void local_ends_ask(struct mirror_job *job, struct mirror_ends *ends,
+                           void (*next)(struct mirror_job *))
+{
+    job->step = next;
+    if (!mirror_ends_start(job, job->broker, ends, is_returning))
+        (void)mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
+}
+
+static void takeover_judge(struct mirror_job *job)
+{
+    struct text *text = &job->order->text;
+    text_done(text);
+    if (!mirror_obstacles_of_takeover(job, text)) {
+        job->step = start_probe;
+        return;
+    }
+    text_add(text, "the start is refused, because it would make these topics read-only: stop "
+                   "their producers, or leave them out with --topics\n");
+    mirror_order_end(job, ERROR_POLICY_VIOLATION);
+}
+
+static void takeover_await(struct mirror_job *job)
+{
+    if (mirror_now_ms(job->control) >= job->due_ms)
+        local_ends_ask(job, &job->ends, takeover_judge);
+}
+
+/* The source's switch may have been a drill, and then the applications still run here. */
+static void takeover_begin(struct mirror_job *job)
+{
+    if (job->first_ends.stats.count == 0) {
+        job->step = start_probe;
+        return;
+    }
+    text_add(&job->order->text, "checking that the local topics have no producers\n");
+    job->due_ms = mirror_now_ms(job->control) + TAKEOVER_QUIET_MS;
+    job->step = takeover_await;
+}
+
 /* True: the source has chosen topics, and none of them can be mirrored. */
 static bool skips_all(struct mirror_job *job)
 {
@@ -251,7 +297,7 @@ static void start_judge(struct mirror_job *job)
         text_add(&job->order->text, "no topic can be mirrored, so the mirror was not started\n");
         mirror_order_end(job, ERROR_POLICY_VIOLATION);
     } else {
-        job->step = start_probe;
+        local_ends_ask(job, &job->first_ends, takeover_begin);
     }
 }
 

@@ -104,7 +104,7 @@ static void troubles_show(const struct shared_troubles *shared, struct mirror_li
 }
 
 static void partitions_measure(struct mirror_job *job, struct mirror_summary *summary,
-                               struct mirror_lines *troubles)
+                               struct mirror_lines *troubles, struct mirror_lines *counted)
 {
     struct shared_troubles shared = {0};
     struct mirrored_topic note;
@@ -125,7 +125,7 @@ static void partitions_measure(struct mirror_job *job, struct mirror_summary *su
             if (!note.is_switched && row.place->records_ms < records_ms)
                 records_ms = row.place->records_ms;
             if (is_stopped && !is_lost)
-                mirror_line(troubles,
+                mirror_line(counted,
                             "%s/%d is stopped: %s. To set the records from offset %" PRId64
                             " aside and go on: topicfs mirror rewind %s --topics %s",
                             own->name, i, row.copy.remark, row.copy.offset, summary->name,
@@ -154,7 +154,7 @@ void mirror_problem_show(const struct found_topic *found, struct mirror_lines *l
 }
 
 void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_summary,
-                           struct mirror_lines *troubles)
+                           struct mirror_lines *troubles, struct mirror_lines *counted)
 {
     const struct mirror_findings *findings = &job->discovery.found;
     struct mirrored_topic note;
@@ -166,21 +166,20 @@ void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_su
     if (is_copying(job) && !has_source)
         mirror_line(troubles, "node %d cannot read the source: %s", job->broker->node_id,
                     job->source_failure.where);
-    mirror_lines_add(troubles, &job->late_writes);
+    mirror_lines_add(counted, &job->late_writes);
     if (job->late_records > 0 && job->late_writes.size == 0)
-        mirror_line(troubles, "the source had %" PRId64 " late record%s when it last answered",
+        mirror_line(counted, "the source had %" PRId64 " late record%s when it last answered",
                     job->late_records, mirror_plural(job->late_records));
     for (uint32_t i = 0; i < findings->count; i++) {
         const struct found_topic *found = &findings->topics[i];
         bool is_own = mirror_own_topic(job, found->name, &note) != NULL;
         if (found->problem != NULL && (is_own ? !note.is_switched : !job->definition.is_paused))
-            mirror_problem_show(found, troubles);
+            mirror_problem_show(found, found->verdict == FOUND_LOST ? counted : troubles);
     }
-    partitions_measure(job, ret_summary, troubles);
+    partitions_measure(job, ret_summary, troubles, counted);
     for (size_t i = 0; i < MIRROR_PASS_KINDS && is_copying(job) && has_source; i++)
         mirror_lines_add(troubles, &job->passes[i].troubles);
     ret_summary->is_behind = ret_summary->lag_ms > job->definition.lag_max_ms;
-    (void)mirror_lines_end(troubles);
 }
 
 /* ---- the status ---- */
@@ -259,7 +258,8 @@ bool mirror_status_show(struct mirror_job *job, struct text *text)
     struct mirror_lines troubles = mirror_lines_to(&found, "", MIRROR_LINES_MANY);
     struct mirror_lines head = mirror_lines_to(text, "", UINT32_MAX);
     struct mirror_lines shown = mirror_lines_to(text, "trouble:   ", UINT32_MAX);
-    mirror_status_measure(job, &summary, &troubles);
+    mirror_status_measure(job, &summary, &troubles, &troubles);
+    (void)mirror_lines_end(&troubles);
     mirror_line(&head, "mirror:    %s", summary.name);
     mirror_line(&head, "state:     %s", summary.state);
     mirror_line(&head, "source:    %s%s%s%s%s", definition->client,

@@ -33,9 +33,11 @@ void mirror_summaries_make(struct mirror_control *control)
         struct mirror_summary summary;
         struct text text = {0};
         struct mirror_lines troubles = mirror_lines_to(&text, "", TROUBLES_SHOWN);
+        struct mirror_lines unshown = mirror_lines_to(&text, "", 0);
         if (job == NULL)
             continue;
-        mirror_status_measure(job, &summary, &troubles);
+        mirror_status_measure(job, &summary, &troubles, &unshown);
+        (void)mirror_lines_end(&troubles);
         summary_add(control, &summary, slice_of(text.failed ? "out of memory\n" : text.bytes));
         text_done(&text);
     }

@@ -229,7 +229,7 @@ static void ends_ask(struct mirror_job *job, struct mirror_ends *ends,
                      void (*next)(struct mirror_job *))
 {
     job->step = next;
-    if (!mirror_ends_start(job, ends, is_chosen))
+    if (!mirror_ends_start(job, job->source->broker, ends, is_chosen))
         (void)mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
 }
 

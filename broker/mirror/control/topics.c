@@ -141,6 +141,6 @@ void mirror_topics_applied(struct mirror_job *job)
         if (found->change_error != ERROR_NONE)
             refuse(job, found, found->change_error, SLICE_NULL);
         else if (found->verdict == FOUND_RETURNING)
-            found->remark = "was taken over, and is read-only here from now on";
+            found->remark = "was taken over, and is read-only here until a switch";
     }
 }

@@ -40,7 +40,8 @@ void mirrors_table(struct view *view)
         const struct mirror_summary *mirror = row->item;
         bool has_lag = mirror->topics > mirror->switched_topics;
         /* The source may have grown since its last answer. */
-        bool may_be_more = mirror->troubles[0] != '\0' || strcmp(mirror->state, "paused") == 0;
+        bool may_be_more = mirror->stopped_partitions > 0 || mirror->troubles[0] != '\0' ||
+                           strcmp(mirror->state, "paused") == 0;
         const int64_t numbers[] = {mirror->topics, mirror->switched_topics, mirror->partitions,
                                    mirror->stopped_partitions};
         view_name(view, slice_of(mirror->name));
