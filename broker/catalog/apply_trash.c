@@ -2,6 +2,7 @@
 /* Commands that put topics into the trash and take them out again. Their partitions, with leaders,
  * replicas and epochs, stay as they are. */
 #include "base/memory.h"
+#include "catalog/mirroring.h"
 #include "catalog/state.h"
 
 static enum error rename_topic(struct apply *apply, struct topic_entry *entry,
@@ -50,6 +51,27 @@ enum error apply_topic_trash(struct apply *apply)
                             naming.deleted_by != NULL);
 }
 
+/* A mirror finds the source's topic by name. So a copy that comes back under another name leaves
+ * its mirror, and opens as after a switch without the source. */
+static enum error mirror_leave(struct apply *apply, const struct catalog_topic *topic)
+{
+    char in_trash[TRASH_NAME_BYTES_MAX + 1], text[MIRRORED_NOTE_BYTES];
+    struct mirrored_topic note;
+    (void)trash_name_make(apply->command->topic_name, topic->deleted_ms, in_trash);
+    if (!mirrored_topic_find(apply->catalog, &topic->id, &note) || note.is_switched ||
+        strncmp(in_trash, topic->name, strcspn(in_trash, "@") + 1) == 0)
+        return ERROR_NONE;
+    note = (struct mirrored_topic){.mirror = "-",
+                                   .turn = note.turn,
+                                   .is_switched = true,
+                                   .is_forced = true,
+                                   .switched_partitions = topic->partition_count,
+                                   .switched_ms = topic->deleted_ms};
+    mirrored_topic_write(&note, text);
+    return note_put(apply->image, &topic->id, -1,
+                    &(struct catalog_pair){slice_of(NOTE_MIRRORED), slice_of(text)});
+}
+
 enum error apply_topic_restore(struct apply *apply)
 {
     struct slice name = apply->command->topic_name;
@@ -62,6 +84,9 @@ enum error apply_topic_restore(struct apply *apply)
         return ERROR_TOPIC_ALREADY_EXISTS;
     if (catalog_topic_colliding(apply->catalog, name) != NULL)
         return ERROR_INVALID_TOPIC;
+    enum error error = mirror_leave(apply, &entry->topic);
+    if (error != ERROR_NONE)
+        return error;
     const char *directory = entry->topic.directory;
     bool apart = !slice_equals_text(name, directory);
     struct topic_naming naming = {

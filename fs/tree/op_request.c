@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests that an op sends to handlers and to other nodes, and their refusals. */
+#include "catalog/mirroring.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
 
@@ -72,7 +73,7 @@ void node_op_start(struct node_op *op, void (*answered)(struct node_op *op))
  * apart, so that the caller of mkdir(2) sees ENOSPC and not EIO. */
 static enum error error_answered(int16_t error_code, struct slice message)
 {
-    enum error answered = error_from_kafka(error_code);
+    enum error answered = mirrored_error_from_kafka(error_code, message);
     for (int i = 0; answered == ERROR_STORAGE && i < ERROR_COUNT; i++) {
         enum error error = (enum error)i;
         if (error_is_shortage(error) && slice_equals_text(message, error_text(error)))

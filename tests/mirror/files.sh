@@ -111,11 +111,12 @@ rmdir old/mount/last
 echo anew | at old produce last 0
 check 'a topic that is made anew stops' health_has '^mirror stopped: old no longer copies 1 partition,'
 check 'and is counted' grep -qx 'topicfs_mirror_stopped_partitions{mirror="old"} 1' "$MOUNT/.metrics"
-check_not 'neither has a second line' grep '^mirror trouble' "$MOUNT/.health"
+put "$m/lag.max.ms" 1000
+check 'its lag grows' wait_for 20 grep -q '^topicfs_mirror_lag_seconds{mirror="old"} [2-9]' "$MOUNT/.metrics"
+check_not 'no fault has a second line' grep '^mirror trouble\|^mirror behind' "$MOUNT/.health"
 check 'or a second alert' grep -qx 'topicfs_mirror_troubled{mirror="old"} 0' "$MOUNT/.metrics"
 check 'rewind takes the order' put "$m/.ctl" 'rewind last'
 check 'and follows the source' arrives last
-put "$m/lag.max.ms" 1000
 site_stop old
 check 'a source that is gone is a trouble' health_has "^mirror trouble: old: .*${site_address[old]}"
 check 'and the lag grows' health_has '^mirror behind: old lags by [1-9]'

@@ -34,6 +34,15 @@ check_error 'as a mirror' 'Read-only' append_line "$new/secret/0" line
 check 'which resumes' at new mirror start old
 check 'and goes on' is_copied secret
 
+check_error 'a copy gets no partition here' 'Read-only' touch "$new/secret/1"
+rmdir "$new/secret"
+check 'it comes back under another name' mv "$new"/.trash/secret@* "$new/kept"
+check 'and opens' wait_for 20 append_line "$new/kept/0" third
+check_equal 'behind its records' 'first second third' "$(xargs < "$new/kept/0")"
+check 'the mirror makes a new copy' is_copied secret
+check_not 'and does not count the old one' status_has kept
+check_error "a shell's write to a key of a copy fails" 'Read-only' append_line "$new/secret/.keys/k" line
+
 check 'the rate falls' at new mirror set old --rate 1000
 check 'the mirror pauses again' at new mirror pause old
 for _ in {1..30}; do printf '%100000s\n' line >> "$old/bulk/0"; done

@@ -22,8 +22,7 @@ printf '%s\n' "$cluster ALLOW ALL * User:ANONYMOUS" 'TOPIC PREFIXED ord ALLOW RE
 
 mirror start old
 obstacle 'hidden groups forbid a switch' 'the source may hide groups'
-mirror start old --acls --quotas
-check 'the right for rules is named' wait_for 40 status_has 'access rules: allow the login DESCRIBE on'
+check 'the start names the right for rules' grep -q 'access rules: allow the login DESCRIBE on' <(mirror start old --acls --quotas)
 check 'and that for quotas' status_has 'quotas: allow the login DESCRIBE_CONFIGS on'
 mirror pause old
 printf '%s\n' "$cluster ALLOW "{DESCRIBE,DESCRIBE_CONFIGS}' * User:ANONYMOUS' >> $far/.acls

@@ -59,8 +59,13 @@ static bool is_refused_as_switched(struct mirror_job *job)
 
 void mirror_set_begin(struct mirror_job *job)
 {
-    if (settings_take(job) && definition_store(job))
-        job->step = mirror_order_finish;
+    bool is_new = job->note == NULL;
+    if (!settings_take(job) || !definition_store(job))
+        return;
+    if (is_new) /* The name may be a typing mistake. */
+        text_add(&job->order->text, "made the new mirror %s, which is paused\n",
+                 job->definition.name);
+    job->step = mirror_order_finish;
 }
 
 void mirror_pause_begin(struct mirror_job *job)
@@ -124,14 +129,26 @@ void mirror_remove_begin(struct mirror_job *job)
 static void start_show(struct mirror_job *job)
 {
     struct mirror_order *order = job->order;
-    if (mirror_order_failed(job, job->change_error) || job->control->rounds.ended < order->round)
+    if (job->control->rounds.ended < order->round)
         return;
     if (mirror_status_lacks_reports(job) && mirror_now_ms(job->control) < order->until_ms) {
         order->round = mirror_round_want(job->control);
         return;
     }
+    if (mirror_job_has_passes(job) && mirror_now_ms(job->control) < job->due_ms)
+        return;
     (void)mirror_status_show(job, &order->text);
     job->step = mirror_order_finish;
+}
+
+/* The answer also names the missing users, and the rules and quotas that cannot be copied. */
+static void start_pass(struct mirror_job *job)
+{
+    if (mirror_order_failed(job, job->change_error))
+        return;
+    mirror_job_pass(job, MIRROR_PASS_SECURITY, NULL, 0);
+    job->due_ms = mirror_now_ms(job->control) + MIRROR_SOURCE_WAIT_MS;
+    job->step = start_show;
 }
 
 /* The source's id is stored last. So a start that is repeated after a crash is still the first. */
@@ -148,7 +165,7 @@ static void start_unpause(struct mirror_job *job)
     memcpy(job->definition.cluster_id, job->source->cluster_id, MIRROR_CLUSTER_ID_BYTES);
     mirror_change_definition(job);
     job->order->until_ms = mirror_now_ms(job->control) + FIRST_REPORTS_MS;
-    job->step = start_show;
+    job->step = start_pass;
 }
 
 static void start_apply(struct mirror_job *job)

@@ -120,6 +120,8 @@ static void partitions_measure(struct mirror_job *job, struct mirror_summary *su
             summary->partitions++;
             summary->stopped_partitions += is_stopped || is_lost;
             summary->lag_records = mirror_sum(summary->lag_records, row.lag_records);
+            summary->is_behind |=
+                !is_stopped && !is_lost && row.lag_ms > job->definition.lag_max_ms;
             if (row.lag_ms > summary->lag_ms)
                 summary->lag_ms = row.lag_ms;
             if (!note.is_switched && row.place->records_ms < records_ms)
@@ -179,7 +181,6 @@ void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_su
     partitions_measure(job, ret_summary, troubles, counted);
     for (size_t i = 0; i < MIRROR_PASS_KINDS && is_copying(job) && has_source; i++)
         mirror_lines_add(troubles, &job->passes[i].troubles);
-    ret_summary->is_behind = ret_summary->lag_ms > job->definition.lag_max_ms;
 }
 
 /* ---- the status ---- */

@@ -90,7 +90,8 @@ static void rules_take(struct pass_run *run, const struct client_request *reques
         refusal_tell(run, request->error, "access rules", "DESCRIBE");
     else if (run->local->access == NULL)
         pass_fail(run, ERROR_SECURITY_DISABLED,
-                  "the access rules were not copied: this cluster has no authorizer.class.name");
+                  "the access rules were not copied: this cluster has no authorizer.class.name. "
+                  "Set it and super.users, and restart the nodes, or mirror with --no-acls");
     else
         pass_rules_copy(run, request->response);
 }

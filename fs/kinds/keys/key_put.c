@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Appends a key's value or its tombstones, once even if the node restarts meanwhile. */
 #include "base/memory.h"
+#include "catalog/mirroring.h"
 #include "fs/kinds/keys/key_op.h"
 #include "fs/kinds/records/append_op.h"
 #include "fs/kinds/records/reason.h"
@@ -21,6 +22,10 @@ enum error key_put_check(struct tree *tree, const struct inode *inode, struct sl
     const struct record record = {.key = key, .value = slice_from("", size)};
     size_t most = (size_t)append_settings_of(tree, inode).batch_bytes_max;
     struct schema_rules rules = {0};
+    if (mirrored_is_closed(tree->broker->catalog, &inode->topic_id, 0)) {
+        (void)mirrored_refusal(tree->broker->catalog, inode->topic_id, ret_reason);
+        return ERROR_MIRRORED;
+    }
     if (size > most || record_size(&record, 0, 0) > most ||
         BATCH_HEADER_BYTES + record_size(&record, 0, 0) > most) {
         ret_reason[0] = '\0';
