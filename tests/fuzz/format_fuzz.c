@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Any line in each format is refused with a reason, or is a record that is written and read back
- * equal.
+ * equal. The line is also tried as a key, and as a name in `.keys` and in `.parquet`.
  *
  *   input: format (1 byte), the line */
 #include "base/assertion.h"
 #include "fs/formats/format.h"
+#include "fs/kinds/keys/key_name.h"
+#include "fs/kinds/tables/name.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -27,6 +29,22 @@ static void check_parsed(const struct record_place *place, struct slice bytes)
     text_done(&again);
 }
 
+static void check_names(struct slice bytes)
+{
+    char name[2 * FILE_NAME_BYTES_MAX] = "", again[TABLE_NAME_BYTES];
+    struct key_name key;
+    struct table_name table;
+    memcpy(name, bytes.data, bytes.size < sizeof name ? bytes.size : sizeof name - 1);
+    if (table_name_parse(name, &table))
+        ASSERT(table.partition >= 0 && table.first >= 0 && table.last < INT64_MAX &&
+               strcmp(table_name_print(&table, again), name) == 0);
+    ASSERT(!key_name_read(name, &key) || key.size <= strlen(name));
+    key_name_write(bytes, name);
+    ASSERT(name[0] != '.' && strchr(name, '/') == NULL);
+    ASSERT(key_name_read(name, &key) && key.order == key_order(bytes));
+    ASSERT(key.is_shortened || slice_equals(slice_from(key.key, key.size), bytes));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct record_place place = {.topic = "fuzz"};
@@ -34,6 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct text line = {0};
     if (size == 0)
         return 0;
+    check_names(slice_from(data + 1, size - 1));
     check_parsed(&place, slice_from(data + 1, size - 1));
     const struct record_format *format = formats[data[0] % (sizeof formats / sizeof formats[0])];
     enum error error = format->read(slice_from(data + 1, size - 1), &first);
