@@ -212,6 +212,8 @@ TESTED_ELSEWHERE = {
     "fs/formats/schema_set.c": "tests/fs/decoded_test.c",
     "fs/kinds/records/decoded_inode.c": "through the mount: tests/mount/decoded.sh",
     "fs/kinds/records/schema_fetch.c": "tests/fs/ops_memory_test.c, tests/cluster/decoded.sh",
+    "fs/sources/lag.c": "tests/cluster/tables_behind.sh",
+    "fs/kinds/derived/deleted_topics.c": "tests/mount/tables_faults.sh",
     "fs/kinds/derived/scan.c": "tests/foreign/keys.sh",
     "fs/kinds/keys/key_draft.c": "tests/mount/keys.sh",
     "fs/kinds/keys/key_file.c": "tests/mount/keys.sh",

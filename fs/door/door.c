@@ -167,7 +167,7 @@ enum error files_door_open(struct monitor *monitor, struct broker *broker,
         memory_free(door);
         return ERROR_OUT_OF_MEMORY;
     }
-    derived_cache_resume(door->cache);
+    derived_cache_resume(door->cache, monitor);
     *ret_door = door;
     return ERROR_NONE;
 }

@@ -192,11 +192,13 @@ int main(void)
         cmocka_unit_test(names_and_keys_are_one_to_one),
     };
     broker.data_directory = mkdtemp(directory);
-    if (broker.data_directory == NULL || storage_directory_open("/tmp", &temporary) != ERROR_NONE)
+    if (broker.data_directory == NULL || storage_directory_open("/tmp", &temporary) != ERROR_NONE ||
+        catalog_new(NULL, &broker.catalog) != ERROR_NONE)
         return 1;
     cache = derived_cache_ref(&broker, &(struct mount_options){.cache_bytes = 64 << 20});
     int failures = cmocka_run_group_tests(tests, NULL, NULL);
     derived_cache_unref(cache);
+    catalog_free(broker.catalog);
     failures += storage_remove(temporary, directory + strlen("/tmp/")) != ERROR_NONE;
     storage_directory_close(temporary);
     return failures;

@@ -105,6 +105,10 @@ cd "$MOUNT" || exit 1
 check_equal 'sizes and times outlive their files and the node' "$sizes" "$(ls -l wide/.parquet)"
 check_equal 'so stat makes nothing' "$kept" "$(cached_files)"
 
+mkdir users fresh
+seq 10000 | sed 's/.*/&\t&/' >> users/.kv/0
+cat users/.kv/0 >> fresh/.kv/0
+check_equal 'a key index shares the cache' 77 "$(cat users/.keys/77)"
 names=(wide/.parquet/*)
 exec 3< "${names[0]}"
 fallocate -l $(($(df --output=avail -k "$TEST_DIR/data" | tail -n 1) - 12000))K "$TEST_DIR/data/ballast"
@@ -113,6 +117,7 @@ check_error 'an open file fails then' 'No space left' bash -c 'cat <&3'
 exec 3<&-
 check_error 'and so does a query' 'No space left' query wide 'count(*)'
 check 'records are still taken' append_line wide/0 more
+check_equal 'a small index works from memory' '77 10000' "$(cat users/.keys/77) $(find fresh/.keys/ -type f | wc -l)"
 rm "$TEST_DIR/data/ballast"
 check_equal 'with room it works again' 250 "$(query aging 'count(*)')"
 
@@ -120,4 +125,20 @@ noise 3 1200 >> aging/.json/0
 check_equal 'no reader skips a file that is too large for the cache' 'error error error' "$(readers "$MOUNT/aging")"
 check 'and .errors names the limit' grep -q topicfs.files.cache.bytes .errors
 cd / && stop_node
+
+# ---- deleted topics ----
+has_no_files() { [ -z "$(ls -A "$cache")" ]; }
+rm -r "$cache"
+start_node "${settings[@]}"
+cd "$MOUNT" || exit 1
+cat users/.keys/77 users/.parquet/* > /dev/null
+cp -a "$cache" "$TEST_DIR/former"
+check_not 'a topic has files in the cache' has_no_files
+rmdir users && rmdir .trash/users@*
+check 'they go when it is deleted for good' wait_for 5 has_no_files
+cd / && stop_node
+cp "$TEST_DIR"/former/* "$cache"
+start_node "${settings[@]}"
+check 'or at the next start' wait_for 5 has_no_files
+stop_node
 finish

@@ -11,6 +11,7 @@
 #include "base/table.h"
 #include "base/thread.h"
 #include "fs/kinds/derived/cache_directory.h"
+#include "fs/kinds/derived/deleted_topics.h"
 #include "fs/tree/options.h"
 #include "handle/broker.h"
 
@@ -19,7 +20,6 @@
 #include <fcntl.h>
 #include <semaphore.h>
 #include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 enum {
@@ -29,10 +29,7 @@ enum {
     TOUCH_SECONDS = 3600, /* A file's mtime is its last use, to within this time. */
     UNUSED_SECONDS = 2 * 86400,
     NOTE_UNUSED_SECONDS = 35 * 86400,
-    NOTES_PART = 4,   /* Notes are kept before other files while they take less of the room. */
-    MARGIN_PART = 16, /* Of the disk. It stays free, so the disk does not count as almost full. */
-    SPARE_PART = 2,   /* The cache's share of the space beyond the margin. */
-    LEAST_PART = 64,  /* Of the free space: a large disk that is almost full still has a cache. */
+    NOTES_PART = 4, /* Notes are kept before other files while they take less of the room. */
 };
 
 struct derived_file {
@@ -55,6 +52,7 @@ struct derived_cache {
     const char *chosen;
     pthread_t keeper;
     sem_t keeper_call;
+    struct deleted_topics deleted;
 
     pthread_mutex_t lock; /* Around the rest. */
     bool has_keeper, is_ending;
@@ -179,20 +177,6 @@ static void closes_finish(struct derived_cache *cache)
 
 /* ---- room, under the lock ---- */
 
-/* How many bytes the disk can spare for the cache, with those that it holds. */
-static uint64_t disk_share(const struct derived_cache *cache)
-{
-    struct statvfs disk;
-    if (fstatvfs(cache->directory, &disk) != 0 || disk.f_blocks == 0)
-        return UINT64_MAX;
-    uint64_t total = (uint64_t)disk.f_blocks * disk.f_frsize, margin = total / MARGIN_PART;
-    uint64_t available = (uint64_t)disk.f_bavail * disk.f_frsize + cache->used;
-    if (available < 3 * disk_full_bytes(total))
-        return 0;
-    uint64_t spare = available > margin ? (available - margin) / SPARE_PART : 0;
-    return spare > available / LEAST_PART ? spare : available / LEAST_PART;
-}
-
 /* Evicts closed files until `wanted` more bytes fit into `room`. */
 static bool room_make(struct derived_cache *cache, uint64_t room, uint64_t wanted)
 {
@@ -217,9 +201,19 @@ static void unused_remove(struct list *files, time_t seconds)
         file_remove(file_of(list_take(files)));
 }
 
+static void deleted_remove(struct derived_cache *cache)
+{
+    struct derived_file *file, *next;
+    HASH_ITER(hh, cache->by_name, file, next)
+    {
+        if (deleted_topics_own(&cache->deleted, file->name))
+            file_remove(file);
+    }
+}
+
 static void give_way(struct derived_cache *cache)
 {
-    uint64_t share = disk_share(cache);
+    uint64_t share = cache_directory_share(cache->directory, cache->used);
     closes_finish(cache);
     unused_remove(&cache->closed, UNUSED_SECONDS);
     unused_remove(&cache->notes, NOTE_UNUSED_SECONDS);
@@ -243,8 +237,11 @@ static void *keeper_run(void *context)
     (void)pthread_mutex_lock(&cache->lock);
     while (!cache->is_ending) {
         struct timespec until;
+        if (deleted_topics_are_due(&cache->deleted))
+            deleted_remove(cache);
         give_way(cache);
         bool is_empty = cache->used == 0 && list_empty(&cache->opened);
+        cache->deleted.are_wanted = !is_empty;
         (void)pthread_mutex_unlock(&cache->lock);
         (void)clock_gettime(CLOCK_MONOTONIC, &until);
         until.tv_sec += (until.tv_nsec + LOOK_NS) / 1000000000;
@@ -311,6 +308,8 @@ static int files_load(struct derived_cache *cache)
 static enum error cache_prepare(struct derived_cache *cache, struct failure *failure)
 {
     struct stat status;
+    if (cache->directory < 0)
+        cache->deleted.are_wanted = true;
     if (cache->directory >= 0 && fstat(cache->directory, &status) == 0 && status.st_nlink == 0) {
         while (cache->by_name != NULL)
             file_remove(cache->by_name);
@@ -385,6 +384,7 @@ struct derived_cache *derived_cache_ref(struct broker *broker, const struct moun
     list_init(&cache->opened);
     list_init(&cache->closed);
     list_init(&cache->notes);
+    deleted_topics_init(&cache->deleted, broker->catalog);
     list_push(&caches, &cache->link);
     return cache;
 }
@@ -405,13 +405,15 @@ void derived_cache_unref(struct derived_cache *cache)
         file_free(cache->by_name);
     if (cache->directory >= 0)
         (void)close(cache->directory);
+    deleted_topics_done(&cache->deleted);
     (void)sem_destroy(&cache->keeper_call);
     list_remove(&cache->link);
     memory_free(cache);
 }
 
-void derived_cache_resume(struct derived_cache *cache)
+void derived_cache_resume(struct derived_cache *cache, struct monitor *monitor)
 {
+    struct text names = {0};
     char path[PATH_MAX];
     if (cache->broker->data_directory == NULL)
         return;
@@ -419,23 +421,16 @@ void derived_cache_resume(struct derived_cache *cache)
     (void)pthread_mutex_lock(&cache->lock);
     if (access(path, F_OK) == 0) /* The first use meets the same failure, and tells it. */
         (void)cache_prepare(cache, NULL);
+    for (const struct derived_file *file = cache->by_name; file != NULL; file = file->hh.next)
+        text_add_bytes(&names, file->name, strlen(file->name) + 1);
     (void)pthread_mutex_unlock(&cache->lock);
+    deleted_topics_find(&cache->deleted, monitor, &names);
+    text_done(&names);
 }
 
 uint64_t derived_cache_limit(const struct derived_cache *cache)
 {
     return cache->limit;
-}
-
-void derived_cache_list(struct derived_cache *cache, const char *prefix,
-                        void (*each)(void *context, const char *name), void *context)
-{
-    (void)pthread_mutex_lock(&cache->lock);
-    (void)cache_prepare(cache, NULL); /* After a failure it has no names. */
-    for (struct derived_file *file = cache->by_name; file != NULL; file = file->hh.next)
-        if (file->name[0] != '.' && strncmp(file->name, prefix, strlen(prefix)) == 0)
-            each(context, file->name);
-    (void)pthread_mutex_unlock(&cache->lock);
 }
 
 void derived_cache_remove(struct derived_cache *cache, const char *name)
@@ -507,7 +502,8 @@ static enum error file_grow(struct derived_file *file, uint64_t size, struct fai
         return loss(failure);
     if (size <= file->size)
         return ERROR_NONE;
-    uint64_t share = disk_share(cache), wanted = cost_of(size) - cost_of(file->size);
+    uint64_t share = cache_directory_share(cache->directory, cache->used),
+             wanted = cost_of(size) - cost_of(file->size);
     if (room_make(cache, share < cache->limit ? share : cache->limit, wanted)) {
         file_resize(file, size);
         return ERROR_NONE;

@@ -6,6 +6,7 @@
  *
  * A node's mount and its door share one cache, and files outlive the process. Without a node the
  * next process may mount another cluster. So a name has to say all that its contents depend on.
+ * It begins with the topic's id, and the file is removed when that topic is deleted for good.
  * The limit evicts only closed files. A disk that fills up takes open files too, and their reads
  * and writes fail with STALE from then on.
  *
@@ -22,6 +23,7 @@
 struct broker;
 struct derived_cache;
 struct derived_file;
+struct monitor;
 struct mount_options;
 
 enum { DERIVED_NAME_BYTES = 160 /* With the NUL. A name has no '/' and no leading '.'. */ };
@@ -36,14 +38,11 @@ struct derived_cache *derived_cache_ref(struct broker *broker, const struct moun
 void derived_cache_unref(struct derived_cache *cache);
 
 /* Makes the files of the node's last run give way to records, even if the cache is never used. */
-void derived_cache_resume(struct derived_cache *cache);
+void derived_cache_resume(struct derived_cache *cache, struct monitor *monitor);
 
 /* The configured limit in bytes. Also inside the monitor. */
 uint64_t derived_cache_limit(const struct derived_cache *cache);
 
-/* Calls `each` for the names that begin with `prefix`. It must not call the cache. */
-void derived_cache_list(struct derived_cache *cache, const char *prefix,
-                        void (*each)(void *context, const char *name), void *context);
 /* A file that is open stays usable until it is closed. Accepts a name that is not there. */
 void derived_cache_remove(struct derived_cache *cache, const char *name);
 

@@ -2,14 +2,22 @@
 /* The files hold records, so their directory belongs to this user and is closed to all others. */
 #include "fs/kinds/derived/cache_directory.h"
 
+#include "handle/cluster/disk_level.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
+enum {
+    MARGIN_PART = 16, /* This part stays free, so the disk does not count as almost full. */
+    SPARE_PART = 2,   /* The cache's share of the space beyond the margin. */
+    LEAST_PART = 64,  /* A disk that is almost full still gives this part of its free space. */
+};
 enum { MOUNTS_MAX = 256, DIRECTORY_MODE = 0700, OPEN_FLAGS = O_RDONLY | O_DIRECTORY | O_CLOEXEC };
 
 static bool path_add(char path[PATH_MAX], const char *name)
@@ -101,4 +109,17 @@ int cache_directory_open(const char *data_directory, const char *chosen, char re
     if (chosen != NULL)
         return path_make(ret_path, chosen) ? numbered_open(ret_path) : -1;
     return default_open(ret_path);
+}
+
+uint64_t cache_directory_share(int directory, uint64_t used)
+{
+    struct statvfs disk;
+    if (fstatvfs(directory, &disk) != 0 || disk.f_blocks == 0)
+        return UINT64_MAX;
+    uint64_t total = (uint64_t)disk.f_blocks * disk.f_frsize, margin = total / MARGIN_PART;
+    uint64_t available = (uint64_t)disk.f_bavail * disk.f_frsize + used;
+    if (available < 3 * disk_full_bytes(total))
+        return 0;
+    uint64_t spare = available > margin ? (available - margin) / SPARE_PART : 0;
+    return spare > available / LEAST_PART ? spare : available / LEAST_PART;
 }

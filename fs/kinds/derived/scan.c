@@ -268,6 +268,11 @@ static void read_start(struct scan *scan)
         return;
     }
     (void)source_bind(source, source->tree, source->inode, source->index);
+    /* A mirror that was rewound may have other records under the same offsets and epochs. */
+    if (tree_can(source->tree)->tells_setbacks && source_cursor_is_due(&scan->cursor)) {
+        scan_lose(scan, true, scan->offset);
+        return;
+    }
     scan->step = SCAN_WAITING;
     scan->had_reached = source_reaches(scan);
     scan->read_offset = scan->offset;

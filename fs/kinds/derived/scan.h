@@ -35,7 +35,7 @@ struct scan {
     enum {
         SCAN_WHOLE,
         SCAN_REMOVED, /* The log now starts behind `offset`. source_find tells where. */
-        SCAN_CUT,     /* The log has lost records before `place`. Drop all that came from it. */
+        SCAN_CUT,     /* The log may have lost records before `place`. Drop all derived data. */
     } loss;
     char reason[REASON_BYTES]; /* For `.errors`. Empty: the error says it all. */
     bool has_transactions;     /* It has met a batch of a transaction. */

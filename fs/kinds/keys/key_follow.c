@@ -8,7 +8,6 @@ enum {
     BUILD_RECORDS = 10000, /* A round that has to read more takes turns with others. */
     BUILDS_MAX = 2,
     TURN_MS = 20,
-    COMMIT_WAIT_MS = 1000,
     GAP_TRUST_MS = 15000,
     ATTEMPTS_MAX = 8,
 };
@@ -164,6 +163,9 @@ static void ends_take(struct key_index *index)
         if (part->setback_epoch != source_setback_epoch(part->source))
             text_done(&index->own); /* The log may have lost them. */
         part->setback_epoch = source_setback_epoch(part->source);
+        /* Epochs do not show that a mirror was rewound, and only a node hears of setbacks. */
+        if (!is_shorter && scan_place_is_due(part->source, reach->place))
+            part->is_unproven = true;
         if (part->is_unproven ? is_shorter || start < reach->start_offset
                               : is_shorter && extent.offsets.log_end_offset < reach->offset) {
             key_round_rebuild(index, ERROR_NONE);
@@ -187,22 +189,6 @@ static void ends_take(struct key_index *index)
         scan_next(index);
 }
 
-/* A follower has an acknowledged record a moment before it hears that the record is committed. */
-static bool awaits_commit(struct key_index *index, struct key_part *part,
-                          const struct source_extent *extent)
-{
-    struct catalog_partition partition;
-    const struct broker *broker = index->tree->broker;
-    if (part->limit_offset < 0)
-        part->limit_offset = extent->offsets.log_end_offset;
-    if (!part->source->ops->has_live_extent || extent->offsets.high_watermark >= part->limit_offset)
-        return false;
-    const struct catalog_topic *topic = inode_topic(index->tree, index->directory);
-    return topic != NULL &&
-           catalog_partition_find(broker->catalog, topic, part->source->index, &partition) &&
-           partition.leader != broker->node_id;
-}
-
 static void ends_await(struct timer *timer)
 {
     char out[REASON_BYTES];
@@ -212,22 +198,26 @@ static void ends_await(struct timer *timer)
     bool waits = false;
     for (uint32_t i = 0; i < index->part_count; i++) {
         struct key_part *part = &index->parts[i];
-        struct source_extent extent = source_extent(part->source);
+        struct source_extent extent =
+            source_extent(source_bind(part->source, tree, part->source->inode, (int32_t)i));
         enum error error = part->find.error != ERROR_NONE ? part->find.error : extent.error;
         if (error == ERROR_NONE && extent.state != EXTENT_KNOWN && extent.state != EXTENT_UNUSED) {
             key_round_follow(index); /* The replica has left this node. */
             return;
         }
-        if (error == ERROR_PENDING || (error == ERROR_NONE && extent.may_lag)) {
+        const char *lag =
+            error == ERROR_NONE ? source_lag_check(&part->lag, part->source, &extent) : NULL;
+        if (error == ERROR_PENDING || lag != NULL || (error == ERROR_NONE && extent.may_lag)) {
             waits = true;
             error = waited_ms < part->find.timeout_ms ? ERROR_NONE : ERROR_REQUEST_TIMED_OUT;
         }
         if (error != ERROR_NONE) {
-            reason_set(index, reason_of_records(tree, index->directory, (int32_t)i, error, out));
+            reason_set(index, lag != NULL ? lag
+                                          : reason_of_records(tree, index->directory, (int32_t)i,
+                                                              error, out));
             key_round_end(index, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
             return;
         }
-        waits |= waited_ms < COMMIT_WAIT_MS && awaits_commit(index, part, &extent);
     }
     if (waits)
         timer_set(index, waited_ms < TURN_MS ? 1 : TURN_MS, ends_await);
@@ -266,7 +256,7 @@ void key_round_follow(struct key_index *index)
     index->finds_left = index->part_count + 1;
     for (uint32_t i = 0; i < index->part_count; i++) {
         struct key_part *part = &index->parts[i];
-        part->limit_offset = -1;
+        part->lag = (struct source_lag){0};
         part->find = (struct source_find){
             .source = part->source,
             .timeout_ms = tree_answer_wait_ms(tree, tree->options.write_timeout_ms),

@@ -7,6 +7,7 @@
 #include "fs/kinds/derived/scan.h"
 #include "fs/kinds/keys/key_index.h"
 #include "fs/kinds/records/kinds_state.h"
+#include "fs/sources/lag.h"
 
 #include <stdio.h>
 
@@ -14,10 +15,11 @@ struct key_part {
     struct key_index *index;
     struct source *source;
     struct source_find find;
+    struct source_lag lag;
     int64_t limit_offset;
     int32_t setback_epoch;
     bool is_new;      /* This round reads it from its start. */
-    bool is_unproven; /* It was loaded, and its last record was not seen in the log yet. */
+    bool is_unproven; /* The log may be another one, until its last record is seen again. */
 };
 
 struct key_index {

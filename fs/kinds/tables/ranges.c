@@ -88,7 +88,8 @@ enum error ranges_add(struct ranges *ranges, const struct record *record)
         ranges->stretches[ranges->count++] =
             (struct stretch){.first = record->offset, .begins_range = head->cut == CUT_RANGE};
     ranges->stretches[ranges->count - 1].last = record->offset;
-    ranges->stretches[ranges->count - 1].sum += table_record_hash(record);
+    head->last_hash = table_record_hash(record);
+    ranges->stretches[ranges->count - 1].sum += head->last_hash;
     head->end = record->offset + 1;
     head->cut = range_cut_behind(record);
     if (head->cut == CUT_RANGE) {

@@ -20,7 +20,7 @@ enum range_cut { CUT_NONE, CUT_STRETCH, CUT_RANGE };
 /* The records of one file. */
 struct stretch {
     int64_t first, last;
-    uint64_t sum; /* Of table_record_hash. */
+    uint64_t sum; /* The sum of their table_record_hash. */
     uint32_t begins_range, ends_range;
 };
 
@@ -30,8 +30,8 @@ struct ranges {
         int64_t start, end; /* It covers these offsets. */
         int32_t day;        /* The latest since the last cut by size. 0: no record came yet. */
         enum range_cut cut; /* Behind the last record. */
-        /* For survey.c: the length of the text from `start` to `text_offset`, and the scan's place.
-         */
+        uint64_t last_hash; /* The last record's table_record_hash. */
+        /* For survey.c: the text from `start` to `text_offset` has `text_bytes`. */
         int64_t text_offset;
         uint64_t text_bytes;
         struct client_place place;

@@ -11,6 +11,7 @@
 #include "fs/kinds/tables/edition.h"
 #include "fs/kinds/tables/ranges.h"
 #include "fs/kinds/tables/stored.h"
+#include "fs/sources/lag.h"
 
 enum { TABLE_EDITIONS_KEPT = 4 };
 
@@ -32,7 +33,8 @@ struct table_wait {
 };
 
 struct table_partition {
-    struct ranges ranges; /* A survey uses these three on a pool thread. */
+    struct ranges ranges; /* A survey uses these four on a pool thread. */
+    bool is_unproven;     /* The log may be another one, until the last record is seen again. */
     bool is_loaded;
     int64_t saved_end;
     bool is_doubted; /* A listed file turned out to have other records. */
@@ -94,10 +96,11 @@ struct survey {
     enum { SURVEY_IDLE, SURVEY_WORKING, SURVEY_FINDING, SURVEY_SCANNING } step;
     bool has_news;
     uint32_t attempts;
-    int64_t deadline_ms, end_offset;
+    int64_t deadline_ms, delay_ms, end_offset;
     struct stretch rest;
     struct source source;
     struct source_find find;
+    struct source_lag lag;
     struct scan scan;
     struct work work;
     struct task task;

@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 enum {
-    NOTE_FORMAT = 1, /* Seeds the checksum, so a note of another format counts as damaged. */
+    NOTE_FORMAT = 2, /* Seeds the checksum, so a note of another format counts as damaged. */
     NOTE_BYTES_MAX = 64 << 20,
     CHECK_BYTES = 32 << 10,
 };
@@ -18,7 +18,7 @@ static const char *name_with(const struct inode *inode, const char *name, const 
 {
     char topic[UUID_TEXT_BYTES];
     uuid_to_text(&inode->topic_id, topic);
-    (void)snprintf(out, DERIVED_NAME_BYTES, "table.%s.%s%s", topic, name, suffix);
+    (void)snprintf(out, DERIVED_NAME_BYTES, "%s.table.%s%s", topic, name, suffix);
     return out;
 }
 

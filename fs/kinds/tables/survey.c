@@ -3,6 +3,7 @@
  *
  *   load the note --> find the ends --> recount the first stretch --> scan the new --> save
  *                          ^------------ retention or a cut came between --'  */
+#include "base/backoff.h"
 #include "fs/kinds/records/reason.h"
 #include "fs/kinds/tables/state.h"
 #include "handle/broker.h"
@@ -58,7 +59,7 @@ static void load_run(struct work *work)
                      note_name(survey->source.index, name), &bytes);
     (void)ranges_load(&partition->ranges, slice_from(bytes.bytes, bytes.size));
     partition->saved_end = partition->ranges.head.end;
-    partition->is_loaded = true;
+    partition->is_loaded = partition->is_unproven = true;
     text_done(&bytes);
 }
 
@@ -151,6 +152,10 @@ static enum error new_record(struct scan *scan, const struct record *record)
     struct survey *survey = container_of(scan, struct survey, scan);
     struct ranges *ranges = &survey->partition->ranges;
     uint32_t count = ranges->count;
+    if (survey->partition->is_unproven) {
+        survey->partition->is_unproven = table_record_hash(record) != ranges->head.last_hash;
+        return survey->partition->is_unproven ? ERROR_STALE : ERROR_NONE;
+    }
     enum error error = record->offset < ranges->head.end ? ERROR_NONE : ranges_add(ranges, record);
     survey->has_news |= count > 0 && ranges->count != count;
     return error;
@@ -159,6 +164,10 @@ static enum error new_record(struct scan *scan, const struct record *record)
 static void new_scanned(struct scan *scan)
 {
     struct survey *survey = container_of(scan, struct survey, scan);
+    if (survey->partition->is_unproven && (scan->error == ERROR_NONE || scan->is_refused)) {
+        scan->error = ERROR_STALE;
+        scan->loss = SCAN_CUT;
+    }
     if (scan_has_failed(survey))
         return;
     survey->partition->ranges.head.end = survey->end_offset;
@@ -167,13 +176,18 @@ static void new_scanned(struct scan *scan)
 
 static void new_scan(struct survey *survey)
 {
-    const struct ranges_head *head = &survey->partition->ranges.head;
+    const struct ranges *ranges = &survey->partition->ranges;
+    const struct ranges_head *head = &ranges->head;
     /* Where only a refusal tells the rights, one record is read again to show them. */
     bool reads_again = !tree_can(survey->source.tree)->checks_rights && survey->source.index == 0 &&
                        head->end == survey->end_offset && head->end > head->start;
     survey->scan.record = new_record;
     survey->scan.done = new_scanned;
-    scan_begin(survey, head->end - reads_again, survey->end_offset);
+    survey->partition->is_unproven &= ranges->count > 0;
+    scan_begin(survey,
+               survey->partition->is_unproven ? ranges->stretches[ranges->count - 1].last
+                                              : head->end - reads_again,
+               survey->end_offset);
 }
 
 static enum error rest_record(struct scan *scan, const struct record *record)
@@ -250,13 +264,18 @@ static void found(struct source_find *find)
     enum error error = find->error;
     if (error == ERROR_NONE && extent.error != ERROR_PENDING)
         error = extent.error;
-    if (error == ERROR_NONE && !end_is_known(&survey->source, &extent)) {
+    const char *lag =
+        error == ERROR_NONE ? source_lag_check(&survey->lag, &survey->source, &extent) : NULL;
+    if (lag != NULL || (error == ERROR_NONE && !end_is_known(&survey->source, &extent))) {
         survey->since_ms = executor_monotonic_ms(executor_of(survey));
         if (survey->since_ms < survey->deadline_ms) {
-            executor_timer_start(executor_of(survey), &survey->timer, RETRY_MS);
+            survey->delay_ms = backoff_next(survey->delay_ms, 1, RETRY_MS);
+            executor_timer_start(executor_of(survey), &survey->timer, survey->delay_ms);
             return;
         }
         error = ERROR_LEADER_NOT_AVAILABLE;
+        if (lag != NULL)
+            trouble_set(&survey->trouble, ERROR_REQUEST_TIMED_OUT, lag);
     }
     if (error != ERROR_NONE) {
         trouble_of_find(&survey->trouble, find, error);
@@ -267,6 +286,8 @@ static void found(struct source_find *find)
     if (!ranges_hold(survey, &extent))
         ranges_drop(survey, start);
     survey->partition->is_doubted = false;
+    /* Epochs do not show that a mirror was rewound, and only a node hears of setbacks. */
+    survey->partition->is_unproven |= scan_place_is_due(&survey->source, ranges->head.place);
     survey->end_offset = extent.end_offset > start ? extent.end_offset : start;
     ranges->head.text_offset = survey->end_offset;
     ranges->head.text_bytes = extent.text_end - extent.text_start;

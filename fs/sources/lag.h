@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Whether the replica on this node shows every acknowledged record. A reader of a log only gets the
+ * rest later, but a latest value or a count would be wrong. Inside the monitor. */
+#ifndef FS_SOURCE_LAG_H
+#define FS_SOURCE_LAG_H
+
+#include "fs/sources/source.h"
+
+/* Zero it for each question. */
+struct source_lag {
+    bool has_target;
+    int64_t target_offset; /* All records that were acknowledged at `noted_ms` lie before it. */
+    int64_t noted_ms;
+};
+
+/* Call it after a find, and again until it returns NULL. The extent then has all records that were
+ * acknowledged before the first call. Any other result is a reason for `.errors`. */
+const char *source_lag_check(struct source_lag *lag, const struct source *source,
+                             const struct source_extent *extent);
+
+#endif
