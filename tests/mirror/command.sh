@@ -56,11 +56,19 @@ check_equal "a pod's variable names the cluster" old "$(TOPICFS_CLIENT_CONFIG=lo
 [ -r /etc/topicfs/server.properties ] || check_equal "a container's variables name the node" old \
     "$(KAFKA_LISTENERS=INSIDE://$BOOTSTRAP KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=INSIDE:PLAINTEXT "$TOPICFS" mirror list)"
 
+check_error 'a mistyped group holds up the switch' 'g matches no group' mirror switch old --timeout 1
+mirror set old --groups '*'
 check 'the mirror switches' mirror switch old
-echo late | at old produce orders 0
 has_trouble() { [ "$(status_of mirror status old --check)" = 3 ]; }
+printf '%s\n' security.protocol=SASL_PLAINTEXT sasl.{mechanism=PLAIN,username=ann,password=wrong} >> "$MIRRORS/old.properties"
+check 'a source that refuses the login fails --check' wait_for 30 has_trouble
+cp old.properties "$MIRRORS"
+check 'until the login works' wait_for 30 mirror status old --check
+echo late | at old produce orders 0
 check 'a late write fails --check' wait_for 30 has_trouble
 check 'but not a plain status' mirror status old
+check 'which says when it came' grep -q 'newest late record was found at 2' <(mirror status old)
+check 'a removal names it once more' grep -q '^unresolved: orders/0: 1 late record' <(mirror remove old)
 
 stop_node
 check_error 'a cluster that is down is named' "$BOOTSTRAP" mirror list --timeout 1

@@ -35,4 +35,17 @@ check 'and has set its own aside' grep -rq unseen "$TEST_DIR/east/data/set-aside
 check 'east removes its mirror' at east mirror remove west
 check 'west stands by again' at west mirror start east
 check 'and has all records' agree
+
+# A share group has taken records that a rewind sets aside.
+take() { head -n 1 "$TEST_DIR/$1/mount/.groups/workers/orders/take"; }
+check 'west opens its copy' at west mirror switch east
+for site in east west; do
+    mkdir "$TEST_DIR/$site/mount/.groups/workers"
+    echo share > "$TEST_DIR/$site/mount/.groups/workers/.type"
+    seq -f "$site%g" 3 | at $site produce orders 0
+done
+takes() { for _ in $(seq "$2"); do take "$1"; done | tail -n 1; }
+check_equal 'the group reads on both sides' 'east3 west1' "$(takes east 6) $(takes west 4)"
+for order in start rewind switch; do follow east "$order west"; done
+check_equal "after going back it goes on where the source's was" west2 "$(take east)"
 finish

@@ -3,6 +3,7 @@
  * date. */
 #include "handle/groups/mirror_offsets.h"
 
+#include "catalog/setback.h"
 #include "group/copies.h"
 #include "group/share/requests.h"
 #include "handle/handlers.h"
@@ -110,11 +111,20 @@ static bool share_change_add(struct taken_group *group,
     return true;
 }
 
-/* Setting a start offset clears the state's leader epoch, and the first local reader sets it. */
+/* Setting a start offset clears the state's leader epoch, and the first local reader sets it. A
+ * reader from before a rewind may have taken other records under the same offsets. */
+static bool share_was_read(const struct catalog *catalog, const struct state_item *present)
+{
+    const struct catalog_topic *topic = catalog_topic_find_id(catalog, &present->topic_id);
+    return present->leader_epoch > 0 &&
+           present->leader_epoch >= catalog_setback_epoch(catalog, topic, present->partition);
+}
+
 static bool share_must_change(struct taken_group *group, const struct state_item *present,
                               int64_t wanted)
 {
-    if (present->leader_epoch > 0 && present->start_offset >= wanted) {
+    if (share_was_read(group->taking->request->broker->catalog, present) &&
+        present->start_offset >= wanted) {
         if (present->start_offset > wanted)
             group->answer->outcome = COPY_AHEAD;
         return false;

@@ -123,6 +123,8 @@ void mirror_late_count(struct mirror_job *job)
         text_done(&text);
         return;
     }
+    if (records > job->late_records)
+        job->late_ms = mirror_wall_ms(job->control);
     text_done(&job->late_writes);
     job->late_writes = text;
     job->late_records = records;

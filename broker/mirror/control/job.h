@@ -78,6 +78,7 @@ struct mirror_job {
     int64_t records_ms, groups_ms;
     int64_t contact_due_ms;
     int64_t late_records;
+    int64_t late_ms;         /* When this controller saw that count rise, on the wall clock. */
     uint32_t late_unchecked; /* Switched partitions whose end the source did not tell. */
     struct text late_writes;
 };

@@ -118,6 +118,11 @@ void mirror_remove_begin(struct mirror_job *job)
         mirror_order_end(job, ERROR_POLICY_VIOLATION);
         return;
     }
+    /* Nothing reports late writes and skipped topics afterwards. */
+    struct mirror_lines left = mirror_lines_to(closed.text, "unresolved: ", MIRROR_LINES_MANY);
+    struct mirror_summary summary;
+    mirror_status_measure(job, &summary, &left, &left);
+    (void)mirror_lines_end(&left);
     mirror_order_store(job);
     catalog_held_each(job->broker->catalog, topic_release, job);
     job->step = definition_remove;

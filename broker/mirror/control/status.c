@@ -146,6 +146,13 @@ static bool is_copying(const struct mirror_job *job)
     return !job->definition.is_paused && !job->definition.is_switched;
 }
 
+/* After the switch a source may be shut down. One that refuses the login still takes records. */
+static bool needs_source(const struct mirror_job *job)
+{
+    return is_copying(job) || (job->definition.is_switched &&
+                               job->source_failure.code == ERROR_SASL_AUTHENTICATION_FAILED);
+}
+
 void mirror_problem_show(const struct found_topic *found, struct mirror_lines *lines)
 {
     mirror_line(lines, "topic %s%s: %s", found->name,
@@ -165,7 +172,7 @@ void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_su
     memcpy(ret_summary->name, job->definition.name, sizeof ret_summary->name);
     (void)snprintf(ret_summary->state, sizeof ret_summary->state, "%s",
                    mirror_definition_state(&job->definition));
-    if (is_copying(job) && !has_source)
+    if (needs_source(job) && !has_source)
         mirror_line(troubles, "node %d cannot read the source: %s", job->broker->node_id,
                     job->source_failure.where);
     mirror_lines_add(counted, &job->late_writes);
@@ -209,9 +216,13 @@ static void remarks_show(const struct mirror_job *job, struct text *text)
     else if (job->late_unchecked > 0)
         mirror_line(&lines, "%u partition%s of the source cannot be checked for late writes",
                     job->late_unchecked, mirror_plural(job->late_unchecked));
+    char time[TIME_TEXT_BYTES];
+    if (job->late_records > 0 && job->late_ms > 0)
+        mirror_line(&lines, "the newest late record was found at %s",
+                    text_time(job->late_ms, time));
     if (!job->definition.is_paused && !job->has_looked)
         mirror_line(&lines, "the source has not answered this controller yet");
-    if (is_copying(job) && job->has_looked && job->source_failure.code == ERROR_NONE)
+    if (!job->definition.is_paused && job->has_looked && job->source_failure.code == ERROR_NONE)
         patterns_remark(job, &lines);
     for (size_t i = 0; i < MIRROR_PASS_KINDS; i++)
         mirror_lines_add(&lines, &job->passes[i].remarks);

@@ -91,6 +91,8 @@ static void own_judge(struct mirror_job *job, struct found_topic *found,
             found->origin.is_from_here && found->origin.switched_ms >= note->switched_ms;
         found->verdict = has_gone_back ? FOUND_IGNORED : FOUND_SWITCHED;
         found->remark = has_gone_back ? "has been mirrored back to the source" : NULL;
+        if (found->partition_count == 0)
+            found->remark = "cannot be checked for late writes: the source no longer shows it";
         return;
     }
     found->problem = loss_of(job, found, local, note);

@@ -181,6 +181,23 @@ static bool has_all_named(const struct group_work *work, const char *patterns)
     }
 }
 
+/* A switch is final, and after a typing mistake it would leave a group's offsets behind. */
+static void patterns_check(struct pass_run *run)
+{
+    const struct group_work *work = run->work;
+    const char *patterns = run->pass->definition->groups;
+    for (struct slice pattern; config_list_next(&patterns, &pattern);) {
+        bool matches = pattern.data[0] == '!' || slice_equals_text(pattern, "*");
+        for (uint32_t i = 0; i < work->group_count && !matches; i++)
+            matches = mirror_pattern_matches(pattern, work->groups[i].id);
+        if (!matches)
+            pass_tell(run, work->is_last ? PASS_OBSTACLE : PASS_REMARK,
+                      "%.*s matches no group on the source: correct it with topicfs mirror set %s "
+                      "--groups",
+                      SLICE_PRINT(pattern), run->pass->definition->name);
+    }
+}
+
 static void wholeness_check(struct pass_run *run, const struct metadata_response *metadata)
 {
     const struct group_work *work = run->work;
@@ -267,6 +284,7 @@ static void listing_take(struct pass_run *run)
     qsort(work->groups, work->group_count, sizeof *work->groups, by_id);
     if (!has_all_named(work, run->pass->definition->groups))
         wholeness_check(run, metadata);
+    patterns_check(run);
     run->next = holders_ask;
 }
 
