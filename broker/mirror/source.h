@@ -23,7 +23,7 @@ enum error mirror_source_take(struct mirrors *mirrors, const char *client, const
                               struct mirror_source **ret_source, struct failure *failure);
 /* None of the user's requests, refreshes and watches is under way. A part releases its sources
  * before it is idle. Accepts NULL. */
-void mirror_source_release(struct mirror_source *source);
+void mirror_source_release(struct mirror_source *shown);
 
 /* Forgets a failed attempt, so that an order is not answered with an old error. */
 void mirror_source_retry(struct mirrors *mirrors, const char *client);

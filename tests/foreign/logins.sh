@@ -83,7 +83,7 @@ wait_for 20 test -s endpoint.port
 url=sasl.oauthbearer.token.endpoint.url=https://127.0.0.1:$(< endpoint.port)/token
 oidc=("${oauth[@]}" sasl.oauthbearer.method=oidc "$url" sasl.oauthbearer.client.id=app 'sasl.oauthbearer.scope=read write')
 works 'a token from a command' "$users" "${oauth[@]}" 'sasl.oauthbearer.token.command=echo >> runs; cat token' sasl.oauthbearer.extensions=a=b
-check_equal 'which runs once for all connections' 1 "$(wc -l < runs)"
+check_equal 'which runs once for all connections of the mount, and once for the mirror' 2 "$(wc -l < runs)"
 works 'a token from a file' "$users" "${oauth[@]}" sasl.oauthbearer.token.location=token
 works 'a token endpoint' "$users" "${oidc[@]}" sasl.oauthbearer.client.secret=s3cret https.ca.location=authorities
 works "Java's token endpoint" "$users" "${oauth[@]}" "$url" \

@@ -32,8 +32,14 @@ ${apache_settings:-}
 PROPERTIES
     java -cp "$jars/*" kafka.tools.StorageTool format -t "$(java -cp "$jars/*" kafka.tools.StorageTool random-uuid)" \
         -c "$dir/properties" > "$dir/format.out" 2>&1 || { fail 'Apache Kafka formats its directory'; cat "$dir/format.out"; finish; }
+    trap 'kill -KILL "$APACHE_PID" ${beside_pids:-} 2> /dev/null && wait 2> /dev/null; rmdir "${apache_reservations[@]}" 2> /dev/null; clean_up' EXIT
+    run_apache_kafka
+}
+
+# Also starts it again, on the same data.
+run_apache_kafka() {
+    local dir=$TEST_DIR/apache-kafka
     java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xmx512M -cp "$jars/*" kafka.Kafka "$dir/properties" > "$dir/out" 2>&1 &
     APACHE_PID=$!
-    trap 'kill -KILL "$APACHE_PID" ${beside_pids:-} 2> /dev/null && wait 2> /dev/null; rmdir "${apache_reservations[@]}" 2> /dev/null; clean_up' EXIT
     wait_for 120 apache_kafka_answers || { fail 'Apache Kafka starts'; tail -n 5 "$dir/out"; finish; }
 }
