@@ -10,7 +10,7 @@
 
 /* Raise it with any change to the bytes of a file. The release is in the fingerprint too, because
  * files hold the decoders' JSON and their reasons. */
-enum { WRITER_VERSION = 2 };
+enum { WRITER_VERSION = 3 };
 
 enum { SUFFIX_BYTES_MAX = 8 };
 

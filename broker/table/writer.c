@@ -3,6 +3,7 @@
 #include "table/table.h"
 
 #include "base/table.h"
+#include "base/typed_text.h"
 #include "record/batch.h"
 #include "schema/json/node.h"
 #include "schema/json_scan.h"
@@ -173,11 +174,11 @@ static void part_add(struct table_writer *writer, struct side *side, const struc
     const struct column *column = columns->bytes;
     if (reason != NULL)
         reason_add(writer, side->name, reason);
-    else if (side == &writer->value && is_json(&writer->filling, bytes))
+    else if (side == &writer->value && is_json(&writer->filling, typed_without_mark(bytes)))
         column = columns->json;
     else if (is_text(bytes))
         column = columns->text;
-    cells_add_bytes(cells, column, bytes);
+    cells_add_bytes(cells, column, column == columns->json ? typed_without_mark(bytes) : bytes);
 }
 
 static void headers_add(struct cells *cells, const struct table_layout *layout,

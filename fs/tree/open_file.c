@@ -106,8 +106,8 @@ bool open_file_refuses_writing(struct node_op *op)
     if (!node_op_opens_to_change(op))
         return false;
     node_op_fail(op, ERROR_NOT_PERMITTED,
-                 "this file can only be read: the node writes it. Of a backup only topics are "
-                 "put back: cp -r BACKUP/* MOUNTPOINT");
+                 "this file can only be read: the node writes it. If you restore a backup, "
+                 "copy only its topics: cp -r BACKUP/* MOUNTPOINT");
     return true;
 }
 

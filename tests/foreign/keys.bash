@@ -34,6 +34,7 @@ check_keys() {
     echo '{"key":"twice","payload":"late","ts":2000000}' >> "$root/$topic/.json/0"
     echo '{"key":"twice","payload":"early","ts":1000000}' >> "$root/$topic/.json/2"
     check_equal 'of two partitions the later record counts, with its time' 'late 4 2000' "$(cat "$keys/twice") $(stat -c '%s %Y' "$keys/twice")"
+    check_equal 'and its history ends with it' 'early late' "$(jq -r .payload "$keys/.history/twice" | xargs)"
     key_put "$keys/twice" x
     rm "$keys/twice"
     check_equal 'a write goes there, and rm to both' '0 4 0 1 0 -1 2 5 2 -1' "$(records_of twice)"

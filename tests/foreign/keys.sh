@@ -26,6 +26,20 @@ check_error 'a read-only mount writes no key' 'Read-only' key_put "$far/many/.ke
 check_error 'and removes none' 'Read-only' rm -f "$far/many/.keys/777"
 unmount_remote far
 
+mkdir "$MOUNT/wordy" "$TEST_DIR/small"
+seq -f $'%06g\t'"$(printf %04000d 0)" 5000 >> "$MOUNT/wordy/.kv/0"
+if mount -t tmpfs -o size=12m small "$TEST_DIR/small"; then
+    mount_remote far "$BOOTSTRAP" -o "cache_dir=$TEST_DIR/small"
+    check_equal 'on a small disk an index leaves the values out' 5000 "$(key_names "$far/wordy/.keys" | wc -l)"
+    check_error 'the disk fills up' 'No space left' cp /dev/zero "$TEST_DIR/small/ballast"
+    check_equal 'that index still answers' '5000 4000' "$(key_names "$far/wordy/.keys" | wc -l) $(wc -c < "$far/wordy/.keys/004321")"
+    check_error 'one that needs the disk fails' 'No space left' ls "$far/huge/.keys"
+    unmount_remote far
+    umount -l "$TEST_DIR/small"
+else
+    skip 'no tmpfs can be mounted here'
+fi
+
 echo 'TOPIC LITERAL many ALLOW DESCRIBE * User:ANONYMOUS' > "$MOUNT/.acls"
 mount_remote far "$BOOTSTRAP" -o "compat,cache_dir=$TEST_DIR/cache"
 check_error 'a saved index needs READ too' 'Permission denied' cat "$far/many/.keys/777"

@@ -47,6 +47,9 @@ check_records 'touch makes an empty value, and changes none' 'b='
 truncate -s 4 "$keys/a"
 sed -i s/one/sed/ "$keys/a"
 check_records 'truncate and sed -i write one each' 'a=one\n a=sed\n'
+perl -pi -e s/sed/perl/ "$keys/a"
+temporary=$(mktemp -p "$keys") && printf mktemp > "$temporary" && mv "$temporary" "$keys/a"
+check_records 'so do perl -i and a file of mktemp' 'a=perl\n a=mktemp'
 mkdir source && printf rsync > source/a && printf car > sedan1234
 check 'rsync writes into the directory' rsync -a source/ "$keys/"
 mv sedan1234 "$keys/"

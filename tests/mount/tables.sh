@@ -71,17 +71,22 @@ sed -n '/^mkdir -p export/,/^```/p' "$source_root/examples/manual/topicfs-tables
 export_both() { rsync -a --exclude '*provisional*' orders/.parquet/ "$TEST_DIR/simple" && env -C "$TEST_DIR" bash -e export.sh; }
 exported() { query_files "$TEST_DIR/$1" 'count(*), count(distinct id)'; }
 check 'rsync exports' export_both
-check_equal 'the final files' '200,200 200,200' "$(exported simple) $(exported export)"
+check_equal "the final files, and the manual's export all" '200,200 400,400' "$(exported simple) $(exported export)"
 delete_records "$BOOTSTRAP" orders 150
 { orders 401 450 2 && orders 451 500 3; } >> orders/.decoded/0
 check_equal 'a range that has lost records is provisional' '0-150-199.provisional-old 0-200-349 0-350-399.provisional-new 1-0-99.provisional-new' "$(ranges orders)"
 export_both
-check_equal 'the next export adds each new record once' '350,350 350,350' "$(exported simple) $(exported export)"
+check_equal 'the next export adds each new record once' '350,350 500,500' "$(exported simple) $(exported export)"
 order_schema ',{"name":"note","type":"string","default":"none"}' > .schemas/orders-value/new
 orders 501 501 4 >> orders/.decoded/0
 check_equal 'a new version gives all files its column' 351,none "$(query orders 'count(*), max(note)')"
 export_both
-check_equal "the manual's export takes no range twice even then" 400,400 "$(exported export)"
+check_equal "the manual's export takes no record twice even then" 501,501 "$(exported export)"
+export_both
+check_equal 'nor when nothing is new' 501,501 "$(exported export)"
+
+mkdir windows && printf '\xef\xbb\xbf{"a":1}\r\n{"a":2}\r\n' >> windows/0
+check_equal 'JSON may begin with a byte order mark' 3 "$(query windows "sum((_json->>'a')::int)")"
 
 # ---- the other ways ----
 sums=$(table_sums orders)

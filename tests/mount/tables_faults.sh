@@ -11,7 +11,7 @@ TEST_LOGS=/tmp # Other users must be able to reach the mount.
 . "$source_root/tests/table/queries.bash"
 # shellcheck source=tests/table/prepare.sh
 . "$source_root/tests/table/prepare.sh"
-needs setpriv python3
+needs setpriv python3 rsync
 prepare_table_readers
 
 # What DuckDB, pyarrow and polars count in a topic.
@@ -75,6 +75,9 @@ unmount_remote any
 mount_remote lonely "$BOOTSTRAP" -o "timeo=1,registry=http://127.0.0.1:$closed,cache_dir=$TEST_DIR/cache"
 check_equal 'a failed listing has one name' listing-failed.parquet "$(ls "$TEST_DIR/lonely/aging/.parquet")"
 check_equal 'which no reader skips' 'error error error' "$(readers "$TEST_DIR/lonely/aging")"
+cp -r aging/.parquet "$TEST_DIR/export"
+check_not 'rsync --delete fails' rsync -a --delete "$TEST_DIR/lonely/aging/.parquet/" "$TEST_DIR/export/"
+check 'and leaves its copy alone' diff -r aging/.parquet "$TEST_DIR/export"
 check 'and .errors names the registry' grep -q "$closed" "$TEST_DIR/lonely/.errors"
 unmount_remote lonely
 
@@ -83,7 +86,8 @@ wait_for 60 rule 'TOPIC LITERAL aging ALLOW DESCRIBE * User:eve'
 names=(aging/.parquet/*)
 cp "${names[0]}" "$TEST_DIR/copy"
 check_equal 'a user without READ gets no names' listing-failed.parquet "$(eve ls aging/.parquet)"
-check_error 'but the error' 'Permission denied' eve sh -c 'cat aging/.parquet/*'
+check_error 'the listing fails' 'Permission denied' eve ls aging/.parquet
+check_error 'and so does a glob' 'Permission denied' eve sh -c 'cat aging/.parquet/*'
 check_error 'also for a file in the page cache' 'Permission denied' eve cat "${names[0]}"
 rule 'TOPIC LITERAL aging ALLOW READ * User:eve'
 check_same 'READ is enough' <(cat aging/.parquet/*) <(eve sh -c 'cat aging/.parquet/*')

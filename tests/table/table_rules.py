@@ -20,6 +20,7 @@ def values_without_a_schema(job: Job) -> None:
     job.add(0, b"", {"_text": "", "_key": "", "_timestamp": SECOND}, b"", timestamp=1000)
     job.add(0, b"42", {"_text": "42", "_key": "{}"}, b"{}")
     job.add(0, b"[INFO] up", {"_text": "[INFO] up"})
+    job.add(0, b'\xef\xbb\xbf{"a": 1}\r', {"_json": {"a": 1}})
     job.add(0, b' {"a": [1e999, "\\ud83d\\ude00"]}\n', {"_json": {"a": [1e999, "😀"]}})
     job.add(0, b'["\\ud800"]', {"_text": '["\\ud800"]'})
     job.add(0, b"\xff", {"_bytes": b"\xff", "_key_bytes": b"\0\0\0\5"}, b"\0\0\0\5")

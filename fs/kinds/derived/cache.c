@@ -428,9 +428,14 @@ void derived_cache_resume(struct derived_cache *cache, struct monitor *monitor)
     text_done(&names);
 }
 
-uint64_t derived_cache_limit(const struct derived_cache *cache)
+uint64_t derived_cache_room(struct derived_cache *cache)
 {
-    return cache->limit;
+    (void)pthread_mutex_lock(&cache->lock);
+    uint64_t share = cache_prepare(cache, NULL) == ERROR_NONE
+                         ? cache_directory_share(cache->directory, cache->used)
+                         : 0;
+    (void)pthread_mutex_unlock(&cache->lock);
+    return share < cache->limit ? share : cache->limit;
 }
 
 void derived_cache_remove(struct derived_cache *cache, const char *name)

@@ -40,8 +40,8 @@ void derived_cache_unref(struct derived_cache *cache);
 /* Makes the files of the node's last run give way to records, even if the cache is never used. */
 void derived_cache_resume(struct derived_cache *cache, struct monitor *monitor);
 
-/* The configured limit in bytes. Also inside the monitor. */
-uint64_t derived_cache_limit(const struct derived_cache *cache);
+/* How many bytes the cache may hold now: its limit, or less on a small disk. */
+uint64_t derived_cache_room(struct derived_cache *cache);
 
 /* A file that is open stays usable until it is closed. Accepts a name that is not there. */
 void derived_cache_remove(struct derived_cache *cache, const char *name);

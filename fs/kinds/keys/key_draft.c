@@ -18,12 +18,17 @@ static struct key_draft *draft_at(struct list *link)
  * They open to write only, and mkstemp(3) opens to read too. */
 bool key_draft_is_wanted(const char *name, int flags)
 {
+    /* The names that rsync, sed, Python, mktemp(1) and Perl choose. */
+    static const char *const patterns[] = {".*", "sed??????", "tmp????????", "tmp.??????????",
+                                           "XX??????"};
     if (!(flags & O_EXCL))
         return false;
     if ((flags & O_ACCMODE) != O_RDWR) /* vim's backup. */
         return (flags & O_NOFOLLOW) && fnmatch("*~", name, 0) == 0;
-    return fnmatch("sed??????", name, 0) == 0 || fnmatch("tmp????????", name, 0) == 0 ||
-           name[0] == '.';
+    for (size_t i = 0; i < sizeof patterns / sizeof patterns[0]; i++)
+        if (fnmatch(patterns[i], name, 0) == 0)
+            return true;
+    return false;
 }
 
 struct key_draft *key_draft_find(struct tree *tree, const struct inode *directory, const char *name)

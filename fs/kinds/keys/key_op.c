@@ -175,6 +175,17 @@ static void reading_next(struct key_reading *reading)
 
 /* ---- asking ---- */
 
+/* A history ends with the record that counts. */
+static void latest_put_last(struct key_found *found)
+{
+    for (uint32_t i = 0; i + 1 < found->version_count; i++) {
+        if (found->versions[i].partition == found->latest.partition) {
+            found->versions[i] = found->versions[i + 1];
+            found->versions[i + 1] = found->latest;
+        }
+    }
+}
+
 static void found_take(struct key_op *key)
 {
     struct key_found *found = &key->query.found;
@@ -190,6 +201,7 @@ static void found_take(struct key_op *key)
     } else {
         atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
         key->reading->key = key;
+        latest_put_last(found);
         reading_next(key->reading);
     }
 }

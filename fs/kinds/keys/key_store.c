@@ -243,7 +243,7 @@ static enum error runs_merge(struct key_store *store, uint32_t first)
 static enum error runs_tidy(struct key_store *store)
 {
     uint32_t count = store->run_count, first = count;
-    uint64_t bytes = 0, limit = derived_cache_limit(store->cache);
+    uint64_t bytes = 0, limit = derived_cache_room(store->cache);
     uint64_t spare = limit > store->run_bytes ? limit - store->run_bytes : 0;
     if (count > 1 && store->run_bytes > limit / 3 && store->run_bytes / 2 > store->merged_bytes) {
         enum error error = runs_merge(store, 0);
@@ -415,11 +415,18 @@ static struct manifest *manifest_read(struct key_store *store)
     return NULL;
 }
 
+static void value_room_set(struct key_store *store)
+{
+    uint64_t share = derived_cache_room(store->cache) / 16;
+    store->value_room = share < VALUE_ROOM_BYTES ? share : VALUE_ROOM_BYTES;
+}
+
 void key_store_load(struct key_store *store)
 {
     char name[DERIVED_NAME_BYTES];
     bool is_whole = true;
     struct manifest *manifest = manifest_read(store);
+    value_room_set(store);
     if (manifest == NULL)
         return;
     memcpy(store->reaches, manifest->reaches, manifest->partition_count * sizeof *store->reaches);
@@ -439,8 +446,6 @@ void key_store_load(struct key_store *store)
 
 enum error key_store_grow(struct key_store *store, uint32_t partition_count)
 {
-    uint64_t share = derived_cache_limit(store->cache) / 16;
-    store->value_room = share < VALUE_ROOM_BYTES ? share : VALUE_ROOM_BYTES;
     if (partition_count <= store->partition_count)
         return ERROR_NONE;
     struct key_reach *reaches = memory_resize(store->reaches, partition_count * sizeof *reaches);
@@ -461,6 +466,7 @@ void key_store_clear(struct key_store *store)
     for (uint32_t i = 0; i < store->partition_count; i++)
         store->reaches[i] = (struct key_reach){0};
     store->merged_bytes = store->unsaved_bytes = 0;
+    value_room_set(store);
 }
 
 void key_store_done(struct key_store *store)

@@ -1,12 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The directory `.parquet`. Globs take a failed readdir(3) for the end of the names. So a listing
- * that fails has the one name FAILURE_NAME, and opening that file gives the error. */
+ * that fails has the one name FAILURE_NAME, and opening that file gives the error. The next
+ * readdir(3) fails too, or `rsync --delete` would empty its copy. */
 #include "base/memory.h"
 #include "fs/kinds/tables/state.h"
 #include "fs/kinds/tables/tables.h"
 #include "fs/tree/kept.h"
 
+#include <errno.h>
+
 #define FAILURE_NAME "listing-failed.parquet"
+
+enum { FAILURE_POSITION = INT32_MAX /* Behind FAILURE_NAME. */ };
 
 /* ---- the file that stands for a failure ---- */
 
@@ -59,10 +64,18 @@ static void listing_fail(struct node_op *op, enum error error, const char *reaso
         op_complete(&op->op, error, reason);
         return;
     }
+    if (op->value == FAILURE_POSITION) {
+        op->op.verb = NULL; /* .errors has the reason already. */
+        op->op.caller = NULL;
+        /* glibc takes ENOENT for the end of the names. */
+        node_op_done(op, error_to_errno(error) == ENOENT ? ERROR_STALE : error);
+        return;
+    }
     guard_note(tree, op->op.caller, "readdir", inode_path(op->op.inode, path, sizeof path), error,
                reason);
-    listing_add(&op->listing, false, FAILURE_NAME);
-    listing_end(op);
+    listing_add_at(&op->listing, FAILURE_NAME, FAILURE_POSITION);
+    op->listing.is_page = true;
+    node_op_done(op, ERROR_NONE);
 }
 
 /* ---- the directory ---- */
@@ -102,6 +115,11 @@ static void directory_list(struct node_op *op)
     enum error error = guard_check(op->op.tree, op->op.caller, op->op.inode, NEED_READ, reason);
     if (error != ERROR_NONE) {
         listing_fail(op, error, reason);
+        return;
+    }
+    if (op->value == FAILURE_POSITION) {
+        error = table_of(op->op.inode)->listing_trouble.error;
+        listing_fail(op, error == ERROR_NONE ? ERROR_STALE : error, NULL);
         return;
     }
     if (op->value > 0 && op->file->text.size > 0) { /* The position of readdir(3). */
