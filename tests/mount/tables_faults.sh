@@ -73,7 +73,7 @@ unmount_remote any
 # ---- a registry that is down ----
 # Tests timeo: the listing gives up after it.
 mount_remote lonely "$BOOTSTRAP" -o "timeo=1,registry=http://127.0.0.1:$closed,cache_dir=$TEST_DIR/cache"
-check_equal 'a failed listing has one name' listing-failed.parquet "$(ls "$TEST_DIR/lonely/aging/.parquet")"
+check_equal 'a failed listing has one name for each partition' 0000-listing-failed.parquet "$(ls "$TEST_DIR/lonely/aging/.parquet")"
 check_equal 'which no reader skips' 'error error error' "$(readers "$TEST_DIR/lonely/aging")"
 cp -r aging/.parquet "$TEST_DIR/export"
 check_not 'rsync --delete fails' rsync -a --delete "$TEST_DIR/lonely/aging/.parquet/" "$TEST_DIR/export/"
@@ -85,9 +85,11 @@ unmount_remote lonely
 wait_for 60 rule 'TOPIC LITERAL aging ALLOW DESCRIBE * User:eve'
 names=(aging/.parquet/*)
 cp "${names[0]}" "$TEST_DIR/copy"
-check_equal 'a user without READ gets no names' listing-failed.parquet "$(eve ls aging/.parquet)"
+check_equal 'a user without READ gets no names' 0000-listing-failed.parquet "$(eve ls aging/.parquet)"
 check_error 'the listing fails' 'Permission denied' eve ls aging/.parquet
 check_error 'and so does a glob' 'Permission denied' eve sh -c 'cat aging/.parquet/*'
+mkdir many && echo 300 > many/.config/partitions && rule 'TOPIC LITERAL many ALLOW DESCRIBE * User:eve'
+check_error 'even a glob for one partition' 'Permission denied' eve sh -c 'cat many/.parquet/0299-*.parquet'
 check_error 'also for a file in the page cache' 'Permission denied' eve cat "${names[0]}"
 rule 'TOPIC LITERAL aging ALLOW READ * User:eve'
 check_same 'READ is enough' <(cat aging/.parquet/*) <(eve sh -c 'cat aging/.parquet/*')

@@ -1,19 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The directory `.parquet`. Globs take a failed readdir(3) for the end of the names. So a listing
- * that fails has the one name FAILURE_NAME, and opening that file gives the error. The next
- * readdir(3) fails too, or `rsync --delete` would empty its copy. */
+ * that fails first gives a name for each partition, and opening such a file gives the error. The
+ * next readdir(3) fails too, or `rsync --delete` would empty its copy. */
 #include "base/memory.h"
 #include "fs/kinds/tables/state.h"
 #include "fs/kinds/tables/tables.h"
 #include "fs/tree/kept.h"
 
 #include <errno.h>
+#include <stdio.h>
 
-#define FAILURE_NAME "listing-failed.parquet"
-
-enum { FAILURE_POSITION = INT32_MAX /* Behind FAILURE_NAME. */ };
+enum { FAILURE_POSITION = 1 << 30 /* Those names follow it. */, FAILURE_PAGE_NAMES = 256 };
 
 /* ---- the file that stands for a failure ---- */
+
+static const char *failure_name(uint32_t partition, char out[TABLE_NAME_BYTES])
+{
+    (void)snprintf(out, TABLE_NAME_BYTES, "%04u-listing-failed.parquet", partition);
+    return out;
+}
 
 static void failure_open(struct node_op *op, struct inode *inode)
 {
@@ -58,22 +63,28 @@ static void listing_resume(struct node_op *op)
 
 static void listing_fail(struct node_op *op, enum error error, const char *reason)
 {
-    char path[1024];
+    char path[1024], name[TABLE_NAME_BYTES];
     struct tree *tree = op->op.tree;
     if (op->file == NULL) { /* `topicfs files` reports errors. */
         op_complete(&op->op, error, reason);
         return;
     }
-    if (op->value == FAILURE_POSITION) {
+    const struct catalog_topic *topic = inode_topic(tree, op->op.inode);
+    int64_t count = topic == NULL ? 1 : topic->partition_count;
+    int64_t next = op->value > FAILURE_POSITION ? op->value - FAILURE_POSITION : 0;
+    if (next >= count) {
         op->op.verb = NULL; /* .errors has the reason already. */
         op->op.caller = NULL;
         /* glibc takes ENOENT for the end of the names. */
         node_op_done(op, error_to_errno(error) == ENOENT ? ERROR_STALE : error);
         return;
     }
-    guard_note(tree, op->op.caller, "readdir", inode_path(op->op.inode, path, sizeof path), error,
-               reason);
-    listing_add_at(&op->listing, FAILURE_NAME, FAILURE_POSITION);
+    if (next == 0)
+        guard_note(tree, op->op.caller, "readdir", inode_path(op->op.inode, path, sizeof path),
+                   error, reason);
+    for (int64_t i = next; i < count && i < next + FAILURE_PAGE_NAMES; i++)
+        listing_add_at(&op->listing, failure_name((uint32_t)i, name),
+                       (uint64_t)(FAILURE_POSITION + i + 1));
     op->listing.is_page = true;
     node_op_done(op, ERROR_NONE);
 }
@@ -117,7 +128,7 @@ static void directory_list(struct node_op *op)
         listing_fail(op, error, reason);
         return;
     }
-    if (op->value == FAILURE_POSITION) {
+    if (op->value > FAILURE_POSITION) {
         error = table_of(op->op.inode)->listing_trouble.error;
         listing_fail(op, error == ERROR_NONE ? ERROR_STALE : error, NULL);
         return;
@@ -136,8 +147,9 @@ static void directory_list(struct node_op *op)
 static void directory_lookup(struct node_op *op)
 {
     struct table_name name;
-    if (strcmp(op->name, FAILURE_NAME) == 0)
-        node_op_found(op, inode_fixed(op->op.tree, op->op.inode, &failure_class, FAILURE_NAME));
+    char failed[TABLE_NAME_BYTES];
+    if (strcmp(op->name, failure_name((uint32_t)strtoul(op->name, NULL, 10), failed)) == 0)
+        node_op_found(op, inode_fixed(op->op.tree, op->op.inode, &failure_class, failed));
     else if (table_name_parse(op->name, &name))
         node_op_found(op, table_file_get(op->op.tree, op->op.inode, &name));
     else
