@@ -36,7 +36,7 @@ bool cluster_backups_reached_all(void)
 
 int64_t backups_wall_ms(const struct backups *backups)
 {
-    return backups->cluster->clock.wall_at_zero_ms + cluster_now_ms(backups->cluster);
+    return backups->cluster->clock->wall_at_zero_ms + cluster_now_ms(backups->cluster);
 }
 
 /* ---- nodes ---- */

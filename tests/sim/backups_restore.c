@@ -292,7 +292,7 @@ void cluster_backups_restore(struct cluster *cluster)
     restoring->backups = backups;
     cluster_lose(cluster);
     /* What the lost nodes had sent arrives. */
-    cluster->clock.now_ns += backups->grace_ms * 1000000;
+    cluster->clock->now_ns += backups->grace_ms * 1000000;
     (void)simulated_store_advance(backups->store, backups_wall_ms(backups));
     restoring->landed = checkpoint_choose(backups);
     verify(restoring);

@@ -4,11 +4,12 @@
  *   simulate_cluster --seed N [--nodes 3..7] [--count K] [--steps M] [--twice] [--verbose]
  *                    [--reach]
  *
- * With --reach the seeds together must meet every situation that groups.h, backups.h, mounts.h
- * or combined.h lists. */
+ * With --reach the seeds together must meet every situation that groups.h, backups.h, mounts.h,
+ * combined.h or mirrors.h lists. */
 #include "sim/cluster.h"
 
 #include "base/assertion.h"
+#include "sim/cluster_mirrors.h"
 #include "sim/process_memory.h"
 #include "sim/simulated_file.h"
 
@@ -27,15 +28,15 @@ enum {
 
 int64_t cluster_now_ms(const struct cluster *cluster)
 {
-    return cluster->clock.now_ns / NS_PER_MS;
+    return cluster->clock->now_ns / NS_PER_MS;
 }
 
 void cluster_fail(const struct cluster *cluster, const char *format, ...)
 {
     va_list arguments;
     va_start(arguments, format);
-    printf("\nBROKEN seed=%" PRIu64 " step=%" PRId64 " ms=%" PRId64 ": ", cluster->seed,
-           cluster->step, cluster_now_ms(cluster));
+    printf("\nBROKEN seed=%" PRIu64 " step=%" PRId64 " ms=%" PRId64 ": %s", cluster->seed,
+           cluster->step, cluster_now_ms(cluster), cluster->label);
     (void)vprintf(format, arguments);
     printf("\n");
     va_end(arguments);
@@ -49,7 +50,7 @@ void cluster_say(const struct cluster *cluster, const char *format, ...)
         return;
     va_list arguments;
     va_start(arguments, format);
-    printf("%6" PRId64 " %8" PRId64 " ", cluster->step, cluster_now_ms(cluster));
+    printf("%6" PRId64 " %8" PRId64 " %s", cluster->step, cluster_now_ms(cluster), cluster->label);
     (void)vprintf(format, arguments);
     printf("\n");
     va_end(arguments);
@@ -99,6 +100,11 @@ static struct simulated_caller *caller_of(struct caller_world *world, uint32_t n
     return &cluster->nodes[number].caller;
 }
 
+static uint32_t process_of(struct caller_world *world, uint32_t number)
+{
+    return number + 1 + (number == CLUSTER_CLIENT ? 0 : cluster_of(world)->nodes_before);
+}
+
 static int32_t place_of(struct caller_world *world, uint32_t from, const struct call *call)
 {
     struct cluster *cluster = cluster_of(world);
@@ -144,11 +150,9 @@ static void deaths_look(struct cluster *cluster)
             cluster_node_crash(&cluster->nodes[i], false);
 }
 
-/* Whose event comes next: CLUSTER_NODES for the network's, one more for the clients'; -1: none. */
-static int next_of(struct cluster *cluster)
+struct cluster_event cluster_event_next(struct cluster *cluster)
 {
-    int next = -1;
-    int64_t next_ns = 0;
+    struct cluster_event next = {.due_ns = -1};
     for (int i = 0; i < CLUSTER_NODES + 2; i++) {
         struct simulated_executor *events = i == CLUSTER_NODES
                                                 ? simulated_network_events(cluster->network)
@@ -160,40 +164,51 @@ static int next_of(struct cluster *cluster)
             events = cluster->nodes[i].events;
         }
         int64_t due_ns = simulated_executor_next_ns(events);
-        if (due_ns >= 0 && (next < 0 || due_ns < next_ns)) {
-            next = i;
-            next_ns = due_ns;
-        }
+        if (due_ns >= 0 && (next.due_ns < 0 || due_ns < next.due_ns))
+            next = (struct cluster_event){.owner = i, .due_ns = due_ns};
     }
     return next;
 }
 
-bool cluster_step(struct cluster *cluster)
+static void node_step(struct cluster_node *node)
 {
-    int next = next_of(cluster);
-    if (next < 0)
+    uint32_t before = process_memory_select(cluster_node_process(node));
+    if (node->cluster->mirroring != NULL)
+        cluster_mirrors_step_node(node);
+    else
+        (void)simulated_executor_step(node->events);
+    cluster_backups_stepped(node);
+    cluster_mount_stepped(node);
+    (void)process_memory_select(before);
+}
+
+bool cluster_event_run(struct cluster *cluster, struct cluster_event event)
+{
+    if (event.due_ns < 0)
         return false;
-    if (next == CLUSTER_NODES) {
+    if (event.owner < CLUSTER_NODES) {
+        node_step(&cluster->nodes[event.owner]);
+    } else if (event.owner == CLUSTER_NODES) {
         (void)simulated_executor_step(simulated_network_events(cluster->network));
     } else {
-        uint32_t process = next > CLUSTER_NODES ? CLUSTER_CLIENT + 1 : (uint32_t)next + 1;
-        uint32_t before = process_memory_select(process);
-        (void)simulated_executor_step(next > CLUSTER_NODES ? cluster->client_events
-                                                           : cluster->nodes[next].events);
-        if (next < CLUSTER_NODES) {
-            cluster_backups_stepped(&cluster->nodes[next]);
-            cluster_mount_stepped(&cluster->nodes[next]);
-        }
+        uint32_t before = process_memory_select(CLUSTER_CLIENT + 1);
+        (void)simulated_executor_step(cluster->client_events);
         (void)process_memory_select(before);
     }
     deaths_look(cluster);
     return true;
 }
 
+bool cluster_step(struct cluster *cluster)
+{
+    return cluster->mirroring != NULL ? cluster_mirrors_step(cluster->mirroring)
+                                      : cluster_event_run(cluster, cluster_event_next(cluster));
+}
+
 void cluster_run_for(struct cluster *cluster, int64_t ms)
 {
-    int64_t end_ns = cluster->clock.now_ns + ms * NS_PER_MS;
-    while (cluster->clock.now_ns < end_ns)
+    int64_t end_ns = cluster->clock->now_ns + ms * NS_PER_MS;
+    while (cluster->clock->now_ns < end_ns)
         if (!cluster_step(cluster))
             break;
 }
@@ -326,6 +341,8 @@ static enum cluster_disaster disaster_of(uint64_t seed)
 {
     static const enum cluster_disaster kinds[] = {
         DISASTER_OLD_DISK, DISASTER_OLD_DISK, DISASTER_OLD_DISK, DISASTER_MAJORITY, DISASTER_RACK};
+    if (seed >= CLUSTER_MIRROR_SEEDS)
+        return DISASTER_NONE;
     if (seed >= CLUSTER_COMBINED_SEEDS) /* Their nodes must be able to follow a recovery. */
         return DISASTER_MAJORITY;
     if (seed_has_backup(seed) || seed >= CLUSTER_MOUNT_SEEDS ||
@@ -334,22 +351,24 @@ static enum cluster_disaster disaster_of(uint64_t seed)
     return seed < CLUSTER_DISASTER_SEEDS ? DISASTER_NONE : kinds[seed % 5];
 }
 
-static void cluster_prepare(struct cluster *cluster, uint64_t seed, uint32_t nodes, bool verbose)
+static void cluster_prepare(struct cluster *cluster, struct simulated_clock *clock, uint64_t seed,
+                            uint32_t nodes, bool verbose)
 {
     *cluster = (struct cluster){.world = {.broker_of = broker_of,
                                           .served_of = served_of,
                                           .caller_of = caller_of,
+                                          .process_of = process_of,
                                           .place_of = place_of,
                                           .id_of = id_of,
                                           .admits = admits,
                                           .parted = parted,
                                           .refused = refused},
                                 .seed = seed,
+                                .clock = clock,
+                                .label = "",
                                 .disaster = disaster_of(seed),
                                 .compacted = seed % 4 == 3,
                                 .verbose = verbose};
-    cluster->clock = (struct simulated_clock){.now_ns = INT64_C(1000) * NS_PER_MS,
-                                              .wall_at_zero_ms = SIMULATED_WALL_CLOCK_MS};
     random_seed(&cluster->random, seed);
     static const uint32_t sizes[] = {3, 3, 3, 4, 5, 7};
     static const uint32_t smaller_sizes[] = {3, 3, 3, 3, 4, 5};
@@ -358,8 +377,8 @@ static void cluster_prepare(struct cluster *cluster, uint64_t seed, uint32_t nod
     cluster->node_count = cluster->founder_count;
     for (uint32_t i = 0; i < CLUSTER_NODE_IDS; i++)
         cluster->slots[i] = -1;
-    cluster->network = simulated_network_new(seed, &cluster->clock);
-    cluster->client_events = simulated_executor_new(seed ^ 0xc11e, &cluster->clock);
+    cluster->network = simulated_network_new(seed, cluster->clock);
+    cluster->client_events = simulated_executor_new(seed ^ 0xc11e, cluster->clock);
     cluster->client =
         (struct simulated_caller){.world = &cluster->world,
                                   .network = cluster->network,
@@ -414,11 +433,10 @@ void cluster_reopen(struct cluster *cluster, uint32_t nodes)
     struct cluster *lost = simulation_allocate(sizeof *lost);
     cluster_close(cluster);
     *lost = *cluster;
-    cluster_prepare(cluster, lost->seed, nodes, lost->verbose);
+    cluster_prepare(cluster, lost->clock, lost->seed, nodes, lost->verbose);
     cluster->predecessors = lost->predecessors + 1;
     cluster->combined = lost->combined;
     cluster->backups = lost->backups;
-    cluster->clock = lost->clock;
     cluster->step = lost->step;
     cluster->trace = lost->trace;
     cluster->faults = lost->faults;
@@ -446,19 +464,41 @@ static void run_steps(struct cluster *cluster, int64_t steps)
         cluster_backups_restore(cluster);
 }
 
+static void run_pair(struct cluster *east)
+{
+    struct cluster *west = simulation_allocate(sizeof *west);
+    cluster_prepare(west, east->clock, east->seed, east->node_count, east->verbose);
+    cluster_mirrors_init(east, west);
+    nodes_start(east);
+    nodes_start(west);
+    cluster_mirrors_run(east->mirroring);
+    cluster_close(west);
+    free(west);
+}
+
+static void run_one(struct cluster *cluster, int64_t steps)
+{
+    nodes_start(cluster);
+    if (cluster->combined != NULL)
+        cluster_combined_run(cluster->combined);
+    else if (cluster->seed >= CLUSTER_FAILOVER_SEEDS && cluster->seed < CLUSTER_FIXED_ID_SEEDS)
+        cluster_failovers_run(cluster);
+    else
+        run_steps(cluster, steps);
+}
+
 static uint64_t run_seed(uint64_t seed, uint32_t nodes, int64_t steps, bool verbose)
 {
     struct cluster *cluster = simulation_allocate(sizeof *cluster);
     printf("seed %" PRIu64, seed);
     (void)fflush(stdout);
-    cluster_prepare(cluster, seed, nodes, verbose);
-    nodes_start(cluster);
-    if (cluster->combined != NULL)
-        cluster_combined_run(cluster->combined);
-    else if (seed >= CLUSTER_FAILOVER_SEEDS && seed < CLUSTER_FIXED_ID_SEEDS)
-        cluster_failovers_run(cluster);
+    struct simulated_clock clock = {.now_ns = INT64_C(1000) * NS_PER_MS,
+                                    .wall_at_zero_ms = SIMULATED_WALL_CLOCK_MS};
+    cluster_prepare(cluster, &clock, seed, nodes, verbose);
+    if (seed >= CLUSTER_MIRROR_SEEDS)
+        run_pair(cluster);
     else
-        run_steps(cluster, steps);
+        run_one(cluster, steps);
     uint64_t trace = cluster->trace;
     cluster_close(cluster);
     cluster_backups_done(cluster->backups);
@@ -509,6 +549,8 @@ int main(int count, char **words)
             return 1;
         }
     }
+    if (reach && seed >= CLUSTER_MIRROR_SEEDS)
+        return !cluster_mirrors_reached_all();
     if (reach && seed >= CLUSTER_COMBINED_SEEDS)
         return !cluster_combined_reached_all();
     if (reach && seed >= CLUSTER_MOUNT_SEEDS)

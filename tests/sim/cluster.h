@@ -39,7 +39,8 @@ enum {
     CLUSTER_BACKUP_SEEDS = 5000000, /* Up to the next: the cluster has a backup (backups.h). */
     CLUSTER_GROUP_SEEDS = 10000000, /* Up to the next: the clients are those of groups.h. */
     CLUSTER_MOUNT_SEEDS = 30000000, /* Up to the next: the clients are in the nodes (mounts.h). */
-    CLUSTER_COMBINED_SEEDS = 40000000, /* From here on disasters meet features (combined.h). */
+    CLUSTER_COMBINED_SEEDS = 40000000, /* Up to the next: disasters meet features (combined.h). */
+    CLUSTER_MIRROR_SEEDS = 50000000,   /* From here on there are two clusters (mirrors.h). */
 };
 
 #define CLUSTER_MOUNTS_TOPIC "files"
@@ -183,7 +184,7 @@ struct cluster {
     uint32_t founder_count, node_count;
     int32_t slots[CLUSTER_NODE_IDS]; /* Which address a node id has; -1: none yet. */
     struct random random;
-    struct simulated_clock clock;
+    struct simulated_clock *clock;
     struct simulated_network *network;
     struct cluster_node nodes[CLUSTER_NODES];
     struct cluster_faults faults;
@@ -213,7 +214,10 @@ struct cluster {
     struct client_copies *copies; /* NULL in most seeds. */
     struct cluster_facts *facts;
     struct backups *backups;                           /* NULL in seeds without a backup. */
-    struct combined *combined;                         /* NULL below CLUSTER_COMBINED_SEEDS. */
+    struct combined *combined;                         /* NULL in other scenarios. */
+    struct mirroring *mirroring;                       /* The same. */
+    const char *label;                                 /* Begins its messages. */
+    uint32_t nodes_before;                             /* Those of the other cluster, if any. */
     uint32_t predecessors;                             /* Clusters that were lost before it. */
     bool rotten[CLUSTER_NODE_IDS][CLUSTER_PARTITIONS]; /* Replicas that may hold what has rotted. */
     uint64_t rots;
@@ -355,9 +359,11 @@ void cluster_faults_rest(struct cluster *cluster);
 /* Heals the network and the disks for the end of the run. */
 void cluster_faults_end(struct cluster *cluster);
 
-/* ---- cluster_node.c ---- */
+/* ---- cluster_node.c and cluster_stop.c ---- */
 
 void cluster_node_init(struct cluster *cluster, uint32_t number);
+/* Its number in process_memory.h. */
+uint32_t cluster_node_process(const struct cluster_node *node);
 void cluster_node_done(struct cluster_node *node);
 void cluster_node_configure(struct cluster_node *node, const char *const (*rows)[2], size_t count);
 /* Begins to start; the rest comes with events. */

@@ -46,6 +46,27 @@ void client_call_start(struct client_call *call, void (*ended)(struct client_cal
     call_start(simulated_executor_seam(call->cluster->client_events), &call->call);
 }
 
+static void answer_keep(struct call *call)
+{
+    container_of(call, struct client_call, call)->in_flight = false;
+}
+
+void client_call_send(struct client_call *call)
+{
+    call->is_kept = true;
+    call->call.done = answer_keep;
+    client_call_start(call, NULL);
+}
+
+void client_call_close(struct client_call *call)
+{
+    if (!call->is_kept)
+        return;
+    call_done(&call->call);
+    arena_done(&call->body);
+    call->is_kept = false;
+}
+
 enum call_channel cluster_lane(struct cluster *cluster)
 {
     ASSERT(cluster->lanes < CALLER_LANES);

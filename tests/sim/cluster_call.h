@@ -11,7 +11,7 @@ struct client_call {
     struct call call;
     struct arena body;
     enum call_channel lane; /* Connections of its own; 0: it shares those of each channel. */
-    bool in_flight;
+    bool in_flight, is_kept;
     void (*ended)(struct client_call *call); /* The answer is valid until it returns. */
 };
 
@@ -21,6 +21,9 @@ void *client_call_open(struct client_call *call, int16_t key, int16_t version, i
                        enum call_channel channel, int64_t timeout_ms);
 void *client_call_take(struct client_call *call, size_t size);
 void client_call_start(struct client_call *call, void (*ended)(struct client_call *call));
+/* For scripts: the answer is kept until client_call_close, which accepts a call that has none. */
+void client_call_send(struct client_call *call);
+void client_call_close(struct client_call *call);
 
 /* A lane that no other client has. */
 enum call_channel cluster_lane(struct cluster *cluster);

@@ -513,7 +513,7 @@ void cluster_tell(struct cluster *cluster)
             printf(" %d:%d", members[k].node_id, (int)members[k].role);
         printf("\n");
         catalog_node_each(node->catalog, tell_member, NULL);
-        uint32_t before = process_memory_select(i + 1); /* A look may open a partition. */
+        uint32_t before = process_memory_select(cluster_node_process(node)); /* It may open logs. */
         catalog_held_each(node->catalog, tell_topic, node);
         (void)process_memory_select(before);
     }

@@ -2,6 +2,7 @@
 /* The everyday faults of a simulated cluster: crashes, pauses, cuts, failing and full disks. */
 #include "sim/cluster.h"
 
+#include "sim/cluster_mirrors.h"
 #include "sim/process_memory.h"
 
 enum { RESET_SEEDS_END = 90000 };
@@ -144,7 +145,7 @@ void cluster_faults_look(struct cluster *cluster)
 }
 
 /* With groups, mounts or a backup a node may also stop cleanly, while their requests wait in it. */
-static void end_process(struct cluster_node *node)
+void cluster_fault_end_process(struct cluster_node *node)
 {
     struct cluster *cluster = node->cluster;
     if (cluster->seed >= CLUSTER_BACKUP_SEEDS && node->state == NODE_SERVING && !node->sync_armed &&
@@ -170,7 +171,7 @@ void cluster_fault_act(struct cluster *cluster)
     else if (kind == 0 && faults->power_cuts && up && cluster_can_crash(node))
         cluster_node_crash(node, true);
     else if (kind == 1 && faults->kills && up && cluster_can_crash(node))
-        end_process(node);
+        cluster_fault_end_process(node);
     else if (kind == 2 && faults->pauses && up) {
         bool paused = simulated_network_is_paused(cluster->network, node->number);
         cluster_say(cluster, "node %u %s", node->number, paused ? "goes on" : "pauses");
@@ -212,7 +213,7 @@ void cluster_faults_end(struct cluster *cluster)
         /* One node whose disk failed stays as it is, if nobody else comes and goes: others lead
          * what it cannot any more. */
         if (node->disk_failed && cluster_node_is_up(node)) {
-            if (!spared && cluster->disaster != DISASTER_RACK &&
+            if (!spared && cluster->mirroring == NULL && cluster->disaster != DISASTER_RACK &&
                 cluster->disaster != DISASTER_MAJORITY && cluster_can_spare(node))
                 spared = node->spared = true;
             else

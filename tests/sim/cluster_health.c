@@ -30,7 +30,7 @@ bool cluster_health_says(struct cluster_node *node, const char *const *beginning
 {
     struct text text = {0};
     bool found = false;
-    uint32_t before = process_memory_select(node->number + 1);
+    uint32_t before = process_memory_select(cluster_node_process(node));
     health_write(&text, &node->core.broker, HEALTH_PARTITIONS_MAX);
     if (text.failed)
         cluster_fail(node->cluster, "node %u has no health", node->number);

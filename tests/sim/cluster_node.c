@@ -10,13 +10,14 @@
 #include "config/node/cluster_settings.h"
 #include "replicate/engine/stored_metadata.h"
 #include "replicate/recovery/changeover.h"
+#include "sim/cluster_mirrors.h"
 #include "sim/node.h"
 #include "sim/process_memory.h"
 
 #include <stdio.h>
 #include <string.h>
 
-enum { ELECTION_TIMEOUT_MS = 500, SNAPSHOT_THRESHOLD = 64, HAND_OVER_MS = 3000, STOP_MS = 60000 };
+enum { ELECTION_TIMEOUT_MS = 500, SNAPSHOT_THRESHOLD = 64 };
 
 static struct executor *executor_of(struct cluster_node *node)
 {
@@ -26,13 +27,18 @@ static struct executor *executor_of(struct cluster_node *node)
 void cluster_node_init(struct cluster *cluster, uint32_t number)
 {
     struct cluster_node *node = &cluster->nodes[number];
-    uint64_t seed = cluster->seed * 1000 + number +
+    uint64_t seed = cluster->seed * 1000 + cluster->nodes_before + number +
                     (cluster->predecessors > 0 ? 490 + 10 * cluster->predecessors : 0);
     *node = (struct cluster_node){.cluster = cluster, .number = number, .fixed_id = -1};
     node->disk = simulated_storage_new(seed);
-    node->events = simulated_executor_new(seed ^ 0x5eed, &cluster->clock);
+    node->events = simulated_executor_new(seed ^ 0x5eed, cluster->clock);
     node->bucket = cluster->combined != NULL ? cluster_combined_view(node)
                                              : cluster_backups_view(cluster, node->events);
+}
+
+uint32_t cluster_node_process(const struct cluster_node *node)
+{
+    return node->cluster->nodes_before + node->number + 1;
 }
 
 void cluster_node_done(struct cluster_node *node)
@@ -124,6 +130,8 @@ static void config_make(struct cluster_node *node)
         cluster_node_configure(node, mount_rows, sizeof mount_rows / sizeof *mount_rows);
     if (node->cluster->combined != NULL)
         cluster_combined_configure(node);
+    else if (node->cluster->mirroring != NULL)
+        cluster_mirrors_configure(node);
     else if (node->bucket != NULL)
         cluster_backups_configure(node);
 }
@@ -192,6 +200,7 @@ static struct core_options core_options_of(struct cluster_node *node)
         .fetch_lanes_max = node->cluster->seed % 17 == 3 ? 3 : 0,
         .fetch_lane_rate = 2000,
         .caller = &node->caller.base,
+        .mirror_dialer = cluster_mirrors_dialer(node),
         .quorum = &node->quorum.quorum,
         .founding = node->founding.founder ? &node->founding : NULL,
         .started = core_started,
@@ -204,7 +213,7 @@ void cluster_node_serve_reads(struct cluster_node *node)
 {
     struct core_options options = core_options_of(node);
     struct stored_metadata stored;
-    uint32_t before = process_memory_select(node->number + 1);
+    uint32_t before = process_memory_select(cluster_node_process(node));
     enum error error = catalog_new(options.executor, &options.catalog);
     if (error == ERROR_NONE)
         error = stored_metadata_read(options.storage, CHANGEOVER_LOG, NULL, options.catalog,
@@ -294,7 +303,7 @@ static void raft_arrived(void *context, const struct raft_parcel *parcel)
     if (node->raft == NULL || parcel->receiver_id != engine_id_of_node(node->founding.node_id) ||
         cluster_lineage_refuses(cluster, parcel->parcel.from, node->number))
         return;
-    uint32_t before = process_memory_select(node->number + 1);
+    uint32_t before = process_memory_select(cluster_node_process(node));
     simulated_raft_receive(node->raft, parcel);
     (void)process_memory_select(before);
 }
@@ -424,7 +433,8 @@ static void caller_make(struct cluster_node *node)
                                              .network = cluster->network,
                                              .executor = executor_of(node),
                                              .node = node->number,
-                                             .keeps_alive = cluster_has_mounts(cluster),
+                                             .keeps_alive = cluster_has_mounts(cluster) ||
+                                                            cluster->mirroring != NULL,
                                              .next_connection = &cluster->connections};
     simulated_caller_init(&node->caller);
 }
@@ -452,11 +462,12 @@ void cluster_node_begin(struct cluster_node *node)
     cluster_check_forget(node);
     caller_make(node);
     simulated_network_up(cluster->network, node->number, true);
+    cluster_mirrors_node_changed(node, false);
 }
 
 void cluster_node_start(struct cluster_node *node)
 {
-    uint32_t before = process_memory_select(node->number + 1);
+    uint32_t before = process_memory_select(cluster_node_process(node));
     cluster_node_begin(node);
     cluster_say(node->cluster, "node %u starts", node->number);
     enum error error = start_steps(node);
@@ -474,7 +485,7 @@ void cluster_node_crash(struct cluster_node *node, bool power_cut)
     cluster_say(cluster, "node %u %s", node->number, power_cut ? "power cut" : "killed");
     cluster_steward_crashed(node);
     cluster_mount_forget(node);
-    uint32_t before = process_memory_select(node->number + 1);
+    uint32_t before = process_memory_select(cluster_node_process(node));
     simulated_executor_drop_all(node->events);
     if (node->bucket != NULL)
         simulated_bucket_crash(node->bucket);
@@ -494,107 +505,6 @@ void cluster_node_crash(struct cluster_node *node, bool power_cut)
     else
         simulated_storage_kill(node->disk);
     simulated_network_up(cluster->network, node->number, false);
+    cluster_mirrors_node_changed(node, !power_cut);
     cluster->crashes++;
-}
-
-/* ---- a clean stop ---- */
-
-static void handed_over(void *context, enum error error)
-{
-    (void)error; /* Without a controller the node stops all the same. */
-    *(bool *)context = true;
-}
-
-static void engine_closed(void *context)
-{
-    ((struct cluster_node *)context)->has_closed_engine = true;
-}
-
-static bool has_handed_over(struct cluster_node *node)
-{
-    return node->has_handed_over;
-}
-
-static bool is_quiet(struct cluster_node *node)
-{
-    return list_empty(&node->served.requests) && core_quiet(&node->core) &&
-           cluster_mount_is_closed(node);
-}
-
-static bool is_idle(struct cluster_node *node)
-{
-    return core_idle(&node->core) &&
-           (node->has_closed_engine || !cluster_has_mounts(node->cluster));
-}
-
-/* False: the node has died meanwhile. */
-static bool run_until(struct cluster_node *node, bool (*holds)(struct cluster_node *node))
-{
-    struct cluster *cluster = node->cluster;
-    int64_t end_ms = cluster_now_ms(cluster) + STOP_MS;
-    while (cluster_node_is_up(node) && !holds(node)) {
-        if (cluster_now_ms(cluster) > end_ms)
-            cluster_fail(cluster, "node %u does not stop", node->number);
-        cluster_run_for(cluster, 5);
-    }
-    return cluster_node_is_up(node);
-}
-
-/* The process ends here in any case, so this shows only whether something has leaked. */
-static void memory_check(struct cluster_node *node)
-{
-    cluster_steward_crashed(node); /* It reads the catalog. */
-    log_directory_close(node->directory);
-    engine_free(node->engine);
-    catalog_unwatch(node->catalog, &node->watcher);
-    catalog_free(node->catalog);
-    node->catalog = NULL;
-    config_set_free(node->config);
-    simulated_executor_run_until_idle(node->events);
-    if (process_memory_blocks() != 0)
-        cluster_fail(node->cluster, "node %u has stopped, and %zu blocks of memory are left",
-                     node->number, process_memory_blocks());
-}
-
-static void stop_steps(struct cluster_node *node)
-{
-    struct core *core = &node->core;
-    cluster_mount_close(node);
-    if (core_hand_over(core, HAND_OVER_MS, handed_over, &node->has_handed_over) &&
-        !run_until(node, has_handed_over))
-        return;
-    core->opened = false; /* The port closes. */
-    node->state = NODE_STARTING;
-    simulated_served_cancel(&node->served);
-    core_stop_requests(core);
-    core_stop_cluster(core);
-    simulated_caller_stop(&node->caller);
-    node->raft = NULL;
-    engine_close(node->engine, engine_closed, node);
-    if (!run_until(node, is_quiet))
-        return;
-    /* As the daemon does when it leaves the monitor: answers that are posted run before the stop.
-     */
-    cluster_run_for(node->cluster, 1);
-    if (!cluster_node_is_up(node))
-        return;
-    simulated_storage_guard(node->disk, false);
-    core_stop(core);
-    if (!run_until(node, is_idle))
-        return;
-    cluster_mount_free(node);
-    (void)core_close(core, true); /* After an error the next start recovers. */
-    if (cluster_has_mounts(node->cluster))
-        memory_check(node);
-}
-
-void cluster_node_stop(struct cluster_node *node)
-{
-    ASSERT(node->state == NODE_SERVING);
-    cluster_say(node->cluster, "node %u stops", node->number);
-    uint32_t before = process_memory_select(node->number + 1);
-    stop_steps(node);
-    (void)process_memory_select(before);
-    if (cluster_node_is_up(node))
-        cluster_node_crash(node, false);
 }

@@ -88,7 +88,7 @@ struct simulated_bucket *cluster_combined_view(const struct cluster_node *node)
 
 int64_t combined_wall_ms(const struct combined *all)
 {
-    return all->cluster->clock.wall_at_zero_ms + cluster_now_ms(all->cluster);
+    return all->cluster->clock->wall_at_zero_ms + cluster_now_ms(all->cluster);
 }
 
 void combined_pass(struct combined *all, int64_t ms)
@@ -202,7 +202,7 @@ void cluster_combined_run(struct combined *all)
     combined_compare(all);
     combined_groups_drain(all);
     combined_last_restore(all);
-    combined_close(all);
+    client_call_close(&all->call);
     (void)process_memory_select(before);
     printf(" trace %016" PRIx64 " records %u ms %" PRId64 ": %s, %s\n", cluster->trace,
            all->record_count, cluster_now_ms(cluster), disaster_texts[first],
@@ -238,7 +238,7 @@ static struct combined *combined_new(struct cluster *cluster)
 
 void cluster_combined_init(struct cluster *cluster)
 {
-    if (cluster->seed < CLUSTER_COMBINED_SEEDS)
+    if (cluster->seed < CLUSTER_COMBINED_SEEDS || cluster->seed >= CLUSTER_MIRROR_SEEDS)
         return;
     if (cluster->combined == NULL)
         cluster->combined = combined_new(cluster);

@@ -141,7 +141,7 @@ struct combined {
     struct random random;
     struct simulated_store *store;
     struct client_call call;
-    bool has_call, has_crashes, commits_epochs;
+    bool has_crashes, commits_epochs;
     const char *internal_replicas, *piece_ms;
 
     struct combined_log logs[COMBINED_LOGS];
@@ -194,7 +194,6 @@ void *combined_open(struct combined *all, int16_t key, int16_t version, int32_t 
     (array##_count = 1, (array) = client_call_take(&(all)->call, sizeof *(array)))
 /* The response, which holds until the next call is opened or closed; NULL: there is none. */
 const void *combined_call(struct combined *all);
-void combined_close(struct combined *all);
 /* These two return -1 if there is none. */
 int32_t combined_leader(struct combined *all, const struct combined_log *log, struct uuid *ret_id);
 int32_t combined_coordinator(struct combined *all, const char *key, bool is_transaction);

@@ -33,31 +33,15 @@ static const char transactional_id[] = "writer";
 
 /* ---- calls ---- */
 
-static void answered(struct call *call)
-{
-    container_of(call, struct client_call, call)->in_flight = false;
-}
-
-void combined_close(struct combined *all)
-{
-    if (!all->has_call)
-        return;
-    call_done(&all->call.call);
-    arena_done(&all->call.body);
-    all->has_call = false;
-}
-
 void *combined_open(struct combined *all, int16_t key, int16_t version, int32_t node_id)
 {
-    combined_close(all);
-    all->has_call = true;
+    client_call_close(&all->call);
     return client_call_open(&all->call, key, version, node_id, CALL_CONTROL, CALL_MS);
 }
 
 const void *combined_call(struct combined *all)
 {
-    all->call.call.done = answered;
-    client_call_start(&all->call, NULL);
+    client_call_send(&all->call);
     while (all->call.in_flight)
         (void)cluster_step(all->cluster);
     return all->call.call.error == ERROR_NONE ? all->call.call.response : NULL;

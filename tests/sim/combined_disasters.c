@@ -219,7 +219,7 @@ static bool lost_majority(struct combined *all)
 static struct checkpoint_name cluster_replace(struct combined *all)
 {
     struct checkpoint_name name;
-    combined_close(all);
+    client_call_close(&all->call);
     cluster_reopen(all->cluster, COMBINED_NODES);
     if (!combined_newest(all, true, &name))
         cluster_fail(all->cluster, "the bucket has no whole checkpoint");

@@ -54,7 +54,7 @@ void combined_record_place(struct combined *all, struct combined_record *record,
     record->offset = offset;
     record->is_live = true;
     record->owed = 0;
-    int64_t facts[] = {record - all->records, offset, all->cluster->clock.now_ns};
+    int64_t facts[] = {record - all->records, offset, all->cluster->clock->now_ns};
     all->cluster->trace = simulated_hash(all->cluster->trace, facts, sizeof facts);
 }
 

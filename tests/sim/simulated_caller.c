@@ -253,7 +253,8 @@ static bool given_up(const struct frame_parcel *frame, enum api_key key)
         return false;
     const struct simulated_caller *client =
         frame->world->caller_of(frame->world, frame->parcel.from);
-    return client->connections[frame->parcel.to][frame->channel] != frame->connection;
+    return client == NULL ||
+           client->connections[frame->parcel.to][frame->channel] != frame->connection;
 }
 
 /* What the real port does: who proves to be another node than was asked for is left, and so is
@@ -261,6 +262,8 @@ static bool given_up(const struct frame_parcel *frame, enum api_key key)
 static bool refuses(const struct frame_parcel *frame, enum api_key key)
 {
     struct caller_world *world = frame->world;
+    if (world->joins_clusters)
+        return !world->admits(world, frame->parcel.to, (int16_t)key);
     int32_t id = world->id_of(world, frame->parcel.to);
     return (frame->to_id >= 0 && frame->to_id != id) ||
            (key != API_CLUSTER_QUERY &&
@@ -332,6 +335,8 @@ static void request_arrived(const struct frame_parcel *frame)
                                                    .listener_port = 9092,
                                                    .connection_id = frame->connection,
                                                    .peer_node_id = peer_of(frame)};
+    if (world->joins_clusters)
+        served->request.requester.listener_host = NULL;
     error = frame_body_decode(&reader, &head, &served->request.arena, &served->request.body);
     ASSERT(error == ERROR_NONE);
     served->request.done = request_ended;
@@ -374,7 +379,7 @@ static struct frame_parcel *frame_of(struct parcel *parcel)
 static void frame_deliver(struct parcel *parcel)
 {
     struct frame_parcel *frame = frame_of(parcel);
-    uint32_t before = process_memory_select(parcel->to + 1);
+    uint32_t before = process_memory_select(frame->world->process_of(frame->world, parcel->to));
     if (!frame->is_answer && frame->closes) {
         served_break(frame->world, parcel->to, frame->connection);
     } else if (!frame->is_answer) {
@@ -400,12 +405,12 @@ static void frame_drop(struct parcel *parcel)
     if (caller != NULL && cut)
         connection_lose_frame(caller, frame->connection);
     if (caller != NULL && !cut) {
-        uint32_t before = process_memory_select(client + 1);
+        uint32_t before = process_memory_select(frame->world->process_of(frame->world, client));
         connection_break(caller, frame->connection);
         (void)process_memory_select(before);
     }
     if (!cut) {
-        uint32_t before = process_memory_select(server + 1);
+        uint32_t before = process_memory_select(frame->world->process_of(frame->world, server));
         served_break(frame->world, server, frame->connection);
         (void)process_memory_select(before);
     }
@@ -434,19 +439,21 @@ static void call_begins(struct caller *base, struct call *call)
         error = ERROR_LEADER_NOT_AVAILABLE;
     } else if (world->broker_of(world, to) == NULL) {
         error = ERROR_LEADER_NOT_AVAILABLE;
-        world->refused(world, caller->node, call->node_id);
+        if (!world->joins_clusters)
+            world->refused(world, caller->node, call->node_id);
     } else {
         error = frame_request_encode(call->api, call->version, correlation, slice_of("simulated"),
                                      call->body, &outgoing);
     }
-    if (error != ERROR_NONE) {
-        call_complete(caller->executor, call, error);
+    struct pending *pending = error == ERROR_NONE ? memory_allocate(sizeof *pending) : NULL;
+    if (pending == NULL) {
+        outgoing_done(&outgoing);
+        call_complete(caller->executor, call, error == ERROR_NONE ? ERROR_OUT_OF_MEMORY : error);
         return;
     }
-    struct pending *pending = memory_allocate(sizeof *pending);
-    ASSERT(pending != NULL);
-    bool has_lane = call->channel == CALL_REPLICA && call->lane != 0;
-    uint32_t channel = has_lane ? CALL_CHANNELS + call->lane : (uint32_t)call->channel;
+    bool has_lane = (call->channel == CALL_REPLICA || world->joins_clusters) && call->lane != 0;
+    uint32_t channel =
+        has_lane ? CALL_CHANNELS + call->lane % CALLER_LANES : (uint32_t)call->channel;
     ASSERT(channel < CALLER_CHANNELS);
     uint64_t *connection = &caller->connections[to][channel];
     if (*connection == 0)
@@ -491,6 +498,16 @@ void simulated_caller_init(struct simulated_caller *caller)
     caller->base.ops = &ops;
     list_init(&caller->pending);
     memset(caller->connections, 0, sizeof caller->connections);
+}
+
+bool simulated_caller_carries(const struct simulated_caller *caller, const struct caller *outer)
+{
+    list_for_each(link, &caller->pending)
+    {
+        if (container_of(link, struct pending, link)->call->caller == outer)
+            return true;
+    }
+    return false;
 }
 
 void simulated_caller_stop(struct simulated_caller *caller)

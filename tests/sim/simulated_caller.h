@@ -25,10 +25,14 @@ struct simulated_served;
 
 /* What the world knows of its nodes, which are numbers in the network. */
 struct caller_world {
+    /* Its callers are nodes that are clients of another cluster. They go by advertised addresses,
+     * and have lanes on every channel. Such a world needs no id_of, parted and refused. */
+    bool joins_clusters;
     /* NULL: nobody listens there now. */
     struct broker *(*broker_of)(struct caller_world *world, uint32_t node);
     struct simulated_served *(*served_of)(struct caller_world *world, uint32_t node);
     struct simulated_caller *(*caller_of)(struct caller_world *world, uint32_t node);
+    uint32_t (*process_of)(struct caller_world *world, uint32_t node); /* In process_memory.h. */
     /* Where `from` thinks the call's node is; -1: it does not know. */
     int32_t (*place_of)(struct caller_world *world, uint32_t from, const struct call *call);
     /* The node's id: -1 while it has none. */
@@ -72,6 +76,9 @@ void simulated_caller_init(struct simulated_caller *caller);
 
 /* Closes a connection: its calls end with NETWORK. */
 void simulated_caller_disconnect(struct simulated_caller *caller, uint64_t connection);
+
+/* Whether a call is under way that came through `outer`, which passes its calls on to this one. */
+bool simulated_caller_carries(const struct simulated_caller *caller, const struct caller *outer);
 
 /* A clean stop: what is under way ends with CLOSING. */
 void simulated_caller_stop(struct simulated_caller *caller);

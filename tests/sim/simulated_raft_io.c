@@ -31,7 +31,9 @@ static void turn_run(struct task *task)
 {
     struct simulated_raft *raft = container_of(task, struct simulated_raft, turn);
     raft->turn_posted = false;
+    long countdown = memory_fault_pause(); /* Without memory the quorum ends its process. */
     engine_io_turn(raft->io, raft->engine);
+    memory_fault_resume(countdown);
 }
 
 static void wake(void *context)
