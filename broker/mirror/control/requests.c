@@ -118,6 +118,9 @@ static void order_answer(struct waiter *waiter)
     order->asked_ms = mirror_now_ms(waiter->control);
     if (!order->is_ended && order->is_storing) /* The text may be the result already. */
         mirror_request_answer(waiter->request, ERROR_NONE, slice_of("storing the changes\n"));
+    else if (order->text.failed) /* A client without an answer would ask for ever. */
+        mirror_request_answer(waiter->request, order->error,
+                              slice_of("the controller had no memory for the details\n"));
     else
         answer(waiter->request, order->error, &order->text);
 }
