@@ -114,6 +114,7 @@ struct copying {
     int64_t window_bytes;
     bool has_stored_start; /* For the seal. */
     int64_t rewound_ms;    /* Wall clock: the rewind's setback was agreed. 0: not yet. */
+    int64_t listened_ms;   /* Its listeners have asked for the log's end by then. */
 
     /* The source. A comparison holds for one route and one view (fetch_view). */
     struct mirror_source *source;

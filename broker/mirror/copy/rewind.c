@@ -35,6 +35,7 @@ static void setback_agreed(struct proposal *proposal)
     struct copying *copying = container_of(proposal, struct copying, proposal);
     if (proposal->outcome.error == ERROR_NONE)
         copying->rewound_ms = wall_clock_ms(copying);
+    copying->listened_ms = copier_now_ms(copying->copier) + LISTENERS_MS;
     copying_proposed(proposal);
 }
 
@@ -50,7 +51,7 @@ static bool others_have_followed(struct copying *copying)
 {
     const struct backup_service *backup = copying->copier->broker->backup;
     copying->trouble[0] = '\0';
-    if (wall_clock_ms(copying) - copying->rewound_ms < LISTENERS_MS)
+    if (copier_now_ms(copying->copier) < copying->listened_ms)
         return false;
     if (backup != NULL &&
         (backup->status.current_ms <= copying->rewound_ms ||
