@@ -286,8 +286,13 @@ static void switch_over(struct mirroring *all, uint32_t logs, struct order order
     mirroring_met(MET_SWITCH_CRASH, target->cluster->crashes > crashes);
     logs_for_each(log, target)
     {
-        if (is_among(log, logs))
-            log->state = OPEN;
+        if (!is_among(log, logs) || log->state == OPEN)
+            continue;
+        struct mirrored_partition note = side_note(log);
+        for (int group = 0; note.state == MIRRORED_SEALED && group < MIRRORING_GROUPS; group++)
+            if (order.is_without_source && log->positions[group].max > note.offset)
+                log->positions[group].max = note.offset; /* Or it would pass new records. */
+        log->state = OPEN;
     }
 }
 
