@@ -173,6 +173,23 @@ enum error log_empty_move(struct log *log, int64_t offset, int64_t text)
     return log_visible_restart(log);
 }
 
+/* A failed log is still read, so no offset may point into the segments that are gone. */
+static enum error reset_fail(struct log *log, int64_t text, enum error error)
+{
+    const struct segment *last = log_active(log);
+    if (log->segment_count == 1 && last->size_bytes == 0) {
+        (void)log_empty_move(log, last->place.base_offset, text); /* It touches no file. */
+    } else {
+        log->end_offset = last->next_offset;
+        log_visible_truncate(log);
+        if (log->start_offset > log->end_offset) {
+            log->start_offset = log->end_offset;
+            log->start_text = log->visible.text;
+        }
+    }
+    return truncate_fail(log, error);
+}
+
 enum error log_reset(struct log *log, int64_t offset)
 {
     ASSERT(log->write == NULL);
@@ -193,7 +210,7 @@ enum error log_reset(struct log *log, int64_t offset)
     if (error == ERROR_NONE)
         error = log_empty_move(log, offset, text); /* Text positions never shrink. */
     if (error != ERROR_NONE)
-        return truncate_fail(log, error);
+        return reset_fail(log, text, error);
     producer_state_clear(&log->producers);
     log_ended_truncate(log, 0);
     committed_text_reset(&log->committed);

@@ -45,6 +45,27 @@ static void any_offset_can_be_cut(void **state)
     }
 }
 
+/* Each call of the disk fails once. Readers then find no offset that the log has lost. */
+static void a_failed_reset_leaves_a_readable_log(void **state)
+{
+    (void)state;
+    enum error error = ERROR_STORAGE;
+    for (long countdown = 0; error != ERROR_NONE; countdown++) {
+        struct fixture fixture;
+        filled(&fixture);
+        log_visible_advance(fixture.log, 117);
+        struct simulated_fault fault = {
+            .operations = SIMULATED_ANY, .countdown = countdown, .error = ERROR_STORAGE};
+        simulated_storage_fail(fixture.disk, &fault);
+        error = log_reset(fixture.log, 200);
+        simulated_storage_fail_end(fixture.disk);
+        int64_t start = log_start_offset(fixture.log), end = log_end_offset(fixture.log);
+        assert_in_range(log_visible_offset(fixture.log), start, end);
+        assert_int_equal(fixture_verify(fixture.log, start), end);
+        fixture_done(&fixture);
+    }
+}
+
 static void producer_count(void *context, const struct log_producer *producer)
 {
     *(int32_t *)context = producer->last_sequence;
@@ -155,6 +176,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_offset_can_be_cut),
+        cmocka_unit_test(a_failed_reset_leaves_a_readable_log),
         cmocka_unit_test(a_cut_before_the_first_segment_empties_the_log),
         cmocka_unit_test(producers_go_back),
         cmocka_unit_test(a_reset_begins_anywhere),
