@@ -50,6 +50,11 @@ bool comparison_waits(const struct partition *partition)
 static bool is_better(const struct partition *partition, struct partition_divergence divergence,
                       int64_t offset)
 {
+    /* A mirror's switch has left these records of its source out. They could open a transaction. */
+    if (partition->mirroring.sealed_epoch > 0 &&
+        log_epoch_latest(partition->log) < partition->mirroring.sealed_epoch &&
+        offset >= partition->mirroring.sealed_offset && offset >= partition->high_watermark)
+        return false;
     /* Otherwise the leader has records of an epoch after our last. */
     bool goes_further = divergence.end_offset == divergence.leader_end_offset;
     bool contains_leaders = offset == divergence.leader_end_offset;
