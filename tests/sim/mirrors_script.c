@@ -219,9 +219,11 @@ static void switch_too_early(struct mirroring *all)
     if (obstacle == MET_WRITTEN) {
         refusal_expect(all, log, "the source is written");
     } else if (obstacle == MET_OPEN) {
+        source->cluster->faults.clock_jumps = false; /* A clock that is ahead would abort it. */
+        for (int i = 0; i < SIDE_NODES; i++)
+            simulated_executor_skew(source->cluster->nodes[i].events, 0);
         SIDE_AWAIT(source, side_transact(log, 0), "no transaction begins");
-        if (!source->cluster->faults.clock_jumps) /* One would abort it. */
-            storm_maybe(all);
+        storm_maybe(all);
         refusal_expect(all, NULL, "a transaction is open");
     } else {
         SIDE_AWAIT(source, side_consume(log, group), "a position cannot be stored");
