@@ -16,8 +16,8 @@
 #define MIRRORING_SITUATIONS(X)                                                                    \
     X(MET_HIGH_EPOCH, "a batch was copied that the source wrote after an election")                \
     X(MET_ABORTED, "an aborted record was copied")                                                 \
-    X(MET_GAP, "the source had compacted a record away before it was copied")                      \
-    X(MET_OVERTAKEN, "the source had deleted a record before it was copied")                       \
+    X(MET_GAP, "compaction had left a gap in the copy")                                            \
+    X(MET_TRIMMED, "the copy began behind deleted records")                                        \
     X(MET_ADDED, "a partition was added to a mirrored topic")                                      \
     X(MET_FILE_CHANGED, "a client file changed while it was in use")                               \
     X(MET_WRONG_CLUSTER, "a client file named the wrong cluster")                                  \

@@ -308,8 +308,7 @@ static void views_compare(const struct side_log *log, const struct view *copy,
 {
     for (int64_t offset = 0; offset < end; offset++) {
         const struct cell *ours = &copy->cells[offset], *theirs = &original->cells[offset];
-        mirroring_met(log->index == TABLE ? MET_GAP : MET_OVERTAKEN,
-                      !is_filled(&log->cells[offset]));
+        mirroring_met(log->index == TABLE ? MET_GAP : MET_TRIMMED, !is_filled(ours));
         /* Before it became a mirror, this side may have deleted records of its own. */
         if (offset < copy->start && offset >= twin_of(log)->deleted_to &&
             record_of(log, theirs)->side == log->side->other && offset >= log->purged_to)

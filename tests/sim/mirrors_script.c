@@ -213,7 +213,7 @@ static void switch_too_early(struct mirroring *all)
     struct side_log *log = &source->logs[EVENTS_0];
     enum mirroring_group group = one_in(all, 2) ? READERS : QUEUE;
     enum mirroring_situation obstacle =
-        (enum mirroring_situation)random_between(&all->random, MET_WRITTEN, MET_MEMBER);
+        (enum mirroring_situation)(MET_WRITTEN + source->cluster->seed % 3);
     mirroring_calm(all);
     work_finish(source);
     if (obstacle == MET_WRITTEN) {
