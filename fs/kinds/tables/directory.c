@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 enum { FAILURE_POSITION = 1 << 30 /* Those names follow it. */, FAILURE_PAGE_NAMES = 256 };
 

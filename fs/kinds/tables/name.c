@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 static const char *const endings[] = {[TABLE_FINAL] = "parquet",
                                       [TABLE_NEW] = "provisional-new.parquet",
