@@ -32,7 +32,7 @@ static bool partitions_equal(const struct catalog_partition *a, const struct cat
 }
 
 static enum error partition_update(struct image *image, struct topic_entry *entry, int32_t index,
-                                   const struct mirrored_topic *topic, bool *changed)
+                                   const struct reported_topic *topic, bool *changed)
 {
     struct catalog_partition before = {0};
     struct partition_entry *next;
@@ -56,7 +56,7 @@ static enum error partition_update(struct image *image, struct topic_entry *entr
 
 /* `image` is NULL for a topic that is not in it yet. */
 static enum error partitions_append(struct image *image, struct topic_entry *entry,
-                                    const struct mirrored_topic *topic)
+                                    const struct reported_topic *topic)
 {
     uint32_t first = entry->topic.partition_count;
     uint32_t count = topic->partition_count - first;
@@ -78,7 +78,7 @@ static enum error partitions_append(struct image *image, struct topic_entry *ent
     return error;
 }
 
-static enum error topic_add(struct catalog *catalog, const struct mirrored_topic *topic)
+static enum error topic_add(struct catalog *catalog, const struct reported_topic *topic)
 {
     struct topic_entry *entry;
     ASSERT(image_topic_find_id(catalog->image, &topic->id) == NULL);
@@ -96,7 +96,7 @@ static enum error topic_add(struct catalog *catalog, const struct mirrored_topic
     return error;
 }
 
-enum error catalog_mirror_topic(struct catalog *catalog, const struct mirrored_topic *topic)
+enum error catalog_mirror_topic(struct catalog *catalog, const struct reported_topic *topic)
 {
     ASSERT(topic->partition_count > 0 && topic->partition_count <= CATALOG_TOPIC_PARTITIONS_MAX);
     struct topic_entry *entry = image_topic_find(catalog->image, topic->name);

@@ -12,7 +12,7 @@ enum error catalog_mirror_node(struct catalog *catalog, const struct catalog_nod
 /* Accepts an unknown id. */
 void catalog_mirror_node_remove(struct catalog *catalog, int32_t id);
 
-struct mirrored_topic {
+struct reported_topic {
     struct slice name; /* A valid one. */
     struct uuid id;
     bool is_internal;
@@ -25,7 +25,7 @@ struct mirrored_topic {
 
 /* Adds the topic, or updates its partitions and adds those that are new. A known name must come
  * with its id. After an error some partitions may be updated. */
-enum error catalog_mirror_topic(struct catalog *catalog, const struct mirrored_topic *topic);
+enum error catalog_mirror_topic(struct catalog *catalog, const struct reported_topic *topic);
 void catalog_mirror_topic_remove(struct catalog *catalog, const struct catalog_topic *topic);
 
 /* Replaces the settings of a topic or a group. Takes `config` in every case; NULL removes them. The

@@ -291,7 +291,7 @@ static enum error topic_show(struct foreign_cluster *cluster, struct foreign_top
     const struct catalog_topic *shown = shown_of(cluster, topic);
     bool makes_up = shown == NULL && (uuid_is_zero(&answer->topic_id) ||
                                       catalog_topic_find_id(catalog, &answer->topic_id) != NULL);
-    struct mirrored_topic mirrored = {.name = answer->name,
+    struct reported_topic mirrored = {.name = answer->name,
                                       .id = shown != NULL ? shown->id
                                             : makes_up    ? uuid_random(cluster->broker.executor)
                                                           : answer->topic_id,

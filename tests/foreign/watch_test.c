@@ -159,7 +159,7 @@ static void partition_update(void *context, struct catalog_partition *partition)
 
 static void leader_set(int32_t leader)
 {
-    struct mirrored_topic topic = {.name = slice_of("orders"),
+    struct reported_topic topic = {.name = slice_of("orders"),
                                    .id = topic_id,
                                    .partition_count = PARTITIONS,
                                    .update = partition_update};
