@@ -11,6 +11,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -111,6 +112,11 @@ func (m *member) copy() error {
 		}
 		written := session.ProduceSync(context.Background(), copies...).FirstErr() == nil
 		committed, err := session.End(context.Background(), kgo.TransactionEndTry(written))
+		// franz-go stops looking for a coordinator if it picks a dead broker twice in a row. It has then
+		// aborted the transaction, and reads the records again.
+		if errors.Is(err, syscall.ECONNREFUSED) && strings.HasPrefix(err.Error(), "unable to commit transaction offsets") {
+			continue
+		}
 		if err != nil {
 			return err
 		}
