@@ -14,7 +14,7 @@ TEST_LOGS=/tmp # Other users must be able to reach the mount.
 needs setpriv python3 rsync
 prepare_table_readers
 
-# What DuckDB, pyarrow and polars count in a topic.
+# Prints the rows that DuckDB, pyarrow and polars count in a topic.
 readers() {
     "$table_python" - "$1/.parquet" << 'PYTHON' | xargs
 import sys, duckdb, polars, pyarrow.dataset

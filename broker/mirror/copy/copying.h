@@ -178,7 +178,7 @@ struct puller {
     uint32_t answer_count; /* Answers whose batches are not written yet. */
     int32_t session_id, session_epoch;
     bool is_session_stale;
-    uint64_t topics_version; /* Of the source's catalog at the last answer. */
+    uint64_t topics_version; /* The source's catalog had it at the last answer. */
     int32_t max_bytes;       /* It follows the speed of the link. */
     int64_t sent_ms, changed_ms, starved_ms;
     int64_t rests_until_ms, limited_until_ms;

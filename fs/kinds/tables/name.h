@@ -19,7 +19,7 @@ struct table_name {
     int32_t partition;
     int64_t first, last; /* The offsets of its first and last record. */
     uint64_t edition;    /* See edition.h. */
-    uint64_t digest;     /* Of its records. 0: it has none. */
+    uint64_t digest;     /* Covers its records. 0: it has none. */
     enum table_standing standing;
 };
 
