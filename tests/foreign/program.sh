@@ -36,7 +36,7 @@ check_equal 'and no size without -o sizes' 0 "$(stat -c %s "$far/orders/.info")"
 check_equal '.health' ok "$(cat "$far/.health")"
 check_equal 'a broker and the cluster' "$(cat "$MOUNT"/{.brokers/1/{host,port},.cluster/{controller,id}})" "$(cat "$far"/.brokers/1/* "$far"/.cluster/*)"
 check '.help says how to write' grep -q 'need -o write' "$far/.help"
-check_not 'and names nothing that is absent' grep -E '\.(trash|users|metrics|ctl)|quorum' "$far/.help"
+check_not 'and names nothing that is absent' grep -E '\.(trash|users|metrics)|brokers.*\.ctl|quorum' "$far/.help"
 for name in .trash .acls .users .metrics .config .schemas .brokers/1/.ctl .cluster/quorum orders/.follow/.decoded orders/.decoded; do
     check_error "$name is absent" 'No such file' stat "$far/$name"
 done
