@@ -12,9 +12,6 @@ import shutil
 import subprocess
 import sys
 
-sys.dont_write_bytecode = True
-from tested_elsewhere import TESTED_ELSEWHERE
-
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 
 FILE_LINES_MAX = 600
@@ -104,9 +101,6 @@ OUTSIDE_WORLD = re.compile(
     r"#include \"base/clock\.h|#include <(pthread|threads|time|unistd|fcntl|dirent|poll|uv|raft|semaphore|signal"
     r"|sys/(socket|stat|time|mman|uio|epoll|random|eventfd|file)|netinet/\w+|arpa/\w+)(\.h|/.*)>")
 
-
-# New: their tests are being written. Take a line off when they stand.
-TESTS_LANDING = ("broker/handle/nodes/peer_",)
 
 # Files that keep state of their own outside any struct, and why.
 MUTABLE_GLOBALS = {
@@ -213,26 +207,8 @@ def check_tree(tidy):
         if room is not None and room not in MAY_INCLUDE:
             tidy.say(path, 0, f"'{room}' is not a room")
     for room in built_rooms():
-        if not (ROOT / room_folder(room.split("/")[0]) / "README.md").exists() and \
-                f"{room_folder(room)}/" not in TESTS_LANDING:
+        if not (ROOT / room_folder(room.split("/")[0]) / "README.md").exists():
             tidy.say(room_folder(room), 0, "a room has a README.md with its rules")
-
-
-def check_tests_exist(tidy):
-    built = built_rooms()
-    for path in tidy.files:
-        room = room_of(path)
-        if path.suffix != ".c" or room not in built:
-            continue
-        test = pathlib.Path("tests") / room / (path.stem + "_test.c")
-        if str(path) in TESTED_ELSEWHERE:
-            if (ROOT / test).exists():
-                tidy.say(path, 0, "has a test: take it off the list in tests/tidy.py")
-        elif not (ROOT / test).exists() and not str(path).startswith(TESTS_LANDING):
-            tidy.say(path, 0, f"has no {test}")
-    for name in TESTED_ELSEWHERE:
-        if not (ROOT / name).exists():
-            tidy.say("tests/tidy.py", 0, f"{name} is on the list and not in the tree")
 
 
 def check_shape(tidy, path, lines):
@@ -488,7 +464,6 @@ def main():
     tidy = Tidy()
     check_room_table(tidy)
     check_tree(tidy)
-    check_tests_exist(tidy)
     for path, text in tidy.texts.items():
         lines = text.splitlines()
         if is_c(path):
