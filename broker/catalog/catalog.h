@@ -206,7 +206,8 @@ enum catalog_level {
     CATALOG_LEVEL_BACKUP,        /* Notes are kept, and every node takes part in a backup. */
     CATALOG_LEVEL_SETBACKS,      /* Every node handles logs that have lost records. */
     CATALOG_LEVEL_MIRRORS,       /* Every node refuses the producers of a mirrored topic. */
-    CATALOG_LEVEL_NEWEST = CATALOG_LEVEL_MIRRORS
+    CATALOG_LEVEL_SET_ASIDE,     /* Every node lists its set-aside data, and honours doubts. */
+    CATALOG_LEVEL_NEWEST = CATALOG_LEVEL_SET_ASIDE
 };
 extern const char catalog_level_feature[];
 int16_t catalog_level(const struct catalog *catalog);
