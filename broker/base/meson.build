@@ -7,6 +7,7 @@ base_sources = files(
     'cluster_name.c',
     'calendar.c',
     'crc32c.c',
+    'doubts.c',
     'escape.c',
     'error.c',
     'json_document.c',

@@ -6,6 +6,7 @@ foreach name : [
     'buffer_test',
     'cluster_name_test',
     'crc32c_test',
+    'doubts_test',
     'error_test',
     'json_document_test',
     'latency_test',
