@@ -35,8 +35,10 @@
 #   wait_for SECONDS COMMAND...   repeats COMMAND until it succeeds; fails at the deadline. The only sleep there is.
 #                                 SECONDS hold where nothing else runs; tests/run.sh waits $PATIENCE times as long
 #   check WORDS COMMAND...        passes when COMMAND succeeds
-#   check_not WORDS COMMAND...    passes when COMMAND fails
-#   check_equal WORDS EXPECTED ACTUAL
+#   check_not WORDS COMMAND...    passes when COMMAND fails, unless a program or a file is missing: see check_error
+#   check_equal WORDS EXPECTED ACTUAL  fails when both are empty, as after two commands that failed: see check_empty
+#   check_empty WORDS COMMAND...  passes when COMMAND prints nothing, also on standard error, and has status 0, or 1 as
+#                                 grep without a match. Give a pipeline to eval
 #   check_same WORDS FILE FILE    passes when both files hold the same bytes
 #   check_error WORDS TEXT COMMAND...  passes when COMMAND fails and says TEXT on standard error
 #   check_disconnected WORDS COMMAND...  passes when COMMAND fails as on a dead mount, with ENOTCONN
@@ -133,14 +135,38 @@ check() {
     if "$@"; then pass "$words"; else fail "$words (status $? of: $*)"; fi
 }
 
+# A function may hide the status of the program that it calls, so the message counts too.
 check_not() {
-    local words=$1
+    local words=$1 said=$TEST_DIR/.said.$BASHPID status=0
     shift
-    if "$@"; then fail "$words (succeeded: $*)"; else pass "$words"; fi
+    "$@" 2> "$said" || status=$?
+    cat "$said" >&2
+    if [ $status -eq 0 ]; then
+        fail "$words (succeeded: $*)"
+    elif [[ $status == 12[67] || $1$status == *grep2 ]] || grep -qE 'command not found|No such file or directory' "$said"; then
+        fail "$words (a program or a file is missing, status $status of: $*)"
+    else
+        pass "$words"
+    fi
+}
+
+check_empty() {
+    local words=$1 said status=0
+    shift
+    said=$(set -o pipefail && "$@" 2>&1) || status=$?
+    if [ -z "$said" ] && [ $status -le 1 ]; then
+        pass "$words"
+        return
+    fi
+    fail "$words (status $status of: $*)"
+    head -n 20 <<< "$said" | sed 's/^/  got: /'
 }
 
 check_equal() {
-    if [ "$2" = "$3" ]; then
+    if [ -z "$2$3" ]; then
+        fail "$1 (both sides are empty)"
+        return
+    elif [ "$2" = "$3" ]; then
         pass "$1"
         return
     fi

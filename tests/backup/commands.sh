@@ -186,6 +186,6 @@ check_said 'and one whose pieces a tiered topic uses, even with --force' 1 "uses
     "$(offline forget "$generation" bucket --yes --force)"
 check_said 'forget wants a confirmation' 1 'not confirmed' "$(offline forget "$id" bucket --force <<< yes)"
 check_said 'and removes the generation after it' 0 "removed generation $second_generation" "$(offline forget "$id" bucket --force <<< "$id")"
-check_equal 'no object of it is left' '' "$(find "$bucket" -path "*/$second_generation/*" -type f)"
+check_empty 'no object of it is left' find "$bucket" -path "*/$second_generation/*" -type f
 check_said 'the other is sound' 0 'sound' "$(offline verify bucket --all)"
 finish

@@ -13,7 +13,7 @@ mkdir "$TEST_DIR/tmp"
 TMPDIR=$TEST_DIR/tmp PORTS=${ports[*]} "$source_root/examples/backup.sh" > "$TEST_DIR/output" 2>&1
 check_equal 'the example ends well' 0 $?
 check 'the transaction and the group are back' grep -qx 'the last order: a book; billing goes on at offset 4711' "$TEST_DIR/output"
-check_equal 'nothing is left' '' "$(ls -A "$TEST_DIR/tmp")"
+check_empty 'nothing is left' ls -A "$TEST_DIR/tmp"
 rmdir "${reservations[@]}"
 [ "$checks_failed" -eq 0 ] || sed 's/^/# /' "$TEST_DIR/output"
 finish

@@ -117,11 +117,11 @@ echo '"int"' > "$one/.schemas/other/new"
 check 'the ids of a deleted _schemas are skipped' test "$(last_schema_id)" -gt 100000
 check 'the health names the deletion' grep -q '^topic deleted: _schemas' "$one/.health"
 rmdir "$one/_schemas" && mv "$deleted" "$one/_schemas"
-check_equal 'until the topic is back from the trash' '' "$(grep '^topic deleted' "$one/.health")"
+check_empty 'until the topic is back from the trash' grep '^topic deleted' "$one/.health"
 check 'the schemas are saved' backup now
 rmdir "$one/_schemas"
 check 'and restored' backup restore --topic _schemas
-check_equal 'which ends the line too' '' "$(grep '^topic deleted' "$one/.health")"
+check_empty 'which ends the line too' grep '^topic deleted' "$one/.health"
 check 'and saved' backup now
 
 orders=$(records orders && records tiered)

@@ -67,7 +67,7 @@ echo 60000 > "$one/single/.config/local.retention.bytes"
 add_records 5000 9999
 for number in 1 2 3; do check "node $number keeps only the newest records" wait_for 30 has_shed "$number" t 8000; done
 check 'tail -F has every record once' wait_for 20 has_all "$TEST_DIR/followed"
-check_equal 'and has noticed nothing' '' "$(cat "$TEST_DIR/tail.err")"
+check_empty 'and has noticed nothing' cat "$TEST_DIR/tail.err"
 kill "$tail_pid"
 wait "$tail_pid" 2> /dev/null
 cat <&3 >> "$TEST_DIR/opened"

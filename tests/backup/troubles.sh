@@ -105,7 +105,10 @@ check_equal 'the order mends the backup' 0 "$status"
 check 'health is ok' wait_for 20 has_no_trouble
 check 'a replica that returns brings back what was given up' wait_for 30 has_all late
 cat "$one/orders/0" > "$TEST_DIR/left"
-check_equal 'only named records are gone' '' "$(comm -3 "$lines" "$TEST_DIR/left" | awk -v from="$from" -v to="$to" '$1 < from || $1 > to')"
+unnamed_losses() {
+    comm -3 "$lines" "$TEST_DIR/left" | awk -v from="$from" -v to="$to" '$1 < from || $1 > to'
+}
+check_empty 'only named records are gone' unnamed_losses
 check 'kcat reads across the gap' cmp "$TEST_DIR/left" <(kcat -b "$BOOTSTRAP" -C -t orders -p 0 -e -q -o beginning)
 check 'so does the follower' cmp "$TEST_DIR/left" "$(mount_of 2)/orders/0"
 

@@ -97,7 +97,7 @@ for group in readers workers flow; do
 done
 put workers/jobs/0 1
 check 'rmdir makes a share group forget a topic' rmdir "$groups/workers/jobs"
-check_equal 'it has no offset then' '' "$(ls "$groups/workers")"
+check_empty 'it has no offset then' ls "$groups/workers"
 check_error 'another group refuses that' 'not permitted' rmdir "$groups/readers/jobs"
 
 key=workers/.config/share.record.lock.duration.ms
@@ -113,5 +113,5 @@ check_equal 'the value that kafka-configs set survives kill -9' 25000 "$(cat "$g
 put $key default
 check_equal 'default resets it' 30000 "$(cat "$groups/$key")"
 check 'the groups are deleted' rmdir "$groups"/{readers,workers,flow}
-check_equal 'and none is left' '' "$(ls "$groups")"
+check_empty 'and none is left' ls "$groups"
 disconnect

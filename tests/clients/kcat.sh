@@ -70,7 +70,7 @@ check_same 'an idempotent producer, five requests in flight' "$TEST_DIR/idempote
 random_bytes 900000 | base64 -w 0 > "$TEST_DIR/large"
 produce_to "$PREFIX.large" -p 0 -X message.max.bytes=2000000 "$TEST_DIR/large" 2> "$TEST_DIR/large.said"
 read_partition "$PREFIX.large" 0 -f '%s' > "$TEST_DIR/back"
-check_equal 'a record above max.message.bytes is refused' '' "$(cat "$TEST_DIR/back")"
+check_empty 'a record above max.message.bytes is refused' cat "$TEST_DIR/back"
 check 'and says so' grep -qi 'too large' "$TEST_DIR/large.said"
 head -c 600000 "$TEST_DIR/large" > "$TEST_DIR/fits"
 produce_to "$PREFIX.large" -p 0 "$TEST_DIR/fits"

@@ -37,6 +37,6 @@ check "at its rate ($(cat "$TEST_DIR/seconds") s)" [ "$(cat "$TEST_DIR/seconds")
 check_same 'every record in order' "$TEST_DIR/records" "$TEST_DIR/read"
 
 echo > "$quota"
-check_equal 'an empty line removes the quota' '' "$(cat "$quota")"
+check_empty 'an empty line removes the quota' cat "$quota"
 stop_node
 finish

@@ -103,7 +103,7 @@ echo after | produce staying 0
 check 'and the client that stayed goes on' wait_for 20 read_line after
 kill $staying
 wait $staying
-check_equal 'on the connection it had' '' "$(cat staying.err)"
+check_empty 'on the connection it had' cat staying.err
 
 # ---- Java; logins.sh has the other clients ----
 

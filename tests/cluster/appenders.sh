@@ -28,7 +28,7 @@ if printf '6.9\n%s\n' "$(uname -r)" | sort -CV; then
     : > "$TEST_DIR/stop"
     wait $writers
     wait_for 20 are_exact
-    check_equal 'every record is there once' '' "$(cat "$TEST_DIR/wrong")"
+    check_empty 'every record is there once' cat "$TEST_DIR/wrong"
 else
     skip 'a kernel before 6.9 does not send a request again'
 fi

@@ -74,5 +74,5 @@ expect_healed "$leader" $((before + 1)) leader
 for number in "${NODES[@]}"; do member_stop "$number"; done
 check 'the replicas hold the same' python3 "$(dirname "$0")/check_replicas.py" orders 1 \
     "$TEST_DIR/1/data" "$TEST_DIR/2/data" "$TEST_DIR/3/data"
-check_equal 'no damaged copy is left behind' '' "$(find "$TEST_DIR"/*/data -maxdepth 1 -name '*-stray')"
+check_empty 'no damaged copy is left behind' find "$TEST_DIR"/*/data -maxdepth 1 -name '*-stray'
 finish

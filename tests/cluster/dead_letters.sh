@@ -49,7 +49,7 @@ check 'the errors say why' wait_for 20 \
 check 'and name the record at its limit' grep -q 'share_delivery_limit topic=jobs partition=0 group="work" offset=6 ' "$(mount_of "$leader")/.errors"
 check 'the metrics count it' grep -qx 'topicfs_share_records_total{event="delivery_limit"} 1' "$(mount_of "$leader")/.metrics"
 check 'the group waits at the first letter' wait_for 10 starts_at 6
-check_equal 'no letter is written yet' '' "$(letters)"
+check_empty 'no letter is written yet' letters
 
 member_kill "$leader"
 echo true > "$(mount_of "$(living)")/dlq.jobs/.config/errors.deadletterqueue.group.enable"

@@ -52,7 +52,7 @@ head -n 1 <&4 > "$TEST_DIR/followed" &
 follower=$!
 check_not 'without the registry a write fails' bash -c "echo '{\"payload\":1}' >&5 2> /dev/null"
 check_error 'and so does a read' 'timed out' bash -c "dd status=none <&3 > '$TEST_DIR/read'"
-check_equal 'with no line' '' "$(cat "$TEST_DIR/read" "$TEST_DIR/followed")"
+check_empty 'with no line' cat "$TEST_DIR/read" "$TEST_DIR/followed"
 check_equal 'and with a reason' 'read write' "$(grep 'the schemas cannot be read' "$(mount_of "$left")/.errors" | cut -f 2 | grep -v stat | sort -u | xargs)"
 for node in 1 2 3; do [ "$node" = "$left" ] || member_resume "$node"; done
 check 'a follower has waited' wait "$follower"

@@ -37,7 +37,7 @@ as admin write .acls "remove $placing_rule"
 
 check_error 'a wrong password is refused' 'login was refused' as ann -X sasl.password=wrong ls
 check_error 'and no login where one is needed' 'a login' "$TOPICFS" files -b "$cluster_net.1:9093" ls
-check_equal 'without a login no topic is listed' '' "$(nobody ls | grep -v '^\.')"
+check_empty 'without a login no topic is listed' eval "nobody ls | grep -v '^[.]'"
 check_equal 'a hidden topic looks like a missing one' "$(nobody cat nothing/0 2>&1 | sed s/nothing/local/)" "$(nobody cat local/0 2>&1)"
 for path in .acls .config .metrics .health .trash/.list .brokers/1/disk .cluster/{events,quorum,token,backup}; do
     check_error "$path needs a right" 'Permission denied' nobody cat "$path"
@@ -48,7 +48,7 @@ check_error 'no rule is added' 'Permission denied' nobody write .acls 'CLUSTER L
 check_error 'no password is set' 'No such file' nobody write .users/admin/password mine
 check_error 'no schema is registered' 'Permission denied' nobody write .schemas/orders-value/new '"long"'
 check_error 'no topic is made' 'Permission denied' nobody mkdir mine
-check_equal 'other users do not see these failures' '' "$(as ann cat .errors)"
+check_empty 'other users do not see these failures' as ann cat .errors
 check_equal 'not even an administrator reads secrets' 'ssl.key.password=[hidden]' \
     "$(as admin cat .config | grep ^ssl.key.password=; as admin cat .users/ann/password)"
 

@@ -20,7 +20,7 @@ for round in {1..30}; do
     key_put "$(keys_of $((round % 3 + 1)))/turn" "$round"
     [ "$(< "$two/turn") $(< "$three/turn") $(< "$one/turn")" = "$round $round $round" ] || stale+=" $round"
 done
-check_equal 'every node shows an acknowledged write at once' '' "$stale"
+check_empty 'every node shows an acknowledged write at once' printf %s "$stale"
 random_bytes 100000 > "$TEST_DIR/large"
 cp "$TEST_DIR/large" "$three/large"
 key_put "$(mount_of 3)/lone/.keys/ann" 1

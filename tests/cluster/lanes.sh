@@ -25,7 +25,7 @@ cluster_open 3
 cluster_start
 make_placed wide 1,2,3 1,2,3 1,2,3
 check 'a few records are replicated' produce 1 10
-check_equal 'without a thread of their own' '' "$(replica_threads 2)"
+check_empty 'without a thread of their own' replica_threads 2
 
 check 'a running node takes num.replica.fetchers' "${TOPICFS%/*}/topicfs-tools" kafka-configs \
     --bootstrap-server "$(address_of 2)" --broker 2 --alter --add-config num.replica.fetchers=3

@@ -56,7 +56,10 @@ echo ack >&5 2> ack.err || check 'a lost lock is named' grep -q 'lock was lost' 
 all_settled() { [ "$(cat "$(queue_at "$far" jobs)/0" 2> /dev/null)" = 1200 ]; }
 check 'every job is settled' wait_for 60 all_settled
 check_equal 'and none is lost' "$(seq 1200)" "$(sort -nu done.*)"
-check_equal 'no job whose accept was stored is done again' '' "$(sort -n done.* | uniq -d | awk '$1 > 1 && $1 <= 300')"
+repeated_jobs() {
+    sort -n done.* | uniq -d | awk '$1 > 1 && $1 <= 300'
+}
+check_empty 'no job whose accept was stored is done again' repeated_jobs
 # A reader goes on while up to 100 of its accepts are being stored (CLAIMS_MAX). The held job may also come again.
 twice=$(($(cat done.* | wc -l) - 1200))
 check "at most 100 jobs of each reader are done twice ($twice)" test $twice -le $((3 * 100 + 1))

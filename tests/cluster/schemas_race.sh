@@ -89,5 +89,8 @@ race_end 'with kills'
 wait_for 20 has_stored read_uncommitted new "$(wc -l < "$TEST_DIR/new.acknowledged")" # The leader may just have moved back.
 check_equal 'the topic has exactly the acknowledged ids, also for a reader of uncommitted records' \
     "$(sort "$TEST_DIR/new.acknowledged")" "$(stored read_uncommitted new)"
-check_equal 'no id names two schemas' '' "$(stored read_committed '' | cut -d ' ' -f 2 | sort | uniq -d)"
+repeated_ids() {
+    stored read_committed '' | cut -d ' ' -f 2 | sort | uniq -d
+}
+check_empty 'no id names two schemas' repeated_ids
 finish

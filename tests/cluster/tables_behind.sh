@@ -22,7 +22,7 @@ for round in {10..29}; do
     names=("$near"/t/.parquet/*)
     [[ ${names[-1]} =~ -0*$((round - 10))-[0-9a-f]+-[0-9a-f]+\.prov ]] || short+=" $round"
 done
-check_equal 'a follower lists an acknowledged record at once' '' "$short"
+check_empty 'a follower lists an acknowledged record at once' printf %s "$short"
 check_equal 'and has its key' 29 "$(value_on $follower)"
 
 cut_between $follower $leader

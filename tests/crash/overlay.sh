@@ -27,7 +27,7 @@ mount -t overlay -o "lowerdir=$layers/lower,upperdir=$layers/upper,workdir=$laye
     skip_all "$TEST_NAME: needs overlayfs"
 
 start_node
-check_equal 'the start finishes an interrupted move' '' "$(find "$data" -name half -o -name topicfs.moving)"
+check_empty 'the start finishes an interrupted move' find "$data" -name half -o -name topicfs.moving
 check_same 'a directory of no topic is set aside with its records' "$layers/lower/unknown-0/$segment" "$data"/unknown-0.*-stray/$segment
 check_not 'and loses its name' test -e "$data/unknown-0"
 

@@ -33,7 +33,7 @@ done
 for view in .kv .json .parsed .bin; do
     check_same "$view is the same" "$MOUNT/orders/$view/1" <(cat "$prod/orders/$view/1")
 done
-check_equal 'an empty partition is empty' '' "$(cat "$prod/empty/0")"
+check_empty 'an empty partition is empty' cat "$prod/empty/0"
 check_equal 'wc counts' 20000 "$(wc -l < "$prod/orders/0")"
 check_equal 'the last lines' $'order 19999\norder 20000' "$(tail -n 2 "$prod/orders/0")"
 check_equal 'a place' 'order 20000' "$(cat "$prod/orders/0@-1")"

@@ -55,7 +55,7 @@ check 'and unmounts' wait_for 10 as_user umount /mnt/kafka
 check_equal 'each has written' $'topicfs\nfuse.topicfs\nuser' "$(cat "$MOUNT/orders/0")"
 
 echo "$BOOTSTRAP /mnt/kafka topicfs defaults 0 0" > /etc/fstab
-check_equal 'without write a line mounts in silence' '' "$(mount /mnt/kafka 2>&1)"
+check_empty 'without write a line mounts in silence' mount /mnt/kafka
 check_error 'and read-only' 'Read-only file system' mkdir /mnt/kafka/new
 stop_node
 finish

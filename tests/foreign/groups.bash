@@ -39,7 +39,7 @@ check_offsets() {
         "$(within kcat -b "$BOOTSTRAP" -G "$2" -X fetch.wait.max.ms=20 -e -q "$2" | joined_lines)"
     check_equal "$2: and its commit is seen" 10 "$(cat "$offset")"
     echo none > "$offset"
-    check_equal "$2: none forgets it" '' "$(ls "$group/$2")"
+    check_empty "$2: none forgets it" ls "$group/$2"
     check_whole_topic "$@"
     echo 3 > "$group/.config/share.delivery.count.limit"
     check_equal "$2: a setting" 3 "$(cat "$group/.config/share.delivery.count.limit")"
@@ -61,7 +61,8 @@ check_whole_topic() {
     done
     check_equal "$2: refusals change nothing, and the file is not listed" '7 1' "$(cat "$files"/* | joined_lines)"
     echo none > "$files/all"
-    check_equal "$2: none forgets all" '' "$(ls "$files"; cat "$files/all")"
+    check_empty "$2: none forgets all" ls "$files"
+    check_empty "$2: and all shows no offset" cat "$files/all"
 }
 
 check_workers() {

@@ -11,7 +11,7 @@ check_keys() {
     send() { kcat -P -b "$brokers" -t "$topic" -K: -Z -X topic.partitioner=murmur2 "$@"; }
     records_of() { kcat -C -q -e -b "$brokers" -t "$topic" -f '%k %p %S\n' | sed -n "s/^$1 //p" | sort -s -k 1,1 | xargs; }
     mkdir "$root/$topic" && echo 3 > "$root/$topic/.config/partitions"
-    check_equal "$topic: a new topic has no keys" '' "$(ls -A "$keys" 2>&1)"
+    check_empty "$topic: a new topic has no keys" ls -A "$keys"
     { seq 500 | sed 's/.*/k&:old/'; seq 400 | sed 's/.*/k&:v&/'; seq 401 500 | sed 's/.*/k&:/'; echo keyless; } | send -z zstd
     check_equal 'a key has its latest value' v7 "$(cat "$keys/k7")"
     check_equal 'the keys with a value are listed' "$(seq -f k%g 400 | LC_ALL=C sort)" "$(key_names "$keys")"

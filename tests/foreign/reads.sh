@@ -74,7 +74,7 @@ check 'it is compacted' wait_for 20 is_compacted
 cat <&3 >> "$TEST_DIR/read"
 exec 3<&-
 check 'its reader repeats nothing' sort -c -u -t $'\t' -k 2 "$TEST_DIR/read"
-check_equal 'and misses nothing that is left' '' "$(grep -v -x -F -f "$TEST_DIR/read" "$MOUNT/state/.kv/0")"
+check_empty 'and misses nothing that is left' grep -v -x -F -f "$TEST_DIR/read" "$MOUNT/state/.kv/0"
 check_equal 'tail does not go by the size of before' "$(tail -n 3 "$MOUNT/state/0")" "$(tail -n 3 "$any/state/0")"
 in_both 'a compacted topic' state/{0,.kv/0,.raw/0,0@-100,0@1000:3000,.all@-100}
 

@@ -28,7 +28,7 @@ exec 5<> tls/.groups/queue/jobs/next 6<> plain/.groups/queue/jobs/next
 read -r first <&5
 read -r second <&6
 check_equal 'two workers hold a job each' 'one two' "$(printf '%s\n' "$first" "$second" | sort | paste -sd ' ')"
-check_equal 'for two lifetimes a third one gets none' '' "$(timeout 8 head -n 1 "$MOUNT/.groups/queue/jobs/take" 5<&- 6<&-)"
+check_equal 'for two lifetimes a third one gets none' 124 "$(timeout 8 head -n 1 "$MOUNT/.groups/queue/jobs/take" 5<&- 6<&-; echo $?)"
 check 'the first is acknowledged over TLS' eval 'echo ack >&5'
 check 'and the second in clear' eval 'echo ack >&6'
 exec 5<&- 6<&-

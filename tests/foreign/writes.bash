@@ -99,7 +99,7 @@ check_transactions() {
     exec 5> "$at/.tx"
     check "$name: a transaction takes a line for a new topic" tx_write "$(tx_line kept)"
     check "$name: and an offset" tx_write "{\"group\":\"$name-sums\",\"topic\":\"$name-lines\",\"partition\":1,\"offset\":7}"
-    check_equal "$name: readers do not see it yet" '' "$(cat "$topic/0")"
+    check_empty "$name: readers do not see it yet" cat "$topic/0"
     check "$name: commit" tx_write commit
     check_equal "$name: readers see it at once" 'kept 7' "$(cat "$topic/0") $(cat "$at/.groups/$name-sums/$name-lines/1")"
     tx_write "$(tx_line aborted)" && tx_write abort && tx_write "$(tx_line next)" && tx_write commit

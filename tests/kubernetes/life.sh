@@ -251,7 +251,7 @@ reinstall() {
     local claimed
     claimed=$(volumes)
     step 'the release is uninstalled' helm uninstall topicfs --wait --cascade foreground "$timeout"
-    check_equal 'no node is left' '' "$(containers -l "$nodes")"
+    check_empty 'no node is left' containers -l "$nodes"
     step 'it is installed again' deploy
     check_equal 'on the same volumes' "$claimed" "$(volumes)"
     check_cluster '0 1 2 3 4'

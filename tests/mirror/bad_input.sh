@@ -28,7 +28,7 @@ refused "a mirror's name" ../old
 refused 'no regular expression' old --topics 'a|b'
 refused 'bytes a second' old --rate fast
 refused 'a local topic has this name' old --topics both
-check_equal 'none of them is stored' '' "$(at new mirror list)"
+check_empty 'none of them is stored' at new mirror list
 
 check 'a mirror may wait for its first topic' at new mirror start old --topics 'none-*'
 check 'and says so' says new 'the pattern none-\* matches no topic'

@@ -30,7 +30,7 @@ check_error 'another kind of file is not parsed' .properties at new mirror start
 check_error 'a pipe is not waited for' 'not a regular file' at new mirror start pipe
 check_error 'a missing file is named' 'missing.properties: No such file' at new mirror start missing
 check_error 'so is a missing address' 'lacks bootstrap.servers' at new mirror start empty
-check_equal 'none of them is stored' '' "$(at new mirror list)"
+check_empty 'none of them is stored' at new mirror list
 
 printf '\xef\xbb\xbfbootstrap.servers=%s\r\nsasl.password=very-hush\r\n' "${site_address[old]}" > mirrors/old.properties
 check 'a file from Windows works' at new mirror start old

@@ -39,7 +39,7 @@ END
 check_equal 'an unknown mirror is refused' 1 "$(status_of mirror pause old)"
 cp "$MIRRORS/old.properties" .
 check_error 'a client file elsewhere is refused' "$MIRRORS" mirror start old -F ./old.properties
-check_equal 'and leaves no mirror' '' "$(mirror list)"
+check_empty 'and leaves no mirror' mirror list
 check_equal 'set says when it makes a mirror' 'made the new mirror old, which is paused' "$(mirror set old)"
 check 'a relative path into the directory works' mirror set old -F mirrors/old.properties --topics 'o*' --groups g \
     --no-schemas --acls --quotas --rate 1000000 --lag-max-ms 99000

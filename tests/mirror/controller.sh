@@ -25,7 +25,7 @@ start_cluster_node 3
 check 'node 3 is back with another directory' wait_for 30 through 3 status
 check 'and serves' wait_for 30 cluster_is_in_sync
 check_error 'a start names it' 'node 3 cannot read the source' through 1 start old
-check_equal 'and stores nothing' '' "$(through 1 list)"
+check_empty 'and stores nothing' through 1 list
 cp "$MIRRORS/old.properties" "$TEST_DIR/empty"
 check 'with the file it starts at once' through 3 start old
 check_equal 'and every node knows' 'old old old' "$(for node in 1 2 3; do through $node list; done | xargs)"

@@ -31,7 +31,7 @@ through() {
     esac
 }
 
-check_equal '.mirrors is not listed' '' "$(find "$MOUNT" far -maxdepth 1 -name .mirrors)"
+check_empty '.mirrors is not listed' find "$MOUNT" far -maxdepth 1 -name .mirrors
 for way in node door far; do
     m=.mirrors/$way
     check "$way: .help has mirrors" grep -q 'mkdir .mirrors' <(through cat .help)

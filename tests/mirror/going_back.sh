@@ -19,7 +19,7 @@ check 'and copied the offsets' wait_for 15 says west '^groups: '
 for site in east west north; do
     check_error "east cannot mirror $site" 'would be a loop' at east mirror start $site
 done
-check_equal 'and has no mirror' '' "$(at east mirror list)"
+check_empty 'and has no mirror' at east mirror list
 check_error 'two mirrors cannot have one topic' 'the mirror west already has' at north mirror start east --topics orders
 
 mkdir "$west/own"

@@ -17,7 +17,7 @@ mkdir "$TEST_DIR/tmp"
 KAFKA_LIBS=$jars TMPDIR=$TEST_DIR/tmp PORTS=${ports[*]} "$source_root/examples/move_streams/run.sh" > "$TEST_DIR/output" 2>&1
 check_equal 'the example ends well' 0 $?
 check 'the counts are right' grep -qx 'each of the 120000 words was counted once' "$TEST_DIR/output"
-check_equal 'nothing is left' '' "$(ls -A "$TEST_DIR/tmp")"
+check_empty 'nothing is left' ls -A "$TEST_DIR/tmp"
 rmdir "${reservations[@]}"
 sed 's/^/# /' "$TEST_DIR/output"
 finish

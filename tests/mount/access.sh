@@ -52,7 +52,7 @@ rule() {
 }
 
 # ---- nothing ----
-check_equal 'ann sees no topics' '' "$(as $ann ls "$MOUNT")"
+check_empty 'ann sees no topics' as $ann ls "$MOUNT"
 check_not 'nor does a client of that name' client_sees
 check_error 'what she may not describe is not there' 'No such file' as $ann cat "$MOUNT/orders/0"
 check_error 'she makes none' 'Permission denied' as $ann mkdir "$MOUNT/mine"
@@ -67,11 +67,11 @@ check_error 'she writes nothing' 'Permission denied' as $ann bash -c "echo more 
 check_not 'nor does the client' client_writes more
 check 'access(2) knows' as $ann test -r "$MOUNT/orders/0" -a ! -w "$MOUNT/orders/0"
 check_equal 'and ls -l' -rw-r--r-- "$(as $ann stat -c %A "$MOUNT/orders/0")"
-check_equal 'bob sees nothing yet' '' "$(as $bob ls "$MOUNT")"
+check_empty 'bob sees nothing yet' as $bob ls "$MOUNT"
 check_error 'nor by name' 'No such file' as $bob stat "$MOUNT/orders"
 check 'ann is told which rule is missing' grep -q "echo 'TOPIC LITERAL orders ALLOW WRITE \* User:ann' > .acls" \
     <(as $ann cat "$MOUNT/.errors")
-check_equal 'and bob nothing of hers' '' "$(as $bob cat "$MOUNT/.errors")"
+check_empty 'and bob nothing of hers' as $bob cat "$MOUNT/.errors"
 
 # ---- she may write, as the refusal said ----
 (cd "$MOUNT" && eval "$(as $ann tail -n 1 "$MOUNT/.errors" | grep -o "echo 'TOPIC.*acls")")

@@ -114,7 +114,10 @@ check 'retention removes records' wait_for 20 heads_are_removed
 check_equal 'the size does not shrink for who has it open' "$size" "$(stat -L -c %s /dev/fd/6)"
 cat <&6 >> "$TEST_DIR/rest"
 exec 6<&-
-check_equal 'who reads meanwhile goes on with what is left, once' '' "$(sort "$TEST_DIR/rest" | uniq -d | grep xxx)"
+repeated_lines() {
+    sort "$TEST_DIR/rest" | uniq -d | grep xxx
+}
+check_empty 'who reads meanwhile goes on with what is left, once' repeated_lines
 check_equal 'up to the end' "$(tail -n 3 orders/.all)" "$(tail -n 3 "$TEST_DIR/rest")"
 check_equal 'and its size is what is left for others' "$(cat orders/.all | wc -c)" "$(stat -c %s orders/.all)"
 

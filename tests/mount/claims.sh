@@ -98,7 +98,7 @@ for file in next take claim; do
     check "$file is readable with a record" wait_for 20 is_readable 5
     exec 5<&-
     wait_for 20 has_no_member
-    check_equal 'which is neither taken nor committed' '' "$(ls "$group")"
+    check_empty 'which is neither taken nor committed' ls "$group"
 done
 exec 5< "$queue/next"
 read -r -u 5 job && read -r -u 5 job

@@ -183,7 +183,7 @@ check_equal 'and its ids are unknown' '"payload: no schema has the id 1"' "$(las
 check 'the health names it' grep -q '^topic deleted: _schemas at ' .health
 read -ra accept < <(sed -n "s/.*To accept the loss: //; s/HOST:PORT/127.0.0.1:$PORT/p" .health)
 check 'its command accepts the loss' "${TOPICFS%/*}/topicfs-tools" "${accept[@]}"
-check_equal 'and ends the line' '' "$(grep '^topic deleted' .health)"
+check_empty 'and ends the line' grep '^topic deleted' .health
 echo '"string"' > .schemas/renewed-value/new
 echo '{"payload":"new"}' >> renewed/.decoded/0
 for when in 'before a restart' 'after a restart'; do

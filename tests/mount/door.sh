@@ -72,7 +72,7 @@ for path in . .schemas .users .trash .trash/.list .acls .cluster/backup quotes/.
     orders/{.kv,.json,.parsed,.bin,.raw,.all,.info,0@-2,0@1:2,.json/all@-1h}; do
     compare "$path"
 done
-check_equal 'listed and hidden paths have the names, bytes and sizes of the mount' '' "$differences"
+check_empty 'listed and hidden paths have the names, bytes and sizes of the mount' printf %s "$differences"
 check 'the metrics are there' grep -q '^topicfs_' <(files cat .metrics)
 check 'ls -l has rights and sizes' grep -q '^-rw  *14 20.*Z 0$' <(files ls -l orders)
 check 'mv brings a topic back' files mv ".trash/$(files ls .trash)" again

@@ -99,7 +99,10 @@ kill $tail_f $tail_F
 wait $tail_f $tail_F $follower 2> /dev/null
 check_equal 'tail -f repeated nothing' 1 "$(grep -cx first "$TEST_DIR/followed")"
 check_equal 'nor did tail -F' 1 "$(grep -cx first "$TEST_DIR/followed.name")"
-check_equal 'and it showed no line twice' '' "$(sort "$TEST_DIR/followed" | uniq -d)"
+repeated_lines() {
+    sort "$TEST_DIR/followed" | uniq -d
+}
+check_empty 'and it showed no line twice' repeated_lines
 
 cd / || exit 1
 stop_node

@@ -9,7 +9,7 @@ cd "$MOUNT" || exit 1
 mkdir orders
 echo old >> orders/0
 check_equal 'nobody meets them' '.config 0' "$(ls -A orders | xargs)"
-check_equal 'nor in their own directory' '' "$(ls -A orders/.follow orders/.follow/.kv | grep -v : | xargs)"
+check_empty 'nor in their own directory' find orders/.follow orders/.follow/.kv -mindepth 1
 
 # Whoever follows says when he is there: lines are written until he has seen one.
 follow() { # FILE OUTPUT

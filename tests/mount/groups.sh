@@ -11,7 +11,7 @@ mkdir orders
 touch orders/1
 seq 100 >> orders/0
 
-check_equal 'no groups at first' '' "$(ls .groups)"
+check_empty 'no groups at first' ls .groups
 check 'mkdir makes one' mkdir .groups/billing
 check_equal 'it is listed' billing "$(ls .groups)"
 check_error 'once' 'File exists' mkdir .groups/billing
@@ -70,7 +70,7 @@ check 'the word none forgets one' bash -c 'echo none > .groups/billing/orders/0'
 check_not 'it is gone' test -e .groups/billing/orders/0
 check 'another is written' bash -c 'echo 0 > .groups/billing/orders/1'
 check 'rmdir deletes the group' rmdir .groups/billing
-check_equal 'none is left' '' "$(ls .groups)"
+check_empty 'none is left' ls .groups
 for type in classic share; do
     mkdir $type .groups/$type
     [ $type = classic ] || echo $type > .groups/$type/.type

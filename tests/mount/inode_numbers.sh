@@ -32,7 +32,7 @@ walk() {
 walk . | xargs -d '\n' stat -c '%i %n' | sort -n > "$TEST_DIR/numbers"
 check 'the walk reaches the files of groups' grep -q ' ./.groups/green/payments/take$' "$TEST_DIR/numbers"
 check 'and the views' grep -q ' ./orders/.follow/.json/all$' "$TEST_DIR/numbers"
-check_equal 'no two have one number' '' \
+check_empty 'no two have one number' printf %s \
     "$(awk '$1 "" == last { print before; print } { last = $1 ""; before = $0 }' "$TEST_DIR/numbers" | head)"
 
 check_not 'cmp tells two offsets apart' cmp -s .groups/{blue,green}/orders/0

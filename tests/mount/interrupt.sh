@@ -62,7 +62,7 @@ wait $tracer 2> /dev/null
 
 goes_on() { timeout 10 bash -c 'echo after >> orders/0' && grep -qx after orders/0; }
 check 'the node goes on afterwards' wait_for 30 goes_on
-check_equal 'no process is left behind' '' "$(pgrep -f 'killed >> orders/0')"
+check_empty 'no process is left behind' pgrep -f 'killed >> orders/0'
 exec 5>&-
 cd / || exit 1
 stop_node

@@ -126,7 +126,7 @@ else
     skip 'only root can call as another user'
 fi
 rmdir "$MOUNT/t" && mkdir "$MOUNT/t"
-check_equal 'a new topic of the same name has no keys' '' "$(ls "$keys" 2>&1)"
+check_empty 'a new topic of the same name has no keys' ls "$keys"
 check_equal 'the deleted one keeps its own' v "$(cat "$MOUNT"/.trash/t@*/.keys/1)"
 check_error 'for reading' 'not permitted' rm -f "$MOUNT"/.trash/t@*/.keys/1
 stop_node

@@ -150,7 +150,7 @@ kill_node
 mv data first
 start_node
 check_disconnected 'a node with other data has another mount' bash -c 'echo lost >&5'
-check_equal 'which is its own' '' "$(ls "$MOUNT")"
+check_empty 'which is its own' ls "$MOUNT"
 exec 5>&-
 stop_node
 start_node topicfs.mount.keep.ms=0

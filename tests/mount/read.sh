@@ -110,7 +110,7 @@ check_equal 'the last records by offset' "$(tail -n 5 "$TEST_DIR/lines")" "$(cat
 check_equal 'a range of offsets' "$(sed -n '101,110p' "$TEST_DIR/lines")" "$(cat 0@100:110)"
 check_equal 'the size of a range' 430 "$(stat -c %s 0@100:110)"
 check_same 'everything' "$TEST_DIR/lines" 0@start
-check_equal 'the end' '' "$(cat 0@end)"
+check_empty 'the end' cat 0@end
 check_same 'an hour ago' "$TEST_DIR/lines" 0@-1h
 check_error 'no such place' 'No such file' cat 0@yesterday
 check_error 'a view is not written' 'Operation not permitted' append_line 0@start x

@@ -66,7 +66,7 @@ restart USR2
 restart KILL
 write_more 10
 check 'they go on after two restarts in a row' wait_for 20 all_have_all
-check_equal 'poll(2) has reported no record that was not there' '' "$(cat complaints)"
+check_empty 'poll(2) has reported no record that was not there' cat complaints
 for signal in KILL USR2 KILL KILL; do
     (write_more 150) &
     writer=$!
@@ -81,7 +81,7 @@ check 'and after restarts under load' wait_for 30 all_have_all
 seq -f 'record-%g' "$written" | sort > expected
 for file in out/*; do check_equal "${file#out/}: each record once" "$(cat expected)" "$(records_in "$file")"; done
 check 'every line of JSON is whole' jq empty out/pieces out/*json*
-check_equal 'every other line too' '' "$(grep -hvx 'record-[0-9]*' out/{read,polled,next*,take,cat-all,tail-.all*})"
+check_empty 'every other line too' grep -hvx 'record-[0-9]*' out/{read,polled,next*,take,cat-all,tail-.all*}
 kill "${readers[@]}"
 wait "${readers[@]}" 2> /dev/null
 

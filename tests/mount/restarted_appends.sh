@@ -28,7 +28,7 @@ done
 : > "$TEST_DIR/stop"
 wait $writers
 wait_for 10 are_exact # A record that a close has ended follows a moment later.
-check_equal 'every record is there once' '' "$(cat "$TEST_DIR/wrong")"
+check_empty 'every record is there once' cat "$TEST_DIR/wrong"
 
 mkdir "$MOUNT/source" "$MOUNT/copy" "$MOUNT/blobs"
 seq 3 >> "$MOUNT/source/0"

@@ -104,7 +104,7 @@ check 'a file of more than 64 KiB is taken' cp "$TEST_DIR/many" "$acls"
 cat "$acls" > "$saved"
 check_equal 'whole' 200 "$(grep -c '^GROUP LITERAL g0' "$saved")"
 check 'every line as shown removes its rule' remove_all "$saved"
-check_equal 'none is left' '' "$(cat "$acls")"
+check_empty 'none is left' cat "$acls"
 check 'the saved listing is taken' cp "$saved" "$acls"
 check_same 'and gives the same rules' "$saved" "$acls"
 rule 'remove GROUP LITERAL night\\x20shift ALLOW READ * User:CN=Zoë \\x231,O=Doe\\, Jo\nGROUP LITERAL day ALLOW READ * User:ann'

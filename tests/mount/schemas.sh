@@ -19,7 +19,7 @@ reason() {
 
 start_node
 cd "$MOUNT" || exit 1
-check_equal 'nothing is there at first' '' "$(ls .schemas)"
+check_empty 'nothing is there at first' ls .schemas
 check_error 'and no version of a subject' 'No such file' cat .schemas/orders-value/latest
 check_error 'what is no JSON is refused' 'Invalid argument' register orders-value '{bad}'
 check_equal 'with its place' "no JSON, line 1, column 2: expected a name in double quotes" "$(reason)"

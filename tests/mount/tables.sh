@@ -36,7 +36,7 @@ check 'and makes no topic for schemas' test ! -e _schemas
 order_schema > .schemas/orders-value/new
 check_equal 'with the columns of its subject' 0 "$(query orders 'count(id)')"
 check_equal 'the cache is private' '600 700' "$(find "$cache" -printf '%m\n' | sort -u | xargs)"
-check_equal 'the directory is not listed' '' "$(find orders -name .parquet)"
+check_empty 'the directory is not listed' find orders -name .parquet
 touch orders/1
 { orders 1 100 0 && orders 101 200 1 && orders 201 300 2; } >> orders/.decoded/0
 orders 301 400 >> orders/.decoded/1

@@ -6,7 +6,7 @@ needs kcat
 
 start_node ssl.keystore.password=sesame
 cd "$MOUNT" || exit 1
-check_equal 'an empty node lists nothing' '' "$(ls)"
+check_empty 'an empty node lists nothing' ls
 check 'mkdir makes a topic' mkdir orders
 check_equal 'with one partition' 0 "$(ls orders)"
 check 'that Kafka clients see' sh -c "kcat -L -b $BOOTSTRAP | grep -q 'topic \"orders\" with 1 partitions'"
@@ -45,7 +45,7 @@ check 'every one can be read' sh -c 'cat orders/.config/* > /dev/null'
 # What every key shows is taken back, and changes nothing: what is not set, what is, and an empty list.
 echo 1000 > orders/.config/segment.ms
 echo > orders/.config/cleanup.policy
-check_equal 'an empty list is a value' '' "$(cat orders/.config/cleanup.policy)"
+check_empty 'an empty list is a value' cat orders/.config/cleanup.policy
 echo 65536 > orders/.config/internal.segment.bytes
 check 'a key without a default' grep -qx 65536 orders/.config/internal.segment.bytes
 echo > orders/.config/internal.segment.bytes
@@ -91,7 +91,7 @@ check_not 'it is gone' test -e orders
 check 'for Kafka clients too' sh -c "! kcat -L -b $BOOTSTRAP | grep -q 'topic \"orders\"'"
 mkdir orders
 check_not 'made again it is another' test "$number" = "$(stat -c %i orders)"
-check_equal 'and empty' '' "$(cat orders/0)"
+check_empty 'and empty' cat orders/0
 
 exec 5>> orders/0 6< orders/0
 rmdir orders

@@ -29,7 +29,7 @@ check_equal 'with the settings' 5000000 "$(cat "$TEST_DIR/copy/.config/retention
 
 mkdir orders
 echo other >> orders/0
-check_equal 'another topic of the name has no offsets' '' "$(ls .groups/billing)"
+check_empty 'another topic of the name has no offsets' ls .groups/billing
 check_error 'a name that is taken is refused' 'File exists' mv -T ".trash/$name" orders
 check 'the deleted one comes back under another name' mv ".trash/$name" orders.old
 check_equal 'with its records' 'one two three' "$(paste -sd ' ' orders.old/0)"

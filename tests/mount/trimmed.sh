@@ -83,7 +83,7 @@ stop_node
 start_node log.retention.check.interval.ms=100
 cd "$MOUNT" || exit 1
 check_equal 'after a restart the number is the same when positions are' "$before" "$(number)"
-check_equal 'the shipper sends nothing twice' '' "$(ship)"
+check_empty 'the shipper sends nothing twice' ship
 check 'another record goes' turn seventh
 check 'the number is new when positions are' wait_for 10 is_not "$before"
 check_equal 'the shipper gets the new record whole' seventh "$(ship)"

@@ -9,12 +9,13 @@ cd "$MOUNT" || exit 1
 mkdir orders totals && touch totals/{1,2,3}
 committed() { kcat -C -b "$BOOTSTRAP" -t "$1" -e -q -X isolation.level=read_committed; }
 
-check_equal 'it is reached by name only' '' "$(ls -A | grep -x .tx)"
+check_empty 'it is reached by name only' find . -maxdepth 1 -name .tx
 exec 5> .tx
 echo '{"topic":"orders","payload":"one"}' >&5
 printf '%s\n' '{"topic":"totals","partition":2,"payload":"1","headers":["by","shell"]}' \
     '{"group":"billing","topic":"orders","partition":0,"offset":1}' >&5
-check_equal 'nothing is seen before the commit' '' "$(committed orders; committed totals; cat orders/0 totals/2 .groups/billing/orders/0 2> /dev/null)"
+check_empty 'nothing is seen before the commit' eval 'committed orders && committed totals && cat orders/0 totals/2'
+check_not 'nor is the offset' test -s .groups/billing/orders/0
 check 'the commit succeeds' eval 'echo commit >&5'
 check_equal 'and shows all' $'one\n1\n1' "$(cat orders/0 totals/2 .groups/billing/orders/0)"
 check_equal 'to Kafka readers too' $'one\n1' "$(committed orders; committed totals)"

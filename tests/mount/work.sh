@@ -9,7 +9,7 @@ cd "$MOUNT" || exit 1
 mkdir jobs .groups/w
 seq 9 >> jobs/0
 next=.groups/w/jobs/next take=.groups/w/jobs/take
-check_equal 'they are reached by name only' '' "$(ls .groups/w)"
+check_empty 'they are reached by name only' ls .groups/w
 
 # take: committed before it is given.
 popped() { timeout 10 head -n 1 $take; }
@@ -70,7 +70,10 @@ check 'every job is done' wait_for 60 all_done
 kill "${workers[@]:1}" $consumer
 wait "${workers[@]}" $consumer 2> /dev/null
 check 'they have left' wait_for 20 members 1
-check_equal 'none is missing' '' "$( (done_jobs; for p in 0 1 2 3; do seq -f "$p-%g" 500; done) | sort | uniq -u)"
+missing_jobs() {
+    (done_jobs; for p in 0 1 2 3; do seq -f "$p-%g" 500; done) | sort | uniq -u
+}
+check_empty 'none is missing' missing_jobs
 
 cat $next > "$TEST_DIR/last" 2> "$TEST_DIR/stale" &
 reader=$!

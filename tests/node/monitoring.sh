@@ -61,7 +61,7 @@ finds_missing() {
     [ "${#missing[@]}" -eq 0 ]
 }
 wait_for 10 finds_missing
-check_equal 'every query finds something' '' "$(printf '%s\n' "${missing[@]}")"
+check_empty 'every query finds something' printf '%s\n' "${missing[@]}"
 
 # Of alert $1 in the state "firing".
 fires() {

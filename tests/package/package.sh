@@ -14,7 +14,7 @@ ln -s "$(command -v duckdb)" "$TEST_DIR/duckdb" # For the tour.
 check 'the package builds' "$source_root/examples/package.sh" "$TEST_DIR/package"
 package=$(echo "$TEST_DIR"/package/*.deb)
 [ -e "$package" ] || finish
-check_equal 'lintian has nothing to say' '' "$(lintian --allow-root "$package" 2>&1)"
+check_empty 'lintian has nothing to say' lintian --allow-root "$package"
 # The same package as the release before.
 dpkg-deb -R "$package" "$TEST_DIR/before"
 sed -i 's/^Version: .*/Version: 0.0.9/' "$TEST_DIR/before/DEBIAN/control"
@@ -26,7 +26,7 @@ unnamed=
 for library in libraft uthash $(objdump -p "$TEST_DIR"/before/usr/bin/topicfs* 2> /dev/null | sed -n 's/^ *NEEDED *\(lib[a-z0-9]*\).*/\1/p'); do
     grep -qw "$library" "$TEST_DIR/before/usr/share/doc/topicfs/copyright" || unnamed+="$library "
 done
-check_equal 'its copyright names every library' '' "$unnamed"
+check_empty 'its copyright names every library' printf %s "$unnamed"
 page=$(LC_ALL=C.UTF-8 MANWIDTH=80 man -l "$TEST_DIR/before/usr/share/man/man1/topicfs.1.gz" 2> /dev/null)
 check "a row of the manual's access table is one row" grep -q '│read records.*│ READ; WRITE' <<< "$page"
 check 'and the table fits a terminal' grep -qE '│to {1,40}│ a user needs' <<< "$page"

@@ -78,7 +78,7 @@ check_error 'another code is refused' 'does not belong' recover --confirm=000000
 check_equal 'nothing has changed so far' "$before" "$(contents)"
 
 systemctl() {
-    check_equal 'the command leaves no file of root' '' "$(find "$data" ! -user nobody)"
+    check_empty 'the command leaves no file of root' find "$data" ! -user nobody
     chown -R root: "$data"
     member_start 1
 }

@@ -124,5 +124,5 @@ unexplained=
 while read -r alert; do
     grep -qw "$alert" "$cluster_page" || unexplained+="$alert "
 done < <(sed -n 's/.*- alert: //p' "$source_root/examples/monitoring/alerts.yml")
-check_equal 'every alert is explained' '' "$unexplained"
+check_empty 'every alert is explained' printf %s "$unexplained"
 finish

@@ -22,13 +22,13 @@ for build in "$source_root"/broker/*/meson.build; do
     module=broker/$(basename "$(dirname "$build")")
     grep -qw "$module" "$TEST_DIR/map" || unnamed+="$module "
 done
-check_equal 'the map names every module' '' "$unnamed"
+check_empty 'the map names every module' printf %s "$unnamed"
 
 absent=
 while read -r path; do
     compgen -G "$source_root/$path" > /dev/null || absent+="$path "
 done < <(grep -ohP '(?<![\w/.])(broker|fs|replicate)/[a-z0-9_/*.]*[a-z0-9/]' "$TEST_DIR/map" "$source_root"/{tests/README.md,examples/manual/design.md})
-check_equal 'the paths in the map, the design and the guide exist' '' "$absent"
+check_empty 'the paths in the map, the design and the guide exist' printf %s "$absent"
 
 check 'topicfs-kafka(7) is what the handler table gives' python3 -B "$source_root/broker/handle/compatibility_page.py" --check
 

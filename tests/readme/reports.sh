@@ -9,7 +9,7 @@ differences() {
     "$TOPICFS" --help=reports | sed "$1" | python3 -B "$source_root/tests/readme/reports.py" "$source_root" 2>&1
 }
 
-check_equal 'the reference agrees with the code and the manual' '' "$(differences '')"
+check_empty 'the reference agrees with the code and the manual' differences ''
 check_equal 'a missing row, a stale row and a wrong heading are found' \
     "$(printf '%s\n' 'not explained: sync_failed' 'not explained: node down' 'never reported: sync_broke' \
         'never reported: lamp broken' 'no heading in topicfs-cluster: SHELVES')" \

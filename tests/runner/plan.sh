@@ -38,18 +38,21 @@ all=$TEST_DIR/all quick=$TEST_DIR/quick
 chosen all > "$all"
 chosen > "$quick"
 
-check_equal 'all has every script' '' "$(find tests -mindepth 2 -maxdepth 2 -name '*.sh' -perm -u+x -not -path 'tests/bench/*' \
-    -not -name run_seeds.sh | sed 's|^tests/||; s|\.sh$||' | sort | comm -23 - <(cut -d @ -f 1 "$all" | sort -u))"
+unplanned_scripts() {
+    find tests -mindepth 2 -maxdepth 2 -name '*.sh' -perm -u+x -not -path 'tests/bench/*' \
+    -not -name run_seeds.sh | sed 's|^tests/||; s|\.sh$||' | sort | comm -23 - <(cut -d @ -f 1 "$all" | sort -u)
+}
+check_empty 'all has every script' unplanned_scripts
 check_equal 'and an upgrade from each release' "$(grep -vc '^#' tests/releases.txt)" "$(grep -c '^cluster/upgrade@' "$all")"
-check_equal 'the first depth has the unit tests and the simulator' '' "$(lacking "$all" '^(unit|sim/slice)$' < "$quick")"
+check_empty 'the first depth has the unit tests and the simulator' lacking "$all" '^(unit|sim/slice)$' < "$quick"
 check_not 'but no second build' grep -E '^(asan|tsan|fuzz|tidy)|upgrade@' "$quick"
-check_equal 'ci has the first depth' '' "$(chosen ci | lacking "$quick" .)"
-check_equal 'and the sanitizers, the lint and the last release' '' "$(chosen ci | lacking "$all" "^(asan|tsan|fuzz|tidy)|upgrade@$release")"
+check_empty 'ci has the first depth' lacking "$quick" . < <(chosen ci)
+check_empty 'and the sanitizers, the lint and the last release' lacking "$all" "^(asan|tsan|fuzz|tidy)|upgrade@$release" < <(chosen ci)
 check_equal 'but no other release' "cluster/upgrade@$release" "$(tests/run.sh --list ci 2> /dev/null | grep -o 'cluster/upgrade@.*')"
 
-check_equal 'a change of fs/ runs the scripts of the mount' '' "$(touched_by fs/kinds/acls.c | lacking "$all" '^(mount|programs)/')"
+check_empty 'a change of fs/ runs the scripts of the mount' lacking "$all" '^(mount|programs)/' < <(touched_by fs/kinds/acls.c)
 touched_by broker/http/client/exchange.c > "$TEST_DIR/touched"
-check_equal 'a change of broker/s3 runs those of the backup' '' "$(lacking "$all" '^backup/' < "$TEST_DIR/touched")"
+check_empty 'a change of broker/s3 runs those of the backup' lacking "$all" '^backup/' < "$TEST_DIR/touched"
 check 'and leaves most others out' test "$(wc -l < "$TEST_DIR/touched")" -lt $(($(wc -l < "$all") / 3))
 check_not 'the image is not built for a change of the daemon' grep -x container/build <(touched_by broker/commands/main.c)
 check 'but for one of its recipe' grep -qx container/build <(touched_by examples/container/Containerfile)
@@ -59,12 +62,12 @@ check_not 'ci starts no Kubernetes, whatever has changed' grep -xE "${with_kubel
 check_not 'nor in its spare time' grep -E " ($with_kubelet)\$" <(tests/run.sh --list ci 2> /dev/null)
 check_equal 'but its name does' kubernetes/life "$(chosen kubernetes/life)"
 check 'a changed script runs' grep -qx cluster/voters <(touched_by tests/cluster/voters.sh)
-check_equal 'a change to the files of a suite runs that suite' '' "$(touched_by tests/hostile/suite.py | lacking "$all" '^hostile/')"
-check_equal 'a changed page runs the tests of the pages' '' "$(touched_by examples/manual/topicfs-files.7.md | lacking "$all" '^readme/')"
+check_empty 'a change to the files of a suite runs that suite' lacking "$all" '^hostile/' < <(touched_by tests/hostile/suite.py)
+check_empty 'a changed page runs the tests of the pages' lacking "$all" '^readme/' < <(touched_by examples/manual/topicfs-files.7.md)
 check 'a change of a module runs the bugs that are planted in it' grep -qx sim/planted@groups <(touched_by broker/share/window.c)
 unnamed=
 for module in broker/*/ fs/ replicate/; do grep -qE " ${module%/}( |$)" tests/plan.txt || unnamed+=" $module"; done
-check_equal 'the table names every module' '' "$unnamed"
+check_empty 'the table names every module' printf %s "$unnamed"
 
 echo >> fs/kinds/acls.c
 commit change
@@ -84,7 +87,7 @@ while [ ${#parts[@]} -lt 8 ]; do
     part=$((0x$(git rev-parse HEAD | cut -c 40) % 8))
     [ -n "${parts[$part]:-}" ] || parts[$part]=$(SINCE=HEAD chosen ci)
 done
-check_equal 'the parts of the rotation have all the rest' '' \
+check_empty 'the parts of the rotation have all the rest' printf %s \
     "$(printf '%s\n' "${parts[@]}" | sort -u | lacking "$all" . | grep -vE "upgrade@|container/build|mirror/(kafka_2_8|old_logs)|$with_kubelet")"
 
 check_equal 'a suite is named by its folder' "$(grep '^crash/' "$all")" "$(chosen crash)"
