@@ -76,7 +76,7 @@ static void child_read(struct child *child)
     }
     text->bytes[text->size] = '\0';
     for (int round = 0; round < ROUNDS_MAX; round++) {
-        if (child->remark_size == REMARK_BYTES) {
+        if (child->remark_size >= REMARK_BYTES) {
             child->remark_size = REMARK_BYTES / 2;
             memcpy(child->remark, child->remark + REMARK_BYTES / 2, REMARK_BYTES / 2);
         }
