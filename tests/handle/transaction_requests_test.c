@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The requests of transactions: what each version says and is told. What transactions do is
  * tests/transaction's. */
+#include "base/memory.h"
 #include "handle/broker_fixture.h"
 #include "handle/transactions/coordination.h"
 #include "handle/transactions/enrolment.h"
@@ -357,6 +358,26 @@ static void a_cancelled_delivery_is_not_taken_up_again(void **state)
     assert_int_equal(delivery.error, ERROR_INTERRUPTED);
 }
 
+/* The request for another node stays empty when its memory is refused. */
+static void a_delivery_survives_each_refused_allocation(void **state)
+{
+    struct broker_fixture *f = *state;
+    const struct transaction_partition remote = {slice_of("copies"), 1};
+    fixture_replicated_topic(f, "copies");
+    for (long countdown = 0, fired = 1; fired; countdown++) {
+        struct transaction_delivery delivery = {
+            .producer_id = 7, .partitions = &remote, .partition_count = 1, .done = delivery_ended};
+        memory_fault_arm(countdown);
+        marker_delivery_start(&f->broker, &delivery);
+        fired = memory_fault_fired();
+        memory_fault_arm(-1);
+        marker_delivery_cancel(&f->broker, &delivery);
+        simulated_executor_run_for(f->executor, 10000);
+        assert_int_equal(delivery.producer_id, -1);
+        assert_true(marker_deliveries_idle(&f->broker));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -369,6 +390,7 @@ int main(void)
         WITH_BROKER(clients_find_the_coordinator),
         WITH_BROKER(leaders_enrol_partitions),
         WITH_BROKER(a_cancelled_delivery_is_not_taken_up_again),
+        WITH_BROKER(a_delivery_survives_each_refused_allocation),
     };
     return cmocka_run_group_tests_name("transaction_requests", tests, NULL, NULL);
 }

@@ -209,12 +209,13 @@ static void call_send(struct marker_lane *lane)
         else
             item_back(item, ERROR_OUT_OF_MEMORY);
     }
-    if (sent != NULL && sent->count == 0) {
+    if (sent == NULL)
+        return;
+    if (sent->count == 0) {
         arena_done(&sent->arena);
         memory_free(sent);
-    }
-    if (sent == NULL || sent->count == 0)
         return;
+    }
     lane->calls++;
     sent->lane = lane;
     list_init(&sent->link);
