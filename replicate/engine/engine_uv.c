@@ -144,10 +144,28 @@ static void abandon(struct engine_uv *host, uv_loop_t *loop)
     engine_free(host->engine);
 }
 
+static void *allocate_zeros(void *data, size_t size)
+{
+    return ((const struct raft_heap *)data)->calloc(NULL, 1, size);
+}
+
+/* libraft never fills in a barrier's 8 bytes, which go to the disk and to the peers. */
+static void heap_take_zeros(void)
+{
+    static struct raft_heap heap;
+    if (raft_heap_get() == &heap)
+        return;
+    heap = *raft_heap_get();
+    heap.data = &heap; /* The default heap's functions ignore it. */
+    heap.malloc = allocate_zeros;
+    raft_heap_set(&heap);
+}
+
 enum error engine_open(const struct engine_options *options, struct engine **ret_engine,
                        struct failure *failure)
 {
     struct engine_uv *host;
+    heap_take_zeros();
     enum error error = host_new(options, &host);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "open the metadata log");

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <raft.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -329,6 +330,33 @@ static void a_full_disk_refuses_until_there_is_space(void **state)
     assert_int_equal(umount(small), 0);
 }
 
+static void a_barrier_holds_no_bytes_of_the_heap(void **state)
+{
+    enum { HEADER_BYTES = 32, TYPE_AT = 28, TRAILER_BYTES = 8, BARRIER_BYTES = 8, STARTS = 3 };
+    static const uint8_t zeros[BARRIER_BYTES];
+    struct engine_fixture *f = *state;
+    uint8_t entry[HEADER_BYTES + BARRIER_BYTES];
+    char path[200];
+    int barriers = 0;
+    for (int i = 0; i < STARTS; i++) {
+        assert_int_equal(fixture_open(f), ERROR_NONE);
+        fixture_close(f);
+    }
+    (void)snprintf(path, sizeof path, "%s/entries", f->directory);
+    FILE *file = fopen(path, "rb");
+    assert_non_null(file);
+    while (fread(entry, sizeof entry, 1, file) == 1 && entry[TYPE_AT] != 0) {
+        long size = entry[2] << 8 | entry[3];
+        if (entry[TYPE_AT] == RAFT_BARRIER) {
+            assert_memory_equal(entry + HEADER_BYTES, zeros, sizeof zeros);
+            barriers++;
+        }
+        assert_int_equal(fseek(file, size + TRAILER_BYTES - BARRIER_BYTES, SEEK_CUR), 0);
+    }
+    assert_int_equal(fclose(file), 0);
+    assert_int_equal(barriers, STARTS);
+}
+
 int main(void)
 {
 #define WITH_ENGINE(name)                                                                          \
@@ -338,6 +366,7 @@ int main(void)
         WITH_ENGINE(proposals_in_flight_keep_their_order),
         WITH_ENGINE(a_restart_recovers_the_log),
         WITH_ENGINE(a_restart_recovers_snapshot_and_log),
+        WITH_ENGINE(a_barrier_holds_no_bytes_of_the_heap),
         WITH_ENGINE(closing_answers_every_proposal),
         WITH_ENGINE(an_engine_may_be_closed_before_it_is_ready),
         WITH_ENGINE(a_directory_that_cannot_be_is_named),
