@@ -164,19 +164,20 @@ static void ops_mkdir(fuse_req_t request, fuse_ino_t parent, const char *name, m
     ops_run(op, op->op.inode->class->make_directory);
 }
 
-/* Asked again, what is not there any more is what the program before has removed. */
-static bool reply_removed(struct op *op)
+static struct node_op *removal_op(fuse_req_t request, fuse_ino_t parent, const char *name,
+                                  const char *verb)
 {
-    if (op->is_again && error_to_errno(op->error) == ENOENT)
-        op->error = ERROR_NONE;
-    return op_reply_status(op);
+    struct node_op *op = name_op(request, parent, name, verb, op_reply_status);
+    if (op != NULL)
+        op->op.removes_name = true;
+    return op;
 }
 
 static void ops_rmdir(fuse_req_t request, fuse_ino_t parent, const char *name)
 {
     char writer[WRITER_TEXT_BYTES];
     const struct fuse_ctx *caller = fuse_req_ctx(request);
-    struct node_op *op = name_op(request, parent, name, "rmdir", reply_removed);
+    struct node_op *op = removal_op(request, parent, name, "rmdir");
     if (op == NULL)
         return;
     (void)snprintf(op->program, sizeof op->program, "rmdir of %s",
@@ -197,7 +198,7 @@ static void ops_rename(fuse_req_t request, fuse_ino_t parent, const char *name,
         call_refuse_move(tree, request, inode_of(tree, parent), name);
         return;
     }
-    struct node_op *op = name_op(request, parent, name, "rename", reply_removed);
+    struct node_op *op = removal_op(request, parent, name, "rename");
     if (op == NULL)
         return;
     (void)snprintf(op->program, sizeof op->program, "mv of %s",
@@ -209,7 +210,7 @@ static void ops_rename(fuse_req_t request, fuse_ino_t parent, const char *name,
 
 static void ops_unlink(fuse_req_t request, fuse_ino_t parent, const char *name)
 {
-    struct node_op *op = name_op(request, parent, name, "unlink", reply_removed);
+    struct node_op *op = removal_op(request, parent, name, "unlink");
     if (op != NULL)
         ops_run(op, op->op.inode->class->remove_file);
 }

@@ -41,6 +41,7 @@ struct op {
     const char *verb;             /* "write", "mkdir": for .errors. */
     const char *name;             /* The entry's name in a directory op, else NULL. */
     bool is_interruptible;        /* Any signal ends it, as it does a read of a pipe. */
+    bool removes_name;            /* An unlink, rmdir or rename. */
     bool waits_for_lock;          /* It is a node_op of fs/tree/flock.h. */
     bool complete;                /* Inside the monitor. */
     bool inside;                  /* `reply` is being called inside the monitor. */

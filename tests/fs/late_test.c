@@ -127,11 +127,34 @@ static void a_mkdir_that_is_asked_again_succeeds_after_a_wait(void **state)
     assert_int_equal(error, 0);
 }
 
+static void a_removal_that_is_asked_again_leaves_no_error(void **state)
+{
+    struct kernel kernel;
+    kernel_mount(&kernel, *state, "");
+    assert_int_equal(kernel_mkdir(&kernel, "orders"), 0);
+    for (int is_again = 1; is_again >= 0; is_again--) {
+        char text[4096];
+        fuse_ino_t keys;
+        assert_int_equal(kernel_path(&kernel, "orders/.keys", &keys), 0);
+        struct fuse_req *request = request_new(&kernel);
+        op_ask(7, is_again);
+        kernel.ops.unlink(request, keys, "%zz");
+        op_ask(0, false);
+        assert_int_equal(request_finish(request), is_again ? 0 : ENOENT);
+        request_free(request);
+        kernel_forget(&kernel, keys);
+        assert_int_equal(kernel_cat(&kernel, ".errors", text, sizeof text), 0);
+        assert_int_equal(strstr(text, "unlink") == NULL, is_again);
+    }
+    kernel_umount(&kernel);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(only_the_release_stores_and_readers_wait_for_it),
         WITH_BROKER(an_open_that_is_asked_again_waits_for_the_release),
+        WITH_BROKER(a_removal_that_is_asked_again_leaves_no_error),
         WITH_BROKER(a_reader_waits_for_a_release_that_is_asked_again),
         WITH_BROKER(a_mkdir_that_is_asked_again_succeeds_after_a_wait),
     };
