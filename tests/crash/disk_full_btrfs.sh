@@ -37,13 +37,24 @@ check_same 'on a full disk it starts and serves all records' "$TEST_DIR/sent" "$
 stop_node
 free_disk
 
+# The journal alone runs out of space: a quota limits the top subvolume, and this partition gets one of its own.
+mv "$data/orders-0" "$data/moved"
+btrfs -q subvolume create "$data/orders-0" && cp -a "$data/moved/." "$data/orders-0" && rm -r "$data/moved"
+btrfs quota enable "$data" && btrfs -q quota rescan -w "$data"
 start_node
 check 'it makes a new journal' wait_for 20 is_journaled second-mark
+append_line "$MOUNT/orders/0" opened
+btrfs qgroup limit 16K 0/5 "$data"
+check 'a record is stored without the journal' append_line "$MOUNT/orders/0" unjournaled
+check 'which has failed' wait_for 5 grep -q event=journal_failed "$NODE_LOG"
+btrfs qgroup limit none 0/5 "$data"
+btrfs quota disable "$data"
+check 'with room the journal is used again' wait_for 30 is_journaled third-mark
+
 # The node has to meet the end of the space itself: it stops writing when it sees that others have taken it.
 head -c 100M /dev/zero > "$data/others"
 yes "$(printf %01000d 0)" | dd bs=200200 iflag=fullblock status=none 2> /dev/null >> "$MOUNT/orders/0"
-if grep -q event=journal_failed "$NODE_LOG"; then pass 'the journal fails on the full disk'; else skip 'a segment met the full disk before the journal did'; fi
 free_disk
-check 'with room the journal is used again' wait_for 30 is_journaled third-mark
+check 'and also after the whole disk was full' wait_for 30 is_journaled fourth-mark
 stop_node
 finish
