@@ -5,8 +5,8 @@
 export CC_LD=mold # Hundreds of programs are linked: this one takes a tenth of the time.
 export CCACHE_DEPEND=1 # A file that is not in the cache is preprocessed once, not twice.
 # build-gcc, the package and the quickstart's test have the same flags, so the cache compiles each file once for
-# all of them. Only build-gcc has -Werror, and it is compiled first. Debian's -Wformat would lower our level.
-export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 CCACHE_IGNOREOPTIONS=-Werror DEB_CFLAGS_APPEND='-g1 -Wformat=2'
+# all of them. Debian's -Wformat would lower our level.
+export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 DEB_CFLAGS_APPEND='-g1 -Wformat=2'
 # As in examples/debian/rules.
 PACKAGE_FLAGS=$(for kind in CFLAGS CPPFLAGS; do DEB_BUILD_MAINT_OPTIONS=hardening=+all,-fortify dpkg-buildflags --get $kind; done | xargs)
 export PACKAGE_FLAGS
@@ -21,9 +21,9 @@ configure() {
     build-asan) options=(-Doptimization=1 -Dc_args=-g1 -Db_lundef=false "-Db_sanitize=address,undefined") ;;
     build-tsan) options=(-Doptimization=0 -Dc_args=-g1 -Db_lundef=false -Db_sanitize=thread) ;;
     esac
-    if [ "$(cat "$dir/options" 2> /dev/null)" != "${options[*]}" ]; then
+    if [ "$(cat "$dir/options" 2> /dev/null)" != "${options[*]}" ] || [ -e "$dir/warned" ]; then
         rm -rf "$dir"
-        CC="ccache $compiler" meson setup "$dir" --werror -Ddebug=false "${options[@]}" && echo "${options[*]}" > "$dir/options"
+        CC="ccache $compiler" meson setup "$dir" -Ddebug=false "${options[@]}" && echo "${options[*]}" > "$dir/options"
     else
         ninja -C "$dir" build.ninja
     fi >> "$(log_of "$dir")" 2>&1
@@ -61,4 +61,17 @@ build() {
         conclude
     fi
     echo "$dir: building ($took)"
+}
+
+# A later compiler's new warning must not stop a user's run, so it fails only where $1 is `ci` or `all`, and with CI=true.
+# Ninja shows a warning only once. So the next run builds that directory anew, and the cache repeats the warning.
+judge_warnings() {
+    local dir warnings
+    for dir in build-gcc build-asan build-tsan; do
+        warnings=$(grep -saE '^[^ ]+:[0-9]+:[0-9]+: warning: |^(cc1|cc1plus|clang): warning: ' "$(log_of "$dir")" | sort -u)
+        [ -n "$warnings" ] || continue
+        touch "$dir/warned"
+        head -n 20 <<< "$warnings"
+        [[ $1 != ci && $1 != all && ${CI:-} != true ]] || note failed "$dir" "the compiler warns: ${warnings%%$'\n'*}"
+    done
 }

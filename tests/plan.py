@@ -26,6 +26,8 @@ TESTS = ROOT / "tests"
 MARKS = {"quick", "ci", "rare", "all", "long", "heavy", "idle"}
 # A commit runs one in so many of the tests that its change does not touch.
 ROTATION = 8
+# The README names these, Debian 12 and 13.
+DEBIANS = ("bookworm", "trixie")
 # A change to one of these may change the verdict on any file.
 LINT_RULES = {".clang-tidy", ".shellcheckrc", "tests/.clang-tidy", "tests/lint_model.h"}
 
@@ -88,6 +90,8 @@ def script_tests(name: str) -> list[Test]:
     if name.endswith("/upgrade"):
         *older, last = releases()
         return [Test(f"{name}@{last}", {"ci"}), *(Test(f"{name}@{one}", {"rare"}) for one in older)]
+    if name == "debian/fresh":
+        return [Test(f"{name}@{codename}") for codename in DEBIANS]
     if name == "sim/seeds":
         return [Test(f"{name}@{row[0]}") for row in read_table(TESTS / "sim/scenarios.txt")]
     if name == "sim/planted":

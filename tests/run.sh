@@ -301,6 +301,7 @@ fi
 run_sanitizers
 start_spare_scripts
 wait_for_tests
+judge_warnings "$*"
 echo "$((SECONDS / 60)) min $((SECONDS % 60)) s"
 [[ $* != ci && $* != all ]] || record_pass
 conclude

@@ -24,7 +24,7 @@
 #   start_docker_api              serves Docker's API; exports DOCKER_HOST and the variables for Testcontainers
 #   outside COMMAND...            runs a program in the machine's own network, to install packages into $TEST_DIR
 
-if [ -z "${ENGINE_OUTSIDE_NET:-}" ] && [ "$(id -u)" -eq 0 ]; then
+if [ -z "${ENGINE_OUTSIDE_NET:-}" ] && [ "$(id -u)" -eq 0 ] && unshare --mount --net true 2> /dev/null; then
     exec {ENGINE_OUTSIDE_NET}< /proc/self/ns/net
     export ENGINE_OUTSIDE_NET
     exec unshare --mount --net bash "$0" "$@"
@@ -32,8 +32,11 @@ fi
 # shellcheck source=../harness.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../harness.sh"
 
-[ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root for a network of its own"
+[ -n "${ENGINE_OUTSIDE_NET:-}" ] || skip_all "$TEST_NAME: needs root with the right to make namespaces, for a network of its own"
 needs podman runc ip iptables nsenter /usr/lib/podman/netavark /usr/lib/podman/aardvark-dns
+# runc refuses to start a container without them.
+[ -e /sys/fs/cgroup/cgroup.controllers ] || [ -d /sys/fs/cgroup/devices ] ||
+    skip_all "$TEST_NAME: no container can run here, because /sys/fs/cgroup has no control groups"
 
 IMAGE=localhost/topicfs
 ENGINE_API_PID=
