@@ -56,7 +56,22 @@ void doubt_add(struct doubts *doubts, const char *kind, const char *format, ...)
     for (char *at = line; *at != '\0'; at++)
         if ((unsigned char)*at < ' ' || *at == 0x7f)
             *at = '?';
-    text_add(&found->lines, "%s %s: %s\n", kind_verdict(doubts, kind), kind, line);
+    text_add(&found->lines, "%s\n", line);
+}
+
+void doubts_add_all(struct doubts *doubts, const struct doubts *more)
+{
+    for (uint32_t i = 0; i < more->kind_count; i++) {
+        const struct doubt_kind *from = &more->kinds[i];
+        struct doubt_kind *to = kind_get(doubts, from->name);
+        uint64_t count = to->count + from->count;
+        for (size_t at = 0, size; at < from->lines.size; at += size + 1) {
+            size = strcspn(from->lines.bytes + at, "\n");
+            doubt_add(doubts, from->name, "%.*s", (int)size, from->lines.bytes + at);
+        }
+        to->count = count;
+        to->lines.failed |= from->lines.failed;
+    }
 }
 
 bool doubts_accept(const struct doubts *doubts, const char *kind)
@@ -76,14 +91,17 @@ void doubts_show(const struct doubts *doubts, const char *option, struct text *t
 {
     for (uint32_t i = 0; i < doubts->kind_count; i++) {
         const struct doubt_kind *kind = &doubts->kinds[i];
-        if (kind->lines.size > 0)
-            text_add_bytes(text, kind->lines.bytes, kind->lines.size);
+        for (size_t at = 0, size; at < kind->lines.size; at += size + 1) {
+            size = strcspn(kind->lines.bytes + at, "\n");
+            text_add(text, "%s %s: %.*s\n", kind_verdict(doubts, kind->name), kind->name, (int)size,
+                     kind->lines.bytes + at);
+        }
         text->failed |= kind->lines.failed;
         if (kind->count > DOUBT_LINES_MAX)
             text_add(text, "%s %s: and %" PRIu64 " more\n", kind_verdict(doubts, kind->name),
                      kind->name, kind->count - DOUBT_LINES_MAX);
     }
-    if (!doubts_refuse(doubts))
+    if (option == NULL || !doubts_refuse(doubts))
         return;
     text_add(text, "to go on in spite of this, give %s", option);
     for (uint32_t i = 0; i < doubts->kind_count; i++)

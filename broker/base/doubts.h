@@ -25,13 +25,15 @@ struct doubts {
 /* `kind` is a constant word such as "settings". The line may hold text from outside. */
 void doubt_add(struct doubts *doubts, const char *kind, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+void doubts_add_all(struct doubts *doubts, const struct doubts *more);
 
 bool doubts_accept(const struct doubts *doubts, const char *kind);
 /* Whether some doubt is not accepted. Refused memory loses lines, but never a doubt. */
 bool doubts_refuse(const struct doubts *doubts);
 
 /* Adds a line "doubt KIND: ..." or "accepted KIND: ..." for each doubt. If they refuse the step,
- * a last line gives `option`, such as "--accept " or "KEY=", with all kinds that it needs. */
+ * a last line gives `option`, such as "--accept " or "KEY=", with all kinds that it needs.
+ * NULL leaves that line out. */
 void doubts_show(const struct doubts *doubts, const char *option, struct text *text);
 
 /* Forgets the doubts, and keeps `accepted`. */

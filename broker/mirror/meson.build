@@ -2,6 +2,7 @@ mirror_sources = files(
     'control/changes.c',
     'control/control.c',
     'control/discovery.c',
+    'control/doubts.c',
     'control/ends.c',
     'control/job.c',
     'control/lines.c',

@@ -202,12 +202,28 @@ static const struct control_word {
     {"switch", "switch", .takes_topics = true},
     {"switch-without-source", "switch", .takes_topics = true, .is_without_source = true},
     {"rewind", "rewind", .takes_topics = true, .needs_topics = true},
+    {"remove", .verb = "remove"},
 };
 
+/* Takes a last word accept=KINDS off the line. No topic has '=' in its name. */
+static struct slice accept_take(struct slice *line)
+{
+    static const char key[] = "accept=";
+    struct slice last = SLICE_EMPTY;
+    for (struct slice rest = *line, word; (word = typed_word(&rest)).size > 0;)
+        last = word;
+    if (last.size <= strlen(key) || memcmp(last.data, key, strlen(key)) != 0)
+        return SLICE_EMPTY;
+    line->size = (size_t)(last.data - line->data);
+    return slice_from(last.data + strlen(key), last.size - strlen(key));
+}
+
 /* NULL: the line is no order. */
-static const struct control_word *control_parse(struct slice line, struct slice *ret_topics)
+static const struct control_word *control_parse(struct slice line, struct slice *ret_topics,
+                                                struct slice *ret_accept)
 {
     struct slice word = typed_word(&line);
+    *ret_accept = accept_take(&line);
     *ret_topics = typed_trim(line);
     for (size_t i = 0; i < sizeof control_words / sizeof control_words[0]; i++) {
         const struct control_word *row = &control_words[i];
@@ -220,14 +236,15 @@ static const struct control_word *control_parse(struct slice line, struct slice 
 
 static void control_send(struct node_op *op, struct slice settings)
 {
-    struct slice topics;
-    const struct control_word *row = control_parse(op->input, &topics);
+    struct slice topics, accept;
+    const struct control_word *row = control_parse(op->input, &topics, &accept);
     ASSERT(row != NULL);
     (void)settings;
     struct mirror_request *body = order_begin(op, row->verb, mirror_name(op), order_finish);
     if (body == NULL)
         return;
     body->topics = topics;
+    body->accept = accept;
     body->is_without_source = row->is_without_source;
     order_send(op);
 }
@@ -235,11 +252,11 @@ static void control_send(struct node_op *op, struct slice settings)
 /* It asks for the settings first, because "start" would make a removed mirror again. */
 static void control_store(struct node_op *op)
 {
-    struct slice topics;
-    if (control_parse(op->input, &topics) == NULL)
+    struct slice topics, accept;
+    if (control_parse(op->input, &topics, &accept) == NULL)
         node_op_fail(op, ERROR_INVALID_REQUEST,
                      "unknown order: write start, pause, switch [PATTERNS], switch-without-source "
-                     "[PATTERNS] or rewind PATTERNS");
+                     "[PATTERNS], rewind PATTERNS or remove; a last word may be accept=KINDS");
     else
         order_run(op, "settings", mirror_name(op), op->only_checks ? order_finish : control_send);
 }

@@ -43,6 +43,25 @@ static void many_doubts_of_one_kind_hide_no_other(void **state)
     doubts_done(&doubts);
 }
 
+static void added_doubts_keep_their_number_and_get_the_new_verdict(void **state)
+{
+    struct doubts part = {0}, all = {.accepted = "rules"};
+    struct text text = {0};
+    (void)state;
+    for (int i = 0; i < DOUBT_LINES_MAX + 2; i++)
+        doubt_add(&part, "rules", "%d", i);
+    doubt_add(&part, "quotas", "last");
+    doubt_add(&all, "rules", "first");
+    doubts_add_all(&all, &part);
+    doubts_show(&all, NULL, &text);
+    assert_non_null(strstr(text.bytes, "accepted rules: first\naccepted rules: 0\n"));
+    assert_true(
+        slice_ends_with(slice_of(text.bytes), "accepted rules: and 3 more\ndoubt quotas: last\n"));
+    text_done(&text);
+    doubts_done(&part);
+    doubts_done(&all);
+}
+
 static void a_mistyped_kind_is_found(void **state)
 {
     (void)state;
@@ -56,6 +75,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_kind_must_be_accepted),
         cmocka_unit_test(many_doubts_of_one_kind_hide_no_other),
+        cmocka_unit_test(added_doubts_keep_their_number_and_get_the_new_verdict),
         cmocka_unit_test(a_mistyped_kind_is_found),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -34,6 +34,8 @@ switch old --timeout 0|whole seconds
 switch old -F old.properties|--command-config
 remove old --topics a|takes no --topics
 rewind old|needs --topics
+switch old --accept records,setings|not setings
+pause old --accept records|takes no --accept
 END
 
 check_equal 'an unknown mirror is refused' 1 "$(status_of mirror pause old)"

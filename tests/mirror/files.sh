@@ -46,7 +46,7 @@ for way in node door far; do
     through write $m/rate 5
     through write $m/rate default
     check_equal "$way: default resets a setting" 0 "$(through cat $m/rate)"
-    for order in begin 'pause now' rewind; do
+    for order in begin 'pause now' rewind 'switch accept=' 'switch accept=setings'; do
         check_error "$way: $order is no order" 'Invalid argument' through write $m/.ctl "$order"
     done
     check_not "$way: a start without the client file fails its write" through write $m/.ctl start
@@ -57,7 +57,7 @@ for way in node door far; do
     check "$way: records arrive" arrives $way
     check "$way: the report has the partition" grep -q "^$way" <(through cat $m/partitions)
     check_equal "$way: .info names the mirror" "mirror $way" "$(cut -f 12 "$MOUNT/$way/.info" | xargs)"
-    check "$way: it switches" through write $m/.ctl switch
+    check "$way: it switches" through write $m/.ctl 'switch accept=rules,quotas'
     check "$way: and the topic is open when the write returns" append_line "$MOUNT/$way/0" new
     check_not "$way: .info is as usual then" grep -q mirror "$MOUNT/$way/.info"
     check "$way: rmdir removes the mirror" through rmdir $m

@@ -2,7 +2,9 @@
 /* The command line of `topicfs mirror`. The cluster checks the names and the values. */
 #include "commands/mirror/command.h"
 
+#include "base/doubts.h"
 #include "commands/mirror/order.h"
+#include "mirror/doubt_kinds.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -30,6 +32,8 @@ static const char help[] =
     "  rewind NAME --topics PATTERNS\n"
     "                           set aside records that the source lacks, and go on\n"
     "  remove NAME              forget a switched mirror; its topics stay\n\n"
+    "start, switch, rewind and remove refuse if they may lose something:\n"
+    "  --accept KIND,...        go on in spite of the doubts of these kinds\n\n"
     "Settings stay until they are given again:\n"
     "  -F, --client FILE        the source's address and login: a client file in\n"
     "                           /etc/topicfs/mirrors on each node (NAME.properties)\n"
@@ -56,6 +60,7 @@ enum option_key {
     KEY_CLIENT = 'F',
     KEY_TOPICS = 't',
     KEY_SETTING = 's', /* The option's name is the setting's key. */
+    KEY_ACCEPT = 'a',
     KEY_CHECK = 'k',
     KEY_LAG = 'l',
     KEY_PARTITIONS = 'p',
@@ -80,23 +85,24 @@ static const struct option options[] = {{"bootstrap-server", required_argument, 
                                         {"partitions", no_argument, NULL, KEY_PARTITIONS},
                                         {"check", no_argument, NULL, KEY_CHECK},
                                         {"without-source", no_argument, NULL, KEY_WITHOUT_SOURCE},
+                                        {"accept", required_argument, NULL, KEY_ACCEPT},
                                         {0}};
 
 static const struct verb {
     const char *name;
     uint32_t names_min, names_max;
     bool changes;
-    char keys[5]; /* Its options, besides those for this cluster. */
+    char keys[6]; /* Its options, besides those for this cluster. */
 } verbs[] = {
-    {"start", 1, 1, true, {KEY_CLIENT, KEY_TOPICS, KEY_SETTING, KEY_LAG}},
+    {"start", 1, 1, true, {KEY_CLIENT, KEY_TOPICS, KEY_SETTING, KEY_LAG, KEY_ACCEPT}},
     {"set", 1, 1, true, {KEY_CLIENT, KEY_TOPICS, KEY_SETTING, KEY_LAG}},
     {"list", 0, 0, false, {0}},
     {"settings", 1, 1, false, {0}},
     {"status", 0, 1, false, {KEY_PARTITIONS, KEY_CHECK}},
     {"pause", 1, 1, true, {0}},
-    {"switch", 1, 1, true, {KEY_TOPICS, KEY_WITHOUT_SOURCE}},
-    {"rewind", 1, 1, true, {KEY_TOPICS}},
-    {"remove", 1, 1, true, {0}},
+    {"switch", 1, 1, true, {KEY_TOPICS, KEY_WITHOUT_SOURCE, KEY_ACCEPT}},
+    {"rewind", 1, 1, true, {KEY_TOPICS, KEY_ACCEPT}},
+    {"remove", 1, 1, true, {KEY_ACCEPT}},
 };
 
 /* Options may stand before the verb, so all words are sorted first. */
@@ -187,6 +193,15 @@ static void timeout_take(struct mirror_command *command, const char *text)
     command->timeout_ms = command->request.timeout_ms = (int32_t)seconds * 1000;
 }
 
+static void accept_take(struct mirror_command *command, const char *kinds)
+{
+    struct slice unknown = doubts_unknown_kind(kinds, MIRROR_DOUBT_KINDS);
+    if (unknown.size > 0)
+        usage_fail("--accept takes " MIRROR_DOUBT_KINDS ", not ",
+                   tool_format(&command->tool, "%.*s", SLICE_PRINT(unknown)));
+    command->request.accept = slice_of(kinds);
+}
+
 static void option_take(struct mirror_command *command, const struct verb *verb,
                         const struct option *option, const char *value)
 {
@@ -203,6 +218,8 @@ static void option_take(struct mirror_command *command, const struct verb *verb,
                                    : tool_format(tool, " takes no --%s", option->name));
     else if (key == KEY_PARTITIONS)
         request->verb = slice_of("partitions");
+    else if (key == KEY_ACCEPT)
+        accept_take(command, value);
     else if (key == KEY_CHECK)
         command->checks = true;
     else if (key == KEY_WITHOUT_SOURCE)
@@ -239,8 +256,9 @@ static void request_build(struct mirror_command *command, const struct words *wo
 
 int mirror_command_run(int argc, char **argv)
 {
-    struct mirror_command command = {.tool.name = "topicfs mirror",
-                                     .request = {.topics = SLICE_EMPTY, .timeout_ms = WAIT_MS}};
+    struct mirror_command command = {
+        .tool.name = "topicfs mirror",
+        .request = {.topics = SLICE_EMPTY, .timeout_ms = WAIT_MS, .accept = SLICE_EMPTY}};
     struct tool *tool = &command.tool;
     arena_init(&tool->arena, ARENA_BYTES_MAX);
     tool->arguments = tool_allocate(tool, (size_t)argc, sizeof *tool->arguments);

@@ -102,6 +102,10 @@ static void pass_ended(struct mirror_pass *pass)
     struct mirror_job *job = run->job;
     run->is_running = false;
     mirror_control_wake(job->control);
+    if (!run->is_cancelled && (pass->error == ERROR_NONE || pass->doubts.kind_count > 0)) {
+        doubts_done(&run->doubts);
+        doubts_add_all(&run->doubts, &pass->doubts);
+    }
     if (run->is_cancelled || pass->switching != NULL)
         return;
     run->has_run = true;
@@ -253,6 +257,7 @@ static void job_free(struct mirror_job *job)
         mirror_pass_done(&job->passes[i].pass);
         text_done(&job->passes[i].troubles);
         text_done(&job->passes[i].remarks);
+        doubts_done(&job->passes[i].doubts);
     }
     mirror_findings_done(&job->discovery.found);
     text_done(&job->late_writes);

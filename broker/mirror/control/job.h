@@ -41,6 +41,7 @@ struct mirror_job_pass {
     int64_t began_ms; /* The start on the wall clock. */
     uint32_t count;
     struct text troubles, remarks;
+    struct doubts doubts; /* They outlast a run that fails without any. */
 };
 
 /* One cluster's offsets for every partition of some of the found topics. */
@@ -143,6 +144,12 @@ void mirror_change_definition(struct mirror_job *job);
 bool mirror_opened_has(const struct mirror_job *job, const char *topic);
 void mirror_opened_update(struct mirror_job *job);
 void mirror_opened_remove(struct mirror_job *job);
+
+/* ---- doubts.c ---- */
+
+/* Adds the doubts that the last discovery and the last passes have about a switch of the topics
+ * that match the patterns. "" matches all. */
+void mirror_doubts_find(const struct mirror_job *job, const char *patterns, struct doubts *doubts);
 
 /* ---- ends.c ---- */
 

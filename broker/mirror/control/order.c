@@ -49,6 +49,7 @@ static void order_free(struct mirror_order *order)
     list_remove(&order->link);
     arena_done(&order->arena);
     text_done(&order->text);
+    doubts_done(&order->doubts);
     memory_free(order->chosen);
     memory_free(order);
 }
@@ -74,7 +75,8 @@ static bool body_keep(struct mirror_order *order, const struct mirror_request *f
     *body = *from;
     body->settings = arena_allocate_array(arena, from->settings_count, sizeof *body->settings);
     bool is_whole = body->settings != NULL && slice_keep(arena, &body->verb) &&
-                    slice_keep(arena, &body->name) && slice_keep(arena, &body->topics);
+                    slice_keep(arena, &body->name) && slice_keep(arena, &body->topics) &&
+                    slice_keep(arena, &body->accept);
     for (uint32_t i = 0; is_whole && i < body->settings_count; i++) {
         body->settings[i] = from->settings[i];
         is_whole = slice_keep(arena, &body->settings[i].key) &&
@@ -82,6 +84,8 @@ static bool body_keep(struct mirror_order *order, const struct mirror_request *f
     }
     order->name = (const char *)body->name.data;
     order->topics = (const char *)body->topics.data;
+    order->doubts.accepted =
+        body->is_without_source ? MIRROR_DOUBT_KINDS : (const char *)body->accept.data;
     return is_whole;
 }
 
@@ -223,6 +227,18 @@ bool mirror_order_failed(struct mirror_job *job, enum error error)
     return error != ERROR_NONE;
 }
 
+bool mirror_order_is_doubted(struct mirror_job *job)
+{
+    struct mirror_order *order = job->order;
+    if (!doubts_refuse(&order->doubts))
+        return false;
+    text_done(&order->text);
+    doubts_show(&order->doubts, "--accept ", &order->text);
+    text_add(&order->text, "the order is refused\n");
+    mirror_order_end(job, ERROR_POLICY_VIOLATION);
+    return true;
+}
+
 void mirror_order_store(struct mirror_job *job)
 {
     job->order->is_storing = job->order->has_stored = true;
@@ -249,6 +265,8 @@ void mirror_order_begin(struct mirror_job *job)
         catalog_note_command(catalog_cluster_note(NOTE_MIRROR), -1, "never set", NULL);
     job->order->attempts = job->order->chosen_count = 0;
     text_done(&job->order->text);
+    if (!job->order->has_stored) /* An order that goes on still owes its list. */
+        doubts_done(&job->order->doubts);
     job->change_error = ERROR_NONE;
     mirror_change(job, &barrier, NULL);
     job->step = caught_up;
@@ -295,6 +313,7 @@ void mirror_order_finish(struct mirror_job *job)
     struct mirror_order *order = job->order;
     if (mirror_order_failed(job, job->change_error))
         return;
+    doubts_show(&order->doubts, NULL, &order->text);
     order->is_storing = true;
     order->index = catalog_applied_index(job->broker->catalog);
     order->until_ms = mirror_now_ms(job->control) + SPREAD_MS;

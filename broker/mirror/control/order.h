@@ -6,6 +6,7 @@
 #define BROKER_MIRROR_CONTROL_ORDER_H
 
 #include "mirror/control/job.h"
+#include "mirror/doubt_kinds.h"
 #include "wire/api_mirror.h"
 
 struct mirror_order {
@@ -23,7 +24,8 @@ struct mirror_order {
     bool has_stored;
     bool is_ended;
     enum error error;
-    struct text text; /* Why it waits, and then its result. */
+    struct text text;     /* Why it waits, and then its result. */
+    struct doubts doubts; /* mirror_order_finish lists the accepted ones. */
 
     /* For the steps. */
     uint64_t round;
@@ -55,6 +57,8 @@ void mirror_order_refuse(struct mirror_job *job, enum error error, const char *f
     __attribute__((format(printf, 3, 4)));
 /* True: `error` is one, and the order has ended. */
 bool mirror_order_failed(struct mirror_job *job, enum error error);
+/* True: a doubt is not accepted, and the order has ended with the doubts in place of its text. */
+bool mirror_order_is_doubted(struct mirror_job *job);
 /* Call it before the first proposal. */
 void mirror_order_store(struct mirror_job *job);
 /* Holds the source and starts a discovery. False: not yet, or the order has ended. */

@@ -238,6 +238,8 @@ static void audit(struct mirror_control *control, const struct request *request)
              SLICE_PRINT(body->name), body->is_without_source ? " without the source" : "");
     if (body->topics.size > 0)
         text_add(&change, " topics=%.*s", SLICE_PRINT(body->topics));
+    if (body->accept.size > 0)
+        text_add(&change, " accept=%.*s", SLICE_PRINT(body->accept));
     for (uint32_t i = 0; i < body->settings_count; i++)
         text_add(&change, " %.*s=%.*s", SLICE_PRINT(body->settings[i].key),
                  SLICE_PRINT(body->settings[i].value));
@@ -274,6 +276,15 @@ static void definitions_answer(struct request *request, const char *name)
     answer_with(request, error, &text);
 }
 
+static bool knows_kinds(struct slice accept)
+{
+    char kinds[2 * sizeof MIRROR_DOUBT_KINDS];
+    if (accept.size == 0)
+        return true;
+    (void)snprintf(kinds, sizeof kinds, "%.*s", SLICE_PRINT(accept));
+    return strlen(kinds) == accept.size && doubts_unknown_kind(kinds, MIRROR_DOUBT_KINDS).size == 0;
+}
+
 /* False: the request has been answered. */
 static bool is_well_formed(struct request *request, bool needs_name)
 {
@@ -287,6 +298,8 @@ static bool is_well_formed(struct request *request, bool needs_name)
         text_add(&text, "an order has at most %d settings\n", SETTINGS_MAX);
     else if (problem != NULL)
         text_add(&text, "the topics %s\n", problem);
+    else if (!knows_kinds(body->accept))
+        text_add(&text, "the kinds of doubt are " MIRROR_DOUBT_KINDS "\n");
     else
         return true;
     answer_with(request, ERROR_INVALID_REQUEST, &text);

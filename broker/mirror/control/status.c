@@ -237,6 +237,15 @@ static void remarks_show(const struct mirror_job *job, struct text *text)
     (void)mirror_lines_end(&lines);
 }
 
+/* The operator should learn of them before the applications are stopped for the switch. */
+static void doubts_foretell(const struct mirror_job *job, struct text *text)
+{
+    struct doubts doubts = {0};
+    mirror_doubts_find(job, "", &doubts);
+    doubts_show(&doubts, NULL, text);
+    doubts_done(&doubts);
+}
+
 static void passes_show(const struct mirror_job *job, struct text *text)
 {
     const struct mirror_definition *definition = &job->definition;
@@ -290,6 +299,8 @@ bool mirror_status_show(struct mirror_job *job, struct text *text)
                     definition->lag_max_ms);
     mirror_lines_add(&shown, &found);
     text_done(&found);
+    if (!definition->is_switched)
+        doubts_foretell(job, text);
     mirror_losses_show(job, text);
     remarks_show(job, text);
     return shown.count > 0;

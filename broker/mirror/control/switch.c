@@ -233,6 +233,27 @@ static void ends_ask(struct mirror_job *job, struct mirror_ends *ends,
         (void)mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
 }
 
+/* Every doubt of a switch is collected here, before the topics are marked. A switch without the
+ * source has only what the mirror last saw, and accepts all of it. */
+static void doubts_collect(struct mirror_job *job)
+{
+    struct mirror_order *order = job->order;
+    doubts_done(&order->doubts);
+    mirror_doubts_find(job, order->topics, &order->doubts);
+}
+
+/* True: the attempt has failed. */
+static bool doubts_fail(struct mirror_job *job)
+{
+    struct text reasons = {0};
+    doubts_collect(job);
+    if (!doubts_refuse(&job->order->doubts))
+        return false;
+    doubts_show(&job->order->doubts, "--accept ", &reasons);
+    attempt_fail(job, &reasons, true);
+    return true;
+}
+
 static void last_ends_judge(struct mirror_job *job)
 {
     struct text reasons = {0};
@@ -243,7 +264,7 @@ static void last_ends_judge(struct mirror_job *job)
     } else if (!mirror_order_has_client(job)) {
         text_add(&reasons, "the order's client has stopped asking\n");
         attempt_fail(job, &reasons, false);
-    } else {
+    } else if (!doubts_fail(job)) {
         topics_mark(job);
     }
 }
@@ -352,6 +373,7 @@ static void losses_store(struct mirror_job *job)
     if (job->control->rounds.ended < order->round || !mirror_order_has_client(job) ||
         !mirror_order_check_patterns(job) || !topics_choose(job))
         return;
+    doubts_collect(job);
     mirror_order_store(job);
     for (uint32_t i = 0; i < order->chosen_count; i++)
         mirror_losses_store(job, catalog_topic_find_id(job->broker->catalog, &order->chosen[i]));

@@ -69,6 +69,7 @@ static void results_free(struct mirror_pass *pass)
 {
     for (enum pass_finding finding = 0; finding < PASS_FINDINGS; finding++)
         text_done(text_of(pass, finding));
+    doubts_done(&pass->doubts);
     pass->error = ERROR_NONE;
     pass->count = 0;
 }

@@ -4,7 +4,7 @@
 #ifndef BROKER_MIRROR_STATE_PASS_H
 #define BROKER_MIRROR_STATE_PASS_H
 
-#include "base/text.h"
+#include "base/doubts.h"
 #include "mirror/definition.h"
 #include "mirror/source.h"
 
@@ -33,6 +33,7 @@ struct mirror_pass {
     struct text troubles;  /* The reasons for `error`. They warn, and forbid a switch. */
     struct text obstacles; /* They forbid a switch: a group has members on the source. */
     struct text remarks;   /* Such as the users whose passwords cannot be copied. */
+    struct doubts doubts;  /* A planned switch needs the operator to accept them. */
 
     /* The implementation's own. */
     struct pass_run *run;
