@@ -177,6 +177,7 @@ static struct client_request *batch_new(struct client_stats *stats, uint32_t roo
     batch->places = arena_allocate_array(&request->arena, room, sizeof *batch->places);
     body->topics = arena_allocate_array(&request->arena, room, sizeof *body->topics);
     body->with_replicas = stats->with_replicas;
+    body->with_log_end = stats->with_log_end;
     body->read_uncommitted = stats->read_uncommitted;
     request->context = batch;
     request->channel = CALL_READ;

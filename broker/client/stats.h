@@ -31,6 +31,7 @@ struct client_stats {
     uint32_t count;
     uint32_t place_count;
     bool with_replicas;
+    bool with_log_end;
     bool read_uncommitted;
     /* The caller acts on the result, so a partition without a leader is waited for, and an end that
      * may be too low is OFFSET_NOT_AVAILABLE. Otherwise the former fails at once, and in a cluster

@@ -10,6 +10,8 @@
 enum {
     PLACES_MAX = 3,
     COUNTS_MAX = 32, /* Partitions of one request whose last records are fetched. */
+    /* With this id a Kafka broker tells where its own log ends. It needs only DESCRIBE. */
+    DEBUGGING_REPLICA_ID = -2,
 };
 
 /* In the order in which they are asked. Offsets only grow, so the answers are in that order too. */
@@ -18,6 +20,7 @@ enum question {
     ASK_START = PLACES_MAX,
     ASK_STABLE,
     ASK_HIGH,
+    ASK_LOG_END, /* A follower answers it too, but has then refused ASK_HIGH. */
     ASK_NEWEST,
     QUESTIONS,
 };
@@ -143,6 +146,8 @@ static void answer_fill(const struct stating *stat, const struct slot *slot)
     answer->log_start_offset = clamp(slot->found[ASK_START], 0, high);
     answer->last_stable_offset = clamp(slot->found[ASK_STABLE], answer->log_start_offset, high);
     answer->high_watermark = answer->log_end_offset = high;
+    if (stat->body->with_log_end)
+        answer->log_end_offset = slot->found[ASK_LOG_END] >= high ? slot->found[ASK_LOG_END] : -1;
     answer->text_start = answer->log_start_offset;
     answer->text_end = stat->body->read_uncommitted ? high : answer->last_stable_offset;
     for (uint32_t i = 0; i < answer->places_count; i++)
@@ -213,7 +218,7 @@ static void counts_start(struct exchange *exchange)
 static void slot_answer(struct slot *slot, enum question question, const listed_partition *listed)
 {
     enum error error = fetched_error(listed->error_code);
-    bool is_end = question >= ASK_START && question <= ASK_HIGH;
+    bool is_end = question >= ASK_START && question <= ASK_LOG_END;
     slot->awaited &= ~(1U << question);
     slot->found[question] = listed->offset;
     if (error == ERROR_NONE && is_end && (listed->offset < 0 || listed->offset > INT64_MAX / 2))
@@ -224,6 +229,8 @@ static void slot_answer(struct slot *slot, enum question question, const listed_
         slot->answer->leader_epoch = listed->leader_epoch;
     if (question == ASK_NEWEST) /* The time stays unknown if a broker refuses it. */
         slot->answer->max_timestamp = error == ERROR_NONE ? listed->timestamp : -1;
+    else if (question == ASK_LOG_END)
+        slot->found[question] = error == ERROR_NONE ? listed->offset : -1;
     else if (slot->answer->error_code == 0)
         slot->answer->error_code = error_to_kafka(error);
 }
@@ -288,10 +295,12 @@ static bool question_make(struct exchange *exchange, enum question question)
     struct stating *stat = exchange->state;
     struct list_offsets_request *body = &stat->questions[question];
     asked_topic *topic = NULL;
+    if (question == ASK_LOG_END && !stat->body->with_log_end)
+        return true;
     asked_partition *next = arena_allocate_array(&exchange->arena, stat->count, sizeof *next);
     list_offsets_request_init(body);
-    body->replica_id = -1;
-    body->isolation_level = question != ASK_HIGH;
+    body->replica_id = question == ASK_LOG_END ? DEBUGGING_REPLICA_ID : -1;
+    body->isolation_level = question != ASK_HIGH && question != ASK_LOG_END;
     if (question < ASK_START)
         body->isolation_level = !stat->body->read_uncommitted;
     body->topics =
@@ -332,7 +341,7 @@ void text_stat_translate(struct exchange *exchange)
     is_made = slots_make(exchange, stat, response);
     /* The newest time costs the broker a read of its disk, so only `.info` gets it. */
     enum question last =
-        body->with_replicas && version >= LIST_OFFSETS_NEWEST ? ASK_NEWEST : ASK_HIGH;
+        body->with_replicas && version >= LIST_OFFSETS_NEWEST ? ASK_NEWEST : ASK_LOG_END;
     for (enum question question = ASK_TIME; is_made && question <= last; question++) {
         is_made = question_make(exchange, question);
         stat->pending += stat->questions[question].topics_count > 0;

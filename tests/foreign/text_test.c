@@ -25,7 +25,7 @@ struct script {
         int64_t last_offset;
     } entries[ENTRIES_MAX];
     uint32_t count;
-    int64_t start, end;
+    int64_t start, end, log_end;
     int64_t open_from; /* The first offset of an open transaction; 0: there is none. */
     struct fetch_response_aborted_transaction aborted[ENTRIES_MAX];
     int64_t aborted_markers[ENTRIES_MAX];
@@ -111,8 +111,8 @@ static void offsets_serve(struct script *s, struct call *call,
                           struct list_offsets_response *response)
 {
     uint32_t count = body->topics->partitions_count;
-    int64_t end = end_of(s, body->isolation_level);
-    assert_int_equal(body->replica_id, -1);
+    int64_t end = body->replica_id == -2 ? s->log_end : end_of(s, body->isolation_level);
+    assert_true(body->replica_id == -1 || body->replica_id == -2);
     ITEMS(response->topics, 1U)->name = body->topics->name;
     ITEMS(response->topics->partitions, count);
     for (uint32_t i = 0; i < count; i++) {
@@ -320,6 +320,11 @@ static void offsets_and_places_take_one_round_trip(void **state)
 
         stat_begin(s, NULL, 0)->read_uncommitted = true;
         assert_int_equal(stat_run(s)->text_end, 10);
+        for (s->log_end = -1; s->log_end <= 12; s->log_end++) {
+            stat_begin(s, NULL, 0)->with_log_end = true;
+            assert_int_equal(stat_run(s)->log_end_offset, s->log_end < 10 ? -1 : s->log_end);
+            assert_int_equal(s->f->requests[API_LIST_OFFSETS], 4);
+        }
         stat_begin(s, NULL, 0)->sync = true;
         assert_int_equal(cluster_fixture_run(s->f, &s->request), ERROR_NONE);
         assert_int_equal(s->f->requests[API_LIST_OFFSETS], 0);

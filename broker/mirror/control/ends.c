@@ -55,7 +55,7 @@ bool mirror_ends_start(struct mirror_job *job, struct broker *cluster, struct mi
             ends->stats.each[at].index = (int32_t)k;
         }
     }
-    ends->stats.must_be_exact = ends->stats.read_uncommitted = true;
+    ends->stats.must_be_exact = ends->stats.read_uncommitted = ends->stats.with_log_end = true;
     ends->stats.done = ends_answered;
     ends->stats.context = job;
     job->operations++;
@@ -91,6 +91,12 @@ static int64_t copied_end(const struct mirror_job *job, const struct found_topic
     return copy.state == MIRRORED_SEALED ? copy.offset : -1;
 }
 
+static int64_t written_end(const struct client_stat *stat)
+{
+    int64_t high = stat->answer->high_watermark;
+    return stat->answer->log_end_offset > high ? stat->answer->log_end_offset : high;
+}
+
 void mirror_late_count(struct mirror_job *job)
 {
     struct text text = {0};
@@ -103,9 +109,9 @@ void mirror_late_count(struct mirror_job *job)
         const struct client_stat *stat = &job->ends.stats.each[i];
         int64_t end = copied_end(job, job->ends.topics[i], stat->index, &note);
         job->late_unchecked += stat->answer == NULL;
-        if (stat->answer == NULL || end < 0 || stat->answer->high_watermark <= end)
+        if (stat->answer == NULL || end < 0 || written_end(stat) <= end)
             continue;
-        int64_t late = stat->answer->high_watermark - end;
+        int64_t late = written_end(stat) - end;
         records = mirror_sum(records, late);
         mirror_line(&lines,
                     "%s/%d: %" PRId64 " late record%s on the source from offset %" PRId64

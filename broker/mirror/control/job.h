@@ -150,6 +150,8 @@ void mirror_opened_remove(struct mirror_job *job);
 /* Adds the doubts that the last discovery and the last passes have about a switch of the topics
  * that match the patterns. "" matches all. */
 void mirror_doubts_find(const struct mirror_job *job, const char *patterns, struct doubts *doubts);
+/* For job->ends, all of which the source has answered. These doubts may end by themselves. */
+void mirror_doubts_of_ends(const struct mirror_job *job, struct doubts *doubts);
 
 /* ---- ends.c ---- */
 

@@ -98,7 +98,7 @@ bool mirror_obstacles_of_ends(struct mirror_job *job, struct text *text)
             mirror_line(&behind, "%s/%d: the source does not tell its end: %s", name, index,
                         error_text(last == NULL ? after->each[i].error : before->each[i].error));
         else if (first->high_watermark != last->high_watermark ||
-                 last->log_end_offset > last->high_watermark)
+                 (first->log_end_offset >= 0 && last->log_end_offset > first->log_end_offset))
             mirror_line(&written, "%s/%d is still written on the source", name, index);
         else if (last->last_stable_offset < last->high_watermark)
             mirror_line(&open, "%s/%d has an open transaction on the source, from offset %" PRId64,

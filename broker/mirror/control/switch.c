@@ -233,8 +233,8 @@ static void ends_ask(struct mirror_job *job, struct mirror_ends *ends,
         (void)mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
 }
 
-/* Every doubt of a switch is collected here, before the topics are marked. A switch without the
- * source has only what the mirror last saw, and accepts all of it. */
+/* Both kinds of switch call it before they mark the topics. One without the source has only what
+ * the mirror last saw, and accepts all of it. */
 static void doubts_collect(struct mirror_job *job)
 {
     struct mirror_order *order = job->order;
@@ -246,11 +246,14 @@ static void doubts_collect(struct mirror_job *job)
 static bool doubts_fail(struct mirror_job *job)
 {
     struct text reasons = {0};
+    struct doubts *doubts = &job->order->doubts;
     doubts_collect(job);
-    if (!doubts_refuse(&job->order->doubts))
+    bool is_final = doubts_refuse(doubts);
+    mirror_doubts_of_ends(job, doubts);
+    if (!doubts_refuse(doubts))
         return false;
-    doubts_show(&job->order->doubts, "--accept ", &reasons);
-    attempt_fail(job, &reasons, true);
+    doubts_show(doubts, "--accept ", &reasons);
+    attempt_fail(job, &reasons, is_final);
     return true;
 }
 
