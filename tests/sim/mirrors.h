@@ -131,8 +131,9 @@ struct side {
 /* A Mirror request. It is repeated until it has a final answer. */
 struct order {
     const char *verb;
-    const char *topics; /* These two may be NULL. */
+    const char *topics; /* These three may be NULL. */
     const char *rate;
+    const char *accept;
     bool is_without_source;
     int32_t timeout_ms;
 

@@ -30,6 +30,7 @@ static void order_send(struct order *order)
     body->name = slice_of("other");
     body->order_id = order->id;
     body->topics = slice_of(order->topics != NULL ? order->topics : "");
+    body->accept = slice_of(order->accept != NULL ? order->accept : "");
     body->is_without_source = order->is_without_source;
     body->timeout_ms = order->timeout_ms;
     if (order->rate != NULL) {
