@@ -164,7 +164,8 @@ static void sent_ended(struct call *call)
     enum error error = call->error;
     sent->is_under_way = false;
     running->under_way--;
-    node_call_ended(running->node, call);
+    if (call->caller != &running->exchange.cluster->caller)
+        node_call_ended(running->node, call);
     if (error == ERROR_LEADER_NOT_AVAILABLE && call->api->key == running->exchange.asked->api->key)
         running->carried--;
     if (running->has_ended)
@@ -177,40 +178,70 @@ static void sent_ended(struct call *call)
         exchange_end(&running->exchange, error);
 }
 
-void exchange_send(struct exchange *exchange, enum api_key key, int16_t version, const void *body,
-                   void (*answered)(struct exchange *exchange, struct call *sent))
+/* The caller starts it. NULL: the exchange has ended. */
+static struct call *sent_add(struct exchange *exchange, struct foreign_node *node,
+                             struct caller *caller, enum api_key key, int16_t version)
 {
     struct running *running = running_of(exchange);
     if (running->has_ended)
-        return;
+        return NULL;
     struct sent *sent = version < 0 ? NULL : arena_allocate(&exchange->arena, sizeof *sent);
     if (sent == NULL) {
         exchange_end(exchange, version < 0 ? ERROR_UNSUPPORTED_VERSION : ERROR_OUT_OF_MEMORY);
-        return;
+        return NULL;
     }
     int64_t left_ms = exchange_time_left_ms(exchange);
-    node_call_init(running->node, &sent->call, exchange->cluster->options.link, key,
-                   exchange->asked->channel, left_ms > 0 ? left_ms : 1);
-    if (version < sent->call.api->version_min)
-        sent->call.api = old_api_find(key);
-    ASSERT(sent->call.api != NULL && api_supports(sent->call.api, version));
-    if (key == API_METADATA)
-        arena_init(&sent->call.arena, METADATA_ARENA_BYTES_MAX);
+    node_call_init(node, &sent->call, caller, key, exchange->asked->channel,
+                   left_ms > 0 ? left_ms : 1);
     sent->call.version = version;
-    sent->call.lane = exchange->lane;
-    sent->call.ends_lane = exchange->asked->ends_lane;
-    sent->call.body = body;
     sent->call.done = sent_ended;
-    sent->call.arrived = key == API_FETCH ? fetched_convert : NULL;
-    if (exchange->asked->arrived == fetched_keep)
-        sent->call.arrived = NULL;
     sent->running = running;
-    sent->answered = answered;
     sent->is_under_way = true;
     list_push(&running->sent, &sent->link);
     running->under_way++;
     running->carried += key == exchange->asked->api->key;
-    node_call_start(running->node, &sent->call);
+    return &sent->call;
+}
+
+void exchange_send(struct exchange *exchange, enum api_key key, int16_t version, const void *body,
+                   void (*answered)(struct exchange *exchange, struct call *sent))
+{
+    struct foreign_node *node = running_of(exchange)->node;
+    struct call *call = sent_add(exchange, node, exchange->cluster->options.link, key, version);
+    if (call == NULL)
+        return;
+    if (version < call->api->version_min)
+        call->api = old_api_find(key);
+    ASSERT(call->api != NULL && api_supports(call->api, version));
+    if (key == API_METADATA)
+        arena_init(&call->arena, METADATA_ARENA_BYTES_MAX);
+    call->lane = exchange->lane;
+    call->ends_lane = exchange->asked->ends_lane;
+    call->body = body;
+    if (key == API_FETCH && exchange->asked->arrived != fetched_keep)
+        call->arrived = fetched_convert;
+    container_of(call, struct sent, call)->answered = answered;
+    node_call_start(node, call);
+}
+
+/* The request is an exchange of its own, so that broker's versions and cluster are checked. */
+void exchange_send_to(struct exchange *exchange, int32_t node_id, enum api_key key, int16_t version,
+                      const void *body,
+                      void (*answered)(struct exchange *exchange, struct call *sent))
+{
+    struct foreign_cluster *cluster = exchange->cluster;
+    struct foreign_node *node = node_find(cluster, node_id);
+    if (node == NULL) {
+        metadata_want(cluster, NULL);
+        exchange_end(exchange, ERROR_NETWORK);
+        return;
+    }
+    struct call *call = sent_add(exchange, node, &cluster->caller, key, version);
+    if (call == NULL)
+        return;
+    call->body = body;
+    container_of(call, struct sent, call)->answered = answered;
+    call_start(exchange->broker->executor, call);
 }
 
 /* ---- the start ---- */
@@ -224,8 +255,9 @@ static void translation_start(struct running *running)
         translation->start(exchange);
         return;
     }
-    int16_t version = exchange_version(exchange, translation->key, exchange->asked->version);
-    exchange_send(exchange, translation->key, version < translation->version_min ? -1 : version,
+    enum api_key key = (enum api_key)exchange->asked->api->key;
+    int16_t version = exchange_version(exchange, key, exchange->asked->version);
+    exchange_send(exchange, key, version < translation->version_min ? -1 : version,
                   exchange->asked->body, exchange_pass);
 }
 
@@ -269,7 +301,9 @@ static struct foreign_node *node_for(struct foreign_cluster *cluster, const stru
 static enum error running_new(struct foreign_cluster *cluster, struct call *call,
                               struct running **ret_running)
 {
-    const struct translation *translation = translation_find(call->api->key);
+    static const struct translation untranslated; /* For exchange_send_to. */
+    const struct translation *translation =
+        call->done == sent_ended ? &untranslated : translation_find(call->api->key);
     if (cluster->is_stopping)
         return ERROR_CLOSING;
     if (translation == NULL)

@@ -57,6 +57,11 @@ int64_t exchange_time_left_ms(const struct exchange *exchange);
 void exchange_send(struct exchange *exchange, enum api_key key, int16_t version, const void *body,
                    void (*answered)(struct exchange *exchange, struct call *sent));
 
+/* The same for a request to another broker, in the newest common version up to `version`. */
+void exchange_send_to(struct exchange *exchange, int32_t node_id, enum api_key key, int16_t version,
+                      const void *body,
+                      void (*answered)(struct exchange *exchange, struct call *sent));
+
 /* Ends the exchange with that response, which has the client's API and may have been changed.
  * Additions to it are allocated in sent->arena. It may be given as `answered`. */
 void exchange_pass(struct exchange *exchange, struct call *sent);

@@ -117,7 +117,10 @@ static void fetch_start(struct exchange *exchange)
 {
     const struct fetch_request *body = exchange->asked->body;
     if (exchange->lane != 0) {
-        exchange_send(exchange, API_FETCH, fetch_version(exchange), body, exchange_pass);
+        int16_t version = fetch_version(exchange);
+        if (version > exchange->asked->version)
+            version = exchange_version(exchange, API_FETCH, exchange->asked->version);
+        exchange_send(exchange, API_FETCH, version, body, exchange_pass);
         return;
     }
     ASSERT(body->topics_count == 1 && body->topics[0].partitions_count == 1);

@@ -13,6 +13,9 @@ enum {
     FETCH_BY_ID = 13,
     /* For records that exist and were not sent at once: they may lie in remote storage. */
     SECOND_WAIT_MS = 500,
+    /* Kafka sends none if that storage cannot deliver all the asked bytes in time. */
+    NARROWED_BYTES_MIN = 64 << 10,
+    NARROWING = 8,
     /* Converted records are not compressed. The reader fetches those behind this much again. */
     CONVERTED_BYTES = 16 << 20,
     WIDENED_BYTES_MIN = 1 << 20,
@@ -150,6 +153,35 @@ void fetch_one_init(struct fetch_one *fetch, struct uuid topic_id, struct slice 
     fetch->body.topics_count = 1;
 }
 
+/* A follower may lag, so its ends and its range prove nothing. */
+static void follower_answered(struct exchange *exchange, struct call *sent)
+{
+    struct fetch_one *fetch = container_of(sent->body, struct fetch_one, body);
+    struct fetch_response *response = sent->response;
+    if (response->responses_count == 1 && response->responses->partitions_count == 1) {
+        partition_data *data = response->responses->partitions;
+        if (error_from_kafka(data->error_code) == ERROR_OFFSET_OUT_OF_RANGE)
+            data->error_code = error_to_kafka(ERROR_OFFSET_NOT_AVAILABLE);
+        if (data->high_watermark < fetch->hint->high_watermark)
+            data->high_watermark = fetch->hint->high_watermark;
+        if (data->last_stable_offset < fetch->hint->last_stable_offset)
+            data->last_stable_offset = fetch->hint->last_stable_offset;
+        data->log_start_offset = fetch->hint->log_start_offset;
+    }
+    fetch->answered(exchange, sent);
+}
+
+static void leader_answered(struct exchange *exchange, struct call *sent)
+{
+    struct fetch_one *fetch = container_of(sent->body, struct fetch_one, body);
+    if (fetch_one_data(sent, &fetch->hint) == ERROR_NONE &&
+        fetch->hint->preferred_read_replica >= 0 && fetch_one_lacks_records(fetch, fetch->hint))
+        exchange_send_to(exchange, fetch->hint->preferred_read_replica, API_FETCH, sent->version,
+                         &fetch->body, follower_answered);
+    else
+        fetch->answered(exchange, sent);
+}
+
 void fetch_one_send(struct exchange *exchange, struct fetch_one *fetch, int64_t offset,
                     void (*answered)(struct exchange *exchange, struct call *sent))
 {
@@ -159,7 +191,8 @@ void fetch_one_send(struct exchange *exchange, struct fetch_one *fetch, int64_t 
     int32_t epoch = fetch_epoch(exchange->broker, target, exchange->asked->node_id);
     fetch->partition.current_leader_epoch =
         fetch->epoch_max >= 0 && fetch->epoch_max < epoch ? fetch->epoch_max : epoch;
-    exchange_send(exchange, API_FETCH, fetch_version(exchange), &fetch->body, answered);
+    fetch->answered = answered;
+    exchange_send(exchange, API_FETCH, fetch_version(exchange), &fetch->body, leader_answered);
 }
 
 bool fetch_one_lacks_records(const struct fetch_one *fetch, const partition_data *data)
@@ -173,12 +206,15 @@ bool fetch_one_insist(struct exchange *exchange, struct fetch_one *fetch,
                       void (*answered)(struct exchange *exchange, struct call *sent))
 {
     int32_t *bytes = &fetch->partition.partition_max_bytes;
-    if (fetch_version(exchange) < FETCH_WITH_WHOLE_FIRST && *bytes < WIDENED_BYTES_MAX)
+    bool may_cut = fetch_version(exchange) < FETCH_WITH_WHOLE_FIRST;
+    if (may_cut && *bytes < WIDENED_BYTES_MAX)
         *bytes = *bytes < WIDENED_BYTES_MIN       ? WIDENED_BYTES_MIN
                  : *bytes < WIDENED_BYTES_MAX / 2 ? 2 * *bytes
                                                   : WIDENED_BYTES_MAX;
     else if (fetch->body.max_wait_ms == 0)
         fetch->body.max_wait_ms = SECOND_WAIT_MS;
+    else if (!may_cut && *bytes > NARROWED_BYTES_MIN)
+        *bytes /= NARROWING;
     else
         return false;
     fetch_one_send(exchange, fetch, fetch->partition.fetch_offset, answered);

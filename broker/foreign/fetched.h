@@ -34,11 +34,15 @@ struct fetch_one {
     struct fetch_request_fetch_partition partition;
     /* A later leader refuses the Fetch, since the reader has not checked its log. -1: any. */
     int32_t epoch_max;
+    void (*answered)(struct exchange *exchange, struct call *sent);
+    const struct fetch_response_partition_data *hint; /* The leader's, while a follower is asked. */
 };
 
 void fetch_one_init(struct fetch_one *fetch, struct uuid topic_id, struct slice name,
                     int32_t partition, int32_t max_bytes, bool read_uncommitted);
 
+/* If the leader names a follower in place of records (KIP-392), the response is the follower's. Its
+ * ends are at least the leader's. */
 void fetch_one_send(struct exchange *exchange, struct fetch_one *fetch, int64_t offset,
                     void (*answered)(struct exchange *exchange, struct call *sent));
 
@@ -47,7 +51,7 @@ bool fetch_one_lacks_records(const struct fetch_one *fetch,
                              const struct fetch_response_partition_data *data);
 
 /* Sends the Fetch again: for more bytes if the broker may have cut its first message off, else with
- * a short wait. False: it had one already. */
+ * a short wait, and then for fewer bytes. False: all of that was tried. */
 bool fetch_one_insist(struct exchange *exchange, struct fetch_one *fetch,
                       void (*answered)(struct exchange *exchange, struct call *sent));
 

@@ -22,6 +22,8 @@ enum {
     BACKOFF_MS_MAX = 1000,
     THROTTLE_MS_MAX = 30000,
     REQUEST_BYTES_MAX = 64 << 20,
+    /* A Fetch that gets a hint does not wait. A watch needs no records, and the leader's end. */
+    FETCH_WITHOUT_HINTS = 10,
 };
 
 int64_t poller_now_ms(const struct poller *poller)
@@ -122,6 +124,8 @@ static bool partition_take(struct tail *tail, const struct fetch_response_partit
         tail_end(tail);
         return true;
     }
+    if (data->preferred_read_replica >= 0)
+        tail->poller->has_met_hint = true;
     bool has_grown = end_offset > tail->offset;
     if (has_grown)
         tail_grow(tail, end_offset);
@@ -280,6 +284,8 @@ static enum error lane_send(struct lane *lane)
     call_init(&lane->call, broker->caller, api_find(API_FETCH), poller->node_id, CALL_REPLICA,
               lane->body.max_wait_ms + ANSWER_MS);
     lane->call.lane = 1 + (uint32_t)(lane - poller->lanes) + (poller->read_uncommitted ? LANES : 0);
+    if (poller->has_met_hint)
+        lane->call.version = FETCH_WITHOUT_HINTS;
     lane->call.body = &lane->body;
     lane->call.done = lane_answered;
     call_start(broker->executor, &lane->call);

@@ -44,6 +44,7 @@ struct poller {
     bool read_uncommitted;
     struct tail *tails; /* A table. */
     bool is_sorted;
+    bool has_met_hint; /* The broker sends readers to followers (KIP-392). */
     struct lane lanes[LANES];
     struct timer timer;
     int64_t joined_ms; /* When the newest tail came. */

@@ -130,7 +130,12 @@ static void piece_answered(struct exchange *exchange, struct call *sent)
     struct last_records *last = container_of(sent->body, struct last_records, fetch.body);
     struct tally tally = {0};
     bool may_fetch = last->fetches < LAST_FETCHES_MAX;
-    last->error = fetch_one_data(sent, &last->pieces[last->piece_count++]);
+    const partition_data *data;
+    last->error = fetch_one_data(sent, &data);
+    if (last->error == ERROR_NONE && fetch_one_lacks_records(&last->fetch, data) &&
+        fetch_one_insist(exchange, &last->fetch, piece_answered))
+        return;
+    last->pieces[last->piece_count++] = data;
     bool has_moved = last->error == ERROR_NONE && tally_make(last, -1, &tally) &&
                      tally.next > last->fetch.partition.fetch_offset;
     bool is_whole = has_moved && tally.next >= last->end;

@@ -28,6 +28,7 @@ mirror_sources = files(
     'copy/rewind.c',
     'copy/route.c',
     'copy/seal.c',
+    'copy/withheld.c',
     'copy/write.c',
     'definition.c',
     'mirrors.c',

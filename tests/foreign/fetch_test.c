@@ -20,6 +20,9 @@ static struct partition_state {
     int shared_fetches;
     bool needs_wait;   /* The records lie in remote storage. */
     int64_t epoch_end; /* Of every earlier leader epoch. */
+    int32_t bytes_max; /* That storage is too slow for a Fetch of more. 0: no limit. */
+    int32_t follower;  /* The leader sends readers there. 0: it serves them itself. */
+    int64_t follower_end;
 } partition;
 
 struct fetch {
@@ -92,9 +95,17 @@ static enum error serve(struct cluster_fixture *f, struct fake_broker *broker, s
         data->error_code = error_to_kafka(ERROR_FENCED_LEADER_EPOCH);
     /* A follower answers too, and has stopped copying. */
     data->high_watermark = broker->id == f->truth.topics[0].leader ? partition.end : START_OFFSET;
+    if (broker->id == partition.follower)
+        data->high_watermark = partition.follower_end;
     data->last_stable_offset = data->high_watermark;
-    if (asked->partitions[0].fetch_offset < data->high_watermark && data->error_code == 0 &&
-        (!partition.needs_wait || body->max_wait_ms > 0))
+    if (partition.follower != 0 && broker->id != partition.follower && call->version >= 11)
+        data->preferred_read_replica = partition.follower;
+    else if (asked->partitions[0].fetch_offset > data->high_watermark)
+        data->error_code = error_to_kafka(ERROR_OFFSET_OUT_OF_RANGE);
+    else if (asked->partitions[0].fetch_offset < data->high_watermark && data->error_code == 0 &&
+             (!partition.needs_wait || body->max_wait_ms > 0) &&
+             (partition.bytes_max == 0 ||
+              asked->partitions[0].partition_max_bytes <= partition.bytes_max))
         data->records.data = slice_from(batch, sizeof batch);
     return ERROR_NONE;
 }
@@ -119,7 +130,7 @@ static void fetch_start(struct cluster_fixture *f, struct fetch *fetch, struct u
     fetch_request_fetch_topic_init(&fetch->topic);
     fetch_request_fetch_partition_init(&fetch->partition);
     fetch->partition.fetch_offset = START_OFFSET;
-    fetch->partition.partition_max_bytes = 1000;
+    fetch->partition.partition_max_bytes = 4 << 20;
     fetch->topic.topic_id = topic_id;
     fetch->topic.partitions = &fetch->partition;
     fetch->topic.partitions_count = 1;
@@ -220,6 +231,53 @@ static void records_that_need_a_wait_get_one(void **state)
     fetch_expect(f, &fetch, 100, ERROR_NONE, true);
 }
 
+static void slow_remote_storage_is_asked_for_less(void **state)
+{
+    struct cluster_fixture *f = *state;
+    struct fetch fetch;
+    struct uuid topic_id = cluster_open(f, KAFKA_NEWEST);
+    partition.end++;
+    partition.needs_wait = true;
+    partition.bytes_max = 100000;
+    fetch_start(f, &fetch, topic_id);
+    fetch_expect(f, &fetch, 100, ERROR_NONE, true);
+}
+
+static void the_follower_that_the_leader_names_is_read(void **state)
+{
+    struct cluster_fixture *f = *state;
+    struct fetch fetch;
+    struct uuid topic_id = cluster_open(f, KAFKA_NEWEST);
+    partition.follower = f->brokers[2].id;
+    fetch_start(f, &fetch, topic_id);
+    simulated_executor_run_for(f->executor, 100);
+    assert_true(f->versions[API_FETCH] < 11); /* The watch waits at the leader. */
+    partition.follower_end = ++partition.end;
+    fetch_expect(f, &fetch, 200, ERROR_NONE, true);
+
+    partition.follower_end = START_OFFSET - 1; /* The reader's place is not lost. */
+    fetch_start(f, &fetch, topic_id);
+    fetch_expect(f, &fetch, 100, ERROR_OFFSET_NOT_AVAILABLE, false);
+}
+
+static void a_follower_that_lags_does_not_end_the_partition(void **state)
+{
+    struct cluster_fixture *f = *state;
+    struct fetch fetch;
+    struct uuid topic_id = cluster_open(f, KAFKA_NEWEST);
+    partition.follower = f->brokers[2].id;
+    partition.follower_end = partition.end++;
+    partition.needs_wait = true;
+    fetch_start(f, &fetch, topic_id);
+    ((struct fetch_request *)fetch.request.body)->max_wait_ms = 0;
+    simulated_executor_run_for(f->executor, 200);
+    assert_false(fetch.request.is_running);
+    const struct fetch_response *response = fetch.request.response;
+    assert_int_equal(response->responses->partitions->high_watermark, partition.end);
+    assert_int_equal(response->responses->partitions->last_stable_offset, partition.end);
+    client_request_done(&fetch.request);
+}
+
 static void a_fetch_that_waits_can_be_cancelled(void **state)
 {
     struct cluster_fixture *f = *state;
@@ -308,6 +366,9 @@ int main(void)
         CLUSTER_TEST(a_throttled_fetch_is_sent_again_after_the_pause),
         CLUSTER_TEST(a_former_leader_is_not_waited_at),
         CLUSTER_TEST(records_that_need_a_wait_get_one),
+        CLUSTER_TEST(slow_remote_storage_is_asked_for_less),
+        CLUSTER_TEST(the_follower_that_the_leader_names_is_read),
+        CLUSTER_TEST(a_follower_that_lags_does_not_end_the_partition),
         CLUSTER_TEST(a_fetch_that_waits_can_be_cancelled),
         CLUSTER_TEST(a_consumer_checks_its_place_once_with_each_new_leader),
         CLUSTER_TEST(an_end_has_the_epoch_of_its_leader_while_the_catalog_lags),

@@ -63,7 +63,7 @@ static void outdated_dismiss(struct puller *puller)
     list_for_each_safe(link, &puller->copyings)
     {
         struct copying *copying = copying_of_link(link);
-        if (copying->view != view)
+        if (copying->replica.view != view)
             route_fail(copying, ERROR_NETWORK);
         else if (have_topics_changed &&
                  catalog_topic_find_id(source->catalog, &copying->source_id) == NULL)
@@ -94,7 +94,17 @@ static void start_take(struct copying *copying, int64_t start)
     }
 }
 
-static void starts_take(struct puller *puller)
+static void offset_take(struct copying *copying, int64_t offset)
+{
+    if (copying->is_out_of_range && offset >= 0 && offset < INT64_MAX / 2) {
+        start_take(copying, offset);
+    } else if (!copying->is_out_of_range && copying->gap == GAP_ASKED) {
+        copying->gap = offset == -1 ? GAP_CONFIRMED : GAP_DENIED;
+        copying_step_soon(copying);
+    }
+}
+
+static void offsets_take(struct puller *puller)
 {
     const struct list_offsets_response *response = puller->call.response;
     outdated_dismiss(puller);
@@ -106,13 +116,13 @@ static void starts_take(struct puller *puller)
                                                    &(struct uuid){0}, found->partition_index);
             if (copying != NULL && found->error_code != 0)
                 route_fail(copying, error_from_kafka(found->error_code));
-            else if (copying != NULL && found->offset >= 0 && found->offset < INT64_MAX / 2)
-                start_take(copying, found->offset);
+            else if (copying != NULL)
+                offset_take(copying, found->offset);
         }
     }
     list_for_each_safe(link, &puller->copyings)
     {
-        if (copying_of_link(link)->is_out_of_range)
+        if (copying_of_link(link)->is_out_of_range || copying_of_link(link)->is_asked)
             route_fail(copying_of_link(link), ERROR_MALFORMED);
     }
     puller_finish(puller, ERROR_NONE, 0, response->throttle_time_ms);
@@ -143,8 +153,14 @@ static bool records_take(struct copying *copying, const partition_data *data,
                          struct answer_part *part)
 {
     const struct partition_batches *batches = &part->batches;
-    bool is_at_end = data->high_watermark <= copying->asked.fetch_offset;
-    copying->source_start = data->log_start_offset;
+    bool is_at_end = copying->source_end <= copying->asked.fetch_offset;
+    if (!copying_reads_follower(copying)) {
+        copying->source_start = data->log_start_offset;
+    } else if (copying->replica.start_offset != data->log_start_offset) {
+        /* Each replica has its own retention, so only the leader's start counts. */
+        copying->replica.start_offset = data->log_start_offset;
+        copying->replica.until_ms = 0;
+    }
     copying->source_stable = data->last_stable_offset;
     copying_step_soon(copying);
     if (batches->count == 0 && !(copying->skips && is_at_end))
@@ -172,20 +188,41 @@ static void earlier_drop(struct partition_batches *batches, int64_t offset)
         memmove(batches->facts, batches->facts + count, batches->count * sizeof *batches->facts);
 }
 
-static void hunger_note(struct copying *copying, const struct answer_part *part)
+static void hunger_note(struct copying *copying, const partition_data *data,
+                        const struct answer_part *part)
 {
     struct puller *puller = copying->puller;
-    if (part->batches.count > 0 || copying->source_end <= copying->asked.fetch_offset) {
-        copying->empty_answers = 0;
-        copying->fed_ms = copier_now_ms(copying->copier);
-    } else if (puller->kind == PULL_STARVED && part->answer->bytes == 0) {
-        copying->empty_answers++;
-        copying_step_soon(copying);
-    }
-    if (part->batches.count > 0) { /* Without a session the broker serves the first ones first. */
+    bool has_records = part->batches.count > 0;
+    bool was_alone = puller->kind == PULL_STARVED && part->answer->bytes == 0 &&
+                     data->preferred_read_replica < 0 &&
+                     data->high_watermark == copying->source_end;
+    withheld_note(copying, has_records, was_alone);
+    /* Without a session the broker serves the first ones first, and one from remote storage. */
+    if (has_records || (was_alone && part == part->answer->parts)) {
         list_remove(&copying->puller_link);
         list_push(&puller->copyings, &copying->puller_link);
     }
+}
+
+/* A follower may lack records only because it lags. A leader that names a follower checks no
+ * epoch, but it knows that the follower has reached the offset. */
+static bool needs_leader(const struct copying *copying, const partition_data *data)
+{
+    return copying_reads_follower(copying) &&
+           (error_from_kafka(data->error_code) == ERROR_OFFSET_OUT_OF_RANGE ||
+            (data->diverging_epoch.end_offset >= 0 &&
+             copying->asked.fetch_offset != copying->replica.named_offset));
+}
+
+/* The leader may name a follower in place of records (KIP-392). A comparison that waits for the
+ * high watermark needs the leader's own answers. */
+static void hint_follow(struct copying *copying, const partition_data *data)
+{
+    if (data->preferred_read_replica >= 0 && copying->puller != NULL &&
+        !copying_reads_follower(copying) && copying->gap != GAP_ASKED &&
+        data->preferred_read_replica != copying->route.node_id &&
+        (copying_is_verified(copying) || data->high_watermark > copying->comparison.offset))
+        route_move(copying, data->preferred_read_replica);
 }
 
 static void divergence_take(struct copying *copying, int64_t source_end)
@@ -203,6 +240,10 @@ static bool partition_take(struct copying *copying, const partition_data *data,
 {
     enum error error = data->error_code != 0 ? error_from_kafka(data->error_code) : part->error;
     copying->is_answered = false;
+    if (needs_leader(copying, data)) {
+        route_move(copying, copying->route.node_id);
+        return false;
+    }
     if (error == ERROR_OFFSET_OUT_OF_RANGE) {
         copying->is_out_of_range = true;
         return false;
@@ -217,16 +258,22 @@ static bool partition_take(struct copying *copying, const partition_data *data,
         route_fail(copying, error);
         return false;
     }
-    if (copying->source_end != data->high_watermark)
+    if (data->high_watermark > copying->source_end ||
+        (data->high_watermark < copying->source_end && !copying_reads_follower(copying))) {
+        copying->source_end = data->high_watermark;
         copying->empty_answers = 0;
+        copying->gap = GAP_UNKNOWN;
+    }
     copying->is_answered = true;
-    copying->source_end = data->high_watermark;
     earlier_drop(&part->batches, copying->asked.fetch_offset);
-    hunger_note(copying, part);
+    hunger_note(copying, data, part);
+    bool is_taken = false;
     if (copying_is_verified(copying))
-        return records_take(copying, data, part);
-    probe_take(copying, data, &part->batches);
-    return false;
+        is_taken = records_take(copying, data, part);
+    else
+        probe_take(copying, data, &part->batches);
+    hint_follow(copying, data);
+    return is_taken;
 }
 
 /* A session leaves out the partitions that have not changed. */
@@ -248,6 +295,17 @@ static void session_take(struct puller *puller, const struct fetch_response *res
             copying->trouble[0] = '\0';
         }
         progress_advance(copying);
+    }
+}
+
+static void hints_expire(struct puller *puller)
+{
+    int64_t now_ms = copier_now_ms(puller->copier);
+    list_for_each_safe(link, &puller->copyings)
+    {
+        struct copying *copying = copying_of_link(link);
+        if (copying_reads_follower(copying) && now_ms >= copying->replica.until_ms)
+            route_move(copying, copying->route.node_id);
     }
 }
 
@@ -273,6 +331,7 @@ static void parts_deliver(struct work *work)
     }
     if (puller->kind == PULL_SESSION)
         session_take(puller, response);
+    hints_expire(puller);
     puller_finish(puller, ERROR_NONE, answer->bytes, response->throttle_time_ms);
     pulled_release(answer);
 }
@@ -331,8 +390,8 @@ void answer_arrived(struct call *call)
     puller->state = PULLER_CHECKS;
     if (call->error != ERROR_NONE)
         puller_finish(puller, call->error, 0, 0);
-    else if (puller->kind == PULL_STARTS)
-        starts_take(puller);
+    else if (puller->kind == PULL_OFFSETS)
+        offsets_take(puller);
     else
         fetch_take(puller);
 }

@@ -9,7 +9,6 @@
 
 #include "base/backoff.h"
 #include "base/report.h"
-#include "partition/sealing.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -19,8 +18,7 @@ enum {
     BACKOFF_MS_MAX = 2000,
     PROPOSALS_MAX = 512,
     /* The leader is at most two windows ahead of its followers, so they stay in sync. */
-    WINDOW_BYTES = 64 << 20,
-    EMPTY_ANSWERS_MAX = 2
+    WINDOW_BYTES = 64 << 20
 };
 
 /* ---- waiting and failing ---- */
@@ -211,30 +209,6 @@ static bool has_room(struct copying *copying)
 
 /* ---- the source's end ---- */
 
-/* Older releases of Kafka may compact the last batches of a log away. Another source that sends
- * nothing may be waiting for its remote storage. */
-static void gap_close(struct copying *copying)
-{
-    struct log *log = copying_log(copying);
-    struct buffer *made = NULL;
-    int64_t offset = copying->asked.fetch_offset;
-    copying->empty_answers = 0;
-    if (!partition_config(copying->partition)->compacted ||
-        client_backend(copying->source->broker)->is_topicfs) {
-        (void)snprintf(copying->trouble, sizeof copying->trouble,
-                       "the source sends no records from offset %lld on, although it ends at %lld",
-                       (long long)offset, (long long)copying->source_end);
-    } else if (!copying_is_verified(copying)) {
-        compare_batch(copying, NULL);
-    } else {
-        int32_t epoch = log == NULL || log_epoch_latest(log) < 0 ? 0 : log_epoch_latest(log);
-        enum error error = sealing_gap_make(offset, copying->source_end, epoch, &made);
-        puller_leave(copying);
-        copying->asked.last_fetched_epoch = -1;
-        write_made(copying, made, error);
-    }
-}
-
 /* True: a transaction would stay open for ever, and only the source knew how it ended. */
 static bool marker_is_missed(struct copying *copying)
 {
@@ -275,8 +249,8 @@ static void copy_on(struct copying *copying)
         return;
     else if (copying->puller == NULL)
         join(copying);
-    else if (copying->empty_answers >= EMPTY_ANSWERS_MAX)
-        gap_close(copying);
+    else
+        withheld_step(copying);
 }
 
 static void begin_anew(struct copying *copying)

@@ -126,6 +126,15 @@ struct copying {
     struct comparison comparison;
     int64_t source_start, source_end, source_stable; /* -1: not known. */
 
+    /* The broker that it is fetched from: the leader, or a follower that the leader has named. */
+    struct {
+        int32_t node_id;
+        uint64_t view;
+        int64_t named_offset; /* The leader has named it for a Fetch of this offset. */
+        int64_t until_ms;     /* Then the leader is asked again. */
+        int64_t start_offset; /* In the last answer of a follower. */
+    } replica;
+
     /* Its place in the requests. */
     struct puller *puller; /* NULL: it is not being fetched. */
     struct list puller_link;
@@ -137,6 +146,11 @@ struct copying {
     bool skips;             /* It asks behind the log's end, because the source starts there. */
     uint32_t empty_answers; /* In a row, although it had the answer to itself. */
     int64_t fed_ms;
+    uint32_t halvings;     /* Of COPYING_FETCH_BYTES, for a source with slow remote storage. */
+    uint32_t full_answers; /* Since `halvings` changed. */
+    /* Whether the source has no record from the asked offset to its end. */
+    enum { GAP_UNKNOWN, GAP_ASKED, GAP_CONFIRMED, GAP_DENIED } gap;
+    int64_t gap_timestamp; /* GAP_ASKED: it is asked for a record of this time or later. */
 
     /* Progress. */
     int64_t heard_ms;             /* -1: not since the last comparison. */
@@ -152,7 +166,7 @@ struct copying {
 enum pull_kind {
     PULL_SESSION, /* A Fetch of all partitions, which waits for records. */
     PULL_STARVED, /* A Fetch of those that got none for a while, although the source has some. */
-    PULL_STARTS   /* A ListOffsets of those that are out of range. */
+    PULL_OFFSETS  /* A ListOffsets of those that are out of range, or suspect a gap. */
 };
 
 /* The requests of one mirror to one broker of its source, one at a time. */
@@ -199,6 +213,11 @@ static inline bool copying_is_verified(const struct copying *copying)
     return copying->comparison.state == COMPARISON_AGREED;
 }
 
+static inline bool copying_reads_follower(const struct copying *copying)
+{
+    return copying->replica.node_id != copying->route.node_id;
+}
+
 /* ---- copier.c ---- */
 
 struct copying *copier_find(struct mirror_copier *copier, struct uuid topic_id, int32_t partition);
@@ -237,6 +256,8 @@ struct log *copying_log(struct copying *copying);
 /* Finds the source's leader. False: the copying waits, or has failed. */
 bool route_find(struct copying *copying);
 void route_release(struct copying *copying);
+/* Sends the same Fetch to another replica from now on. The copying has a puller. */
+void route_move(struct copying *copying, int32_t node_id);
 /* copying_fail for an error of the source. */
 void route_fail(struct copying *copying, enum error error);
 
@@ -252,6 +273,13 @@ void compare_lacks(struct copying *copying, int64_t source_end);
 void compare_starts(struct copying *copying, int64_t source_start);
 /* The epoch by which the source can check the copy up to this batch; -1: none. */
 int32_t compare_epoch_of(const struct batch_header *header);
+
+/* ---- withheld.c ---- */
+
+/* Take each answer of a replica that has the asked offset. `was_alone`: nothing competed for it. */
+void withheld_note(struct copying *copying, bool has_records, bool was_alone);
+/* The step of a copying that has a puller, and nothing to write. */
+void withheld_step(struct copying *copying);
 
 /* ---- write.c ---- */
 
@@ -277,6 +305,8 @@ void progress_report(struct copying *copying, int level, const char *event, cons
 /* ---- puller.c, answer.c ---- */
 
 enum error puller_join(struct copying *copying);
+/* The same after a change of `replica`. The copying keeps the state of its Fetch. */
+enum error puller_enter(struct copying *copying);
 /* Accepts a copying without a puller. An answer that is under way no longer counts for it. */
 void puller_leave(struct copying *copying);
 void puller_schedule(struct puller *puller);

@@ -83,7 +83,7 @@ static bool is_part_of(const struct copying *copying, enum pull_kind kind, int64
     if (kind == PULL_STARVED)
         return copying->is_answered && copying->source_end > copying->asked.fetch_offset &&
                now_ms - copying->fed_ms >= STARVED_MS;
-    return kind == PULL_SESSION || copying->is_out_of_range;
+    return kind == PULL_SESSION || copying->is_out_of_range || copying->gap == GAP_ASKED;
 }
 
 static enum pull_kind kind_choose(const struct puller *puller, int64_t now_ms)
@@ -92,8 +92,8 @@ static enum pull_kind kind_choose(const struct puller *puller, int64_t now_ms)
     bool may_feed = puller->kind == PULL_SESSION && now_ms - puller->starved_ms >= STARVED_MS;
     list_for_each(link, &puller->copyings)
     {
-        if (is_part_of(copying_of_link(link), PULL_STARTS, now_ms))
-            return PULL_STARTS;
+        if (is_part_of(copying_of_link(link), PULL_OFFSETS, now_ms))
+            return PULL_OFFSETS;
         if (may_feed && is_part_of(copying_of_link(link), PULL_STARVED, now_ms))
             kind = PULL_STARVED;
     }
@@ -117,6 +117,7 @@ static void fetch_begin(struct puller *puller)
     body->max_bytes = (int32_t)(rate > 0 ? clamp(rate / RATE_ANSWERS_PER_SECOND, 1, bytes) : bytes);
     if (puller->kind == PULL_STARVED) {
         puller->starved_ms = puller->sent_ms;
+        body->max_wait_ms = WAIT_MS_MAX; /* Some releases give remote storage only this long. */
         return;
     }
     /* Partitions join in bursts, and each has to wait until this Fetch is over. */
@@ -151,14 +152,17 @@ static bool fetch_make(struct puller *puller, uint32_t count)
         if (slice_is_null(topic->topic))
             return false;
         topic->partitions_count++;
-        *partition++ = copying->asked;
+        *partition = copying->asked;
+        if (partition->partition_max_bytes > COPYING_FETCH_BYTES >> copying->halvings)
+            partition->partition_max_bytes = COPYING_FETCH_BYTES >> copying->halvings;
+        partition++;
         if (puller->kind == PULL_SESSION)
             copying->session_offset = copying->asked.fetch_offset;
     }
     return true;
 }
 
-static bool starts_make(struct puller *puller, uint32_t count)
+static bool offsets_make(struct puller *puller, uint32_t count)
 {
     struct list_offsets_request *body = &puller->body.offsets;
     struct list_offsets_request_list_offsets_partition *partition =
@@ -176,7 +180,7 @@ static bool starts_make(struct puller *puller, uint32_t count)
         struct list_offsets_request_list_offsets_topic *topic = &body->topics[body->topics_count++];
         partition->partition_index = copying->name.index;
         partition->current_leader_epoch = copying->asked.current_leader_epoch;
-        partition->timestamp = LIST_EARLIEST;
+        partition->timestamp = copying->is_out_of_range ? LIST_EARLIEST : copying->gap_timestamp;
         topic->partitions = partition++;
         topic->partitions_count = 1;
         topic->name = arena_copy(&puller->arena, slice_of(copying->topic));
@@ -201,11 +205,11 @@ static void request_send(struct puller *puller)
         copying->is_asked = is_part_of(copying, puller->kind, puller->sent_ms);
         count += is_named(puller, copying);
     }
-    bool is_fetch = puller->kind != PULL_STARTS;
+    bool is_fetch = puller->kind != PULL_OFFSETS;
     call_init(&puller->call, puller->source->broker->caller,
               api_find(is_fetch ? API_FETCH : API_LIST_OFFSETS), puller->node_id, CALL_READ,
               TIMEOUT_MS);
-    if (!(is_fetch ? fetch_make : starts_make)(puller, count)) {
+    if (!(is_fetch ? fetch_make : offsets_make)(puller, count)) {
         puller_finish(puller, ERROR_OUT_OF_MEMORY, 0, 0);
         return;
     }
@@ -232,8 +236,10 @@ static void silence_check(struct puller *puller)
         struct client_route route;
         client_target_doubt(source, &target, ERROR_REQUEST_TIMED_OUT);
         if (client_target_find(source, &target, &route) != ERROR_NONE ||
-            route.node_id != puller->node_id)
+            route.node_id != copying->route.node_id)
             route_fail(copying, ERROR_NOT_LEADER_OR_FOLLOWER);
+        else if (is_silent && copying_reads_follower(copying))
+            route_fail(copying, ERROR_REQUEST_TIMED_OUT);
         else if (is_silent)
             (void)snprintf(copying->trouble, sizeof copying->trouble,
                            "broker %d of the source does not answer", puller->node_id);
@@ -283,7 +289,7 @@ static enum error puller_find(const struct copying *copying, struct puller **ret
     {
         struct puller *puller = *ret_puller = container_of(link, struct puller, link);
         if (puller->feed == copying->feed && puller->source == copying->source &&
-            puller->node_id == copying->route.node_id)
+            puller->node_id == copying->replica.node_id)
             return ERROR_NONE;
     }
     struct puller *puller = memory_allocate(sizeof *puller);
@@ -295,7 +301,7 @@ static enum error puller_find(const struct copying *copying, struct puller **ret
     puller->copier = copier;
     puller->feed = copying->feed;
     puller->feed->users++;
-    puller->node_id = copying->route.node_id;
+    puller->node_id = copying->replica.node_id;
     puller->max_bytes = ANSWER_BYTES_FIRST;
     puller->limited_until_ms = puller->feed->paid_ns / 1000000;
     puller->timer.fire = puller_due;
@@ -308,7 +314,7 @@ static enum error puller_find(const struct copying *copying, struct puller **ret
     return ERROR_NONE;
 }
 
-enum error puller_join(struct copying *copying)
+enum error puller_enter(struct copying *copying)
 {
     struct puller *puller;
     enum error error = puller_find(copying, &puller);
@@ -316,13 +322,21 @@ enum error puller_join(struct copying *copying)
         return error;
     copying->puller = puller;
     copying->session_offset = -1;
-    copying->is_answered = copying->is_out_of_range = copying->skips = false;
-    copying->empty_answers = 0;
-    copying->fed_ms = puller->changed_ms = copier_now_ms(copying->copier);
+    copying->is_answered = copying->is_out_of_range = false;
+    puller->changed_ms = copier_now_ms(copying->copier);
     list_push(&puller->copyings, &copying->puller_link);
     puller->count++;
     puller_schedule(puller);
     return ERROR_NONE;
+}
+
+enum error puller_join(struct copying *copying)
+{
+    copying->skips = false;
+    copying->empty_answers = 0;
+    copying->gap = GAP_UNKNOWN;
+    copying->fed_ms = copier_now_ms(copying->copier);
+    return puller_enter(copying);
 }
 
 void puller_leave(struct copying *copying)

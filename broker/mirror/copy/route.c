@@ -4,7 +4,12 @@
 #include "foreign/fetched.h"
 #include "mirror/copy/copying.h"
 
-enum { REFRESH_MS = 10000 };
+enum {
+    REFRESH_MS = 10000,
+    /* A follower may fall out of sync, and only the leader knows that. All partitions ask at the
+     * same moments, because each move begins a new fetch session. */
+    FOLLOWER_MS = 5000
+};
 
 void route_release(struct copying *copying)
 {
@@ -21,6 +26,8 @@ void route_fail(struct copying *copying, enum error error)
 {
     struct client_target target = client_to_leader(copying->source_id, copying->name.index);
     struct text link = {0};
+    if (copying_reads_follower(copying))
+        target = client_to_node(copying->replica.node_id);
     if (error == ERROR_TOPIC_AUTHORIZATION_FAILED)
         copying_fail(copying, "the source denies access: the user of %s needs READ on the topic",
                      copying->feed->client);
@@ -39,6 +46,27 @@ void route_fail(struct copying *copying, enum error error)
     else
         copying_fail(copying, "the source does not serve the partition: %s", error_name(error));
     text_done(&link);
+    copying->replica.node_id = copying->route.node_id;
+}
+
+void route_move(struct copying *copying, int32_t node_id)
+{
+    int64_t now_ms = copier_now_ms(copying->copier);
+    puller_leave(copying);
+    copying->replica.node_id = node_id;
+    copying->replica.view = copying_reads_follower(copying)
+                                ? fetch_view(copying->source->broker, node_id)
+                                : copying->view;
+    copying->replica.named_offset = copying->asked.fetch_offset;
+    copying->replica.until_ms =
+        (now_ms + FOLLOWER_MS / 2) / FOLLOWER_MS * FOLLOWER_MS + FOLLOWER_MS;
+    if (copying->replica.view == 0 || copying->source->is_closed) {
+        route_fail(copying, ERROR_LEADER_NOT_AVAILABLE);
+        return;
+    }
+    enum error error = puller_enter(copying);
+    if (error != ERROR_NONE) /* Its parts may be in use, so they stay. */
+        route_fail(copying, error);
 }
 
 static void refreshed(struct foreign_refresh *refresh, enum error error)
@@ -118,8 +146,9 @@ bool route_find(struct copying *copying)
     uint64_t view = fetch_view(source, route.node_id);
     if (view != copying->view || route.leader_epoch != copying->route.leader_epoch)
         compare_again(copying, INT64_MAX);
-    copying->view = view;
+    copying->view = copying->replica.view = view;
     copying->route = route;
+    copying->replica.node_id = route.node_id;
     copying->asked.current_leader_epoch = route.leader_epoch;
     return copying_leads_epoch(copying, route.leader_epoch);
 }
