@@ -123,3 +123,20 @@ enum error storage_write_whole(struct storage *storage, const char *path, const 
     memory_free(parent);
     return error;
 }
+
+static void entry_found(void *context, const struct storage_entry *entry)
+{
+    (void)entry;
+    *(bool *)context = true;
+}
+
+enum error storage_remove_empty(struct storage *storage, const char *path)
+{
+    if (storage->ops->remove_empty != NULL)
+        return storage->ops->remove_empty(storage, path);
+    bool has_entry = false;
+    enum error error = storage_list(storage, path, entry_found, &has_entry);
+    if (error != ERROR_NONE)
+        return error;
+    return has_entry ? ERROR_EXISTS : storage_remove(storage, path);
+}

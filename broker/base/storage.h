@@ -65,6 +65,8 @@ struct storage_ops {
     int (*descriptor)(struct storage_file *);
     enum error (*rename)(struct storage *, const char *from, const char *to);
     enum error (*remove)(struct storage *, const char *path);
+    /* NULL where no two calls run at once. */
+    enum error (*remove_empty)(struct storage *, const char *path);
     enum error (*make_directory)(struct storage *, const char *path);
     enum error (*sync_directory)(struct storage *, const char *path);
     bool (*can_sync_all)(struct storage *, uint32_t files);
@@ -176,6 +178,9 @@ static inline enum error storage_remove(struct storage *storage, const char *pat
 {
     return storage->ops->remove(storage, path);
 }
+
+/* Removes a directory only if it is empty at that moment; otherwise EXISTS. */
+enum error storage_remove_empty(struct storage *storage, const char *path);
 
 /* One level; EXISTS when there. */
 static inline enum error storage_make_directory(struct storage *storage, const char *path)

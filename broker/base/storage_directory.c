@@ -367,6 +367,14 @@ static enum error directory_remove(struct storage *storage, const char *path)
     return error == ERROR_INTERRUPTED ? ERROR_STORAGE : error;
 }
 
+static enum error directory_remove_empty(struct storage *storage, const char *path)
+{
+    enum error error = path_prepare(storage, path);
+    if (error != ERROR_NONE || unlinkat(root_of(storage), path, AT_REMOVEDIR) == 0)
+        return error;
+    return errno == ENOTEMPTY ? ERROR_EXISTS : last_error();
+}
+
 static enum error directory_make_directory(struct storage *storage, const char *path)
 {
     enum error error = path_prepare(storage, path);
@@ -488,6 +496,7 @@ static const struct storage_ops directory_ops = {
     .descriptor = directory_descriptor,
     .rename = directory_rename,
     .remove = directory_remove,
+    .remove_empty = directory_remove_empty,
     .make_directory = directory_make_directory,
     .sync_directory = directory_sync_directory,
     .can_sync_all = directory_can_sync_all,

@@ -75,6 +75,8 @@ struct broker {
     struct backup_service *backup;     /* handle/cluster/backup_service.h; NULL: no bucket. */
     struct mirror_service *mirrors;    /* handle/cluster/mirror_service.h; NULL: none. */
     struct files_service *files;       /* handle/cluster/files_request.h; NULL: not served now. */
+    /* Carries out an admitted SetAside request: aside/service.h. NULL: this is no node. */
+    void (*set_aside)(struct request *request);
     struct producer_ids *producer_ids; /* handle/producer_ids.h; made by broker_follow_catalog. */
     /* The node's configuration in force: static, and over it what was altered while running. Given
      * by the owner as the static one; broker_follow_catalog keeps it up to date. */

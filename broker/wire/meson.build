@@ -80,6 +80,7 @@ wire_apis = [
     'restore_topic',
     'sasl_authenticate',
     'sasl_handshake',
+    'set_aside',
     'share_acknowledge',
     'share_fetch',
     'share_group_describe',
