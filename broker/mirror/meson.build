@@ -23,6 +23,7 @@ mirror_sources = files(
     'copy/compare.c',
     'copy/copier.c',
     'copy/copying.c',
+    'copy/markers.c',
     'copy/progress.c',
     'copy/puller.c',
     'copy/rewind.c',

@@ -167,6 +167,8 @@ static bool records_take(struct copying *copying, const partition_data *data,
         return false;
     copying->skips = false;
     part->from_offset = copying->asked.fetch_offset;
+    part->asked_ms = copying->puller->sent_ms;
+    part->node_id = copying->replica.node_id;
     list_push(&copying->parts, &part->link);
     if (batches->count > 0) {
         const struct batch_header *last = &batches->facts[batches->count - 1].header;
@@ -242,6 +244,13 @@ static bool partition_take(struct copying *copying, const partition_data *data,
     copying->is_answered = false;
     if (needs_leader(copying, data)) {
         route_move(copying, copying->route.node_id);
+        return false;
+    }
+    if (copying_asks_outcome(copying) &&
+        (error == ERROR_NONE || error == ERROR_OFFSET_OUT_OF_RANGE)) {
+        earlier_drop(&part->batches, copying->asked.fetch_offset);
+        markers_take(copying, data, &part->batches);
+        hint_follow(copying, data);
         return false;
     }
     if (error == ERROR_OFFSET_OUT_OF_RANGE) {

@@ -50,6 +50,7 @@ void copying_fail(struct copying *copying, const char *format, ...)
     copying->backoff_ms = backoff_next(copying->backoff_ms, BACKOFF_MS_MIN, BACKOFF_MS_MAX);
     copying->rests_until_ms = copier_now_ms(copying->copier) + copying->backoff_ms;
     copying->is_refreshed = false;
+    copying->markers.proven_end = 0; /* The source may compact further meanwhile. */
     compare_again(copying, INT64_MAX);
 }
 
@@ -207,31 +208,17 @@ static bool has_room(struct copying *copying)
     return false;
 }
 
-/* ---- the source's end ---- */
-
-/* True: a transaction would stay open for ever, and only the source knew how it ended. */
-static bool marker_is_missed(struct copying *copying)
-{
-    const struct partition_offsets *offsets = &copying->offsets;
-    struct log *log = copying_log(copying);
-    struct log_producer open;
-    if (log == NULL || copying->source_end != offsets->log_end_offset ||
-        copying->source_stable != copying->source_end ||
-        copying->source_stable <= copying->source_start || !log_oldest_transaction(log, &open))
-        return false;
-    copying_stop(copying, offsets->log_start_offset,
-                 "the source has removed the end of the transaction at offset %lld before it was "
-                 "copied, so the partition has to be copied anew",
-                 (long long)open.current_transaction_start_offset);
-    return true;
-}
-
 /* ---- steps ---- */
 
 static void join(struct copying *copying)
 {
     if (!route_find(copying) || !compare_next(copying))
         return;
+    if (copying_asks_outcome(copying)) {
+        copying->asked.fetch_offset = copying->markers.first_offset;
+        copying->asked.last_fetched_epoch = -1;
+        copying->asked.partition_max_bytes = 1; /* The first batch comes whole. */
+    }
     enum error error = puller_join(copying);
     if (error != ERROR_NONE)
         copying_fail_locally(copying, error);
@@ -245,7 +232,7 @@ static void copy_on(struct copying *copying)
         return;
     if (!list_empty(&copying->parts))
         write_part(copying);
-    else if (!may_fetch || (copying_is_verified(copying) && marker_is_missed(copying)))
+    else if (!may_fetch || markers_stop(copying))
         return;
     else if (copying->puller == NULL)
         join(copying);
@@ -261,6 +248,7 @@ static void begin_anew(struct copying *copying)
     copying->has_changed = copying->has_stored_start = false;
     copying->backoff_ms = copying->rests_until_ms = 0;
     copying->window_offset = copying->comparison.lost_since_ms = 0;
+    copying->markers = (struct markers){0};
     copying->trouble[0] = '\0';
 }
 

@@ -60,7 +60,9 @@ struct mirror_feed {
 struct answer_part {
     struct list link;
     struct pulled *answer;
-    int64_t from_offset; /* They were asked from here. */
+    int64_t from_offset; /* They were asked from here, */
+    int64_t asked_ms;    /* at this time, */
+    int32_t node_id;     /* and of this broker. */
     struct partition_batches batches;
     enum error error; /* The result of their check. */
 };
@@ -74,6 +76,21 @@ struct comparison {
     struct batch_header own; /* and its batch, without bytes. */
     int64_t source_start;    /* -1: no compared offset was below it. */
     int64_t lost_since_ms;   /* 0: no loss is suspected. */
+};
+
+/* The evidence that the source has compacted no marker of an open transaction away. */
+struct markers {
+    bool has_begun;
+    int64_t gap_end; /* The copy lacks no marker from this offset on. */
+    /* Broker `node_id` still had the batches from `offset` on at `ms`. The older mark is first. */
+    struct {
+        int64_t offset, ms;
+    } fetched[2];
+    int32_t node_id;
+    int64_t proven_end; /* The source has confirmed the commits below this offset. */
+    /* The transaction that the source is asked about, and the commit that would end it. */
+    enum { MARKERS_SOUND, MARKERS_ASKED, MARKERS_LOST } state;
+    int64_t producer_id, first_offset, commit_offset;
 };
 
 /* A closed partition that this node leads. */
@@ -110,6 +127,7 @@ struct copying {
     struct list parts;   /* struct answer_part, in the order of their offsets. */
     struct buffer *made; /* The bytes of `made_batches`, while they are appended. */
     struct partition_batches made_batches;
+    struct markers markers;
     int64_t window_offset; /* It must be committed before the next window of bytes is fetched. */
     int64_t window_bytes;
     bool has_stored_start; /* For the seal. */
@@ -166,6 +184,7 @@ struct copying {
 enum pull_kind {
     PULL_SESSION, /* A Fetch of all partitions, which waits for records. */
     PULL_STARVED, /* A Fetch of those that got none for a while, although the source has some. */
+    PULL_OUTCOME, /* A Fetch of committed records, for those that ask about a transaction. */
     PULL_OFFSETS  /* A ListOffsets of those that are out of range, or suspect a gap. */
 };
 
@@ -211,6 +230,11 @@ static inline struct copying *copying_of_link(struct list *link)
 static inline bool copying_is_verified(const struct copying *copying)
 {
     return copying->comparison.state == COMPARISON_AGREED;
+}
+
+static inline bool copying_asks_outcome(const struct copying *copying)
+{
+    return copying->markers.state == MARKERS_ASKED && copying_is_verified(copying);
 }
 
 static inline bool copying_reads_follower(const struct copying *copying)
@@ -273,6 +297,18 @@ void compare_lacks(struct copying *copying, int64_t source_end);
 void compare_starts(struct copying *copying, int64_t source_start);
 /* The epoch by which the source can check the copy up to this batch; -1: none. */
 int32_t compare_epoch_of(const struct batch_header *header);
+
+/* ---- markers.c ---- */
+
+/* False: the part may not be appended, and all parts are dropped. */
+bool markers_admit(struct copying *copying, const struct answer_part *part);
+/* The copy gets no batch for the offsets just below `end`. */
+void markers_note_gap(struct copying *copying, int64_t end);
+/* Takes the answer of a PULL_OUTCOME. */
+void markers_take(struct copying *copying, const struct fetch_response_partition_data *data,
+                  const struct partition_batches *batches);
+/* True: a marker is lost, and the partition is being stopped. */
+bool markers_stop(struct copying *copying);
 
 /* ---- withheld.c ---- */
 

@@ -16,7 +16,8 @@ enum {
     REQUEST_BYTES_MAX = 64 << 20,
     WAIT_MS_MIN = 10,
     WAIT_MS_MAX = 500,
-    GATHER_MS = 5, /* After a small answer, so that the next one is worth its cost. */
+    OUTCOME_WAIT_MS = 100, /* An older transaction may be open, and other partitions wait. */
+    GATHER_MS = 5,         /* After a small answer, so that the next one is worth its cost. */
     SLOW_MS = 2000,
     SILENT_MS = 5000,
     TIMEOUT_MS = 30000,
@@ -80,6 +81,8 @@ void puller_finish(struct puller *puller, enum error error, int64_t bytes, int32
 
 static bool is_part_of(const struct copying *copying, enum pull_kind kind, int64_t now_ms)
 {
+    if (kind == PULL_OUTCOME || copying_asks_outcome(copying))
+        return kind == PULL_OUTCOME && copying_asks_outcome(copying);
     if (kind == PULL_STARVED)
         return copying->is_answered && copying->source_end > copying->asked.fetch_offset &&
                now_ms - copying->fed_ms >= STARVED_MS;
@@ -96,6 +99,9 @@ static enum pull_kind kind_choose(const struct puller *puller, int64_t now_ms)
             return PULL_OFFSETS;
         if (may_feed && is_part_of(copying_of_link(link), PULL_STARVED, now_ms))
             kind = PULL_STARVED;
+        else if (kind == PULL_SESSION && puller->kind != PULL_OUTCOME &&
+                 is_part_of(copying_of_link(link), PULL_OUTCOME, now_ms))
+            kind = PULL_OUTCOME;
     }
     return kind;
 }
@@ -118,6 +124,11 @@ static void fetch_begin(struct puller *puller)
     if (puller->kind == PULL_STARVED) {
         puller->starved_ms = puller->sent_ms;
         body->max_wait_ms = WAIT_MS_MAX; /* Some releases give remote storage only this long. */
+        return;
+    }
+    if (puller->kind == PULL_OUTCOME) {
+        body->isolation_level = 1;
+        body->max_wait_ms = OUTCOME_WAIT_MS;
         return;
     }
     /* Partitions join in bursts, and each has to wait until this Fetch is over. */

@@ -56,6 +56,7 @@ static void gap_close(struct copying *copying)
     int32_t epoch = log == NULL || log_epoch_latest(log) < 0 ? 0 : log_epoch_latest(log);
     enum error error =
         sealing_gap_make(copying->asked.fetch_offset, copying->source_end, epoch, &made);
+    markers_note_gap(copying, copying->source_end);
     puller_leave(copying);
     copying->asked.last_fetched_epoch = -1;
     write_made(copying, made, error);

@@ -138,7 +138,7 @@ void write_part(struct copying *copying)
         return;
     for (uint32_t i = 0; i < batches->count; i++) /* Only the seal waits for it. */
         (void)copier_reserve_producer_id(copying->copier, batches->facts[i].header.producer_id);
-    if (!tombstones_check(copying, batches))
+    if (markers_admit(copying, part) && !tombstones_check(copying, batches))
         batches_append(copying, batches, part_appended);
 }
 
