@@ -132,6 +132,10 @@ while read -r piece; do printf XXXX | dd of="$piece" bs=1 seek=200 conv=notrunc 
 check_said 'verify names a damaged piece' 3 '^orders/0, offsets 0 to [0-9]+: [0-9a-f]+/pieces/.* is damaged' \
     "$(offline verify bucket --checkpoint "$second")"
 check 'and goes on after it' [ "$(grep -c 'is damaged' said)" -gt 2 ]
+cp -a bucket target
+check_said 'a quick copy says that it has not read the target' 0 'were not read' "$(offline copy whole target --quick)"
+check_said 'a copy replaces damaged objects of the same size' 0 'the target had [0-9]+ damaged' "$(offline copy whole target)"
+check_said 'after which the target is sound' 0 'checkpoints are sound' "$(offline verify target --all)"
 xargs rm < pieces
 check_said 'and a missing one' 3 '^orders/0, offsets 0 to .* is missing' "$(offline verify bucket --checkpoint "$second")"
 

@@ -30,6 +30,7 @@ enum {
     KEY_OFFLINE,
     KEY_SKIP,
     KEY_ALL,
+    KEY_QUICK,
     KEY_YES,
     KEY_FORCE
 };
@@ -77,6 +78,7 @@ static const struct argp_option verify_rows[] = {
     CHOICE_ROWS, {"all", KEY_ALL, NULL, 0, "Verify every checkpoint", 0}, BUCKET_ROWS, {0}};
 static const struct argp_option copy_rows[] = {
     {"to-override", KEY_TO_OVERRIDE, "KEY=VALUE", 0, "Set one key for the target only", 0},
+    {"quick", KEY_QUICK, NULL, 0, "Do not read the objects that TARGET has in the same size", 0},
     BUCKET_ROWS,
     {0}};
 static const struct argp_option forget_rows[] = {
@@ -112,7 +114,8 @@ static const struct verb {
      "Reads a backup through and names what is missing or damaged, without a node.\vExit status "
      "3: the backup is damaged. Exit status 1: it could not be read."},
     {"copy", backup_copy_run, copy_rows, "URL TARGET",
-     "Copies the objects that TARGET lacks, without a node.\vBoth are s3://BUCKET/PREFIX or a "
+     "Copies the objects that TARGET lacks or has damaged, without a node.\vBoth are "
+     "s3://BUCKET/PREFIX or a "
      "directory. Exit status 3: damaged objects were left out."},
     {"forget", backup_forget_run, forget_rows, "GENERATION [URL]",
      "Removes an old generation for good, without a node."},
@@ -209,6 +212,7 @@ static bool flag_take(struct backup_command *command, int key)
     command->is_offline |= key == KEY_OFFLINE;
     command->skips_damage |= key == KEY_SKIP;
     command->all |= key == KEY_ALL;
+    command->is_quick |= key == KEY_QUICK;
     command->is_confirmed |= key == KEY_YES;
     command->is_forced |= key == KEY_FORCE;
     return key >= KEY_CANCEL && key <= KEY_FORCE;

@@ -23,7 +23,7 @@ struct backup_command {
     char **target_overrides;
     size_t target_override_count;
     int64_t timeout_ms; /* 0: the client's default. */
-    bool all, cancels, skips_damage, is_confirmed, is_forced;
+    bool all, cancels, skips_damage, is_confirmed, is_forced, is_quick;
 };
 
 /* Without a verb, `topicfs backup` is a node at the mount point "backup". */

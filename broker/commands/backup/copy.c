@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* topicfs backup copy. The checkpoints are listed first and copied last, beginning with the newest.
  * So each checkpoint of the copy has its objects, even if a cluster writes meanwhile, and an
- * interrupted copy does not offer an older checkpoint as its newest. */
+ * interrupted copy does not offer an older checkpoint as its newest.
+ *
+ * An object that the target has is read there first, because the old bucket is removed next. */
 #include "backup/listing.h"
 #include "base/memory.h"
 #include "base/text.h"
@@ -12,8 +14,13 @@
 
 enum { LANES = 8 };
 
+struct entry {
+    struct bucket_entry listed;
+    bool is_present; /* The target has it in the same size. */
+};
+
 struct entries {
-    struct bucket_entry *all;
+    struct entry *all;
     size_t count, capacity;
 };
 
@@ -27,10 +34,12 @@ struct copying {
     struct entries present;              /* In the target's generation, by key. */
     struct entries objects, checkpoints; /* To be copied. */
     const struct surveyed_generation *generation;
-    const struct bucket_entry *next, *end;
+    const struct entry *next, *end;
     struct bucket_request lanes[LANES];
     uint32_t running;
-    int64_t copied, kept, damaged, bytes, all_bytes;
+    bool is_quick;
+    int64_t copied, kept, replaced, damaged;
+    int64_t bytes, checked_bytes, all_bytes;
     struct failure failure;
 };
 
@@ -95,16 +104,17 @@ static void target_open(struct copying *copying, struct backup_command *command)
 
 /* ---- what it lacks ---- */
 
-static enum error entry_add(struct entries *entries, const struct bucket_entry *entry)
+static enum error entry_add(struct entries *entries, const struct bucket_entry *entry,
+                            bool is_present)
 {
     if (entries->count == entries->capacity) {
         size_t capacity = 2 * entries->capacity + 64;
-        struct bucket_entry *all = memory_resize(entries->all, capacity * sizeof *all);
+        struct entry *all = memory_resize(entries->all, capacity * sizeof *all);
         if (all == NULL)
             return ERROR_OUT_OF_MEMORY;
         *entries = (struct entries){all, entries->count, capacity};
     }
-    entries->all[entries->count++] = *entry;
+    entries->all[entries->count++] = (struct entry){*entry, is_present};
     return ERROR_NONE;
 }
 
@@ -125,11 +135,12 @@ static enum error entry_found(struct bucket_listing *listing, const struct bucke
     const struct surveyed_generation *generation = copying->generation;
     struct entries *present = &copying->present;
     if (listing->bucket == copying->target)
-        return entry_add(present, entry);
-    const struct bucket_entry *there =
+        return entry_add(present, entry, true);
+    const struct entry *there =
         present->count == 0 ? NULL
-                            : bsearch(entry, present->all, present->count, sizeof *entry, by_key);
-    if (there != NULL && there->size == entry->size) {
+                            : bsearch(entry, present->all, present->count, sizeof *there, by_key);
+    bool is_present = there != NULL && there->listed.size == entry->size;
+    if (is_present && copying->is_quick) {
         copying->kept++;
         return ERROR_NONE;
     }
@@ -138,11 +149,11 @@ static enum error entry_found(struct bucket_listing *listing, const struct bucke
     /* The objects of a checkpoint that came after the survey may be missing from this listing. A
      * tail that builds on it would make the copy look incomplete. */
     int64_t time_ms = is_checkpoint ? name.time_ms - 1 : tail_key_base_ms(entry->key);
-    if (time_ms > 0 && time_ms >= backup_survey_newest_ms(generation) &&
+    if (!is_present && time_ms > 0 && time_ms >= backup_survey_newest_ms(generation) &&
         (is_checkpoint || !backup_survey_lacks_checkpoints(generation)))
         return ERROR_NONE;
     copying->all_bytes += entry->size;
-    return entry_add(is_checkpoint ? &copying->checkpoints : &copying->objects, entry);
+    return entry_add(is_checkpoint ? &copying->checkpoints : &copying->objects, entry, is_present);
 }
 
 static void listed(struct bucket_listing *listing)
@@ -168,6 +179,15 @@ static void generation_list(struct copying *copying, struct bucket *bucket)
 
 static void lane_start(struct copying *copying, struct bucket_request *request);
 
+static void lane_go_on(struct copying *copying, struct bucket_request *request)
+{
+    copying->running--;
+    bucket_request_done(request);
+    lane_start(copying, request);
+    if (copying->running == 0)
+        offline_done(&copying->offline);
+}
+
 static void lane_ended(struct bucket_request *request)
 {
     struct copying *copying = request->context;
@@ -181,11 +201,7 @@ static void lane_ended(struct bucket_request *request)
     } else if (request->error != ERROR_NOT_FOUND && copying->failure.code == ERROR_NONE) {
         copying->failure = request->failure; /* NOT_FOUND: a cluster has removed it as garbage. */
     }
-    copying->running--;
-    bucket_request_done(request);
-    lane_start(copying, request);
-    if (copying->running == 0)
-        offline_done(&copying->offline);
+    lane_go_on(copying, request);
 }
 
 static void got(struct bucket_request *request)
@@ -204,18 +220,47 @@ static void got(struct bucket_request *request)
     bucket_start(request);
 }
 
+static void get_start(struct copying *copying, struct bucket_request *request,
+                      struct bucket *bucket, const char *key,
+                      void (*done)(struct bucket_request *request))
+{
+    object_get_init(request, bucket, key);
+    request->context = copying;
+    request->done = done;
+    bucket_start(request);
+}
+
+static void checked(struct bucket_request *request)
+{
+    struct copying *copying = request->context;
+    char key[BUCKET_KEY_BYTES];
+    if (request->error == ERROR_NONE) {
+        copying->kept++;
+        copying->checked_bytes += (int64_t)request->body->size;
+        lane_go_on(copying, request);
+    } else if (request->error == ERROR_CORRUPT_MESSAGE || request->error == ERROR_NOT_FOUND) {
+        copying->replaced += request->error == ERROR_CORRUPT_MESSAGE;
+        memcpy(key, request->key, sizeof key);
+        bucket_request_done(request);
+        get_start(copying, request, copying->offline.bucket, key, got);
+    } else {
+        lane_ended(request);
+    }
+}
+
 static void lane_start(struct copying *copying, struct bucket_request *request)
 {
     if (copying->next == copying->end || copying->failure.code != ERROR_NONE)
         return;
-    object_get_init(request, copying->offline.bucket, copying->next++->key);
-    request->context = copying;
-    request->done = got;
+    const struct entry *entry = copying->next++;
     copying->running++;
-    bucket_start(request);
+    if (entry->is_present)
+        get_start(copying, request, copying->target, entry->listed.key, checked);
+    else
+        get_start(copying, request, copying->offline.bucket, entry->listed.key, got);
 }
 
-static void entries_copy(struct copying *copying, const struct bucket_entry *entries, size_t count)
+static void entries_copy(struct copying *copying, const struct entry *entries, size_t count)
 {
     if (count == 0)
         return;
@@ -224,7 +269,8 @@ static void entries_copy(struct copying *copying, const struct bucket_entry *ent
     for (size_t i = 0; i < LANES; i++)
         lane_start(copying, &copying->lanes[i]);
     while (offline_waits(&copying->offline))
-        progress_show(&copying->progress, "copying", copying->bytes, copying->all_bytes);
+        progress_show(&copying->progress, "copying", copying->bytes + copying->checked_bytes,
+                      copying->all_bytes);
     progress_clear(&copying->progress);
     if (copying->failure.code != ERROR_NONE)
         tool_fail(copying->offline.tool, "%s; the copy is incomplete: run the command again",
@@ -233,7 +279,7 @@ static void entries_copy(struct copying *copying, const struct bucket_entry *ent
 
 int backup_copy_run(struct backup_command *command)
 {
-    struct copying copying = {0};
+    struct copying copying = {.is_quick = command->is_quick};
     struct entries *checkpoints = &copying.checkpoints;
     char size[AMOUNT_BYTES];
     offline_open(&copying.offline, command, false);
@@ -253,6 +299,11 @@ int backup_copy_run(struct backup_command *command)
     tool_print("copied %lld object%s, %s; %s had %lld already\n", (long long)copying.copied,
                plural(copying.copied), size_text(copying.bytes, size), copying.target->url,
                (long long)copying.kept);
+    if (copying.replaced > 0)
+        tool_print("the target had %lld damaged object%s\n", (long long)copying.replaced,
+                   plural(copying.replaced));
+    if (copying.is_quick && copying.kept > 0)
+        tool_print("those were not read: run topicfs backup repair before you remove the source\n");
     if (copying.damaged > 0)
         tool_print(
             "left out %lld DAMAGED object%s: topicfs backup verify shows if they are needed\n",
