@@ -7,6 +7,7 @@
 #include "catalog/ids.h"
 #include "catalog/mirroring.h"
 #include "catalog/partition_changes.h"
+#include "catalog/unclean.h"
 
 #include <stdlib.h>
 
@@ -318,7 +319,7 @@ enum error apply_elect_leaders(struct apply *apply)
 
 /* Back to the replicas of before. Where only new ones are in sync the first old one would lead with
  * what it has: that is an unclean election, and allowed only as one. */
-static enum error want_cancelled(const struct election *election,
+static enum error want_cancelled(const struct election *election, bool allows_unclean,
                                  const struct catalog_partition *present,
                                  struct catalog_partition *wanted)
 {
@@ -335,8 +336,7 @@ static enum error want_cancelled(const struct election *election,
     for (uint32_t i = 0; i < wanted->elr_count && !leader_left; i++)
         leader_left = present->leader < 0 || election_node_active(election, wanted->elr[i]);
     bool nobody_before = present->isr_count == 0 && present->elr_count == 0;
-    if (!leader_left && !nobody_before &&
-        !election_unclean_enabled(election->topic, election->cluster))
+    if (!leader_left && !nobody_before && !allows_unclean)
         return ERROR_INVALID_REPLICA_ASSIGNMENT;
     return wanted->replica_count == 0 ? ERROR_INVALID_REPLICA_ASSIGNMENT : ERROR_NONE;
 }
@@ -396,7 +396,10 @@ enum error apply_reassign(struct apply *apply)
         return ERROR_INVALID_REQUEST;
     struct election election = election_for(apply->image, entry, ELECTION_ANY);
     if (command->assignment_count == 0) {
-        error = want_cancelled(&election, &present, &wanted);
+        bool allows_unclean = catalog_level(apply->catalog) >= CATALOG_LEVEL_SET_ASIDE
+                                  ? unclean_is_allowed(apply->catalog, &entry->topic)
+                                  : election_unclean_enabled(election.topic, election.cluster);
+        error = want_cancelled(&election, allows_unclean, &present, &wanted);
     } else {
         error = check_target(apply->image, &command->assignments[0]);
         if (error == ERROR_NONE)

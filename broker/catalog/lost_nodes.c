@@ -2,9 +2,9 @@
 /* Reads the image only. */
 #include "catalog/lost_nodes.h"
 
-#include "catalog/election.h"
 #include "catalog/restoring.h"
 #include "catalog/state.h"
+#include "catalog/unclean.h"
 
 #include <string.h>
 
@@ -58,7 +58,7 @@ bool lost_node_partition_is_given_up(const struct catalog *catalog,
                                      const struct catalog_partition *partition)
 {
     return lost_node_had_all_replicas(catalog, partition) &&
-           (election_unclean_enabled(topic->config, election_in(catalog->image).cluster) ||
+           (unclean_is_allowed(catalog, topic) ||
             (catalog_restore_refills(catalog) &&
              catalog_is_restoring(catalog, &topic->id, partition->index)));
 }

@@ -29,6 +29,7 @@ catalog_sources = files(
     'snapshot.c',
     'setback.c',
     'survivors.c',
+    'unclean.c',
 )
 catalog_library = static_library('catalog', catalog_sources, dependencies: config_dep)
 catalog_dep = declare_dependency(link_with: catalog_library, dependencies: config_dep)

@@ -9,6 +9,7 @@
 #include "base/assertion.h"
 #include "base/report.h"
 #include "catalog/roles.h"
+#include "catalog/unclean.h"
 #include "daemon/adoption.h"
 #include "daemon/core.h"
 #include "handle/cluster/cluster_view.h"
@@ -415,10 +416,12 @@ static void tell_roles(struct core *core)
 {
     const struct core_options *options = &core->options;
     char name[ROLES_NOTE_BYTES];
-    struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
-                                      .feature = roles_note(options->node_id, name),
-                                      .feature_level = options->roles};
-    if (roles_of(options->catalog, options->node_id) == options->roles)
+    bool allows_unclean = config_node_boolean(options->config, UNCLEAN_KEY);
+    struct catalog_command command = {
+        .kind = CATALOG_FEATURE_SET,
+        .feature = roles_note(options->node_id, name),
+        .feature_level = (int16_t)(options->roles | (allows_unclean ? ROLES_ALLOWS_UNCLEAN : 0))};
+    if (roles_of(options->catalog, options->node_id) == command.feature_level)
         register_first(core);
     else
         propose(core, &command, "store the node's roles", roles_told);

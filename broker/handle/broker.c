@@ -92,7 +92,6 @@ struct partition_config broker_partition_config(const struct broker *broker,
     const char *policy = config_topic_value(node, topic, "cleanup.policy", NULL);
     const char *durability = config_topic_value(node, topic, "topicfs.durability", NULL);
     const char *timestamp = config_topic_value(node, topic, "message.timestamp.type", NULL);
-    const char *unclean = config_topic_value(node, topic, "unclean.leader.election.enable", NULL);
     int8_t codec = compression_codec(config_topic_value(node, topic, "compression.type", NULL));
     struct partition_config config = {
         .log =
@@ -117,7 +116,6 @@ struct partition_config broker_partition_config(const struct broker *broker,
         .max_message_bytes = (int32_t)config_topic_number(node, topic, "max.message.bytes"),
         .min_insync_replicas = broker_min_insync_replicas(broker, topic),
         .compacted = list_contains(policy, "compact"),
-        .unclean_election = strcmp(unclean, "true") == 0,
         .log_append_time = strcmp(timestamp, "LogAppendTime") == 0,
         .timestamp_before_max_ms =
             config_topic_number(node, topic, "message.timestamp.before.max.ms"),

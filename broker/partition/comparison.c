@@ -115,6 +115,5 @@ bool comparison_keeps(const struct partition *partition, int64_t offset)
         return false;
     if (partition_mirrors(partition)) /* It is rewound. */
         return true;
-    return !partition->topic->config.unclean_election &&
-           (offset < partition->high_watermark || comparison_is_doubted(partition));
+    return offset < partition->high_watermark || comparison_is_doubted(partition);
 }

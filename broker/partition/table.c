@@ -333,8 +333,7 @@ void partition_remove(struct partition *partition)
 
 void partition_retire(struct partition *partition, int32_t doubted_epoch)
 {
-    bool keeps = partition->agreed_epoch < doubted_epoch &&
-                 !partition->topic->config.unclean_election && partition_has_log(partition);
+    bool keeps = partition->agreed_epoch < doubted_epoch && partition_has_log(partition);
     remove_replica(partition, keeps ? MOVE_TO_SET_ASIDE : MOVE_TO_DELETE);
 }
 

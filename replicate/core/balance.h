@@ -40,6 +40,11 @@ enum error balance_plan_moves(const struct catalog *catalog, const struct balanc
 uint32_t balance_plan_leaders(const struct catalog *catalog,
                               struct catalog_partition_name *ret_partitions, uint32_t capacity);
 
+/* The same for the offline partitions that have a running replica, and whose topic leaves unclean
+ * elections to the nodes' settings. */
+uint32_t balance_plan_unclean(const struct catalog *catalog,
+                              struct catalog_partition_name *ret_partitions, uint32_t capacity);
+
 /* A registered node's share of all partitions. */
 struct balance_share {
     uint32_t leaders;

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "catalog/ids.h"
+#include "catalog/unclean.h"
 
 struct leaders {
     const struct catalog *catalog;
@@ -39,6 +40,40 @@ uint32_t balance_plan_leaders(const struct catalog *catalog,
     struct leaders leaders = {
         .catalog = catalog, .partitions = ret_partitions, .capacity = capacity};
     catalog_topic_each(catalog, find_unpreferred, &leaders);
+    return leaders.count;
+}
+
+static bool has_running_replica(const struct catalog *catalog,
+                                const struct catalog_partition *partition)
+{
+    for (uint32_t i = 0; i < partition->replica_count; i++) {
+        const struct catalog_node *node = catalog_node_find(catalog, partition->replicas[i]);
+        if (node != NULL && !node->fenced && !node->shutting_down)
+            return true;
+    }
+    return false;
+}
+
+static bool find_offline(void *context, const struct catalog_topic *topic)
+{
+    struct leaders *leaders = context;
+    struct catalog_partition partition;
+    if (config_set_get(topic->config, UNCLEAN_KEY) != NULL)
+        return true;
+    for (int32_t i = 0; leaders->count < leaders->capacity &&
+                        catalog_partition_find(leaders->catalog, topic, i, &partition);
+         i++)
+        if (partition.leader < 0 && has_running_replica(leaders->catalog, &partition))
+            leaders->partitions[leaders->count++] = (struct catalog_partition_name){topic->id, i};
+    return leaders->count < leaders->capacity;
+}
+
+uint32_t balance_plan_unclean(const struct catalog *catalog,
+                              struct catalog_partition_name *ret_partitions, uint32_t capacity)
+{
+    struct leaders leaders = {
+        .catalog = catalog, .partitions = ret_partitions, .capacity = capacity};
+    catalog_topic_each(catalog, find_offline, &leaders);
     return leaders.count;
 }
 

@@ -4,6 +4,7 @@
 #include "base/assertion.h"
 #include "base/report.h"
 #include "catalog/lost_nodes.h"
+#include "catalog/unclean.h"
 #include "replicate/core/balance.h"
 #include "replicate/core/controller_state.h"
 #include "replicate/core/founding.h"
@@ -297,6 +298,25 @@ static void elected(struct controller *controller, int32_t node_id,
     controller->electing = false;
 }
 
+/* The catalog elects by itself only if the topic or the cluster allows it. */
+static void keep_online(struct controller *controller)
+{
+    if (controller->electing || !unclean_is_default(controller->options.catalog))
+        return;
+    struct catalog_partition_name *partitions =
+        memory_allocate_array(LEADERS_AT_ONCE, sizeof *partitions);
+    if (partitions == NULL)
+        return; /* The next upkeep tries again. */
+    uint32_t count = balance_plan_unclean(controller->options.catalog, partitions, LEADERS_AT_ONCE);
+    struct catalog_command command = {.kind = CATALOG_ELECT_LEADERS,
+                                      .unclean = true,
+                                      .partitions = partitions,
+                                      .partition_count = count};
+    if (count > 0)
+        controller->electing = controller_decide(controller, &command, -1, elected) == ERROR_NONE;
+    memory_free(partitions);
+}
+
 /* A node that came back gets its leaderships when it can take all of them. */
 static bool somebody_returned(struct controller *controller)
 {
@@ -356,6 +376,7 @@ void upkeep_timer_fired(struct timer *timer)
     regrowth_keep(controller);
     keep_nodes(controller);
     keep_replicas(controller);
+    keep_online(controller);
     keep_leaders(controller);
 }
 

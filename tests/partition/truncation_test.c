@@ -131,10 +131,9 @@ static void a_leader_answers_for_its_epoch_before_its_first_record(void **state)
 }
 
 /* After an unclean election committed records go, and the operator is told. */
-static void what_an_unclean_election_gave_up_is_cut_and_reported(void **state)
+static void what_an_unclean_election_gave_up_is_set_aside(void **state)
 {
     struct partition_fixture *f = *state;
-    f->config.unclean_election = true;
     struct partition *a = pair_lead(f, 'a', 1);
     struct partition *b = pair_follow(f, 'b', 1);
     pair_append(f, a, 3);
@@ -149,7 +148,7 @@ static void what_an_unclean_election_gave_up_is_cut_and_reported(void **state)
 
     pair_expect_equal(a, b);
     assert_int_equal(fixture_high_watermark(a), 4);
-    assert_string_equal(f->reported, "committed_records_given_up a-0;");
+    assert_string_equal(f->reported, "records_set_aside a-0;");
 }
 
 /* The next open believes the recovery point: it must not lie above what was cut. */
@@ -203,7 +202,6 @@ static void a_follower_below_the_leaders_start_begins_anew(void **state)
 static void a_cut_below_the_log_start_lowers_it_also_across_a_crash(void **state)
 {
     struct partition_fixture *f = *state;
-    f->config.unclean_election = true;
     struct partition *a = pair_lead(f, 'a', 1);
     struct partition *b = pair_follow(f, 'b', 1);
     pair_append(f, a, 3);
@@ -371,7 +369,7 @@ int main(void)
         TRUNCATION_TEST(two_fast_leader_changes_take_more_than_one_round),
         TRUNCATION_TEST(an_epoch_without_records_is_no_divergence),
         TRUNCATION_TEST(a_leader_answers_for_its_epoch_before_its_first_record),
-        TRUNCATION_TEST(what_an_unclean_election_gave_up_is_cut_and_reported),
+        TRUNCATION_TEST(what_an_unclean_election_gave_up_is_set_aside),
         TRUNCATION_TEST(a_recovery_point_above_the_cut_is_checkpointed_away),
         TRUNCATION_TEST(a_follower_below_the_leaders_start_begins_anew),
         TRUNCATION_TEST(a_cut_below_the_log_start_lowers_it_also_across_a_crash),

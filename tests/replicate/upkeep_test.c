@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What the controller does by itself as nodes come, go and come back. */
 #include "base/memory.h"
+#include "catalog/roles.h"
+#include "catalog/unclean.h"
 #include "replicate/controller_fixture.h"
 #include "replicate/core/balance.h"
 
@@ -292,6 +294,55 @@ static void every_refused_allocation_is_survived(void **state)
     assert_false(fired);
 }
 
+static int32_t leader_of(struct control *control, const char *topic)
+{
+    struct catalog_partition partition;
+    cluster_partition(&control->cluster, topic, 0, &partition);
+    return partition.leader;
+}
+
+static void unclean_set(struct control *control, enum catalog_resource resource, const char *name,
+                        const char *value)
+{
+    struct catalog_pair pair = {slice_of(UNCLEAN_KEY), slice_of(value)};
+    struct catalog_command command = {.kind = CATALOG_CONFIG_SET,
+                                      .resource = resource,
+                                      .resource_name = slice_of(name),
+                                      .pairs = &pair,
+                                      .pair_count = 1};
+    assert_int_equal(cluster_apply(&control->cluster, &command).error, ERROR_NONE);
+}
+
+/* Node 0 has the key in its file, and node 2 as a dynamic setting. Node 1 is down. */
+static void the_nodes_setting_allows_an_unclean_election(void **state)
+{
+    struct control *control = *state;
+    static const char *const replicas[] = {"1,2"};
+    char name[ROLES_NOTE_BYTES];
+    cluster_topic(&control->cluster, "orders", replicas, 1);
+    cluster_topic(&control->cluster, "strict", replicas, 1);
+    unclean_set(control, CATALOG_RESOURCE_TOPIC, "strict", "false");
+    struct catalog_command steps[] = {{.kind = CATALOG_FEATURE_SET,
+                                       .feature = roles_note(0, name),
+                                       .feature_level = ROLES_ALLOWS_UNCLEAN},
+                                      {.kind = CATALOG_NODE_FENCE, .node_id = 2, .fenced = true},
+                                      {.kind = CATALOG_NODE_FENCE, .node_id = 1, .fenced = true}};
+    control->silent[1] = true;
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        steps[i].node_epoch = control->epochs[steps[i].node_id];
+        assert_int_equal(cluster_apply(&control->cluster, &steps[i]).error, ERROR_NONE);
+    }
+    control_live(control, 3000);
+    assert_false(control_fenced(control, 2));
+    assert_int_equal(leader_of(control, "orders"), -1);
+
+    unclean_set(control, CATALOG_RESOURCE_NODE, "2", "true");
+    control_live(control, 1500);
+
+    assert_int_equal(leader_of(control, "orders"), 2);
+    assert_int_equal(leader_of(control, "strict"), -1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -308,6 +359,7 @@ int main(void)
         TEST(a_node_that_came_back_leads_again),
         TEST(leaders_stay_when_told_so),
         TEST(a_founder_that_does_not_come_is_registered),
+        TEST(the_nodes_setting_allows_an_unclean_election),
         TEST(an_idle_cluster_is_left_alone),
         TEST(every_refused_allocation_is_survived),
     };

@@ -33,16 +33,14 @@ static const struct catalog_topic *loser_of(const struct rounds *rounds,
                : NULL;
 }
 
-/* The operator has allowed unclean elections, has cancelled a refill since the row was saved, or
- * rewinds a mirror. The last sets the records aside, unless only the bucket has them. */
+/* The operator has cancelled a refill since the row was saved, or rewinds a mirror. A rewind
+ * sets the records aside, unless only the bucket has them. */
 static bool is_given_up(const struct rounds *rounds, const struct checkpoint *base,
                         const struct catalog_topic *topic, const struct checkpoint_row *row)
 {
     /* The old row is carried along until the uploader has replaced the pieces. */
     int64_t carried_ms = row->is_behind ? rounds_setting(rounds, "topicfs.backup.grace.ms") / 4 : 0;
-    return config_topic_boolean(rounds->broker->config, topic->config,
-                                "unclean.leader.election.enable") ||
-           (mirrored_partition_of(rounds->broker->catalog, &topic->id, row->partition).state ==
+    return (mirrored_partition_of(rounds->broker->catalog, &topic->id, row->partition).state ==
                 MIRRORED_REWINDING &&
             !tiers_topic_is_tiered(topic)) ||
            restore_gave_up(rounds->broker->catalog, base->name.time_ms - carried_ms);
