@@ -47,6 +47,15 @@ admin AclCommand --add --allow-principal User:ann --operation Read --topic order
 admin ConfigCommand --alter --user ann --add-config 'SCRAM-SHA-256=[password=secret]'
 admin ConfigCommand --alter --user ann --add-config producer_byte_rate=1000
 
+kafka-configs.sh() { "${jvm[@]}" kafka.admin.ConfigCommand "$@"; }
+kafka-acls.sh() { "${jvm[@]}" kafka.admin.AclCommand "$@"; }
+: > admin.properties
+(
+    set -e
+    eval "$(awk '/^```/ { fences++; next } fences == 1' "$source_root/examples/moving.md" | sed "s|kafka-1:9093|$old|")"
+) >> admin.log 2>&1
+check_equal 'its tools take step 1 of "Moving from Kafka"' 0 $?
+
 mirror start old --acls --quotas
 check 'the records are copied' wait_for 40 has_same_records "$old" "$BOOTSTRAP" orders
 check 'and the offsets' wait_for 40 prints $'4\n4' cat "$MOUNT"/.groups/{billing,audit}/orders/0
@@ -55,6 +64,7 @@ check_equal 'and the one limit on timestamps' 900000 "$(sort -u "$MOUNT"/ancient
 check 'a value that this cluster refuses is named' status_has 'ancient does not get .* segment.bytes=5000'
 check 'the old message format is named' wait_for 40 status_has 'ancient.*format'
 check 'and the user' wait_for 40 status_has 'user ann is missing'
+check "the page's rules are there" wait_for 40 prints 5 grep -c User:mirror "$MOUNT/.acls"
 check 'the rule is copied' grep -q 'orders.ALLOW READ \* User:ann' "$MOUNT/.acls"
 echo secret > "$MOUNT/.users/ann/password"
 check_equal 'and the quota' producer_byte_rate=1000 "$(cat "$MOUNT/.users/ann/quota")"
