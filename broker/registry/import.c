@@ -200,6 +200,18 @@ static void config_import(struct change *change, const struct registry_export *e
     }
 }
 
+static void mode_import(struct change *change, const struct registry_export *export)
+{
+    const struct stored_subject *subject = stored_subject_find(change->registry, export->subject);
+    const struct schema_record record = {.kind = SCHEMA_RECORD_MODE,
+                                         .subject = export->subject,
+                                         .is_tombstone = export->mode == MODE_UNSET,
+                                         .settings.mode = export->mode};
+    if (export->has_mode &&
+        registry_own_settings(change->registry, export->subject)->mode != export->mode)
+        add_if_room(change, &record, subject == NULL ? NULL : subject->mode_heritage);
+}
+
 static void subject_import(struct change *change, const struct registry_export *export)
 {
     const struct registry_subject *subject =
@@ -218,8 +230,10 @@ static void subject_import(struct change *change, const struct registry_export *
             registry_version_is_imported(subject->versions[i], change->import->mirror))
             deletion_follow(change, subject->versions[i], far == NULL || far->is_deleted);
     }
-    if (conflicts == change->import->conflicts.size)
+    if (conflicts == change->import->conflicts.size) {
         config_import(change, export);
+        mode_import(change, export);
+    }
 }
 
 void step_import_subjects(struct change *change)

@@ -18,6 +18,7 @@ struct exported_version {
 struct registry_export {
     struct slice subject; /* Null, or a context's prefix: only the settings. */
     atomic_bool *is_cancelled;
+    bool is_paced; /* Nobody waits for it, so it leaves the registry's quota to others. */
     void (*done)(struct registry_export *export);
     void *context;
 
@@ -26,7 +27,9 @@ struct registry_export {
     struct schema_problem problem;
     struct text known, versions;
     struct text config; /* A line too. Empty: the source has none. */
-    bool has_more;      /* Some new versions were left for the next export. */
+    enum registry_mode mode;
+    bool has_mode; /* False: the source does not tell the subject's mode. */
+    bool has_more; /* Some new versions were left for the next export. */
 };
 
 /* Versions that `local` has imported already are not fetched again. OUT_OF_MEMORY: `done` does not

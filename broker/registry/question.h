@@ -31,8 +31,9 @@ struct registry_question {
     int32_t number;
     const struct schema_tag *tags; /* They had no schema when they were loaded. */
     uint32_t tag_count;
-    /* These two are only for a registry behind a URL. */
+    /* These three are only for a registry behind a URL. */
     bool with_deleted;         /* QUESTION_SUBJECTS also gives the deleted ones. */
+    bool is_paced;             /* As in struct registry_export. */
     atomic_bool *is_cancelled; /* It ends the call in place of the stop. May be NULL. */
     /* For each item, right before a `done` without an error. */
     void (*each)(struct registry_question *question, const struct registry_item *item);

@@ -47,10 +47,11 @@ static void answer_send(struct fixture *f, int client, const struct route *route
 {
     static const char zeros[1 << 16];
     char head[200];
-    (void)snprintf(
-        head, sizeof head,
-        "HTTP/1.1 %d X\r\nConnection: close\r\nLocation: http://127.0.0.1:%d/moved\r\n\r\n",
-        route->status == ENDLESS ? 200 : route->status, f->port);
+    (void)snprintf(head, sizeof head,
+                   "HTTP/1.1 %d X\r\nConnection: close\r\nLocation: http://127.0.0.1:%d/moved\r\n"
+                   "Retry-After: %s\r\n\r\n",
+                   route->status == ENDLESS ? 200 : route->status, f->port,
+                   route->status == 429 ? route->body : "0");
     if (route->status == NO_ANSWER)
         (void)recv(client, head, 1, 0); /* Until the client gives up. */
     if (route->status == NO_ANSWER || route->status == HANG_UP)

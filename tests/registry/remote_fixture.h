@@ -16,7 +16,7 @@ enum { HANG_UP = 1, NO_ANSWER = 2, ENDLESS = 3 }; /* In place of a status. */
 struct route {
     const char *request; /* "GET /subjects" */
     int status;
-    const char *body;
+    const char *body; /* With status 429 it is Retry-After too. */
     bool is_once, is_used;
 };
 

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The remote back end against answers that a node's REST port never gives: those of other
  * registries, and broken ones. */
+#include "base/clock.h"
+#include "registry/import.h"
 #include "registry/remote_fixture.h"
 
 #include <cmocka.h>
@@ -165,6 +167,73 @@ static void listings_are_paged_sorted_and_checked(void **state)
     assert_int_equal(ASK(SUBJECTS, .number = 0), ERROR_UNKNOWN_SERVER);
     routes_set(f, NULL); /* The server has taken later requests, so it no longer reads the page. */
     text_done(&page);
+}
+
+static void a_short_page_may_be_cut_off_too(void **state)
+{
+    struct fixture *f = *state;
+    ROUTES(ROUTE("GET /subjects", 200, "[\"a\"]"), ROUTE("GET /subjects?offset=1", 200, "[\"b\"]"),
+           ROUTE("GET /subjects?offset=2", 200, "[]"),
+           ROUTE("GET /subjects/s/versions", 200, "[1,2]"),
+           ROUTE("GET /subjects/s/versions?offset=2", 200, "[3]"),
+           ROUTE("GET /subjects/t/versions", 200, "[1]"));
+    assert_int_equal(ASK(SUBJECTS, .number = 0), ERROR_NONE);
+    assert_string_equal(f->items, "a b ");
+    assert_int_equal(ASK(NUMBERS, S), ERROR_NONE);
+    assert_string_equal(f->items, "1 2 3 ");
+    assert_int_equal(ASK(NUMBERS, .subject = slice_of("t")), ERROR_NONE);
+    assert_int_equal(requests(f), 6);
+    ROUTES(ROUTE("GET /subjects", 200, "[\"a\"]"), ROUTE("GET /subjects?offset=1", 200, "[\"b\"]"));
+    assert_int_equal(ASK(SUBJECTS, .number = 0), ERROR_UNKNOWN_SERVER);
+}
+
+static void export_ended(struct registry_export *export)
+{
+    assert_int_equal(sem_post(&((struct fixture *)export->context)->answered), 0);
+}
+
+#define VERSION(n)                                                                                 \
+    ROUTE("GET /subjects/s/versions/" #n "?deleted=true", 200,                                     \
+          "{\"id\":" #n ",\"version\":" #n "," STRING "}")
+
+static void a_paced_export_has_all_pages_and_the_mode(void **state)
+{
+    struct fixture *f = *state;
+    atomic_bool is_cancelled = false;
+    struct registry_export export = {S, .is_cancelled = &is_cancelled, .is_paced = true,
+                                     .done = export_ended, .context = f};
+    ROUTES(ROUTE("GET /config/s", ABSENT), ROUTE("GET /mode/s", 200, "{\"mode\":\"READONLY\"}"),
+           ROUTE("GET /subjects/s/versions?deleted=true", 200, "[1]"),
+           ROUTE("GET /subjects/s/versions?deleted=true&offset=1", 200, "[2]"),
+           ROUTE("GET /subjects/s/versions?deleted=true&offset=2", 200, "[3]"),
+           ROUTE("GET /subjects/s/versions?deleted=true&offset=3", 200, "[]"),
+           ROUTE("GET /subjects/s/versions", 200, "[1]"),
+           ROUTE("GET /subjects/s/versions?offset=1", 200, "[3]"),
+           ROUTE("GET /subjects/s/versions?offset=2", 200, "[]"), VERSION(1), VERSION(2),
+           VERSION(3));
+    int64_t began_ms = clock_now_ms();
+    monitor_enter(f->monitor);
+    assert_int_equal(registry_export_start(f->registry, f->registry, "old", &export), ERROR_NONE);
+    monitor_leave(f->monitor);
+    assert_int_equal(sem_wait(&f->answered), 0);
+    assert_int_equal(export.error, ERROR_NONE);
+    assert_true(export.has_mode && export.mode == MODE_READONLY);
+    for (int32_t i = 1; i <= 3; i++)
+        assert_int_equal(exported_version_find(&export.versions, i)->is_deleted, i == 2);
+    assert_int_equal(requests(f), 12);
+    assert_true(clock_now_ms() - began_ms >= 11 * 40);
+    registry_export_done(&export);
+}
+
+static void status_429_holds_back_later_calls_too(void **state)
+{
+    struct fixture *f = *state;
+    remote_open(f, "http://127.0.0.1:PORT", "", 1500);
+    ROUTES(ROUTE("GET /subjects", 429, "60"));
+    assert_int_equal(ASK(SUBJECTS, .number = 0), ERROR_NETWORK);
+    assert_int_equal(LOAD(.tag.id = 1), ERROR_NETWORK);
+    assert_says("429");
+    assert_int_equal(requests(f), 1);
 }
 
 static void a_subject_without_settings_has_those_of_the_registry(void **state)
@@ -335,6 +404,9 @@ int main(void)
         TEST(unknown_answers_no_later_load),
         TEST(a_guid_is_unknown_only_to_a_registry),
         TEST(listings_are_paged_sorted_and_checked),
+        TEST(a_short_page_may_be_cut_off_too),
+        TEST(a_paced_export_has_all_pages_and_the_mode),
+        TEST(status_429_holds_back_later_calls_too),
         TEST(a_subject_without_settings_has_those_of_the_registry),
         TEST(changes_are_repeated_and_refusals_quoted),
         TEST(the_next_url_is_tried_and_then_preferred),

@@ -72,6 +72,7 @@ static void results_free(struct mirror_pass *pass)
     doubts_done(&pass->doubts);
     pass->error = ERROR_NONE;
     pass->count = 0;
+    pass->has_collisions = false;
 }
 
 void pass_results_clear(struct pass_run *run)

@@ -25,6 +25,7 @@ struct mirror_pass {
      * an ordinary pass, for all topics of the mirror that are not switched. */
     const struct uuid *switching;
     uint32_t switching_count;
+    bool is_urgent;                         /* An order waits for it. */
     void (*done)(struct mirror_pass *pass); /* Once, never from inside. */
 
     /* Results. The texts are bounded, and have a printable line for each finding. */
@@ -34,6 +35,7 @@ struct mirror_pass {
     struct text obstacles; /* They forbid a switch: a group has members on the source. */
     struct text remarks;   /* Such as the users whose passwords cannot be copied. */
     struct doubts doubts;  /* A planned switch needs the operator to accept them. */
+    bool has_collisions;   /* An id of the source means another schema here. */
 
     /* The implementation's own. */
     struct pass_run *run;
@@ -46,6 +48,9 @@ void mirror_pass_cancel(struct mirror_pass *pass);
 /* Frees the results; not while it runs. */
 void mirror_pass_done(struct mirror_pass *pass);
 
+/* Whether the mirror has begun to import from a registry's URL, and is not switched. */
+bool mirror_imports_schemas(const struct catalog *catalog,
+                            const struct mirror_definition *definition);
 /* For struct mirror_service. */
 bool mirror_schema_importer_next(const struct catalog *catalog, char name[MIRROR_NAME_BYTES]);
 

@@ -22,11 +22,12 @@ struct schema_work {
     struct text names; /* struct slice */
     size_t first;      /* The index of the name of the first export. */
     struct registry_export exports[SUBJECTS_AT_ONCE];
-    uint32_t export_count, writes;
+    uint32_t export_count, writes, unknown_modes;
     struct registry_import import;
 };
 
-static bool is_importer(const struct catalog *catalog, const struct mirror_definition *definition)
+bool mirror_imports_schemas(const struct catalog *catalog,
+                            const struct mirror_definition *definition)
 {
     char kind[MIRROR_KIND_BYTES];
     const char *note =
@@ -40,7 +41,7 @@ bool mirror_schema_importer_next(const struct catalog *catalog, char name[MIRROR
     struct mirror_definition definition;
     while (mirror_definition_next(catalog, name, &definition)) {
         memcpy(name, definition.name, MIRROR_NAME_BYTES);
-        if (is_importer(catalog, &definition))
+        if (mirror_imports_schemas(catalog, &definition))
             return true;
     }
     return false;
@@ -65,6 +66,7 @@ static void exports_end(struct pass_run *run)
     for (uint32_t i = 0; i < work->export_count; i++)
         if (work->exports[i].has_more && work->writes > 0)
             return;
+    run->pass->has_collisions |= conflicts->size > 0;
     for (size_t at = 0; at < conflicts->size; at += strlen(conflicts->bytes + at) + 1)
         pass_fail(run, ERROR_DUPLICATE_RESOURCE, "%s", conflicts->bytes + at);
     for (uint32_t i = 0; i < work->export_count; i++) {
@@ -76,8 +78,12 @@ static void exports_end(struct pass_run *run)
                       SLICE_PRINT(export->subject));
         else
             run->pass->count += (uint32_t)(export->versions.size / sizeof(struct exported_version));
+        work->unknown_modes += export->versions.size > 0 && !export->has_mode;
     }
     work->first += work->export_count;
+    if (work->first == work->names.size / sizeof(struct slice) && work->unknown_modes > 0)
+        pass_tell(run, PASS_REMARK, "the source's registry does not tell the modes of %u subjects",
+                  work->unknown_modes);
 }
 
 static void imported(struct registry_request *request)
@@ -141,6 +147,7 @@ static void exports_start(struct pass_run *run)
         struct registry_export *export = &work->exports[work->export_count++];
         *export = (struct registry_export){.subject = names[i],
                                            .is_cancelled = &work->is_cancelled,
+                                           .is_paced = !run->pass->is_urgent,
                                            .done = exported,
                                            .context = work};
         enum error error = registry_export_start(run->source->registry, run->local->registry,
@@ -200,6 +207,14 @@ static void subjects_sort(struct pass_run *run)
         if (!slice_equals(names[i], names[kept - 1]))
             names[kept++] = names[i];
     work->names.size = kept * sizeof *names;
+    /* A paced pass takes long, so the subjects that are missing here come first. */
+    for (size_t i = 0, front = 0; i < kept; i++) {
+        struct slice name = names[i];
+        if (!slice_is_null(name) && registry_subject_find(run->local->registry, name) != NULL)
+            continue;
+        names[i] = names[front];
+        names[front++] = name;
+    }
     run->next = exports_start;
 }
 
@@ -242,6 +257,7 @@ static void subjects_ask(struct pass_run *run)
     work->wait.done = local_refreshed;
     work->question = (struct registry_question){.kind = QUESTION_SUBJECTS,
                                                 .with_deleted = true,
+                                                .is_paced = !run->pass->is_urgent,
                                                 .is_cancelled = &work->is_cancelled,
                                                 .each = far_subject_add,
                                                 .done = subjects_listed};
@@ -270,14 +286,14 @@ void pass_schemas_begin(struct pass_run *run)
     if (!definition->copies_schemas || mirrors_topic(catalog, definition->name))
         return;
     if (run->source->registry == NULL || run->local->registry == NULL) {
-        if (is_importer(catalog, definition))
+        if (mirror_imports_schemas(catalog, definition))
             fail_with(run, ERROR_INVALID_CONFIG,
                       "the client file has no schema.registry.url any more: add it, or mirror with "
                       "--no-schemas");
         return;
     }
     run->next = subjects_ask;
-    if (is_importer(catalog, definition))
+    if (mirror_imports_schemas(catalog, definition))
         return;
     struct catalog_note note = mirror_note(NOTE_SCHEMAS, definition->name, kind);
     struct catalog_command command =

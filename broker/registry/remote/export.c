@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Reads one subject for an import (registry/import.h): its settings, the numbers of its versions,
  * and the versions that are new. */
-#include "base/clock.h"
 #include "registry/import.h"
 #include "registry/remote/job.h"
 #include "schema/json_print.h"
@@ -14,14 +13,14 @@ enum { NEW_BYTES_MAX = 1 << 20, VERSIONS_MAX = 100000 };
 struct exporting {
     struct remote_job job;
     struct registry_export *export;
+    size_t deleted_count;
 };
 
 /* A subject may have any number of versions, so each request has the whole time. */
 static struct talk *renewed(const struct exporting *exporting, struct talk *talk)
 {
-    const struct remote *remote = exporting->job.remote;
-    talk->deadline_ms = clock_now_ms() + remote->options.timeout_ms;
-    if (remote->is_stopped)
+    remote_talk_renew(&exporting->job, talk);
+    if (exporting->job.remote->is_stopped)
         *exporting->export->is_cancelled = true;
     return talk;
 }
@@ -61,36 +60,69 @@ static int by_number(const void *a, const void *b)
            ((const struct exported_version *)b)->number;
 }
 
-/* Older registries do not say in a version whether it is deleted, so both listings are read. */
-static enum error numbers_get(struct registry_export *export, struct talk *talk, bool with_deleted)
+static enum error all_numbers_take(void *context, struct talk *talk, bool *ret_goes_on)
 {
-    const size_t size = sizeof(struct exported_version);
-    enum error error = talk_get(talk, "/subjects", export->subject, "/versions%s",
-                                with_deleted ? "?deleted=true" : "");
-    if (error != ERROR_NONE || talk_is_absent(talk))
-        return error;
-    if (!talk_succeeded(talk) || !jvalue_is(talk->root, JVALUE_ARRAY) ||
-        jvalue_length(talk->root) > VERSIONS_MAX)
+    struct exporting *exporting = context;
+    struct text *list = &exporting->export->versions;
+    const size_t size = sizeof(struct exported_version), before = list->size;
+    if (before / size + jvalue_length(talk->root) > VERSIONS_MAX)
         return talk_unexpected(talk);
     for (size_t i = 0; i < jvalue_length(talk->root); i++) {
-        int32_t number = answer_number(jvalue_at(talk->root, i));
-        struct exported_version added = {.number = number, .is_deleted = true};
-        struct exported_version *live =
-            with_deleted ? NULL : exported_version_find(&export->versions, number);
-        if (number == 0)
+        struct exported_version added = {.number = answer_number(jvalue_at(talk->root, i)),
+                                         .is_deleted = true};
+        const struct text sorted = {.bytes = list->bytes, .size = before};
+        if (added.number == 0)
             return talk_unexpected(talk);
-        if (with_deleted)
-            text_add_bytes(&export->versions, &added, size);
-        else if (live != NULL)
-            live->is_deleted = false;
+        if (exported_version_find(&sorted, added.number) == NULL)
+            text_add_bytes(list, &added, size);
     }
-    struct exported_version *versions = (void *)export->versions.bytes;
-    if (export->versions.size > 0)
-        qsort(versions, export->versions.size / size, size, by_number);
-    for (size_t i = 1; i < export->versions.size / size; i++)
+    struct exported_version *versions = (void *)list->bytes;
+    if (list->size > 0)
+        qsort(versions, list->size / size, size, by_number);
+    for (size_t i = 1; i < list->size / size; i++)
         if (versions[i].number == versions[i - 1].number)
             return talk_unexpected(talk);
-    return export->versions.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    *ret_goes_on = list->size > before;
+    exporting->deleted_count = list->size / size;
+    (void)renewed(exporting, talk);
+    return list->failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
+/* Older registries do not say in a version whether it is deleted, so both listings are read. */
+static enum error live_numbers_take(void *context, struct talk *talk, bool *ret_goes_on)
+{
+    struct exporting *exporting = context;
+    size_t before = exporting->deleted_count;
+    for (size_t i = 0; i < jvalue_length(talk->root); i++) {
+        int32_t number = answer_number(jvalue_at(talk->root, i));
+        struct exported_version *live = exported_version_find(&exporting->export->versions, number);
+        if (number == 0)
+            return talk_unexpected(talk);
+        if (live != NULL && live->is_deleted) {
+            live->is_deleted = false;
+            exporting->deleted_count--;
+        }
+    }
+    *ret_goes_on = exporting->deleted_count > 0 && exporting->deleted_count < before;
+    (void)renewed(exporting, talk);
+    return ERROR_NONE;
+}
+
+/* Not every registry has modes, and not every login may read them. Some registries give READWRITE
+ * for a subject that has no mode of its own. */
+static enum error mode_get(struct registry_export *export, struct talk *talk)
+{
+    enum error error = talk_get(talk, "/mode", export->subject, "%s", "");
+    if (error == ERROR_CLUSTER_AUTHORIZATION_FAILED || error == ERROR_UNKNOWN_SERVER)
+        return ERROR_NONE;
+    if (error != ERROR_NONE)
+        return error;
+    enum registry_mode mode = talk_succeeded(talk)
+                                  ? registry_mode_find(answer_word(jvalue_get(talk->root, "mode")))
+                                  : MODE_UNSET;
+    export->has_mode = mode != MODE_UNSET || talk_is_absent(talk);
+    export->mode = mode == MODE_READWRITE ? MODE_UNSET : mode;
+    return ERROR_NONE;
 }
 
 static void member_keep(const struct talk *talk, const char *name, struct text *extra)
@@ -166,14 +198,20 @@ static enum error versions_get(const struct exporting *exporting, struct talk *t
 
 static enum error export_run(struct remote_job *job, struct talk *talk)
 {
-    const struct exporting *exporting = container_of(job, struct exporting, job);
+    struct exporting *exporting = container_of(job, struct exporting, job);
     struct registry_export *export = exporting->export;
+    bool is_subject = without_context(export->subject).size > 0;
     talk->channel.is_stopped = export->is_cancelled;
+    talk->is_paced = export->is_paced;
     enum error error = config_get(export, renewed(exporting, talk));
-    if (error == ERROR_NONE && without_context(export->subject).size > 0)
-        error = numbers_get(export, renewed(exporting, talk), true);
+    if (error == ERROR_NONE && is_subject)
+        error = mode_get(export, renewed(exporting, talk));
+    if (error == ERROR_NONE && is_subject)
+        error =
+            talk_list(renewed(exporting, talk), export->subject, true, all_numbers_take, exporting);
     if (error == ERROR_NONE && export->versions.size > 0)
-        error = numbers_get(export, renewed(exporting, talk), false);
+        error = talk_list(renewed(exporting, talk), export->subject, false, live_numbers_take,
+                          exporting);
     return error == ERROR_NONE ? versions_get(exporting, talk) : error;
 }
 
@@ -192,7 +230,7 @@ enum error remote_export_start(struct registry *registry, struct registry_export
     struct exporting *exporting = memory_allocate(sizeof *exporting);
     if (exporting == NULL)
         return ERROR_OUT_OF_MEMORY;
-    *exporting = (struct exporting){{.run = export_run, .done = exported}, export};
+    *exporting = (struct exporting){.job = {.run = export_run, .done = exported}, .export = export};
     remote_job_start(remote_of(registry), &exporting->job);
     return ERROR_NONE;
 }

@@ -13,6 +13,7 @@ struct remote {
     struct remote_registry_options options;
     char silence[SCHEMA_REASON_BYTES];
     atomic_uint preferred;
+    struct talk_habits habits;
     atomic_bool is_stopped;
     struct thread_pool pool;
     uint32_t job_count; /* Inside the monitor, as all below. */
@@ -53,6 +54,8 @@ struct remote_wish {
 
 /* remote.c */
 void remote_job_start(struct remote *remote, struct remote_job *job);
+/* On a thread, for a job that its caller can cancel: the next request has the whole time again. */
+void remote_talk_renew(const struct remote_job *job, struct talk *talk);
 
 /* export.c, questions.c, changes.c */
 enum error remote_export_start(struct registry *registry, struct registry_export *export);

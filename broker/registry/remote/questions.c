@@ -3,10 +3,7 @@
  * kept. */
 #include "registry/remote/job.h"
 
-enum {
-    KEPT_BYTES_MAX = 64 << 20, /* All items of one question. */
-    PAGE_NAMES_MIN = 1000,     /* A registry may have cut off a listing of this length. */
-};
+enum { KEPT_BYTES_MAX = 64 << 20 }; /* All items of one question. */
 
 struct asking {
     struct remote_job job;
@@ -75,11 +72,12 @@ static void items_sort(struct asking *asking)
     asking->items.size = kept * sizeof *items;
 }
 
-static enum error list_take_all(struct asking *asking, struct talk *talk, bool has_names)
+static enum error page_take(void *context, struct talk *talk, bool *ret_goes_on)
 {
-    enum error error = talk_succeeded(talk) && jvalue_is(talk->root, JVALUE_ARRAY)
-                           ? ERROR_NONE
-                           : talk_unexpected(talk);
+    struct asking *asking = context;
+    bool has_names = asking->question->kind == QUESTION_SUBJECTS;
+    size_t before = asking->items.size;
+    enum error error = ERROR_NONE;
     for (size_t i = 0; error == ERROR_NONE && i < jvalue_length(talk->root); i++) {
         const struct jvalue *value = jvalue_at(talk->root, i);
         const struct registry_item item = {.word = answer_name(value),
@@ -90,31 +88,15 @@ static enum error list_take_all(struct asking *asking, struct talk *talk, bool h
             error = item_add(asking, talk, item);
     }
     items_sort(asking);
+    *ret_goes_on = asking->items.size > before;
+    if (asking->question->is_cancelled != NULL) /* There may be any number of pages. */
+        remote_talk_renew(&asking->job, talk);
     return error;
-}
-
-/* A registry that knows no `offset` sends the same names again, which ends the listing too. */
-static enum error subjects_get(struct asking *asking, struct talk *talk)
-{
-    const char *query = asking->question->with_deleted ? "?deleted=true" : "";
-    for (size_t offset = 0;;) {
-        size_t before = asking->items.size;
-        enum error error = offset == 0 ? talk_get(talk, "/subjects", SLICE_NULL, "%s", query)
-                                       : talk_get(talk, "/subjects", SLICE_NULL, "%s%coffset=%zu",
-                                                  query, query[0] == '\0' ? '?' : '&', offset);
-        if (error == ERROR_NONE)
-            error = list_take_all(asking, talk, true);
-        if (error != ERROR_NONE || jvalue_length(talk->root) < PAGE_NAMES_MIN ||
-            asking->items.size == before)
-            return error;
-        offset += jvalue_length(talk->root);
-    }
 }
 
 static enum error numbers_get(struct asking *asking, struct talk *talk)
 {
-    enum error error = talk_get(talk, "/subjects", asking->question->subject, "/versions");
-    return error != ERROR_NONE || talk_is_absent(talk) ? error : list_take_all(asking, talk, false);
+    return talk_list(talk, asking->question->subject, false, page_take, asking);
 }
 
 /* ---- versions ---- */
@@ -208,9 +190,10 @@ static enum error asking_run(struct remote_job *job, struct talk *talk)
     struct asking *asking = container_of(job, struct asking, job);
     if (asking->question->is_cancelled != NULL)
         talk->channel.is_stopped = asking->question->is_cancelled;
+    talk->is_paced = asking->question->is_paced;
     switch (asking->question->kind) {
     case QUESTION_SUBJECTS:
-        return subjects_get(asking, talk);
+        return talk_list(talk, SLICE_NULL, asking->question->with_deleted, page_take, asking);
     case QUESTION_NUMBERS:
         return numbers_get(asking, talk);
     case QUESTION_VERSIONS:

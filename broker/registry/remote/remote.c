@@ -29,10 +29,17 @@ static void job_run(struct thread_pool *pool, struct list *link, void **handle)
                                     .tls = &access->tls,
                                     .is_stopped = &remote->is_stopped},
                         .preferred = &remote->preferred,
+                        .habits = &remote->habits,
                         .deadline_ms = job->deadline_ms,
                         .reason = job->problem.reason};
     job->error = *handle == NULL && has_library ? ERROR_OUT_OF_MEMORY : job->run(job, &talk);
     talk_done(&talk);
+}
+
+void remote_talk_renew(const struct remote_job *job, struct talk *talk)
+{
+    talk->deadline_ms = clock_now_ms() + job->remote->options.timeout_ms;
+    talk->is_patient = true;
 }
 
 static void job_post(struct thread_pool *pool, struct list *link)

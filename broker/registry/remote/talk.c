@@ -14,6 +14,8 @@ enum {
     PAUSE_MOST_MS = 500,
     PATIENCE_MS = 5000, /* With a silent URL in the first round, if there is another. */
     MESSAGE_BYTES = 300,
+    PACE_MS = 40, /* A third of the 75 reads a second that Confluent Cloud allows. */
+    HOLD_SECONDS_MAX = 300,
 };
 
 #define API_TYPE "application/vnd.schemaregistry.v1+json"
@@ -78,6 +80,15 @@ enum error talk_unexpected(struct talk *talk)
 
 /* ---- one attempt ---- */
 
+/* A date in Retry-After counts as no value. */
+static void hold_begin(struct talk *talk)
+{
+    const char *asked = channel_header(&talk->channel, "Retry-After");
+    long seconds = asked == NULL ? 0 : strtol(asked, NULL, 10);
+    seconds = seconds < 1 ? 1 : seconds > HOLD_SECONDS_MAX ? HOLD_SECONDS_MAX : seconds;
+    talk->habits->held_ms = clock_now_ms() + seconds * 1000;
+}
+
 static enum error answer_judge(struct talk *talk, struct slice body)
 {
     long status = talk->status;
@@ -91,7 +102,9 @@ static enum error answer_judge(struct talk *talk, struct slice body)
                     talk->url->authorization == NULL ? "needs a login" : "refuses the login");
     if (status == 403)
         return talk_refused(talk, ERROR_CLUSTER_AUTHORIZATION_FAILED);
-    if (status >= 500 || status == 408 || status == 429)
+    if (status == 429)
+        hold_begin(talk);
+    if ((status >= 500 && status != 501) || status == 408 || status == 429)
         return talk_refused(talk, ERROR_NETWORK);
     if (status / 100 == 4 || (talk_succeeded(talk) && talk->root != NULL))
         return ERROR_NONE;
@@ -146,12 +159,50 @@ static enum error attempt(struct talk *talk, struct slice body, int64_t left_ms,
 
 /* ---- all URLs ---- */
 
+static int64_t turn_take(struct talk *talk)
+{
+    int_fast64_t next_ms = talk->habits->paced_ms, turn_ms;
+    do {
+        int64_t now_ms = clock_now_ms();
+        turn_ms = next_ms > now_ms ? next_ms : now_ms;
+    } while (!atomic_compare_exchange_weak(&talk->habits->paced_ms, &next_ms, turn_ms + PACE_MS));
+    return turn_ms;
+}
+
+/* Waits until the next request may be sent. */
+static enum error turn_await(struct talk *talk)
+{
+    for (int64_t turn_ms = talk->is_paced ? -1 : 0;;) {
+        int64_t now_ms = clock_now_ms(), held_ms = talk->habits->held_ms;
+        if (*talk->channel.is_stopped)
+            return ERROR_CLOSING;
+        if (held_ms > now_ms && talk->is_patient) {
+            talk->deadline_ms += held_ms - now_ms;
+            talk->is_patient = false;
+        }
+        if (held_ms > now_ms && held_ms >= talk->deadline_ms)
+            return fail(talk, ERROR_NETWORK, " has answered with status 429, and asks for a pause");
+        if (turn_ms < 0 && held_ms <= now_ms)
+            turn_ms = turn_take(talk);
+        int64_t left_ms = (held_ms > turn_ms ? held_ms : turn_ms) - clock_now_ms();
+        if (left_ms <= 0 && turn_ms >= 0)
+            return ERROR_NONE;
+        (void)poll(NULL, 0,
+                   left_ms > PAUSE_FIRST_MS ? PAUSE_FIRST_MS
+                   : left_ms > 0            ? (int)left_ms
+                                            : 0);
+    }
+}
+
 /* Tries each URL once. A URL that was away is tried last by the requests that follow. */
 static enum error round_run(struct talk *talk, struct slice body, int64_t patience_ms)
 {
     uint32_t count = talk->access->url_count, first = *talk->preferred;
     enum error error = ERROR_REQUEST_TIMED_OUT;
     for (uint32_t i = 0; i < count; i++) {
+        enum error held = turn_await(talk);
+        if (held != ERROR_NONE)
+            return held;
         int64_t left_ms = talk->deadline_ms - clock_now_ms(), share_ms = left_ms / (count - i);
         if (left_ms <= 0)
             break;
@@ -212,6 +263,48 @@ enum error talk_send(struct talk *talk, const char *method, struct slice body, c
     if (error == ERROR_NONE || error == ERROR_CLOSING || error == ERROR_OUT_OF_MEMORY)
         talk->reason[0] = '\0';
     return error;
+}
+
+/* ---- listings ---- */
+
+static enum error page_get(struct talk *talk, struct slice subject, bool with_deleted,
+                           size_t offset)
+{
+    char place[40] = "";
+    if (offset > 0)
+        (void)snprintf(place, sizeof place, "%coffset=%zu", with_deleted ? '&' : '?', offset);
+    return talk_get(talk, "/subjects", subject, "%s%s%s", slice_is_null(subject) ? "" : "/versions",
+                    with_deleted ? "?deleted=true" : "", place);
+}
+
+/* A registry cuts a listing at a length that its operator sets, and does not say so. Only a page
+ * that is shorter than an earlier one is known to be the last. A registry that knows no `offset`
+ * refuses it, or sends the same page again. */
+enum error talk_list(struct talk *talk, struct slice subject, bool with_deleted,
+                     enum error (*take)(void *context, struct talk *talk, bool *ret_goes_on),
+                     void *context)
+{
+    bool has_subject = !slice_is_null(subject);
+    if (!has_subject) /* The operator may have lowered the limit. */
+        talk->habits->longest_versions = 0;
+    size_t longest = talk->habits->longest_versions;
+    for (size_t offset = 0, pages = 0;; pages++) {
+        bool goes_on = false;
+        enum error error = page_get(talk, subject, with_deleted, offset);
+        if (error != ERROR_NONE || (has_subject && talk_is_absent(talk)) ||
+            (pages == 1 && !talk_succeeded(talk)))
+            return error;
+        if (!talk_succeeded(talk) || !jvalue_is(talk->root, JVALUE_ARRAY))
+            return talk_unexpected(talk);
+        size_t length = jvalue_length(talk->root);
+        if (has_subject && length > talk->habits->longest_versions)
+            talk->habits->longest_versions = length;
+        error = take(context, talk, &goes_on);
+        if (error != ERROR_NONE || !goes_on || length < longest)
+            return error;
+        longest = length;
+        offset += length;
+    }
 }
 
 /* ---- versions ---- */

@@ -11,12 +11,22 @@
 #include "registry/remote/access.h"
 #include "registry/remote/answer.h"
 
+/* All talks with one registry share it. Times are by clock_now_ms. */
+struct talk_habits {
+    atomic_int_fast64_t held_ms;    /* After status 429 no request is sent before this time. */
+    atomic_int_fast64_t paced_ms;   /* The turn of the next paced request. */
+    atomic_size_t longest_versions; /* A page of versions that is shorter was not cut off. */
+};
+
 struct talk {
     const struct registry_access *access;
     struct channel channel;
     atomic_uint *preferred; /* The URL to begin with. */
     int64_t deadline_ms;    /* By clock_now_ms. */
     char *reason;           /* SCHEMA_REASON_BYTES. */
+    struct talk_habits *habits;
+    bool is_paced;
+    bool is_patient; /* One pause that the registry asks for moves the deadline. */
 
     /* The last request, and its answer. */
     const char *method;
@@ -50,6 +60,13 @@ static inline bool talk_is_absent(const struct talk *talk)
 /* Both return the error. The first quotes the registry's refusal. */
 enum error talk_refused(struct talk *talk, enum error error);
 enum error talk_unexpected(struct talk *talk);
+
+/* Asks for all pages of the subject's version numbers, or of the subjects if it is null. `take`
+ * finds an array in talk->root, and says whether more can be learnt from another page. A subject
+ * that does not exist has no page. */
+enum error talk_list(struct talk *talk, struct slice subject, bool with_deleted,
+                     enum error (*take)(void *context, struct talk *talk, bool *ret_goes_on),
+                     void *context);
 
 /* After talk_send. It holds until the next request. NOT_FOUND, without a reason. */
 enum error talk_version_read(struct talk *talk, struct answer_version *ret_version);
