@@ -98,6 +98,9 @@ TOPIC_NUMBER(LONG, "segment.ms", "604800000", 1, INT64_MAX, "log.roll.ms",
 TOPIC_TEXT(STRING, "topicfs.durability", "fsync", "fsync,replicated", "topicfs.durability",
            "When a record counts: fsync once it is on this node's stable storage, replicated once "
            "the in-sync replicas have it in memory (Kafka's meaning)."),
+TOPIC_TEXT(BOOLEAN, "topicfs.schema.foreign.ids", "false", BOOLEANS, NULL,
+           "The records may have the schema ids of another registry. The node's files then decode "
+           "only with the schemas of the subjects TOPIC-key and TOPIC-value."),
 TOPIC_TEXT(LIST, "topicfs.schema.payload.validation", "", "key,value", NULL,
            "The parts of a record, key and value, whose schema id is checked and whose bytes must "
            "also match that schema."),

@@ -71,6 +71,16 @@ bool mirror_patterns_match(const char *patterns, struct slice name)
     return is_included || !has_inclusion;
 }
 
+bool mirror_patterns_loosen(const char *patterns, char ret_patterns[MIRROR_PATTERNS_BYTES])
+{
+    size_t size = 0;
+    for (const char *at = patterns; *at != '\0' && size + 1 < MIRROR_PATTERNS_BYTES; at++)
+        if (at[0] != '.' || at[1] != '*')
+            ret_patterns[size++] = *at;
+    ret_patterns[size] = '\0';
+    return size < strlen(patterns);
+}
+
 const char *mirror_patterns_problem(struct slice patterns, bool is_for_topics)
 {
     char text[MIRROR_PATTERNS_BYTES];

@@ -55,6 +55,10 @@ enum { MIRROR_KIND_BYTES = MIRROR_NAME_BYTES + 16 };
 struct catalog_note mirror_note(const char *prefix, const char *name,
                                 char ret_kind[MIRROR_KIND_BYTES]);
 
+/* The patterns as a user of MirrorMaker's regular expressions means them, with * for each .* in
+ * them. False: they are the same. */
+bool mirror_patterns_loosen(const char *patterns, char ret_patterns[MIRROR_PATTERNS_BYTES]);
+
 /* NULL, or why the text is no list of patterns. */
 const char *mirror_patterns_problem(struct slice patterns, bool is_for_topics);
 bool mirror_patterns_match(const char *patterns, struct slice name);

@@ -10,6 +10,7 @@ mirror_sources = files(
     'control/obstacles.c',
     'control/order.c',
     'control/progress.c',
+    'control/remove.c',
     'control/requests.c',
     'control/rewind.c',
     'control/settings.c',

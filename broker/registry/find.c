@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Answers from the state: subjects, schemas, versions and referrers. */
+#include "catalog/catalog.h"
+#include "handle/broker.h"
 #include "registry/state.h"
 
 #include <stdio.h>
+#include <strings.h>
 
 uint64_t registry_generation(const struct registry *registry)
 {
@@ -242,6 +245,33 @@ const struct registry_schema *registry_schema_of_topic(const struct registry *re
         return schema;
     /* A copy of a topic has no subject, nor has one whose subjects are named after its records. */
     return sole_id_find(registry, tag->id);
+}
+
+static bool has_foreign_ids(const struct registry *registry, struct slice name)
+{
+    const struct catalog_topic *topic =
+        name.size == 0 ? NULL : catalog_topic_find(registry->broker->catalog, name);
+    const char *value =
+        topic == NULL ? NULL : config_set_get(topic->config, REGISTRY_FOREIGN_IDS_KEY);
+    return value != NULL && strcasecmp(value, "true") == 0;
+}
+
+/* A GUID is made from the schema's text, so it means the same in every registry. */
+const struct registry_schema *registry_schema_of_stored(const struct registry *registry,
+                                                        const struct schema_tag *tag,
+                                                        struct slice topic, bool is_key)
+{
+    const struct registry_schema *schema = registry_schema_of_topic(registry, tag, topic, is_key);
+    char subject[TOPIC_NAME_BYTES_MAX + sizeof "-value"];
+    if (schema == NULL || !uuid_is_zero(&tag->guid) || !has_foreign_ids(registry, topic))
+        return schema;
+    for (int side = 0; side < 2; side++) { /* A file keeps one answer for both sides. */
+        (void)snprintf(subject, sizeof subject, "%.*s-%s", SLICE_PRINT(topic),
+                       side == 0 ? "value" : "key");
+        if (registry_version_with(registry, schema, slice_of(subject)) != NULL)
+            return schema;
+    }
+    return NULL;
 }
 
 bool schema_has_content(const struct stored_schema *schema, enum schema_format format,

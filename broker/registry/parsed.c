@@ -324,8 +324,10 @@ static void load_known(struct registry_load *load, struct stored_schema *schema)
 
 static const struct registry_schema *load_find(const struct registry_load *load)
 {
-    if (slice_is_null(load->subject))
+    if (load->is_for_check)
         return registry_schema_of_topic(load->registry, &load->tag, load->topic, load->is_key);
+    if (slice_is_null(load->subject))
+        return registry_schema_of_stored(load->registry, &load->tag, load->topic, load->is_key);
     const struct registry_version *latest = registry_version_anywhere(
         load->registry, alias_or_name(load->registry, load->subject), -1, false);
     return latest == NULL ? NULL : latest->schema;

@@ -73,8 +73,8 @@ bool registry_has_schema(const struct registry *registry, const struct schema_ta
 {
     if (registry->remote != NULL)
         return registry->remote->has_schema(registry, tag, topic);
-    return registry_schema_of_topic(registry, tag, topic, false) != NULL ||
-           registry_schema_of_topic(registry, tag, topic, true) != NULL;
+    return registry_schema_of_stored(registry, tag, topic, false) != NULL ||
+           registry_schema_of_stored(registry, tag, topic, true) != NULL;
 }
 
 const char *registry_silence(const struct registry *registry)

@@ -18,6 +18,7 @@ struct broker;
 struct registry; /* broker->registry. It reads nothing until it is asked. */
 
 #define REGISTRY_TOPIC "_schemas"
+#define REGISTRY_FOREIGN_IDS_KEY "topicfs.schema.foreign.ids"
 
 enum { REGISTRY_NAME_BYTES_MAX = 1024 }; /* A new subject, and the name of a reference. */
 
@@ -127,6 +128,11 @@ const struct registry_schema *registry_schema_for(const struct registry *registr
 const struct registry_schema *registry_schema_of_topic(const struct registry *registry,
                                                        const struct schema_tag *tag,
                                                        struct slice topic, bool is_key);
+/* The same for stored records. In a topic with foreign ids, only its own subjects give an id a
+ * meaning. */
+const struct registry_schema *registry_schema_of_stored(const struct registry *registry,
+                                                        const struct schema_tag *tag,
+                                                        struct slice topic, bool is_key);
 /* The next schema with this GUID. `after` may be NULL. */
 const struct registry_schema *registry_guid_next(const struct registry *registry,
                                                  const struct uuid *guid,
@@ -164,6 +170,7 @@ struct registry_load {
     struct schema_tag tag;
     struct slice topic; /* These two choose the context: see registry_schema_of_topic. */
     bool is_key;
+    bool is_for_check;    /* The record is being written, so its id is this registry's. */
     struct slice subject; /* Not null: its latest version, after a refresh, instead of `tag`. */
     void (*done)(struct registry_load *load);
     /* NOT_FOUND. MALFORMED or TOO_LARGE, with a problem: the stored text cannot be parsed. Any

@@ -70,7 +70,9 @@ echo late | at old produce orders 0
 check 'a late write fails --check' wait_for 30 has_trouble
 check 'but not a plain status' mirror status old
 check 'which says when it came' grep -q 'newest late record was found at 2' <(mirror status old)
-check 'a removal names it once more' grep -q '^unresolved: orders/0: 1 late record' <(mirror remove old)
+echo later | at old produce orders 0
+check_error 'a removal looks once more, and refuses' 'doubt records: orders/0: only the source has the offsets 5 to 6' mirror remove old
+check 'until that is accepted' grep -q '^unresolved: orders/0: 2 late records' <(mirror remove old --accept records)
 
 stop_node
 check_error 'a cluster that is down is named' "$BOOTSTRAP" mirror list --timeout 1

@@ -18,6 +18,7 @@ add() { call POST "/subjects/$1/versions" "$(avro "${@:2}")" | jq .id; }
 contents() {
     call GET '/schemas?deleted=true' | jq -c '.[] | select(.subject != "gone") | del(.ts)' | md5sum
     for path in '' /order /:.team:; do call GET "/config$path"; done
+    call GET '/mode/many[12]'
 }
 
 use old
@@ -37,6 +38,7 @@ seq 3 | produce orders 0
     call DELETE /subjects/retired
     call DELETE /subjects/order/versions/1
     call PUT '/config/{order,:.team:}' '{"compatibility":"FULL"}'
+    call PUT '/mode/many[12]' '{"mode":"READONLY"}'
 } > made
 check_not 'the source has its schemas' grep 'error_code\|null' made
 expected=$(contents)
@@ -46,6 +48,7 @@ add local Local '' > /dev/null
 { cat "$MIRRORS/old.properties"; echo "schema.registry.url=${url[old]}"; } > "$MIRRORS/url.properties"
 mirror start old -F url.properties
 check 'a local id of another schema is named' wait_for 40 status_has 'schema id 1 (money, version 1) .* id 1 (local, version 1)'
+check 'the copies do not decode with it' wait_for 10 prints true cat imported/mount/orders/.config/topicfs.schema.foreign.ids
 obstacle 'it forbids a switch' 'schema id 1 '
 mirror pause old
 call DELETE '/subjects/local{,?permanent=true}' > /dev/null
@@ -74,6 +77,7 @@ use old
     call DELETE '/subjects/{gone,anew}{,?permanent=true}'
     call DELETE /subjects/proto
     call DELETE /config/order
+    call DELETE /mode/many2
 } > /dev/null
 highest=$(add anew Another '')
 expected=$(contents)
@@ -81,6 +85,7 @@ for site in planned imported; do
     use $site
     check "$site: the mirror switches" mirror switch old
     check_equal 'with the last changes' "$expected" "$(contents)"
+    check_equal 'and ids that count' false "$(cat $site/mount/orders/.config/topicfs.schema.foreign.ids)"
 done
 refused 40401 GET /subjects/gone/versions
 answers '[1]' GET '/subjects/gone/versions?deleted=true'

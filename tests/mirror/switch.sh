@@ -67,7 +67,9 @@ check_error 'and is final' 'is switched' at new mirror start old
 
 site_stop old
 check 'a source that is gone is a note' wait_for 30 says new '^note: +the source cannot be checked'
-check 'and no trouble' at new mirror status --check
+check_equal 'and no trouble' ok "$(cat "$new/.health")"
+at new mirror status --check > /dev/null
+check_equal 'but the check for late writes has no evidence' 3 $?
 site_start old
 mkdir "$old/forgotten"
 seq 2 >> "$old/orders/2"
@@ -77,6 +79,7 @@ site_stop old
 site_stop new
 site_start new
 check 'they are remembered without the source' says new '^trouble: .* 2 late records'
-check 'the mirror is removed' at new mirror remove old
+check_error 'and hold up a removal' 'doubt records: the source had 2 late records' at new mirror remove old
+check 'the mirror is removed' at new mirror remove old --accept records
 check 'and its topics stay open' append_line "$new/orders/0" 4
 finish

@@ -172,7 +172,7 @@ static void closing(struct mirroring *all)
         cluster_lose(target->cluster);
     mirroring_calm(all);
     if (one_in(all, 2))
-        order_give(target, (struct order){.verb = "remove"});
+        order_give(target, (struct order){.verb = "remove", .accept = "records"});
     logs_for_each(log, target)
     {
         SIDE_AWAIT(target, side_write(log), "a write fails");

@@ -217,7 +217,7 @@ static void go_back(struct mirroring *all)
             log->deleted_to = twin_of(log)->deleted_to;
     }
     if (one_in(all, 2))
-        order_give(all->source, (struct order){.verb = "remove"});
+        order_give(all->source, (struct order){.verb = "remove", .accept = "records"});
     script_storm(all);
     order_give(all->target, (struct order){.verb = "start"});
     logs_for_each(log, all->target)

@@ -210,6 +210,7 @@ static void discovery_end(struct mirror_job *job, enum error error)
         discovery->next = (struct mirror_findings){0};
         for (uint32_t i = 0; i < discovery->found.count; i++)
             mirror_verdict_find(job, &discovery->found.topics[i]);
+        mirror_doubts_discover(job);
     }
     mirror_findings_done(&discovery->next);
     mirror_job_operation_ended(job);

@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "mirror/control/job.h"
+#include "registry/registry.h"
 
 #include <inttypes.h>
 
@@ -102,7 +103,9 @@ void mirror_late_count(struct mirror_job *job)
     struct text text = {0};
     struct mirror_lines lines = mirror_lines_to(&text, "", MIRROR_LINES_MANY);
     struct mirrored_topic note;
+    struct doubts doubts = {0};
     int64_t records = 0;
+    bool has_schemas = false;
     char detail[40];
     job->late_unchecked = 0;
     for (uint32_t i = 0; i < job->ends.stats.count; i++) {
@@ -118,6 +121,11 @@ void mirror_late_count(struct mirror_job *job)
                     ", %s the switch",
                     job->ends.topics[i]->name, stat->index, late, mirror_plural(late), end,
                     note.is_forced ? "not copied before" : "written after");
+        if (!note.is_forced)
+            doubt_add(&doubts, "records",
+                      "%s/%d: only the source has the offsets %" PRId64 " to %" PRId64,
+                      job->ends.topics[i]->name, stat->index, end, end + late - 1);
+        has_schemas = has_schemas || strcmp(job->ends.topics[i]->name, REGISTRY_TOPIC) == 0;
     }
     (void)mirror_lines_end(&lines);
     mirror_ends_done(&job->ends);
@@ -127,12 +135,42 @@ void mirror_late_count(struct mirror_job *job)
     /* A partition that does not answer takes no late write back. */
     if (job->late_unchecked > 0 && records < job->late_records) {
         text_done(&text);
+        doubts_done(&doubts);
         return;
     }
     if (records > job->late_records)
         job->late_ms = mirror_wall_ms(job->control);
     text_done(&job->late_writes);
     job->late_writes = text;
+    doubts_done(&job->late_doubts);
+    job->late_doubts = doubts;
+    job->has_late_schemas = has_schemas;
     job->late_records = records;
     job->contact_due_ms = 0; /* A new count is stored at once. */
+}
+
+bool mirror_has_planned_switch(const struct mirror_job *job)
+{
+    struct mirrored_topic note;
+    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
+        if (note.is_switched && !note.is_forced)
+            return true;
+    return false;
+}
+
+bool mirror_late_is_unchecked(const struct mirror_job *job, struct mirror_lines *lines)
+{
+    uint32_t before = lines->count;
+    if (!job->definition.is_switched && !mirror_has_planned_switch(job))
+        return false;
+    if (job->source_failure.code != ERROR_NONE)
+        mirror_line(lines, "the source cannot be checked for late writes: %s",
+                    job->source_failure.where);
+    else if (job->late_unchecked > 0)
+        mirror_line(lines, "%u partition%s of the source cannot be checked for late writes",
+                    job->late_unchecked, mirror_plural(job->late_unchecked));
+    else if (job->order == NULL && (job->definition.is_paused || !job->has_looked))
+        mirror_line(lines, "the source is not checked for late writes %s",
+                    job->definition.is_paused ? "while the mirror is paused" : "yet");
+    return lines->count > before;
 }

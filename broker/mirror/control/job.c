@@ -91,7 +91,7 @@ static int64_t pass_rest_ms(const struct mirror_job_pass *run)
     /* The age of the offsets decides how much is read twice after a disaster. */
     if (run->pass.kind == MIRROR_PASS_GROUPS && rest_ms > GROUPS_REST_MS)
         rest_ms = took_ms > GROUPS_REST_MS ? took_ms : GROUPS_REST_MS;
-    if (rest_ms < least_ms)
+    if (rest_ms < least_ms || run->pass.kind == MIRROR_PASS_SCHEMAS) /* It paces itself. */
         return least_ms;
     return rest_ms < PASS_REST_MAX_MS ? rest_ms : PASS_REST_MAX_MS;
 }
@@ -109,6 +109,9 @@ static void pass_ended(struct mirror_pass *pass)
     if (run->is_cancelled || pass->switching != NULL)
         return;
     run->has_run = true;
+    run->whole_ms = pass->error == ERROR_NONE ? run->began_ms : run->whole_ms;
+    run->has_collisions =
+        pass->has_collisions || (run->has_collisions && pass->error != ERROR_NONE);
     run->due_ms = mirror_now_ms(job->control) + pass_rest_ms(run);
     if (pass->error == ERROR_NONE || pass->count > run->count)
         run->count = pass->count;
@@ -135,6 +138,7 @@ void mirror_job_pass(struct mirror_job *job, enum mirror_pass_kind kind,
     run->pass.mirrors = job->control->mirrors;
     run->pass.source = job->source;
     run->pass.definition = &job->definition;
+    run->pass.is_urgent = job->order != NULL;
     run->pass.switching = switching;
     run->pass.switching_count = count;
     run->pass.done = pass_ended;
@@ -261,6 +265,8 @@ static void job_free(struct mirror_job *job)
     }
     mirror_findings_done(&job->discovery.found);
     text_done(&job->late_writes);
+    doubts_done(&job->late_doubts);
+    doubts_done(&job->pattern_doubts);
     list_remove(&job->link);
     memory_free(job->note);
     memory_free(job);

@@ -42,6 +42,8 @@ struct mirror_job_pass {
     uint32_t count;
     struct text troubles, remarks;
     struct doubts doubts; /* They outlast a run that fails without any. */
+    int64_t whole_ms;     /* The start of the last run without an error; 0: there was none. */
+    bool has_collisions;  /* It stays until a run has no error. */
 };
 
 /* One cluster's offsets for every partition of some of the found topics. */
@@ -82,6 +84,12 @@ struct mirror_job {
     int64_t late_ms;         /* When this controller saw that count rise, on the wall clock. */
     uint32_t late_unchecked; /* Switched partitions whose end the source did not tell. */
     struct text late_writes;
+    struct doubts late_doubts; /* The same, for the topics of planned switches. */
+    bool has_late_schemas;
+
+    /* doubts.c, as of the last discovery. */
+    struct doubts pattern_doubts;
+    bool source_has_schemas;
 };
 
 static inline int64_t mirror_now_ms(const struct mirror_control *control)
@@ -147,11 +155,16 @@ void mirror_opened_remove(struct mirror_job *job);
 
 /* ---- doubts.c ---- */
 
+/* Call it when a discovery has succeeded. */
+void mirror_doubts_discover(struct mirror_job *job);
 /* Adds the doubts that the last discovery and the last passes have about a switch of the topics
  * that match the patterns. "" matches all. */
 void mirror_doubts_find(const struct mirror_job *job, const char *patterns, struct doubts *doubts);
 /* For job->ends, all of which the source has answered. These doubts may end by themselves. */
 void mirror_doubts_of_ends(const struct mirror_job *job, struct doubts *doubts);
+/* For a switch without a last pass over the source's registry. */
+void mirror_doubts_of_import(const struct mirror_job *job, struct doubts *doubts);
+void mirror_doubts_of_removal(const struct mirror_job *job, struct doubts *doubts);
 
 /* ---- ends.c ---- */
 
@@ -162,6 +175,9 @@ void mirror_ends_done(struct mirror_ends *ends);
 /* The first starts job->ends for the switched topics, and the second compares them. */
 bool mirror_late_ask(struct mirror_job *job);
 void mirror_late_count(struct mirror_job *job);
+bool mirror_has_planned_switch(const struct mirror_job *job);
+/* Adds a line if the count of late writes may be too low. */
+bool mirror_late_is_unchecked(const struct mirror_job *job, struct mirror_lines *lines);
 
 /* ---- losses.c: what a switch without the source may have left behind ---- */
 
@@ -190,7 +206,7 @@ void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_su
 /* Whether the lag of some partition is not known exactly. */
 bool mirror_status_lacks_reports(const struct mirror_job *job);
 void mirror_problem_show(const struct found_topic *found, struct mirror_lines *lines);
-/* Both return whether the mirror has a trouble. */
+/* Both return whether the mirror needs attention. */
 bool mirror_status_show(struct mirror_job *job, struct text *text);
 bool mirror_status_show_partitions(struct mirror_job *job, struct text *text);
 

@@ -50,6 +50,20 @@ bool mirror_obstacles_of_topics(struct mirror_job *job, struct text *text, bool 
     return mirror_lines_end(&lines) > 0;
 }
 
+bool mirror_obstacles_of_settings(struct mirror_job *job, struct text *text)
+{
+    const struct mirror_findings *findings = &job->discovery.found;
+    struct mirror_lines lines = mirror_lines_to(text, "", MIRROR_LINES_FEW);
+    for (uint32_t i = 0; i < findings->count; i++) {
+        const struct found_topic *found = &findings->topics[i];
+        if (found->verdict == FOUND_COPIED && found->setting_count > 0 &&
+            mirror_order_chooses(job, found->name))
+            mirror_line(&lines, "topic %s does not have the source's %.*s yet", found->name,
+                        SLICE_PRINT(found->settings[0].key));
+    }
+    return mirror_lines_end(&lines) > 0;
+}
+
 static void copy_compare(struct mirror_job *job, const char *name, int32_t index, int64_t end,
                          struct mirror_lines *lines)
 {
@@ -57,18 +71,21 @@ static void copy_compare(struct mirror_job *job, const char *name, int32_t index
     const struct catalog_topic *own = mirror_own_topic(job, name, &note);
     const struct mirror_place *place =
         mirror_place_of(job->control, own != NULL ? &own->id : &UUID_ZERO, index);
+    struct mirrored_partition copy = {0};
+    if (own != NULL)
+        copy = mirrored_partition_of(job->broker->catalog, &own->id, index);
     if (own == NULL || place->round < job->order->round)
         mirror_line(lines, "%s/%d: no leader reports on the copy", name, index);
     else if (note.is_switched) /* A former controller's proposal has arrived. */
         mirror_line(lines, "%s/%d is being switched", name, index);
-    else if (place->trouble != NULL)
+    else if (place->trouble != NULL && strcmp(place->trouble, copy.remark) != 0) /* A doubt. */
         mirror_line(lines, "%s/%d on node %d: %s", name, index, place->node_id, place->trouble);
     else if (place->is_verified && place->end_offset < end)
         mirror_line(lines, "%s/%d is behind by %" PRId64 " record%s", name, index,
                     end - place->end_offset, mirror_plural(end - place->end_offset));
     else if (!place->is_verified || place->heard_ms < job->order->quiet_ms ||
              place->end_offset != end || place->source_end_offset != end ||
-             mirrored_partition_of(job->broker->catalog, &own->id, index).state != MIRRORED_COPYING)
+             copy.state != MIRRORED_COPYING)
         mirror_line(lines, "%s/%d: the copy has not been compared with the source yet", name,
                     index);
 }

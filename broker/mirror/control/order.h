@@ -78,7 +78,7 @@ bool mirror_order_check_patterns(struct mirror_job *job);
 bool mirror_settings_change(const struct broker *broker, const struct mirror_request *body,
                             struct mirror_definition *definition, struct text *reasons);
 
-void mirror_set_begin(struct mirror_job *job); /* These four are in start.c. */
+void mirror_set_begin(struct mirror_job *job); /* These three are in start.c. */
 void mirror_start_begin(struct mirror_job *job);
 void mirror_pause_begin(struct mirror_job *job);
 void mirror_remove_begin(struct mirror_job *job);
@@ -93,6 +93,8 @@ void mirror_switch_mark(const struct mirror_job *job, const struct catalog_topic
 
 /* Skipped topics and stopped partitions. `ret_is_final`: waiting does not help. */
 bool mirror_obstacles_of_topics(struct mirror_job *job, struct text *text, bool *ret_is_final);
+/* For a discovery that has not been applied. */
+bool mirror_obstacles_of_settings(struct mirror_job *job, struct text *text);
 /* Compares job->ends with job->first_ends, and with the copy as of the order's round. */
 bool mirror_obstacles_of_ends(struct mirror_job *job, struct text *text);
 /* Compares the same two when they hold local ends. */

@@ -3,6 +3,7 @@
  * Defaults count too: Apache Kafka keeps records for 7 days, and this cluster for ever. */
 #include "handle/topics/tier_keys.h"
 #include "mirror/control/job.h"
+#include "registry/registry.h"
 #include "wire/api_describe_configs.h"
 
 enum {
@@ -41,6 +42,7 @@ static const char *const keys[] = {
     "segment.bytes",
     "segment.jitter.ms",
     "segment.ms",
+    REGISTRY_FOREIGN_IDS_KEY,
     "topicfs.schema.payload.validation",
 };
 enum { KEY_COUNT = sizeof keys / sizeof keys[0] };
@@ -81,7 +83,18 @@ static const char *refusal_of(const struct config_set *own, const char *key, con
     return NULL;
 }
 
-static void key_compare(struct mirror_job *job, struct found_topic *found,
+static void refusal_add(struct mirror_job *job, struct found_topic *found, const char *key,
+                        const char *value, const char *reason)
+{
+    const char *earlier = found->refused_settings;
+    found->refused_settings =
+        mirror_findings_text(&job->discovery.next, "%s%s%s%s%s (%s)",
+                             earlier != NULL ? earlier : "", earlier != NULL ? ", " : "", key,
+                             value != NULL ? "=" : "", value != NULL ? value : "", reason);
+}
+
+/* False: this cluster refuses the value. */
+static bool key_compare(struct mirror_job *job, struct found_topic *found,
                         const struct config_set *own, const char *key, const described_key *theirs)
 {
     struct mirror_findings *findings = &job->discovery.next;
@@ -90,16 +103,13 @@ static void key_compare(struct mirror_job *job, struct found_topic *found,
                            ? config_set_get(own, key)
                            : config_topic_value(job->broker->config, own, key, NULL);
     if (slice_equals_text(theirs->value, ours))
-        return;
+        return true;
     (void)snprintf(value, sizeof value, "%.*s", SLICE_PRINT(theirs->value));
     const char *refusal = strlen(value) != theirs->value.size ? "it is too long"
                                                               : refusal_of(own, key, value, reason);
     if (refusal != NULL) {
-        const char *earlier = found->refused_settings;
-        found->refused_settings =
-            mirror_findings_text(findings, "%s%s%s=%s (%s)", earlier != NULL ? earlier : "",
-                                 earlier != NULL ? ", " : "", key, value, refusal);
-        return;
+        refusal_add(job, found, key, value, refusal);
+        return false;
     }
     struct slice copy = arena_copy(&findings->arena, slice_of(value));
     if (found->settings == NULL)
@@ -109,6 +119,47 @@ static void key_compare(struct mirror_job *job, struct found_topic *found,
         job->discovery.error = ERROR_OUT_OF_MEMORY;
     else
         found->settings[found->setting_count++] = (struct catalog_pair){slice_of(key), copy};
+    return true;
+}
+
+/* Whether the source's schema ids may mean other schemas here. */
+static bool has_foreign_ids(const struct mirror_job *job, const struct config_set *own)
+{
+    const struct found_topic *theirs =
+        mirror_found(&job->discovery.found, slice_of(REGISTRY_TOPIC));
+    const struct mirror_job_pass *import = &job->passes[MIRROR_PASS_SCHEMAS];
+    const char *present = config_set_get(own, REGISTRY_FOREIGN_IDS_KEY);
+    struct mirrored_topic note;
+    if (mirror_own_topic(job, REGISTRY_TOPIC, &note) != NULL)
+        return false;
+    if (!job->definition.copies_schemas || import->has_collisions ||
+        (theirs != NULL && theirs->verdict == FOUND_SKIPPED && !theirs->is_passing))
+        return true;
+    /* A new controller has not compared the registries yet. */
+    return import->whole_ms == 0 && present != NULL && strcmp(present, "true") == 0;
+}
+
+static void topic_compare(struct mirror_job *job, struct found_topic *found,
+                          const struct config_set *own, const described_topic *described)
+{
+    const described_key yes = {.value = slice_of("true")}, no = {.value = slice_of("false")},
+                        unlimited = {.value = slice_of("-1")};
+    bool keeps_all = false; /* cleanup.policy is the first key. */
+    for (size_t k = 0; k < KEY_COUNT; k++) {
+        const described_key *theirs = key_in_force(described, keys[k]);
+        bool is_policy = strcmp(keys[k], "cleanup.policy") == 0;
+        if (strcmp(keys[k], REGISTRY_FOREIGN_IDS_KEY) == 0)
+            theirs = has_foreign_ids(job, own) ? &yes : theirs != NULL ? theirs : &no;
+        /* Retention does not count for a topic that is only compacted, but would for its copy. */
+        if (keeps_all && strncmp(keys[k], "retention.", strlen("retention.")) == 0)
+            theirs = &unlimited;
+        if (theirs == NULL && (is_policy || strcmp(keys[k], "retention.ms") == 0))
+            refusal_add(job, found, keys[k], NULL, "the source does not tell it");
+        bool follows = theirs != NULL && key_compare(job, found, own, keys[k], theirs);
+        if (is_policy && !follows)
+            keeps_all = theirs == NULL ||
+                        memmem(theirs->value.data, theirs->value.size, "delete", 6) == NULL;
+    }
 }
 
 void mirror_settings_read(struct mirror_job *job, const struct client_request *request)
@@ -127,11 +178,8 @@ void mirror_settings_read(struct mirror_job *job, const struct client_request *r
             catalog_topic_find(job->broker->catalog, described->resource_name);
         found->compared_id = local != NULL ? local->id : UUID_ZERO;
         found->settings_error = error_from_kafka(described->error_code);
-        for (size_t k = 0; k < KEY_COUNT && found->settings_error == ERROR_NONE; k++) {
-            const described_key *theirs = key_in_force(described, keys[k]);
-            if (theirs != NULL)
-                key_compare(job, found, local != NULL ? local->config : NULL, keys[k], theirs);
-        }
+        if (found->settings_error == ERROR_NONE)
+            topic_compare(job, found, local != NULL ? local->config : NULL, described);
     }
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The orders that change a definition: set, pause, remove and start.
+/* The orders that change a definition: set, pause and start.
  *
  *   start: discover -> the topics to take over are quiet -> every node connects
  *          -> store the settings -> make the topics -> unpause */
@@ -73,59 +73,6 @@ void mirror_pause_begin(struct mirror_job *job)
     job->definition.is_paused = true;
     if (!is_refused_as_switched(job) && definition_store(job))
         job->step = mirror_order_finish;
-}
-
-/* ---- remove ---- */
-
-static void definition_remove(struct mirror_job *job)
-{
-    char kind[MIRROR_KIND_BYTES];
-    if (mirror_order_failed(job, job->change_error))
-        return;
-    mirror_change_note(job, mirror_note(NOTE_CONTACT, job->definition.name, kind), NULL);
-    mirror_opened_remove(job);
-    if (job->change_error == ERROR_NONE)
-        mirror_change_note(job, mirror_note(NOTE_MIRROR, job->definition.name, kind), NULL);
-    job->step = mirror_order_finish;
-}
-
-/* The note stays, but a later mirror of the same name must not take the topic for its own. So it
- * names "-" and the source's id. A closed topic in the trash is switched, so that it is an ordinary
- * one if it is restored. */
-static bool topic_release(void *context, const struct catalog_topic *topic)
-{
-    struct mirror_job *job = context;
-    struct mirrored_topic note;
-    if (!mirrored_topic_find(job->broker->catalog, &topic->id, &note) ||
-        strcmp(note.mirror, job->definition.name) != 0)
-        return true;
-    if (!note.is_switched)
-        mirror_switch_mark(job, topic, true, &note);
-    (void)snprintf(note.mirror, sizeof note.mirror, "-%.63s", job->definition.cluster_id);
-    mirror_change_topic(job, &topic->id, &note);
-    return true;
-}
-
-void mirror_remove_begin(struct mirror_job *job)
-{
-    struct mirror_lines closed = mirror_lines_to(&job->order->text, "", MIRROR_LINES_FEW);
-    struct mirrored_topic note;
-    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
-        if (!mirror_topic_is_open(job->broker->catalog, own))
-            mirror_line(&closed, "topic %s is still a read-only mirror", own->name);
-    if (mirror_lines_end(&closed) > 0) {
-        text_add(closed.text, "first switch the mirror, or pause it and delete these topics\n");
-        mirror_order_end(job, ERROR_POLICY_VIOLATION);
-        return;
-    }
-    /* Nothing reports late writes and skipped topics afterwards. */
-    struct mirror_lines left = mirror_lines_to(closed.text, "unresolved: ", MIRROR_LINES_MANY);
-    struct mirror_summary summary;
-    mirror_status_measure(job, &summary, &left, &left);
-    (void)mirror_lines_end(&left);
-    mirror_order_store(job);
-    catalog_held_each(job->broker->catalog, topic_release, job);
-    job->step = definition_remove;
 }
 
 /* ---- start ---- */

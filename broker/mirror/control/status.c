@@ -192,49 +192,27 @@ void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_su
 
 /* ---- the status ---- */
 
-static void patterns_remark(const struct mirror_job *job, struct mirror_lines *lines)
-{
-    const struct mirror_findings *findings = &job->discovery.found;
-    const char *patterns = job->definition.topics;
-    for (struct slice pattern; config_list_next(&patterns, &pattern);) {
-        bool matches = pattern.data[0] == '!';
-        for (uint32_t i = 0; i < findings->count && !matches; i++)
-            matches = mirror_pattern_matches(pattern, slice_of(findings->topics[i].name));
-        if (!matches)
-            mirror_line(lines, "the pattern %.*s matches no topic that the source shows this login",
-                        SLICE_PRINT(pattern));
-    }
-}
-
-static void remarks_show(const struct mirror_job *job, struct text *text)
+/* True: late writes may be unknown. */
+static bool remarks_show(const struct mirror_job *job, struct text *text)
 {
     const struct mirror_findings *findings = &job->discovery.found;
     struct mirror_lines lines = mirror_lines_to(text, "note:      ", MIRROR_LINES_MANY);
-    if (job->definition.is_switched && job->source_failure.code != ERROR_NONE)
-        mirror_line(&lines, "the source cannot be checked for late writes: %s",
-                    job->source_failure.where);
-    else if (job->late_unchecked > 0)
-        mirror_line(&lines, "%u partition%s of the source cannot be checked for late writes",
-                    job->late_unchecked, mirror_plural(job->late_unchecked));
+    bool is_unchecked = mirror_late_is_unchecked(job, &lines);
     char time[TIME_TEXT_BYTES];
     if (job->late_records > 0 && job->late_ms > 0)
         mirror_line(&lines, "the newest late record was found at %s",
                     text_time(job->late_ms, time));
     if (!job->definition.is_paused && !job->has_looked)
         mirror_line(&lines, "the source has not answered this controller yet");
-    if (!job->definition.is_paused && job->has_looked && job->source_failure.code == ERROR_NONE)
-        patterns_remark(job, &lines);
     for (size_t i = 0; i < MIRROR_PASS_KINDS; i++)
         mirror_lines_add(&lines, &job->passes[i].remarks);
     for (uint32_t i = 0; i < findings->count; i++) {
         const struct found_topic *found = &findings->topics[i];
         if (found->remark != NULL)
             mirror_line(&lines, "topic %s %s", found->name, found->remark);
-        if (found->refused_settings != NULL && found->verdict != FOUND_SKIPPED)
-            mirror_line(&lines, "topic %s does not get the source's %s", found->name,
-                        found->refused_settings);
     }
     (void)mirror_lines_end(&lines);
+    return is_unchecked;
 }
 
 /* The operator should learn of them before the applications are stopped for the switch. */
@@ -261,14 +239,17 @@ static void passes_show(const struct mirror_job *job, struct text *text)
                  passes[MIRROR_PASS_SECURITY].count);
     if (mirror_own_topic(job, REGISTRY_TOPIC, &note) != NULL)
         text_add(text, "schemas:   in the topic " REGISTRY_TOPIC "\n");
-    else if (!definition->copies_schemas || job->discovery.found.topics == NULL)
+    else if (!definition->copies_schemas)
+        text_add(text, "schemas:   not copied: the ids in the records are the source's\n");
+    else if (job->discovery.found.topics == NULL)
         return;
     else if (job->discovery.found.has_registry)
         text_add(text, "schemas:   %u, from schema.registry.url\n",
                  passes[MIRROR_PASS_SCHEMAS].count);
     else if (mirror_found(&job->discovery.found, slice_of(REGISTRY_TOPIC)) == NULL)
         text_add(text, "schemas:   none: the login sees no topic " REGISTRY_TOPIC
-                       ", and the client file has no schema.registry.url\n");
+                       ", and the client file has no schema.registry.url; ids in the records would "
+                       "be read with this cluster's schemas\n");
 }
 
 bool mirror_status_show(struct mirror_job *job, struct text *text)
@@ -302,8 +283,10 @@ bool mirror_status_show(struct mirror_job *job, struct text *text)
     if (!definition->is_switched)
         doubts_foretell(job, text);
     mirror_losses_show(job, text);
-    remarks_show(job, text);
-    return shown.count > 0;
+    /* A source that was shut down is no fault of this cluster, so `.health` does not name it. But
+     * the check before a source is retired must not pass without evidence. */
+    bool is_unchecked = remarks_show(job, text);
+    return shown.count > 0 || (is_unchecked && mirror_has_planned_switch(job));
 }
 
 bool mirror_status_lacks_reports(const struct mirror_job *job)

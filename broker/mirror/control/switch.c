@@ -240,6 +240,8 @@ static void doubts_collect(struct mirror_job *job)
     struct mirror_order *order = job->order;
     doubts_done(&order->doubts);
     mirror_doubts_find(job, order->topics, &order->doubts);
+    if (order->body.is_without_source)
+        mirror_doubts_of_import(job, &order->doubts);
 }
 
 /* True: the attempt has failed. */
@@ -262,7 +264,7 @@ static void last_ends_judge(struct mirror_job *job)
     struct text reasons = {0};
     if (topics_fail(job))
         return;
-    if (mirror_obstacles_of_ends(job, &reasons)) {
+    if (mirror_obstacles_of_ends(job, &reasons) || mirror_obstacles_of_settings(job, &reasons)) {
         attempt_fail(job, &reasons, false);
     } else if (!mirror_order_has_client(job)) {
         text_add(&reasons, "the order's client has stopped asking\n");
@@ -299,7 +301,7 @@ static void last_pass_judge(struct mirror_job *job)
         attempt_fail(job, &reasons, false);
         return;
     }
-    mirror_discovery_start(job, 0);
+    mirror_discovery_start(job, DISCOVER_ALL_SETTINGS);
     job->step = last_ends_ask;
 }
 

@@ -337,6 +337,7 @@ static void job_load_next(struct write_job *job)
         job->load = (struct registry_load){.tag = entry->use.tag,
                                            .topic = topic_of(job, &entry->use),
                                            .is_key = entry->use.is_key,
+                                           .is_for_check = true,
                                            .done = job->load.done};
         entry->schema = registry_load_cached(registry, &job->load);
         if (entry->schema != NULL)
