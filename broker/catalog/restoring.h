@@ -8,6 +8,10 @@
 #define NOTE_RESTORE "restore"     /* Of the cluster: the job. */
 #define NOTE_RESTORING "restoring" /* Of a partition, which is closed until it is complete. */
 
+/* A restore may hide the saved producers with this bit. Live producers never have it in their ids.
+ */
+#define RESTORE_PRODUCER_BIT (INT64_C(1) << 62)
+
 /* The feature that holds catalog_group_places. */
 #define CATALOG_GROUP_PLACES_FEATURE "topicfs.groups"
 

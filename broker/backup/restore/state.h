@@ -10,9 +10,6 @@
 
 enum { RESTORE_RETRY_MS = 1000, RESTORE_PROPOSAL_MS = 5000 };
 
-/* Live producers never have this bit in their ids. */
-#define RESTORE_PRODUCER_BIT (INT64_C(1) << 62)
-
 /* One partition of the job. */
 struct restore_entry {
     struct uuid topic_id; /* In this cluster. */

@@ -137,7 +137,7 @@ static void probe_take(struct copying *copying, const partition_data *data,
 {
     int64_t offset = copying->comparison.offset;
     if (batches->count > 0 && copying->asked.fetch_offset == offset) {
-        compare_batch(copying, &batches->facts[0].header);
+        compare_batches(copying, batches);
     } else if (data->high_watermark > offset) {
         copying->asked.fetch_offset = offset;
     } else {

@@ -37,6 +37,7 @@ struct mirror_copier {
     struct list pullers;
     uint32_t puller_count;
     uint32_t proposal_count;
+    uint32_t tallied_keys; /* The comparisons under way may hold this many. */
     /* The cluster gives out no new block of producer ids below `raised`. */
     struct {
         int64_t raised, proposed; /* `proposed` is 0 unless the proposal is under way. */
@@ -71,7 +72,14 @@ struct answer_part {
 struct comparison {
     enum { COMPARISON_DUE, COMPARISON_RUNS, COMPARISON_AGREED } state;
     int64_t agreed, differs; /* That offset lies between these two. */
+    int64_t searched;        /* No record from here up to `differs` is common. */
     bool tries_last;         /* `differs` is likely to be exact. */
+    bool is_tallied;         /* The keys between `agreed` and `differs` have been compared. */
+    const char *doubt;       /* Why they may differ; NULL: there is no sign of that. */
+    struct scan *scan;       /* NULL: none is under way. */
+    int64_t unreached;       /* The own epochs from here on are above the source's; -1: unknown. */
+    int32_t last_epoch;      /* compare_epoch_of the last own batch. */
+    int64_t newest_ms;       /* The timestamp of the last own records. */
     int64_t offset;          /* The offset that is being compared, */
     struct batch_header own; /* and its batch, without bytes. */
     int64_t source_start;    /* -1: no compared offset was below it. */
@@ -291,8 +299,8 @@ void route_fail(struct copying *copying, enum error error);
 void compare_again(struct copying *copying, int64_t differs);
 /* False: there is nothing to ask the source now. */
 bool compare_next(struct copying *copying);
-/* These take the source's answers. `first` is NULL if it has no batch from that offset on. */
-void compare_batch(struct copying *copying, const struct batch_header *first);
+/* These take the source's answers. `batches` is NULL if it has none from that offset on. */
+void compare_batches(struct copying *copying, const struct partition_batches *batches);
 void compare_lacks(struct copying *copying, int64_t source_end);
 void compare_starts(struct copying *copying, int64_t source_start);
 /* The epoch by which the source can check the copy up to this batch; -1: none. */

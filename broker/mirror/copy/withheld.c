@@ -76,7 +76,7 @@ void withheld_step(struct copying *copying)
     } else if (copying->gap == GAP_UNKNOWN) {
         gap_ask(copying);
     } else if (!copying_is_verified(copying)) {
-        compare_batch(copying, NULL);
+        compare_batches(copying, NULL);
     } else {
         gap_close(copying);
     }
