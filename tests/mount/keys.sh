@@ -37,7 +37,7 @@ check_error 'so is the name of an unknown long key' 'too long' key_put "$keys/x%
 keys=$MOUNT/t/.keys seen=0
 check_records() { # WORDS RECORDS: those since the last call.
     ls "$keys" > /dev/null # It waits for a value that is stored after its close.
-    check_equal "$1" "$2" "$(tail -n +$((seen + 1)) "$MOUNT/t/.kv/0" | tr '\t' = | paste -sd ' ')"
+    check_equal "$1" "${2:+$2 }end" "$({ tail -n +$((seen + 1)) "$MOUNT/t/.kv/0" && echo end; } | tr '\t' = | paste -sd ' ')"
     seen=$(wc -l < "$MOUNT/t/.kv/0")
 }
 { echo one; /bin/echo two; echo three; } > "$keys/a"
