@@ -21,6 +21,11 @@ configure() {
     build-asan) options=(-Doptimization=1 -Dc_args=-g1 -Db_lundef=false "-Db_sanitize=address,undefined") ;;
     build-tsan) options=(-Doptimization=0 -Dc_args=-g1 -Db_lundef=false -Db_sanitize=thread) ;;
     esac
+    if [ "$dir" = build-gcc ] && [ -n "${UNTESTED:-}" ]; then
+        mkdir -m 777 "${logs:?}/marks"
+        cc -O2 -fPIC -D_GNU_SOURCE -DMARKS_DIRECTORY="\"$logs/marks\"" -c -o "$logs/marker.o" tests/function_marker.c
+        options=(-Doptimization=plain -Dc_args="$PACKAGE_FLAGS -finstrument-functions" -Dc_link_args="$logs/marker.o -Wl,--build-id")
+    fi
     if [ "$(cat "$dir/options" 2> /dev/null)" != "${options[*]}" ] || [ -e "$dir/warned" ]; then
         rm -rf "$dir"
         CC="ccache $compiler" meson setup "$dir" -Ddebug=false "${options[@]}" && echo "${options[*]}" > "$dir/options"
@@ -74,4 +79,10 @@ judge_warnings() {
         head -n 20 <<< "$warnings"
         [[ $1 != ci && $1 != all && ${CI:-} != true ]] || note failed "$dir" "the compiler warns: ${warnings%%$'\n'*}"
     done
+}
+
+print_untested() {
+    local program programs=()
+    for program in $(programs_in build-gcc .); do [ ! -e "build-gcc/$program" ] || programs+=("build-gcc/$program"); done
+    tests/untested.py "$logs/marks" "${programs[@]}" || note failed untested "the functions cannot be listed"
 }

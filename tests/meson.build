@@ -8,4 +8,6 @@ foreach room : ['sim', 'base', 'record', 'schema', 'table', 'wire', 'log', 'part
 endforeach
 
 shared_module('thread_marker', 'thread_marker.c')
+# For the lint. tests/builds.sh compiles it itself, before it sets the build up.
+static_library('function_marker', 'function_marker.c', build_by_default: false)
 test('tidy', python, args: files('tidy.py'), suite: 'tidy')

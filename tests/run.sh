@@ -11,6 +11,7 @@
 # The cluster's: CYCLES (kill -9, 60), PARTITIONS (of the network, 30), PAUSES (8), DELAYS (3), JUMPS (8), CUTS; a release does 300 CYCLES, 50 CUTS.
 # Each test is printed with its seconds on the clock and on the processors. Logs are in build-logs.
 # At the end each failed test is printed with its seed and the last lines of its log and of its nodes' logs.
+# `all` ends with the functions that no test has executed. UNTESTED=yes adds that list to any other run.
 # TEST_SEED=N repeats the random choices of a script.
 # The last line is "N passed, N failed, N skipped" over all of it. With CI=true what is skipped counts as failed.
 set -uo pipefail
@@ -21,6 +22,7 @@ cd -P "$(dirname "$0")/.." || exit 1
 : "${CI_SECONDS:=1320}"
 export PASSED_COMMITS=${XDG_CACHE_HOME:-$HOME/.cache}/topicfs-tests/passed-commits
 case ${1:-} in
+all) UNTESTED=yes ;;
 -h | --help) exec sed -n '3,/^set /s/^# //p' tests/run.sh ;;
 --list) exec python3 tests/plan.py "${@:2}" ;;
 esac
@@ -302,6 +304,7 @@ run_sanitizers
 start_spare_scripts
 wait_for_tests
 judge_warnings "$*"
+[ -z "${UNTESTED:-}" ] || print_untested
 echo "$((SECONDS / 60)) min $((SECONDS % 60)) s"
 [[ $* != ci && $* != all ]] || record_pass
 conclude
