@@ -21,6 +21,7 @@ mirror_sources = files(
     'control/topics.c',
     'control/verdicts.c',
     'copy/answer.c',
+    'copy/check.c',
     'copy/compare.c',
     'copy/copier.c',
     'copy/copying.c',

@@ -78,6 +78,36 @@ static enum error rebuild(struct record_walk walk, const struct batch_filter *fi
     return error;
 }
 
+enum error batch_renumber(const struct batch_header *header, struct codec_context *context,
+                          struct buffer **ret_batch)
+{
+    if (header->record_count <= 0 || header->record_count - 1 > header->last_offset_delta ||
+        header->base_offset < 0 || header->base_offset >= INT64_MAX - header->last_offset_delta)
+        return ERROR_CORRUPT_MESSAGE;
+    struct batch_options options = options_of(header);
+    struct batch_builder builder;
+    struct record_walk walk;
+    struct record record;
+    int64_t least = header->base_offset;
+    enum error error = record_walk_init(&walk, header, context, CODEC_DECOMPRESSED_BYTES_MAX);
+    if (error != ERROR_NONE)
+        return error;
+    batch_builder_init(&builder, &options);
+    while (error == ERROR_NONE && record_walk_next(&walk, &record)) {
+        int64_t most = batch_last_offset(header) - walk.left;
+        record.offset = record.offset < least ? least : record.offset > most ? most : record.offset;
+        least = record.offset + 1;
+        error = batch_builder_append(&builder, &record);
+    }
+    if (error == ERROR_NONE)
+        error = walk.error;
+    if (error == ERROR_NONE)
+        error = batch_builder_finish(&builder, context, ret_batch);
+    batch_builder_done(&builder);
+    record_walk_done(&walk);
+    return error;
+}
+
 enum error batch_filter(const struct batch_header *header, const struct batch_filter *filter,
                         struct codec_context *context, struct batch_left *ret_left)
 {

@@ -39,4 +39,10 @@ enum error batch_filter(const struct batch_header *header, const struct batch_fi
 /* The same batch without records (Kafka keeps such ones for what they tell of their producer). */
 enum error batch_empty(const struct batch_header *header, struct buffer **ret_batch);
 
+/* The same batch with rising offsets. Kafka stores an uncompressed batch whatever its offset deltas
+ * are. A record keeps its offset where that leaves room for the others. The CRC is not looked at.
+ * CORRUPT_MESSAGE, OUT_OF_MEMORY, and the errors of codec_decompress. */
+enum error batch_renumber(const struct batch_header *header, struct codec_context *context,
+                          struct buffer **ret_batch);
+
 #endif

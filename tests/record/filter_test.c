@@ -183,12 +183,54 @@ static void refused_memory_is_said(void **state)
     buffer_unref(batch);
 }
 
+static void repeated_offset_deltas_are_made_to_rise(void **state)
+{
+    (void)state;
+    static const struct {
+        int32_t last_delta, deltas[3], wanted[3];
+    } cases[] = {{2, {0, 0, 0}, {0, 1, 2}},
+                 {2, {9, 1, 0}, {0, 1, 2}},
+                 {9, {4, 4, 20}, {4, 5, 9}},
+                 {1, {0, 0, 0}, {-1}}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        uint8_t bytes[200] = {[BATCH_MAGIC_AT] = BATCH_MAGIC};
+        size_t size = BATCH_HEADER_BYTES;
+        struct record record = {.key = slice_of("key"), .value = slice_of("value")};
+        for (int k = 0; k < 3; k++)
+            size += record_write(bytes + size, &record, k, cases[i].deltas[k]);
+        batch_set_base_offset(bytes, BASE);
+        store_be32(bytes + BATCH_LENGTH_AT, (uint32_t)size - BATCH_LENGTH_ENDS_AT);
+        store_be32(bytes + BATCH_LAST_OFFSET_DELTA_AT, (uint32_t)cases[i].last_delta);
+        store_be32(bytes + BATCH_RECORD_COUNT_AT, 3);
+        struct batch_header header;
+        struct batch_facts facts;
+        struct record_walk walk;
+        struct buffer *made = NULL;
+        assert_int_equal(batch_header_read(bytes, size, &header), ERROR_NONE);
+        enum error error = batch_renumber(&header, NULL, &made);
+        assert_int_equal(error, cases[i].wanted[0] < 0 ? ERROR_CORRUPT_MESSAGE : ERROR_NONE);
+        if (error != ERROR_NONE)
+            continue;
+        assert_int_equal(batch_validate_log(made->data, made->size, 0, NULL, &facts), ERROR_NONE);
+        assert_int_equal(facts.header.last_offset_delta, cases[i].last_delta);
+        assert_int_equal(record_walk_init(&walk, &facts.header, NULL, 0), ERROR_NONE);
+        for (int k = 0; k < 3; k++) {
+            assert_true(record_walk_next(&walk, &record));
+            assert_int_equal(record.offset, BASE + cases[i].wanted[k]);
+            assert_int_equal(record.timestamp, k);
+        }
+        record_walk_done(&walk);
+        buffer_unref(made);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_stays_keeps_its_place),
         cmocka_unit_test(all_or_nothing_makes_no_batch),
         cmocka_unit_test(refused_memory_is_said),
+        cmocka_unit_test(repeated_offset_deltas_are_made_to_rise),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

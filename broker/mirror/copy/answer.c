@@ -2,7 +2,6 @@
 /* Checks the batches of an answer outside the monitor, and hands each partition its part. */
 #include "foreign/fetched.h"
 #include "mirror/copy/copying.h"
-#include "record/old_messages.h"
 
 #include <stdio.h>
 
@@ -31,7 +30,7 @@ static void pulled_release(struct pulled *answer)
 void answer_part_release(struct answer_part *part)
 {
     list_remove(&part->link);
-    partition_batches_done(&part->batches);
+    check_done(part);
     pulled_release(part->answer);
 }
 
@@ -253,6 +252,10 @@ static bool partition_take(struct copying *copying, const partition_data *data,
         hint_follow(copying, data);
         return false;
     }
+    if (data->error_code == 0 && error != ERROR_NONE) {
+        check_fail(copying, part);
+        return false;
+    }
     if (error == ERROR_OFFSET_OUT_OF_RANGE) {
         copying->is_out_of_range = true;
         return false;
@@ -335,7 +338,7 @@ static void parts_deliver(struct work *work)
             if (copying != NULL && partition_take(copying, data, part))
                 answer->holds++;
             else
-                partition_batches_done(&part->batches);
+                check_done(part);
         }
     }
     if (puller->kind == PULL_SESSION)
@@ -353,13 +356,8 @@ static void parts_check(struct work *work)
     struct codec_context codecs;
     codec_context_init(&codecs);
     for (uint32_t i = 0; i < response->responses_count; i++) {
-        for (uint32_t k = 0; k < response->responses[i].partitions_count; k++, part++) {
-            struct slice records = response->responses[i].partitions[k].records.data;
-            part->error =
-                old_messages_found(records)
-                    ? ERROR_UNSUPPORTED_FOR_MESSAGE_FORMAT
-                    : partition_batches_check(records.data, records.size, &codecs, &part->batches);
-        }
+        for (uint32_t k = 0; k < response->responses[i].partitions_count; k++, part++)
+            check_records(response->responses[i].partitions[k].records.data, &codecs, part);
     }
     codec_context_done(&codecs);
 }

@@ -65,7 +65,9 @@ struct answer_part {
     int64_t asked_ms;    /* at this time, */
     int32_t node_id;     /* and of this broker. */
     struct partition_batches batches;
-    enum error error; /* The result of their check. */
+    struct text mended;    /* Their bytes, if those are not the answer's. */
+    enum error error;      /* Why the first batch cannot be stored. */
+    int64_t behind_offset; /* With an error: the offset behind that batch. 0: not known. */
 };
 
 /* The search for the first offset at which the source differs from the copy. */
@@ -305,6 +307,14 @@ void compare_lacks(struct copying *copying, int64_t source_end);
 void compare_starts(struct copying *copying, int64_t source_start);
 /* The epoch by which the source can check the copy up to this batch; -1: none. */
 int32_t compare_epoch_of(const struct batch_header *header);
+
+/* ---- check.c ---- */
+
+/* Fills the part with the batches up to the first that no log can take. Outside the monitor. */
+void check_records(struct slice records, struct codec_context *codecs, struct answer_part *part);
+void check_done(struct answer_part *part);
+/* copying_fail for a part with an error. */
+void check_fail(struct copying *copying, const struct answer_part *part);
 
 /* ---- markers.c ---- */
 

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A source that answers without records has not lost them: it names a follower, or its remote storage is slow.
+# A batch that Kafka stores and no log here does is mended, or the limit is named.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/mirror.bash"
 . "$(dirname "$0")/copies.bash"
@@ -9,14 +10,16 @@
 
 odd_source_start
 site_start new
-mkdir "$old"/{hinted,trimmed,remote,silent}
+mkdir "$old"/{hinted,trimmed,remote,silent,repeats,huge}
 for topic in hinted silent; do echo compact > "$old/$topic/.config/cleanup.policy"; done
-for sequence in 0 3 6; do ask old write 'hinted trimmed remote silent' 1 0 "$sequence" > /dev/null; done
+for sequence in 0 3 6; do ask old write 'hinted trimmed remote silent repeats huge' 1 0 "$sequence" > /dev/null; done
 ask old delete trimmed 4 > /dev/null
 habits hinted hint
 habits trimmed hint
 habits remote 'slow 200000'
 habits silent 'until 3'
+habits repeats 'repeats 3 6'
+habits huge 'huge 3'
 
 check 'the mirror starts' at new mirror start old
 check 'the follower that the leader names is read' is_copied hinted
@@ -24,6 +27,13 @@ check 'also if the log starts above 0' is_copied trimmed
 { ask old write hinted 1 0 9 && ask old delete trimmed 7; } > /dev/null
 check 'the copies follow its records and its start' is_copied hinted trimmed
 check 'slow remote storage is asked for fewer bytes' is_copied remote
+check 'a batch that repeats an offset delta is copied' wait_for 20 prints '0 9' ask new ends repeats
+check_equal 'with an offset for each record' '6 one 7 two 8 three' \
+    "$(records "${site_address[new]}" repeats -f '%o %s\n' | tail -n 3 | xargs)"
+check 'the limit of a batch and a way on are named' wait_for 20 status_has 'huge.* offset 3 .* 128 MiB: delete the records below offset 6'
+check_equal 'the batches before it are copied' '0 3' "$(ask new ends huge)"
+ask old delete huge 6 > /dev/null
+check 'and that way leads on' is_copied huge
 
 mount_remote far "$ODD"
 for topic in hinted remote; do check_same "topicfs mount reads $topic too" "$old/$topic/0" "$TEST_DIR/far/$topic/0"; done
