@@ -56,6 +56,7 @@ MAY_INCLUDE: dict[str, set[str]] = {
     "registry": {"base", "record", "schema", "wire", "catalog", "secure", "handle", "client", "http"},
     "mirror": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle",
                "client", "foreign", "schema", "registry"},
+    "aside": {"base", "record", "wire", "log", "partition", "catalog", "handle", "client"},
     # The controller implements what handlers ask of the cluster: handle/nodes/membership.h.
     "replicate": {"base", "record", "wire", "partition", "catalog", "secure", "handle", "transport"},
     "health": {"base", "catalog", "share", "handle"},
@@ -73,7 +74,7 @@ MAY_INCLUDE: dict[str, set[str]] = {
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "share", "secure", "handle", "client", "net", "replicate", "fs", "http", "page",
                "schema", "registry", "backup", "s3", "login", "health", "config/node", "transport",
-               "foreign", "mirror"},
+               "foreign", "mirror", "aside"},
 }
 # The catalog stores settings, so its users know the keys.
 for rooms_below in MAY_INCLUDE.values():
@@ -96,7 +97,8 @@ FS_SOURCE_IDENTITY = re.compile(
 
 # Rooms that run in the simulator: no thread, lock, clock, socket or file but through the seams.
 SIMULATED = {"record", "wire", "log", "partition", "group", "transaction", "share", "config", "catalog",
-             "handle", "client", "foreign", "backup", "mirror", "replicate/core", "replicate/recovery"}
+             "handle", "client", "foreign", "backup", "mirror", "aside",
+             "replicate/core", "replicate/recovery"}
 OUTSIDE_WORLD = re.compile(
     r"#include \"base/clock\.h|#include <(pthread|threads|time|unistd|fcntl|dirent|poll|uv|raft|semaphore|signal"
     r"|sys/(socket|stat|time|mman|uio|epoll|random|eventfd|file)|netinet/\w+|arpa/\w+)(\.h|/.*)>")

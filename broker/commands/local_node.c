@@ -49,3 +49,13 @@ void local_node_find(const char *protocol, struct brokers *ret_brokers)
     if (ret_brokers->count == 0)
         broker_add(ret_brokers, "", BROKERS_DEFAULT_PORT);
 }
+
+const char *local_node_brokers(struct tool *tool, const char *protocol)
+{
+    struct brokers *brokers = tool_allocate(tool, 1, sizeof *brokers);
+    const char *list = "";
+    local_node_find(protocol, brokers);
+    for (uint32_t i = 0; i < brokers->count; i++)
+        list = tool_format(tool, "%s,%s:%u", list, brokers->each[i].host, brokers->each[i].port);
+    return list + 1;
+}

@@ -4,9 +4,13 @@
 #define BROKER_COMMANDS_LOCAL_NODE_H
 
 #include "foreign/brokers.h"
+#include "tools/tool.h"
 
 /* Gives the listeners for clients that speak `protocol`, from the service's configuration or the
  * container's variables. Without any, it gives localhost:9092. */
 void local_node_find(const char *protocol, struct brokers *ret_brokers);
+
+/* The same as a list of HOST:PORT, for tool.default_brokers. */
+const char *local_node_brokers(struct tool *tool, const char *protocol);
 
 #endif

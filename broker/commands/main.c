@@ -11,6 +11,7 @@
 #include "commands/mount/run.h"
 #include "commands/reaper.h"
 #include "commands/recover/recover_command.h"
+#include "commands/set_aside/command.h"
 #include "config/node/settings_file.h"
 #include "daemon/http_port.h"
 #include "daemon/mount_point.h"
@@ -142,11 +143,13 @@ int main(int argc, char **argv)
 {
     struct options options;
     char foreground[] = "-f";
-    /* These two run without the reaper, which would turn a SIGTERM into status 0. */
+    /* These three run without the reaper, which would turn a SIGTERM into status 0. */
     if (command_is_meant("files", argc, argv))
         return files_command_run(argc - 1, argv + 1);
     if (command_is_meant("mirror", argc, argv))
         return mirror_command_run(argc - 1, argv + 1);
+    if (command_is_meant("set-aside", argc, argv))
+        return set_aside_command_run(argc - 1, argv + 1);
     bool is_reaped = reaper_start(argc, argv);
     if (argc > 0 && strcmp(argv[0], REMOTE_COMMAND) == 0)
         return remote_run(argc, argv);

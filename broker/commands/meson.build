@@ -25,4 +25,10 @@ commands_sources = files(
     'recover/recover_command.c',
     'reaper.c',
     'session.c',
+    'set_aside/cluster.c',
+    'set_aside/command.c',
+    'set_aside/discard.c',
+    'set_aside/forks.c',
+    'set_aside/restore.c',
+    'set_aside/show.c',
 )

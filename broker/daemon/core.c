@@ -2,6 +2,7 @@
 /* The parts of a node's core: made, and ended in the opposite order. */
 #include "daemon/core.h"
 
+#include "aside/service.h"
 #include "backup/backup.h"
 #include "base/assertion.h"
 #include "client/audit_log.h"
@@ -112,6 +113,7 @@ static enum error groups_make(struct core *core)
 static enum error parts_make(struct core *core)
 {
     struct broker *broker = &core->broker;
+    broker->set_aside = aside_serve;
     enum error error = partitions_make(core);
     if (error == ERROR_NONE)
         error = groups_make(core);

@@ -180,8 +180,8 @@ static void look(struct timer *timer)
     executor_timer_start(core->options.executor, timer, alone ? LOOK_ALONE_MS : LOOK_MS);
     shortage_look(core->broker.shortages, executor_monotonic_ms(core->options.executor),
                   executor_wall_clock_ms(core->options.executor));
-    /* A node that is alone sets data aside only while it starts. */
-    if (!alone || !disk->has_listed || core->broker.has_set_aside)
+    /* A node that is alone sets data aside only while it starts, or when a mirror is rewound. */
+    if (!alone || !disk->has_listed || core->broker.has_set_aside || core->mirrors != NULL)
         list_set_aside(core);
     if (storage_space(core->options.storage, &space) != ERROR_NONE)
         return;

@@ -1,8 +1,8 @@
 core_library = static_library('core', files('adoption.c', 'core.c', 'core_conflict.c', 'core_disk.c', 'core_reading.c', 'core_start.c',
     'quorum_description.c'), include_directories: root_include,
-    dependencies: [backup_dep, client_dep, mirror_dep, registry_dep, replication_dep, engine_dep])
+    dependencies: [aside_dep, backup_dep, client_dep, mirror_dep, registry_dep, replication_dep, engine_dep])
 core_dep = declare_dependency(link_with: core_library, include_directories: root_include,
-    dependencies: [backup_dep, client_dep, mirror_dep, registry_dep, replication_dep, engine_dep])
+    dependencies: [aside_dep, backup_dep, client_dep, mirror_dep, registry_dep, replication_dep, engine_dep])
 daemon_sources = files(
     'background.c',
     'call_filter.c',

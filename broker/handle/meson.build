@@ -23,6 +23,7 @@ handle_library = static_library('handle', files(
     'cluster/node_address.c',
     'cluster/raft_voters.c',
     'cluster/reassignment.c',
+    'cluster/set_aside_request.c',
     'cluster/unregister_broker.c',
     'cluster/update_features.c',
     'groups/delete_groups.c',

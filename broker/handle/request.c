@@ -7,6 +7,7 @@
 #include "handle/cluster/backup_service.h"
 #include "handle/cluster/files_request.h"
 #include "handle/cluster/mirror_request.h"
+#include "handle/cluster/set_aside_request.h"
 #include "handle/handlers.h"
 #include "handle/security/access.h"
 #include "handle/security/quotas.h"
@@ -122,6 +123,7 @@ static const struct handler_row rows[] = {
     {API_REMOVE_RAFT_VOTER, handle_remove_raft_voter, FOR_CLIENTS, 0},
     {API_BACKUP, handle_backup, FOR_ANYBODY, 0},
     {API_MIRROR, handle_mirror, FOR_ANYBODY, 0},
+    {API_SET_ASIDE, handle_set_aside, FOR_ANYBODY, 0},
     {API_FILES, handle_files, FOR_ANYBODY, 0},
     {API_TEXT_READ, handle_text_read, FOR_ANYBODY, 0},
     {API_TEXT_STAT, handle_text_stat, FOR_ANYBODY, 0},

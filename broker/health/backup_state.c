@@ -171,7 +171,8 @@ static void add_ahead(struct text *text, const struct broker *broker)
     if (ahead != NULL)
         text_add(text,
                  "backup ahead: %s; topicfs backup list names all such partitions. Restore "
-                 "them or give them up: see AFTER A DISASTER in topicfs-cluster(7)\n",
+                 "them, with topicfs set-aside restore if a node has set them aside, and give the "
+                 "checkpoint up: see AFTER A DISASTER in topicfs-cluster(7)\n",
                  ahead);
 }
 

@@ -111,9 +111,8 @@ static void add_set_aside(struct text *text, const struct broker *broker, int32_
     char node[CLUSTER_NODE_NAME_BYTES];
     text_add(text,
              "set aside: %s had records or metadata that the cluster has lost, or a damaged "
-             "journal. They are in the "
-             "directory set-aside of its log.dirs: put them back or remove them, see AFTER A "
-             "DISASTER in topicfs-cluster(7)\n",
+             "journal. See them with topicfs set-aside list, then restore or discard them: see "
+             "AFTER A DISASTER in topicfs-cluster(7)\n",
              cluster_node_name(broker->catalog, node_id, node));
 }
 

@@ -70,9 +70,10 @@ static const struct entry health_lines[] = {
      "replication.factor: see \"A majority is lost\" in topicfs-cluster(7)."},
     {"restoring", "Partitions are closed while a restore copies their records. See RESTORING in "
                   "topicfs-backup(7)."},
-    {"set aside", "A node had records or metadata that the cluster has lost, or a damaged journal, "
-                  "and keeps them in the directory set-aside. The line stays until you remove it: "
-                  "see \"An old disk is restored\" in topicfs-cluster(7)."},
+    {"set aside",
+     "A node had records or metadata that the cluster has lost, or a damaged journal, "
+     "and keeps them in the directory set-aside. topicfs set-aside restores them, and the "
+     "line stays until it discards them: see \"Records are set aside\" in topicfs-cluster(7)."},
     {"stale metadata", "This node is behind the metadata log and takes no writes until it has "
                        "caught up. If it lasts, check its disk and its network."},
     {"stopping", "This node is about to end. Nothing to do."},
@@ -176,7 +177,7 @@ static const struct entry reports[] = {
     {"files_scarce, accept_failed", "Raise the limit of open files (LimitNOFILE=)."},
     {"founding_undone",
      "The only voter had lost its disk, and founded a new cluster before its brokers called. It "
-     "joins them now. Any records of those seconds are in set-aside/founded."},
+     "joins them now. topicfs set-aside list shows any records of those seconds."},
     {"group_offset_moved, group_offset_doubtful, group_rewound",
      "A partition has lost records that a group had read. The mount's reader goes on at the first "
      "lost offset, which has a new record. See WHEN A PARTITION LOSES RECORDS in "
@@ -206,7 +207,7 @@ static const struct entry reports[] = {
      "crash; or you started the node without its journal. The newest records of some partitions "
      "may be missing on this node. It leaves the in-sync replicas, and other replicas restore the "
      "records. A data directory that was copied file by file while its node ran may show this too. "
-     "Check the disk, then remove the journal's copy from set-aside."},
+     "Check the disk, then remove the journal's copy with topicfs set-aside discard."},
     {"journal_failed, journal_not_grown, journal_held",
      "The journal could not be written, could not get another file, or must keep the records of a "
      "partition whose files cannot be synced. Nothing is lost, but partitions are synced one by "
@@ -283,7 +284,8 @@ static const struct entry reports[] = {
      "restore it. Until then the users keep their earlier names."},
     {"records_set_aside",
      "The leader lacks records that may have been acknowledged. This replica has copied them to "
-     "the file that the line names; see \"An old disk is restored\" in topicfs-cluster(7)."},
+     "the file that the line names, and topicfs set-aside restores them: see \"Records are set "
+     "aside\" in topicfs-cluster(7)."},
     {"recovered_apart", "This node and another were recovered separately, and are two clusters. "
                         "Keep one, and start the other's nodes with an empty log.dirs."},
     {"registry_port_refused", "Another program has the default port of topicfs.registry.listener; "
@@ -338,8 +340,8 @@ static const struct entry reports[] = {
     {"started_without_majority",
      "The node found no controller and only serves reads. Start the other nodes, or see AFTER A "
      "DISASTER in topicfs-cluster(7). majority_back says that it is over."},
-    {"stray_directory", "Left-overs of a deleted topic were renamed; remove the directory when you "
-                        "do not need its records."},
+    {"stray_directory", "Left-overs of a deleted topic were renamed. topicfs set-aside lists, "
+                        "restores and discards them."},
     {"super_user_dead", "An entry of super.users probably matches nobody. Each is User: and a "
                         "name, without quotes or wildcards; only semicolons separate them."},
     {"sync_failed", "The disk refused to store; check it, then restart the node."},

@@ -76,7 +76,12 @@ enum error set_aside_tail(struct log *log, int64_t offset, int64_t wall_clock_ms
     }
     if (error != ERROR_NONE)
         return error;
-    error = copy_tail(log, &from, ret_path);
+    /* A part of the tail must never pass for all of it. */
+    char unfinished[SET_ASIDE_PATH_BYTES + sizeof ".tmp"];
+    (void)snprintf(unfinished, sizeof unfinished, "%s.tmp", ret_path);
+    error = copy_tail(log, &from, unfinished);
+    if (error == ERROR_NONE)
+        error = storage_rename(log->storage, unfinished, ret_path);
     for (int i = DEPTH; error == ERROR_NONE && i >= 0; i--)
         error = storage_sync_directory(log->storage, paths[i]);
     if (error != ERROR_NONE) /* The log still has the records, so a left-over only wastes space. */

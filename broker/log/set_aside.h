@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The directory `set-aside` in the data directory. It holds data that conflicts with the cluster's
- * and may exist nowhere else. Only the operator removes it. These functions block. */
+ * and may exist nowhere else. Only the operator removes it (broker/aside). These functions block.
+ */
 #ifndef BROKER_LOG_SET_ASIDE_H
 #define BROKER_LOG_SET_ASIDE_H
 

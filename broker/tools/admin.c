@@ -104,6 +104,12 @@ void admin_close(struct admin *admin)
     login_free(admin->login);
 }
 
+void admin_release_last(struct admin *admin)
+{
+    buffer_unref(admin->exchanges->call.frame);
+    admin->exchanges->call.frame = NULL;
+}
+
 void admin_pause(void)
 {
     (void)poll(NULL, 0, RETRY_PAUSE_MS);

@@ -65,6 +65,9 @@ void *admin_call(struct admin *admin, const char *address, enum api_key key, con
 void *admin_try(struct admin *admin, const char *address, enum api_key key, const void *request,
                 const char **ret_problem);
 
+/* Frees the strings and bytes of the last response, for a command that reads much. */
+void admin_release_last(struct admin *admin);
+
 /* The newest version that the broker of the last response shares; -1 if there is none. */
 int16_t admin_version(const struct admin *admin, enum api_key key);
 

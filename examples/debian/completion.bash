@@ -22,6 +22,14 @@ _topicfs() {
         fi
         return
     fi
+    if [ "${COMP_WORDS[1]}" = set-aside ] && [ "$COMP_CWORD" -ge 2 ]; then
+        if [[ $word == -* ]]; then
+            mapfile -t COMPREPLY < <(compgen -W "$(topicfs set-aside --help 2> /dev/null | grep -o -- '--[a-z-]*')" -- "$word")
+        elif [ "$COMP_CWORD" -eq 2 ]; then
+            mapfile -t COMPREPLY < <(compgen -W 'list restore discard' -- "$word")
+        fi
+        return
+    fi
     if [ "${COMP_WORDS[1]}" = mount ] && [ "$before" = -o ]; then
         mapfile -t COMPREPLY < <(compgen -W 'write sizes bg compat config= registry= timeo= rmdir=any allow_other' -- "$word")
         return

@@ -23,6 +23,15 @@ if [[ $words[2] == mirror && $CURRENT -ge 3 ]]; then
     return
 fi
 
+if [[ $words[2] == set-aside && $CURRENT -ge 3 ]]; then
+    if [[ $PREFIX == -* ]]; then
+        compadd -- $(topicfs set-aside --help 2> /dev/null | grep -o -- '--[a-z-]*')
+    elif [[ $CURRENT == 3 ]]; then
+        compadd list restore discard
+    fi
+    return
+fi
+
 _arguments -s \
     '(-f --foreground)'{-f,--foreground}'[stay in the foreground]' \
     '(-c --config)'{-c+,--config=}'[read the configuration from this file]:file:_files' \

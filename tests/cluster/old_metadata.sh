@@ -33,7 +33,7 @@ health_says() {
 }
 
 cluster_open 3
-cluster_start topicfs.mount.keep.ms=0 controlled.shutdown.enable=false
+cluster_start topicfs.trash.anonymous=true topicfs.mount.keep.ms=0 controlled.shutdown.enable=false
 mkdir "$(mount_of 1)/orders"
 mkdir "$(mount_of 1)/single"
 echo 1 > "$(mount_of 1)/single/.config/replication.factor"
@@ -110,12 +110,11 @@ check 'the partition without another replica takes records' wait_for 20 append_l
 check 'and has kept its log' holds "$stale" single $'kept\nmore'
 check 'health tells of it' wait_for 20 health_says "$stale" '^set aside'
 check 'the move is over' test ! -e "$TEST_DIR/$away/data/topicfs.conflict"
-# As topicfs-cluster(7) has it: the directory holds the whole log, and only its end is appended.
-found=$(mount_of "$stale")/found
-mkdir "$found"
-cat "$aside"/orders-0/*.log >> "$found/.raw/0"
-check 'the whole log can be read' wait_for 20 holds "$stale" found "$(seq 200; echo acknowledged-and-lost)"
-cat "$found/.json/0@200" >> "$(mount_of "$stale")/orders/.json/0"
+set_aside() { in_node "$stale" "$TOPICFS" set-aside -b "$(address_of "$stale")" "$@"; }
+check 'another node finds the fork in the whole log' grep -q '^orders/0: offsets 200 to 200: 1 missing' <(set_aside list)
+check 'it is restored' set_aside restore --all
+check 'and discarded with its metadata' set_aside discard "$away:set-aside/${aside##*/}"
+check_empty 'which leaves nothing' ls -A "$TEST_DIR/$away/data/set-aside"
 records=$(seq 200; echo other; echo acknowledged-and-lost)
 check 'and the missing record put back' wait_for 20 holds "$stale" orders "$records"
 

@@ -71,12 +71,13 @@ restore
 # Each record takes one block, and the last ten are missing from the segment.
 records=$(grep -ao orders-0 "$data/topicfs.journal.0" | wc -l)
 dd if=/dev/zero of="$data/topicfs.journal.0" bs=4096 seek=$((records - 3)) count=1 conv=notrunc status=none
-start_node
+start_node topicfs.trash.anonymous=true
 check 'a record that has rotted is reported' grep -q 'level=error event=journal_damaged' "$NODE_LOG"
 check 'with the segment that it belongs to' grep -q 'event=journal_gap .*file=orders-0/' "$NODE_LOG"
 check 'the journal is kept' compgen -G "$data/set-aside/journal-*.0"
 check 'and .health says so' wait_for 20 grep -q '^set aside: .* a damaged journal' "$MOUNT/.health"
-rm -r "$data/set-aside"
+check_error 'its removal needs a confirmation' 'doubt records: 1:set-aside/journal-' "$TOPICFS" set-aside discard --all -b "$BOOTSTRAP"
+check 'which is given' "$TOPICFS" set-aside discard --all --accept records -b "$BOOTSTRAP"
 check 'until the copy is removed' wait_for 20 grep -qx ok "$MOUNT/.health"
 stop_node
 finish

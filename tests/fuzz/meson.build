@@ -2,6 +2,7 @@
 # The corpus of NAME_fuzz, where it has one, is corpus/NAME, or what the program NAME_seeds writes into a directory.
 if meson.get_compiler('c').get_id() == 'clang'
     fuzz_targets = {
+        'aside_fuzz': aside_dep,
         'batch_fuzz': record_dep,
         'catalog_command_fuzz': catalog_dep,
         'checkpoint_fuzz': backup_dep,

@@ -26,12 +26,15 @@ site_start west
 
 follow west 'switch east'
 echo west | at west produce orders 0
-site_start east
+site_start east topicfs.trash.anonymous=true
 check 'west removes its mirror' at west mirror remove east
 for order in start status rewind switch; do follow east "$order west"; done
 echo east | at east produce orders 0
 check_equal "east goes on behind west's records" 'both west east' "$(at east consume orders 0 | xargs)"
-check 'and has set its own aside' grep -rq unseen "$TEST_DIR/east/data/set-aside"
+while read -ra words; do
+    check "east: topicfs ${words[*]}" "$TOPICFS" "${words[@]}" -b "${site_address[east]}"
+done < <(sed -n '/^# A SECOND DATACENTRE/,/^# [^A]/s/^    topicfs set-aside/set-aside/p' "$source_root/examples/manual/topicfs-mirror.7.md")
+check_equal 'and gets its own back' 'both west east unseen' "$(at east consume orders 0 | xargs)"
 check 'east removes its mirror' at east mirror remove west
 check 'west stands by again' at west mirror start east
 check 'and has all records' agree
@@ -45,7 +48,7 @@ for site in east west; do
     seq -f "$site%g" 3 | at $site produce orders 0
 done
 takes() { for _ in $(seq "$2"); do take "$1"; done | tail -n 1; }
-check_equal 'the group reads on both sides' 'east3 west1' "$(takes east 6) $(takes west 4)"
+check_equal 'the group reads on both sides' 'east3 west1' "$(takes east 7) $(takes west 5)"
 for order in start rewind switch; do follow east "$order west"; done
 check_equal "after going back it goes on where the source's was" west2 "$(take east)"
 finish

@@ -61,7 +61,7 @@ nothing_is_set_aside() {
 }
 
 scene_open 'An old disk is restored' 3
-cluster_start
+cluster_start topicfs.trash.anonymous=true
 mkdir "$(mount_of 1)/t"
 touch "$(mount_of 1)"/t/{1,2}
 spread=(t/0 t/1 t/2)
@@ -139,7 +139,12 @@ for number in "${NODES[@]}"; do
 done
 check 'so does the report' grep -q 'event=records_set_aside topic=orders partition=0 from=200 end=300' "$TEST_DIR/$other/node.log"
 wait_for 60 isr_is_full orders 0 2
-type_block 2 "$other"
+member_stop "$old"
+check_error 'a node that is down is a doubt' "doubt nodes: node $old " in_node "$third" "$TOPICFS" set-aside discard --all --accept records
+member_start "$old"
+wait_for 60 isr_is_full orders 0 2
+type_block 2 "$third"
+check 'the list has the fork' grep -q '^orders/0: offsets 200 to 299: 100 missing' "$TYPED"
 check 'the records are back' wait_for 30 holds "$old" 300 orders/0
 check 'and all nodes are healthy' wait_for 30 all_healthy
 scene_finish

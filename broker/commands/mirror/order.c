@@ -13,16 +13,6 @@
 enum { REMARK_MS = 5000 };
 enum { EXIT_TROUBLE = 3 };
 
-static const char *local_brokers(struct tool *tool, const char *protocol)
-{
-    struct brokers *brokers = tool_allocate(tool, 1, sizeof *brokers);
-    const char *list = "";
-    local_node_find(protocol, brokers);
-    for (uint32_t i = 0; i < brokers->count; i++)
-        list = tool_format(tool, "%s,%s:%u", list, brokers->each[i].host, brokers->each[i].port);
-    return list + 1;
-}
-
 static void lines_warn(const struct tool *tool, const char *prefix, struct slice text)
 {
     for (size_t at = 0, size; at < text.size; at += size + 1) {
@@ -93,7 +83,7 @@ int mirror_command_send(struct mirror_command *command)
     struct session session;
     if (getrandom(&request->order_id, sizeof request->order_id, 0) < 0)
         tool_fail(tool, "no random number: %s", strerror(errno));
-    tool->default_brokers = local_brokers;
+    tool->default_brokers = local_node_brokers;
     session_open(&session, tool, "mirrors", command->timeout_ms);
     if (command->changes)
         session.advice = "; topicfs mirror status shows whether the order took effect";

@@ -57,6 +57,8 @@ static const char documentation[] =
     "see topicfs files --help.\n\n"
     "topicfs mirror COMMAND copies another Kafka cluster with its offsets, and switches over: "
     "see topicfs mirror --help.\n\n"
+    "topicfs set-aside COMMAND puts back records that nodes have set aside after a disaster:\n"
+    "see topicfs set-aside --help.\n\n"
     "topicfs recover [OPTION...] makes the surviving nodes the cluster when its majority is lost "
     "for "
     "good. It prints a plan, and changes nothing without --confirm: see topicfs-cluster(7).\n\n"

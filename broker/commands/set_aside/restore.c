@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* `topicfs set-aside restore`: the doubts of all forks first, then each fork with a new plan. */
+#include "base/clock.h"
+#include "commands/set_aside/state.h"
+#include "wire/api_create_topics.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+enum { BATCH_BYTES_MAX = 1 << 20, NOTE_ATTEMPTS = 3 };
+
+/* ---- before the first change ---- */
+
+static bool is_wanted(const struct aside_copy *fork)
+{
+    const struct aside_command *command = fork->command;
+    bool is_named = fork->is_named;
+    for (const struct aside_copy *copy = fork; copy < command->copies + command->copy_count; copy++)
+        is_named = is_named || (copy->is_named && copy->longer == fork);
+    return is_named && fork->longer == NULL;
+}
+
+static void plan_doubt(const struct aside_copy *fork, const char *label)
+{
+    struct aside_command *command = fork->command;
+    struct doubts *doubts = &command->doubts;
+    const struct aside_plan *plan = &fork->plan;
+    if (plan->damage_count > 0)
+        doubt_add(doubts, "damage", "%s: %s is damaged, and only its sound records can go back",
+                  label, fork->parts->name);
+    if (plan->counts.uncompared > 0 && !(command->included & FATE_UNCOMPARED))
+        doubt_add(doubts, "comparison",
+                  "%s: the topic may have had %" PRIu64
+                  " of the records, and lost them to retention "
+                  "or compaction; they go back only with --include uncompared",
+                  label, plan->counts.uncompared);
+    if (plan->is_unsettled)
+        doubt_add(doubts, "comparison",
+                  "%s: a transaction from before the fork is still open, and may return in part",
+                  label);
+    if (plan->may_miss_tombstones && command->into == NULL)
+        doubt_add(doubts, "comparison",
+                  "%s: tombstones may have expired since the fork, so deleted keys may return",
+                  label);
+}
+
+/* False: the fork is left out. */
+static bool fork_check(const struct aside_copy *fork, const aside_topic *into)
+{
+    struct aside_command *command = fork->command;
+    const char *label = aside_copy_label(fork);
+    const aside_topic *target = command->into != NULL ? into : aside_copy_topic(fork);
+    const struct aside_plan *plan = &fork->plan;
+    uint64_t left = 0;
+    if (aside_copy_is_internal(fork)) {
+        for (uint32_t i = 0; i < command->operand_count; i++) {
+            if (strcmp(command->operands[i], fork->parts->topic_name) == 0 ||
+                strcmp(command->operands[i], label) == 0 ||
+                strcmp(command->operands[i], fork->parts->name) == 0)
+                tool_fail(&command->tool, "%s: an internal topic is not restored", label);
+        }
+        if (aside_unrestored(&plan->counts) > 0)
+            tool_print("%s: an internal topic is not restored\n", label);
+        return false;
+    }
+    const aside_topic *restored = aside_copy_restored(fork, &left);
+    if (restored != NULL && target != NULL && uuid_equals(&restored->id, &target->id) &&
+        left == 0) {
+        tool_print("%s: was restored into %.*s before\n", label, SLICE_PRINT(target->name));
+        return false;
+    }
+    if (fork->problem != NULL) {
+        doubt_add(&command->doubts, "comparison", "%s is left out: %s", label, fork->problem);
+        return false;
+    }
+    if (aside_unrestored(&plan->counts) + plan->counts.present + plan->damage_count == 0 &&
+        !plan->is_unsettled) {
+        if (!command->names_all)
+            tool_print("%s: no record is missing\n", label);
+        return false;
+    }
+    if (target == NULL ? command->into == NULL : target->is_mirrored) {
+        doubt_add(&command->doubts, "topics", "%s is left out: %s; --into names another topic",
+                  label,
+                  target == NULL ? "its topic or partition is deleted, or made anew"
+                                 : "the topic is a mirror that has not switched");
+        return false;
+    }
+    plan_doubt(fork, label);
+    return true;
+}
+
+/* ---- writing ---- */
+
+/* The records keep their times, so the usual retention might remove them at once. */
+static const aside_topic *topic_make(struct aside_command *command, int32_t partition_count)
+{
+    struct admin *admin = &command->session.admin;
+    struct create_topics_request_creatable_topic_config config = {.name = slice_of("retention.ms"),
+                                                                  .value = slice_of("-1")};
+    struct create_topics_request_creatable_topic topic = {.name = slice_of(command->into),
+                                                          .num_partitions = partition_count,
+                                                          .replication_factor = -1,
+                                                          .configs = &config,
+                                                          .configs_count = 1};
+    const struct create_topics_request request = {
+        .topics = &topic, .topics_count = 1, .timeout_ms = (int32_t)admin->request_timeout_ms};
+    const struct create_topics_response *response =
+        admin_call(admin, NULL, API_CREATE_TOPICS, &request);
+    const struct create_topics_response_creatable_topic_result *result =
+        ADMIN_ONLY(admin, response->topics);
+    if (error_from_kafka(result->error_code) != ERROR_TOPIC_ALREADY_EXISTS)
+        tool_check(&command->tool, result->error_code, result->error_message);
+    for (int64_t deadline_ms = clock_now_ms() + admin->timeout_ms; clock_now_ms() < deadline_ms;
+         admin_pause()) {
+        const aside_topic *made = aside_topic_find(command, UUID_ZERO, command->into);
+        if (made != NULL)
+            return made;
+    }
+    tool_fail(&command->tool, "%s was made, but the node does not show it", command->into);
+}
+
+struct writing {
+    struct aside_writer writer;
+    struct aside_planning planning;
+};
+
+static enum error batch_append(struct aside_writer *writer, struct slice batch, int64_t *ret_offset)
+{
+    return aside_partition_append(container_of(writer, struct writing, writer)->planning.target,
+                                  batch, ret_offset);
+}
+
+/* The topic itself tells a later run what is restored, so a missing note loses nothing. */
+static void notes_write(const struct aside_copy *fork, const aside_topic *target, uint64_t left)
+{
+    struct aside_command *command = fork->command;
+    char id[UUID_TEXT_BYTES];
+    uuid_to_text(&target->id, id);
+    const struct set_aside_request request = {
+        .action = SET_ASIDE_NOTE,
+        .bytes = slice_of(tool_format(&command->tool, "%s %" PRIu64 "\n", id, left))};
+    for (const struct aside_copy *copy = fork; copy < command->copies + command->copy_count;
+         copy++) {
+        for (uint32_t i = 0; (copy == fork || copy->longer == fork) && i < copy->part_count; i++) {
+            enum error error = ERROR_STORAGE;
+            for (int j = 0; error != ERROR_NONE && j < NOTE_ATTEMPTS; j++)
+                error = aside_ask_about(command, &copy->parts[i], request);
+            const char *problem = aside_problem(command, error);
+            if (error != ERROR_NONE)
+                tool_warn(&command->tool, "%s is restored, but cannot be marked so: %s",
+                          copy->parts[i].name, problem);
+        }
+    }
+}
+
+/* `written` counts the records of the last plan. */
+static enum error result_print(const struct aside_copy *fork, const struct writing *writing,
+                               uint64_t written)
+{
+    struct aside_command *command = fork->command;
+    const struct aside_plan *plan = &writing->planning.plan;
+    const struct aside_partition *target = writing->planning.target;
+    uint64_t left = aside_unrestored(&plan->counts) - written;
+    struct text details = {0};
+    tool_print("%s: restored %" PRIu64 " record%s into %.*s/%d", aside_copy_label(fork),
+               writing->writer.written_count, plural((int64_t)writing->writer.written_count),
+               SLICE_PRINT(target->topic->name), target->index);
+    if (left > 0)
+        tool_print(", and left out %" PRIu64 ": see --include", left);
+    tool_print(" (found: %s)\n", aside_counts_text(&command->tool, &plan->counts));
+    enum error error = aside_details_add(command, plan, command->included, &details);
+    if (details.size > 0)
+        tool_print("%s", details.bytes);
+    (void)fflush(stdout);
+    text_done(&details);
+    notes_write(fork, target->topic, left);
+    return error;
+}
+
+static bool is_worth_repeating(enum error error)
+{
+    return error == ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER || error == ERROR_OFFSET_OUT_OF_RANGE ||
+           (error_is_retriable(error) && error != ERROR_UNKNOWN_TOPIC_ID &&
+            error != ERROR_CORRUPT_MESSAGE);
+}
+
+/* The time limit counts from the last progress, of this run or of another. */
+static bool fork_restore(struct aside_copy *fork, const aside_topic *target)
+{
+    struct aside_command *command = fork->command;
+    int32_t most =
+        target->batch_bytes_max < BATCH_BYTES_MAX ? target->batch_bytes_max : BATCH_BYTES_MAX;
+    struct writing writing = {.writer = {.included = command->included,
+                                         .batch_bytes_max = (size_t)most,
+                                         .append = batch_append}};
+    uint64_t progress = 0;
+    for (int64_t progress_ms = clock_now_ms();; admin_pause()) {
+        struct aside_plan *plan = &writing.planning.plan;
+        uint64_t before = writing.writer.written_count;
+        enum error error = aside_copy_plan(fork, target, &writing.planning);
+        if (error == ERROR_NONE)
+            error = aside_put_back(plan, &writing.writer);
+        uint64_t written = writing.writer.written_count - before;
+        if (error == ERROR_NONE)
+            error = result_print(fork, &writing, written);
+        aside_plan_done(plan);
+        if (error == ERROR_NONE)
+            return true;
+        const char *problem = aside_problem(command, error);
+        if (plan->counts.present + written > progress) {
+            progress = plan->counts.present + written;
+            progress_ms = clock_now_ms();
+        }
+        if (!is_worth_repeating(error) ||
+            clock_now_ms() - progress_ms >= command->session.admin.timeout_ms) {
+            tool_warn(&command->tool, "%s is not restored whole: %s. It is safe to repeat this",
+                      aside_copy_label(fork), problem);
+            return false;
+        }
+    }
+}
+
+int aside_restore(struct aside_command *command)
+{
+    const char *name = command->into;
+    if (name != NULL && set_aside_topic_is_internal(slice_of(name)))
+        tool_fail(&command->tool, "%s: nothing is restored into an internal topic", name);
+    const aside_topic *into = name == NULL ? NULL : aside_topic_find(command, UUID_ZERO, name);
+    bool *goes_back = tool_allocate(&command->tool, command->copy_count + 1, sizeof *goes_back);
+    int32_t partition_count = 0;
+    for (uint32_t i = 0; i < command->copy_count; i++) {
+        const struct aside_copy *fork = &command->copies[i];
+        goes_back[i] = is_wanted(fork) && fork_check(fork, into);
+        int32_t needed = aside_copy_topic(fork) != NULL ? fork->parts->topic->partition_count
+                                                        : fork->parts->entry->partition + 1;
+        partition_count = goes_back[i] && needed > partition_count ? needed : partition_count;
+    }
+    if (aside_doubts_refuse(command))
+        return EXIT_FAILURE;
+    if (partition_count == 0)
+        tool_print("nothing to restore\n");
+    else if (name != NULL && into == NULL)
+        into = topic_make(command, partition_count);
+    bool is_whole = true;
+    /* Backwards, so that of a partition's forks the one with the lowest offsets comes first. */
+    for (uint32_t i = command->copy_count; i-- > 0;) {
+        struct aside_copy *fork = &command->copies[i];
+        if (goes_back[i])
+            is_whole &= fork_restore(fork, into != NULL ? into : aside_copy_topic(fork));
+    }
+    return is_whole ? EXIT_SUCCESS : EXIT_FAILURE;
+}

@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What the files of `topicfs set-aside` share. All memory is in the tool's arena. */
+#ifndef BROKER_COMMANDS_SET_ASIDE_STATE_H
+#define BROKER_COMMANDS_SET_ASIDE_STATE_H
+
+#include "aside/entries.h"
+#include "aside/plan.h"
+#include "base/doubts.h"
+#include "commands/session.h"
+#include "handle/cluster/set_aside_request.h"
+#include "wire/api_set_aside.h"
+
+typedef struct set_aside_response_topic aside_topic;
+
+/* An entry of one node. */
+struct aside_part {
+    const struct set_aside_response_entry *entry;
+    int32_t node_id;
+    const char *name;         /* "2:set-aside/orders-0/1767225600000" */
+    const aside_topic *topic; /* NULL: the cluster no longer has it, or the entry is no log. */
+    const char *topic_name;   /* "" if it is no log. */
+    bool is_named;            /* By an operand, or by --all. */
+};
+
+/* A log that was set aside: one part, or the tails that a node has cut off in several rounds. */
+struct aside_copy {
+    struct aside_log log;
+    struct aside_command *command;
+    struct aside_part *parts; /* The lowest offsets first. */
+    uint32_t part_count;
+    bool is_named;             /* Some part is. */
+    const char *problem;       /* Why it could not be compared; NULL: it was. */
+    struct aside_plan plan;    /* Against its own partition. It is done. */
+    struct text details;       /* Lines about that plan. */
+    struct aside_copy *longer; /* The copy that has all its records; NULL: it is a fork itself. */
+};
+
+struct aside_partition {
+    struct aside_log log;
+    struct aside_command *command;
+    const aside_topic *topic;
+    int32_t index;
+};
+
+struct aside_command {
+    struct tool tool;
+    struct session session;
+    const char **operands;
+    uint32_t operand_count;
+    bool names_all, is_verbose;
+    const char *into; /* NULL: each copy goes into its own topic. */
+    unsigned included;
+    struct doubts doubts;
+    const char *problem; /* The reason for the last error of a request. */
+
+    struct aside_part *parts; /* Those that are no logs come first. */
+    uint32_t part_count;
+    struct aside_copy *copies; /* Of the partitions with a named part, in the order to restore. */
+    uint32_t copy_count;
+};
+
+/* ---- cluster.c ---- */
+
+/* These set command->problem with an error. A refused login ends the process. */
+enum error aside_ask(struct aside_command *command, struct set_aside_request request,
+                     const struct set_aside_response **ret_response);
+enum error aside_ask_about(struct aside_command *command, const struct aside_part *part,
+                           struct set_aside_request request);
+enum error aside_partition_open(struct aside_command *command, const aside_topic *topic,
+                                int32_t index, struct aside_partition *ret_partition);
+enum error aside_partition_append(struct aside_partition *partition, struct slice batch,
+                                  int64_t *ret_offset);
+
+/* By its id, or without one by its name. NULL: there is none. */
+const aside_topic *aside_topic_find(struct aside_command *command, struct uuid id,
+                                    const char *name);
+
+/* Sets copy->log from its parts. */
+void aside_copy_open(struct aside_copy *copy);
+
+/* The reason for an error of a plan or a request. It is told once. */
+const char *aside_problem(struct aside_command *command, enum error error);
+
+/* ---- forks.c ---- */
+
+/* Asks all nodes, and compares the named copies. A node without an answer is a doubt. */
+void aside_gather(struct aside_command *command);
+
+/* A plan with the logs that it reads. It must not move. */
+struct aside_planning {
+    struct aside_plan plan;
+    struct aside_partition own, other;
+    struct aside_partition *target;
+};
+
+/* `target` may be NULL. Call aside_plan_done in any case. */
+enum error aside_copy_plan(struct aside_copy *copy, const aside_topic *target,
+                           struct aside_planning *ret_planning);
+
+/* The copy's own topic; NULL: that or the partition is gone. */
+const aside_topic *aside_copy_topic(const struct aside_copy *copy);
+bool aside_copy_is_internal(const struct aside_copy *copy);
+
+/* The topic that all parts were restored into, and how many records were left out. NULL: none. */
+const aside_topic *aside_copy_restored(const struct aside_copy *copy, uint64_t *ret_left);
+
+/* ---- show.c ---- */
+
+/* "orders/0" */
+const char *aside_copy_label(const struct aside_copy *copy);
+/* "3 missing, 1 aborted" */
+const char *aside_counts_text(struct tool *tool, const struct aside_counts *counts);
+/* Adds lines with the newer keys and the undecided records, unless those are `included`. */
+enum error aside_details_add(const struct aside_command *command, const struct aside_plan *plan,
+                             unsigned included, struct text *text);
+/* Prints the doubts. True: they refuse the step. */
+bool aside_doubts_refuse(struct aside_command *command);
+
+/* ---- the verbs, which return the exit status ---- */
+
+int aside_list(struct aside_command *command);
+int aside_restore(struct aside_command *command);
+int aside_discard(struct aside_command *command);
+
+#endif
