@@ -22,7 +22,7 @@ old=$cluster_net.254:9093 new=$cluster_net.1:9093 plain=$cluster_net.254:9094 fi
 tools=${TOPICFS%/*}/topicfs-tools
 
 awk '/^```/ { inside = $0 == "```sh"; count += inside; next } inside { print > ("block." count) }' "$source_root/examples/moving.md"
-check_equal 'this test types all blocks of the page' 7 "$(find . -maxdepth 1 -name 'block.*' | wc -l)"
+check_equal 'this test types all blocks of the page' 6 "$(find . -maxdepth 1 -name 'block.*' | wc -l)"
 topicfs() { in_node 1 "$TOPICFS" "$@"; }
 kafka-configs.sh() { java -XX:TieredStopAtLevel=1 -cp "$jars/*" kafka.admin.ConfigCommand "$@"; }
 kafka-acls.sh() { java -XX:TieredStopAtLevel=1 -cp "$jars/*" org.apache.kafka.tools.AclCommand "$@"; }
@@ -109,15 +109,15 @@ for node in 1 2 3; do member_launch "$node" "$cluster_list" "$(listeners_of "$no
 for node in 1 2 3; do member_await "$node" || finish; done
 echo hush > "$files/.users/admin/password"
 
+sed -i '$s/$/ --operation DescribeConfigs/' block.1 # As the page says for Kafka 4.
 type_block 1 'the mirror gets a user on Kafka'
-type_block 2 'and the right that Kafka 4 adds'
-type_block 3 'the client file is written'
+type_block 2 'the client file is written'
 { cat admin.kcat; echo "bootstrap.servers=$new"; } > topicfs.properties
 export TOPICFS_CLIENT_CONFIG=$PWD/topicfs.properties
-type_block 4 'the mirror starts'
+type_block 3 'the mirror starts'
 check 'the orders arrive' wait_for 30 is_copied 1000
 check 'the status lists the user without a password' wait_for 30 status_has billing
-type_block 5 'the user gets a password'
+type_block 4 'the user gets a password'
 check_not 'no disk has the password of the mirror' grep -rqa 'password=secret' {1,2,3}/data {1,2,3}/node.log
 
 for node in 1 2 3; do in_node "$node" nft add rule inet faults in ip saddr "$cluster_net.254" tcp sport 9093 drop; done
@@ -140,7 +140,7 @@ check 'the consumer runs on Kafka' wait_for 60 has_billed 4000
 check_error 'a switch names the group that still runs' billing topicfs mirror switch old --timeout 8
 billing_stop
 orders_write "$old" 4001 5000
-type_block 6 'the switch succeeds'
+type_block 5 'the switch succeeds'
 check_equal 'both sides have the same records at the same offsets' "$(records "$plain" orders | sha256sum)" \
     "$(records "$new" orders -F admin.kcat 2> /dev/null | sha256sum)"
 
@@ -153,7 +153,7 @@ check_equal 'the schema has its id' "$(seq -f %05g 6000)" "$(cat "$files"/orders
 check_equal "Kafka's default retention is in force" 604800000 "$(cat "$files/orders/.config/retention.ms")"
 check 'the quota is copied' grep -q 'consumer_byte_rate=9000000' \
     <(kafka-configs.sh --bootstrap-server "$new" --command-config admin.properties --describe --user billing)
-type_block 7 'the mirror is removed'
+type_block 6 'the mirror is removed'
 check 'its topics stay' is_copied 6000
 for node in 1 2 3; do member_stop "$node"; done
 finish
