@@ -192,6 +192,9 @@ static void config_import(struct change *change, const struct registry_export *e
         .kind = SCHEMA_RECORD_CONFIG, .subject = export->subject, .is_tombstone = true};
     if (export->config.size > 0)
         schema_record_of_line((const uint8_t *)export->config.bytes, &record);
+    if (export->is_unreadable ||
+        (export->is_guess && record.settings.alias.size == 0 && own->alias.size == 0))
+        return;
     for (size_t row = 0; row < SETTING_COUNT; row++) {
         if (slice_compare(setting_of(own, row), setting_of(&record.settings, row)) != 0) {
             add_if_room(change, &record, subject == NULL ? NULL : subject->config_heritage);

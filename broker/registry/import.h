@@ -18,6 +18,7 @@ struct exported_version {
 struct registry_export {
     struct slice subject; /* Null, or a context's prefix: only the settings. */
     atomic_bool *is_cancelled;
+    bool is_guess; /* The source does not list the subject. It counts only if it is an alias. */
     bool is_paced; /* Nobody waits for it, so it leaves the registry's quota to others. */
     void (*done)(struct registry_export *export);
     void *context;
@@ -26,6 +27,7 @@ struct registry_export {
     enum error error;
     struct schema_problem problem;
     struct text known, versions;
+    bool is_unreadable; /* A guess that the login may not read. */
     struct text config; /* A line too. Empty: the source has none. */
     enum registry_mode mode;
     bool has_mode; /* False: the source does not tell the subject's mode. */

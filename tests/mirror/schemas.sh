@@ -17,7 +17,7 @@ use() { BOOTSTRAP=${site_address[$1]} REGISTRY=${url[$1]}; }
 add() { call POST "/subjects/$1/versions" "$(avro "${@:2}")" | jq .id; }
 contents() {
     call GET '/schemas?deleted=true' | jq -c '.[] | select(.subject != "gone") | del(.ts)' | md5sum
-    for path in '' /order /:.team:; do call GET "/config$path"; done
+    for path in '' /order /:.team: /orders-{key,value}; do call GET "/config$path"; done
     call GET '/mode/many[12]'
 }
 
@@ -39,6 +39,7 @@ seq 3 | produce orders 0
     call DELETE /subjects/order/versions/1
     call PUT '/config/{order,:.team:}' '{"compatibility":"FULL"}'
     call PUT '/mode/many[12]' '{"mode":"READONLY"}'
+    call PUT '/config/orders-{key,value}' '{"alias":"order"}'
 } > made
 check_not 'the source has its schemas' grep 'error_code\|null' made
 expected=$(contents)
@@ -76,7 +77,7 @@ use old
 {
     call DELETE '/subjects/{gone,anew}{,?permanent=true}'
     call DELETE /subjects/proto
-    call DELETE /config/order
+    call DELETE '/config/{order,orders-key}'
     call DELETE /mode/many2
 } > /dev/null
 highest=$(add anew Another '')

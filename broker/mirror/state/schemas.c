@@ -8,18 +8,24 @@
 #include "registry/import.h"
 #include "registry/question.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #define NOTE_SCHEMAS "schemas." /* Its value is the source's cluster id. */
 
 enum { SUBJECTS_AT_ONCE = 32, WRITES_MAX = 200 };
 
+struct subject_name {
+    struct slice name;
+    bool is_guess; /* As in struct registry_export. */
+};
+
 struct schema_work {
     struct pass_run *run;
     atomic_bool is_cancelled;
     struct registry_wait wait;
     struct registry_question question;
-    struct text names; /* struct slice */
+    struct text names; /* struct subject_name */
     size_t first;      /* The index of the name of the first export. */
     struct registry_export exports[SUBJECTS_AT_ONCE];
     uint32_t export_count, writes, unknown_modes;
@@ -81,7 +87,7 @@ static void exports_end(struct pass_run *run)
         work->unknown_modes += export->versions.size > 0 && !export->has_mode;
     }
     work->first += work->export_count;
-    if (work->first == work->names.size / sizeof(struct slice) && work->unknown_modes > 0)
+    if (work->first == work->names.size / sizeof(struct subject_name) && work->unknown_modes > 0)
         pass_tell(run, PASS_REMARK, "the source's registry does not tell the modes of %u subjects",
                   work->unknown_modes);
 }
@@ -139,13 +145,14 @@ static void exports_free(struct schema_work *work)
 static void exports_start(struct pass_run *run)
 {
     struct schema_work *work = run->work;
-    const struct slice *names = (void *)work->names.bytes;
+    const struct subject_name *names = (void *)work->names.bytes;
     exports_free(work);
     work->writes = 0;
     for (size_t i = work->first;
          i < work->names.size / sizeof *names && work->export_count < SUBJECTS_AT_ONCE; i++) {
         struct registry_export *export = &work->exports[work->export_count++];
-        *export = (struct registry_export){.subject = names[i],
+        *export = (struct registry_export){.subject = names[i].name,
+                                           .is_guess = names[i].is_guess,
                                            .is_cancelled = &work->is_cancelled,
                                            .is_paced = !run->pass->is_urgent,
                                            .done = exported,
@@ -166,8 +173,9 @@ static void exports_start(struct pass_run *run)
 static void name_add(struct schema_work *work, struct slice name)
 {
     struct slice kept = pass_copy(work->run, name);
-    struct slice names[] = {kept, context_of(kept), slice_of(CONTEXT_GLOBAL)};
-    text_add_bytes(&work->names, names, names[1].size > 0 ? sizeof names : sizeof *names);
+    struct subject_name names[] = {
+        {.name = kept}, {.name = context_of(kept)}, {.name = slice_of(CONTEXT_GLOBAL)}};
+    text_add_bytes(&work->names, names, names[1].name.size > 0 ? sizeof names : sizeof *names);
 }
 
 static void far_subject_add(struct registry_question *question, const struct registry_item *item)
@@ -184,9 +192,28 @@ static void local_subject_add(void *context, const struct registry_subject *subj
         name_add(work, subject->name);
 }
 
-static int by_name(const void *a, const void *b)
+/* No listing shows an alias, so those of the mirror's topics are asked for by name. */
+static bool guesses_add(void *context, const struct catalog_topic *topic)
 {
-    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+    struct schema_work *work = context;
+    struct mirrored_topic note;
+    if (!mirrored_topic_find(work->run->local->catalog, &topic->id, &note) || note.is_switched ||
+        strcmp(note.mirror, work->run->pass->definition->name) != 0)
+        return true;
+    for (int side = 0; side < 2; side++) {
+        char name[TOPIC_NAME_BYTES_MAX + sizeof "-value"];
+        (void)snprintf(name, sizeof name, "%s-%s", topic->name, side == 0 ? "key" : "value");
+        struct subject_name guess = {pass_copy(work->run, slice_of(name)), true};
+        text_add_bytes(&work->names, &guess, sizeof guess);
+    }
+    return true;
+}
+
+static int by_name(const void *left, const void *right)
+{
+    const struct subject_name *a = left, *b = right;
+    int order = slice_compare(a->name, b->name);
+    return order != 0 ? order : a->is_guess - b->is_guess;
 }
 
 static void subjects_sort(struct pass_run *run)
@@ -196,21 +223,22 @@ static void subjects_sort(struct pass_run *run)
         return;
     name_add(work, SLICE_NULL);
     registry_subject_each(run->local->registry, local_subject_add, work);
+    catalog_topic_each(run->local->catalog, guesses_add, work);
     if (work->names.failed) {
         pass_abort(run, ERROR_OUT_OF_MEMORY);
         return;
     }
-    struct slice *names = (void *)work->names.bytes;
+    struct subject_name *names = (void *)work->names.bytes;
     size_t count = work->names.size / sizeof *names, kept = 1;
     qsort(names, count, sizeof *names, by_name);
     for (size_t i = 1; i < count; i++)
-        if (!slice_equals(names[i], names[kept - 1]))
+        if (!slice_equals(names[i].name, names[kept - 1].name))
             names[kept++] = names[i];
     work->names.size = kept * sizeof *names;
     /* A paced pass takes long, so the subjects that are missing here come first. */
     for (size_t i = 0, front = 0; i < kept; i++) {
-        struct slice name = names[i];
-        if (!slice_is_null(name) && registry_subject_find(run->local->registry, name) != NULL)
+        struct subject_name name = names[i];
+        if (name.is_guess || registry_subject_find(run->local->registry, name.name) != NULL)
             continue;
         names[i] = names[front];
         names[front++] = name;

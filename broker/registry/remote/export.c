@@ -204,6 +204,11 @@ static enum error export_run(struct remote_job *job, struct talk *talk)
     talk->channel.is_stopped = export->is_cancelled;
     talk->is_paced = export->is_paced;
     enum error error = config_get(export, renewed(exporting, talk));
+    if (export->is_guess) {
+        export->is_unreadable =
+            error == ERROR_CLUSTER_AUTHORIZATION_FAILED || error == ERROR_UNKNOWN_SERVER;
+        return export->is_unreadable ? ERROR_NONE : error;
+    }
     if (error == ERROR_NONE && is_subject)
         error = mode_get(export, renewed(exporting, talk));
     if (error == ERROR_NONE && is_subject)
