@@ -42,6 +42,7 @@ mirror_sources = files(
     'state/groups.c',
     'state/listing.c',
     'state/members.c',
+    'state/moves.c',
     'state/offsets.c',
     'state/pass.c',
     'state/quotas.c',

@@ -21,8 +21,9 @@ echo 86400000 > "$old/accounts/.config/retention.ms"
 schema "$new" payments cents
 schema "$old" visits user
 echo '{"payload":{"user":7}}' >> "$old/visits/.decoded/0"
+for group in till.eu till_us; do mkdir "$old/.groups/$group" && echo 0 > "$old/.groups/$group/visits/0"; done
 
-at new mirror start old --no-schemas --topics 'accounts,visits,shop.*,!shop_test,log-*' > started
+at new mirror start old --no-schemas --topics 'accounts,visits,shop.*,!shop_test,log-*' --groups 'till.*' > started
 check 'a start names a pattern without a topic' grep -q '^doubt topics: the pattern log-\* matches no topic' started
 check_equal 'and what only a regular expression would match' 'shop_us' "$(sed -n 's/^doubt topics: topic \(.*\) is left out.*/\1/p' started)"
 check 'a record arrives' wait_for 10 test -s "$new/visits/0"
@@ -34,8 +35,20 @@ check_not 'the switch is refused' at new mirror switch old 2> reasons
 check 'a tiered copy cannot be compacted' grep -q 'doubt settings: topic accounts .*cleanup.policy=compact' reasons
 check_equal 'so it keeps every record' -1 "$(cat "$new/accounts/.config/retention.ms")"
 check 'the ids are named' grep -q 'doubt schemas: .* ids' reasons
-check 'and the way on' grep -q -- '--accept topics,settings,schemas$' reasons
+check 'and a group that is left out' grep -q 'doubt groups: group till_us is left out' reasons
+check 'and the way on' grep -q -- '--accept topics,settings,schemas,groups$' reasons
 check_error 'each kind must be accepted' 'doubt settings' at new mirror switch old --accept topics,schemas
+at new mirror set old --groups '*'
+
+# A consumer without membership. The read is its pace: it ends when the pipe is closed.
+seq 1000 >> "$old/shop.eu/0"
+offset=0
+exec 6> >(while read -r -t 0.1 || [ $? -gt 128 ]; do echo $((++offset)) > "$old/.groups/till.eu/shop.eu/0"; done)
+committer=$!
+check_error 'a group that still commits holds up the switch' 'group till.eu still commits' \
+    at new mirror switch old --topics shop.eu --accept schemas --timeout 5
+exec 6>&-
+wait $committer
 check 'nothing has switched' says new ' 0 switched'
 check 'a part of the topics has only its own doubts' append_line "$new/.mirrors/old/.ctl" 'switch visits accept=schemas'
 at new mirror switch old --without-source > forced

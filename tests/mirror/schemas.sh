@@ -30,7 +30,7 @@ seq 3 | produce orders 0
     add order Second '' 'metadata: {properties: {owner: "ann"}}'
     for subject in retired gone anew :.team:order 'a%2Fb%20c'; do add "$subject" "R${subject//[^a-z]/}" ''; done
     call POST /subjects/proto/versions '{"schemaType":"PROTOBUF","schema":"syntax = \"proto3\"; message M { int32 a = 1; }"}'
-    call POST '/subjects/many[1-40]/versions' '{"schema":"\"int\""}'
+    call POST '/subjects/many[12]/versions' '{"schema":"\"int\""}'
     for number in 1 2 3 4; do
         printf '{"schema":"{\\"type\\":\\"record\\",\\"name\\":\\"L%s\\",\\"doc\\":\\"%0400000d\\",\\"fields\\":[]}"}' $number 0 > large
         call POST /subjects/large/versions @large
@@ -76,6 +76,7 @@ mirror switch old --without-source
 use old
 {
     call DELETE '/subjects/{gone,anew}{,?permanent=true}'
+    call POST '/subjects/many[3-40]/versions' '{"schema":"\"int\""}' # Only a switch reads so many quickly.
     call DELETE /subjects/proto
     call DELETE '/config/{order,orders-key}'
     call DELETE /mode/many2

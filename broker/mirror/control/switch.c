@@ -320,6 +320,8 @@ static void quiet_judge(struct mirror_job *job)
         attempt_fail(job, &reasons, false);
         return;
     }
+    if (job->order->chosen_count > 0)
+        mirror_pass_keep_marks(&job->passes[MIRROR_PASS_GROUPS].pass);
     groups_pass(job);
     job->step = last_pass_judge;
 }

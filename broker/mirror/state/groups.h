@@ -27,6 +27,7 @@ struct pass_group {
     bool has_copies;         /* In this cluster. */
     bool has_hidden_members; /* It has members on the source whose topics are not known. */
     bool takes_settings;
+    uint64_t mark; /* Stands for its offsets on the source. */
     /* These hold during its batch. */
     bool is_pending; /* The offsets were read, and are not stored yet. */
     struct mirror_offsets_request_group copy;
@@ -69,6 +70,11 @@ void pass_group_fail(struct pass_run *run, const struct pass_group *group, const
 bool pass_groups_wait(struct pass_run *run, void (*again)(struct pass_run *run));
 /* A MirrorOffsets without groups. */
 struct client_request *pass_offsets_request(struct pass_run *run, int32_t node_id);
+
+/* moves.c */
+void pass_mark_add(struct pass_group *group, struct slice topic, int32_t partition, int64_t offset);
+/* After all offsets of the group. */
+void pass_mark_check(struct pass_run *run, const struct pass_group *group);
 
 /* The steps at which the files begin. */
 void pass_listing_begin(struct pass_run *run);

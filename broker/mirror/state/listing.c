@@ -232,10 +232,18 @@ static void listed_add(struct pass_run *run, const struct client_request *reques
 {
     struct group_work *work = run->work;
     const struct list_groups_response *response = request->response;
+    char meant[MIRROR_PATTERNS_BYTES];
+    bool may_be_misread = mirror_patterns_loosen(run->pass->definition->groups, meant);
     for (uint32_t i = 0; i < response->groups_count; i++) {
         const struct list_groups_response_listed_group *listed = &response->groups[i];
-        if (!mirror_patterns_match(run->pass->definition->groups, listed->group_id))
+        if (!mirror_patterns_match(run->pass->definition->groups, listed->group_id)) {
+            if (may_be_misread && mirror_patterns_match(meant, listed->group_id))
+                doubt_add(&run->pass->doubts, "groups",
+                          "group %.*s is left out, because .* is no regular expression here: write "
+                          "* in the mirror's groups, or exclude it with !",
+                          SLICE_PRINT(listed->group_id));
             continue;
+        }
         enum group_type type = GROUP_CLASSIC;
         while (listed->group_type.size > 0 && type < GROUP_TYPE_COUNT &&
                !is_word(listed->group_type, group_type_name(type)))

@@ -44,6 +44,7 @@ static void offset_add(struct pass_run *run, struct pass_group *group,
                   "group %.*s has the offset %lld in %.*s/%d, and goes on at its end, %lld",
                   SLICE_PRINT(group->id), (long long)offset, SLICE_PRINT(topic->name), partition,
                   (long long)end);
+    pass_mark_add(group, topic->name, partition, offset);
     if (exists)
         group->copy.offsets[group->copy.offsets_count++] = (struct mirror_offsets_request_offset){
             .topic = (int32_t)(topic - work->topics),
@@ -137,6 +138,8 @@ static void group_take(struct pass_run *run, struct pass_group *group)
     if (error == ERROR_NONE)
         error = group->type == GROUP_SHARE ? starts_take(run, group) : committed_take(run, group);
     bool has_offsets = group->copy.offsets_count > 0;
+    if (error == ERROR_NONE)
+        pass_mark_check(run, group);
     if (error == ERROR_UNSTABLE_OFFSET_COMMIT)
         pass_tell(run, PASS_OBSTACLE, "group %.*s has offsets in an open transaction on the source",
                   SLICE_PRINT(group->id));

@@ -70,6 +70,7 @@ static void results_free(struct mirror_pass *pass)
     for (enum pass_finding finding = 0; finding < PASS_FINDINGS; finding++)
         text_done(text_of(pass, finding));
     doubts_done(&pass->doubts);
+    text_done(&pass->marks);
     pass->error = ERROR_NONE;
     pass->count = 0;
     pass->has_collisions = false;
@@ -116,6 +117,8 @@ static void step_run(struct task *task)
     }
     if (run != NULL)
         run_end(run);
+    text_done(&pass->earlier_marks);
+    pass->has_earlier_marks = false;
     pass->done(pass);
 }
 

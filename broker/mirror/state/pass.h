@@ -40,9 +40,14 @@ struct mirror_pass {
     /* The implementation's own. */
     struct pass_run *run;
     struct task task;
+    struct text marks, earlier_marks; /* moves.c: a uint64_t for each group. */
+    bool has_earlier_marks;
 };
 
 void mirror_pass_start(struct mirror_pass *pass);
+/* Between two passes over the groups of one switch. Offsets that differ in the second are an
+ * obstacle. */
+void mirror_pass_keep_marks(struct mirror_pass *pass);
 /* `done` comes soon, and no write of the pass follows it. Accepts one that does not run. */
 void mirror_pass_cancel(struct mirror_pass *pass);
 /* Frees the results; not while it runs. */
