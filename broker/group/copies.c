@@ -30,10 +30,16 @@ static bool mirror_find(const struct group *group, struct slice topic,
     return logs != NULL && logs->mirror_find != NULL && logs->mirror_find(logs, topic, ret_mirror);
 }
 
-void offset_stamp_author(const struct group *group, bool is_copy, struct group_offset *offset)
+void offset_stamp_author(struct group *group, bool is_copy, struct group_offset *offset)
 {
     struct mirrored_topic mirror;
     if (!mirror_find(group, offset->topic, &mirror) || mirror.is_switched)
+        return;
+    /* A consumer from before this turn repeats its commit. It has read nothing of the copy. */
+    const struct group_offset_entry *entry = offset_find(group, offset->topic, offset->partition);
+    if (!is_copy && entry != NULL && offset_is_committed(entry) &&
+        entry->committed.offset == offset->offset &&
+        entry->committed.stamp.mirror_turn != mirror.turn)
         return;
     offset->stamp.author = is_copy ? STAMP_COPIED : STAMP_LOCAL;
     offset->stamp.mirror_turn = mirror.turn;

@@ -155,6 +155,8 @@ static void entry_compare(struct group *group, struct group_offset_entry *entry,
                     executor_monotonic_ms(group->coordinator->options.executor) + LATE_COMMIT_MS};
         stored->offset = common;
         stored->leader_epoch = -1;
+        if (stored->stamp.author == STAMP_LOCAL) /* It has read other records than a mirror's. */
+            stored->stamp = (struct offset_stamp){0};
     } else if (end.epoch < stored->leader_epoch && stored->leader_epoch <= epoch &&
                stored->offset < common) {
         offset_report(group, log, stored->offset, stored->offset,

@@ -351,7 +351,7 @@ void group_offsets_expire(struct timer *timer);
 
 /* ---- copies.c ---- */
 /* Adds the author to the stamp of an offset that is written now. */
-void offset_stamp_author(const struct group *group, bool is_copy, struct group_offset *offset);
+void offset_stamp_author(struct group *group, bool is_copy, struct group_offset *offset);
 /* The wall-clock time before which the offset does not age. */
 int64_t offset_held_until_ms(const struct group *group, const struct group_offset_entry *entry);
 

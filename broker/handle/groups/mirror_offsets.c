@@ -25,6 +25,7 @@ struct taken_group {
     const struct mirror_offsets_request_group *asked;
     struct mirror_offsets_response_group *answer;
     struct group_copy copy;
+    bool lacks_start; /* It needs the start of a log that has no leader. */
     /* The rest is for a share group. */
     struct state_call state;
     struct group_call call;
@@ -69,9 +70,55 @@ static const struct catalog_topic *topic_at(const struct taking *taking, int32_t
 
 static void group_end(struct taken_group *group, enum error error)
 {
+    if (error == ERROR_NONE && group->lacks_start)
+        error = ERROR_LEADER_NOT_AVAILABLE;
     group->answer->error_code =
         error_to_kafka(error == ERROR_OUT_OF_MEMORY ? ERROR_COORDINATOR_NOT_AVAILABLE : error);
     request_release(group->taking->request);
+}
+
+/* ---- the modes ---- */
+
+static bool is_forced(const struct taking *taking)
+{
+    return taking->body->mode >= MIRROR_OFFSETS_FORCED;
+}
+
+/* An offset as this cluster has it. */
+struct held {
+    int64_t offset; /* -1: none. */
+    bool is_copy;
+    bool is_local; /* A reader has stored it in this turn of the topic. */
+};
+
+/* COPY_UNKNOWN leaves the offset alone. A client without an offset, or with one below the start of
+ * the log, would go to the end by default. */
+static int64_t offset_choose(const struct taking *taking,
+                             const struct mirror_offsets_request_offset *asked, struct held held)
+{
+    if (taking->body->mode == MIRROR_OFFSETS_SAFE)
+        return asked->offset;
+    if (taking->body->mode == MIRROR_OFFSETS_EARLY && held.offset < 0)
+        return asked->offset < 0 ? asked->offset : asked->start;
+    if (taking->body->mode == MIRROR_OFFSETS_EARLY)
+        return held.is_copy && asked->offset < held.offset ? asked->offset : COPY_UNKNOWN;
+    bool is_void = taking->body->mode == MIRROR_OFFSETS_RESET && !held.is_local;
+    return is_void || held.offset < asked->start ? asked->start : COPY_UNKNOWN;
+}
+
+/* The same, and in a forced mode it fills the answer. */
+static int64_t offset_decide(struct taken_group *group,
+                             const struct mirror_offsets_request_offset *asked, struct held held)
+{
+    struct mirror_offsets_response_group *answer = group->answer;
+    int64_t offset = offset_choose(group->taking, asked, held);
+    if (!is_forced(group->taking))
+        return offset;
+    if (asked->start == COPY_UNKNOWN)
+        group->lacks_start |= held.offset < 0 || group->taking->body->mode == MIRROR_OFFSETS_RESET;
+    else if (offset == asked->start || (held.offset == asked->start && !held.is_local))
+        answer->at_start[answer->at_start_count++] = (int32_t)(asked - group->asked->offsets);
+    return offset;
 }
 
 /* ---- share groups ---- */
@@ -91,7 +138,7 @@ static void share_changed(struct group_call *call)
 
 /* Each partition gets a topic entry of its own. False: out of memory. */
 static bool share_change_add(struct taken_group *group,
-                             const struct mirror_offsets_request_offset *wanted)
+                             const struct mirror_offsets_request_offset *wanted, int64_t offset)
 {
     struct arena *arena = &group->taking->request->arena;
     const struct catalog_topic *topic = topic_at(group->taking, wanted->topic);
@@ -107,7 +154,7 @@ static bool share_change_add(struct taken_group *group,
     answer->topic_id = topic->id;
     asked->partitions_count = answer->partitions_count = 1;
     asked->partitions->partition_index = answer->partitions->partition_index = wanted->partition;
-    asked->partitions->start_offset = wanted->offset;
+    asked->partitions->start_offset = offset;
     return true;
 }
 
@@ -120,19 +167,31 @@ static bool share_was_read(const struct catalog *catalog, const struct state_ite
            present->leader_epoch >= catalog_setback_epoch(catalog, topic, present->partition);
 }
 
-static bool share_must_change(struct taken_group *group, const struct state_item *present,
-                              int64_t wanted)
+/* False: out of memory. `present` is NULL if the partition has no state. */
+static bool share_decide(struct taken_group *group,
+                         const struct mirror_offsets_request_offset *asked,
+                         const struct state_item *present)
 {
-    if (share_was_read(group->taking->request->broker->catalog, present) &&
-        present->start_offset >= wanted) {
-        if (present->start_offset > wanted)
+    const struct taking *taking = group->taking;
+    bool was_read = present != NULL && share_was_read(taking->request->broker->catalog, present);
+    bool is_adopted = taking->body->topics[asked->topic].is_adopted;
+    struct held held = {.offset = present == NULL ? -1 : present->start_offset,
+                        .is_copy = !was_read && !is_adopted,
+                        .is_local = was_read && !is_adopted};
+    int64_t wanted = offset_decide(group, asked, held);
+    if (wanted == COPY_UNKNOWN)
+        return true;
+    if (held.is_local && held.offset >= wanted) {
+        if (held.offset > wanted)
             group->answer->outcome = COPY_AHEAD;
-        return false;
+        return true;
     }
     /* The last copy takes a new state epoch, which fences an earlier one that is still under way.
-     */
-    return present->start_offset != wanted ||
-           (group->taking->body->is_last && !group->answer->has_members);
+     * A change also forgets the acknowledgements of an earlier turn. */
+    bool is_renewed = (taking->body->is_last || is_adopted) && !group->answer->has_members;
+    if (present != NULL && held.offset == wanted && !is_renewed)
+        return true;
+    return share_change_add(group, asked, wanted);
 }
 
 static void share_summarized(struct state_call *state)
@@ -141,10 +200,8 @@ static void share_summarized(struct state_call *state)
     struct request *request = group->taking->request;
     enum error error = is_current(group->taking) ? ERROR_NONE : ERROR_COORDINATOR_LOAD_IN_PROGRESS;
     for (uint32_t i = 0; i < state->count && error == ERROR_NONE; i++) {
-        const struct mirror_offsets_request_offset *wanted = state->items[i].context;
         error = state->items[i].error;
-        if (error == ERROR_NONE && share_must_change(group, &state->items[i], wanted->offset) &&
-            !share_change_add(group, wanted))
+        if (error == ERROR_NONE && !share_decide(group, state->items[i].context, &state->items[i]))
             error = ERROR_OUT_OF_MEMORY;
     }
     if (error != ERROR_NONE || group->change.topics_count == 0) {
@@ -174,13 +231,13 @@ static void share_take(struct taken_group *group)
     for (uint32_t i = 0; i < count && has_memory; i++) {
         struct mirror_offsets_request_offset *wanted = &group->asked->offsets[i];
         const struct uuid *id = &group->taking->body->topics[wanted->topic].topic_id;
-        if (wanted->offset == COPY_UNKNOWN)
+        if (wanted->offset == COPY_UNKNOWN && !is_forced(group->taking))
             continue;
         if (share_group_has_state(broker->groups, state->group_id, id, wanted->partition))
             state->items[state->count++] = (struct state_item){
                 .topic_id = *id, .partition = wanted->partition, .context = wanted};
         else
-            has_memory = share_change_add(group, wanted);
+            has_memory = share_decide(group, wanted, NULL);
     }
     if (has_memory && state->count == 0)
         share_summarized(state);
@@ -197,23 +254,49 @@ static void copied(struct group_copy *copy)
     group_end(group, copy->error);
 }
 
+static struct held held_of(const struct taking *taking, int32_t topic,
+                           const struct group_offset *offset)
+{
+    return (struct held){.offset = offset->offset,
+                         .is_copy = offset->stamp.author == STAMP_COPIED,
+                         .is_local = offset->stamp.author == STAMP_LOCAL &&
+                                     offset->stamp.mirror_turn == taking->body->topics[topic].turn};
+}
+
+static enum error offset_fill(struct taken_group *group,
+                              const struct mirror_offsets_request_offset *asked,
+                              struct group_offset *ret_offset)
+{
+    const struct taking *taking = group->taking;
+    struct group_offset present;
+    enum error error = group_offset_find(taking->request->broker->groups, group->asked->group_id,
+                                         taking->kept[asked->topic], asked->partition, &present);
+    if (error != ERROR_NONE)
+        return error;
+    int64_t offset = offset_decide(group, asked, held_of(taking, asked->topic, &present));
+    /* Java's consumer waits for a leader with at least the committed epoch, so none is stored. */
+    *ret_offset =
+        (struct group_offset){.topic = taking->kept[asked->topic],
+                              .partition = asked->partition,
+                              .offset = offset,
+                              .leader_epoch = -1,
+                              .metadata = offset == asked->offset ? asked->metadata : SLICE_EMPTY};
+    return ERROR_NONE;
+}
+
 static void offsets_take(struct taken_group *group)
 {
     struct request *request = group->taking->request;
     const struct mirror_offsets_request_group *asked = group->asked;
     struct group_offset *offsets =
         arena_allocate_array(&request->arena, asked->offsets_count, sizeof *offsets);
-    if (offsets == NULL) {
-        group_end(group, ERROR_OUT_OF_MEMORY);
+    enum error error = offsets == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    for (uint32_t i = 0; i < asked->offsets_count && error == ERROR_NONE; i++)
+        error = offset_fill(group, &asked->offsets[i], &offsets[i]);
+    if (error != ERROR_NONE) {
+        group_end(group, error);
         return;
     }
-    /* Java's consumer waits for a leader with at least the committed epoch, so none is stored. */
-    for (uint32_t i = 0; i < asked->offsets_count; i++)
-        offsets[i] = (struct group_offset){.topic = group->taking->kept[asked->offsets[i].topic],
-                                           .partition = asked->offsets[i].partition,
-                                           .offset = asked->offsets[i].offset,
-                                           .leader_epoch = -1,
-                                           .metadata = asked->offsets[i].metadata};
     group->copy = (struct group_copy){.arena = &request->arena,
                                       .group_id = asked->group_id,
                                       .topics = &group->taking->topics,
@@ -232,11 +315,15 @@ static enum error group_check(struct taken_group *group)
     for (uint32_t i = 0; i < group->asked->offsets_count; i++) {
         const struct mirror_offsets_request_offset *offset = &group->asked->offsets[i];
         if ((uint32_t)offset->topic >= group->taking->body->topics_count ||
-            offset->offset < COPY_UNKNOWN)
+            offset->offset < COPY_UNKNOWN || offset->start < COPY_UNKNOWN)
             return ERROR_INVALID_REQUEST;
         if ((uint32_t)offset->partition >= topic_at(group->taking, offset->topic)->partition_count)
             return ERROR_COORDINATOR_LOAD_IN_PROGRESS; /* This node's catalog is behind. */
     }
+    if (is_forced(group->taking) &&
+        (group->answer->at_start = arena_allocate_array(
+             &group->taking->request->arena, group->asked->offsets_count, sizeof(int32_t))) == NULL)
+        return ERROR_OUT_OF_MEMORY;
     struct group_view view = {0};
     enum error error =
         group_describe(group->taking->request->broker->groups, group->asked->group_id, &view);
@@ -289,13 +376,129 @@ static bool holders_list(const struct taking *taking, struct mirror_offsets_resp
     struct request *request = taking->request;
     struct group_coordinator *coordinator = request->broker->groups;
     uint32_t count = 0;
-    if (group_coordinator_loading(coordinator))
-        return false;
     group_copied_each(coordinator, &taking->topics, holder_count, &count);
     response->groups = arena_allocate_array(&request->arena, count, sizeof *response->groups);
     if (response->groups != NULL)
         group_copied_each(coordinator, &taking->topics, holder_add, request);
     return response->groups_count == count;
+}
+
+/* ---- the groups that a switch without the source has to look at ---- */
+
+struct reader_search {
+    const struct taking *taking;
+    int32_t *places; /* For each of the sorted names: the topic's index in the request. */
+    uint32_t *seen;  /* For each topic of the request: the last group that had it. */
+    int32_t *found;
+    uint32_t found_count, serial;
+    bool has_failed;
+};
+
+static int name_compare(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+/* -1: the request lacks the topic. */
+static int32_t name_place(const struct copied_topics *topics, struct slice kept)
+{
+    const struct slice *name =
+        bsearch(&kept, topics->names, topics->count, sizeof kept, name_compare);
+    return name == NULL ? -1 : (int32_t)(name - topics->names);
+}
+
+static void read_topic_add(struct reader_search *search, int32_t topic)
+{
+    if (search->seen[topic] != search->serial)
+        search->found[search->found_count++] = topic;
+    search->seen[topic] = search->serial;
+}
+
+static void read_offset_note(void *context, const struct group_offset *offset)
+{
+    struct reader_search *search = context;
+    int32_t place = name_place(&search->taking->topics, offset->topic);
+    if (place < 0)
+        return;
+    struct held held = held_of(search->taking, search->places[place], offset);
+    if (held.is_copy || (search->taking->body->mode == MIRROR_OFFSETS_RESET && !held.is_local))
+        read_topic_add(search, search->places[place]);
+}
+
+static void read_state_note(void *context, const struct uuid *topic_id)
+{
+    struct reader_search *search = context;
+    const struct catalog_topic *topic =
+        catalog_topic_find_id(search->taking->request->broker->catalog, topic_id);
+    int32_t place =
+        topic == NULL ? -1 : name_place(&search->taking->topics, slice_of(topic->directory));
+    if (place >= 0)
+        read_topic_add(search, search->places[place]);
+}
+
+static void reader_count(void *context, const struct group_view *view)
+{
+    (void)view;
+    ++*(uint32_t *)context;
+}
+
+static void reader_add(void *context, const struct group_view *view)
+{
+    struct reader_search *search = context;
+    struct request *request = search->taking->request;
+    struct mirror_offsets_response *response = request->response;
+    search->serial++;
+    search->found_count = 0;
+    if (view->type == GROUP_SHARE)
+        share_group_topic_each(request->broker->groups, view->group_id, read_state_note, search);
+    else if (group_offset_each_unsorted(request->broker->groups, view->group_id, read_offset_note,
+                                        search) != ERROR_NONE)
+        search->has_failed = true;
+    if (search->found_count == 0)
+        return;
+    struct mirror_offsets_response_group *answer = &response->groups[response->groups_count];
+    *answer = (struct mirror_offsets_response_group){
+        .group_id = arena_copy(&request->arena, view->group_id),
+        .is_share = view->type == GROUP_SHARE,
+        .topics = arena_allocate_array(&request->arena, search->found_count, sizeof(int32_t)),
+        .topics_count = search->found_count};
+    if (slice_is_null(answer->group_id) || answer->topics == NULL) {
+        search->has_failed = true;
+        return;
+    }
+    memcpy(answer->topics, search->found, search->found_count * sizeof(int32_t));
+    response->groups_count++;
+}
+
+static bool readers_list(const struct taking *taking, struct mirror_offsets_response *response)
+{
+    struct arena *arena = &taking->request->arena;
+    struct group_coordinator *coordinator = taking->request->broker->groups;
+    uint32_t topic_count = taking->topics.count, group_count = 0;
+    struct reader_search search = {
+        .taking = taking,
+        .places = arena_allocate_array(arena, topic_count, sizeof *search.places),
+        .seen = arena_allocate_array(arena, topic_count, sizeof *search.seen),
+        .found = arena_allocate_array(arena, topic_count, sizeof *search.found)};
+    group_each_unsorted(coordinator, reader_count, &group_count);
+    response->groups = arena_allocate_array(arena, group_count, sizeof *response->groups);
+    if (search.places == NULL || search.seen == NULL || search.found == NULL ||
+        response->groups == NULL)
+        return false;
+    for (uint32_t i = 0; i < topic_count; i++)
+        search.places[name_place(&taking->topics, taking->kept[i])] = (int32_t)i;
+    group_each_unsorted(coordinator, reader_add, &search);
+    return !search.has_failed;
+}
+
+/* ---- the handler ---- */
+
+static bool groups_list(const struct taking *taking, struct mirror_offsets_response *response)
+{
+    if (group_coordinator_loading(taking->request->broker->groups))
+        return false;
+    response->knows_modes = true;
+    return is_forced(taking) ? readers_list(taking, response) : holders_list(taking, response);
 }
 
 static bool topics_name(struct taking *taking)
@@ -326,9 +529,11 @@ void handle_mirror_offsets(struct request *request)
     }
     *taking = (struct taking){.request = request, .body = request->body};
     request_hold(request);
-    if (request->broker->groups == NULL || !is_current(taking) || !topics_name(taking) ||
-        !(taking->body->groups_count > 0 ? groups_take(taking, response)
-                                         : holders_list(taking, response)))
+    if ((uint8_t)taking->body->mode >= MIRROR_OFFSETS_MODES)
+        response->error_code = error_to_kafka(ERROR_INVALID_REQUEST);
+    else if (request->broker->groups == NULL || !is_current(taking) || !topics_name(taking) ||
+             !(taking->body->groups_count > 0 ? groups_take(taking, response)
+                                              : groups_list(taking, response)))
         response->error_code = error_to_kafka(ERROR_COORDINATOR_LOAD_IN_PROGRESS);
     request_release(request);
 }

@@ -8,6 +8,15 @@
 
 enum { MIRROR_FENCE_KIND_BYTES = MIRROR_NAME_BYTES + 8 };
 
+/* An offset is safe if the copy has all that the source had when the offset was read. */
+enum mirror_offsets_mode {
+    MIRROR_OFFSETS_SAFE,
+    MIRROR_OFFSETS_EARLY,  /* They only lower a copy. The start of the log stands in for none. */
+    MIRROR_OFFSETS_FORCED, /* Without the source: no offset may be missing or below the start. */
+    MIRROR_OFFSETS_RESET,  /* The same after a log was cut: no copy is safe any more. */
+    MIRROR_OFFSETS_MODES
+};
+
 /* The note points into `kind`. */
 struct catalog_note mirror_fence_note(struct slice mirror, char kind[MIRROR_FENCE_KIND_BYTES]);
 int64_t mirror_fence_of(const struct catalog *catalog, struct slice mirror);

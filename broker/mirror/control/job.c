@@ -86,7 +86,7 @@ static void text_replace(struct text *text, const struct text *with)
 static int64_t pass_rest_ms(const struct mirror_job_pass *run)
 {
     int64_t least_ms = pass_interval_ms[run->pass.kind];
-    int64_t took_ms = mirror_now_ms(run->job->control) - run->started_ms;
+    int64_t took_ms = mirror_now_ms(run->job->control) - run->started_ms - run->pass.waited_ms;
     int64_t rest_ms = run->pass.error == ERROR_NONE ? PASS_REST_FACTOR * took_ms : took_ms;
     /* The age of the offsets decides how much is read twice after a disaster. */
     if (run->pass.kind == MIRROR_PASS_GROUPS && rest_ms > GROUPS_REST_MS)
@@ -112,7 +112,7 @@ static void pass_ended(struct mirror_pass *pass)
     run->whole_ms = pass->error == ERROR_NONE ? run->began_ms : run->whole_ms;
     run->has_collisions =
         pass->has_collisions || (run->has_collisions && pass->error != ERROR_NONE);
-    run->due_ms = mirror_now_ms(job->control) + pass_rest_ms(run);
+    run->due_ms = mirror_now_ms(job->control) + pass_rest_ms(run) - pass->waited_ms;
     if (pass->error == ERROR_NONE || pass->count > run->count)
         run->count = pass->count;
     text_replace(&run->troubles, &pass->troubles);
@@ -120,8 +120,35 @@ static void pass_ended(struct mirror_pass *pass)
     if (pass->error != ERROR_NONE && run->troubles.size == 0)
         text_add(&run->troubles, "groups, rules or schemas are not copied: %s\n",
                  error_text(pass->error));
-    if (pass->error == ERROR_NONE && pass->kind == MIRROR_PASS_GROUPS)
-        job->groups_ms = run->began_ms;
+    if (pass->error == ERROR_NONE && pass->offsets_ms > 0)
+        job->groups_ms = pass->offsets_ms;
+}
+
+static const struct mirror_job *job_of(const struct mirror_pass *pass)
+{
+    return container_of(pass, struct mirror_job_pass, pass)->job;
+}
+
+static bool copies_topic(const struct mirror_pass *pass, struct slice name)
+{
+    const struct mirror_job *job = job_of(pass);
+    const struct found_topic *found = mirror_found(&job->discovery.found, name);
+    const char *text = (const char *)name.data;
+    struct mirrored_topic note;
+    if (mirror_own_topic(job, text, &note) != NULL)
+        return !note.is_switched;
+    if (found == NULL) /* It is newer than the last discovery, or the mirror leaves it out. */
+        return mirror_wants_topic(job, name) && !client_topic_is_denied(job->source->broker, name);
+    return found->verdict != FOUND_IGNORED &&
+           (found->verdict != FOUND_SKIPPED || found->is_passing);
+}
+
+static bool is_compared(const struct mirror_pass *pass, const struct uuid *topic_id,
+                        int32_t partition, int64_t *ret_ms)
+{
+    const struct mirror_place *place = mirror_place_of(job_of(pass)->control, topic_id, partition);
+    *ret_ms = place->heard_ms;
+    return place->is_verified;
 }
 
 void mirror_job_pass(struct mirror_job *job, enum mirror_pass_kind kind,
@@ -142,6 +169,9 @@ void mirror_job_pass(struct mirror_job *job, enum mirror_pass_kind kind,
     run->pass.switching = switching;
     run->pass.switching_count = count;
     run->pass.done = pass_ended;
+    run->pass.is_forced = job->order != NULL && job->order->body.is_without_source;
+    run->pass.copies_topic = copies_topic;
+    run->pass.is_compared = is_compared;
     mirror_pass_start(&run->pass);
 }
 

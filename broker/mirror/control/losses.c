@@ -3,13 +3,13 @@
  *
  *   the cluster's note contact.NAME:  RECORDS_MS GROUPS_MS LATE_RECORDS
  *   a partition's note forced:        SOURCE_END_OFFSET RECORDS_MS GROUPS_MS */
-#include "mirror/control/job.h"
+#include "mirror/control/order.h"
 
 #include <inttypes.h>
 
 #define NOTE_FORCED "forced"
 
-enum { CONTACT_MS = 600000, CONTACT_RETRY_MS = 5000, NUMBERS_BYTES = 72 };
+enum { CONTACT_MS = 600000, CONTACT_RETRY_MS = 5000, SETTLE_RETRY_MS = 500, NUMBERS_BYTES = 72 };
 
 static int64_t number_take(const char **at)
 {
@@ -95,10 +95,44 @@ struct mirror_loss mirror_loss_of(const struct catalog *catalog, const struct uu
     return loss;
 }
 
+/* ---- the groups ---- */
+
+bool mirror_groups_settle(struct mirror_job *job)
+{
+    struct mirror_order *order = job->order;
+    const struct mirror_pass *pass = &job->passes[MIRROR_PASS_GROUPS].pass;
+    int64_t now_ms = mirror_now_ms(job->control);
+    if (mirror_job_has_passes(job))
+        return false;
+    if (order->chosen_count == 0 ||
+        (order->attempts > 0 && (pass->error == ERROR_NONE || now_ms >= order->deadline_ms)))
+        return true;
+    if (now_ms < job->due_ms)
+        return false;
+    if (order->attempts++ > 0) {
+        text_done(&order->text);
+        (void)mirror_obstacles_of_pass(job, MIRROR_PASS_GROUPS, true, &order->text);
+    }
+    job->due_ms = now_ms + SETTLE_RETRY_MS;
+    mirror_job_pass(job, MIRROR_PASS_GROUPS, order->chosen, order->chosen_count);
+    return false;
+}
+
+void mirror_groups_doubt(struct mirror_job *job)
+{
+    const struct mirror_pass *pass = &job->passes[MIRROR_PASS_GROUPS].pass;
+    if (job->order->attempts == 0 || pass->error == ERROR_NONE)
+        return;
+    const char *reason = pass->troubles.size > 0 ? pass->troubles.bytes : error_text(pass->error);
+    doubt_add(&job->order->doubts, "groups",
+              "some groups may skip records, so check their offsets before they start: %.*s",
+              (int)strcspn(reason, "\n"), reason);
+}
+
 /* ---- the report ---- */
 
 struct losses {
-    struct mirror_lines missing, unsure, aborted;
+    struct mirror_lines missing, unsure, aborted, repeated;
     int64_t records_ms, groups_ms, switched_ms;
 };
 
@@ -138,6 +172,20 @@ static void partition_show(const struct catalog *catalog, const struct catalog_t
     }
 }
 
+static void repeating_show(const struct catalog *catalog, const struct catalog_topic *topic,
+                           struct mirror_lines *lines)
+{
+    const char *names =
+        catalog_note_find(catalog, (struct catalog_note){NOTE_REPEATED, topic->id, -1});
+    if (names == NULL)
+        return;
+    int64_t count = number_take(&names);
+    mirror_line(lines,
+                "%s: %" PRId64 " group%s at the start of the log in some partition, because a "
+                "later offset could skip work:%s",
+                topic->name, count, count == 1 ? " begins" : "s begin", names);
+}
+
 void mirror_losses_show(const struct mirror_job *job, struct text *text)
 {
     char time[TIME_TEXT_BYTES];
@@ -145,6 +193,7 @@ void mirror_losses_show(const struct mirror_job *job, struct text *text)
     struct losses all = {.missing = mirror_lines_to(text, "missing:   ", MIRROR_LINES_MANY),
                          .unsure = mirror_lines_to(text, "missing:   ", MIRROR_LINES_FEW),
                          .aborted = mirror_lines_to(text, "torn:      ", MIRROR_LINES_MANY),
+                         .repeated = mirror_lines_to(text, "repeated:  ", MIRROR_LINES_MANY),
                          .records_ms = INT64_MAX,
                          .groups_ms = INT64_MAX};
     for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
@@ -167,4 +216,8 @@ void mirror_losses_show(const struct mirror_job *job, struct text *text)
         text_add(text, "; the copied ones were %" PRId64 " s old at the switch",
                  (all.switched_ms - all.groups_ms + 999) / 1000);
     text_add(text, "\n");
+    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
+        if (note.is_switched && note.is_forced)
+            repeating_show(job->broker->catalog, own, &all.repeated);
+    (void)mirror_lines_end(&all.repeated);
 }

@@ -89,6 +89,14 @@ void mirror_rewind_begin(struct mirror_job *job);
 void mirror_switch_mark(const struct mirror_job *job, const struct catalog_topic *topic,
                         bool is_forced, struct mirrored_topic *note);
 
+/* ---- losses.c ---- */
+
+/* Before the chosen topics switch without the source: leaves no group with an offset that could
+ * skip work. A step calls it until it returns true. If the order's time ran out, the second adds a
+ * doubt. */
+bool mirror_groups_settle(struct mirror_job *job);
+void mirror_groups_doubt(struct mirror_job *job);
+
 /* ---- obstacles.c: each adds lines to the text, and returns whether it found any ---- */
 
 /* Skipped topics and stopped partitions. `ret_is_final`: waiting does not help. */

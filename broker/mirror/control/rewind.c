@@ -73,6 +73,7 @@ static void partitions_rewind(struct mirror_job *job)
     for (const struct catalog_topic *own = NULL; (own = chosen_next(job, own, &note));) {
         const char *policy =
             config_topic_value(job->broker->config, own->config, "cleanup.policy", NULL);
+        bool is_cut = false;
         if (lost_of(job, own) != NULL)
             mirror_verdict_find(job, lost_of(job, own));
         for (int32_t i = 0; i < (int32_t)own->partition_count; i++) {
@@ -82,6 +83,10 @@ static void partitions_rewind(struct mirror_job *job)
                 continue;
             copy.state = MIRRORED_REWINDING;
             mirror_order_store(job);
+            if (!is_cut)
+                mirror_change_note(job, (struct catalog_note){NOTE_OFFSETS, own->id, -1},
+                                   OFFSETS_REWOUND);
+            is_cut = true;
             partition_set(job, own, i, note.turn, &copy);
             mirror_line(&lines, "%s/%d: the records from offset %" PRId64 " go to set-aside%s",
                         own->name, i, copy.offset,

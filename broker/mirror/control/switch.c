@@ -377,10 +377,12 @@ static void attempt_begin(struct mirror_job *job)
 static void losses_store(struct mirror_job *job)
 {
     struct mirror_order *order = job->order;
-    if (job->control->rounds.ended < order->round || !mirror_order_has_client(job) ||
-        !mirror_order_check_patterns(job) || !topics_choose(job))
+    if (mirror_job_has_passes(job) || job->control->rounds.ended < order->round ||
+        !mirror_order_has_client(job) || !mirror_order_check_patterns(job) || !topics_choose(job) ||
+        !mirror_groups_settle(job))
         return;
     doubts_collect(job);
+    mirror_groups_doubt(job);
     mirror_order_store(job);
     for (uint32_t i = 0; i < order->chosen_count; i++)
         mirror_losses_store(job, catalog_topic_find_id(job->broker->catalog, &order->chosen[i]));

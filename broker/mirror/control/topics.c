@@ -67,7 +67,7 @@ static void topic_take_over(struct mirror_job *job, struct found_topic *found,
 {
     const struct catalog *catalog = job->broker->catalog;
     struct catalog_note place = mirrored_note(&local->id, -1);
-    struct mirrored_topic former = {0};
+    struct mirrored_topic former = {.turn = 1}; /* Only a new topic has the first turn. */
     char note[MIRRORED_NOTE_BYTES];
     (void)mirrored_topic_find(catalog, &local->id, &former);
     note_write(job, found, former.turn + 1, note);

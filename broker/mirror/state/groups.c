@@ -2,12 +2,12 @@
 /* The start of the pass over groups: its topics, their local ends, and the fence. */
 #include "mirror/state/groups.h"
 
-#include "handle/groups/mirror_offsets.h"
+#include "catalog/setback.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { BEGINNINGS_MAX = 3, ENDS_WAIT_MS = 5000 };
+enum { BEGINNINGS_MAX = 3, BATCH_OFFSETS_MAX = 200000 };
 
 /* ---- topics ---- */
 
@@ -37,75 +37,85 @@ static bool is_chosen(const struct mirror_pass *pass, const struct uuid *id)
     return pass->switching == NULL;
 }
 
+int64_t pass_setbacks_of(const struct catalog *catalog, const struct catalog_topic *topic,
+                         uint32_t replica_count)
+{
+    struct catalog_partition partition;
+    int64_t sum = 0;
+    for (int32_t i = 0; catalog_partition_find(catalog, topic, i, &partition); i++)
+        if (partition.replica_count >= replica_count)
+            sum += catalog_setback_epoch(catalog, topic, i);
+    return sum;
+}
+
+/* The offsets of a topic that was made anew on the source point into other records. */
+static bool is_on_source(struct pass_run *run, const struct catalog_topic *topic,
+                         const struct mirrored_topic *note)
+{
+    const struct catalog_topic *far =
+        catalog_topic_find(run->source->catalog, slice_of(topic->name));
+    if (far != NULL && (uuid_is_zero(&note->source_id) || uuid_equals(&far->id, &note->source_id)))
+        return true;
+    if (run->pass->switching != NULL)
+        pass_fail(run, ERROR_UNKNOWN_TOPIC_OR_PARTITION,
+                  "the source does not show the topic %s, so its offsets cannot be copied",
+                  topic->name);
+    return false;
+}
+
 static bool topic_add(void *context, const struct catalog_topic *topic)
 {
     struct pass_run *run = context;
     struct group_work *work = run->work;
+    const struct catalog *catalog = run->local->catalog;
     struct mirrored_topic note;
-    if (!is_mirrored(run, &topic->id, &note) || !is_chosen(run->pass, &topic->id))
+    /* A later switch of the other topics would no longer see the cut. */
+    if (!is_mirrored(run, &topic->id, &note) ||
+        (work->mode != MIRROR_OFFSETS_RESET && !is_chosen(run->pass, &topic->id)) ||
+        (!run->pass->is_forced && !is_on_source(run, topic, &note)))
         return true;
-    /* The offsets of a topic that was made anew on the source point into other records. */
-    const struct catalog_topic *far =
-        catalog_topic_find(run->source->catalog, slice_of(topic->name));
-    if (far == NULL ||
-        (!uuid_is_zero(&note.source_id) && !uuid_equals(&far->id, &note.source_id))) {
-        if (work->is_last)
-            pass_fail(run, ERROR_UNKNOWN_TOPIC_OR_PARTITION,
-                      "the source does not show the topic %s, so its offsets cannot be copied",
-                      topic->name);
-        return true;
-    }
-    work->topic_ids[work->topic_count] =
-        (struct mirror_offsets_request_topic){.topic_id = topic->id, .turn = note.turn};
+    struct offsets_note stored = pass_offsets_note(catalog, topic);
+    work->topic_ids[work->topic_count] = (struct mirror_offsets_request_topic){
+        .topic_id = topic->id, .turn = note.turn, .is_adopted = stored.turn != note.turn};
     work->topics[work->topic_count++] = (struct pass_topic){
         .name = pass_copy(run, slice_of(topic->name)),
         .partition_count = topic->partition_count,
-        .ends = pass_array(run, &run->arena, topic->partition_count, sizeof(int64_t))};
+        .logs = pass_array(run, &run->arena, topic->partition_count, sizeof(struct pass_log)),
+        .setbacks = pass_setbacks_of(catalog, topic, 1)};
     work->partition_count += topic->partition_count;
     return !run->is_over;
 }
 
 /* Behind the offset at which a partition has stopped, the source has other records. */
-static int64_t end_of(const struct pass_run *run, const struct client_stat *stat)
+static struct pass_log log_of(const struct pass_run *run, const struct client_stat *stat)
 {
     if (stat->answer == NULL)
-        return COPY_UNKNOWN;
+        return (struct pass_log){COPY_UNKNOWN, COPY_UNKNOWN, COPY_UNKNOWN};
     struct mirrored_partition note =
         mirrored_partition_of(run->local->catalog, &stat->topic_id, stat->index);
-    int64_t end = stat->answer->high_watermark;
-    return note.state != MIRRORED_COPYING && note.offset >= 0 && note.offset < end ? note.offset
-                                                                                   : end;
+    struct pass_log log = {.start = stat->answer->log_start_offset,
+                           .end = stat->answer->high_watermark,
+                           .stable = stat->answer->last_stable_offset};
+    if (!run->pass->is_forced && note.state != MIRRORED_COPYING && note.offset >= 0 &&
+        note.offset < log.end)
+        log.end = note.offset;
+    return log;
 }
 
-static void ends_take(struct pass_run *run)
+void pass_logs_take(struct pass_run *run)
 {
     const struct group_work *work = run->work;
     const struct client_stat *stat = run->stats.each;
     for (uint32_t i = 0; i < work->topic_count; i++)
         for (uint32_t k = 0; k < work->topics[i].partition_count; k++)
-            work->topics[i].ends[k] = end_of(run, stat++);
+            work->topics[i].logs[k] = log_of(run, stat++);
     client_stats_done(&run->stats);
     run->stats = (struct client_stats){0};
-    run->next = pass_listing_begin;
 }
 
-static void ends_known(void *context)
+void pass_logs_ask(struct pass_run *run, void (*next)(struct pass_run *run))
 {
-    pass_release(context);
-}
-
-static void topics_choose(struct pass_run *run)
-{
-    struct group_work *work = run->work;
-    const struct catalog *catalog = run->local->catalog;
-    uint32_t most = catalog_topic_count(catalog);
-    work->fence = mirror_fence_of(catalog, slice_of(run->pass->definition->name));
-    work->topics = pass_array(run, &run->arena, most, sizeof *work->topics);
-    work->topic_ids = pass_array(run, &run->arena, most, sizeof *work->topic_ids);
-    if (!run->is_over)
-        catalog_topic_each(catalog, topic_add, run);
-    if (run->is_over || work->topic_count == 0)
-        return;
+    const struct group_work *work = run->work;
     enum error error =
         client_stats_init(&run->stats, run->local, SLICE_NULL, work->partition_count);
     if (error != ERROR_NONE) {
@@ -119,25 +129,49 @@ static void topics_choose(struct pass_run *run)
             stat->index = (int32_t)k;
         }
     }
-    run->stats.must_be_exact = true;
-    run->stats.done = ends_known;
-    run->stats.context = run;
-    run->next = ends_take;
-    pass_hold(run);
-    client_stats_start(&run->stats, ENDS_WAIT_MS);
+    run->next = next;
+    pass_stats_start(run);
+}
+
+static void logs_known(struct pass_run *run)
+{
+    pass_logs_take(run);
+    run->next = run->pass->is_forced ? pass_fence_raise : pass_listing_begin;
+}
+
+static void topics_choose(struct pass_run *run)
+{
+    struct group_work *work = run->work;
+    const struct catalog *catalog = run->local->catalog;
+    uint32_t most = catalog_topic_count(catalog);
+    work->fence = mirror_fence_of(catalog, slice_of(run->pass->definition->name));
+    if (run->pass->is_forced)
+        work->mode = pass_logs_were_cut(run) ? MIRROR_OFFSETS_RESET : MIRROR_OFFSETS_FORCED;
+    work->topics = pass_array(run, &run->arena, most, sizeof *work->topics);
+    work->topic_ids = pass_array(run, &run->arena, most, sizeof *work->topic_ids);
+    if (!run->is_over)
+        catalog_topic_each(catalog, topic_add, run);
+    if (!run->is_over && work->topic_count > 0)
+        pass_logs_ask(run, logs_known);
 }
 
 void pass_groups_begin(struct pass_run *run)
 {
     const struct group_work *earlier = run->work;
     struct group_work *work = run->work = pass_array(run, &run->arena, 1, sizeof *work);
-    if (work == NULL || strcmp(run->pass->definition->groups, "!*") == 0)
+    run->clean = NULL;
+    if (work == NULL)
+        return;
+    run->pass->offsets_ms = work->began_ms = executor_wall_clock_ms(run->local->executor);
+    if (strcmp(run->pass->definition->groups, "!*") == 0)
         return;
     work->is_last = run->pass->switching != NULL;
-    work->beginnings = earlier == NULL ? 1 : earlier->beginnings + 1;
+    work->beginnings = earlier == NULL ? 1 : earlier->present->beginnings + 1;
+    work->present = work;
     run->next = topics_choose;
     pass_results_clear(run);
-    pass_refresh(run);
+    if (!run->pass->is_forced)
+        pass_refresh(run);
 }
 
 /* ---- the fence ---- */
@@ -152,23 +186,28 @@ void pass_fence_raise(struct pass_run *run)
         catalog_note_command(mirror_fence_note(slice_of(run->pass->definition->name), kind), -1,
                              work->fence == 0 ? NULL : present, raised);
     work->fence++;
-    run->next = pass_offsets_ask;
+    run->next = run->pass->is_forced ? pass_forced_begin : pass_offsets_ask;
     pass_propose(run, &command);
+}
+
+bool pass_topics_are_current(const struct pass_run *run, const struct group_work *work)
+{
+    struct mirrored_topic note;
+    for (uint32_t i = 0; i < work->topic_count; i++)
+        if (!is_mirrored(run, &work->topic_ids[i].topic_id, &note) ||
+            note.turn != work->topic_ids[i].turn)
+            return false;
+    return true;
 }
 
 static bool is_outdated(struct pass_run *run)
 {
-    const struct group_work *work = run->work;
-    bool is_current =
-        mirror_fence_of(run->local->catalog, slice_of(run->pass->definition->name)) <= work->fence;
-    for (uint32_t i = 0; is_current && i < work->topic_count; i++) {
-        struct mirrored_topic note;
-        is_current = is_mirrored(run, &work->topic_ids[i].topic_id, &note) &&
-                     note.turn == work->topic_ids[i].turn;
-    }
-    if (is_current)
+    const struct group_work *work = run->work, *present = work->present;
+    if (mirror_fence_of(run->local->catalog, slice_of(run->pass->definition->name)) <=
+            present->fence &&
+        pass_topics_are_current(run, work))
         return false;
-    run->next = work->is_last || work->beginnings == BEGINNINGS_MAX ? NULL : pass_groups_begin;
+    run->next = work->is_last || present->beginnings == BEGINNINGS_MAX ? NULL : pass_groups_begin;
     pass_fail(run, ERROR_INVALID_UPDATE_VERSION, "the mirror changed while offsets were copied");
     return true;
 }
@@ -191,7 +230,8 @@ struct client_request *pass_offsets_request(struct pass_run *run, int32_t node_i
         return NULL;
     struct mirror_offsets_request *body = request->body;
     body->name = slice_of(run->pass->definition->name);
-    body->fence = work->fence;
+    body->fence = work->present->fence;
+    body->mode = (int8_t)work->mode;
     body->is_last = work->is_last;
     body->topics = work->topic_ids;
     body->topics_count = work->topic_count;
@@ -219,6 +259,12 @@ bool pass_groups_wait(struct pass_run *run, void (*again)(struct pass_run *run))
 }
 
 /* ---- batches ---- */
+
+uint32_t pass_batch_size(const struct group_work *work)
+{
+    uint32_t most = BATCH_OFFSETS_MAX / work->partition_count + 1;
+    return most < PASS_BATCH_GROUPS ? most : PASS_BATCH_GROUPS;
+}
 
 bool pass_batch_next(struct pass_run *run, uint32_t most)
 {

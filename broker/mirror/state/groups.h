@@ -1,22 +1,38 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The pass over groups.
  *
- *   topics and their ends -> listing -> last pass: members, fence -> for each batch of groups:
- *   groups.c                 listing.c  members.c                    offsets.c, store.c, settings.c
+ *   topics and their logs -> listing -> last pass: members, fence -> the offsets -.
+ *   groups.c                 listing.c  members.c                    offsets.c    |
+ *      settings <- store those that are safe <- the source's ends <---------------'
+ *      settings.c  store.c                      readings.c
+ *
+ * Without the source: topics and their logs -> fence -> forced.c -> store.c
  */
 #ifndef BROKER_MIRROR_STATE_GROUPS_H
 #define BROKER_MIRROR_STATE_GROUPS_H
 
 #include "group/copies.h"
+#include "handle/groups/mirror_offsets.h"
 #include "mirror/state/run.h"
 #include "wire/api_mirror_offsets.h"
 
 enum { PASS_BATCH_GROUPS = 100, PASS_UNLISTED = -1 };
 
+/* A local partition. Each offset is COPY_UNKNOWN if its leader did not answer. */
+struct pass_log {
+    int64_t start, end;
+    int64_t stable; /* No transaction is open below it. */
+};
+
 struct pass_topic {
     struct slice name;
     uint32_t partition_count;
-    int64_t *ends; /* The committed end of each local partition; COPY_UNKNOWN: it is not known. */
+    struct pass_log *logs;
+    int64_t setbacks; /* It changes when one of the logs may have lost records. */
+    /* forced.c: the groups at the start of a log. */
+    uint32_t repeating_count;
+    struct slice repeating_names;
+    const struct pass_group *last_repeating;
 };
 
 struct pass_group {
@@ -28,13 +44,15 @@ struct pass_group {
     bool has_hidden_members; /* It has members on the source whose topics are not known. */
     bool takes_settings;
     uint64_t mark; /* Stands for its offsets on the source. */
-    /* These hold during its batch. */
-    bool is_pending; /* The offsets were read, and are not stored yet. */
+    bool is_read; /* `copy` is valid. */
     struct mirror_offsets_request_group copy;
+    /* These hold during its batch. */
+    bool is_pending; /* The offsets are not stored yet. */
     struct client_request *request;
     uint32_t place; /* In that request. */
 };
 
+/* The state of one pass. Its groups and the source's ends are a reading, which may outlive it. */
 struct group_work {
     bool is_last;
     int64_t fence;
@@ -55,10 +73,26 @@ struct group_work {
     bool has_told_of_shares;
     int64_t patient_until_ms; /* Local coordinators are waited for. 0: none has failed yet. */
     int64_t backoff_ms;
+
+    /* store.c */
+    enum mirror_offsets_mode mode;
+    struct group_work *present; /* The running pass, which knows the local logs. */
+    void (*stored)(struct pass_run *run);
+
+    /* readings.c */
+    int64_t began_ms; /* On the wall clock. */
+    int64_t read_ms;  /* On the monotonic clock: after the offsets, and before the ends. */
+    struct source_topic *ends;
+    uint32_t end_count;
+    bool has_failed; /* It lacks some group. */
+    struct group_work *older;
+    struct arena arena; /* Once it has outlived its pass. */
 };
 
 /* groups.c */
 const struct pass_topic *pass_topic_find(const struct group_work *work, struct slice name);
+/* The number of groups whose offsets fit into one request. */
+uint32_t pass_batch_size(const struct group_work *work);
 /* Moves on to at most so many groups of one coordinator and type, and frees the requests. False:
  * there are no more, and the next call starts at the first. */
 bool pass_batch_next(struct pass_run *run, uint32_t most);
@@ -70,6 +104,36 @@ void pass_group_fail(struct pass_run *run, const struct pass_group *group, const
 bool pass_groups_wait(struct pass_run *run, void (*again)(struct pass_run *run));
 /* A MirrorOffsets without groups. */
 struct client_request *pass_offsets_request(struct pass_run *run, int32_t node_id);
+/* Fills the logs of the topics anew, and then `next` runs. It calls pass_logs_take first. */
+void pass_logs_ask(struct pass_run *run, void (*next)(struct pass_run *run));
+void pass_logs_take(struct pass_run *run);
+/* Whether the topics still belong to the mirror, each in the same turn. */
+bool pass_topics_are_current(const struct pass_run *run, const struct group_work *work);
+/* The sum of the setback epochs of the partitions that have at least so many replicas. */
+int64_t pass_setbacks_of(const struct catalog *catalog, const struct catalog_topic *topic,
+                         uint32_t replica_count);
+
+/* listing.c: asks each local coordinator for its groups. */
+void pass_coordinators_ask(struct pass_run *run, void (*next)(struct pass_run *run));
+/* Counts the groups in those answers. False: `again` follows. */
+bool pass_coordinators_count(struct pass_run *run, void (*again)(struct pass_run *run),
+                             size_t *ret_count);
+
+/* store.c: gives the groups of run->work to their coordinators, and then `stored` runs. */
+void pass_offsets_store(struct pass_run *run, enum mirror_offsets_mode mode,
+                        void (*stored)(struct pass_run *run));
+
+/* forced.c: the state of a topic when safe offsets were last stored, in NOTE_OFFSETS. */
+struct offsets_note {
+    int64_t turn, setbacks;
+};
+
+struct offsets_note pass_offsets_note(const struct catalog *catalog,
+                                      const struct catalog_topic *topic);
+void pass_offsets_notes_store(struct pass_run *run);
+bool pass_logs_were_cut(const struct pass_run *run);
+void pass_repeating_add(struct pass_run *run, const struct pass_group *group,
+                        const struct mirror_offsets_response_group *answer);
 
 /* moves.c */
 void pass_mark_add(struct pass_group *group, struct slice topic, int32_t partition, int64_t offset);
@@ -81,7 +145,8 @@ void pass_listing_begin(struct pass_run *run);
 void pass_members_ask(struct pass_run *run);
 void pass_fence_raise(struct pass_run *run);
 void pass_offsets_ask(struct pass_run *run);
-void pass_offsets_store(struct pass_run *run);
+void pass_reading_complete(struct pass_run *run);
+void pass_forced_begin(struct pass_run *run);
 void pass_settings_ask(struct pass_run *run);
 
 #endif

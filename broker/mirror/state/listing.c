@@ -71,23 +71,32 @@ static void holders_add(struct pass_run *run, const struct mirror_offsets_respon
     }
 }
 
-static void holders_take(struct pass_run *run)
+bool pass_coordinators_count(struct pass_run *run, void (*again)(struct pass_run *run),
+                             size_t *ret_count)
 {
-    struct group_work *work = run->work;
-    uint32_t listed_count = work->group_count;
-    size_t count = listed_count;
+    *ret_count = 0;
     list_for_each(link, &run->requests)
     {
         const struct client_request *request = pass_request_of(link);
         if (request->error == ERROR_NONE)
-            count += ((const struct mirror_offsets_response *)request->response)->groups_count;
-        else if (pass_groups_wait(run, holders_ask))
-            return;
+            *ret_count += ((const struct mirror_offsets_response *)request->response)->groups_count;
+        else if (pass_groups_wait(run, again))
+            return false;
         else
             pass_fail(run, request->error, "node %d does not list its groups: %s",
                       request->target.node_id, error_text(request->error));
     }
-    struct pass_group *groups = pass_array(run, &run->arena, count, sizeof *groups);
+    return true;
+}
+
+static void holders_take(struct pass_run *run)
+{
+    struct group_work *work = run->work;
+    uint32_t listed_count = work->group_count;
+    size_t count;
+    if (!pass_coordinators_count(run, holders_ask, &count))
+        return;
+    struct pass_group *groups = pass_array(run, &run->arena, listed_count + count, sizeof *groups);
     if (groups == NULL)
         return;
     memcpy(groups, work->groups, listed_count * sizeof *groups);
@@ -101,13 +110,13 @@ static void holders_take(struct pass_run *run)
     run->next = work->is_last ? pass_members_ask : pass_offsets_ask;
 }
 
-static void holders_ask(struct pass_run *run)
+void pass_coordinators_ask(struct pass_run *run, void (*next)(struct pass_run *run))
 {
     const struct catalog *catalog = run->local->catalog;
     const struct catalog_topic *topic = catalog_topic_find(catalog, slice_of(offsets_topic));
     struct catalog_partition partition;
     pass_requests_free(run);
-    run->next = holders_take;
+    run->next = next;
     for (int32_t i = 0; topic != NULL && catalog_partition_find(catalog, topic, i, &partition);
          i++) {
         if (partition.leader < 0)
@@ -119,6 +128,11 @@ static void holders_ask(struct pass_run *run)
         if (request != NULL)
             pass_send(request);
     }
+}
+
+static void holders_ask(struct pass_run *run)
+{
+    pass_coordinators_ask(run, holders_take);
 }
 
 /* ---- whether the listing is whole ---- */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the offsets of a batch of groups from the source, and limits them to the local ends. */
+/* Reads the offsets of the groups from the source, in batches. */
 #include "mirror/state/groups.h"
 
 #include "wire/api_describe_share_group_offsets.h"
@@ -8,7 +8,6 @@
 enum {
     FETCH_VERSION = 8,
     SHARE_VERSION = 1,
-    BATCH_OFFSETS_MAX = 200000,
     NAMED_OFFSETS_MAX = 1000000, /* In a whole pass. */
 };
 
@@ -19,13 +18,13 @@ static bool room_make(struct pass_run *run, struct pass_group *group, size_t cou
     group->copy = (struct mirror_offsets_request_group){
         .group_id = group->id,
         .is_share = group->type == GROUP_SHARE,
-        .offsets = pass_array(run, &group->request->arena, count, sizeof *group->copy.offsets)};
+        .offsets = pass_array(run, &run->arena, count, sizeof *group->copy.offsets)};
     return group->copy.offsets != NULL;
 }
 
 static int64_t end_of(const struct pass_topic *topic, int32_t partition)
 {
-    return (uint32_t)partition < topic->partition_count ? topic->ends[partition] : COPY_UNKNOWN;
+    return (uint32_t)partition < topic->partition_count ? topic->logs[partition].end : COPY_UNKNOWN;
 }
 
 static void offset_add(struct pass_run *run, struct pass_group *group,
@@ -49,8 +48,8 @@ static void offset_add(struct pass_run *run, struct pass_group *group,
         group->copy.offsets[group->copy.offsets_count++] = (struct mirror_offsets_request_offset){
             .topic = (int32_t)(topic - work->topics),
             .partition = partition,
-            .offset = offset < end ? offset : end,
-            .metadata = slice_is_null(metadata) ? SLICE_EMPTY : metadata};
+            .offset = offset,
+            .metadata = metadata.size == 0 ? SLICE_EMPTY : pass_copy(run, metadata)};
 }
 
 static enum error committed_take(struct pass_run *run, struct pass_group *group)
@@ -153,7 +152,7 @@ static void group_take(struct pass_run *run, struct pass_group *group)
         pass_fail(run, ERROR_COORDINATOR_NOT_AVAILABLE,
                   "the source has the group %.*s, but did not list it", SLICE_PRINT(group->id));
     else
-        group->is_pending = has_offsets || group->has_copies;
+        group->is_read = has_offsets || group->has_copies;
 }
 
 static void offsets_take(struct pass_run *run)
@@ -172,7 +171,6 @@ static void offsets_take(struct pass_run *run)
     } else {
         for (struct pass_group *group = work->batch; group < work->batch_end; group++)
             group_take(run, group);
-        run->next = pass_offsets_store;
     }
 }
 
@@ -250,9 +248,8 @@ static void starts_ask(struct pass_run *run, struct pass_group *group)
 void pass_offsets_ask(struct pass_run *run)
 {
     struct group_work *work = run->work;
-    uint32_t most = BATCH_OFFSETS_MAX / work->partition_count + 1;
-    if (!pass_batch_next(run, most < PASS_BATCH_GROUPS ? most : PASS_BATCH_GROUPS)) {
-        run->next = pass_settings_ask;
+    if (!pass_batch_next(run, pass_batch_size(work))) {
+        run->next = pass_reading_complete;
         return;
     }
     if (work->is_last && work->named == NULL &&

@@ -143,13 +143,14 @@ void mirror_pass_start(struct mirror_pass *pass)
     };
     ASSERT(pass->run == NULL);
     results_free(pass);
+    pass->offsets_ms = pass->waited_ms = 0;
     struct pass_run *run = pass->run = memory_allocate(sizeof *run);
     if (run == NULL) {
         pass->error = ERROR_OUT_OF_MEMORY;
     } else {
         run->pass = pass;
         run->local = pass->mirrors->broker;
-        run->source = pass->source->broker;
+        run->source = pass->is_forced ? NULL : pass->source->broker;
         run->next = first_steps[pass->kind];
         arena_init(&run->arena, ARENA_BYTES_MAX);
         list_init(&run->requests);
@@ -172,4 +173,5 @@ void mirror_pass_done(struct mirror_pass *pass)
 {
     ASSERT(pass->run == NULL);
     results_free(pass);
+    pass_readings_free(pass);
 }

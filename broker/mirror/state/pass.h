@@ -28,6 +28,14 @@ struct mirror_pass {
     bool is_urgent;                         /* An order waits for it. */
     void (*done)(struct mirror_pass *pass); /* Once, never from inside. */
 
+    /* For the pass over groups. */
+    bool is_forced; /* The topics switch without the source, and `source` is not used. */
+    /* Whether the mirror copies this topic of the source, or is about to. A NUL follows. */
+    bool (*copies_topic)(const struct mirror_pass *pass, struct slice name);
+    /* When the source last agreed with the copy, on the monotonic clock. False: it has not. */
+    bool (*is_compared)(const struct mirror_pass *pass, const struct uuid *topic_id,
+                        int32_t partition, int64_t *ret_ms);
+
     /* Results. The texts are bounded, and have a printable line for each finding. */
     enum error error;      /* NONE: everything was copied. */
     uint32_t count;        /* The groups, rules and quotas, or schemas that are mirrored. */
@@ -36,8 +44,11 @@ struct mirror_pass {
     struct text remarks;   /* Such as the users whose passwords cannot be copied. */
     struct doubts doubts;  /* A planned switch needs the operator to accept them. */
     bool has_collisions;   /* An id of the source means another schema here. */
+    int64_t offsets_ms; /* When the offsets that it stored were read, on the wall clock. 0: none. */
+    int64_t waited_ms;
 
     /* The implementation's own. */
+    struct group_work *readings; /* Offsets that wait for their records. The newest comes first. */
     struct pass_run *run;
     struct task task;
     struct text marks, earlier_marks; /* moves.c: a uint64_t for each group. */
@@ -56,6 +67,13 @@ void mirror_pass_done(struct mirror_pass *pass);
 /* Whether the mirror has begun to import from a registry's URL, and is not switched. */
 bool mirror_imports_schemas(const struct catalog *catalog,
                             const struct mirror_definition *definition);
+/* A topic's notes. The first tells whether its logs were cut since safe offsets were stored: a
+ * rewind sets it to OFFSETS_REWOUND beforehand. The second is COUNT NAME, NAME, ...: the groups
+ * that a switch without the source has left at the start of a log. */
+#define NOTE_OFFSETS "offsets"
+#define OFFSETS_REWOUND "0 -1"
+#define NOTE_REPEATED "repeated"
+
 /* For struct mirror_service. */
 bool mirror_schema_importer_next(const struct catalog *catalog, char name[MIRROR_NAME_BYTES]);
 

@@ -5,7 +5,7 @@
 #include "base/memory.h"
 #include "handle/proposal.h"
 
-enum { PROPOSALS_AT_ONCE = 32 };
+enum { PROPOSALS_AT_ONCE = 32, STATS_WAIT_MS = 5000 };
 
 void *pass_array(struct pass_run *run, struct arena *arena, size_t count, size_t size)
 {
@@ -124,6 +124,14 @@ void pass_propose(struct pass_run *run, const struct catalog_command *command)
     proposal_send(change, command);
 }
 
+void pass_note(struct pass_run *run, struct catalog_note note, const char *value)
+{
+    const char *present = catalog_note_find(run->local->catalog, note);
+    struct catalog_command command = catalog_note_command(note, -1, present, value);
+    if (!run->is_over && !slice_equals(slice_of(present), slice_of(value)))
+        pass_propose(run, &command);
+}
+
 void pass_configure(struct pass_run *run, enum catalog_resource resource, struct slice name,
                     const struct catalog_pair *pairs, uint32_t count)
 {
@@ -144,6 +152,20 @@ void pass_configure(struct pass_run *run, enum catalog_resource resource, struct
 }
 
 /* ---- other waits ---- */
+
+static void stats_known(void *context)
+{
+    pass_release(context);
+}
+
+void pass_stats_start(struct pass_run *run)
+{
+    run->stats.must_be_exact = true;
+    run->stats.done = stats_known;
+    run->stats.context = run;
+    pass_hold(run);
+    client_stats_start(&run->stats, STATS_WAIT_MS);
+}
 
 static void refreshed(struct foreign_refresh *refresh, enum error error)
 {

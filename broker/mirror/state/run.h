@@ -39,6 +39,8 @@ void pass_groups_begin(struct pass_run *run);
 void pass_schemas_begin(struct pass_run *run);
 void pass_security_begin(struct pass_run *run);
 
+void pass_readings_free(struct mirror_pass *pass);
+
 /* ---- findings (pass.c): each is one line, and is escaped ---- */
 
 void pass_tell(struct pass_run *run, enum pass_finding finding, const char *format, ...)
@@ -70,11 +72,15 @@ static inline struct client_request *pass_request_of(struct list *link)
     return container_of(link, struct client_request, link);
 }
 
+/* Fills in the answers of run->stats, as far as they come in time. */
+void pass_stats_start(struct pass_run *run);
 /* Refreshes the source's catalog. A failure ends the pass. */
 void pass_refresh(struct pass_run *run);
 void pass_pause(struct pass_run *run, int64_t delay_ms);
 /* A failure ends the pass. */
 void pass_propose(struct pass_run *run, const struct catalog_command *command);
+/* The same. It replaces the value that the catalog has now, unless that is equal. NULL: no note. */
+void pass_note(struct pass_run *run, struct catalog_note note, const char *value);
 /* The same for any number of CONFIG_SET. The texts are copied. */
 void pass_configure(struct pass_run *run, enum catalog_resource resource, struct slice name,
                     const struct catalog_pair *pairs, uint32_t count);

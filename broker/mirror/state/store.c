@@ -1,11 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Gives the offsets of a batch of groups to their local coordinators, one request to each node. */
+/* Gives offsets to the local coordinators, with one request to each node for a batch of groups. */
 #include "mirror/state/groups.h"
+
+static void batch_begin(struct pass_run *run);
+static void batch_send(struct pass_run *run);
 
 static void outcome_tell(struct pass_run *run, struct pass_group *group,
                          const struct mirror_offsets_response_group *answer)
 {
     const struct group_work *work = run->work;
+    if (run->pass->is_forced) {
+        pass_repeating_add(run, group, answer);
+        return;
+    }
     run->pass->count += group->copy.offsets_count > 0;
     group->takes_settings = group->copy.offsets_count > 0 && !answer->has_members;
     if (answer->outcome == COPY_AHEAD)
@@ -46,7 +53,7 @@ static void answers_take(struct pass_run *run)
         if (error == ERROR_NONE)
             outcome_tell(run, group, answer_of(group));
     }
-    if (may_succeed && pass_groups_wait(run, pass_offsets_store))
+    if (may_succeed && pass_groups_wait(run, batch_send))
         return;
     for (const struct pass_group *group = work->batch; group < work->batch_end; group++) {
         enum error error = group->is_pending ? error_of(group) : ERROR_NONE;
@@ -57,7 +64,7 @@ static void answers_take(struct pass_run *run)
                           ? "this cluster has a group of that name with another type; delete it"
                           : error_text(error));
     }
-    run->next = pass_offsets_ask;
+    run->next = batch_begin;
 }
 
 /* Finds the request that an earlier group of the batch has for the node, or makes one. */
@@ -76,15 +83,31 @@ static struct client_request *request_for(struct pass_run *run, const struct pas
     return body->groups == NULL ? NULL : request;
 }
 
-void pass_offsets_store(struct pass_run *run)
+/* Limits the offsets to the local ends of now. A reading stays as it is, since the ends grow. */
+static void offsets_fill(struct pass_run *run, const struct pass_group *group,
+                         struct mirror_offsets_request_group *sent)
 {
     const struct group_work *work = run->work;
-    /* An earlier attempt holds the handler's memory. The source's responses hold the offsets. */
-    list_for_each(link, &run->requests)
-    {
-        if (pass_request_of(link)->broker == run->local)
-            client_request_done(pass_request_of(link));
+    *sent = group->copy;
+    sent->offsets =
+        pass_array(run, &group->request->arena, sent->offsets_count, sizeof *sent->offsets);
+    for (uint32_t i = 0; sent->offsets != NULL && i < sent->offsets_count; i++) {
+        struct mirror_offsets_request_offset offset = group->copy.offsets[i];
+        const struct pass_topic *topic =
+            pass_topic_find(work->present, work->topics[offset.topic].name);
+        struct pass_log log = {COPY_UNKNOWN, COPY_UNKNOWN, COPY_UNKNOWN};
+        if (topic != NULL)
+            log = topic->logs[offset.partition];
+        offset.offset = offset.offset < log.end ? offset.offset : log.end;
+        offset.start = work->mode == MIRROR_OFFSETS_SAFE ? 0 : log.start;
+        sent->offsets[i] = offset;
     }
+}
+
+static void batch_send(struct pass_run *run)
+{
+    const struct group_work *work = run->work;
+    pass_requests_free(run);
     for (struct pass_group *group = work->batch; group < work->batch_end; group++) {
         struct client_target target = client_to_group(group->id);
         struct client_route route;
@@ -99,10 +122,34 @@ void pass_offsets_store(struct pass_run *run)
             return;
         struct mirror_offsets_request *body = group->request->body;
         group->place = body->groups_count++;
-        body->groups[group->place] = group->copy;
+        offsets_fill(run, group, &body->groups[group->place]);
     }
     for (const struct pass_group *group = work->batch; group < work->batch_end; group++)
         if (group->request != NULL && group->place == 0)
             pass_send(group->request);
     run->next = answers_take;
+}
+
+static void batch_begin(struct pass_run *run)
+{
+    const struct group_work *work = run->work;
+    if (!pass_batch_next(run, pass_batch_size(work))) {
+        run->next = work->stored;
+        return;
+    }
+    for (struct pass_group *group = work->batch; group < work->batch_end; group++)
+        group->is_pending = group->is_read;
+    batch_send(run);
+}
+
+void pass_offsets_store(struct pass_run *run, enum mirror_offsets_mode mode,
+                        void (*stored)(struct pass_run *run))
+{
+    struct group_work *work = run->work;
+    work->mode = mode;
+    work->stored = stored;
+    work->batch_end = work->groups;
+    work->patient_until_ms = work->backoff_ms = 0;
+    run->pass->count = 0;
+    run->next = batch_begin;
 }

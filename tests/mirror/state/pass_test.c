@@ -10,6 +10,7 @@
 #include "mirror/state/pass.h"
 #include "wire/api_describe_acls.h"
 #include "wire/api_list_groups.h"
+#include "wire/api_list_offsets.h"
 #include "wire/api_metadata.h"
 #include "wire/api_mirror_offsets.h"
 #include "wire/api_offset_fetch.h"
@@ -33,6 +34,8 @@ static struct rig {
     struct fake_topic *orders, *offsets_topic;
     uint32_t group_count;
     int64_t offset;
+    int64_t end; /* Of every partition. */
+    bool is_uncompared;
     int32_t rights;
     enum error list_error;
     bool moves_coordinator;
@@ -64,6 +67,23 @@ static void offsets_give(struct arena *arena, const struct offset_fetch_request 
             .group_id = request->groups[i].group_id, .topics = &topic, .topics_count = 1};
 }
 
+static void ends_give(struct arena *arena, const struct list_offsets_request *request,
+                      struct list_offsets_response *response)
+{
+    long countdown = memory_fault_pause();
+    response->topics = arena_allocate_array(arena, request->topics_count, sizeof *response->topics);
+    for (uint32_t i = 0; i < request->topics_count; i++) {
+        struct list_offsets_response_list_offsets_topic_response *topic =
+            &response->topics[response->topics_count++];
+        topic->name = request->topics[i].name;
+        topic->partitions = arena_allocate(arena, sizeof *topic->partitions);
+        topic->partitions_count = 1;
+        topic->partitions->offset = rig.end;
+        topic->partitions->leader_epoch = rig.orders->leader_epoch;
+    }
+    memory_fault_resume(countdown);
+}
+
 static void rules_give(struct describe_acls_response *response)
 {
     static struct describe_acls_response_describe_acls_resource cluster = {
@@ -84,6 +104,8 @@ static enum error serve(struct cluster_fixture *far, struct fake_broker *broker,
         groups_list(&call->arena, response);
     else if (call->api->key == API_OFFSET_FETCH)
         offsets_give(&call->arena, request, response);
+    else if (call->api->key == API_LIST_OFFSETS)
+        ends_give(&call->arena, request, response);
     else if (call->api->key == API_DESCRIBE_ACLS)
         rules_give(response);
     return ERROR_NONE;
@@ -123,6 +145,20 @@ static void pass_ended(struct mirror_pass *pass)
 {
     (void)pass;
     rig.is_done = true;
+}
+
+static bool copies_topic(const struct mirror_pass *pass, struct slice name)
+{
+    (void)pass;
+    return name.data[0] != '_';
+}
+
+static bool is_compared(const struct mirror_pass *pass, const struct uuid *topic_id,
+                        int32_t partition, int64_t *ret_ms)
+{
+    (void)pass, (void)topic_id, (void)partition;
+    *ret_ms = rig.is_uncompared ? -1 : executor_monotonic_ms(rig.f->broker.executor);
+    return true;
 }
 
 static void pass_begin(bool is_last)
@@ -185,10 +221,14 @@ static int setup(void **state)
     rig = (struct rig){.f = f,
                        .mirrors.broker = &f->broker,
                        .group_count = 1,
+                       .end = END,
                        .rights = 1 << ACL_DESCRIBE,
                        .pass = {.mirrors = &rig.mirrors,
                                 .source = &rig.source,
                                 .definition = &rig.definition,
+                                .copies_topic = copies_topic,
+                                .is_compared = is_compared,
+                                .is_urgent = true,
                                 .done = pass_ended}};
     fixture_set(f, "offsets.topic.num.partitions", "1");
     fixture_raise_level(f);
@@ -236,6 +276,131 @@ static void an_offset_follows_within_the_local_log(void **state)
     pass_fails("does not show the topic orders");
 }
 
+/* A mirrored partition refuses the fixture's producer. */
+static void records_copy(uint32_t count)
+{
+    note_set(mirrored_note(&rig.topic_id, -1), NULL);
+    fixture_append(rig.f, "orders", 0, count, -1);
+    topic_mark(1, false);
+}
+
+static void offsets_wait_for_the_ends_of_their_reading(void **state)
+{
+    (void)state;
+    rig.end = END + 10;
+    copies_as(20, 10);
+    assert_non_null(strstr(rig.pass.remarks.bytes, "orders/0 is behind"));
+    assert_int_equal(rig.pass.offsets_ms, 0);
+    pass_fails("orders/0 is behind");
+    for (int i = 1; i <= 40; i++) { /* Far more readings than are kept. */
+        time_pass(2000);
+        rig.end += 10;
+        copies_as(20 + i, 10);
+    }
+    records_copy(10);
+    copies_as(60, 20);
+    records_copy(200);
+    assert_int_equal(pass(false), ERROR_NONE);
+    assert_in_range(offset_here("g0"), 30, 40);
+    copies_as(5, 5); /* A lower offset skips nothing. */
+    records_copy(200);
+    copies_as(70, 70);
+}
+
+static void a_reading_ends_with_the_leader_of_the_source(void **state)
+{
+    (void)state;
+    rig.end = END + 10;
+    copies_as(20, 10);
+    rig.orders->leader_epoch++;
+    rig.end = END + 20;
+    records_copy(10);
+    copies_as(30, 10);
+}
+
+static void partition_mark(enum mirrored_state state)
+{
+    char text[MIRRORED_NOTE_BYTES];
+    mirrored_partition_write(&(struct mirrored_partition){.state = state, .offset = END}, 1, text);
+    note_set(mirrored_note(&rig.topic_id, 0), state == MIRRORED_COPYING ? NULL : text);
+}
+
+static void only_a_compared_copy_of_every_topic_counts(void **state)
+{
+    (void)state;
+    rig.is_uncompared = true;
+    copies_as(20, 10);
+    rig.is_uncompared = false;
+    partition_mark(MIRRORED_STOPPED);
+    rig.group_count = 2;
+    copies_as(30, 10);
+    assert_non_null(strstr(rig.pass.remarks.bytes, "orders/0 is stopped"));
+    assert_int_equal(offset_here("g1"), 0);
+    partition_mark(MIRRORED_COPYING);
+    copies_as(40, 40);
+    (void)fake_topic_add(rig.far, "results", 1);
+    copies_as(50, 40);
+    assert_non_null(strstr(rig.pass.remarks.bytes, "results/0 is not copied"));
+}
+
+static void forced_as(int64_t expected, const char *repeating)
+{
+    rig.pass.is_forced = true;
+    assert_int_equal(pass(true), ERROR_NONE);
+    rig.pass.is_forced = false;
+    assert_int_equal(offset_here("g0"), expected);
+    const char *note = catalog_note_find(rig.f->broker.catalog,
+                                         (struct catalog_note){NOTE_REPEATED, rig.topic_id, -1});
+    assert_string_equal(note == NULL ? "" : note, repeating);
+}
+
+static void no_offset_is_safe_between_a_rewind_and_the_next_reading(void **state)
+{
+    (void)state;
+    struct catalog_note note = {NOTE_OFFSETS, rig.topic_id, -1};
+    forced_as(10, "");
+    note_set(note, OFFSETS_REWOUND);
+    copies_as(20, 20);
+    forced_as(20, "");
+    note_set(note, OFFSETS_REWOUND);
+    rig.end = END + 1;
+    copies_as(30, 20);
+    forced_as(0, "1 g0");
+}
+
+static void commit_ended(struct group_commit *commit)
+{
+    (void)commit;
+    rig.is_done = true;
+}
+
+static void local_commit(int64_t offset)
+{
+    struct group_offset one = {
+        .topic = slice_of("orders"), .offset = offset, .leader_epoch = -1, .metadata = SLICE_EMPTY};
+    struct group_commit commit = {.group_id = slice_of("g0"),
+                                  .generation_id = -1,
+                                  .offsets = &one,
+                                  .offset_count = 1,
+                                  .done = commit_ended};
+    rig.is_done = false;
+    group_commit_start(rig.f->broker.groups, &commit);
+    assert_true(simulated_executor_run_until(rig.f->executor, is_set, &rig.is_done, 60000));
+    assert_int_equal(offset_here("g0"), offset);
+}
+
+static void only_a_reader_of_this_turn_has_read_further(void **state)
+{
+    (void)state;
+    local_commit(100);
+    copies_as(20, 100);
+    note_set((struct catalog_note){NOTE_OFFSETS, rig.topic_id, -1}, OFFSETS_REWOUND);
+    forced_as(100, "");
+    topic_mark(2, false);
+    local_commit(100);
+    copies_as(20, 20);
+}
+
 static void a_partial_listing_is_an_error(void **state)
 {
     (void)state;
@@ -267,10 +432,15 @@ static void deliver(int64_t fence, int64_t turn, int64_t offset, int64_t expecte
 {
     struct exchange exchange;
     struct mirror_offsets_request *body = exchange_begin(rig.f, &exchange, API_MIRROR_OFFSETS, 0);
-    struct mirror_offsets_request_topic topic = {rig.topic_id, turn};
+    struct mirror_offsets_request_topic topic = {.topic_id = rig.topic_id, .turn = turn};
     struct mirror_offsets_request_offset one = {.offset = offset, .metadata = SLICE_EMPTY};
     struct mirror_offsets_request_group group = {slice_of("g0"), false, &one, 1};
-    *body = (struct mirror_offsets_request){slice_of("old"), fence, false, &topic, 1, &group, 1};
+    *body = (struct mirror_offsets_request){.name = slice_of("old"),
+                                            .fence = fence,
+                                            .topics = &topic,
+                                            .topics_count = 1,
+                                            .groups = &group,
+                                            .groups_count = 1};
     exchange.request.requester.peer_node_id = 2;
     assert_non_null(exchange_run(rig.f, &exchange));
     exchange_done(&exchange);
@@ -321,7 +491,7 @@ static void thousands_of_groups_take_few_requests(void **state)
     assert_int_equal(pass(true), ERROR_NONE);
     assert_int_equal(rig.pass.count, 3000);
     assert_int_equal(offset_here("g2999"), 10);
-    assert_in_range(rig.far->request_count - before, 30, 40);
+    assert_in_range(rig.far->request_count - before, 30, 45);
 }
 
 static void a_pass_without_memory_fails_or_copies(void **state)
@@ -398,10 +568,19 @@ static void rules_neither_lock_out_nor_allow_more(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        TEST(an_offset_follows_within_the_local_log),   TEST(a_partial_listing_is_an_error),
-        TEST(a_delayed_request_writes_nothing),         TEST(a_copy_ages_only_after_the_switch),
-        TEST(a_deleted_group_is_removed_after_a_while), TEST(thousands_of_groups_take_few_requests),
-        TEST(a_pass_without_memory_fails_or_copies),    TEST(a_cancelled_pass_ends_soon),
+        TEST(an_offset_follows_within_the_local_log),
+        TEST(a_partial_listing_is_an_error),
+        TEST(a_delayed_request_writes_nothing),
+        TEST(a_copy_ages_only_after_the_switch),
+        TEST(a_deleted_group_is_removed_after_a_while),
+        TEST(thousands_of_groups_take_few_requests),
+        TEST(a_pass_without_memory_fails_or_copies),
+        TEST(a_cancelled_pass_ends_soon),
+        TEST(offsets_wait_for_the_ends_of_their_reading),
+        TEST(a_reading_ends_with_the_leader_of_the_source),
+        TEST(only_a_compared_copy_of_every_topic_counts),
+        TEST(no_offset_is_safe_between_a_rewind_and_the_next_reading),
+        TEST(only_a_reader_of_this_turn_has_read_further),
         TEST(rules_neither_lock_out_nor_allow_more),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The pass before a switch without the source. The stored offsets are safe unless a log was cut
+ * since. A group gets the start of the log wherever it has no safe offset in a topic that it reads.
+ *
+ *   a topic's note offsets:  TURN SETBACKS */
+#include "mirror/state/groups.h"
+
+#include "base/report.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    FIRST_TURN = 1,
+    /* A sole replica has a setback after every crash, whether or not it has lost a record. */
+    COUNTED_REPLICAS = 2,
+    NAMED_MAX = 5,
+    NAME_BYTES = 128,
+};
+
+/* ---- cuts ---- */
+
+struct offsets_note pass_offsets_note(const struct catalog *catalog,
+                                      const struct catalog_topic *topic)
+{
+    struct offsets_note note = {.turn = FIRST_TURN};
+    const char *text =
+        catalog_note_find(catalog, (struct catalog_note){NOTE_OFFSETS, topic->id, -1});
+    if (text != NULL) {
+        char *rest;
+        note.turn = strtoll(text, &rest, 10);
+        note.setbacks = strtoll(rest, NULL, 10);
+    }
+    return note;
+}
+
+void pass_offsets_notes_store(struct pass_run *run)
+{
+    const struct group_work *work = run->work;
+    const struct catalog *catalog = run->local->catalog;
+    char text[48];
+    for (uint32_t i = 0; i < work->topic_count; i++) {
+        const struct catalog_topic *topic =
+            catalog_topic_find_id(catalog, &work->topic_ids[i].topic_id);
+        if (topic == NULL || pass_setbacks_of(catalog, topic, 1) != work->topics[i].setbacks)
+            continue;
+        struct offsets_note stored = pass_offsets_note(catalog, topic);
+        int64_t setbacks = pass_setbacks_of(catalog, topic, COUNTED_REPLICAS);
+        (void)snprintf(text, sizeof text, "%" PRId64 " %" PRId64, work->topic_ids[i].turn,
+                       setbacks);
+        if (stored.turn != work->topic_ids[i].turn || stored.setbacks != setbacks)
+            pass_note(run, (struct catalog_note){NOTE_OFFSETS, topic->id, -1}, text);
+    }
+}
+
+bool pass_logs_were_cut(const struct pass_run *run)
+{
+    const struct catalog *catalog = run->local->catalog;
+    struct mirrored_topic note;
+    for (const struct catalog_topic *topic = catalog_topic_next(catalog, SLICE_NULL); topic != NULL;
+         topic = catalog_topic_next(catalog, slice_of(topic->name)))
+        if (mirrored_topic_find(catalog, &topic->id, &note) && !note.is_switched &&
+            strcmp(note.mirror, run->pass->definition->name) == 0 &&
+            pass_offsets_note(catalog, topic).setbacks !=
+                pass_setbacks_of(catalog, topic, COUNTED_REPLICAS))
+            return true;
+    return false;
+}
+
+/* ---- the groups at the start of a log ---- */
+
+void pass_repeating_add(struct pass_run *run, const struct pass_group *group,
+                        const struct mirror_offsets_response_group *answer)
+{
+    const struct group_work *work = run->work;
+    char name[NAME_BYTES];
+    for (uint32_t i = 0; i < answer->at_start_count; i++) {
+        if ((uint32_t)answer->at_start[i] >= group->copy.offsets_count)
+            continue;
+        const struct mirror_offsets_request_offset *offset =
+            &group->copy.offsets[answer->at_start[i]];
+        struct pass_topic *topic = &work->topics[offset->topic];
+        const struct pass_log *log = &topic->logs[offset->partition];
+        if (log->start == log->end || topic->last_repeating == group)
+            continue;
+        topic->last_repeating = group;
+        if (++topic->repeating_count > NAMED_MAX)
+            continue;
+        topic->repeating_names =
+            arena_format(&run->arena, "%.*s%s%s", SLICE_PRINT(topic->repeating_names),
+                         topic->repeating_count > 1 ? ", " : "",
+                         report_escape(group->id.data, group->id.size, name, sizeof name));
+        if (slice_is_null(topic->repeating_names))
+            pass_abort(run, ERROR_OUT_OF_MEMORY);
+    }
+}
+
+static void repeating_store(struct pass_run *run)
+{
+    const struct group_work *work = run->work;
+    char text[NAMED_MAX * (NAME_BYTES + 2) + 32];
+    for (uint32_t i = 0; i < work->topic_count; i++) {
+        const struct pass_topic *topic = &work->topics[i];
+        (void)snprintf(text, sizeof text, "%u %.*s%s", topic->repeating_count,
+                       SLICE_PRINT(topic->repeating_names),
+                       topic->repeating_count > NAMED_MAX ? ", ..." : "");
+        pass_note(run, (struct catalog_note){NOTE_REPEATED, work->topic_ids[i].topic_id, -1},
+                  topic->repeating_count > 0 ? text : NULL);
+    }
+}
+
+/* ---- the steps ---- */
+
+/* The coordinator knows the offsets, and is told only where each log starts. */
+static void reader_add(struct pass_run *run, const struct mirror_offsets_response_group *listed)
+{
+    struct group_work *work = run->work;
+    size_t count = 0;
+    for (uint32_t i = 0; i < listed->topics_count; i++) {
+        if ((uint32_t)listed->topics[i] >= work->topic_count) {
+            pass_abort(run, ERROR_MALFORMED);
+            return;
+        }
+        count += work->topics[listed->topics[i]].partition_count;
+    }
+    struct pass_group *group = &work->groups[work->group_count++];
+    group->id = pass_copy(run, listed->group_id);
+    group->is_read = true;
+    group->copy = (struct mirror_offsets_request_group){
+        .group_id = group->id,
+        .is_share = listed->is_share,
+        .offsets = pass_array(run, &run->arena, count, sizeof *group->copy.offsets)};
+    for (uint32_t i = 0; !run->is_over && i < listed->topics_count; i++)
+        for (uint32_t k = 0; k < work->topics[listed->topics[i]].partition_count; k++)
+            group->copy.offsets[group->copy.offsets_count++] =
+                (struct mirror_offsets_request_offset){.topic = listed->topics[i],
+                                                       .partition = (int32_t)k,
+                                                       .offset = COPY_UNKNOWN,
+                                                       .metadata = SLICE_EMPTY};
+}
+
+static void readers_take(struct pass_run *run)
+{
+    struct group_work *work = run->work;
+    size_t count;
+    if (!pass_coordinators_count(run, pass_forced_begin, &count) ||
+        (work->groups = pass_array(run, &run->arena, count, sizeof *work->groups)) == NULL)
+        return;
+    list_for_each(link, &run->requests)
+    {
+        const struct client_request *request = pass_request_of(link);
+        const struct mirror_offsets_response *response = request->response;
+        if (request->error != ERROR_NONE)
+            continue;
+        if (!response->knows_modes)
+            doubt_add(&run->pass->doubts, "groups",
+                      "the groups of node %d may skip records: it runs an older release",
+                      request->target.node_id);
+        for (uint32_t i = 0; response->knows_modes && i < response->groups_count; i++)
+            reader_add(run, &response->groups[i]);
+    }
+    pass_offsets_store(run, work->mode, repeating_store);
+}
+
+void pass_forced_begin(struct pass_run *run)
+{
+    pass_coordinators_ask(run, readers_take);
+}

@@ -1,0 +1,349 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Stores only offsets that cannot skip work if the source is lost.
+ *
+ * A job writes its results before it commits its offsets, and the results may lie in any partition.
+ * So a reading is the offsets of all groups, and after them the source's ends. It is safe once the
+ * copy has reached each end, and has ended every transaction that began below it: the markers of a
+ * transaction reach its partitions one by one, and a switch aborts what is open.
+ *
+ * A reading that is not safe yet waits for a later pass. Losing it costs only time. */
+#include "mirror/state/groups.h"
+
+enum {
+    READINGS_MAX = 8,
+    READINGS_BYTES_MAX = 128 << 20,
+    /* The leaders report each second. A healthy copy is safe within the pass. */
+    CATCH_UP_MS = 2500,
+    REPORTS_POLL_MS = 100,
+    LOGS_POLL_MS = 400,
+};
+
+struct source_topic {
+    struct slice name;
+    uint32_t partition_count;
+    struct source_end {
+        int64_t offset; /* COPY_UNKNOWN: the source did not tell it. */
+        int32_t leader_epoch;
+    } * ends;
+};
+
+static int64_t now_ms(const struct pass_run *run)
+{
+    return executor_monotonic_ms(run->local->executor);
+}
+
+/* ---- whether a reading is safe ---- */
+
+struct gap {
+    const char *reason; /* NULL: there is none. */
+    bool lasts;         /* Waiting for a moment does not help. */
+    bool awaits_report;
+    struct slice topic;
+    uint32_t partition;
+};
+
+static struct gap gap_in(const struct pass_run *run, const struct group_work *reading,
+                         const struct pass_topic *topic, uint32_t index, int64_t end)
+{
+    const struct group_work *work = run->work;
+    int64_t compared_ms;
+    if (end == COPY_UNKNOWN)
+        return (struct gap){.reason = "does not tell its end on the source", .lasts = true};
+    if (topic == NULL || index >= topic->partition_count)
+        return (struct gap){.reason = end == 0 ? NULL : "is not copied", .lasts = true};
+    const struct uuid *id = &work->topic_ids[topic - work->topics].topic_id;
+    if (mirrored_partition_of(run->local->catalog, id, (int32_t)index).state != MIRRORED_COPYING)
+        return (struct gap){.reason = "is stopped", .lasts = true};
+    /* The switch compares the copy by itself, just before and after its last pass. */
+    if (!run->pass->is_compared(run->pass, id, (int32_t)index, &compared_ms) ||
+        (compared_ms < reading->read_ms && !work->is_last))
+        return (struct gap){.reason = "has not been compared with the source since",
+                            .awaits_report = true};
+    if (topic->logs[index].end < end)
+        return (struct gap){.reason = "is behind"};
+    return (struct gap){.reason =
+                            topic->logs[index].stable < end ? "has an open transaction" : NULL};
+}
+
+/* The first one that lasts, or else the first that awaits a report, or else the first. */
+static struct gap gap_of(const struct pass_run *run, const struct group_work *reading)
+{
+    struct gap found = {0};
+    for (uint32_t i = 0; i < reading->end_count; i++) {
+        const struct source_topic *far = &reading->ends[i];
+        const struct pass_topic *topic = pass_topic_find(run->work, far->name);
+        for (uint32_t k = 0; k < far->partition_count; k++) {
+            struct gap gap = gap_in(run, reading, topic, k, far->ends[k].offset);
+            gap.topic = far->name;
+            gap.partition = k;
+            if (gap.reason != NULL && gap.lasts)
+                return gap;
+            if (gap.reason != NULL &&
+                (found.reason == NULL || (gap.awaits_report && !found.awaits_report)))
+                found = gap;
+        }
+    }
+    return found;
+}
+
+/* After an election the source may have given the same offsets to other records. */
+static bool source_has_changed(const struct group_work *old, const struct group_work *work)
+{
+    for (uint32_t i = 0, at = 0; i < old->end_count; i++) {
+        const struct source_topic *before = &old->ends[i];
+        while (at < work->end_count && slice_compare(work->ends[at].name, before->name) < 0)
+            at++;
+        if (at == work->end_count || !slice_equals(work->ends[at].name, before->name) ||
+            work->ends[at].partition_count < before->partition_count)
+            return true;
+        for (uint32_t k = 0; k < before->partition_count; k++) {
+            struct source_end then = before->ends[k], now = work->ends[at].ends[k];
+            if (then.offset == COPY_UNKNOWN || now.offset < then.offset ||
+                now.leader_epoch != then.leader_epoch)
+                return true;
+        }
+    }
+    return false;
+}
+
+static bool logs_have_changed(const struct pass_run *run, const struct group_work *reading)
+{
+    const struct catalog *catalog = run->local->catalog;
+    if (!pass_topics_are_current(run, reading))
+        return true;
+    for (uint32_t i = 0; i < reading->topic_count; i++)
+        if (pass_setbacks_of(catalog,
+                             catalog_topic_find_id(catalog, &reading->topic_ids[i].topic_id),
+                             1) != reading->topics[i].setbacks)
+            return true;
+    return false;
+}
+
+/* ---- the readings that wait ---- */
+
+static void reading_drop(struct group_work **at)
+{
+    struct arena arena = (*at)->arena; /* The reading lies in it. */
+    *at = (*at)->older;
+    arena_done(&arena);
+}
+
+static void readings_drop(struct group_work **at)
+{
+    while (*at != NULL)
+        reading_drop(at);
+}
+
+void pass_readings_free(struct mirror_pass *pass)
+{
+    readings_drop(&pass->readings);
+}
+
+/* The oldest is safe first, and stays. The rest is spread evenly over the lag. */
+static void readings_thin(struct mirror_pass *pass)
+{
+    for (;;) {
+        struct group_work **densest = NULL;
+        size_t count = 0, bytes = 0;
+        int64_t least_ms = INT64_MAX;
+        for (struct group_work *newer = pass->readings; newer != NULL; newer = newer->older) {
+            const struct group_work *reading = newer->older;
+            count++;
+            bytes += newer->arena.used_bytes;
+            if (reading != NULL && reading->older != NULL &&
+                newer->read_ms - reading->older->read_ms < least_ms) {
+                least_ms = newer->read_ms - reading->older->read_ms;
+                densest = &newer->older;
+            }
+        }
+        if (densest == NULL || (count <= READINGS_MAX && bytes <= READINGS_BYTES_MAX))
+            return;
+        reading_drop(densest);
+    }
+}
+
+static void reading_keep(struct pass_run *run)
+{
+    struct group_work *work = run->work;
+    work->arena = run->arena;
+    arena_init(&run->arena, work->arena.limit_bytes);
+    work->older = run->pass->readings;
+    run->pass->readings = work;
+    readings_thin(run->pass);
+}
+
+/* The newest of the waiting readings that is safe. NULL: there is none. */
+static struct group_work *safe_find(struct pass_run *run)
+{
+    for (struct group_work **at = &run->pass->readings; *at != NULL;) {
+        if (source_has_changed(*at, run->work) || logs_have_changed(run, *at))
+            reading_drop(at);
+        else if (gap_of(run, *at).reason == NULL)
+            return *at;
+        else
+            at = &(*at)->older;
+    }
+    return NULL;
+}
+
+/* ---- storing ---- */
+
+static void early_store(struct pass_run *run)
+{
+    run->clean = reading_keep;
+    pass_offsets_store(run, MIRROR_OFFSETS_EARLY, pass_settings_ask);
+}
+
+static void safe_stored(struct pass_run *run)
+{
+    struct group_work *reading = run->work, **at = &run->pass->readings;
+    run->pass->offsets_ms = reading->began_ms;
+    if (run->pass->error == ERROR_NONE && !reading->has_failed && !reading->is_last)
+        pass_offsets_notes_store(run);
+    run->work = reading->present;
+    run->next = reading == run->work ? pass_settings_ask : early_store;
+    while (reading != run->work && *at != reading)
+        at = &(*at)->older;
+    readings_drop(at);
+}
+
+static void reading_store(struct pass_run *run, struct gap gap)
+{
+    struct group_work *work = run->work, *safe = work;
+    work->has_failed = run->pass->error != ERROR_NONE;
+    run->pass->offsets_ms = 0;
+    if (logs_have_changed(run, work)) {
+        if (work->is_last)
+            pass_fail(run, ERROR_INVALID_UPDATE_VERSION, "a copy changed while offsets were read");
+        else
+            run->next = work->beginnings == 1 ? pass_groups_begin : NULL;
+        return;
+    }
+    if (gap.reason != NULL && work->is_last) {
+        pass_fail(run, ERROR_OFFSET_NOT_AVAILABLE, "the offsets are not copied while %.*s/%u %s",
+                  SLICE_PRINT(gap.topic), gap.partition, gap.reason);
+        return;
+    }
+    if (gap.reason != NULL && work->group_count > 0)
+        pass_tell(run, PASS_REMARK,
+                  "the newest offsets of the groups are held back, because they could skip work: "
+                  "%.*s/%u %s",
+                  SLICE_PRINT(gap.topic), gap.partition, gap.reason);
+    if (gap.reason != NULL && (safe = safe_find(run)) == NULL) {
+        early_store(run);
+        return;
+    }
+    safe->present = work;
+    run->work = safe;
+    pass_offsets_store(run, MIRROR_OFFSETS_SAFE, safe_stored);
+}
+
+/* ---- waiting for the copy ---- */
+
+static void copy_await(struct pass_run *run);
+
+static bool pause_for(struct pass_run *run, struct gap gap, int64_t delay_ms)
+{
+    const struct group_work *work = run->work;
+    if (run->pass->is_urgent || gap.reason == NULL || gap.lasts ||
+        now_ms(run) - work->read_ms >= CATCH_UP_MS)
+        return false;
+    run->pass->waited_ms += delay_ms;
+    run->next = copy_await;
+    pass_pause(run, delay_ms);
+    return true;
+}
+
+static void logs_judge(struct pass_run *run)
+{
+    pass_logs_take(run);
+    struct gap gap = gap_of(run, run->work);
+    if (!pause_for(run, gap, LOGS_POLL_MS))
+        reading_store(run, gap);
+}
+
+/* The reports cost no request, so they are waited for first. */
+static void copy_await(struct pass_run *run)
+{
+    struct gap gap = gap_of(run, run->work);
+    if (!gap.awaits_report || !pause_for(run, gap, REPORTS_POLL_MS))
+        pass_logs_ask(run, logs_judge);
+}
+
+/* ---- the source's ends ---- */
+
+static void ends_take(struct pass_run *run)
+{
+    const struct group_work *work = run->work;
+    const struct client_stat *stat = run->stats.each;
+    for (uint32_t i = 0; i < work->end_count; i++) {
+        for (uint32_t k = 0; k < work->ends[i].partition_count; k++, stat++) {
+            struct source_end *end = &work->ends[i].ends[k];
+            *end = (struct source_end){.offset = COPY_UNKNOWN};
+            if (stat->answer == NULL)
+                continue;
+            *end = (struct source_end){stat->answer->high_watermark, stat->answer->leader_epoch};
+            /* Results with acks=1 count too. In a switch they are a doubt of their own. */
+            if (!work->is_last && stat->answer->log_end_offset > end->offset)
+                end->offset = stat->answer->log_end_offset;
+        }
+    }
+    client_stats_done(&run->stats);
+    run->stats = (struct client_stats){0};
+    run->next = copy_await;
+}
+
+/* A planned switch of some topics does not wait for the others. */
+static bool topic_add(void *context, const struct catalog_topic *topic)
+{
+    struct pass_run *run = context;
+    struct group_work *work = run->work;
+    struct slice name = slice_of(topic->name);
+    if (work->is_last ? pass_topic_find(work, name) != NULL
+                      : run->pass->copies_topic(run->pass, name))
+        work->ends[work->end_count++] =
+            (struct source_topic){.name = pass_copy(run, name),
+                                  .partition_count = topic->partition_count,
+                                  .ends = pass_array(run, &run->arena, topic->partition_count,
+                                                     sizeof(struct source_end))};
+    return !run->is_over;
+}
+
+static void ends_ask(struct pass_run *run)
+{
+    struct group_work *work = run->work;
+    const struct catalog *catalog = run->source->catalog;
+    uint32_t count = 0;
+    work->ends = pass_array(run, &run->arena, catalog_topic_count(catalog), sizeof *work->ends);
+    if (work->ends != NULL)
+        catalog_topic_each(catalog, topic_add, run);
+    for (uint32_t i = 0; i < work->end_count; i++)
+        count += work->ends[i].partition_count;
+    enum error error = client_stats_init(&run->stats, run->source, SLICE_NULL, count);
+    if (error != ERROR_NONE)
+        pass_abort(run, error);
+    if (run->is_over)
+        return;
+    struct client_stat *stat = run->stats.each;
+    for (uint32_t i = 0; i < work->end_count; i++) {
+        const struct catalog_topic *topic = catalog_topic_find(catalog, work->ends[i].name);
+        for (uint32_t k = 0; k < topic->partition_count; k++, stat++) {
+            stat->topic_id = topic->id;
+            stat->index = (int32_t)k;
+        }
+    }
+    run->stats.read_uncommitted = true;
+    run->stats.with_log_end = !work->is_last;
+    run->next = ends_take;
+    pass_stats_start(run);
+}
+
+/* The results may lie in a topic or a partition that was made a moment ago. */
+void pass_reading_complete(struct pass_run *run)
+{
+    struct group_work *work = run->work;
+    work->read_ms = now_ms(run);
+    run->next = ends_ask;
+    if (!work->is_last)
+        pass_refresh(run);
+}
