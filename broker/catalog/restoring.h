@@ -58,6 +58,10 @@ static inline bool catalog_awaits_refill(const struct catalog *catalog)
     return catalog_note_find(catalog, catalog_cluster_note(NOTE_RECOVERED)) != NULL;
 }
 
+/* Of a restored cluster that has no whole checkpoint yet: see backup/origin.h. Since
+ * CATALOG_LEVEL_SET_ASIDE. */
+#define NOTE_ORIGIN "origin"
+
 /* Turns a TOPIC_CREATE or a PARTITIONS_ADD into that of a restore. The new partitions begin in
  * command->leader_epoch, and have `value` as their NOTE_RESTORING. A new topic takes the directory
  * and the place in the trash of `like`, unless that is NULL: groups store their offsets under the

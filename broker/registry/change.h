@@ -66,7 +66,7 @@ struct change {
     struct registry_import *import; /* Not NULL: it holds the request. */
     struct list link;               /* In the writer's queue, or in that of the candidates. */
     struct registry_wait wait;
-    int64_t deadline_ms;
+    int64_t begun_ms, deadline_ms;
     uint64_t first_generation;
     int32_t id, version; /* As they were asked for. */
     bool only_fences;    /* It has no request: see registry_end_transaction. */
@@ -75,6 +75,7 @@ struct change {
     bool is_queued; /* It has waited for its share, and has not parsed since. */
     size_t share;   /* The bytes of the budget for candidates that this change holds. */
     struct task admission;
+    struct timer pause; /* It waits for the backup. */
     struct candidate candidate;
     struct batch_builder records;
     enum error records_error;
@@ -107,6 +108,12 @@ void step_import_subjects(struct change *change);
 bool change_refuse_if_mirrored(struct change *change);
 /* The leader epoch in which the topic was switched without its source; 0: it was not. */
 int32_t registry_forced_epoch(const struct registry *registry);
+
+/* ids.c */
+/* True: the change needs a new id, and goes on later with change_step. */
+bool ids_await_backup(struct change *change);
+/* The next id. It adds the record of a gap to the change, if ids must be skipped. */
+int32_t ids_take(struct change *change);
 
 /* judge.c. Each starts a job of the pool, which ends with change_step or ends the change. */
 const struct level *level_find(struct slice name); /* NULL: there is no such level. */

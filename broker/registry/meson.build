@@ -5,6 +5,7 @@ registry_sources = files(
     'contract_read.c',
     'edits.c',
     'find.c',
+    'ids.c',
     'import.c',
     'index.c',
     'judge.c',

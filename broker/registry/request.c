@@ -219,7 +219,8 @@ static struct change *change_new(struct registry *registry)
         return NULL;
     change->registry = registry;
     change->wait.done = refreshed;
-    change->deadline_ms = executor_monotonic_ms(registry->broker->executor) + CHANGE_MS_MAX;
+    change->begun_ms = executor_monotonic_ms(registry->broker->executor);
+    change->deadline_ms = change->begun_ms + CHANGE_MS_MAX;
     change->first_generation = registry->generation;
     list_init(&change->link);
     return change;

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The rules of the requests that bring a schema: register, look up and check. */
-#include "catalog/deletions.h"
-#include "catalog/survivors.h"
 #include "handle/broker.h"
 #include "registry/change.h"
 #include "registry/settings.h"
@@ -441,27 +439,6 @@ static const struct registry_schema *schema_shared(const struct change *change,
     return schema_find_id(change->registry, known->context, known->id) == known ? known : NULL;
 }
 
-/* After a setback, an import or a switch without the source, clients and stored records may have
- * ids that the topic lacks. */
-static int32_t id_take(struct change *change)
-{
-    const struct registry *registry = change->registry;
-    const struct broker *broker = registry->broker;
-    int32_t epoch = registry_forced_epoch(registry);
-    if (epoch < registry->setback_epoch)
-        epoch = registry->setback_epoch;
-    bool was_deleted = registry->highest_id == 0 &&
-                       deletion_is_open(broker->catalog, broker->config, REGISTRY_TOPIC);
-    if (registry->gap_epoch >= epoch && !registry->owes_gap && !was_deleted)
-        return registry->highest_id + 1;
-    const struct schema_record gap = {
-        .kind = SCHEMA_RECORD_ID_GAP,
-        .id = survivors_schema_id_gap(executor_wall_clock_ms(registry->broker->executor)),
-        .version = epoch};
-    change_add(change, &gap, NULL);
-    return state_id_after_gap(registry, gap.id) + 1;
-}
-
 static void step_add(struct change *change, const struct registry_subject *subject)
 {
     struct registry_request *request = change->request;
@@ -480,8 +457,8 @@ static void step_add(struct change *change, const struct registry_subject *subje
     } else if (change->version > 0 && change->version != number) {
         change_refuse(change, CODE_BAD_SCHEMA, "the next version is %d, not %d", number,
                       change->version);
-    } else {
-        version_write(change, known, known != NULL ? known->id : id_take(change), number);
+    } else if (known != NULL || !ids_await_backup(change)) {
+        version_write(change, known, known != NULL ? known->id : ids_take(change), number);
     }
 }
 

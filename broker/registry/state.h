@@ -122,7 +122,9 @@ struct registry {
     int32_t setback_epoch; /* The topic's, when the reading began (catalog/setback.h). */
     int32_t gap_epoch;     /* Ids have been skipped for the setbacks up to this one. */
     bool owes_gap;         /* Schemas were imported since the last gap. */
-    int32_t claimant;      /* The node that is to write next, until the time below. */
+    /* While the backup has not confirmed the topic: ids above this one are safe. 0: not set. */
+    int64_t doubted_id;
+    int32_t claimant; /* The node that is to write next, until the time below. */
     int64_t claim_until_ms;
     struct stored_subject *subjects;
     bool is_sorted;

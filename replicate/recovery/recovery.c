@@ -5,7 +5,7 @@
 #include "base/assertion.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
-#include "catalog/notes.h"
+#include "catalog/restoring.h"
 #include "catalog/survivors.h"
 #include "replicate/engine/engine_quorum.h"
 #include "replicate/recovery/changeover.h"
@@ -222,7 +222,8 @@ enum error recovery_plan(struct recovery *recovery, struct failure *failure)
     /* Below that level another survivor may run a release that would not wait. */
     recovery->refills =
         !recovery->lacks_backup &&
-        catalog_note_find(recovery->catalog, catalog_cluster_note(NOTE_GENERATION)) != NULL &&
+        (catalog_note_find(recovery->catalog, catalog_cluster_note(NOTE_GENERATION)) != NULL ||
+         catalog_note_find(recovery->catalog, catalog_cluster_note(NOTE_ORIGIN)) != NULL) &&
         (catalog_level(recovery->catalog) >= CATALOG_LEVEL_SETBACKS ||
          recovery->survivor_count == 1);
     code_make(recovery);

@@ -11,6 +11,7 @@
 
 #include "backup/collector/marking.h"
 #include "backup/collector/thinning.h"
+#include "backup/gaps.h"
 #include "backup/listing.h"
 #include "backup/restore.h"
 #include "backup/rounds.h"
@@ -351,6 +352,10 @@ static void kept_choose(struct sweep *sweep, const struct checkpoint *newest)
     for (uint32_t i = 0; i + 1 < own->checkpoint_count; i++)
         sweep->kept[i] &=
             own->checkpoints[i].time_ms >= before_ms || own->checkpoints[i].time_ms == whole_ms;
+    /* No round has compared these with the logs yet. */
+    struct gaps gaps = gaps_of(sweep->collector->backup->broker->catalog);
+    for (uint32_t i = 0; i < own->checkpoint_count; i++)
+        sweep->kept[i] |= gaps_have(&gaps, own->checkpoints[i].time_ms);
     for (uint32_t i = 0; i < newest->gone_count; i++) {
         const struct checkpoint_gone *gone = &newest->gone[i];
         const struct checkpoint_name *last = bsearch(

@@ -147,6 +147,8 @@ static void copying_step(struct restorer *restorer)
     if (progress.partitions_done + progress.partitions_failed < progress.partitions_all)
         return;
     prepare_last_rules(restorer);
+    if (progress.partitions_failed == 0)
+        prepare_origin(restorer);
     if ((restorer->job.flags & RESTORE_HAS_SKIPPED) != 0)
         prepare_partial(restorer);
     if (progress.partitions_failed == 0 && control_is_settled(restorer))

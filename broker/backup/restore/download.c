@@ -153,7 +153,7 @@ static void part_add(struct download *download, struct download_part wanted)
     *part = wanted;
     part->download = download;
     /* A mirror's batches stay as the source has them. Its switch forgets their producers. */
-    part->hides_producers = (download->restorer->job.flags & RESTORE_HIDES_PRODUCERS) != 0 &&
+    part->hides_producers = part->copy->entry->hides_producers &&
                             !part->copy->entry->is_by_reference &&
                             !partition_is_mirrored(part->copy->partition);
     list_push(&part->copy->parts, &part->link);
@@ -223,8 +223,8 @@ static bool wave_join(struct restore_wave *wave, size_t *capacity, struct copy *
     uint32_t count = 0;
     enum error error = ERROR_NONE;
     if (checkpoint_row_floor(&copy->row) < copy->row.end_offset)
-        error = checkpoint_extents_of(&copy->restorer->plan.extents, copy->entry->row, &extents,
-                                      &count, &failure);
+        error = checkpoint_extents_of(copy->entry->extents, copy->entry->row, &extents, &count,
+                                      &failure);
     if (error != ERROR_NONE &&
         !copy_skips(copy, error, &failure, checkpoint_row_floor(copy->entry->row),
                     copy->entry->row->end_offset))
@@ -241,7 +241,8 @@ static bool wave_join(struct restore_wave *wave, size_t *capacity, struct copy *
     }
     uint64_t order = 0;
     for (uint32_t i = 0; i < count; i++) {
-        uint64_t place = (uint64_t)extents[i].tail << 32 | extents[i].extent.position;
+        uint64_t place = (uint64_t)copy->entry->is_of_origin << 63 |
+                         (uint64_t)extents[i].tail << 32 | extents[i].extent.position;
         order = place > order ? place : order + 1;
         if (extents[i].to_offset <= copy->from_offset) {
             copy->bytes_done += extents[i].extent.size;
@@ -297,13 +298,15 @@ static bool wave_goes_on(struct restore_wave *wave)
 static bool range_next(struct restorer *restorer)
 {
     struct restore_wave *wave = &restorer->wave;
-    const struct checkpoint *checkpoint = restorer->plan.load.checkpoint;
+    const struct checkpoint_extents *source = wave->items[wave->next].copy->entry->extents;
+    const struct checkpoint *checkpoint = source->checkpoint;
     const struct checkpoint_extent *first = wave->items[wave->next].extent;
     uint64_t begin = first->extent.position, end = begin + first->extent.size;
     size_t behind = wave->next + 1;
     for (; behind < wave->count; behind++) {
         const struct tail_extent *next = &wave->items[behind].extent->extent;
-        if (wave->items[behind].extent->tail != first->tail || next->position < end ||
+        if (wave->items[behind].copy->entry->extents != source ||
+            wave->items[behind].extent->tail != first->tail || next->position < end ||
             next->position - end > HOLE_BYTES || next->position - begin + next->size > RANGE_BYTES)
             break;
         end = (uint64_t)next->position + next->size;

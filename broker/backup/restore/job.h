@@ -10,7 +10,8 @@ enum restore_flag {
     RESTORE_BY_REFERENCE = 1 << 0,
     RESTORE_SKIPS_DAMAGE = 1 << 1,
     RESTORE_HIDES_PRODUCERS = 1 << 2, /* Live producers may have the ids of the backup's. */
-    RESTORE_HAS_SKIPPED = 1 << 3
+    RESTORE_HAS_SKIPPED = 1 << 3,
+    RESTORE_USES_ORIGIN = 1 << 4 /* A refill also reads the checkpoint of backup/origin.h. */
 };
 
 struct restore_job {

@@ -29,18 +29,34 @@ void restore_topic_each(const struct catalog *image, const struct restore_job *j
         (void)topic_visit(&walk, one);
 }
 
-static int64_t bytes_of(const struct restore_plan *plan, const struct restore_entry *entry)
+static int64_t bytes_of(const struct restore_entry *entry)
 {
     const struct checkpoint_extent *extents;
     uint32_t count = 0;
     int64_t bytes = entry->is_by_reference ? 0 : entry->row->manifest.batch_bytes;
     /* The partition's leader reports a damaged tail. */
     if (entry->row->end_offset == 0 ||
-        checkpoint_extents_of(&plan->extents, entry->row, &extents, &count, NULL) != ERROR_NONE)
+        checkpoint_extents_of(entry->extents, entry->row, &extents, &count, NULL) != ERROR_NONE)
         return bytes;
     for (uint32_t i = 0; i < count; i++)
         bytes += extents[i].extent.size;
     return bytes;
+}
+
+static void origin_take(const struct restore_plan *plan, struct restore_entry *entry)
+{
+    const struct restorer *restorer = container_of(plan, struct restorer, plan);
+    const struct checkpoint *origin = plan->origin_load.checkpoint;
+    const struct checkpoint_row *row =
+        origin == NULL ? NULL : checkpoint_row_find(origin, &entry->topic_id, entry->partition);
+    if (row != NULL && origin_has_more(row, plan->load.checkpoint)) {
+        entry->row = row;
+        entry->extents = &plan->origin_extents;
+    } else if (!refill_is_from_origin(restorer->broker->catalog, &plan->job)) {
+        return;
+    }
+    entry->is_of_origin = true;
+    entry->hides_producers = plan->origin.hides_producers;
 }
 
 static bool entries_add(void *context, const struct catalog_topic *topic)
@@ -60,8 +76,11 @@ static bool entries_add(void *context, const struct catalog_topic *topic)
             .is_by_reference = is_by_reference,
             .has_schemas = i == 0 && !restore_job_refills(job) &&
                            strcmp(is_whole ? topic->name : job->topic, "_schemas") == 0,
-            .row = row == NULL ? &no_records : row};
-        entry->bytes = bytes_of(plan, entry);
+            .hides_producers = (job->flags & RESTORE_HIDES_PRODUCERS) != 0,
+            .row = row == NULL ? &no_records : row,
+            .extents = &plan->extents};
+        origin_take(plan, entry);
+        entry->bytes = bytes_of(entry);
     }
     return true;
 }
@@ -80,9 +99,8 @@ static void plan_ended(struct restorer *restorer, enum error error, const struct
     restorer_wake(restorer);
 }
 
-static void extents_loaded(struct checkpoint_extents *extents)
+static void entries_make(struct restorer *restorer, const struct checkpoint_extents *extents)
 {
-    struct restorer *restorer = container_of(extents, struct restorer, plan.extents);
     struct restore_plan *plan = &restorer->plan;
     struct failure failure = extents->failure;
     enum error error = extents->error;
@@ -98,6 +116,41 @@ static void extents_loaded(struct checkpoint_extents *extents)
     if (error == ERROR_NONE)
         restore_topic_each(plan->image, &plan->job, entries_add, plan);
     plan_ended(restorer, error, &failure);
+}
+
+static void origin_extents_loaded(struct checkpoint_extents *extents)
+{
+    entries_make(container_of(extents, struct restorer, plan.origin_extents), extents);
+}
+
+static void origin_loaded(struct checkpoint_load *load)
+{
+    struct restorer *restorer = container_of(load, struct restorer, plan.origin_load);
+    struct restore_plan *plan = &restorer->plan;
+    struct failure failure = load->failure;
+    enum error error = restorer->backup->is_stopped ? ERROR_CLOSING : load->error;
+    if (error != ERROR_NONE) {
+        plan_ended(restorer, error, &failure);
+        return;
+    }
+    plan->origin_extents = (struct checkpoint_extents){
+        .bucket = load->bucket, .checkpoint = load->checkpoint, .done = origin_extents_loaded};
+    checkpoint_extents_start(&plan->origin_extents);
+}
+
+static void extents_loaded(struct checkpoint_extents *extents)
+{
+    struct restorer *restorer = container_of(extents, struct restorer, plan.extents);
+    struct restore_plan *plan = &restorer->plan;
+    bool has_origin = origin_of(restorer->broker->catalog, &plan->origin);
+    if (extents->error != ERROR_NONE || !has_origin ||
+        (plan->job.flags & RESTORE_USES_ORIGIN) == 0) {
+        entries_make(restorer, extents);
+        return;
+    }
+    plan->origin_load = (struct checkpoint_load){
+        .bucket = extents->bucket, .name = plan->origin.name, .done = origin_loaded};
+    checkpoint_load_start(&plan->origin_load);
 }
 
 static void checkpoint_loaded(struct checkpoint_load *load)
@@ -133,6 +186,8 @@ void plan_keep(struct restorer *restorer)
     if (!is_current && plan->state == PLAN_LOADING) {
         checkpoint_load_cancel(&plan->load);
         checkpoint_extents_cancel(&plan->extents);
+        checkpoint_load_cancel(&plan->origin_load);
+        checkpoint_extents_cancel(&plan->origin_extents);
     }
     if (!is_current && plan->state == PLAN_READY && restorer->copy_count == 0 &&
         restorer->wave.items == NULL && restorer->groups == NULL)
@@ -153,6 +208,8 @@ void plan_free(struct restore_plan *plan)
 {
     checkpoint_extents_done(&plan->extents);
     checkpoint_free(plan->load.checkpoint);
+    checkpoint_extents_done(&plan->origin_extents);
+    checkpoint_free(plan->origin_load.checkpoint);
     if (plan->image != NULL)
         catalog_free(plan->image);
     memory_free(plan->entries);

@@ -290,6 +290,18 @@ static void parent_prepare(struct restorer *restorer)
     (void)control_note(restorer, catalog_cluster_note(NOTE_PARENT), parent);
 }
 
+void prepare_origin(struct restorer *restorer)
+{
+    const struct restore_job *job = &restorer->job;
+    const struct origin origin = {job->checkpoint, (job->flags & RESTORE_HIDES_PRODUCERS) != 0};
+    char text[ORIGIN_NOTE_BYTES];
+    if (!restore_job_is_whole(job) || (job->flags & RESTORE_BY_REFERENCE) != 0 ||
+        catalog_level(restorer->broker->catalog) < CATALOG_LEVEL_SET_ASIDE)
+        return;
+    origin_write(&origin, text);
+    (void)control_note(restorer, catalog_cluster_note(NOTE_ORIGIN), text);
+}
+
 void prepare_partial(struct restorer *restorer)
 {
     const struct catalog *catalog = restorer->broker->catalog;

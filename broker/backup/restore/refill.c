@@ -47,6 +47,13 @@ bool refill_is_unsaved(const struct catalog *catalog, const struct checkpoint_ro
            generation_noted_parent_ms(catalog) != 0;
 }
 
+bool refill_is_from_origin(const struct catalog *catalog, const struct restore_job *job)
+{
+    struct uuid parent = generation_noted(catalog, NOTE_PARENT);
+    return restore_job_refills(job) && !uuid_is_zero(&parent) &&
+           uuid_equals(&parent, &job->checkpoint.generation);
+}
+
 /* NULL: the cluster lacks the entry's partition. */
 static const struct catalog_topic *entry_find(const struct catalog *catalog,
                                               const struct restore_entry *entry,
@@ -73,7 +80,8 @@ static bool is_wanted(const struct restorer *restorer, const struct restore_entr
 void refill_close(struct restorer *restorer)
 {
     const struct catalog *catalog = restorer->broker->catalog;
-    if (restorer->job.kind == RESTORE_OF_SURVIVORS)
+    if (restorer->job.kind == RESTORE_OF_SURVIVORS &&
+        !refill_is_from_origin(catalog, &restorer->job))
         refill_catalog(restorer);
     if (!control_is_settled(restorer))
         return;

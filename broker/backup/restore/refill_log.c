@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* In a refill the leader follows the backup as a replica follows its leader. Equal epochs mean
  * equal records, so the log is cut where its epochs differ, and the copy appends the rest. */
+#include "backup/generation.h"
 #include "backup/restore/state.h"
 #include "backup/uploader.h"
 #include "base/report.h"
@@ -15,10 +16,11 @@ static void row_choose(struct copy *copy)
     struct manifest_head noted =
         manifest_head_of(restorer->broker->catalog, &entry->topic_id, entry->partition);
     entry->is_by_reference = partition_config(copy->partition)->log.remote_enabled;
-    bool counts = entry->is_by_reference ||
-                  uuid_equals(&noted.generation, &restorer->job.checkpoint.generation);
+    struct uuid own = generation_noted(restorer->broker->catalog, NOTE_GENERATION);
+    bool counts = entry->is_by_reference || uuid_equals(&noted.generation, &own);
     if (!counts || noted.end_offset <= row->end_offset || noted.last_epoch < row->last_epoch)
         return;
+    entry->hides_producers &= entry->is_by_reference; /* These pieces have the present ids. */
     row->manifest = noted;
     row->end_offset = noted.end_offset;
     row->last_epoch = noted.last_epoch;
@@ -35,7 +37,7 @@ static bool is_later(const struct copy *copy, int32_t last_epoch)
     struct catalog_partition saved;
     if (last_epoch <= copy->row.last_epoch || copy->row.last_epoch < 0)
         return false;
-    return copy->row.is_behind ||
+    return copy->row.is_behind || copy->entry->is_of_origin ||
            !catalog_partition_find(image, topic, copy->entry->partition, &saved) ||
            last_epoch >= saved.leader_epoch;
 }

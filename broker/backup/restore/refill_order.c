@@ -64,6 +64,18 @@ static void nothing_found(struct ordering *ordering, const char *why)
 
 static const char foreign[] = "the newest checkpoint was written by a copy of this cluster";
 
+/* False: the cluster needs no origin, or the bucket lacks it. */
+static bool origin_find(const struct ordering *ordering, struct checkpoint_name *ret_name)
+{
+    struct origin origin;
+    if (!origin_of(ordering->restorer->broker->catalog, &origin))
+        return false;
+    const struct checkpoint_name *found =
+        backup_survey_last(&ordering->survey, &origin.name.generation, origin.name.time_ms + 1);
+    *ret_name = origin.name;
+    return found != NULL && strcmp(found->text, origin.name.text) == 0;
+}
+
 void refill_order_choose(struct ordering *ordering)
 {
     const struct catalog *catalog = ordering->restorer->broker->catalog;
@@ -74,7 +86,17 @@ void refill_order_choose(struct ordering *ordering)
         &ordering->survey, &own, name->text[0] == '\0' ? INT64_MAX : name->time_ms);
     char hex[OBJECT_HEX_BYTES];
     const struct surveyed_generation *found;
-    object_hex(&own, hex);
+    struct checkpoint_name origin;
+    bool has_origin = origin_find(ordering, &origin);
+    ordering->job.flags &= ~(unsigned)RESTORE_USES_ORIGIN;
+    if (refill_is_from_origin(catalog, &ordering->job)) /* It was tried, and is damaged. */
+        last = NULL;
+    else if (has_origin && last == NULL)
+        last = &origin;
+    else if (has_origin && !last->is_whole)
+        ordering->job.flags |= RESTORE_USES_ORIGIN;
+    struct uuid needed = uuid_is_zero(&own) ? generation_noted(catalog, NOTE_PARENT) : own;
+    object_hex(&needed, hex);
     /* A share that is not mounted looks like an empty bucket. */
     if (ordering->job.kind == RESTORE_OF_SURVIVORS &&
         backup_survey_find(&ordering->survey, hex, &found, &(struct failure){0}) != ERROR_NONE) {
@@ -86,7 +108,7 @@ void refill_order_choose(struct ordering *ordering)
         (void)order_is_over(ordering);
     } else if (last == NULL) {
         nothing_found(ordering, "the bucket has no sound checkpoint of this cluster");
-    } else if (uuid_equals(&own, &halted)) {
+    } else if (!uuid_is_zero(&own) && uuid_equals(&own, &halted)) {
         nothing_found(ordering, foreign);
     } else {
         *name = *last;
@@ -117,7 +139,8 @@ static bool offline_count(void *context, const struct catalog_topic *topic)
             continue;
         if (!is_saved || (uint32_t)i >= saved->partition_count)
             why = "the backup does not have it, so only an unclean election helps";
-        else if (refill_is_unsaved(
+        else if ((job->flags & RESTORE_USES_ORIGIN) == 0 &&
+                 refill_is_unsaved(
                      catalog, checkpoint_row_find(count->ordering->load.checkpoint, &topic->id, i)))
             why =
                 "it was not saved since the cluster's restore; restore its topic with --generation";
@@ -189,8 +212,9 @@ void refill_order_check(struct ordering *ordering)
     if (order_is_over(ordering))
         return;
     /* This cluster has written no checkpoint since its recovery, which made the index jump. */
-    if (!is_offline && ordering->load.checkpoint->catalog_index >> SURVIVORS_INDEX_BITS >= index >>
-                           SURVIVORS_INDEX_BITS)
+    if (!is_offline && !refill_is_from_origin(restorer->broker->catalog, &ordering->job) &&
+        ordering->load.checkpoint->catalog_index >> SURVIVORS_INDEX_BITS >= index >>
+            SURVIVORS_INDEX_BITS)
         nothing_found(ordering, foreign);
     else if (is_offline)
         ids_raise(ordering);

@@ -106,8 +106,7 @@ void seal_step(struct copy *copy)
     int64_t now_ms = executor_wall_clock_ms(copy->restorer->broker->executor);
     struct marking marking = {
         .markers = {.offset = end, .leader_epoch = copy->leader_epoch, .wall_clock_ms = now_ms},
-        .forgets =
-            entry->is_by_reference && !is_for_reading && (flags & RESTORE_HIDES_PRODUCERS) != 0};
+        .forgets = entry->is_by_reference && !is_for_reading && entry->hides_producers};
     struct sealing_markers *markers = &marking.markers;
     if (end > 0)
         markers->error = partition_log(copy->partition, &log);

@@ -3,6 +3,7 @@
 #ifndef BROKER_BACKUP_RESTORE_STATE_H
 #define BROKER_BACKUP_RESTORE_STATE_H
 
+#include "backup/origin.h"
 #include "backup/restore/job.h"
 #include "backup/tiers.h"
 #include "handle/proposal.h"
@@ -16,10 +17,13 @@ struct restore_entry {
     int32_t partition;
     bool is_by_reference;
     bool has_schemas;
+    bool hides_producers;
+    bool is_of_origin;                /* A refill takes the row from the cluster's origin. */
     const struct checkpoint_row *row; /* Never NULL. */
-    int64_t bytes;                    /* To download. */
-    int64_t retry_ms;                 /* Monotonic: no copy begins before. */
-    struct copy *copy;                /* NULL: none. */
+    const struct checkpoint_extents *extents; /* Of the checkpoint that has the row. */
+    int64_t bytes;                            /* To download. */
+    int64_t retry_ms;                         /* Monotonic: no copy begins before. */
+    struct copy *copy;                        /* NULL: none. */
 };
 
 /* The running job's checkpoint, as each node holds it. */
@@ -28,6 +32,10 @@ struct restore_plan {
     struct restore_job job; /* As it was when the load began. */
     struct checkpoint_load load;
     struct checkpoint_extents extents;
+    /* These two only with RESTORE_USES_ORIGIN. */
+    struct checkpoint_load origin_load;
+    struct checkpoint_extents origin_extents;
+    struct origin origin;
     struct catalog *image;
     struct restore_entry *entries;
     uint32_t entry_count;
@@ -206,6 +214,8 @@ void prepare_mirrors(struct restorer *restorer);
 /* The topic of this cluster that has the name or the directory. NULL: both are free. */
 const struct catalog_topic *prepare_obstacle(const struct restorer *restorer,
                                              const struct catalog_topic *source, struct slice name);
+/* Notes the checkpoint that the whole cluster was restored from. */
+void prepare_origin(struct restorer *restorer);
 /* Notes that the cluster lacks a part of its parent's checkpoint, before its generation begins. */
 void prepare_partial(struct restorer *restorer);
 
@@ -218,6 +228,8 @@ bool refill_can_revive(const struct catalog *catalog, const struct catalog_parti
 /* Whether only the generation that the cluster was restored from can have the row's records.
  * Accepts NULL. */
 bool refill_is_unsaved(const struct catalog *catalog, const struct checkpoint_row *row);
+/* Whether the job refills from the cluster's origin, for lack of a checkpoint of its own. */
+bool refill_is_from_origin(const struct catalog *catalog, const struct restore_job *job);
 /* Propose what is still missing: to close the job's partitions, to let their leaders work, and to
  * open every partition. */
 void refill_close(struct restorer *restorer);

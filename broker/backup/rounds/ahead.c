@@ -17,8 +17,33 @@
 
 enum { PROPOSAL_MS = 10000, PROPOSALS_MAX = 256, NAME_BYTES = TOPIC_NAME_BYTES_MAX - 12 };
 
-/* The topic of a row of the last checkpoint, if its partition has lost records. Else NULL. */
+static void loss_name(const struct catalog_topic *topic, int32_t partition,
+                      char ret_name[TOPIC_NAME_BYTES_MAX + 1])
+{
+    /* The format asks for a topic's name, and one in the trash has the time behind an @. */
+    size_t size = strcspn(topic->name, "@");
+    (void)snprintf(ret_name, TOPIC_NAME_BYTES_MAX + 1, "%.*s-%d",
+                   (int)(size < NAME_BYTES ? size : NAME_BYTES), topic->name, partition);
+}
+
+/* A witness is compared in each round until one is complete, but a loss is reported once. */
+static bool is_kept(const struct rounds *rounds, const struct catalog_topic *topic,
+                    int32_t partition)
+{
+    const struct checkpoint *base = rounds->opening.base;
+    char name[TOPIC_NAME_BYTES_MAX + 1];
+    loss_name(topic, partition, name);
+    for (uint32_t i = 0; base != NULL && i < base->gone_count; i++)
+        if (base->gone[i].last.time_ms == rounds->round.witness->name.time_ms &&
+            checkpoint_gone_is_partition(&base->gone[i]) && strcmp(base->gone[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+/* The topic of a row of the last checkpoint or the witness, if its partition has lost records.
+ * Else NULL. */
 static const struct catalog_topic *loser_of(const struct rounds *rounds,
+                                            const struct checkpoint *saved,
                                             const struct checkpoint_row *row)
 {
     const struct round *round = &rounds->round;
@@ -26,11 +51,44 @@ static const struct catalog_topic *loser_of(const struct rounds *rounds,
                                     ? NULL
                                     : bsearch(row, round->entries, round->entry_count,
                                               sizeof *entry, checkpoint_row_compare);
+    bool is_witness = saved == round->witness;
     /* Metadata that has gone back may lack the partition. */
-    bool has_lost = entry == NULL || (entry->answer != NULL && entry->answer->has_lost);
-    return has_lost && row->start_offset < row->end_offset
-               ? catalog_held_find_id(rounds->broker->catalog, &row->topic_id)
-               : NULL;
+    bool has_lost =
+        entry == NULL || (entry->answer != NULL &&
+                          (is_witness ? entry->answer->lacks_witness : entry->answer->has_lost));
+    if (!has_lost || row->start_offset >= row->end_offset)
+        return NULL;
+    const struct catalog_topic *topic =
+        catalog_held_find_id(rounds->broker->catalog, &row->topic_id);
+    return topic != NULL && is_witness && is_kept(rounds, topic, row->partition) ? NULL : topic;
+}
+
+/* Whether a topic of the witness was made in a history that the cluster has lost. */
+static bool is_unknown(const struct rounds *rounds, const struct checkpoint_gone *live)
+{
+    const struct checkpoint *base = rounds->opening.base;
+    if (rounds->witness.is_origin || base == NULL ||
+        catalog_held_find_id(rounds->broker->catalog, &live->topic_id) != NULL)
+        return false;
+    for (uint32_t i = 0; i < base->gone_count + base->live_count; i++) {
+        const struct checkpoint_gone *known =
+            i < base->gone_count ? &base->gone[i] : &base->live[i - base->gone_count];
+        if (uuid_equals(&known->topic_id, &live->topic_id))
+            return false;
+    }
+    return true;
+}
+
+bool ahead_has_news(const struct rounds *rounds)
+{
+    const struct checkpoint *witness = rounds->round.witness;
+    for (uint32_t i = 0; witness != NULL && i < witness->row_count; i++)
+        if (loser_of(rounds, witness, &witness->rows[i]) != NULL)
+            return true;
+    for (uint32_t i = 0; witness != NULL && i < witness->live_count; i++)
+        if (is_unknown(rounds, &witness->live[i]))
+            return true;
+    return false;
 }
 
 /* The operator has cancelled a refill since the row was saved, or rewinds a mirror. A rewind
@@ -114,10 +172,7 @@ static void loss_keep(const struct rounds *rounds, const struct checkpoint *base
     struct partition_reporter *reporter = rounds->backup->reporter;
     char detail[REPORT_LINE_BYTES];
     *ret_gone = (struct checkpoint_gone){.last = base->name, .gone_ms = rounds->round.started_ms};
-    /* The format asks for a topic's name, and one in the trash has the time behind an @. */
-    size_t size = strcspn(topic->name, "@");
-    (void)snprintf(ret_gone->name, sizeof ret_gone->name, "%.*s-%d",
-                   (int)(size < NAME_BYTES ? size : NAME_BYTES), topic->name, row->partition);
+    loss_name(topic, row->partition, ret_gone->name);
     (void)snprintf(detail, sizeof detail,
                    "end_offset=%lld checkpoint=%s lost=\"records that only this checkpoint has "
                    "now\" do=\"see AFTER A DISASTER in topicfs-cluster(7)\"",
@@ -127,41 +182,68 @@ static void loss_keep(const struct rounds *rounds, const struct checkpoint *base
                          detail);
 }
 
-enum error ahead_fill(struct rounds *rounds, const struct checkpoint *base, struct checkpoint *next)
+struct losses_found {
+    size_t count;
+    bool is_noted, waits;
+    const struct checkpoint *saved; /* These three name the loss for `.health`. */
+    const struct catalog_topic *topic;
+    const struct checkpoint_row *row;
+};
+
+static void losses_find(struct rounds *rounds, const struct checkpoint *saved,
+                        struct losses_found *found)
 {
-    bool is_noted = losses_ahead_names(rounds->broker->catalog, base->name.text);
-    const struct catalog_topic *named = NULL;
-    const struct checkpoint_row *named_row = NULL;
-    size_t count = 0;
-    bool waits = false;
-    for (uint32_t i = 0; i < base->row_count; i++) {
-        const struct catalog_topic *topic = loser_of(rounds, &base->rows[i]);
-        count += topic != NULL;
-        if (topic != NULL)
-            waits |=
-                setback_declare(rounds, topic, base->rows[i].partition, base->rows[i].last_epoch);
+    for (uint32_t i = 0; saved != NULL && i < saved->row_count; i++) {
+        const struct checkpoint_row *row = &saved->rows[i];
+        const struct catalog_topic *topic = loser_of(rounds, saved, row);
+        if (topic == NULL)
+            continue;
+        found->count++;
+        found->is_noted |= losses_ahead_names(rounds->broker->catalog, saved->name.text);
+        found->waits |= setback_declare(rounds, topic, row->partition, row->last_epoch);
         /* A user's topic says more than an internal one. */
-        if (topic != NULL && !is_noted && (named == NULL || named->name[0] == '_') &&
-            !is_given_up(rounds, base, topic, &base->rows[i])) {
-            named = topic;
-            named_row = &base->rows[i];
+        if ((found->topic == NULL || found->topic->name[0] == '_') &&
+            !is_given_up(rounds, saved, topic, row)) {
+            found->saved = saved;
+            found->topic = topic;
+            found->row = row;
         }
     }
-    if (named != NULL)
-        loss_note(rounds, base, named, named_row);
-    if (named != NULL || waits)
+}
+
+static void losses_keep(const struct rounds *rounds, const struct checkpoint *saved,
+                        struct checkpoint *next)
+{
+    for (uint32_t i = 0; saved != NULL && i < saved->row_count; i++) {
+        const struct catalog_topic *topic = loser_of(rounds, saved, &saved->rows[i]);
+        if (topic != NULL)
+            loss_keep(rounds, saved, topic, &saved->rows[i], &next->gone[next->gone_count++]);
+    }
+}
+
+enum error ahead_fill(struct rounds *rounds, const struct checkpoint *base, struct checkpoint *next)
+{
+    const struct checkpoint *witness = rounds->round.witness;
+    uint32_t topic_count = witness == NULL ? 0 : witness->live_count;
+    struct losses_found found = {0};
+    losses_find(rounds, base, &found);
+    losses_find(rounds, witness, &found);
+    bool notes = found.topic != NULL && !found.is_noted;
+    if (notes)
+        loss_note(rounds, found.saved, found.topic, found.row);
+    if (notes || found.waits)
         return ERROR_INTERRUPTED;
-    if (count == 0)
+    if (found.count + topic_count == 0)
         return ERROR_NONE;
     struct checkpoint_gone *gone =
-        memory_resize(next->gone, (next->gone_count + count) * sizeof *gone);
+        memory_resize(next->gone, (next->gone_count + found.count + topic_count) * sizeof *gone);
     if (gone == NULL)
         return ERROR_OUT_OF_MEMORY;
     next->gone = gone;
-    for (uint32_t i = 0; i < base->row_count; i++) {
-        const struct catalog_topic *topic = loser_of(rounds, &base->rows[i]);
-        if (topic != NULL)
-            loss_keep(rounds, base, topic, &base->rows[i], &gone[next->gone_count++]);
-    }
+    losses_keep(rounds, base, next);
+    losses_keep(rounds, witness, next);
+    for (uint32_t i = 0; i < topic_count; i++)
+        if (is_unknown(rounds, &witness->live[i]))
+            gone_add(rounds, witness, &witness->live[i], next);
     return ERROR_NONE;
 }

@@ -159,6 +159,7 @@ static void row_add(struct assembly *assembly, const struct entry *entry,
     struct checkpoint_row row = entry->row;
     if (answer == NULL || !row_take(answer, last, &row)) {
         answer = NULL;
+        round->lacks_schemas |= strcmp(topic->name, "_schemas") == 0;
         row = last != NULL ? *last : entry->row;
         row.last_epoch = last != NULL ? last->last_epoch : -1;
         row.is_behind = true;
@@ -302,7 +303,7 @@ enum error assembly_run(struct rounds *rounds)
     if (base != NULL && !assembly.has_changed &&
         base->catalog_hash == catalog_hash(rounds->broker->catalog) &&
         (base->name.is_whole || round->is_torn) && rounds->opening.last_ms == base->name.time_ms &&
-        !gone_has_expired(rounds, base)) {
+        !gone_has_expired(rounds, base) && !ahead_has_news(rounds)) {
         checkpoint_free(round->next);
         round->next = NULL;
         return ERROR_NONE;

@@ -80,6 +80,14 @@ static void missing_report(const struct rounds *rounds, const struct checkpoint 
     reporter->report(reporter, REPORT_WARNING, "backup_topic_missing", gone->name, -1, detail);
 }
 
+void gone_add(const struct rounds *rounds, const struct checkpoint *saved,
+              const struct checkpoint_gone *topic, struct checkpoint *next)
+{
+    missing_report(rounds, saved, topic);
+    next->gone[next->gone_count] = *topic;
+    next->gone[next->gone_count++].gone_ms = rounds->round.started_ms;
+}
+
 enum error gone_fill(const struct rounds *rounds, const struct checkpoint *base,
                      struct checkpoint *next)
 {
@@ -99,11 +107,8 @@ enum error gone_fill(const struct rounds *rounds, const struct checkpoint *base,
         if (!is_expired(rounds, &base->gone[i]) && live_find(next, &base->gone[i]) == NULL)
             next->gone[next->gone_count++] = base->gone[i];
     for (uint32_t i = 0; i < base->live_count; i++) {
-        if (live_find(next, &base->live[i]) != NULL)
-            continue;
-        missing_report(rounds, base, &base->live[i]);
-        next->gone[next->gone_count] = base->live[i];
-        next->gone[next->gone_count++].gone_ms = rounds->round.started_ms;
+        if (live_find(next, &base->live[i]) == NULL)
+            gone_add(rounds, base, &base->live[i], next);
     }
     return ERROR_NONE;
 }

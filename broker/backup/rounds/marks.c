@@ -97,7 +97,7 @@ static bool rests(struct partition *partition, const struct backup_round_request
     struct partition_glance glance;
     if (!partition_has_log(partition))
         return true;
-    if (last->is_doubted || !partition_is_resting(partition))
+    if (last->is_doubted || last->witness_end_offset > 0 || !partition_is_resting(partition))
         return false;
     partition_glance(partition, &glance);
     struct checkpoint_row row = mark->row;
@@ -179,6 +179,9 @@ static enum error mark_make(struct rounds *rounds,
     if (row->manifest.start_offset > row->start_offset)
         row->start_offset = row->manifest.start_offset;
     mark->has_lost = has_lost(partition, log, last, mark);
+    const struct backup_round_request_partition witness = {.end_offset = last->witness_end_offset,
+                                                           .last_epoch = last->witness_epoch};
+    mark->lacks_witness = witness.end_offset > 0 && has_lost(partition, log, &witness, mark);
     mark->restarts = !continues(log, last, mark);
     mark->from = row->end_offset = mark->restarts ? checkpoint_row_floor(row) : last->end_offset;
     if (mark->from == mark->end)

@@ -50,6 +50,7 @@ static void finish(struct rounds *rounds, const struct failure *failure)
     rounds->check.told = rounds->check.found = opening->generation;
     rounds->round_begun_ms = INT64_MIN / 2;
     rounds->telling.is_due = true;
+    witness_begin(rounds);
     watch_begin(rounds);
     generation_review(rounds);
 }
@@ -159,8 +160,15 @@ static void refuse_tiers(struct rounds *rounds, const struct uuid *generation, c
 static void generation_was_noted(struct proposal *proposal)
 {
     struct rounds *rounds = container_of(proposal, struct rounds, opening.proposal);
-    if (!proposal_has_failed(rounds))
-        finish(rounds, NULL);
+    bool *has_compared = &rounds->backup->service.status.has_compared;
+    if (proposal_has_failed(rounds))
+        return;
+    /* Only the generation that is gone could have shown that the disks are old. */
+    if (uuid_is_zero(&rounds->opening.noted))
+        *has_compared = true;
+    else if (!*has_compared)
+        ahead_skip_schema_ids(rounds);
+    finish(rounds, NULL);
 }
 
 static void format_was_put(struct bucket_request *request)
@@ -454,6 +462,7 @@ void opening_close(struct rounds *rounds)
     struct opening *opening = &rounds->opening;
     ASSERT(!rounds->round.is_running);
     watch_cancel(rounds);
+    witness_close(rounds);
     if (!opening->is_running) {
         base_drop(opening);
         return;

@@ -171,6 +171,8 @@ static void partition_plan(struct planning *planning, const struct catalog_topic
     /* Without its last row the leader begins again at the end of the pieces. */
     if (row != NULL && row->span_count > 0 && row->first_tail < planning->doubted_tails)
         row = NULL;
+    const struct checkpoint_row *other =
+        witness_row(planning->rounds, &topic->id, partition->index);
     body->partitions[body->partitions_count++] = (struct backup_round_request_partition){
         .topic_id = topic->id,
         .partition_index = partition->index,
@@ -178,6 +180,8 @@ static void partition_plan(struct planning *planning, const struct catalog_topic
         .floor_offset = row == NULL ? 0 : checkpoint_row_floor(row),
         .end_offset = row == NULL ? 0 : row->end_offset,
         .last_epoch = row == NULL ? -1 : row->last_epoch,
+        .witness_end_offset = other == NULL ? 0 : other->end_offset,
+        .witness_epoch = other == NULL ? 0 : other->last_epoch,
         .is_doubted = row != NULL && partition->doubted_epoch > 0 &&
                       row->last_epoch < partition->doubted_epoch};
 }

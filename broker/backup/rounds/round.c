@@ -42,8 +42,11 @@ static void finish(struct rounds *rounds, bool is_saved)
         status->current_ms = round->started_ms;
         rounds->complete_round = rounds->rounds_begun;
     }
-    if (is_good)
+    if (is_good) {
         status->whole_ms = round->started_ms;
+        witness_was_compared(rounds);
+    }
+    status->has_compared |= is_saved && !round->lacks_schemas && rounds->ahead_proposals == 0;
     /* Nobody who waits for a save gets a checkpoint that is known to lack objects. */
     if (is_good && watch_losses(rounds).code != ERROR_NONE) {
         round->failure = watch_losses(rounds);
@@ -283,6 +286,7 @@ void round_start(struct rounds *rounds)
     rounds->round_begun_ms = rounds_now_ms(rounds);
     rounds->round =
         (struct round){.is_running = true,
+                       .witness = rounds->witness.checkpoint,
                        .id = (int64_t)(executor_random(rounds->executor) | 1),
                        .started_ms = executor_wall_clock_ms(rounds->executor),
                        .deadline_ms = rounds->round_begun_ms +

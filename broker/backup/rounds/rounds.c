@@ -85,6 +85,8 @@ static int64_t controller_review(struct rounds *rounds)
                              uuid_equals(&halted, &noted) || opening_is_left(rounds, &noted)))
         opening_close(rounds);
     rounds->watch.reopens = false;
+    if (opening->is_open && !witness_review(rounds))
+        return INT64_MAX;
     int64_t due_ms = opening->is_open ? round_due_ms(rounds) : opening->retry.due_ms;
     if (due_ms > rounds_now_ms(rounds))
         return due_ms;
@@ -117,7 +119,7 @@ static void last_chance_review(struct rounds *rounds)
 {
     bool is_over = rounds->rounds_begun >= rounds->last_round && !rounds->round.is_running;
     int64_t left_ms = rounds->last_chance_ms - rounds_now_ms(rounds);
-    if (is_over || left_ms <= 0 || !rounds->opening.is_open) {
+    if (is_over || left_ms <= 0 || !rounds->opening.is_open || !rounds->witness.has_looked) {
         last_chance_end(rounds);
         return;
     }
@@ -245,6 +247,7 @@ static void rounds_stop(struct backup *backup)
     bucket_cancel(&rounds->access.probe);
     bucket_cancel(&rounds->check.format);
     watch_cancel(rounds);
+    witness_cancel(rounds);
     client_gather_cancel(&rounds->telling.gather);
     client_request_cancel(&rounds->telling.question);
     /* No other node would save the newest records of a single node. */
@@ -261,12 +264,12 @@ static void rounds_stop(struct backup *backup)
 static bool rounds_idle(const struct backup *backup)
 {
     const struct rounds *rounds = backup->rounds;
-    return rounds == NULL ||
-           (rounds->last_chance_ms == 0 && !rounds->access.is_running &&
-            !rounds->check.is_running && rounds->marking.request == NULL &&
-            !rounds->opening.is_running && !rounds->round.is_running && !rounds->age.is_running &&
-            rounds->ahead_proposals == 0 && !rounds->watch.is_running &&
-            !rounds->telling.is_running && !rounds->telling.question.is_running);
+    return rounds == NULL || (rounds->last_chance_ms == 0 && !rounds->access.is_running &&
+                              !rounds->check.is_running && rounds->marking.request == NULL &&
+                              !rounds->opening.is_running && !rounds->round.is_running &&
+                              !rounds->age.is_running && rounds->ahead_proposals == 0 &&
+                              !rounds->witness.is_running && !rounds->watch.is_running &&
+                              !rounds->telling.is_running && !rounds->telling.question.is_running);
 }
 
 static void rounds_free(struct backup *backup)

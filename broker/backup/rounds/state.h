@@ -54,6 +54,7 @@ struct mark {
     bool is_made; /* Otherwise the controller keeps the last row. */
     bool restarts;
     bool has_lost; /* The log lacks records of the last row. */
+    bool lacks_witness;
     int64_t from, end;
     int32_t end_epoch;
     uint32_t log_generation;
@@ -104,6 +105,21 @@ struct opening {
     bool is_final; /* Only the operator can help. */
 };
 
+/* ---- witness.c: on the controller ---- */
+
+struct witness {
+    bool is_due, is_running, is_cancelled;
+    bool has_looked; /* Since the generation was opened. */
+    bool is_origin, is_compared;
+    int64_t gap_after_ms, gap_before_ms; /* To be noted, unless the second is 0. */
+    struct checkpoint_name name;
+    struct checkpoint *checkpoint; /* NULL: there is none, or it cannot be read. */
+    struct bucket_listing listing;
+    struct checkpoint_load load;
+    struct proposal proposal;
+    struct retry retry;
+};
+
 /* ---- round.c, assembly.c: on the controller ---- */
 
 /* A partition that the round is about; with partition -1 a topic that is being restored. */
@@ -132,9 +148,11 @@ struct round {
     uint32_t entry_count, entry_capacity;
     int64_t coordinators; /* A sum that rises with each election of a transaction coordinator. */
     bool is_held, is_torn, is_complete;
-    bool has_new_restore;   /* A topic to be restored was made since it began. */
-    bool is_final;          /* Only the operator can help. */
-    struct failure failure; /* The first reason. */
+    bool lacks_schemas;               /* The log of `_schemas` was not compared. */
+    const struct checkpoint *witness; /* May be NULL. */
+    bool has_new_restore;             /* A topic to be restored was made since it began. */
+    bool is_final;                    /* Only the operator can help. */
+    struct failure failure;           /* The first reason. */
     struct checkpoint *next;
     bool has_found_last; /* The bucket still has the last checkpoint. */
     struct work work;
@@ -200,6 +218,7 @@ struct rounds {
     struct generation_check check;
     struct marking marking;
     struct opening opening;
+    struct witness witness;
     struct round round;
     struct telling telling;
     struct age_note age;
@@ -265,6 +284,21 @@ void opening_close(struct rounds *rounds);
 /* Whether the operator has told the cluster to leave that generation. */
 bool opening_is_left(const struct rounds *rounds, const struct uuid *generation);
 
+/* ---- witness.c ---- */
+
+/* The generation has been opened. */
+void witness_begin(struct rounds *rounds);
+/* Looks for a witness if that is due. Not while a round runs. False: the next round must wait. */
+bool witness_review(struct rounds *rounds);
+void witness_cancel(struct rounds *rounds);
+/* Also forgets the witness. Not while a round runs. */
+void witness_close(struct rounds *rounds);
+/* The row that the running round compares with the partition's log. NULL: none. */
+const struct checkpoint_row *witness_row(const struct rounds *rounds, const struct uuid *topic_id,
+                                         int32_t partition);
+/* The round has saved everything in a whole checkpoint. */
+void witness_was_compared(struct rounds *rounds);
+
 /* ---- round.c ---- */
 
 void round_start(struct rounds *rounds);
@@ -299,14 +333,19 @@ enum error assembly_run(struct rounds *rounds);
 /* Fills next->live and next->gone. OUT_OF_MEMORY. */
 enum error gone_fill(const struct rounds *rounds, const struct checkpoint *base,
                      struct checkpoint *next);
+/* Adds a topic that `saved` has and the cluster lacks to next->gone, which has room. */
+void gone_add(const struct rounds *rounds, const struct checkpoint *saved,
+              const struct checkpoint_gone *topic, struct checkpoint *next);
 bool gone_has_expired(const struct rounds *rounds, const struct checkpoint *base);
 
 /* ---- ahead.c ---- */
 
 /* The whole cluster may have gone back. Groups have gone with it, but clients keep schema ids. */
 void ahead_skip_schema_ids(struct rounds *rounds);
-/* Adds the partitions that have lost records of `base` to next->gone, and reports them.
- * OUT_OF_MEMORY; INTERRUPTED: the loss is being noted, and the next round goes on. */
+/* Whether the round's witness has records or topics that the cluster lacks and has not reported. */
+bool ahead_has_news(const struct rounds *rounds);
+/* Adds the partitions that have lost records of `base` or the witness to next->gone, and reports
+ * them. OUT_OF_MEMORY; INTERRUPTED: the loss is being noted, and the next round goes on. */
 enum error ahead_fill(struct rounds *rounds, const struct checkpoint *base,
                       struct checkpoint *next);
 

@@ -193,6 +193,7 @@ static void node_tell(void *context, const struct catalog_node *node)
     body->generation = rounds->opening.is_open ? rounds->opening.generation : UUID_ZERO;
     body->current_ms = status->current_ms;
     body->whole_ms = status->whole_ms;
+    body->has_compared = status->has_compared;
     body->checkpoint = arena_copy(&request->arena, slice_of(status->checkpoint));
     body->round_error_code = error_to_kafka(why->code);
     body->round_error_message = arena_copy(&request->arena, slice_of(why->where));
@@ -317,6 +318,7 @@ static void status_take(struct rounds *rounds, const struct backup_round_request
         status->current_ms = body->current_ms;
     if (body->whole_ms > 0)
         status->whole_ms = body->whole_ms;
+    status->has_compared |= body->has_compared;
     if (body->checkpoint.size > 0)
         (void)snprintf(status->checkpoint, sizeof status->checkpoint, "%.*s",
                        (int)body->checkpoint.size, (const char *)body->checkpoint.data);

@@ -93,6 +93,7 @@ static bool answer_fill(const struct tails *tails, struct request *request)
             .last_epoch = mark->row.last_epoch,
             .manifest = slice_from(heads, has_pieces ? MANIFEST_HEAD_BYTES : 0),
             .restarts = mark->restarts,
+            .lacks_witness = mark->lacks_witness,
             .has_lost = mark->has_lost,
             .is_behind = mark->row.end_offset < mark->end,
             .first_tail = (int32_t)mark->first_tail,

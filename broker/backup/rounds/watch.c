@@ -384,6 +384,8 @@ void watch_review(struct rounds *rounds)
     watch->is_running = true;
     watch->is_cancelled = watch->has_losses = false;
     watch->checks_begun++;
+    /* A checkpoint may have been copied into a gap. */
+    rounds->witness.is_due |= rounds->witness.checkpoint == NULL;
     watch->begun_ms = rounds_now_ms(rounds);
     watch->has_turned = !turns_are_over(rounds);
     watch->is_saved = base->name.is_whole && rounds->complete_round > watch->repair_round;

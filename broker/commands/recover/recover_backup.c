@@ -2,6 +2,7 @@
 /* The plan only informs. The recovered cluster compares again, with the logs themselves. */
 #include "commands/recover/recover_backup.h"
 
+#include "backup/origin.h"
 #include "catalog/survivors.h"
 #include "commands/backup/offline.h"
 #include "log/checkpoint_table.h"
@@ -106,6 +107,15 @@ static enum error bucket_compare(struct comparison *comparison, struct failure *
         return failure_because(failure, offline->survey.error, "%s", offline->survey.failure.where);
     const struct checkpoint_name *last = backup_survey_last(&offline->survey, &own, INT64_MAX);
     generations_describe(comparison, last == NULL ? 0 : last->time_ms);
+    struct origin origin;
+    if (origin_of(comparison->recovery->catalog, &origin)) {
+        text_add(comparison->text,
+                 "\nPartitions that were not saved since the cluster's restore are refilled from "
+                 "checkpoint %s.\n",
+                 origin.name.text);
+        if (last == NULL)
+            return ERROR_NONE;
+    }
     if (last == NULL) {
         text_add(comparison->text,
                  "\nTHE BACKUP HAS NO CHECKPOINT in this cluster's generation.\n");

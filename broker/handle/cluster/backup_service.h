@@ -46,11 +46,14 @@ struct backup_damage {
 
 struct backup_status {
     const struct bucket *bucket;
-    /* The controller tells these four to every node. Times are of the wall clock; 0: never. */
+    /* The controller tells these five to every node. Times are of the wall clock; 0: never. */
     int64_t current_ms; /* The backup has everything that was committed until then. */
     int64_t whole_ms;   /* The same, for checkpoints with whole transactions. */
     char checkpoint[32];
     struct failure round; /* Why the last round failed, or was torn. */
+    /* `_schemas` has been compared with the backup since all nodes were last down. Until then the
+     * disks may be old copies. */
+    bool has_compared;
     /* Of this node. */
     int64_t started_ms; /* Or the start of an earlier process, if the backup was behind then. */
     struct failure troubles[BACKUP_JOBS];

@@ -1,0 +1,64 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Gives new schema ids, and none that a client may know from records that the topic has lost. */
+#include "catalog/deletions.h"
+#include "catalog/notes.h"
+#include "catalog/survivors.h"
+#include "handle/cluster/backup_service.h"
+#include "registry/change.h"
+
+enum { BACKUP_WAIT_MS = 5000, BACKUP_POLL_MS = 20 };
+
+/* After a start of all nodes, only the backup can tell that their disks are old copies. Until it
+ * has, ids count as given unless a gap has passed them. */
+static bool is_doubted(struct registry *registry)
+{
+    const struct broker *broker = registry->broker;
+    if (broker->backup == NULL || broker->backup->status.has_compared ||
+        broker->backup->status.bucket->is_read_only ||
+        catalog_level(broker->catalog) < CATALOG_LEVEL_SET_ASIDE ||
+        catalog_note_find(broker->catalog, catalog_cluster_note(NOTE_GENERATION)) == NULL)
+        return false;
+    if (registry->doubted_id == 0)
+        registry->doubted_id = state_id_after_gap(registry, survivors_schema_id_gap(0));
+    return registry->highest_id < registry->doubted_id;
+}
+
+static void pause_ended(struct timer *timer)
+{
+    change_step(container_of(timer, struct change, pause));
+}
+
+/* The first round takes a moment, and an ordinary restart should not skip ids. */
+bool ids_await_backup(struct change *change)
+{
+    const struct broker *broker = change->registry->broker;
+    if (!is_doubted(change->registry) ||
+        broker->backup->status.troubles[BACKUP_JOB_ACCESS].code != ERROR_NONE ||
+        executor_monotonic_ms(broker->executor) - change->begun_ms >= BACKUP_WAIT_MS)
+        return false;
+    change->pause.fire = pause_ended;
+    executor_timer_start(broker->executor, &change->pause, BACKUP_POLL_MS);
+    return true;
+}
+
+/* After a setback, an import or a switch without the source, clients and stored records may have
+ * ids that the topic lacks. */
+int32_t ids_take(struct change *change)
+{
+    const struct registry *registry = change->registry;
+    const struct broker *broker = registry->broker;
+    int32_t epoch = registry_forced_epoch(registry);
+    if (epoch < registry->setback_epoch)
+        epoch = registry->setback_epoch;
+    bool was_deleted = registry->highest_id == 0 &&
+                       deletion_is_open(broker->catalog, broker->config, REGISTRY_TOPIC);
+    if (registry->gap_epoch >= epoch && !registry->owes_gap && !was_deleted &&
+        !is_doubted(change->registry))
+        return registry->highest_id + 1;
+    const struct schema_record gap = {
+        .kind = SCHEMA_RECORD_ID_GAP,
+        .id = survivors_schema_id_gap(executor_wall_clock_ms(registry->broker->executor)),
+        .version = epoch};
+    change_add(change, &gap, NULL);
+    return state_id_after_gap(registry, gap.id) + 1;
+}
