@@ -294,20 +294,27 @@ static void ordered(struct restore_order *order)
     struct waiting *waiting = container_of(order, struct waiting, order);
     struct request *request = waiting->request;
     const struct backup_request *body = request->body;
-    char change[TOPIC_NAME_BYTES_MAX + 2 * CHECKPOINT_NAME_BYTES];
+    char change[TOPIC_NAME_BYTES_MAX + 5 * CHECKPOINT_NAME_BYTES];
+    if (order->is_doubted) {
+        order->notes[strlen(order->notes) - 1] = '\0'; /* The last newline. */
+        backup_request_refuse(request, order->error, order->notes);
+        return;
+    }
     if (order->error != ERROR_NONE) {
         refuse(request, order->error, &order->failure);
         return;
     }
-    (void)snprintf(change, sizeof change, "restore %scheckpoint=%s%s%s",
+    (void)snprintf(change, sizeof change, "restore %scheckpoint=%s%s%s%s%.60s",
                    order->is_offline ? "offline " : "", order->name.text,
-                   order->new_name[0] == '\0' ? "" : " as=", order->new_name);
+                   order->new_name[0] == '\0' ? "" : " as=", order->new_name,
+                   order->accept[0] == '\0' ? "" : " accept=", order->accept);
     audit(request, order->topic, body->action == BACKUP_CANCEL ? "cancel restore" : change);
     if (order->behind.code != ERROR_NONE) /* The order lives in the request's arena. */
         ((struct backup_response *)request->response)->error_message =
             slice_of(order->behind.where);
     ((struct backup_response *)request->response)->newer = slice_of(order->newer.where);
     struct backup_response *response = request->response;
+    response->notes = slice_of(order->notes);
     response->doubt = slice_of(order->doubt.where);
     response->is_half_copied = order->doubt.code == ERROR_CORRUPT_MESSAGE;
     if (waiting->removed != NULL)
@@ -375,7 +382,9 @@ static void restore(struct waiting *waiting)
         .checkpoint = name_keep(request, body->checkpoint, &is_complete),
         .topic = name_keep(request, body->topic, &is_complete),
         .new_name = name_keep(request, body->new_name, &is_complete),
+        .accept = name_keep(request, body->accept, &is_complete),
         .skips_damage = body->skips_damage,
+        .keeps_expired = body->keeps_expired,
         .is_offline = body->action == BACKUP_REFILL,
         .has_partition = body->action == BACKUP_REFILL && body->partition >= 0,
         .partition = body->partition,
@@ -383,7 +392,7 @@ static void restore(struct waiting *waiting)
     if (!is_complete)
         request_fail(request);
     else if (order->generation == NULL || order->checkpoint == NULL || order->topic == NULL ||
-             order->new_name == NULL)
+             order->new_name == NULL || order->accept == NULL)
         backup_request_refuse(request, ERROR_INVALID_REQUEST, "a name is too long, or has a NUL");
     else if (body->action == BACKUP_CANCEL)
         cancel(waiting);

@@ -28,6 +28,7 @@ backup_sources = files(
     'restore/job.c',
     'restore/mirrors.c',
     'restore/order.c',
+    'restore/order_doubts.c',
     'restore/order_newer.c',
     'restore/order_pieces.c',
     'restore/plan.c',

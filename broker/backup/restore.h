@@ -10,6 +10,10 @@
 struct backup;
 struct backup_part;
 
+#define RESTORE_DOUBT_KINDS "records,retention,groups"
+
+enum { RESTORE_NOTES_BYTES = 10000 };
+
 /* The contract of executor.h holds. Zero-initialised, then filled. The texts are copied at once. */
 struct restore_order {
     /* These two as for backup_survey_choose; NULL counts as "". */
@@ -20,7 +24,9 @@ struct restore_order {
     /* Downloads only the tails, also of compacted topics, and turns retention off. For the mount of
      * a backup. */
     bool is_by_reference;
-    bool skips_damage; /* Leaves out the records of damaged and missing objects. */
+    bool skips_damage;  /* Leaves out the records of damaged and missing objects. */
+    bool keeps_expired; /* Turns retention.ms off where it would delete all restored records. */
+    const char *accept; /* The kinds of doubts that do not refuse the order. May be NULL. */
     /* Refills the offline partitions from the newest checkpoint: all, or those of `topic`. */
     bool is_offline;
     bool has_partition; /* The same for one partition of `topic`. */
@@ -35,7 +41,9 @@ struct restore_order {
     struct failure behind;       /* checkpoint_behind of the topics to restore. */
     struct failure newer;        /* The records of theirs that only later, torn checkpoints have. */
     struct failure doubt;        /* Of backup_survey_doubt. */
-    struct task task;            /* The implementation's own. */
+    bool is_doubted;             /* It was refused for the doubts in `notes`. */
+    char notes[RESTORE_NOTES_BYTES]; /* Lines for the operator. */
+    struct task task;                /* The implementation's own. */
 };
 
 /* After a success restore_progress shows the job on this node. An order that repeats the running

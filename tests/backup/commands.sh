@@ -42,6 +42,7 @@ check_said 'the help names the commands' 0 'forget +Removes' "$(offline --help)"
 check_said 'and each has its own' 0 'Usage: topicfs backup restore' "$(offline restore --help)"
 check_said 'an unknown command is a mistake' 2 "unknown command 'resotre'" "$(offline resotre)"
 check_said 'an empty topic never means the whole cluster' 2 'empty' "$(offline restore --topic '')"
+check_said 'a mistyped kind of doubt is a mistake' 2 'not recrods' "$(offline restore --accept recrods)"
 check_said '--as needs a topic' 2 'needs --topic' "$(offline restore --as x)"
 check_said 'an empty directory is no backup' 1 'holds no backup' "$(offline verify bucket)"
 check_error 'without a command, backup is a mount point' "mount point $TEST_DIR/backup" \
@@ -127,6 +128,10 @@ check_equal 'the bucket is as it was' "$before" "$(find "$bucket" -type f -print
 
 # ---- damage ----
 cp -a bucket whole
+cp -a bucket short
+rm "short/$generation/checkpoints/$second"
+check_said 'verify doubts tails without their checkpoint' 3 '^doubt records: the bucket has later records' "$(offline verify short)"
+check_said 'unless that is accepted' 0 '^accepted records' "$(offline verify short --accept records)"
 find "$bucket" -path '*/pieces/*' -type f > pieces
 while read -r piece; do printf XXXX | dd of="$piece" bs=1 seek=200 conv=notrunc status=none; done < pieces
 check_said 'verify names a damaged piece' 3 '^orders/0, offsets 0 to [0-9]+: [0-9a-f]+/pieces/.* is damaged' \
@@ -160,7 +165,8 @@ check 'also in the log' wait_for 5 grep -q 'restore_deletes_topic topic=orders' 
 stop_node
 rm -r data
 start_node "${settings[@]}" authorizer.class.name=
-check_said 'a restore says what has failed' 3 'failed, such as: .*/pieces/' "$(ask restore --checkpoint "$second")"
+check_said 'a restore refuses without the pieces of a tiered topic' 1 '^to go on .* --accept records' "$(ask restore --checkpoint "$second")"
+check_said 'it says what has failed' 3 'failed, such as: .*/pieces/' "$(ask restore --checkpoint "$second" --accept records)"
 check_said 'and so does status' 3 '^restore +stuck' "$(ask status)"
 cp -a "whole/$generation/pieces" "bucket/$generation/"
 check_said 'it goes on once the objects are back' 0 "^restored the cluster from checkpoint $second" "$(ask restore)"

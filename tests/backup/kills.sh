@@ -81,7 +81,8 @@ check_restore() {
     local place id
     rm -rf "$TEST_DIR/data"
     start_node "${settings[@]}" "${S3_SETTINGS[@]}" topicfs.backup.read.only=true
-    check "$1 is restored" timeout 600 "$TOPICFS" backup restore --bootstrap-server "$BOOTSTRAP" --checkpoint "$1"
+    check "$1 is restored" timeout 600 "$TOPICFS" backup restore --bootstrap-server "$BOOTSTRAP" --checkpoint "$1" \
+        --accept records # A checkpoint during a kill may have partitions that are behind.
     for place in "${partitions[@]}"; do
         dump "$BOOTSTRAP" "$place" uncommitted > "$TEST_DIR/restored" || fail "$place can be read"
         check "$place is as in the original" "$2" "$TEST_DIR/restored" "$TEST_DIR/original.${place/\//-}"

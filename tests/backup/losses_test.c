@@ -260,8 +260,9 @@ static void test_a_restore_notices_a_copy_that_lacks_checkpoints(void **state)
     assert_int_equal(give(fresh_start(&scene), whole, restore_begin).doubt.code, ERROR_NOT_FOUND);
     while (simulated_store_count(scene.store, "/checkpoints/") > older)
         remove_newest_checkpoint(scene.store);
-    assert_int_equal(give(fresh_start(&scene), whole, restore_begin).doubt.code,
-                     ERROR_CORRUPT_MESSAGE);
+    assert_refused(fresh_start(&scene), whole, "doubt records: the bucket is half copied");
+    const struct restore_order accepting = {.accept = "records,retention"};
+    assert_int_equal(give(scene.fresh, accepting, restore_begin).doubt.code, ERROR_CORRUPT_MESSAGE);
     await(scene.fresh, RESTORE_DONE);
     scene_free(&scene);
 }

@@ -21,7 +21,9 @@ foreach name : ['restore_test', 'restore_groups_test', 'losses_test', 'mending_t
     test(name, executable(name, name + '.c', 'restore_scene.c', dependencies: backup_fixture_dep,
         link_args: '-Wl,--wrap=engine_io_turn'), suite: 'unit')
 endforeach
-test('refill_test', executable('refill_test', 'refill_test.c', 'restore_scene.c', dependencies: [backup_fixture_dep, page_dep],
-    link_args: '-Wl,--wrap=engine_io_turn'), suite: 'unit')
+foreach name : ['refill_test', 'restore_doubts_test']
+    test(name, executable(name, name + '.c', 'old_disks.c', 'restore_scene.c', dependencies: [backup_fixture_dep, page_dep],
+        link_args: '-Wl,--wrap=engine_io_turn'), suite: 'unit')
+endforeach
 test('outage_test', executable('outage_test', 'outage_test.c', dependencies: [backup_fixture_dep, page_dep]), suite: 'unit')
 test('round_restore_test', executable('round_restore_test', 'round_restore_test.c', dependencies: backup_fixture_dep), suite: 'unit')

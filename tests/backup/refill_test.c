@@ -1,56 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A node goes back to a copy of its disk, and the backup is ahead of it. */
-#include "backup/restore_scene.h"
+#include "backup/old_disks.h"
 
 #include "base/memory.h"
 #include "catalog/deletions.h"
 #include "catalog/setback.h"
-#include "catalog/survivors.h"
-#include "health/backup_state.h"
-#include "replicate/engine/stored_metadata.h"
 #include "sim/simulated_disk.h"
 
 #include <cmocka.h>
 #include <stdlib.h>
-
-static struct simulated_storage *snapshot(struct backup_node *node)
-{
-    backup_node_stop(node);
-    struct simulated_storage *copy = simulated_disk_copy(node->node.disk, 7);
-    backup_node_start(node);
-    return copy;
-}
-
-/* The node is down afterwards. */
-static void go_back(struct backup_node *node, struct simulated_storage *copy)
-{
-    backup_node_crash(node, NODE_KILLED);
-    simulated_storage_free(node->node.disk);
-    node->node.disk = simulated_disk_copy(copy, 8);
-}
-
-/* Rewrites the metadata of the copy as `topicfs recover` does, and starts the node on it. */
-static void recover(struct backup_node *node, struct simulated_storage *copy, bool refills)
-{
-    const struct engine_member member = {
-        .id = NODE_ID + 1, .address = "localhost:9092", .role = ENGINE_VOTER};
-    struct stored_metadata stored;
-    struct catalog *catalog;
-    go_back(node, copy);
-    struct storage *disk = simulated_storage_seam(node->node.disk);
-    assert_int_equal(catalog_new(node->bucket->executor, &catalog), ERROR_NONE);
-    assert_int_equal(stored_metadata_read(disk, "metadata", NULL, catalog, &stored, NULL),
-                     ERROR_NONE);
-    if (refills)
-        assert_int_equal(survivors_await_refill(catalog), ERROR_NONE);
-    assert_int_equal(survivors_take_over(catalog, &(int32_t){NODE_ID}, 1, (int64_t)stored.term),
-                     ERROR_NONE);
-    assert_int_equal(storage_rename(disk, "metadata", "before"), ERROR_NONE);
-    assert_int_equal(stored_metadata_write(disk, "metadata", catalog, &member, 1, NULL),
-                     ERROR_NONE);
-    catalog_free(catalog);
-    backup_node_start(node);
-}
 
 static void propose(struct backup_node *node, struct catalog_command command)
 {
@@ -62,15 +20,6 @@ static void elect(struct backup_node *node)
     propose(node, (struct catalog_command){
                       .kind = CATALOG_NODE_FENCE, .node_id = NODE_ID, .fenced = true});
     propose(node, (struct catalog_command){.kind = CATALOG_NODE_FENCE, .node_id = NODE_ID});
-}
-
-static bool health_has(struct backup_node *node, const char *words)
-{
-    struct text text = {0};
-    backup_write_health(&text, backup_node_enter(node)->broker);
-    bool has = text.size > 0 && strstr(text.bytes, words) != NULL;
-    text_done(&text);
-    return has;
 }
 
 /* A node whose topic `orders` has grown since `copy` was taken. */
@@ -407,8 +356,9 @@ static void test_a_restore_names_a_missing_piece_that_it_does_not_download(void 
         simulated_store_next(grown.scene.store, "/pieces/", NULL);
     grow(&grown, 20);
     simulated_store_remove(grown.scene.store, first->key);
+    assert_refused(fresh_start(&grown.scene), (struct restore_order){0}, "--accept records");
     struct restore_order order =
-        give(fresh_start(&grown.scene), (struct restore_order){0}, restore_begin);
+        give(grown.scene.fresh, (struct restore_order){.accept = "records"}, restore_begin);
     assert_int_equal(order.doubt.code, ERROR_CORRUPT_MESSAGE);
     assert_non_null(strstr(order.doubt.where, "of the tiered partition orders/0"));
     await(grown.scene.fresh, RESTORE_DONE);

@@ -152,6 +152,8 @@ done
 stop_node
 rm -r "$TEST_DIR/data"
 start_node "topicfs.backup.url=$disk/half"
-check_status_3 restore --bootstrap-server "$BOOTSTRAP"
+check_error 'a half copied bucket is not restored unasked' 'doubt records: the bucket is half copied' \
+    "$TOPICFS" backup restore --bootstrap-server "$BOOTSTRAP"
+check_status_3 restore --accept records --bootstrap-server "$BOOTSTRAP"
 stop_node
 finish

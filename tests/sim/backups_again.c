@@ -36,8 +36,10 @@ void backups_again_act(struct backups *backups)
         &cluster->nodes[random_below(&backups->random, cluster->node_count)];
     if (node->state != NODE_SERVING)
         return;
-    again->order =
-        (struct restore_order){.topic = source_of(backups), .new_name = new_name, .done = ordered};
+    again->order = (struct restore_order){.topic = source_of(backups),
+                                          .new_name = new_name,
+                                          .accept = "records,retention",
+                                          .done = ordered};
     again->asked = node;
     again->asked_life = node->life;
     again->next_ms = now_ms - FIRST_MS + PAUSE_MS;

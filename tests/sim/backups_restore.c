@@ -142,7 +142,8 @@ static bool restore_act(struct restoring *restoring)
         !cluster->faults.failed_syncs && !cluster->faults.full_disks)
         cluster_fail(cluster, "the restore is stuck: %s", progress.failure.where);
     if (progress.state == RESTORE_NONE || progress.state == RESTORE_STUCK) {
-        restoring->order = (struct restore_order){.generation = restoring->generation,
+        restoring->order = (struct restore_order){.accept = "records,retention",
+                                                  .generation = restoring->generation,
                                                   .checkpoint = restoring->landed->name.text,
                                                   .done = ordered};
         restoring->asked = node;

@@ -179,7 +179,7 @@ static bool strike(struct combined *all, enum combined_disaster disaster, bool i
     bool has_struck = combined_strike(all, disaster);
     for (int i = 0; has_struck && i < COMBINED_FEATURE_COUNT; i++)
         meetings[disaster][i] += all->features >> i & 1;
-    if (!is_last && combined_chance(all, 2))
+    if (simulated_store_faults(all->store)->held != NULL || (!is_last && combined_chance(all, 2)))
         return has_struck;
     combined_work(all, (int)random_between(&all->random, 0, 2));
     combined_await_health(all);
@@ -193,7 +193,9 @@ void cluster_combined_run(struct combined *all)
     enum combined_disaster second = cluster->seed / DISASTERS % DISASTERS;
     uint32_t before = process_memory_select(CLUSTER_CLIENT + 1);
     set_up(all);
+    all->next = second;
     bool has_struck = strike(all, first, false);
+    all->next = COMBINED_DISASTER_COUNT;
     pairs[first][second] += strike(all, second, true) && has_struck;
     combined_work(all, 1);
     for (int64_t since_ms = cluster_now_ms(cluster);
@@ -233,6 +235,7 @@ static struct combined *combined_new(struct cluster *cluster)
     all->logs[LOG_EXPIRING].is_tiered = all->logs[LOG_TIERED].is_tiered && combined_chance(all, 2);
     for (int i = 0; i < 2 * READERS; i++)
         all->logs[random_below(&all->random, LOG_LATE)].readers |= 1U << i / 2;
+    all->unclean_place = cluster->seed / (DISASTERS * DISASTERS) % UNCLEAN_PLACES;
     return all;
 }
 

@@ -51,6 +51,8 @@
     X(SEEN_GAP, "tiered records that nobody had any more were given up")                           \
     X(SEEN_REFILL, "an offline partition was refilled")                                            \
     X(SEEN_REFILL_CANCELLED, "the refill after a recovery was cancelled")                          \
+    X(SEEN_UNSAVED, "a disaster struck a restored cluster before its first whole checkpoint")      \
+    X(SEEN_COPIED_IN, "newer checkpoints were copied in after a recovery")                         \
     X(SEEN_LEFT, "health asked for a new generation")                                              \
     X(SEEN_ABORTED, "health named a transaction that hung")
 
@@ -100,6 +102,7 @@ struct combined_log {
     int64_t reused_from, reused_to;
     /* Since the last disaster: */
     uint32_t given_up; /* An order named the loss of what these holders have. */
+    bool is_elected;   /* An unclean election was allowed. */
     bool may_go_back;  /* Old disks may lead it without an order. */
     bool is_reported;  /* The backup has said that it has records which the log lacks. */
 };
@@ -142,6 +145,7 @@ struct combined {
     struct simulated_store *store;
     struct client_call call;
     bool has_crashes, commits_epochs;
+    enum { UNCLEAN_OF_TOPIC, UNCLEAN_OF_CLUSTER, UNCLEAN_OF_NODES, UNCLEAN_PLACES } unclean_place;
     const char *internal_replicas, *piece_ms;
 
     struct combined_log logs[COMBINED_LOGS];
@@ -153,8 +157,9 @@ struct combined {
     bool is_in_transaction;
     uint32_t positioned; /* Groups that have stored a position, a bit each. */
 
-    uint32_t features; /* In effect at the last disaster, a bit each. */
-    uint32_t away;     /* Slots that nobody starts. */
+    enum combined_disaster next; /* COMBINED_DISASTER_COUNT: the present one is the last. */
+    uint32_t features;           /* In effect at the last disaster, a bit each. */
+    uint32_t away;               /* Slots that nobody starts. */
     int64_t bucket_changed_ms;
     int64_t verified_ms; /* The time of the checkpoint that was last verified since then. */
     struct combined_objects versions; /* What the bucket has lost, and the operator can put back. */
@@ -262,6 +267,9 @@ void combined_bucket_search(struct combined *all, const struct checkpoint_name *
 /* Adds the records of one more checkpoint to a search. */
 void combined_checkpoint_search(struct combined *all, const struct checkpoint_name *name);
 void combined_bucket_copy(struct combined *all, struct combined_objects *ret_copy);
+/* Moves the objects that are not in `older` into `ret_newer`. */
+void combined_bucket_set_back(struct combined *all, const struct combined_objects *older,
+                              struct combined_objects *ret_newer);
 /* Stores the objects that the bucket lacks, and empties the copy. */
 void combined_bucket_put_back(struct combined *all, struct combined_objects *copy);
 void combined_objects_done(struct combined_objects *copy);

@@ -92,6 +92,19 @@ void combined_bucket_copy(struct combined *all, struct combined_objects *ret_cop
     }
 }
 
+void combined_bucket_set_back(struct combined *all, const struct combined_objects *older,
+                              struct combined_objects *ret_newer)
+{
+    combined_bucket_copy(all, ret_newer);
+    for (uint32_t i = 0; i < ret_newer->count; i++) {
+        bool is_older = false;
+        for (uint32_t k = 0; k < older->count; k++)
+            is_older |= strcmp(older->each[k].key, ret_newer->each[i].key) == 0;
+        if (!is_older)
+            simulated_store_remove(all->store, ret_newer->each[i].key);
+    }
+}
+
 void combined_bucket_put_back(struct combined *all, struct combined_objects *copy)
 {
     for (uint32_t i = 0; i < copy->count; i++)

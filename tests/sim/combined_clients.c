@@ -348,6 +348,13 @@ static void registered(struct registry_request *request)
     registry_request_done(request);
 }
 
+/* The metadata has gone back, the logs were not compared yet, and the backup lacks the schema. */
+static bool is_unknowable(const struct combined *all, const struct combined_record *record)
+{
+    return all->cluster->old_disk.may_fork && record->log->may_go_back &&
+           (record->held & (HELD_BY_CHECKPOINT | HELD_BY_PROMISE)) == 0;
+}
+
 bool combined_register(struct combined *all)
 {
     struct combined_log *log = &all->logs[LOG_SCHEMAS];
@@ -370,7 +377,7 @@ bool combined_register(struct combined *all)
         return false;
     cluster_say(all->cluster, "combined: %s has the schema id %d", mark, asked.request.id);
     for (uint32_t i = 0; i < all->record_count; i++)
-        if (all->records[i].schema_id == asked.request.id)
+        if (all->records[i].schema_id == asked.request.id && !is_unknowable(all, &all->records[i]))
             combined_record_fail(all, &all->records[i], "has a schema id that is given again", "");
     record->schema_id = asked.request.id;
     return combined_read(all, log, &reading);

@@ -6,6 +6,7 @@
 #include "sim/combined.h"
 
 #include "backup/generation.h"
+#include "backup/origin.h"
 #include "replicate/recovery/recovery.h"
 #include "sim/process_memory.h"
 #include "sim/simulated_file.h"
@@ -52,6 +53,8 @@ static void holders_note(struct combined *all)
 {
     struct checkpoint_name name;
     combined_holders_note(all, combined_newest(all, false, &name) ? &name : NULL);
+    combined_seen(SEEN_UNSAVED, simulated_store_faults(all->store)->held != NULL);
+    simulated_store_faults(all->store)->held = NULL;
 }
 
 /* In some seeds a node crashes while the cluster mends itself. */
@@ -76,6 +79,16 @@ static void go_on_and_return(struct combined *all)
 }
 
 /* ---- disks ---- */
+
+/* Serializers register their schemas by themselves, also before the bucket answers. */
+static void register_without_bucket(struct combined *all)
+{
+    simulated_store_faults(all->store)->held = "";
+    (void)combined_controller(all);
+    for (int tries = 0; tries < 10 && !combined_register(all); tries++)
+        combined_pass(all, 300);
+    simulated_store_faults(all->store)->held = NULL;
+}
 
 /* One disk goes back while the others run, or while they restart too. Or the only node that knows
  * better comes late. Or all disks go back. */
@@ -107,6 +120,8 @@ static bool old_disk(struct combined *all)
     /* A log may go on from the old copy. The backup must then report and keep what it lacks. */
     for (int i = 0; i < COMBINED_LOGS; i++)
         all->logs[i].may_go_back = true;
+    if (way == ALL && combined_chance(all, 2))
+        register_without_bucket(all);
     go_on_and_return(all);
     return true;
 }
@@ -151,7 +166,9 @@ static void plan_read(struct combined *all, const struct recovery *recovery)
 {
     struct uuid known = generation_noted(recovery->catalog, NOTE_GENERATION);
     struct checkpoint_name name;
-    if (!combined_newest(all, false, &name) || uuid_equals(&known, &name.generation))
+    struct origin origin;
+    if (!combined_newest(all, false, &name) || uuid_equals(&known, &name.generation) ||
+        (origin_of(recovery->catalog, &origin) && strcmp(origin.name.text, name.text) == 0))
         return;
     for (int i = 0; i < COMBINED_LOGS; i++) {
         all->logs[i].given_up |= HELD_BY_CHECKPOINT;
@@ -184,32 +201,59 @@ static void recover(struct cluster_node *node)
     memset(node->cluster->hashes, 0, sizeof node->cluster->hashes);
 }
 
-static void majority_lose(struct combined *all)
+/* With `ret_newer` the bucket is an older copy, which lacks those objects. */
+static void majority_lose(struct combined *all, struct combined_objects *ret_newer)
 {
+    struct combined_objects *older = simulation_allocate(sizeof *older);
     struct cluster_node *survivor = any_node(all);
     if (!combined_chance(all, 4)) {
         send_away(all, survivor);
         combined_await_service(all);
     }
+    if (ret_newer != NULL)
+        combined_bucket_copy(all, older);
     last_work(all);
     take_down(all, survivor);
     for (uint32_t i = 0; i < COMBINED_NODES; i++)
         if (i != survivor->number)
             cluster_steward_wipe(&all->cluster->nodes[i]);
     holders_note(all);
-
+    if (ret_newer != NULL) {
+        combined_bucket_set_back(all, older, ret_newer);
+        combined_bucket_put_back(all, older);
+        for (int i = 0; i < COMBINED_LOGS; i++)
+            all->logs[i].given_up |= HELD_BY_CHECKPOINT;
+    }
+    free(older);
     recover(survivor);
     all->away = HELD_ON_DISKS & ~(1U << survivor->number);
 }
 
 static bool lost_majority(struct combined *all)
 {
-    majority_lose(all);
+    struct combined_objects *newer = &all->versions;
+    bool is_older =
+        all->cluster->predecessors == 0 && combined_is_healthy(all) && combined_chance(all, 4);
+    majority_lose(all, is_older ? newer : NULL);
     (void)combined_controller(all);
     if (combined_chance(all, 2))
         all->away = 0;
     crash_soon(all);
     go_on_and_return(all);
+    if (is_older) {
+        struct checkpoint_name name;
+        for (int64_t since_ms = cluster_now_ms(all->cluster), wall_ms = combined_wall_ms(all);
+             !combined_newest(all, false, &name) || name.time_ms < wall_ms;) {
+            (void)combined_write(all, &all->logs[LOG_PLAIN], false);
+            combined_operate(all);
+            combined_wait(all, since_ms, "the recovered cluster writes no checkpoint");
+        }
+        cluster_say(all->cluster, "combined: the newer objects are copied in");
+        combined_seen(SEEN_COPIED_IN, true);
+        combined_bucket_put_back(all, newer);
+        all->bucket_changed_ms = cluster_now_ms(all->cluster) + COMBINED_AGE_MS;
+        combined_await_health(all);
+    }
     return true;
 }
 
@@ -234,19 +278,27 @@ static void restore_start(struct combined *all, const struct checkpoint_name *na
     object_hex(&name->generation, generation);
     for (int64_t since_ms = cluster_now_ms(all->cluster);
          combined_order(all, restore_begin, &order) != ERROR_NONE;) {
-        order.generation = generation;
+        /* A crash leaves later tails or torn checkpoints. The ledger judges by the whole one. */
+        if (order.is_doubted)
+            order.accept = "records";
+        else
+            order.generation = generation;
         combined_wait(all, since_ms, "the restore is refused");
     }
     if (strcmp(order.name.text, name->text) != 0)
         cluster_fail(all->cluster, "the restore takes %s, not %s", order.name.text, name->text);
 }
 
-static void restore_anew(struct combined *all)
+static void restore_anew(struct combined *all, bool stays_unsaved)
 {
     struct checkpoint_name name = cluster_replace(all);
     combined_holders_note(all, &name);
     restore_start(all, &name);
     crash_soon(all);
+    if (stays_unsaved) {
+        combined_await_service(all);
+        simulated_store_faults(all->store)->held = "/checkpoints/";
+    }
     combined_compare(all);
 }
 
@@ -257,7 +309,9 @@ static bool lost_cluster(struct combined *all)
         simulated_store_faults(all->store)->held = "/checkpoints/";
     last_work(all);
     simulated_store_faults(all->store)->held = NULL;
-    restore_anew(all);
+    /* The next disaster comes before the restored cluster has a checkpoint. */
+    bool stays_unsaved = all->next <= LOST_MAJORITY && combined_chance(all, 2);
+    restore_anew(all, stays_unsaved);
     return true;
 }
 
@@ -276,7 +330,7 @@ static bool stall_and_cancel(struct combined *all)
 static bool cancelled_refill(struct combined *all)
 {
     combined_await_nodes(all);
-    majority_lose(all);
+    majority_lose(all, NULL);
     bool is_cancelled = stall_and_cancel(all);
     for (int i = 0; is_cancelled && i < COMBINED_LOGS; i++)
         all->logs[i].given_up |= HELD_BY_CHECKPOINT;
@@ -300,7 +354,7 @@ static bool cancelled_restore(struct combined *all)
     combined_pass(all, random_between(&all->random, 0, 2000));
     all->abandoned[all->abandoned_count++] =
         generation_noted(combined_controller(all)->catalog, NOTE_GENERATION);
-    restore_anew(all);
+    restore_anew(all, false);
     return true;
 }
 

@@ -174,7 +174,7 @@ void combined_holders_note(struct combined *all, const struct checkpoint_name *n
     for (int i = 0; i < COMBINED_LOGS; i++) {
         all->logs[i].given_up = is_halted ? HELD_BY_CHECKPOINT : 0;
         all->logs[i].is_reported = is_halted;
-        all->logs[i].may_go_back = false;
+        all->logs[i].may_go_back = all->logs[i].is_elected = false;
     }
     /* The manual has transactional producers restarted. */
     all->is_in_transaction = false;
@@ -248,7 +248,8 @@ static struct sequel sequel_of(const struct combined *all, const struct combined
         sequel.had_key |= later->key == record->key && (record->held & ~later->held) == 0;
         if (!later->is_read)
             continue;
-        sequel.has_any = true;
+        /* A record from after the disaster may lie behind the lost ones. */
+        sequel.has_any |= later->held != HELD_BY_PROMISE || record->held == HELD_BY_PROMISE;
         sequel.has_key |= later->key == record->key;
         sequel.has_transaction |= later->transaction > record->transaction;
     }
@@ -265,12 +266,13 @@ static bool is_cleaned(const struct combined *all, const struct combined_record 
            sequel->count >= COMBINED_RETAINED;
 }
 
-/* The metadata has gone back too, so no running node can tell that the record's id and offset were
- * given. Whoever still has the record must report it. */
+/* The metadata has gone back too, so no running node can tell that the record's offset was given,
+ * and only the backup can tell that of its id. Whoever still has the record must report it. */
 static void fork_note(struct combined_record *record)
 {
     struct combined_log *log = record->log;
-    record->schema_id = 0;
+    if ((record->held & HELD_BY_CHECKPOINT) == 0)
+        record->schema_id = 0;
     if (record->got == 0 || record->owed == 0)
         return;
     if (log->reused_to == 0 || log->end_offset < log->reused_from)
@@ -295,7 +297,8 @@ static void loss_judge(struct combined *all, struct combined_record *record)
         combined_record_fail(all, record, "is missing before the log's end", "");
     if ((held & ~all->away) != 0)
         combined_record_fail(all, record, "is given up without an order", "");
-    record->owed = (record->held & HELD_BY_CHECKPOINT) | (held != 0 ? HELD_ASIDE : 0);
+    bool is_cut = held != 0 || (record->log->is_elected && (record->held & all->away) != 0);
+    record->owed = (record->held & HELD_BY_CHECKPOINT) | (is_cut ? HELD_ASIDE : 0);
     combined_seen(record->held == 0 ? SEEN_DESTROYED : SEEN_GIVEN_UP,
                   (record->held & ~record->log->given_up) == 0);
     combined_seen(SEEN_READ_LOST, record->got != 0);

@@ -84,6 +84,7 @@ enum error combined_order(struct combined *all,
     if (!combined_await(node, &run.is_done))
         return ERROR_NETWORK;
     order->name = run.order.name;
+    order->is_doubted = run.order.is_doubted;
     cluster_say(all->cluster, "combined: %s %s: %s %s",
                 give == restore_cancel ? "cancel" : "restore", order->name.text,
                 error_name(run.order.error), run.order.failure.where);
@@ -124,9 +125,27 @@ static bool refill(struct combined *all, const struct combined_log *offline)
     return true;
 }
 
-static void offline_mend(struct combined *all, const char *line)
+/* For the topic, or as a default of the cluster or of each node. */
+static bool unclean_set(struct combined *all, const char *topic, bool is_allowed)
 {
     static const char key[] = "unclean.leader.election.enable";
+    const char *value = is_allowed ? "true" : "false";
+    char id[NAME_BYTES];
+    if (all->unclean_place != UNCLEAN_OF_NODES)
+        return all->unclean_place == UNCLEAN_OF_TOPIC
+                   ? combined_set(all, OF_TOPIC, topic, key, value)
+                   : combined_set(all, OF_CLUSTER, "", key, value);
+    for (struct cluster_node *node = all->cluster->nodes;
+         node < all->cluster->nodes + COMBINED_NODES; node++) {
+        (void)snprintf(id, sizeof id, "%d", node->founding.node_id);
+        if (node->state == NODE_SERVING && !combined_set(all, OF_CLUSTER, id, key, value))
+            return false;
+    }
+    return true;
+}
+
+static void offline_mend(struct combined *all, const char *line)
+{
     char topic[NAME_BYTES];
     struct combined_log offline = {.topic = topic};
     int64_t since_ms = cluster_now_ms(all->cluster);
@@ -136,16 +155,16 @@ static void offline_mend(struct combined *all, const char *line)
         (combined_chance(all, 2) && refill(all, &offline)))
         return;
     for (struct combined_log *log = all->logs; log < all->logs + COMBINED_LOGS; log++) {
-        if (strcmp(log->topic, topic) == 0 && combined_leader(all, log, NULL) < 0) {
+        if ((strcmp(log->topic, topic) == 0 || all->unclean_place != UNCLEAN_OF_TOPIC) &&
+            combined_leader(all, log, NULL) < 0) {
+            log->is_elected = true;
             log->given_up |= all->away | HELD_BY_CHECKPOINT;
             log->may_go_back = false;
         }
     }
-    while (!combined_set(all, OF_TOPIC, topic, key, "true"))
-        combined_wait(all, since_ms, "no unclean election can be ordered");
-    while (combined_leader(all, &offline, NULL) < 0)
+    while (!unclean_set(all, topic, true) || combined_leader(all, &offline, NULL) < 0)
         combined_wait(all, since_ms, "an unclean election finds no leader");
-    while (!combined_set(all, OF_TOPIC, topic, key, "false"))
+    while (!unclean_set(all, topic, false))
         combined_wait(all, since_ms, "unclean elections cannot be switched off");
     all->elections++;
 }

@@ -11,7 +11,8 @@ enum restore_flag {
     RESTORE_SKIPS_DAMAGE = 1 << 1,
     RESTORE_HIDES_PRODUCERS = 1 << 2, /* Live producers may have the ids of the backup's. */
     RESTORE_HAS_SKIPPED = 1 << 3,
-    RESTORE_USES_ORIGIN = 1 << 4 /* A refill also reads the checkpoint of backup/origin.h. */
+    RESTORE_KEEPS_EXPIRED = 1 << 4,
+    RESTORE_USES_ORIGIN = 1 << 5 /* A refill also reads the checkpoint of backup/origin.h. */
 };
 
 struct restore_job {

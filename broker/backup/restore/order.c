@@ -20,6 +20,7 @@ static void order_finished(struct task *task)
     order->failure = ordering->failure;
     order->name = ordering->job.checkpoint;
     list_remove(&ordering->link);
+    doubts_done(&ordering->doubts);
     backup_survey_done(&ordering->survey);
     checkpoint_free(ordering->load.checkpoint);
     if (ordering->image != NULL)
@@ -30,7 +31,7 @@ static void order_finished(struct task *task)
 
 static void order_end(struct ordering *ordering)
 {
-    ordering->awaited_index = 0;
+    ordering->awaited_index = ordering->again_ms = 0;
     ordering->task.run = order_finished;
     executor_post(ordering->restorer->broker->executor, &ordering->task);
 }
@@ -82,6 +83,10 @@ void orders_look(struct restorer *restorer)
             (ordering->awaited_index <= catalog_applied_index(restorer->broker->catalog) ||
              ordering->awaited_until_ms <= restorer_now_ms(restorer)))
             order_end(ordering);
+        if (ordering->again_ms > 0 && ordering->again_ms <= restorer_now_ms(restorer)) {
+            ordering->again_ms = 0;
+            backup_survey_start(&ordering->survey);
+        }
     }
 }
 
@@ -120,8 +125,6 @@ static bool job_join(struct ordering *ordering)
 void order_begin_job(struct ordering *ordering)
 {
     struct broker *broker = ordering->restorer->broker;
-    if (restore_job_refills(&ordering->job))
-        ordering->order->doubt = backup_survey_doubt(&ordering->survey, &ordering->job.checkpoint);
     if (job_join(ordering))
         return;
     /* After a recovery the refill comes first, and only while it finds all partitions closed. */
@@ -158,7 +161,7 @@ static void search_end(struct ordering *ordering)
                               "the cluster is not empty; %u of its topics have had records: %s. "
                               "Restore onto new nodes, or one topic at a time",
                               ordering->found_count, ordering->found);
-    if (order_is_over(ordering))
+    if (order_is_over(ordering) || order_is_doubted(ordering))
         return;
     struct catalog_command command = catalog_producer_ids_command(
         broker->node_id,
@@ -341,12 +344,20 @@ static void access_check(struct ordering *ordering)
                               "empty value to let everybody in");
 }
 
+void order_go_on(struct ordering *ordering)
+{
+    if (restore_job_is_whole(&ordering->job))
+        search_step(ordering);
+    else if (!order_is_doubted(ordering))
+        order_begin_job(ordering);
+}
+
 static void newer_loaded(struct checkpoint_load *load)
 {
     struct ordering *ordering = container_of(load, struct ordering, newer);
     order_newer_end(ordering);
     if (!order_is_over(ordering))
-        (restore_job_is_whole(&ordering->job) ? search_step : order_begin_job)(ordering);
+        order_weigh(ordering);
 }
 
 static void pieces_listed(struct inventory *inventory)
@@ -354,7 +365,7 @@ static void pieces_listed(struct inventory *inventory)
     struct ordering *ordering = container_of(inventory, struct ordering, pieces);
     order_pieces_end(ordering);
     if (!order_is_over(ordering) && !order_newer_begin(ordering, newer_loaded))
-        (restore_job_is_whole(&ordering->job) ? search_step : order_begin_job)(ordering);
+        order_weigh(ordering);
 }
 
 static void checkpoint_loaded(struct checkpoint_load *load)
@@ -399,7 +410,7 @@ static void checkpoint_loaded(struct checkpoint_load *load)
         access_check(ordering);
     if (!order_is_over(ordering) && !order_pieces_begin(ordering, pieces_listed) &&
         !order_newer_begin(ordering, newer_loaded))
-        (is_whole ? search_step : order_begin_job)(ordering);
+        order_weigh(ordering);
 }
 
 /* A cluster that has just been restored has no checkpoint of its own yet. */
@@ -429,10 +440,12 @@ static void surveyed(struct backup_survey *survey)
         checkpoint_choose(ordering);
     if (order_is_over(ordering) || job_join(ordering))
         return;
-    if (restore_job_refills(&ordering->job))
+    if (restore_job_refills(&ordering->job)) {
         refill_order_choose(ordering);
-    else
+    } else if (!order_looks_again(ordering)) {
+        ordering->later = ordering->order->doubt;
         order_read_checkpoint(ordering);
+    }
 }
 
 /* ---- orders ---- */
@@ -501,7 +514,13 @@ void restore_begin(struct backup *backup, struct restore_order *order)
     job->state = RESTORE_PREPARING;
     job->attempt = 1;
     job->flags = (order->is_by_reference ? RESTORE_BY_REFERENCE : 0U) |
-                 (order->skips_damage ? RESTORE_SKIPS_DAMAGE : 0U);
+                 (order->skips_damage ? RESTORE_SKIPS_DAMAGE : 0U) |
+                 (order->keeps_expired ? RESTORE_KEEPS_EXPIRED : 0U);
+    if (order->keeps_expired && catalog_level(backup->broker->catalog) < CATALOG_LEVEL_SET_ASIDE)
+        (void)failure_because(&ordering->failure, ERROR_INVALID_REQUEST,
+                              "--keep-expired needs release 0.4.0 on every node");
+    word_copy(ordering, ordering->accept, WORD_BYTES, order->accept);
+    ordering->doubts.accepted = ordering->accept;
     word_copy(ordering, ordering->generation, WORD_BYTES, order->generation);
     word_copy(ordering, ordering->checkpoint, WORD_BYTES, order->checkpoint);
     word_copy(ordering, ordering->topic, sizeof ordering->topic, order->topic);
@@ -547,7 +566,10 @@ void orders_stop(struct restorer *restorer)
         checkpoint_load_cancel(&ordering->newer);
         inventory_cancel(&ordering->pieces);
         client_request_cancel(&ordering->request);
+        manifest_load_cancel(&ordering->aged_load);
         if (ordering->awaited_index > 0)
             order_end(ordering);
+        else if (ordering->again_ms > 0)
+            (void)order_is_over(ordering);
     }
 }

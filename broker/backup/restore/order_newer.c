@@ -54,5 +54,7 @@ void order_newer_end(struct ordering *ordering)
                               "transactions may be torn: --checkpoint %s takes it",
                               (unsigned long long)offsets, partitions, partitions == 1 ? "" : "s",
                               ordering->newer.name.text);
+    if (partitions > 0 || newer == NULL)
+        doubt_add(&ordering->doubts, "records", "%s", remark->where);
     checkpoint_free(newer);
 }

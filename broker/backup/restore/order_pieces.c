@@ -56,6 +56,8 @@ void order_pieces_end(struct ordering *ordering)
                               "%.80s/%d: topicfs backup verify names all that it lacks",
                               (long long)object->from_offset, (long long)object->to_offset - 1,
                               topic->name, object->partition);
+        if ((ordering->job.flags & RESTORE_SKIPS_DAMAGE) == 0)
+            doubt_add(&ordering->doubts, "records", "%s", ordering->order->doubt.where);
         break;
     }
     inventory_done(inventory);

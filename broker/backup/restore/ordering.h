@@ -6,6 +6,7 @@
 #include "backup/inventory.h"
 #include "backup/restore/state.h"
 #include "backup/survey.h"
+#include "base/doubts.h"
 #include "client/consumer.h"
 
 enum { ORDER_WAIT_MS = 30000, WORD_BYTES = 80, NAMES_BYTES = 120 };
@@ -25,6 +26,16 @@ struct ordering {
     struct checkpoint_load newer; /* The last torn checkpoint behind the chosen one. */
     struct catalog *image;
     struct inventory pieces;
+    char accept[WORD_BYTES];
+    struct doubts doubts;
+    struct failure later;  /* Of backup_survey_doubt. */
+    int64_t again_ms;      /* The bucket is surveyed again then; 0: it is not. */
+    int64_t first_seen_ms; /* The newest checkpoint of the first survey. */
+    /* The search for records that are older than the nodes' retention. */
+    const struct catalog_topic *aged;
+    uint32_t aged_count, aged_seen;
+    struct manifest_load aged_load;
+    uint32_t thinned_count; /* Topics that get fewer replicas. */
     /* The search for records. */
     struct client_request request;
     char searched[TOPIC_NAME_BYTES_MAX + 1];
@@ -44,6 +55,19 @@ bool order_is_over(struct ordering *ordering);
 void order_read_checkpoint(struct ordering *ordering);
 /* Notes the job, or joins the one that runs. */
 void order_begin_job(struct ordering *ordering);
+
+/* The last steps of an order that makes its topics. */
+void order_go_on(struct ordering *ordering);
+
+/* ---- order_doubts.c ---- */
+
+/* After the choice of a checkpoint. True: a round may be under way, and the order waits for
+ * ordering.again_ms. */
+bool order_looks_again(struct ordering *ordering);
+/* Collects the remaining doubts, and ends with order_go_on. */
+void order_weigh(struct ordering *ordering);
+/* Fills restore_order.notes. Ends the order if a doubt is not accepted. */
+bool order_is_doubted(struct ordering *ordering);
 
 /* ---- order_newer.c ---- */
 

@@ -173,6 +173,9 @@ bool prepare_topic(void *context, const struct catalog_topic *source)
     if ((job->flags & RESTORE_BY_REFERENCE) != 0) {
         pair_add(&pairs, "retention.ms", "-1");
         pair_add(&pairs, "retention.bytes", "-1");
+    } else if ((job->flags & RESTORE_KEEPS_EXPIRED) != 0 &&
+               restore_topic_has_expired(restorer->broker, restorer->plan.image, job, source)) {
+        pair_add(&pairs, "retention.ms", "-1");
     }
     command.kind = CATALOG_TOPIC_CREATE;
     command.pairs = pairs.items;

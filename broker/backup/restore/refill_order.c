@@ -209,7 +209,12 @@ void refill_order_check(struct ordering *ordering)
     }
     if (ordering->failure.code == ERROR_NONE && is_offline)
         offline_check(ordering);
-    if (order_is_over(ordering))
+    struct failure *doubt = &ordering->order->doubt;
+    *doubt = backup_survey_doubt(&ordering->survey, &ordering->job.checkpoint);
+    /* Mere later tails are those of a round that runs, or that the disaster has ended. */
+    if (doubt->code == ERROR_CORRUPT_MESSAGE)
+        doubt_add(&ordering->doubts, "records", "%s", doubt->where);
+    if (order_is_over(ordering) || order_is_doubted(ordering))
         return;
     /* This cluster has written no checkpoint since its recovery, which made the index jump. */
     if (!is_offline && !refill_is_from_origin(restorer->broker->catalog, &ordering->job) &&

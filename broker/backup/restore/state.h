@@ -183,6 +183,10 @@ void restorer_report(struct restorer *restorer, int level, const char *event, co
 void orders_look(struct restorer *restorer);
 void orders_stop(struct restorer *restorer);
 
+/* order_doubts.c: whether retention deletes all records of a topic of the job's image. */
+bool restore_topic_has_expired(const struct broker *broker, const struct catalog *image,
+                               const struct restore_job *job, const struct catalog_topic *topic);
+
 /* ---- plan.c ---- */
 
 /* Calls `each` for the topics of the image that the job restores, until it returns false. */

@@ -3,6 +3,7 @@
 #include "backup/restore.h"
 #include "base/assertion.h"
 #include "base/clock.h"
+#include "base/doubts.h"
 #include "base/text.h"
 #include "commands/backup/command.h"
 #include "commands/session.h"
@@ -306,6 +307,18 @@ static int outcome_print(struct session *session, const struct backup_response *
     return EXIT_UNSOUND;
 }
 
+/* The notes have the warnings that were doubts. */
+static void warnings_print(struct session *session, const struct backup_response *order)
+{
+    const struct slice warnings[] = {order->error_message, order->newer, order->doubt};
+    const char *notes = tool_format(session->tool, "%.*s", SLICE_PRINT(order->notes));
+    (void)fputs(notes, stderr);
+    for (size_t i = 0; i < sizeof warnings / sizeof *warnings; i++)
+        if (warnings[i].size > 0 &&
+            memmem(notes, strlen(notes), warnings[i].data, warnings[i].size) == NULL)
+            tool_warn(session->tool, "%.*s", SLICE_PRINT(warnings[i]));
+}
+
 int backup_restore_run(struct backup_command *command)
 {
     struct backup_session backup;
@@ -317,6 +330,8 @@ int backup_restore_run(struct backup_command *command)
     request.checkpoint = slice_of(command->checkpoint);
     request.topic = slice_of(command->topic);
     request.new_name = slice_of(command->new_name);
+    request.accept = slice_of(command->accept);
+    request.keeps_expired = command->keeps_expired;
     request.skips_damage = command->skips_damage;
     struct session *session = backup_session_open(&backup, command);
     /* The first request only looks, so its refusal would name too small a right. */
@@ -335,15 +350,15 @@ int backup_restore_run(struct backup_command *command)
     if (!command->cancels)
         (void)fprintf(stderr, "%s %s\n", joins ? "following the restore of" : "restoring",
                       job_text(session, job));
-    if (job->error_message.size > 0)
-        tool_warn(session->tool, "%.*s", SLICE_PRINT(job->error_message));
-    if (job->newer.size > 0)
-        tool_warn(session->tool, "%.*s", SLICE_PRINT(job->newer));
     const struct backup_response *order = job;
-    if (order->doubt.size > 0)
-        tool_warn(session->tool, "%.*s", SLICE_PRINT(order->doubt));
+    warnings_print(session, order);
     job = job_follow(session, job, command->cancels);
     int status = outcome_print(session, job, command->cancels);
+    /* Only the job finds the groups that get no offsets, so they cannot refuse the order. */
+    if (status == EXIT_SUCCESS && job->restore_state == RESTORE_DONE &&
+        job->error_message.size > 0 && job->restore_kind == RESTORE_OF_TOPICS &&
+        !doubts_accept(&(struct doubts){.accepted = command->accept}, "groups"))
+        status = EXIT_UNSOUND;
     if (order->is_half_copied) {
         tool_print("records are missing: %.*s\n", SLICE_PRINT(order->doubt));
         status = EXIT_UNSOUND;

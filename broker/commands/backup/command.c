@@ -2,7 +2,9 @@
 /* The command lines of `topicfs backup`, read by argp(3). */
 #include "commands/backup/command.h"
 
+#include "backup/restore.h"
 #include "base/calendar.h"
+#include "base/doubts.h"
 #include "commands/backup/progress.h"
 #include "commands/diagnose/diagnose.h"
 #include "fs/formats/selector.h"
@@ -26,7 +28,9 @@ enum {
     KEY_TOPIC,
     KEY_AS,
     KEY_PARTITION,
+    KEY_ACCEPT,
     KEY_CANCEL,
+    KEY_KEEP,
     KEY_OFFLINE,
     KEY_SKIP,
     KEY_ALL,
@@ -49,6 +53,8 @@ enum {
     {"checkpoint", KEY_CHECKPOINT, "NAME|TIME", 0, "Take this checkpoint, or the newest whole one "\
      "until a time such as 2026-12-26T15:30:00Z or -2h", 0},                                       \
     {"generation", KEY_GENERATION, "ID", 0, "Take the generation whose id begins so", 0}
+#define ACCEPT_ROW                                                                                 \
+    {"accept", KEY_ACCEPT, "KIND,...", 0, "Go on in spite of the doubts of these kinds", 0}
 /* clang-format on */
 
 static const struct argp_option cluster_rows[] = {CLUSTER_ROWS, {0}};
@@ -59,6 +65,9 @@ static const struct argp_option restore_rows[] = {
     {"offline", KEY_OFFLINE, NULL, 0, "Restore only the offline partitions, in place", 0},
     {"partition", KEY_PARTITION, "NUMBER", 0, "Restore only this offline partition of --topic", 0},
     {"skip-damaged", KEY_SKIP, NULL, 0, "Leave out the records of damaged objects", 0},
+    {"keep-expired", KEY_KEEP, NULL, 0, "Turn retention.ms off where it would delete all records",
+     0},
+    ACCEPT_ROW,
     {"cancel", KEY_CANCEL, NULL, 0, "End the restore that is under way", 0},
     CLUSTER_ROWS,
     {0}};
@@ -75,7 +84,11 @@ static const struct argp_option prune_rows[] = {
 static const struct argp_option list_rows[] = {
     CHOICE_ROWS, {"all", KEY_ALL, NULL, 0, "Name every checkpoint", 0}, BUCKET_ROWS, {0}};
 static const struct argp_option verify_rows[] = {
-    CHOICE_ROWS, {"all", KEY_ALL, NULL, 0, "Verify every checkpoint", 0}, BUCKET_ROWS, {0}};
+    CHOICE_ROWS,
+    {"all", KEY_ALL, NULL, 0, "Verify every checkpoint", 0},
+    ACCEPT_ROW,
+    BUCKET_ROWS,
+    {0}};
 static const struct argp_option copy_rows[] = {
     {"to-override", KEY_TO_OVERRIDE, "KEY=VALUE", 0, "Set one key for the target only", 0},
     {"quick", KEY_QUICK, NULL, 0, "Do not read the objects that TARGET has in the same size", 0},
@@ -84,6 +97,7 @@ static const struct argp_option copy_rows[] = {
 static const struct argp_option forget_rows[] = {
     {"yes", KEY_YES, NULL, 0, "Do not ask for a confirmation", 0},
     {"force", KEY_FORCE, NULL, 0, "Also if it seems alive, or is the only one to restore from", 0},
+    ACCEPT_ROW,
     BUCKET_ROWS,
     {0}};
 
@@ -112,7 +126,7 @@ static const struct verb {
      "directory; the default is topicfs.backup.url."},
     {"verify", backup_verify_run, verify_rows, "[URL]",
      "Reads a backup through and names what is missing or damaged, without a node.\vExit status "
-     "3: the backup is damaged. Exit status 1: it could not be read."},
+     "3: the backup is damaged, or may lack records. Exit status 1: it could not be read."},
     {"copy", backup_copy_run, copy_rows, "URL TARGET",
      "Copies the objects that TARGET lacks or has damaged, without a node.\vBoth are "
      "s3://BUCKET/PREFIX or a "
@@ -206,12 +220,22 @@ static void partition_take(struct backup_command *command, const char *text,
     command->is_offline = true;
 }
 
+static void accept_take(const struct parsing *parsing, const char *kinds, struct argp_state *state)
+{
+    const char *known = parsing->verb->run == backup_restore_run ? RESTORE_DOUBT_KINDS : "records";
+    struct slice unknown = doubts_unknown_kind(kinds, known);
+    if (unknown.size > 0)
+        argp_error(state, "--accept takes %s, not %.*s", known, SLICE_PRINT(unknown));
+    parsing->command->accept = kinds;
+}
+
 static bool flag_take(struct backup_command *command, int key)
 {
     command->cancels |= key == KEY_CANCEL;
     command->is_offline |= key == KEY_OFFLINE;
     command->skips_damage |= key == KEY_SKIP;
     command->all |= key == KEY_ALL;
+    command->keeps_expired |= key == KEY_KEEP;
     command->is_quick |= key == KEY_QUICK;
     command->is_confirmed |= key == KEY_YES;
     command->is_forced |= key == KEY_FORCE;
@@ -255,6 +279,9 @@ static error_t option_parse(int key, char *argument, struct argp_state *state)
         return 0;
     case KEY_PARTITION:
         partition_take(command, argument, state);
+        return 0;
+    case KEY_ACCEPT:
+        accept_take(parsing, argument, state);
         return 0;
     case KEY_AS:
         command->new_name = argument;
@@ -314,6 +341,7 @@ int backup_command_run(int argc, char **argv)
         .generation = "",
         .topic = "",
         .partition = -1,
+        .accept = "",
         .new_name = ""};
     struct tool *tool = &command.tool;
     arena_init(&tool->arena, ARENA_BYTES_MAX);

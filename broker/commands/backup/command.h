@@ -13,11 +13,12 @@ struct backup_command {
     struct tool tool; /* It has --bootstrap-server and --command-config. */
     struct options node;
     const char *url;        /* NULL: the node's. */
-    const char *checkpoint; /* These four are "" if they are not given. */
+    const char *checkpoint; /* These five are "" if they are not given. */
     const char *generation;
     const char *topic;
     const char *new_name;
-    bool is_offline;
+    const char *accept;
+    bool is_offline, keeps_expired;
     int32_t partition;  /* -1: it is not given. */
     const char *target; /* Of a copy. */
     char **target_overrides;

@@ -3,8 +3,10 @@
  * The format object goes last, so a run that was interrupted can be repeated. */
 #include "backup/listing.h"
 #include "backup/verify.h"
+#include "base/doubts.h"
 #include "base/text.h"
 #include "base/typed_text.h"
+#include "catalog/notes.h"
 #include "commands/backup/offline.h"
 #include "commands/backup/progress.h"
 #include "config/config.h"
@@ -18,6 +20,8 @@ struct forgetting {
     char hex[OBJECT_HEX_BYTES], format[BUCKET_KEY_BYTES];
     struct progress progress;
     struct backup_verify verify;
+    struct checkpoint_load load;
+    struct doubts doubts;
     struct bucket_listing listing;
     struct text keys; /* Each with its NUL. */
     size_t next_key;
@@ -122,6 +126,95 @@ static void use_check(struct forgetting *forgetting)
         if (verify->error != ERROR_NONE)
             tool_fail(offline->tool, "nothing is removed: %s", verify->failure.where);
     }
+}
+
+/* ---- doubts: records that only this generation has ---- */
+
+/* 0: it has none. */
+static int64_t newest_whole_ms(const struct surveyed_generation *found)
+{
+    for (uint32_t i = found->checkpoint_count; i-- > 0;)
+        if (found->checkpoints[i].is_whole)
+            return found->checkpoints[i].time_ms;
+    return 0;
+}
+
+/* One cluster that has taken over all records is enough. */
+static void heirs_check(struct forgetting *forgetting)
+{
+    const struct backup_survey *survey = &forgetting->offline.survey;
+    const struct surveyed_generation *doomed = forgetting->doomed;
+    const char *why = NULL;
+    for (uint32_t i = 0; i < survey->generation_count; i++) {
+        const struct surveyed_generation *heir = &survey->generations[i];
+        if (!uuid_equals(&heir->generation.parent, &doomed->generation.id))
+            continue;
+        if (heir->generation.is_partial)
+            why = "was restored only in part";
+        else if (newest_whole_ms(heir) == 0)
+            why = "has no whole checkpoint of its own yet";
+        else if (heir->generation.parent_ms < newest_whole_ms(doomed))
+            why = "lacks its later checkpoints";
+        else
+            return;
+    }
+    if (why != NULL && doomed->checkpoint_count > 0)
+        doubt_add(&forgetting->doubts, "records", "the cluster that was restored from %.8s %s",
+                  forgetting->hex, why);
+}
+
+static void loaded(struct checkpoint_load *load)
+{
+    offline_done(&container_of(load, struct forgetting, load)->offline);
+}
+
+static void ahead_check(struct forgetting *forgetting, const struct surveyed_generation *found)
+{
+    struct checkpoint_load *load = &forgetting->load;
+    struct catalog *image = NULL;
+    *load = (struct checkpoint_load){.bucket = forgetting->offline.bucket,
+                                     .name = found->checkpoints[found->checkpoint_count - 1],
+                                     .done = loaded};
+    checkpoint_load_start(load);
+    while (offline_waits(&forgetting->offline))
+        continue;
+    const struct checkpoint *newest = load->checkpoint;
+    if (newest == NULL ||
+        checkpoint_image_open(load->bucket->executor, newest, &image, &load->failure) != ERROR_NONE)
+        doubt_add(&forgetting->doubts, "records", "it is unknown whether the backup is ahead: %s",
+                  load->failure.where);
+    else if (catalog_note_find(image, catalog_cluster_note(NOTE_AHEAD)) != NULL)
+        for (const struct checkpoint_gone *gone = newest->gone;
+             gone < newest->gone + newest->gone_count; gone++)
+            if (checkpoint_gone_is_partition(gone) &&
+                uuid_equals(&gone->last.generation, &forgetting->doomed->generation.id))
+                doubt_add(&forgetting->doubts, "records",
+                          "checkpoint %s has records that %s has lost, and nobody has given up",
+                          gone->last.text, gone->name);
+    if (image != NULL)
+        catalog_free(image);
+    checkpoint_free(load->checkpoint);
+}
+
+static void doubts_check(struct forgetting *forgetting)
+{
+    const struct backup_survey *survey = &forgetting->offline.survey;
+    const struct surveyed_generation *doomed = forgetting->doomed;
+    struct text text = {0};
+    forgetting->doubts.accepted =
+        forgetting->command->is_forced ? "records" : forgetting->command->accept;
+    heirs_check(forgetting);
+    for (const struct surveyed_generation *each = survey->generations;
+         each < survey->generations + survey->generation_count; each++)
+        if (each->checkpoint_count > 0 &&
+            (each == doomed || uuid_equals(&each->generation.parent, &doomed->generation.id)))
+            ahead_check(forgetting, each);
+    doubts_show(&forgetting->doubts, "--accept ", &text);
+    (void)fputs(text.size > 0 ? text.bytes : "", stderr);
+    text_done(&text);
+    if (doubts_refuse(&forgetting->doubts))
+        tool_fail(forgetting->offline.tool, "nothing is removed");
+    doubts_done(&forgetting->doubts);
 }
 
 static void confirmation_ask(const struct forgetting *forgetting)
@@ -232,6 +325,7 @@ static void doomed_check(struct forgetting *forgetting)
     if (!command->is_forced)
         life_check(forgetting);
     use_check(forgetting);
+    doubts_check(forgetting);
 }
 
 int backup_forget_run(struct backup_command *command)

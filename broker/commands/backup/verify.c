@@ -2,11 +2,16 @@
 /* topicfs backup verify. */
 #include "backup/verify.h"
 
+#include "base/clock.h"
+#include "base/doubts.h"
 #include "base/text.h"
 #include "commands/backup/offline.h"
 #include "commands/backup/progress.h"
 
 #include <inttypes.h>
+#include <poll.h>
+
+enum { ROUND_MS = 10000, ROUND_LOOK_MS = 500 };
 
 struct run {
     struct offline offline;
@@ -103,8 +108,6 @@ static int verdict_print(const struct run *run)
     char size[AMOUNT_BYTES], time[TIME_TEXT_BYTES];
     if (count == 0)
         tool_fail(run->offline.tool, "the checkpoints were removed meanwhile");
-    if (!run->all && verify->behind.code != ERROR_NONE)
-        tool_warn(run->offline.tool, "%s", verify->behind.where);
     if (!run->all)
         tool_print("checkpoint %s of %s is %s", first->text, text_time(first->time_ms, time),
                    faults == 0 ? "sound" : "DAMAGED");
@@ -118,6 +121,53 @@ static int verdict_print(const struct run *run)
         tool_print(": read %" PRIu64 " record%s, %s\n", verify->records,
                    plural((int64_t)verify->records), size_text(verify->bytes, size));
     return faults == 0 ? EXIT_SUCCESS : EXIT_UNSOUND;
+}
+
+/* Tails without a checkpoint may be those of a running round, whose checkpoint follows soon. */
+static struct failure later_find(struct offline *offline, const struct checkpoint_name *name,
+                                 bool waits)
+{
+    struct failure doubt = backup_survey_doubt(&offline->survey, name);
+    if (doubt.code != ERROR_NOT_FOUND || !waits)
+        return doubt;
+    int64_t newest_ms = backup_survey_last(&offline->survey, &name->generation, INT64_MAX)->time_ms;
+    for (int64_t until_ms = clock_now_ms() + ROUND_MS; clock_now_ms() < until_ms;) {
+        monitor_leave(offline->monitor);
+        (void)poll(NULL, 0, ROUND_LOOK_MS);
+        monitor_enter(offline->monitor);
+        backup_survey_start(&offline->survey);
+        while (offline_waits(offline))
+            continue;
+        const struct checkpoint_name *last =
+            backup_survey_last(&offline->survey, &name->generation, INT64_MAX);
+        if (last != NULL && last->time_ms > newest_ms)
+            return (struct failure){0};
+    }
+    return doubt;
+}
+
+/* False: a restore of the checkpoint would lack records. */
+static bool doubts_print(struct run *run, const struct backup_command *command)
+{
+    const struct backup_verify *verify = &run->verify;
+    const struct checkpoint_name *name = &verify->checkpoints[verify->checkpoint_count - 1];
+    struct doubts doubts = {.accepted = command->accept};
+    struct text text = {0};
+    bool is_named = strcmp(command->checkpoint, name->text) == 0;
+    struct failure later =
+        later_find(&run->offline, name, !is_named && !doubts_accept(&doubts, "records"));
+    if (!run->all && verify->behind.code != ERROR_NONE)
+        doubt_add(&doubts, "records", "%s", verify->behind.where);
+    if (later.code == ERROR_NOT_FOUND && !is_named)
+        doubt_add(&doubts, "records", "%s", later.where);
+    if (later.code == ERROR_CORRUPT_MESSAGE)
+        tool_print("%s\n", later.where);
+    doubts_show(&doubts, "--accept ", &text);
+    tool_print("%s", text.size > 0 ? text.bytes : "");
+    bool is_whole = !doubts_refuse(&doubts) && later.code != ERROR_CORRUPT_MESSAGE;
+    text_done(&text);
+    doubts_done(&doubts);
+    return is_whole;
 }
 
 int backup_verify_run(struct backup_command *command)
@@ -140,12 +190,8 @@ int backup_verify_run(struct backup_command *command)
         tool_fail(&command->tool, "no verdict, because %s cannot be read: %s",
                   run.offline.bucket->url, verify->failure.where);
     int status = verdict_print(&run);
-    struct failure doubt = backup_survey_doubt(&run.offline.survey,
-                                               &verify->checkpoints[verify->checkpoint_count - 1]);
-    if (doubt.code == ERROR_CORRUPT_MESSAGE) {
-        tool_print("%s\n", doubt.where);
+    if (!doubts_print(&run, command))
         status = EXIT_UNSOUND;
-    }
     offline_close(&run.offline);
     return status;
 }
