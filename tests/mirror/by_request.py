@@ -102,6 +102,13 @@ def segment(*offsets: int) -> None:
         sys.stdout.buffer.write(kafka.batch(records=kafka.record(b"value", key=b"%d" % offset), base_offset=offset))
 
 
+def aged(age_ms: int) -> None:
+    """One large record of that age."""
+    batch = kafka.batch([bytes(20000)], timestamp=kafka.now_ms() - age_ms)
+    answer = ask("produce", 9, Acks=-1, TimeoutMs=50000, TopicData=[{"Name": TOPIC, "PartitionData": [{"Records": batch}]}])
+    print(answer["Responses"][0]["PartitionResponses"][0]["ErrorCode"])
+
+
 def old_segment() -> None:
     """The bytes of a log with one message of format 1."""
     message = struct.pack(">bbqii", 1, 0, kafka.now_ms(), -1, 3) + b"old"

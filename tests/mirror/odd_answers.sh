@@ -10,13 +10,15 @@
 
 odd_source_start
 site_start new
-mkdir "$old"/{hinted,trimmed,remote,silent,repeats,huge}
+mkdir "$old"/{hinted,trimmed,remote,silent,repeats,huge,aged}
 for topic in hinted silent; do echo compact > "$old/$topic/.config/cleanup.policy"; done
 for sequence in 0 3 6; do ask old write 'hinted trimmed remote silent repeats huge' 1 0 "$sequence" > /dev/null; done
 ask old delete trimmed 4 > /dev/null
 habits hinted hint
 habits trimmed hint
 habits remote 'slow 200000'
+ask old aged 'aged aged' 3600000 > /dev/null
+habits aged 'until 1'
 habits silent 'until 3'
 habits repeats 'repeats 3 6'
 habits huge 'huge 3'
@@ -41,7 +43,9 @@ unmount_remote far
 
 check 'withheld records of a compacted topic are named' wait_for 30 status_has 'silent.*no records from offset 3 on'
 check_equal 'and are not taken for a gap' '0 3' "$(ask new ends silent)"
+check 'a first copy lags by the age of its records' status_has '^lag: .* 3[6-9][0-9][0-9]\.[0-9] s'
 habits silent
+habits aged
 site_kill new
 site_start new
 check 'the switch compares through the follower' at new mirror switch old

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Three replicas of a mirror: a new leader copies on, a rewind waits for a replica that is down, and each replica
-# forgets the source's producers.
+# Three replicas of a mirror: a new leader copies on, a rewind waits for a replica that is down, the lag survives
+# a move, and each replica forgets the source's producers.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/../cluster/cluster.sh"
 . "$(dirname "$0")/mirror.bash"
@@ -31,10 +31,17 @@ leader_answers() {
     leader_find && prints "$1" ask new "${@:2}"
 }
 
+# Every leader reports a trouble, and the lag has begun to grow.
+idle_is_cut_off() {
+    at new mirror status old --partitions > "$TEST_DIR/partitions" &&
+        [ "$(awk '$1 == "idle" && $7 >= 2000 && NF > 7' "$TEST_DIR/partitions" | wc -l)" -eq 3 ]
+}
+
 cluster_open 3
 echo "bootstrap.servers=$cluster_net.254:9092" > "$MIRRORS/old.properties"
 site_start old
-mkdir "$old/orders"
+mkdir "$old"/{orders,idle}
+for partition in 0 1 2; do touch "$old/idle/$partition" && echo idle >> "$old/idle/$partition"; done
 add deleted && add first
 { ask old delete orders 150 && ask old write orders 1 5 0; } > /dev/null
 site_stop old
@@ -69,6 +76,20 @@ member_start "$away"
 check 'and ends' wait "$rewind"
 check 'no replica keeps the old records' all_show_the_source 1 2 3
 
+wait_for 30 isr_is_full orders 0 3
+wait_for 30 isr_is_full idle 0 3
+check 'the copy is whole' wait_for 30 status_has '^lag: *0 records, 0.0 s'
+whole_us=${EPOCHREALTIME/[.,]/}
+site_stop old
+away=$(settled controller)
+member_kill "$away"
+site_address[new]=$(address_of $((away % 3 + 1)))
+check 'a new controller and new leaders miss the source' wait_for 30 idle_is_cut_off
+lag_ms=$(awk '$1 == "idle" { print $7 }' "$TEST_DIR/partitions" | sort -n | tail -n 1)
+check "an idle partition's lag counts from then, not from its last record" \
+    test "$lag_ms" -le $(((${EPOCHREALTIME/[.,]/} - whole_us) / 1000 + 4000))
+source_start
+member_start "$away"
 wait_for 30 isr_is_full orders 0 3
 check 'the mirror switches' mirror switch old
 wait_for 30 leader_find

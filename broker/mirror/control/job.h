@@ -29,6 +29,7 @@ struct mirror_control {
     /* summaries.c */
     struct mirror_summary summaries[MIRRORS_MAX];
     char troubles[MIRRORS_MAX][MIRROR_TROUBLES_BYTES];
+    int64_t records_ms[MIRRORS_MAX]; /* As in struct mirror_job. */
     int64_t told_ms, aged_ms;
 };
 
@@ -220,6 +221,9 @@ bool mirror_summaries_write(const struct mirror_control *control, struct arena *
                             struct mirror_progress_request *body);
 void mirror_summaries_read(struct mirror_control *control,
                            const struct mirror_progress_request *body);
+/* The `records_ms` of that mirror in the last summaries, which a former controller may have sent.
+ */
+int64_t mirror_summaries_records_ms(const struct mirror_control *control, const char *name);
 /* On the other nodes: shows when the controller has fallen silent. */
 void mirror_summaries_age(struct mirror_control *control);
 

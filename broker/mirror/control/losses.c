@@ -40,8 +40,9 @@ static struct contact contact_stored(const struct mirror_job *job)
 void mirror_contact_load(struct mirror_job *job)
 {
     struct contact stored = contact_stored(job);
+    int64_t told_ms = mirror_summaries_records_ms(job->control, job->definition.name);
     if (job->records_ms == 0)
-        job->records_ms = stored.records_ms;
+        job->records_ms = told_ms > stored.records_ms ? told_ms : stored.records_ms;
     if (job->groups_ms == 0)
         job->groups_ms = stored.groups_ms;
     if (!job->has_looked && job->late_records == 0)

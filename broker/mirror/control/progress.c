@@ -164,8 +164,7 @@ static bool text_set(char **text, struct slice value)
     return *text != NULL || slice_is_null(value);
 }
 
-/* The lag of a copy that has never caught up is only the age of its topic. It lacks older records
- * too. */
+/* The lag of a copy that has never caught up is only an estimate. */
 static int64_t records_ms_of(const struct mirror_control *control, const reported_partition *told)
 {
     const struct catalog_topic *topic =
@@ -190,6 +189,9 @@ static void place_update(struct mirror_control *control, int32_t node_id,
     if (place == NULL || !text_set(&place->trouble, told->trouble) ||
         !text_set(&place->warning, told->warning))
         return;
+    if ((told->end_offset >= 0 && told->end_offset < place->end_offset) ||
+        place->records_ms > mirror_wall_ms(control))
+        place->records_ms = 0; /* The log may have been cut, or the clock was set back. */
     place->round = control->rounds.begun;
     place->node_id = node_id;
     place->reported_ms = mirror_now_ms(control);
@@ -200,7 +202,8 @@ static void place_update(struct mirror_control *control, int32_t node_id,
     if (told->source_end_offset >= 0)
         place->source_end_offset = told->source_end_offset;
     place->heard_ms = place->reported_ms - told->heard_ago_ms;
-    if (place->is_verified)
+    /* A new leader only estimates its lag, and errs on the long side. */
+    if (place->is_verified && records_ms_of(control, told) > place->records_ms)
         place->records_ms = records_ms_of(control, told);
 }
 

@@ -48,6 +48,12 @@ static struct row row_of(const struct mirror_job *job, const struct catalog_topi
     int64_t known_ms = place->records_ms == 0 && stands_still ? job->records_ms : place->records_ms;
     if (!place->is_verified && known_ms > 0 && wall_ms - known_ms > row.lag_ms)
         row.lag_ms = wall_ms - known_ms;
+    /* A new leader counts from the newest record, however long the partition has been idle. */
+    int64_t whole_ms = place->records_ms > 0                 ? place->records_ms
+                       : job->records_ms > topic->created_ms ? job->records_ms
+                                                             : 0;
+    if (whole_ms > 0 && whole_ms <= wall_ms && wall_ms - whole_ms < row.lag_ms)
+        row.lag_ms = wall_ms - whole_ms;
     if (place->end_offset >= 0 && place->source_end_offset > place->end_offset)
         row.lag_records = place->source_end_offset - place->end_offset;
     return row;

@@ -7,7 +7,7 @@
 enum { TROUBLES_SHOWN = 3, SILENCE_MS = 30000 };
 
 static void summary_add(struct mirror_control *control, const struct mirror_summary *summary,
-                        struct slice troubles)
+                        struct slice troubles, int64_t records_ms)
 {
     uint32_t *count = &control->mirrors->service.summary_count;
     if (*count == MIRRORS_MAX)
@@ -15,7 +15,16 @@ static void summary_add(struct mirror_control *control, const struct mirror_summ
     (void)snprintf(control->troubles[*count], MIRROR_TROUBLES_BYTES, "%.*s", SLICE_PRINT(troubles));
     control->summaries[*count] = *summary;
     control->summaries[*count].troubles = control->troubles[*count];
+    control->records_ms[*count] = records_ms;
     ++*count;
+}
+
+int64_t mirror_summaries_records_ms(const struct mirror_control *control, const char *name)
+{
+    for (uint32_t i = 0; i < control->mirrors->service.summary_count; i++)
+        if (strcmp(control->summaries[i].name, name) == 0)
+            return control->records_ms[i];
+    return 0;
 }
 
 static void summaries_clear(struct mirror_control *control)
@@ -38,7 +47,8 @@ void mirror_summaries_make(struct mirror_control *control)
             continue;
         mirror_status_measure(job, &summary, &troubles, &unshown);
         (void)mirror_lines_end(&troubles);
-        summary_add(control, &summary, slice_of(text.failed ? "out of memory\n" : text.bytes));
+        summary_add(control, &summary, slice_of(text.failed ? "out of memory\n" : text.bytes),
+                    job->records_ms);
         text_done(&text);
     }
 }
@@ -62,6 +72,8 @@ bool mirror_summaries_write(const struct mirror_control *control, struct arena *
             .lag_ms = from->lag_ms,
             .late_records = from->late_records,
             .is_behind = from->is_behind,
+            .whole_ago_ms =
+                control->records_ms[i] > 0 ? mirror_wall_ms(control) - control->records_ms[i] : -1,
             .troubles = arena_copy(arena, slice_of(from->troubles))};
         if (slice_is_null(to->name) || slice_is_null(to->state) || slice_is_null(to->troubles))
             return false;
@@ -85,7 +97,8 @@ void mirror_summaries_read(struct mirror_control *control,
                                     .is_behind = from->is_behind};
         (void)snprintf(to.name, sizeof to.name, "%.*s", SLICE_PRINT(from->name));
         (void)snprintf(to.state, sizeof to.state, "%.*s", SLICE_PRINT(from->state));
-        summary_add(control, &to, from->troubles);
+        summary_add(control, &to, from->troubles,
+                    from->whole_ago_ms < 0 ? 0 : mirror_wall_ms(control) - from->whole_ago_ms);
     }
     mirror_control_wake(control);
 }

@@ -171,6 +171,7 @@ static bool records_take(struct copying *copying, const partition_data *data,
     list_push(&copying->parts, &part->link);
     if (batches->count > 0) {
         const struct batch_header *last = &batches->facts[batches->count - 1].header;
+        copying->fetched_timestamp = batches->facts[0].header.max_timestamp;
         copying->asked.fetch_offset = batch_last_offset(last) + 1;
         copying->asked.last_fetched_epoch = compare_epoch_of(last);
     }

@@ -184,6 +184,7 @@ struct copying {
     int64_t heard_ms;             /* -1: not since the last comparison. */
     int64_t caught_up_ms;         /* The copy has all that the source had then. */
     bool has_caught_up;           /* Otherwise `caught_up_ms` is an estimate. */
+    int64_t fetched_timestamp;    /* Of the first batch in the last answer. 0: there was none. */
     int64_t mark_offset, mark_ms; /* The source ended there at that time. */
     char trouble[COPYING_TEXT_BYTES];
     char warning[COPYING_TEXT_BYTES];
@@ -353,6 +354,7 @@ void mirror_rewind_step(struct copying *copying);
 
 /* Call it when the source has answered, or the high watermark may have moved. */
 void progress_advance(struct copying *copying);
+/* For how long the copy has been behind, which is at most the age of its topic. */
 int64_t progress_lag_ms(struct copying *copying);
 void progress_report(struct copying *copying, int level, const char *event, const char *text);
 

@@ -42,8 +42,8 @@ void progress_advance(struct copying *copying)
 }
 
 /* A new leader does not know when the last one had caught up. It was not before the newest record
- * was written, nor before the mirror made the topic. */
-int64_t progress_lag_ms(struct copying *copying)
+ * was written, nor before `since_ms`. The controller may know better. */
+static int64_t lag_since(struct copying *copying, int64_t since_ms)
 {
     int64_t lag_ms = copier_now_ms(copying->copier) - copying->caught_up_ms;
     bool is_behind = copying->offsets.high_watermark < copying->source_end;
@@ -53,8 +53,22 @@ int64_t progress_lag_ms(struct copying *copying)
     struct log *log = copying_log(copying);
     int64_t newest_ms = log == NULL ? -1 : log_newest_timestamp(log);
     int64_t age_ms = executor_wall_clock_ms(copying->copier->broker->executor) -
-                     (newest_ms > copying->created_ms ? newest_ms : copying->created_ms);
+                     (newest_ms > since_ms ? newest_ms : since_ms);
     return age_ms > lag_ms ? age_ms : lag_ms;
+}
+
+int64_t progress_lag_ms(struct copying *copying)
+{
+    return lag_since(copying, copying->created_ms);
+}
+
+/* A first copy lacks records that are older than its topic. */
+static int64_t reported_lag_ms(struct copying *copying)
+{
+    bool is_older = copying->offsets.high_watermark < copying->source_end &&
+                    copying->fetched_timestamp > 0 &&
+                    copying->fetched_timestamp < copying->created_ms;
+    return lag_since(copying, is_older ? copying->fetched_timestamp : copying->created_ms);
 }
 
 static void open_count(void *context, const struct log_producer *producer)
@@ -81,7 +95,7 @@ static struct mirror_progress progress_of(struct copying *copying)
         .end_offset = copying->offsets.high_watermark,
         .source_end_offset = copying->source_end,
         .heard_ago_ms = is_heard ? now_ms - copying->heard_ms : -1,
-        .lag_ms = progress_lag_ms(copying),
+        .lag_ms = reported_lag_ms(copying),
         .trouble = copying->trouble[0] == '\0' || is_passing ? NULL : copying->trouble,
         .warning = copying->warning[0] == '\0' ? NULL : copying->warning};
     if (progress.trouble == NULL && copying->noted.state == MIRRORED_COPYING &&
