@@ -60,6 +60,9 @@ site_start new "${new_settings[@]}"
 check 'gaps and starts survive a kill' is_copied gaps far emptied trimmed
 check 'a copy that fell below the start goes on there' is_copied missed
 check 'and says so' wait_for 20 status_has 'deleted the offsets 3 to 3 before they were copied'
+site_kill new
+site_start new "${new_settings[@]}"
+check 'also after a restart' wait_for 20 status_has 'trouble: .*deleted the offsets 3 to 3'
 check_same 'the transaction whose marker it missed holds up no reader' "$old/missed/0" "$new/missed/0"
 check 'retention has not got ahead of the source' is_copied kept
 

@@ -295,6 +295,7 @@ static void job_free(struct mirror_job *job)
     }
     mirror_findings_done(&job->discovery.found);
     text_done(&job->late_writes);
+    doubts_done(&job->miss_doubts);
     doubts_done(&job->late_doubts);
     doubts_done(&job->pattern_doubts);
     list_remove(&job->link);

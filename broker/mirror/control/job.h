@@ -85,6 +85,7 @@ struct mirror_job {
     int64_t late_ms;         /* When this controller saw that count rise, on the wall clock. */
     uint32_t late_unchecked; /* Switched partitions whose end the source did not tell. */
     struct text late_writes;
+    struct doubts miss_doubts; /* misses.h */
     struct doubts late_doubts; /* The same, for the topics of planned switches. */
     bool has_late_schemas;
 

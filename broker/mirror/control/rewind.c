@@ -4,6 +4,7 @@
  * A topic that the source has made anew takes three steps: all its partitions stop at offset 0,
  * its note gets the new id, and they rewind. So no crash leaves old records under the new id. */
 #include "mirror/control/order.h"
+#include "mirror/missed.h"
 
 #include <inttypes.h>
 
@@ -79,7 +80,8 @@ static void partitions_rewind(struct mirror_job *job)
         for (int32_t i = 0; i < (int32_t)own->partition_count; i++) {
             struct mirrored_partition copy =
                 mirrored_partition_of(job->broker->catalog, &own->id, i);
-            if (copy.state == MIRRORED_COPYING && copy.remark[0] == '\0')
+            if (copy.state == MIRRORED_COPYING && copy.remark[0] == '\0' &&
+                mirror_missed_of(job->broker->catalog, &own->id, i).compacted_ms == 0)
                 continue;
             copy.state = MIRRORED_REWINDING;
             mirror_order_store(job);

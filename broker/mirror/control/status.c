@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Measures a mirror, and writes its status and its table of partitions. */
-#include "mirror/control/job.h"
+#include "mirror/control/misses.h"
 #include "registry/registry.h"
 
 #include <inttypes.h>
@@ -210,6 +210,7 @@ static bool remarks_show(const struct mirror_job *job, struct text *text)
                     text_time(job->late_ms, time));
     if (!job->definition.is_paused && !job->has_looked)
         mirror_line(&lines, "the source has not answered this controller yet");
+    mirror_misses_show(job, &lines);
     for (size_t i = 0; i < MIRROR_PASS_KINDS; i++)
         mirror_lines_add(&lines, &job->passes[i].remarks);
     for (uint32_t i = 0; i < findings->count; i++) {

@@ -9,6 +9,7 @@
  *
  * The job starts no pass of its own during an order, so no ordinary pass follows the last one. */
 #include "base/memory.h"
+#include "mirror/control/misses.h"
 #include "mirror/control/order.h"
 
 #include <inttypes.h>
@@ -242,6 +243,8 @@ static void doubts_collect(struct mirror_job *job)
     mirror_doubts_find(job, order->topics, &order->doubts);
     if (order->body.is_without_source)
         mirror_doubts_of_import(job, &order->doubts);
+    else
+        doubts_add_all(&order->doubts, &job->miss_doubts);
 }
 
 /* True: the attempt has failed. */
@@ -305,6 +308,14 @@ static void last_pass_judge(struct mirror_job *job)
     job->step = last_ends_ask;
 }
 
+static void last_pass_begin(struct mirror_job *job)
+{
+    if (job->order->chosen_count > 0)
+        mirror_pass_keep_marks(&job->passes[MIRROR_PASS_GROUPS].pass);
+    groups_pass(job);
+    job->step = last_pass_judge;
+}
+
 /* The first pass over the groups may have met a copy that was behind, so its errors do not count.
  */
 static void quiet_judge(struct mirror_job *job)
@@ -320,10 +331,9 @@ static void quiet_judge(struct mirror_job *job)
         attempt_fail(job, &reasons, false);
         return;
     }
-    if (job->order->chosen_count > 0)
-        mirror_pass_keep_marks(&job->passes[MIRROR_PASS_GROUPS].pass);
-    groups_pass(job);
-    job->step = last_pass_judge;
+    job->step = last_pass_begin;
+    if (!mirror_misses_compare(job))
+        (void)mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
 }
 
 static void quiet_await(struct mirror_job *job)

@@ -16,7 +16,7 @@ struct mirror_progress {
     int64_t lag_ms;            /* The copy has all that the source had so long ago. */
     uint32_t open_transactions;
     const char *trouble; /* Why it makes no progress now; NULL: it does. */
-    const char *warning; /* It has missed records in the last hour, and goes on. May be NULL. */
+    const char *warning; /* It has missed records, and goes on (mirror/missed.h). May be NULL. */
 };
 
 /* For each partition of that mirror which this node leads, and which is not sealed. */

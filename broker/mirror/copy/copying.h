@@ -188,7 +188,6 @@ struct copying {
     int64_t mark_offset, mark_ms; /* The source ended there at that time. */
     char trouble[COPYING_TEXT_BYTES];
     char warning[COPYING_TEXT_BYTES];
-    int64_t warned_ms;
     int64_t empty_ms; /* The log had no record then. 0: not known. */
 };
 
@@ -328,6 +327,15 @@ void markers_take(struct copying *copying, const struct fetch_response_partition
                   const struct partition_batches *batches);
 /* True: a marker is lost, and the partition is being stopped. */
 bool markers_stop(struct copying *copying);
+
+/* ---- misses.c ---- */
+
+/* Whether the log may begin anew at `offset`, or may grow to `end_offset` with so many records.
+ * False: a note comes first, and the parts are dropped. */
+bool misses_admit_start(struct copying *copying, int64_t offset);
+bool misses_admit(struct copying *copying, int64_t end_offset, int64_t record_count);
+/* Adds the warning. */
+void misses_report(struct copying *copying, struct mirror_progress *progress);
 
 /* ---- withheld.c ---- */
 

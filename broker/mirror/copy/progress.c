@@ -7,7 +7,6 @@
 
 enum {
     WAITING_MS = 1500, /* A Fetch that waits at the source would bring a new record at once. */
-    WARNING_MS = 3600 * 1000,
     /* Shorter pauses follow every change of a leader, and are no trouble. */
     TROUBLE_BACKOFF_MS = 300
 };
@@ -83,8 +82,6 @@ static struct mirror_progress progress_of(struct copying *copying)
     if (log != NULL)
         (void)partition_offsets(copying->partition, &copying->offsets); /* The log is open. */
     progress_advance(copying);
-    if (now_ms - copying->warned_ms > WARNING_MS)
-        copying->warning[0] = '\0';
     bool is_heard = copying->heard_ms >= 0 && copying_is_verified(copying) && !copying->has_changed;
     bool is_passing = copying->backoff_ms > 0 && copying->backoff_ms < TROUBLE_BACKOFF_MS &&
                       now_ms < copying->rests_until_ms + TROUBLE_BACKOFF_MS;
@@ -96,8 +93,8 @@ static struct mirror_progress progress_of(struct copying *copying)
         .source_end_offset = copying->source_end,
         .heard_ago_ms = is_heard ? now_ms - copying->heard_ms : -1,
         .lag_ms = reported_lag_ms(copying),
-        .trouble = copying->trouble[0] == '\0' || is_passing ? NULL : copying->trouble,
-        .warning = copying->warning[0] == '\0' ? NULL : copying->warning};
+        .trouble = copying->trouble[0] == '\0' || is_passing ? NULL : copying->trouble};
+    misses_report(copying, &progress);
     if (progress.trouble == NULL && copying->noted.state == MIRRORED_COPYING &&
         !copying->mirrored.is_switched && copying->noted.remark[0] != '\0')
         progress.trouble = copying->noted.remark;

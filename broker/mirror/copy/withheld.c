@@ -77,7 +77,7 @@ void withheld_step(struct copying *copying)
         gap_ask(copying);
     } else if (!copying_is_verified(copying)) {
         compare_batches(copying, NULL);
-    } else {
+    } else if (misses_admit(copying, copying->source_end, 0)) {
         gap_close(copying);
     }
 }

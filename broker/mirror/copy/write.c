@@ -1,11 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Changes the local log: appends fetched batches, and moves its start. */
-#include "base/report.h"
 #include "mirror/copy/copying.h"
-
-#include <stdio.h>
-
-enum { LASTING_DOUBT_MS = 60000 };
 
 static struct answer_part *first_part(const struct copying *copying)
 {
@@ -26,14 +21,6 @@ static void batches_append(struct copying *copying, const struct partition_batch
     partition_append_replica(copying->partition, copying->leader_epoch, batches, &copying->append);
 }
 
-/* ---- missed records ---- */
-
-static void warning_report(struct copying *copying)
-{
-    copying->warned_ms = copier_now_ms(copying->copier);
-    progress_report(copying, REPORT_WARNING, "mirror_records_missed", copying->warning);
-}
-
 void write_truncated(struct partition_truncation *truncation)
 {
     copying_operation_ended(container_of(truncation, struct copying, truncation),
@@ -44,63 +31,12 @@ void write_truncated(struct partition_truncation *truncation)
  * markers may be among the missed records. */
 static void restart_at(struct copying *copying, int64_t offset)
 {
-    if (copying->offsets.log_end_offset > 0) {
-        (void)snprintf(copying->warning, sizeof copying->warning,
-                       "the source deleted the offsets %lld to %lld before they were copied",
-                       (long long)copying->offsets.log_end_offset, (long long)offset - 1);
-        warning_report(copying);
-    }
+    if (!misses_admit_start(copying, offset))
+        return;
     copying->is_busy = true;
     copying->truncation = (struct partition_truncation){.done = write_truncated};
     partition_reset_replica(copying->partition, copying->leader_epoch, offset,
                             &copying->truncation);
-}
-
-/* Whether the source may have compacted tombstones away that the copy needs. Returns for how long
- * the copy was behind, or 0. */
-static int64_t tombstones_missed_ms(struct copying *copying,
-                                    const struct partition_batches *batches)
-{
-    const struct log_config *config = &partition_config(copying->partition)->log;
-    int64_t now_ms = copier_now_ms(copying->copier);
-    int64_t end = copying->offsets.log_end_offset, records = 0;
-    if (end == copying->offsets.log_start_offset)
-        copying->empty_ms = now_ms;
-    for (uint32_t i = 0; i < batches->count; i++)
-        records += batches->facts[i].header.record_count;
-    if (!config->compact_enabled ||
-        end + records > batch_last_offset(&batches->facts[batches->count - 1].header))
-        return 0;
-    int64_t lag_ms = progress_lag_ms(copying);
-    if (copying->empty_ms > 0 && now_ms - copying->empty_ms < lag_ms)
-        lag_ms = now_ms - copying->empty_ms;
-    return lag_ms > config->delete_retention_ms ? lag_ms : 0;
-}
-
-/* The note keeps the doubt until a rewind, and forbids a planned switch. A short lag gets only a
- * warning, because no new copy could keep within so short a retention. True: the note comes first.
- */
-static bool tombstones_check(struct copying *copying, const struct partition_batches *batches)
-{
-    struct mirrored_partition note = {.state = MIRRORED_COPYING};
-    int64_t lag_ms = tombstones_missed_ms(copying, batches);
-    bool is_lasting = lag_ms > LASTING_DOUBT_MS;
-    if (lag_ms == 0 || copying->noted.remark[0] != '\0' ||
-        (!is_lasting && copying->warning[0] != '\0'))
-        return false;
-    (void)snprintf(is_lasting ? note.remark : copying->warning, COPYING_TEXT_BYTES,
-                   "the copy was more than delete.retention.ms behind at offset %lld, so it may "
-                   "keep keys that the source has deleted%s",
-                   (long long)copying->offsets.log_end_offset,
-                   is_lasting ? ": topicfs mirror rewind copies it anew" : "");
-    if (!is_lasting) {
-        warning_report(copying);
-        return false;
-    }
-    progress_report(copying, REPORT_WARNING, "mirror_records_missed", note.remark);
-    compare_again(copying, INT64_MAX);
-    copying_note(copying, &note);
-    return true;
 }
 
 /* ---- fetched batches ---- */
@@ -136,9 +72,13 @@ void write_part(struct copying *copying)
     }
     if (!copying_leads_epoch(copying, batches->facts[batches->count - 1].header.leader_epoch))
         return;
-    for (uint32_t i = 0; i < batches->count; i++) /* Only the seal waits for it. */
+    int64_t records = 0, end = batch_last_offset(&batches->facts[batches->count - 1].header) + 1;
+    for (uint32_t i = 0; i < batches->count; i++) {
+        records += batches->facts[i].header.record_count;
+        /* Only the seal waits for it. */
         (void)copier_reserve_producer_id(copying->copier, batches->facts[i].header.producer_id);
-    if (markers_admit(copying, part) && !tombstones_check(copying, batches))
+    }
+    if (markers_admit(copying, part) && misses_admit(copying, end, records))
         batches_append(copying, batches, part_appended);
 }
 
