@@ -5,6 +5,9 @@ NODE_TEXT(LIST, "log.dir", NULL, NULL, FIXED,
           "The data directory, when log.dirs is not set; by default /var/lib/topicfs for root, "
           "~/.local/share/topicfs otherwise."),
 NODE_TEXT(LIST, "log.dirs", NULL, NULL, FIXED, "The data directory; one for now."),
+NODE_TEXT(STRING, "metadata.log.dir", NULL, NULL, FIXED,
+          "Where Apache Kafka kept its metadata log, if not in the data directory. Only a takeover "
+          "reads it; the node's own metadata is in the data directory."),
 NODE_TEXT(LIST, "log.cleanup.policy", "delete", "compact,delete", LIVE,
           "Default of the topic key cleanup.policy."),
 NODE_TEXT(INT, "compression.gzip.level", "-1", GZIP_LEVELS, LIVE,

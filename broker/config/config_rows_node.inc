@@ -121,5 +121,9 @@ NODE_TEXT(STRING, "topicfs.mount.principals.file", "/etc/topicfs/principals", NU
 NODE_NUMBER(INT, "topicfs.mount.threads", "4", 2, 1024, FIXED,
             "Threads that answer the mount. When not set, more start under load, up to one for "
             "each core."),
+NODE_TEXT(LIST, "topicfs.takeover.accept", "",
+          "metadata,partitions,topics,tiered,settings,rules,users,quotas,tokens", FIXED,
+          "The kinds of doubts in spite of which the node takes over Apache Kafka's data "
+          "directory. A refused start names them; see topicfs-kafka(7)."),
 NODE_TEXT(STRING, "topicfs.pid.file", NULL, NULL, FIXED,
           "Where the node writes its process id; topicfs.pid in the data directory when not set."),

@@ -25,13 +25,13 @@
 #include "replicate/core/route.h"
 #include "replicate/engine/conflict.h"
 
-struct adoption;
 struct backup;
 struct bucket;
 struct conflict_log;
 struct core;
 struct group_logs;
 struct group_moves;
+struct takeover;
 struct trash_keeper;
 
 struct core_options {
@@ -53,7 +53,7 @@ struct core_options {
     bool fresh;                          /* The data directory holds no partition. */
     int16_t roles;                       /* Bits of catalog/roles.h. */
     bool founds_denying;                 /* A cluster that it founds denies by default. */
-    struct adoption *adoption;           /* Topics of Apache Kafka's to be made; NULL: none. */
+    struct takeover *takeover;           /* Of Apache Kafka's directory; NULL: none. */
     struct bucket *bucket;               /* NULL: there is no backup. */
     struct mirror_dialer *mirror_dialer; /* NULL: the node takes no part in mirroring. */
     struct caller *caller;               /* NULL: a cluster of one. */

@@ -7,11 +7,10 @@
  */
 #include "backup/backup.h"
 #include "base/assertion.h"
-#include "base/report.h"
 #include "catalog/roles.h"
 #include "catalog/unclean.h"
-#include "daemon/adoption.h"
 #include "daemon/core.h"
+#include "daemon/takeover/takeover.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/security/access.h"
 #include "handle/topics/catch_up.h"
@@ -233,54 +232,33 @@ static void take_up(struct core *core)
     executor_timer_start(core->options.executor, &core->recovery_timer, RECOVERY_PAUSE_MS);
 }
 
-/* ---- topics of Apache Kafka's ---- */
+/* ---- Apache Kafka's metadata: no partition is opened before its settings are in ---- */
 
-static void adoption_ended(void *context, enum error error)
+static void taken_over(void *context, enum error error)
 {
     struct core *core = context;
-    if (core->cluster_stopped)
-        return;
-    if (error != ERROR_NONE) {
-        tell_started(core, error, "rename Apache Kafka's metadata log");
-        return;
-    }
-    report(REPORT_WARNING, "apache_kafka_taken_over", "",
-           "topics=%u lost=\"configurations of topics and groups\" do=\"set them again: until then "
-           "records "
-           "are kept for ever\"",
-           adoption_topic_count(core->options.adoption));
-    take_up(core);
+    core->proposing = false;
+    if (error != ERROR_NONE)
+        tell_started(core, error, "take over Apache Kafka's metadata");
+    else if (!core->cluster_stopped)
+        take_up(core);
 }
 
-static void adopt(struct core *core);
-
-/* One that is there already was made before a crash. */
-static void adopted(struct core *core)
-{
-    if (core->proposal.outcome.error == ERROR_TOPIC_ALREADY_EXISTS || !proposal_failed(core))
-        adopt(core);
-}
-
-static void adopt(struct core *core)
+static void take_over(struct core *core)
 {
     const struct core_options *options = &core->options;
-    struct catalog_command command;
-    if (options->adoption == NULL) {
+    if (options->takeover == NULL) {
         take_up(core);
-    } else if (adoption_next(options->adoption, options->node_id, &command)) {
-        command.wall_clock_ms = executor_wall_clock_ms(options->executor);
-        if (uuid_is_zero(&command.topic_id)) /* Kafka had not written it yet. */
-            command.topic_id = uuid_random(options->executor);
-        propose(core, &command, "make Apache Kafka's topics", adopted);
-    } else {
-        adoption_end(options->adoption, options->executor, adoption_ended, core);
+        return;
     }
+    core->proposing = true;
+    takeover_run(options->takeover, options->catalog, options->directory, taken_over, core);
 }
 
 static void levelled(struct core *core)
 {
     if (!proposal_failed(core))
-        adopt(core);
+        take_over(core);
 }
 
 /* ---- the registration on the disk: an old copy of the disk lacks it ---- */
@@ -303,13 +281,13 @@ static void store_done(struct work *work)
         log_directory_note_registration(core->options.directory, core->node_epoch);
     if (core->store_error != ERROR_NONE ||
         catalog_level(core->options.catalog) < CATALOG_LEVEL_RECOVERY) {
-        adopt(core);
+        take_over(core);
         return;
     }
     struct catalog_command command = {.kind = CATALOG_NODE_STORED,
                                       .node_id = core->options.node_id,
                                       .node_epoch = core->node_epoch};
-    propose(core, &command, "confirm the registration", adopt);
+    propose(core, &command, "confirm the registration", take_over);
 }
 
 static void store_registration(struct core *core)
@@ -347,7 +325,7 @@ static void registered(struct core *core)
         return;
     }
     if (catalog_level(core->options.catalog) >= CATALOG_LEVEL_NEWEST) {
-        adopt(core);
+        take_over(core);
         return;
     }
     struct catalog_command command = {.kind = CATALOG_FEATURE_SET,

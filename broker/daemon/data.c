@@ -54,6 +54,20 @@ static enum error lock_file(const char *directory, int *ret_lock, struct failure
     return ERROR_NONE;
 }
 
+/* data_lock reports a file that cannot be opened. */
+bool data_is_locked(const struct settings *settings)
+{
+    char path[PATH_MAX];
+    struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+    (void)snprintf(path, sizeof path, "%s/.lock", settings->data_directory);
+    int lock = open(path, O_RDONLY | O_CLOEXEC);
+    if (lock < 0)
+        return false;
+    bool is_locked = fcntl(lock, F_OFD_GETLK, &whole) == 0 && whole.l_type != F_UNLCK;
+    (void)close(lock);
+    return is_locked;
+}
+
 enum error data_lock(const struct settings *settings, struct data *ret_data,
                      struct failure *failure)
 {
@@ -91,10 +105,9 @@ enum error data_check_cluster(const struct settings *settings, const struct clus
                            settings->data_directory, shown.text, settings->cluster.name.text);
 }
 
-static enum error check_identity(const struct settings *settings, const struct data *data,
-                                 struct failure *failure)
+enum error data_check_identity(const struct settings *settings, const struct log_identity *known,
+                               struct failure *failure)
 {
-    const struct log_identity *known = log_directory_identity(data->directory);
     enum error error =
         data_check_cluster(settings, &known->cluster_name, &known->cluster_id, failure);
     if (error != ERROR_NONE || uuid_is_zero(&known->cluster_id) || settings->node_id < 0 ||
@@ -132,18 +145,12 @@ static enum error identify_alone(const struct settings *settings, struct executo
     return data_identify(settings, data, &identity, failure);
 }
 
-struct found {
-    bool partitions;
-    bool apache; /* The metadata log of an Apache Kafka. */
-};
-
 static void note_partition(void *context, const char *topic, int32_t partition, const char *name)
 {
-    struct found *found = context;
+    (void)topic;
     (void)partition;
     (void)name;
-    found->partitions = true;
-    found->apache = found->apache || adoption_is_metadata(topic);
+    *(bool *)context = true;
 }
 
 static void ignore_stray(void *context, const char *name)
@@ -152,13 +159,28 @@ static void ignore_stray(void *context, const char *name)
     (void)name;
 }
 
+static enum error takeover_prepare(const struct settings *settings, struct executor *executor,
+                                   struct data *data)
+{
+    if (data->takeover != NULL)
+        return takeover_begin(data->takeover, data->storage, executor);
+    if (!data_origin_has_run(settings->data_directory))
+        return ERROR_NONE;
+    return takeover_settle(data->storage,
+                           data_origin_is_earlier_takeover(settings->data_directory));
+}
+
 enum error data_open(const struct settings *settings, struct executor *executor, struct data *data,
                      struct failure *failure)
 {
-    enum error error = log_directory_open(data->storage, executor, &data->directory, failure);
+    enum error error = takeover_prepare(settings, executor, data);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, "take over %s from Apache Kafka",
+                          settings->data_directory);
+    error = log_directory_open(data->storage, executor, &data->directory, failure);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "open %s", settings->data_directory);
-    error = check_identity(settings, data, failure);
+    error = data_check_identity(settings, log_directory_identity(data->directory), failure);
     if (error != ERROR_NONE)
         return error;
     error = settings->earlier_data ? ERROR_NONE : data_origin_mark(data->storage);
@@ -171,23 +193,17 @@ enum error data_open(const struct settings *settings, struct executor *executor,
     }
     /* A first start that was cut off between the identity and the metadata log left nothing that
      * founding again could lose. */
-    struct found found = {0};
-    error = log_directory_each(data->directory, note_partition, ignore_stray, &found);
+    bool has_partitions = false;
+    error = log_directory_each(data->directory, note_partition, ignore_stray, &has_partitions);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "list %s", settings->data_directory);
-    data->fresh = !found.partitions;
-    if (!found.apache || settings->cluster.node_count > 0)
-        return ERROR_NONE;
-    error = adoption_new(data->storage, data->directory, &data->adoption, failure);
-    if (error != ERROR_NONE)
-        return failure_at(failure, error, "take over %s from Apache Kafka",
-                          settings->data_directory);
+    data->fresh = !has_partitions;
     return ERROR_NONE;
 }
 
 void data_forget(struct data *data)
 {
-    adoption_free(data->adoption);
+    takeover_free(data->takeover);
     if (data->directory != NULL)
         log_directory_close(data->directory);
     *data = (struct data){.storage = data->storage, .lock = data->lock};

@@ -8,7 +8,8 @@
 #define BROKER_DAEMON_DATA_H
 
 #include "config/node/settings.h"
-#include "daemon/adoption.h"
+#include "daemon/background.h"
+#include "daemon/takeover/takeover.h"
 #include "log/directory.h"
 
 struct data {
@@ -16,8 +17,16 @@ struct data {
     struct log_directory *directory;
     int lock;   /* Held while the node runs; -1: not. */
     bool fresh; /* Identified just now, or holds no partition: a cluster may be founded. */
-    struct adoption *adoption; /* Of Apache Kafka's directory; NULL: it is none. */
+    struct takeover *takeover; /* Of Apache Kafka's directory; NULL: it is none. */
 };
+
+/* Before data_lock. Plans the takeover of Apache Kafka's directory, or refuses it and tells the
+ * operator each doubt. It changes nothing. *ret_takeover is NULL for any other directory. */
+enum error data_survey(const struct settings *settings, const struct background *background,
+                       struct takeover **ret_takeover, struct failure *failure);
+
+/* Whether a node or an Apache Kafka holds the lock. It changes nothing. */
+bool data_is_locked(const struct settings *settings);
 
 /* Makes the directory and takes its lock: EXISTS when another node has it. */
 enum error data_lock(const struct settings *settings, struct data *ret_data,
@@ -32,6 +41,10 @@ enum error data_open(const struct settings *settings, struct executor *executor,
 /* INVALID_CONFIG with both ids when cluster.id names another cluster than this one. */
 enum error data_check_cluster(const struct settings *settings, const struct cluster_name *name,
                               const struct uuid *id, struct failure *failure);
+
+/* INVALID_CONFIG when cluster.id or node.id names another owner. */
+enum error data_check_identity(const struct settings *settings, const struct log_identity *known,
+                               struct failure *failure);
 
 bool data_is_identified(const struct data *data);
 

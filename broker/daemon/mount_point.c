@@ -3,6 +3,7 @@
 #include "daemon/mount_point.h"
 
 #include "base/clock.h"
+#include "daemon/data.h"
 #include "fs/kernel/keeper.h"
 #include "fs/kernel/mount_point.h"
 #include "fs/kernel/mounter.h"
@@ -66,28 +67,14 @@ static bool has_run(const struct settings *settings)
     return stat(path, &status) == 0;
 }
 
-/* data_lock reports a file that cannot be opened. */
-static bool is_data_locked(const struct settings *settings)
-{
-    char path[PATH_MAX];
-    struct flock whole = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    (void)snprintf(path, sizeof path, "%s/.lock", settings->data_directory);
-    int lock = open(path, O_RDONLY | O_CLOEXEC);
-    if (lock < 0)
-        return false;
-    bool is_locked = fcntl(lock, F_OFD_GETLK, &whole) == 0 && whole.l_type != F_UNLCK;
-    (void)close(lock);
-    return is_locked;
-}
-
 enum error mount_point_await_last_node(const struct settings *settings, struct failure *failure)
 {
     enum { WAIT_MS = 10000 }; /* Longer than the hand-over of its partitions. */
     const struct timespec pause = {.tv_nsec = 5L * 1000 * 1000};
     int64_t deadline_ms = clock_now_ms() + WAIT_MS;
-    if (settings->mount_point == NULL || !is_data_locked(settings))
+    if (settings->mount_point == NULL || !data_is_locked(settings))
         return ERROR_NONE;
-    while (is_data_locked(settings) || keeper_has_node(settings->mount_point)) {
+    while (data_is_locked(settings) || keeper_has_node(settings->mount_point)) {
         if (clock_now_ms() >= deadline_ms)
             return failure_because(failure, ERROR_EXISTS,
                                    "cannot start: %s is in use by another node",

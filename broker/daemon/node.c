@@ -131,7 +131,11 @@ int node_run(const struct options *options, const struct settings *settings,
     node->background = background;
     node->data.lock = -1;
 
-    enum error error = data_lock(settings, &node->data, &node->failure);
+    struct takeover *takeover = NULL;
+    enum error error = data_survey(settings, background, &takeover, &node->failure);
+    if (error == ERROR_NONE)
+        error = data_lock(settings, &node->data, &node->failure);
+    node->data.takeover = takeover;
     /* Early: the metadata log's room may take the rest of a small disk. */
     if (error == ERROR_NONE)
         error = pid_file_write(settings->pid_file, &node->failure);

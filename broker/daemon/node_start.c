@@ -157,7 +157,8 @@ static bool serves_other_machines(const struct node *node)
 /* The data of an Apache Kafka is an existing cluster: its clients keep what they had. */
 static bool founds_denying(const struct node *node)
 {
-    bool founds = in_cluster(node) ? node->cluster.founding.founder : node->data.adoption == NULL;
+    bool founds = in_cluster(node) ? node->cluster.founding.founder
+                                   : node->data.takeover == NULL || node->data.fresh;
     return founds && serves_other_machines(node) && !node->settings->insecure &&
            !access_is_configured(node->settings->config);
 }
@@ -245,7 +246,7 @@ enum error node_cluster_agreed(struct node *node)
         .directory = "raft",
         .node_id = engine_id_of_node(settings->node_id),
         .address = address,
-        .bootstrap = node->data.fresh || node->data.adoption != NULL,
+        .bootstrap = node->data.fresh || node->data.takeover != NULL,
         .changed = engine_changed,
         .ready = engine_ready,
         .context = node,
@@ -533,7 +534,7 @@ static void core_begin(struct node *node)
         .fresh = node->data.fresh,
         .roles = settings->cluster.roles,
         .founds_denying = founds_denying(node),
-        .adoption = node->data.adoption,
+        .takeover = node->data.takeover,
         .bucket = node->bucket,
         .mirror_dialer = mirror_dialer_of(node),
         .fetch_early_bytes_max = FETCH_EARLY_BYTES_MAX,

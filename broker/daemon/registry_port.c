@@ -141,8 +141,7 @@ static enum error default_applies(struct node *node, bool *ret_applies)
     static const char text[] = "This directory began with the default of " KEY ".\n";
     const char *directory = node->settings->data_directory;
     enum error error = has_entry(node->data.storage, MARK_NAME, ret_applies);
-    if (error != ERROR_NONE || *ret_applies || !node->data.fresh ||
-        data_origin_has_run(directory) || data_origin_is_apache(directory))
+    if (error != ERROR_NONE || *ret_applies || !node->data.fresh || data_origin_has_run(directory))
         return error;
     *ret_applies = true;
     return storage_write_whole(node->data.storage, MARK_NAME, text, sizeof text - 1);

@@ -113,8 +113,8 @@ static const struct entry reports[] = {
      "one with echo 'remove RULE' >> .acls."},
     {"answer_unreadable", "A file could not be read while it was sent; check the disk."},
     {"apache_kafka_taken_over",
-     "The topics of an Apache Kafka's data directory are served with the default configuration; "
-     "set theirs again, until then their records are kept for ever."},
+     "The node has taken over Apache Kafka's data directory. If the line has lost=, the metadata "
+     "was missing: set the settings, access rules, users and quotas again."},
     {"append_refused, retention_failed, delete_failed, set_aside_failed, compaction_failed",
      "The line names the error and what helps; nothing is lost."},
     {"backup_ahead",
@@ -347,6 +347,11 @@ static const struct entry reports[] = {
     {"sync_failed", "The disk refused to store; check it, then restart the node."},
     {"tail_cut", "After a crash the end of a log was incomplete; nothing to do."},
     {"tail_not_stored", "A last line without a newline was not stored; .errors says why."},
+    {"taken_over_without_metadata",
+     "A release before 0.4 took this directory over from Apache Kafka, and did not read Kafka's "
+     "metadata. Check the retention of each topic, and the access rules, users and quotas."},
+    {"takeover_differs", "This did not come along from Apache Kafka as it was. The file "
+                         "topicfs.takeover in the data directory keeps these lines."},
     {"tiered_records_given_up", "On an operator's order, these offsets of a tiered partition have "
                                 "become a gap. See \"Missing objects\" in topicfs-backup(7)."},
     {"token_file_edited", "The token file has a byte order mark, a comment or another trace of an "

@@ -7,6 +7,7 @@
 #include "base/report.h"
 #include "base/tree_move.h"
 #include "log/checkpoint_table.h"
+#include "log/partition_name.h"
 #include "log/properties.h"
 
 #include <inttypes.h>
@@ -16,8 +17,6 @@
 #define INCOMPLETE_NAME "topicfs.incomplete"
 #define REGISTRATION_NAME "topicfs.registration"
 #define CLEAN_NAME ".kafka_cleanshutdown"
-
-enum { TOPIC_BYTES_MAX = 249 };
 
 static const char *const checkpoint_names[CHECKPOINT_KINDS] = {
     [CHECKPOINT_RECOVERY_POINT] = "recovery-point-offset-checkpoint",
@@ -380,34 +379,6 @@ void log_directory_name(const char *topic, int32_t partition, char *ret_name)
     ASSERT(length > 0 && length < LOG_DIRECTORY_NAME_BYTES);
 }
 
-/* Splits "orders-3" at the last '-'. */
-static bool name_parse(const char *name, char ret_topic[TOPIC_BYTES_MAX + 1],
-                       int32_t *ret_partition)
-{
-    const char *dash = strrchr(name, '-');
-    if (dash == NULL || dash == name || dash - name > TOPIC_BYTES_MAX)
-        return false;
-    const char *digits = dash + 1;
-    size_t count = strspn(digits, "0123456789");
-    if (count == 0 || count > 10 || digits[count] != '\0' || (digits[0] == '0' && count > 1))
-        return false;
-    int64_t number = 0;
-    for (size_t i = 0; i < count; i++)
-        number = number * 10 + (digits[i] - '0');
-    if (number > INT32_MAX)
-        return false;
-    size_t length = (size_t)(dash - name);
-    for (size_t i = 0; i < length; i++) { /* '@': "orders@ID", beside a deleted topic's "orders". */
-        if (strchr("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-@", name[i]) ==
-            NULL)
-            return false;
-    }
-    memcpy(ret_topic, name, length);
-    ret_topic[length] = '\0';
-    *ret_partition = (int32_t)number;
-    return true;
-}
-
 /* Names one behind the other, each with its NUL: the directory must not change while listed. */
 struct name_list {
     char *text;
@@ -461,11 +432,11 @@ enum error log_directory_each(struct log_directory *directory,
     enum error error = names_list(directory->storage, &list);
     for (size_t at = 0; error == ERROR_NONE && at < list.size; at += strlen(list.text + at) + 1) {
         const char *name = list.text + at;
-        char topic[TOPIC_BYTES_MAX + 1];
+        char topic[PARTITION_TOPIC_BYTES];
         int32_t partition;
         if (is_deleted_name(name))
             error = storage_remove(directory->storage, name);
-        else if (name_parse(name, topic, &partition))
+        else if (partition_name_parse(name, topic, &partition))
             each(context, topic, partition, name);
         else
             stray(context, name);
@@ -499,11 +470,11 @@ static enum error present_load(struct log_directory *directory)
     struct name_list list = {0};
     enum error error = names_list(directory->storage, &list);
     for (size_t at = 0; error == ERROR_NONE && at < list.size; at += strlen(list.text + at) + 1) {
-        char topic[TOPIC_BYTES_MAX + 1];
+        char topic[PARTITION_TOPIC_BYTES];
         int32_t partition;
         if (is_deleted_name(list.text + at))
             directory->has_deleted = true;
-        else if (name_parse(list.text + at, topic, &partition))
+        else if (partition_name_parse(list.text + at, topic, &partition))
             error = log_directory_note_present(directory, topic, partition);
     }
     memory_free(list.text);

@@ -387,15 +387,18 @@ enum error log_metadata_agree(struct log *log, const struct log_open_options *op
 enum error log_origin_read(struct storage *storage, const char *name, struct log_origin *ret_origin)
 {
     char path[FILE_PATH_BYTES];
-    char *text;
-    size_t size;
+    char *text = NULL;
+    size_t size = 0;
     struct log_origin origin = {.leader_epoch = -1};
     file_path_in(name, METADATA_FILE_NAME, path);
     enum error error = storage_read_whole(storage, path, 4096, &text, &size);
-    if (error != ERROR_NONE)
+    if (error != ERROR_NONE && error != ERROR_NOT_FOUND)
         return error;
+    /* Apache Kafka before 2.8 has leader epochs, but no topic ids. */
+    bool has_id = error == ERROR_NONE;
     bool is_marked;
-    bool sound = strlen(text) == size && metadata_parse(text, &origin.topic_id, &is_marked);
+    bool sound =
+        !has_id || (strlen(text) == size && metadata_parse(text, &origin.topic_id, &is_marked));
     memory_free(text);
     struct epoch_cache epochs;
     epoch_cache_init(&epochs);
@@ -403,5 +406,7 @@ enum error log_origin_read(struct storage *storage, const char *name, struct log
     origin.leader_epoch = epoch_cache_latest(&epochs);
     epoch_cache_done(&epochs);
     *ret_origin = origin;
-    return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    if (error != ERROR_NONE && error != ERROR_NOT_FOUND)
+        return error;
+    return has_id ? ERROR_NONE : ERROR_NOT_FOUND;
 }

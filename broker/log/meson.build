@@ -35,6 +35,7 @@ log_sources = files(
     'log_verify.c',
     'log_visible.c',
     'lookup.c',
+    'partition_name.c',
     'piece.c',
     'piece_cut.c',
     'properties.c',

@@ -12,10 +12,11 @@
 #include <string.h>
 
 enum {
-    PROPERTIES_BYTES_MAX = 64 << 10,
     PROPERTIES_VERSION = 1,         /* Apache Kafka's. */
     PROPERTIES_VERSION_JOURNAL = 4, /* While the directory needs its journal. */
 };
+
+enum { SEEN_VERSION = 1, SEEN_CLUSTER = 2, SEEN_NODE = 4, SEEN_DIRECTORY = 8 };
 
 /* Java writes a backslash before '=', ':', '#' and '!'. */
 static bool name_read(char *value, struct cluster_name *ret_name)
@@ -47,7 +48,6 @@ static void cluster_id_settle(struct log_identity *identity)
 static void property_read(char *line, struct properties *found, unsigned *seen, bool *sound)
 {
     struct log_identity *identity = &found->identity;
-    enum { SEEN_VERSION = 1, SEEN_CLUSTER = 2, SEEN_NODE = 4, SEEN_DIRECTORY = 8 };
     line += strspn(line, " \t");
     if (*line == '\0' || *line == '#' || *line == '!')
         return;
@@ -62,7 +62,8 @@ static void property_read(char *line, struct properties *found, unsigned *seen, 
     bool is_number = sscanf(value, "%9d%n", &number, &used) == 1 && value[used] == '\0';
     if (strcmp(line, "version") == 0) {
         *sound = *sound && is_number &&
-                 (number == PROPERTIES_VERSION || number == PROPERTIES_VERSION_JOURNAL);
+                 (number == PROPERTIES_VERSION_ZOOKEEPER || number == PROPERTIES_VERSION ||
+                  number == PROPERTIES_VERSION_JOURNAL);
         found->version = number;
         *seen |= SEEN_VERSION;
     } else if (strcmp(line, "cluster.id") == 0) {
@@ -70,7 +71,7 @@ static void property_read(char *line, struct properties *found, unsigned *seen, 
         *seen |= SEEN_CLUSTER;
     } else if (strcmp(line, "topicfs.cluster.uuid") == 0) {
         *sound = *sound && uuid_from_text(value, &identity->cluster_id);
-    } else if (strcmp(line, "node.id") == 0) {
+    } else if (strcmp(line, "node.id") == 0 || strcmp(line, "broker.id") == 0) {
         *sound = *sound && is_number && number >= 0;
         identity->node_id = number;
         *seen |= SEEN_NODE;
@@ -98,12 +99,15 @@ static enum error properties_parse(char *text, size_t size, struct properties *r
             line[length - 1] = '\0';
         property_read(line, &found, &seen, &sound);
     }
-    /* Kafka before 3.7 had no directory.id. */
-    if (!sound || (seen & 7) != 7)
+    /* Kafka before 3.7 had no directory.id, and before 2.4 no cluster.id. */
+    bool is_of_zookeeper = found.version == PROPERTIES_VERSION_ZOOKEEPER;
+    unsigned needed = SEEN_VERSION | SEEN_NODE | (is_of_zookeeper ? 0 : SEEN_CLUSTER);
+    if (!sound || (seen & needed) != needed)
         return ERROR_MALFORMED;
     found.is_journal_given_up = found.version == PROPERTIES_VERSION && found.journal.id != 0;
-    cluster_id_settle(&found.identity);
-    if (found.version == PROPERTIES_VERSION)
+    if ((seen & SEEN_CLUSTER) != 0)
+        cluster_id_settle(&found.identity);
+    if (found.version != PROPERTIES_VERSION_JOURNAL)
         found.journal.id = 0;
     else if (found.journal.id == 0 || found.journal.file_count == 0)
         return ERROR_MALFORMED;
@@ -135,7 +139,7 @@ enum error properties_store(struct storage *storage, const struct log_identity *
     return storage_write_whole(storage, PROPERTIES_NAME, text, (size_t)size);
 }
 
-enum error properties_read(struct storage *storage, struct properties *ret_found)
+enum error properties_read_any(struct storage *storage, struct properties *ret_found)
 {
     char *text;
     size_t size;
@@ -145,5 +149,13 @@ enum error properties_read(struct storage *storage, struct properties *ret_found
         return error;
     error = properties_parse(text, size, ret_found);
     memory_free(text);
+    return error;
+}
+
+enum error properties_read(struct storage *storage, struct properties *ret_found)
+{
+    enum error error = properties_read_any(storage, ret_found);
+    if (error == ERROR_NONE && ret_found->version == PROPERTIES_VERSION_ZOOKEEPER)
+        return ERROR_MALFORMED;
     return error;
 }

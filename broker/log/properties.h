@@ -7,6 +7,8 @@
 
 #define PROPERTIES_NAME "meta.properties"
 
+enum { PROPERTIES_BYTES_MAX = 64 << 10, PROPERTIES_VERSION_ZOOKEEPER = 0 };
+
 struct properties {
     int version;
     struct log_identity identity;
@@ -16,6 +18,8 @@ struct properties {
 
 /* NOT_FOUND, MALFORMED. */
 enum error properties_read(struct storage *storage, struct properties *ret_found);
+/* Also the file of an Apache Kafka under ZooKeeper, whose cluster id may be zero. */
+enum error properties_read_any(struct storage *storage, struct properties *ret_found);
 
 /* On stable storage when it returns. Programs that cannot replay a journal refuse a directory whose
  * file names one. */

@@ -102,6 +102,7 @@ wire_others = [
     'consumer_protocol',
     'group_records',
     'header',
+    'kraft_records',
     'share_group_records',
     'share_state_records',
     'streams_group_records',

@@ -39,6 +39,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'segment_fuzz': log_fixture_dep,
         'share_ranges_fuzz': share_dep,
         'table_fuzz': table_dep,
+        'takeover_fuzz': [core_dep, simulation_dep],
         'tls_store_fuzz': secure_dep,
         'token_fuzz': secure_dep,
         'topology_fuzz': group_dep,

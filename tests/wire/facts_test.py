@@ -102,7 +102,7 @@ def all_facts() -> dict[str, dict]:
     for path in sorted(glob.glob(os.path.join(os.environ['KAFKA_JARS'], 'kafka-*.jar'))):
         with zipfile.ZipFile(path) as jar:
             for name in jar.namelist():
-                if re.fullmatch(r'common/message/\w+\.json', name):
+                if re.fullmatch(r'common/(message|metadata)/\w+\.json', name):
                     fact = json.loads(string_or_comment.sub(r'\1', jar.read(name).decode()))
                     facts[fact['name']] = fact
     # Our schema has the name that later releases of Kafka give this field. Names are not on the wire.

@@ -7,6 +7,11 @@
 
 #include "base/storage.h"
 
+#define DATA_RAFT_NAME "raft"
+/* The mark of a takeover from Apache Kafka. It gets the second name before the node serves. */
+#define DATA_TAKING_OVER_NAME "topicfs.takeover.begun"
+#define DATA_TAKEN_OVER_NAME "topicfs.takeover"
+
 /* Whether a node has run in `directory` and it has no mark. False for a directory that is absent,
  * empty or Apache Kafka's. Only reads, and needs no lock. */
 bool data_origin_is_earlier_release(const char *directory);
@@ -17,8 +22,14 @@ bool data_origin_has_run(const char *directory);
 /* Whether a node has run in `directory`, and never as a member of a cluster. */
 bool data_origin_ran_alone(const char *directory);
 
-/* Whether `directory` is Apache Kafka's, and has not been taken over yet. */
+/* Whether Apache Kafka has run in `directory`, and no takeover has ended since. */
 bool data_origin_is_apache(const char *directory);
+
+/* Whether Apache Kafka has formatted `directory`, and no node has used it. */
+bool data_origin_is_formatted(const char *directory);
+
+/* Whether a release before 0.4 took `directory` over, and no later one has warned of that. */
+bool data_origin_is_earlier_takeover(const char *directory);
 
 /* Marks a new directory, unless it has the mark. The mark is on stable storage when this returns.
  * Call it before the metadata log is created. */
