@@ -2,6 +2,7 @@
 /* The notes of mirrored topics as text.
  *
  *   a topic:      TURN SWITCHED FORCED SWITCHED_PARTITIONS SWITCHED_MS SOURCE_ID MIRROR
+ *                 [FIRST_ID SOURCE_PARTITIONS]
  *   a partition:  TURN STATE OFFSET LEADER_EPOCH REMARK */
 #include "catalog/mirroring.h"
 
@@ -41,6 +42,9 @@ bool mirrored_topic_find(const struct catalog *catalog, const struct uuid *topic
     take_word(&at, id, sizeof id);
     (void)uuid_from_text(id, &ret_topic->source_id);
     take_word(&at, ret_topic->mirror, sizeof ret_topic->mirror);
+    take_word(&at, id, sizeof id);
+    (void)uuid_from_text(id, &ret_topic->first_id);
+    ret_topic->source_partitions = (uint32_t)take_number(&at);
     return true;
 }
 
@@ -48,9 +52,24 @@ void mirrored_topic_write(const struct mirrored_topic *topic, char ret_text[MIRR
 {
     char id[UUID_TEXT_BYTES];
     uuid_to_text(&topic->source_id, id);
-    (void)snprintf(ret_text, MIRRORED_NOTE_BYTES, "%u %d %d %u %" PRId64 " %s %s", topic->turn,
-                   topic->is_switched, topic->is_forced, topic->switched_partitions,
-                   topic->switched_ms, id, topic->mirror);
+    int size = snprintf(ret_text, MIRRORED_NOTE_BYTES, "%u %d %d %u %" PRId64 " %s %s", topic->turn,
+                        topic->is_switched, topic->is_forced, topic->switched_partitions,
+                        topic->switched_ms, id, topic->mirror);
+    /* Applying a restore from the trash writes a note, and every release must get the same text. */
+    if (uuid_is_zero(&topic->first_id) && topic->source_partitions == 0)
+        return;
+    uuid_to_text(&topic->first_id, id);
+    (void)snprintf(ret_text + size, MIRRORED_NOTE_BYTES - (size_t)size, " %s %u", id,
+                   topic->source_partitions);
+}
+
+/* Earlier releases gave the first turn also to a topic that they took over for going back. Such a
+ * topic is older than its source's switch. */
+static bool is_adopted(const struct catalog *catalog, const struct uuid *topic_id,
+                       const struct mirrored_topic *note)
+{
+    const struct catalog_topic *topic = catalog_topic_find_id(catalog, topic_id);
+    return note->turn > 1 || (topic != NULL && topic->created_ms < note->switched_ms);
 }
 
 struct mirrored_partition mirrored_partition_of(const struct catalog *catalog,
@@ -58,10 +77,13 @@ struct mirrored_partition mirrored_partition_of(const struct catalog *catalog,
 {
     struct mirrored_partition found = {.state = MIRRORED_COPYING};
     struct mirrored_topic topic;
-    const char *at = catalog_note_find(catalog, mirrored_note(topic_id, partition));
-    if (at == NULL || !mirrored_topic_find(catalog, topic_id, &topic) ||
-        take_number(&at) != topic.turn)
+    if (!mirrored_topic_find(catalog, topic_id, &topic))
         return found;
+    const char *at = catalog_note_find(catalog, mirrored_note(topic_id, partition));
+    if (at == NULL || take_number(&at) != topic.turn) {
+        found.is_uncompared = !topic.is_switched && is_adopted(catalog, topic_id, &topic);
+        return found;
+    }
     int64_t state = take_number(&at);
     found.state =
         state < 0 || state > MIRRORED_SEALED ? MIRRORED_STOPPED : (enum mirrored_state)state;

@@ -24,13 +24,16 @@ enum {
 struct mirrored_topic {
     char mirror[MIRROR_NAME_BYTES];
     struct uuid source_id; /* The topic's id on the source; zero if the source has no ids. */
-    /* A partition's note counts only if it has the same turn. A rewind and a new mirror of the same
-     * topic raise it. */
+    /* The id of the topic from which all its copies descend. Zero: it is `source_id`. */
+    struct uuid first_id;
+    /* A partition's note counts only if it has the same turn. It is 1 for a topic that the mirror
+     * has made, and each adoption raises it. */
     uint32_t turn;
     bool is_switched;             /* Final within a turn. Nothing is fetched any more. */
     bool is_forced;               /* It was switched without the source. */
     uint32_t switched_partitions; /* Partitions that were added later are ordinary ones. */
-    int64_t switched_ms;
+    int64_t switched_ms;          /* Until the switch: the last one of the topic or its source. */
+    uint32_t source_partitions;   /* The source had only so many at the adoption. 0: it had all. */
 };
 
 enum mirrored_state {
@@ -42,6 +45,8 @@ enum mirrored_state {
 
 struct mirrored_partition {
     enum mirrored_state state;
+    /* It is adopted, and has no note yet. Its records may be ones that the source never had. */
+    bool is_uncompared;
     /* STOPPED, REWINDING: the first offset that the source lacks. SEALED: the end of the copy. */
     int64_t offset;
     int32_t leader_epoch; /* SEALED: the source's batches have lower ones. */

@@ -4,6 +4,7 @@
 #ifndef BROKER_MIRROR_DOUBT_KINDS_H
 #define BROKER_MIRROR_DOUBT_KINDS_H
 
-#define MIRROR_DOUBT_KINDS "records,comparison,topics,settings,schemas,groups,rules,quotas"
+#define MIRROR_DOUBT_KINDS                                                                         \
+    "records,comparison,topics,settings,schemas,groups,rules,quotas,writes,switch"
 
 #endif

@@ -1,4 +1,5 @@
 mirror_sources = files(
+    'control/adoption.c',
     'control/changes.c',
     'control/control.c',
     'control/discovery.c',
@@ -10,6 +11,7 @@ mirror_sources = files(
     'control/misses.c',
     'control/obstacles.c',
     'control/order.c',
+    'control/origins.c',
     'control/progress.c',
     'control/remove.c',
     'control/requests.c',
@@ -21,6 +23,7 @@ mirror_sources = files(
     'control/switch.c',
     'control/topics.c',
     'control/verdicts.c',
+    'copy/adopted.c',
     'copy/answer.c',
     'copy/check.c',
     'copy/compare.c',

@@ -202,8 +202,9 @@ enum error mirror_source_take(struct mirrors *mirrors, const char *client, const
     /* The wrong cluster counts as unused, so the address is soon tried anew. */
     if (cluster_id[0] != '\0' && strcmp(cluster_id, source->shown.cluster_id) != 0)
         return failure_because(failure, ERROR_INCONSISTENT_CLUSTER_ID,
-                               "%s names the cluster %s, but the mirror's source is %s", client,
-                               source->shown.cluster_id, cluster_id);
+                               "%s names the cluster %s, but the mirror's source is %s. If that "
+                               "was restored, topicfs mirror start goes on with it",
+                               client, source->shown.cluster_id, cluster_id);
     executor_timer_stop(executor, &source->unused_timer);
     source->holds++;
     *ret_source = &source->shown;
@@ -228,6 +229,13 @@ void mirror_source_retry(struct mirrors *mirrors, const char *client)
 {
     struct source *source = source_find(mirrors, client);
     if (source != NULL && source->holds == 0)
+        source_close(source);
+}
+
+void mirror_source_redial(struct mirrors *mirrors, const char *client)
+{
+    struct source *source = source_find(mirrors, client);
+    if (source != NULL)
         source_close(source);
 }
 

@@ -27,6 +27,8 @@ void mirror_source_release(struct mirror_source *shown);
 
 /* Forgets a failed attempt, so that an order is not answered with an old error. */
 void mirror_source_retry(struct mirrors *mirrors, const char *client);
+/* Closes the source even if it is held. The next attempt takes any cluster at the address. */
+void mirror_source_redial(struct mirrors *mirrors, const char *client);
 
 extern const struct mirror_part mirror_sources_part;
 

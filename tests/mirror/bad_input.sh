@@ -45,7 +45,7 @@ for topic in good gone again; do check "$topic is copied" wait_for 15 holds "$ne
 check 'the local topic is untouched' append_line "$new/both/0" mine
 check_error 'a skipped topic forbids the switch' 'topic hidden is skipped' at new mirror switch old
 check_error 'and so does an unread one' 'unread/0' at new mirror switch old --topics unread --timeout 1
-refused "the mirror's source is" old -F new.properties
+refused 'names this cluster itself' old -F new.properties
 check 'and the mirror keeps its client file' holds "$new/.mirrors/old/client" old.properties
 
 check 'the patterns are narrowed' at new mirror set old --topics 'g*,again,unset,__s*'

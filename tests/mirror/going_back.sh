@@ -34,6 +34,7 @@ writer=$!
 check_error 'no start takes over a topic that is being written' 'drill/0 is still written here' at east mirror start west --topics own,drill
 exec 6>&-
 check 'and its producer is not disturbed' wait $writer
+check_error 'nor one that was written since the drill began' 'doubt writes: topic drill' at east mirror start west --topics own,drill
 check 'it pauses' at east mirror pause west
 rmdir "$east/own" "$west/own"
 check 'and can be removed without its topics' at east mirror remove west
@@ -61,7 +62,8 @@ check 'the chain goes on' wait_for 30 holds "$north/orders/0" '1 2 3 4'
 
 site_start east "${settings[@]}"
 check 'the source that is back tells the loss' wait_for 30 says west 'orders/0: 1 late record on the source from offset 3'
-check 'east mirrors west' at east mirror start west
+check_error 'a record since the drill is a doubt' 'doubt writes: topic drill' at east mirror start west
+check 'east mirrors west' at east mirror start west --accept writes
 check_error 'and closes its topics' 'Read-only' append_line "$east/orders/0" no
 check_error 'a record that west lacks forbids the switch' 'orders/0 is stopped' at east mirror switch west
 check 'and is kept' holds "$east/orders/0" '1 2 3 lost'
@@ -71,8 +73,7 @@ check 'with the records of west' holds "$east/orders/0" '1 2 3 4'
 check 'and drops its mirror' at east mirror remove west
 echo 5 >> "$east/orders/0"
 check 'west takes none of this for late writes' wait_for 15 at west mirror status --check
-check_error 'the older topic never replaces the newer' 'the local topic is the newer one' at east mirror start west
-check 'west drops its mirror' at west mirror remove east
-check 'and stands by again' at west mirror start east
+check_error 'the older topic never replaces the newer' 'doubt switch: topic orders is switched to this' at east mirror start west
+check 'west stands by again' at west mirror start east
 check 'for the whole chain' wait_for 30 holds "$north/orders/0" '1 2 3 4 5'
 finish

@@ -27,16 +27,14 @@ site_start west
 follow west 'switch east'
 echo west | at west produce orders 0
 site_start east topicfs.trash.anonymous=true
-check 'west removes its mirror' at west mirror remove east
-for order in start status rewind switch; do follow east "$order west"; done
+for order in start rewind switch; do follow east "$order west"; done
 echo east | at east produce orders 0
 check_equal "east goes on behind west's records" 'both west east' "$(at east consume orders 0 | xargs)"
 while read -ra words; do
     check "east: topicfs ${words[*]}" "$TOPICFS" "${words[@]}" -b "${site_address[east]}"
 done < <(sed -n '/^# A SECOND DATACENTRE/,/^# [^A]/s/^    topicfs set-aside/set-aside/p' "$source_root/examples/manual/topicfs-mirror.7.md")
 check_equal 'and gets its own back' 'both west east unseen' "$(at east consume orders 0 | xargs)"
-check 'east removes its mirror' at east mirror remove west
-check 'west stands by again' at west mirror start east
+follow west 'start east$'
 check 'and has all records' agree
 
 # A share group has taken records that a rewind sets aside.

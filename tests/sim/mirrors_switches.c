@@ -219,7 +219,7 @@ static void go_back(struct mirroring *all)
     if (one_in(all, 2))
         order_give(all->source, (struct order){.verb = "remove", .accept = "records"});
     script_storm(all);
-    order_give(all->target, (struct order){.verb = "start"});
+    order_give(all->target, (struct order){.verb = "start", .accept = "writes"});
     logs_for_each(log, all->target)
     {
         SIDE_AWAIT(all->target, side_is_closed(log), "the mirror does not take a topic over");

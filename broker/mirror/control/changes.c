@@ -75,7 +75,8 @@ void mirror_change_definition(struct mirror_job *job)
     job->note = text.bytes;
 }
 
-/* ---- the names of switched topics: the notes opened0.NAME, opened1.NAME... hold ",a,b," ---- */
+/* ---- the names of switched topics: the notes opened0.NAME, opened1.NAME... hold ",a,b,". A
+ * topic that was switched without the source also has an entry "!a". ---- */
 
 static struct catalog_note opened_note(const struct mirror_job *job, uint32_t index,
                                        char ret_kind[MIRROR_KIND_BYTES])
@@ -99,15 +100,21 @@ static uint32_t opened_count(const struct mirror_job *job)
     return count;
 }
 
-bool mirror_opened_has(const struct mirror_job *job, const char *topic)
+static bool has_entry(const struct mirror_job *job, const char *mark, const char *topic)
 {
-    char wanted[TOPIC_NAME_BYTES_MAX + sizeof ",,"];
+    char wanted[TOPIC_NAME_BYTES_MAX + sizeof ",!,"];
     const char *names;
-    (void)snprintf(wanted, sizeof wanted, ",%s,", topic);
+    (void)snprintf(wanted, sizeof wanted, ",%s%s,", mark, topic);
     for (uint32_t i = 0; (names = opened_names(job, i)) != NULL; i++)
         if (strstr(names, wanted) != NULL)
             return true;
     return false;
+}
+
+bool mirror_opened_has(const struct mirror_job *job, const char *topic, bool *ret_is_forced)
+{
+    *ret_is_forced = has_entry(job, "!", topic);
+    return has_entry(job, "", topic);
 }
 
 /* Names that do not fit into one note are left to the routine's next turn. */
@@ -117,9 +124,12 @@ void mirror_opened_update(struct mirror_job *job)
     struct text added = {0}, all = {0};
     struct mirrored_topic note;
     for (const struct catalog_topic *topic = NULL;
-         added.size < OPENED_NOTE_BYTES && (topic = mirror_job_topic_next(job, topic, &note));)
-        if (note.is_switched && !mirror_opened_has(job, topic->name))
+         added.size < OPENED_NOTE_BYTES && (topic = mirror_job_topic_next(job, topic, &note));) {
+        if (note.is_switched && !has_entry(job, "", topic->name))
             text_add(&added, "%s,", topic->name);
+        if (note.is_switched && note.is_forced && !has_entry(job, "!", topic->name))
+            text_add(&added, "!%s,", topic->name);
+    }
     uint32_t index = opened_count(job);
     bool appends = index > 0 && strlen(opened_names(job, index - 1)) < OPENED_NOTE_BYTES;
     index -= appends;
@@ -131,6 +141,28 @@ void mirror_opened_update(struct mirror_job *job)
         mirror_change_note(job, opened_note(job, index, kind), all.bytes);
     text_done(&added);
     text_done(&all);
+}
+
+void mirror_opened_prune(struct mirror_job *job)
+{
+    char kind[MIRROR_KIND_BYTES], name[TOPIC_NAME_BYTES_MAX + sizeof "!"];
+    struct mirrored_topic note;
+    const char *names;
+    for (uint32_t i = 0; (names = opened_names(job, i)) != NULL; i++) {
+        struct text kept = {0};
+        text_add(&kept, ",");
+        for (struct slice entry; config_list_next(&names, &entry);) {
+            (void)snprintf(name, sizeof name, "%.*s", SLICE_PRINT(entry));
+            if (name[0] != '\0' &&
+                (mirror_own_topic(job, name + (name[0] == '!'), &note) == NULL || note.is_switched))
+                text_add(&kept, "%s,", name);
+        }
+        if (kept.failed)
+            job->change_error = ERROR_OUT_OF_MEMORY;
+        else
+            mirror_change_note(job, opened_note(job, i, kind), kept.bytes);
+        text_done(&kept);
+    }
 }
 
 void mirror_opened_remove(struct mirror_job *job)

@@ -42,89 +42,6 @@ struct found_topic *mirror_found(const struct mirror_findings *findings, struct 
                    name_compare);
 }
 
-/* ---- origins ---- */
-
-bool mirror_origins_write(const struct catalog *catalog, struct arena *arena,
-                          struct mirror_response *response)
-{
-    struct mirror_definition definition = {0};
-    struct mirrored_topic note;
-    response->origins =
-        arena_allocate_array(arena, catalog_topic_count(catalog), sizeof *response->origins);
-    if (response->origins == NULL)
-        return false;
-    for (const struct catalog_topic *topic = catalog_topic_next(catalog, SLICE_NULL); topic != NULL;
-         topic = catalog_topic_next(catalog, slice_of(topic->name))) {
-        if (!mirrored_topic_find(catalog, &topic->id, &note))
-            continue;
-        bool has_mirror = strcmp(definition.name, note.mirror) == 0 ||
-                          mirror_definition_find(catalog, note.mirror, &definition);
-        struct slice cluster =
-            arena_copy(arena, slice_of(has_mirror ? definition.cluster_id
-                                                  : note.mirror + strspn(note.mirror, "-")));
-        if (slice_is_null(cluster))
-            return false;
-        response->origins[response->origins_count++] =
-            (struct mirror_response_origin){.topic_id = topic->id,
-                                            .source_topic_id = note.source_id,
-                                            .source_cluster_id = cluster,
-                                            .is_switched = note.is_switched,
-                                            .switched_ms = note.switched_ms};
-    }
-    return true;
-}
-
-static enum error origins_error(struct client_request *request)
-{
-    return error_from_kafka(((const struct mirror_response *)request->response)->error_code);
-}
-
-static void origins_read(struct mirror_job *job, const struct client_request *request)
-{
-    struct mirror_findings *findings = &job->discovery.next;
-    const struct mirror_response *response = request->response;
-    struct cluster_name own = broker_cluster_id(job->broker);
-    if (request->error == ERROR_CLUSTER_AUTHORIZATION_FAILED)
-        findings->origins_error = request->error;
-    else if (request->error != ERROR_NONE && request->error != ERROR_UNSUPPORTED_VERSION)
-        job->discovery.error = request->error;
-    for (uint32_t i = 0; request->error == ERROR_NONE && i < response->origins_count; i++) {
-        const struct mirror_response_origin *origin = &response->origins[i];
-        const struct catalog_topic *topic =
-            catalog_topic_find_id(job->source->broker->catalog, &origin->topic_id);
-        struct found_topic *found =
-            topic == NULL ? NULL : mirror_found(findings, slice_of(topic->name));
-        if (found == NULL || origin->switched_ms > CATALOG_DELETED_MS_MAX)
-            continue;
-        found->origin.state = origin->is_switched ? ORIGIN_SWITCHED : ORIGIN_MIRROR;
-        found->origin.is_from_here = slice_equals_text(origin->source_cluster_id, own.text);
-        found->origin.source_id = origin->source_topic_id;
-        found->origin.switched_ms = origin->switched_ms;
-    }
-}
-
-/* The origin of a topic that is being copied does not matter. A source that is not topicfs gets no
- * request: it ends here with UNSUPPORTED_VERSION. */
-static void origins_ask(struct mirror_job *job)
-{
-    struct mirror_discovery *discovery = &job->discovery;
-    struct mirrored_topic note;
-    bool is_needed = false;
-    for (uint32_t i = 0; i < discovery->next.count && !is_needed; i++)
-        is_needed = mirror_own_topic(job, discovery->next.topics[i].name, &note) == NULL ||
-                    note.is_switched;
-    if (!is_needed)
-        return;
-    struct client_request *request = client_gather_add(&discovery->gather, API_MIRROR, 0);
-    if (request == NULL) {
-        discovery->error = ERROR_OUT_OF_MEMORY;
-        return;
-    }
-    ((struct mirror_request *)request->body)->verb = slice_of("origins");
-    request->error_of = origins_error;
-    client_gather_send(request, MIRROR_SOURCE_WAIT_MS);
-}
-
 /* ---- the list of topics ---- */
 
 static void found_add(struct mirror_job *job, struct slice name)
@@ -136,7 +53,7 @@ static void found_add(struct mirror_job *job, struct slice name)
     if (theirs != NULL && !client_topic_is_denied(source, name)) {
         found.partition_count = theirs->partition_count;
         found.route_id = theirs->id;
-        found.source_id = foreign_topic_id(source, name);
+        found.origin.id = found.source_id = foreign_topic_id(source, name);
     }
     if (found.name == NULL)
         job->discovery.error = ERROR_OUT_OF_MEMORY;
@@ -220,7 +137,7 @@ static void request_answered(struct client_gather *gather, struct client_request
 {
     struct mirror_job *job = container_of(gather, struct mirror_job, discovery.gather);
     if (request->api->key == API_MIRROR)
-        origins_read(job, request);
+        mirror_origins_read(job, request);
     else
         mirror_settings_read(job, request);
 }
@@ -246,7 +163,7 @@ static void topics_refreshed(struct foreign_refresh *refresh, enum error error)
     client_gather_init(&discovery->gather, job->source->broker, SLICE_NULL);
     discovery->gather.answered = request_answered;
     mirror_settings_ask(job);
-    origins_ask(job);
+    mirror_origins_ask(job);
     client_gather_wait(&discovery->gather, all_answered);
 }
 

@@ -14,13 +14,23 @@ struct mirror_job;
 struct mirror_response;
 
 enum found_verdict {
-    FOUND_IGNORED,   /* It is left out on purpose. */
-    FOUND_SKIPPED,   /* It is chosen, and cannot be mirrored. */
-    FOUND_NEW,       /* It is to be made here. */
-    FOUND_RETURNING, /* The local topic is to be taken over. */
+    FOUND_IGNORED, /* It is left out on purpose. */
+    FOUND_SKIPPED, /* It is chosen, and cannot be mirrored. */
+    FOUND_NEW,     /* It is to be made here. */
+    FOUND_ADOPTED, /* The local topic is to become a copy of the source's. */
     FOUND_COPIED,
     FOUND_LOST, /* It is mirrored here, but the source lacks it or has made it anew. */
     FOUND_SWITCHED,
+};
+
+/* Where a topic of either cluster comes from. Zero but for `id`: it was never mirrored, or the
+ * source is not topicfs. */
+struct topic_origin {
+    enum { ORIGIN_ORDINARY, ORIGIN_MIRROR, ORIGIN_SWITCHED } state;
+    bool is_forced;
+    struct uuid id, source_id, first_id; /* As in struct mirrored_topic. Each may be zero. */
+    int64_t switched_ms;
+    char cluster_id[MIRROR_CLUSTER_ID_BYTES]; /* It is or was copied from that cluster. */
 };
 
 /* The texts lie in the arena of the findings. */
@@ -42,13 +52,14 @@ struct found_topic {
     uint32_t setting_count;
     const char *refused_settings;
 
-    /* A topicfs source tells whether its own topic is, or was, a mirror. */
-    struct {
-        enum { ORIGIN_ORDINARY, ORIGIN_MIRROR, ORIGIN_SWITCHED } state;
-        bool is_from_here;
-        struct uuid source_id;
-        int64_t switched_ms;
-    } origin;
+    bool holds_settings; /* They wait until no local record depends on the present ones. */
+
+    struct topic_origin origin; /* Of the source's topic. */
+    bool is_from_here;          /* That one is or was a copy of this cluster's. */
+
+    /* For adoption.c. */
+    int64_t since_ms; /* mirror_ends_start looks up this time, unless it is 0. */
+    bool is_written_here, is_written_there;
 };
 
 struct mirror_findings {
@@ -59,7 +70,12 @@ struct mirror_findings {
     bool has_registry;
 };
 
-enum { DISCOVER_ALL_SETTINGS = 1, DISCOVER_RETURNS = 2 };
+enum {
+    DISCOVER_ALL_SETTINGS = 1,
+    DISCOVER_ALL_ORIGINS = 2,
+    DISCOVER_ADOPTS = 4,    /* Related local topics may be adopted, */
+    DISCOVER_UNSWITCHES = 8 /* also those that this mirror has switched as planned. */
+};
 
 struct mirror_discovery {
     struct mirror_findings found; /* From the last discovery that succeeded. */
@@ -81,9 +97,22 @@ struct found_topic *mirror_found(const struct mirror_findings *findings, struct 
 /* A text in the findings' arena. Never NULL. */
 const char *mirror_findings_text(struct mirror_findings *findings, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* ---- origins.c ---- */
+
+struct topic_origin mirror_origin_of(const struct catalog *catalog,
+                                     const struct catalog_topic *topic);
+/* Whether the source's topic and the local one descend from the same topic. */
+bool mirror_is_related(const struct mirror_job *job, const struct found_topic *found,
+                       const struct topic_origin *own);
+/* Whether the source's topic has been switched later than the local one. */
+bool mirror_is_successor(const struct found_topic *found, const struct topic_origin *own);
 /* Answers the verb `origins` of another cluster. False: out of memory. */
 bool mirror_origins_write(const struct catalog *catalog, struct arena *arena,
                           struct mirror_response *response);
+/* These two belong to a discovery, and set its error. */
+void mirror_origins_ask(struct mirror_job *job);
+void mirror_origins_read(struct mirror_job *job, const struct client_request *request);
 
 /* ---- verdicts.c ---- */
 
@@ -91,6 +120,8 @@ bool mirror_origins_write(const struct catalog *catalog, struct arena *arena,
 const struct catalog_topic *mirror_own_topic(const struct mirror_job *job, const char *name,
                                              struct mirrored_topic *ret_note);
 bool mirror_topic_is_open(const struct catalog *catalog, const struct catalog_topic *topic);
+/* Only a start holds a source that has another cluster id than the mirror knows. */
+bool mirror_has_new_source(const struct mirror_job *job);
 /* Whether the patterns and the setting `schemas` ask for the topic. */
 bool mirror_wants_topic(const struct mirror_job *job, struct slice name);
 void mirror_verdict_find(struct mirror_job *job, struct found_topic *found);

@@ -104,6 +104,21 @@ static void schemas_examine(const struct mirror_job *job, struct doubts *doubts)
     }
 }
 
+/* A drill has opened the topic, and the source's has gone on without a copy. */
+static void opened_doubts_find(const struct mirror_job *job, const char *patterns,
+                               struct doubts *doubts)
+{
+    const struct mirror_findings *findings = &job->discovery.found;
+    for (uint32_t i = 0; i < findings->count; i++) {
+        const struct found_topic *found = &findings->topics[i];
+        if (found->verdict == FOUND_SWITCHED && found->problem != NULL &&
+            mirror_patterns_match(patterns, slice_of(found->name)))
+            doubt_add(doubts, "topics",
+                      "topic %s has not been copied since a switch without the source opened it",
+                      found->name);
+    }
+}
+
 void mirror_doubts_find(const struct mirror_job *job, const char *patterns, struct doubts *doubts)
 {
     struct mirrored_topic note;
@@ -113,6 +128,7 @@ void mirror_doubts_find(const struct mirror_job *job, const char *patterns, stru
         if (!note.is_switched && mirror_patterns_match(patterns, slice_of(own->name)))
             topic_examine(job, own, doubts);
     schemas_examine(job, doubts);
+    opened_doubts_find(job, patterns, doubts);
     for (size_t i = 0; i < MIRROR_PASS_KINDS; i++)
         doubts_add_all(doubts, &job->passes[i].doubts);
 }

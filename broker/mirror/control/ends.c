@@ -2,6 +2,7 @@
 /* Asks the leaders where partitions end, and counts the records behind a sealed end. */
 #include "base/memory.h"
 #include "base/report.h"
+#include "foreign/text.h"
 #include "mirror/control/job.h"
 #include "registry/registry.h"
 
@@ -54,6 +55,11 @@ bool mirror_ends_start(struct mirror_job *job, struct broker *cluster, struct mi
             ends->topics[at] = found;
             ends->stats.each[at].topic_id = id;
             ends->stats.each[at].index = (int32_t)k;
+            if (found->since_ms == 0)
+                continue;
+            ends->stats.each[at].places[0].kind = PLACE_TIME;
+            ends->stats.each[at].places[0].value = found->since_ms;
+            ends->stats.place_count = 1;
         }
     }
     ends->stats.must_be_exact = ends->stats.read_uncommitted = ends->stats.with_log_end = true;

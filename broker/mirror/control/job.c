@@ -63,8 +63,11 @@ enum error mirror_job_connect(struct mirror_job *job)
     struct failure failure = {0};
     if (job->source != NULL)
         return ERROR_NONE;
-    enum error error = mirror_source_take(job->control->mirrors, job->definition.client,
-                                          job->definition.cluster_id, &job->source, &failure);
+    /* A start judges another cluster by its topics. */
+    bool takes_any = job->order != NULL && job->order->begin == mirror_start_begin;
+    enum error error =
+        mirror_source_take(job->control->mirrors, job->definition.client,
+                           takes_any ? "" : job->definition.cluster_id, &job->source, &failure);
     if (error == ERROR_NONE) {
         (void)snprintf(job->address, sizeof job->address, "%s", job->source->address);
     } else if (error != ERROR_PENDING) {
@@ -338,6 +341,11 @@ static bool begin_again(struct mirror_job *job)
     client_gather_done(&job->probes);
     mirror_source_release(job->source);
     job->source = NULL;
+    /* A refused start's findings may be of another cluster, or of other patterns. */
+    if (job->order != NULL && job->order->begin == mirror_start_begin && !job->order->has_stored) {
+        mirror_findings_done(&job->discovery.found);
+        job->has_looked = false;
+    }
     job->order = NULL;
     /* A later mirror of this name gets a new job, without these findings. */
     if (!mirror_control_leads(job->control) ||

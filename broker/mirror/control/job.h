@@ -139,6 +139,11 @@ const struct catalog_topic *mirror_job_topic_next(const struct mirror_job *job,
                                                   const struct catalog_topic *after,
                                                   struct mirrored_topic *ret_note);
 
+/* ---- adoption.c ---- */
+
+/* A partition of an adopted topic that has not been compared with the source yet. -1: none. */
+int32_t mirror_uncompared_find(const struct mirror_job *job, const struct catalog_topic *topic);
+
 /* ---- changes.c: each proposal is an operation ---- */
 
 /* A failure goes to `ret_error`, or to job->change_error if that is NULL. */
@@ -151,8 +156,10 @@ void mirror_change_topic(struct mirror_job *job, const struct uuid *id,
 void mirror_change_definition(struct mirror_job *job);
 
 /* The names of switched topics outlive the topics, so that a deleted one is not mirrored again. */
-bool mirror_opened_has(const struct mirror_job *job, const char *topic);
+bool mirror_opened_has(const struct mirror_job *job, const char *topic, bool *ret_is_forced);
 void mirror_opened_update(struct mirror_job *job);
+/* Forgets the topics that are copied again. */
+void mirror_opened_prune(struct mirror_job *job);
 void mirror_opened_remove(struct mirror_job *job);
 
 /* ---- doubts.c ---- */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The reasons why a planned switch cannot be exact now, or a local topic must stay open. */
+/* The reasons why a planned switch cannot be exact now. */
 #include "mirror/control/order.h"
 #include "registry/registry.h"
 
@@ -41,10 +41,12 @@ bool mirror_obstacles_of_topics(struct mirror_job *job, struct text *text, bool 
         if (found->problem != NULL) {
             mirror_problem_show(found, &lines);
             *ret_is_final = *ret_is_final || !found->is_passing;
-        } else if (own == NULL || own->partition_count != found->partition_count) {
+        } else if (own == NULL || own->partition_count < found->partition_count) {
             mirror_line(&lines, "topic %s does not have the source's partitions yet", found->name);
         } else if (stopped_add(job, own, &lines)) {
             *ret_is_final = true;
+        } else if (mirror_uncompared_find(job, own) >= 0) {
+            mirror_line(&lines, "topic %s has not been compared with the source yet", found->name);
         }
     }
     return mirror_lines_end(&lines) > 0;
@@ -90,7 +92,7 @@ static void copy_compare(struct mirror_job *job, const char *name, int32_t index
                     index);
 }
 
-static bool has_same_partitions(const struct client_stats *a, const struct client_stats *b)
+bool mirror_has_same_partitions(const struct client_stats *a, const struct client_stats *b)
 {
     for (uint32_t i = 0; a->count == b->count && i < a->count; i++)
         if (!uuid_equals(&a->each[i].topic_id, &b->each[i].topic_id))
@@ -103,7 +105,7 @@ bool mirror_obstacles_of_ends(struct mirror_job *job, struct text *text)
     const struct client_stats *before = &job->first_ends.stats, *after = &job->ends.stats;
     struct mirror_lines written = mirror_lines_to(text, "", MIRROR_LINES_FEW);
     struct mirror_lines open = written, behind = written;
-    if (!has_same_partitions(before, after)) {
+    if (!mirror_has_same_partitions(before, after)) {
         mirror_line(&written, "the source's topics or partitions have just changed");
         return true;
     }
@@ -126,26 +128,6 @@ bool mirror_obstacles_of_ends(struct mirror_job *job, struct text *text)
     uint32_t count = mirror_lines_end(&written);
     count += mirror_lines_end(&open);
     return count + mirror_lines_end(&behind) > 0;
-}
-
-bool mirror_obstacles_of_takeover(struct mirror_job *job, struct text *text)
-{
-    const struct client_stats *before = &job->first_ends.stats, *after = &job->ends.stats;
-    struct mirror_lines lines = mirror_lines_to(text, "", MIRROR_LINES_FEW);
-    if (!has_same_partitions(before, after)) {
-        mirror_line(&lines, "this cluster's topics or partitions have just changed");
-        return true;
-    }
-    for (uint32_t i = 0; i < after->count; i++) {
-        const struct client_stat *first = &before->each[i], *last = &after->each[i];
-        const char *name = job->ends.topics[i]->name;
-        if (first->answer == NULL || last->answer == NULL)
-            mirror_line(&lines, "%s/%d cannot be checked for producers here: %s", name, last->index,
-                        error_text(last->answer == NULL ? last->error : first->error));
-        else if (first->answer->log_end_offset != last->answer->log_end_offset)
-            mirror_line(&lines, "%s/%d is still written here", name, last->index);
-    }
-    return mirror_lines_end(&lines) > 0;
 }
 
 bool mirror_obstacles_of_pass(struct mirror_job *job, enum mirror_pass_kind kind, bool with_errors,

@@ -95,20 +95,23 @@ static bool is_unused(struct mirror_control *control, const struct mirror_order 
     return order->is_ended && order->waiters == 0 && (job == NULL || job->order != order);
 }
 
-/* An order that waits for the source must not undo, or take credit for, one of these. */
+/* An order that waits must not undo, or take credit for, the newer one when it begins again. */
+static bool overrules(const struct mirror_order *newer, const struct mirror_order *older)
+{
+    bool stops = newer->begin == mirror_pause_begin || newer->body.is_without_source;
+    if (older->begin == mirror_start_begin)
+        return !older->is_storing && (stops || newer->begin == mirror_remove_begin ||
+                                      (older->has_stored && newer->begin == mirror_switch_begin));
+    return stops && older->begin == mirror_switch_begin && !older->body.is_without_source &&
+           !older->has_stored;
+}
+
 static void overrule(struct mirror_control *control, const struct mirror_order *newer)
 {
-    if (newer->begin != mirror_pause_begin && newer->begin != mirror_remove_begin &&
-        !newer->body.is_without_source)
-        return;
     list_for_each(link, &control->orders)
     {
         struct mirror_order *older = order_of(link);
-        bool waits = older->begin == mirror_start_begin ||
-                     (older->begin == mirror_switch_begin && !older->body.is_without_source &&
-                      newer->begin != mirror_remove_begin);
-        if (waits && !older->is_ended && !older->has_stored &&
-            strcmp(older->name, newer->name) == 0)
+        if (!older->is_ended && strcmp(older->name, newer->name) == 0 && overrules(newer, older))
             order_abandon(older, ERROR_POLICY_VIOLATION,
                           "a later order for this mirror has cancelled this one");
     }

@@ -32,8 +32,11 @@ struct mirror_order {
     int64_t until_ms, index;
     int64_t quiet_ms; /* When the attempt got the first ends. */
     uint32_t attempts;
-    struct uuid *chosen; /* The local topics that are to switch. */
+    struct uuid *chosen; /* The local topics that are to switch, or that a start waits for. */
     uint32_t chosen_count;
+    bool has_redialed;                     /* A start has connected to the source anew. */
+    bool unswitches;                       /* A start has found the whole mirror switched. */
+    void (*after)(struct mirror_job *job); /* The step behind those of adoption.c. */
 };
 
 /* ---- order.c ---- */
@@ -97,6 +100,15 @@ void mirror_switch_mark(const struct mirror_job *job, const struct catalog_topic
 bool mirror_groups_settle(struct mirror_job *job);
 void mirror_groups_doubt(struct mirror_job *job);
 
+/* ---- adoption.c: the steps end the order, or go on with `next` ---- */
+
+/* Checks that the topics which the findings would adopt are not in use here. */
+void mirror_adoption_check(struct mirror_job *job, void (*next)(struct mirror_job *job));
+/* Waits until the adopted topics have been compared with the source. */
+void mirror_adoption_await(struct mirror_job *job, void (*next)(struct mirror_job *job));
+/* A line for each of their partitions. */
+void mirror_adoption_show(const struct mirror_job *job, struct text *text);
+
 /* ---- obstacles.c: each adds lines to the text, and returns whether it found any ---- */
 
 /* Skipped topics and stopped partitions. `ret_is_final`: waiting does not help. */
@@ -105,8 +117,7 @@ bool mirror_obstacles_of_topics(struct mirror_job *job, struct text *text, bool 
 bool mirror_obstacles_of_settings(struct mirror_job *job, struct text *text);
 /* Compares job->ends with job->first_ends, and with the copy as of the order's round. */
 bool mirror_obstacles_of_ends(struct mirror_job *job, struct text *text);
-/* Compares the same two when they hold local ends. */
-bool mirror_obstacles_of_takeover(struct mirror_job *job, struct text *text);
+bool mirror_has_same_partitions(const struct client_stats *a, const struct client_stats *b);
 bool mirror_obstacles_of_pass(struct mirror_job *job, enum mirror_pass_kind kind, bool with_errors,
                               struct text *text);
 

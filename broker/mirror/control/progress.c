@@ -75,6 +75,10 @@ static void source_probe(struct mirrors *mirrors, struct answering *answering)
         mirror_source_retry(mirrors, client);
     enum error error = mirror_source_take(mirrors, client, cluster_id, &source, &failure);
     mirror_source_release(source);
+    if (body->is_first_probe && error == ERROR_INCONSISTENT_CLUSTER_ID) {
+        mirror_source_redial(mirrors, client); /* The copies still hold the former cluster. */
+        error = ERROR_PENDING;
+    }
     response->is_connecting = error == ERROR_PENDING;
     if (error != ERROR_NONE && error != ERROR_PENDING)
         response->source_trouble = text_keep(answering, failure.where);

@@ -112,6 +112,8 @@ static void ids_replace(struct mirror_job *job)
         if (lost_of(job, own) == NULL)
             continue;
         note.source_id = lost_of(job, own)->source_id;
+        note.first_id = UUID_ZERO;
+        note.source_partitions = 0;
         mirror_change_topic(job, &own->id, &note);
     }
     job->step = partitions_rewind;
@@ -150,9 +152,10 @@ static void comparisons_await(struct mirror_job *job)
         return;
     text_done(lines.text);
     for (const struct catalog_topic *own = NULL; (own = chosen_next(job, own, &note));) {
+        int32_t uncompared = mirror_uncompared_find(job, own);
         for (int32_t i = 0; lost_of(job, own) == NULL && i < (int32_t)own->partition_count; i++) {
             const struct mirror_place *place = mirror_place_of(job->control, &own->id, i);
-            if ((!place->is_verified || place->round < order->round) &&
+            if ((!place->is_verified || place->round < order->round || i == uncompared) &&
                 mirrored_partition_of(job->broker->catalog, &own->id, i).state == MIRRORED_COPYING)
                 mirror_line(&lines, "%s/%d has not been compared with the source: %s", own->name, i,
                             place->trouble != NULL ? place->trouble : "it waits for its leader");

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The orders that change a definition: set, pause and start.
  *
- *   start: discover -> the topics to take over are quiet -> every node connects
- *          -> store the settings -> make the topics -> unpause */
+ *   start: discover -> the topics to adopt are not in use -> every node connects
+ *          -> store the settings -> make and adopt the topics -> unpause -> they are compared */
 #include "mirror/control/order.h"
 #include "wire/api_mirror_progress.h"
 
-enum { PROBE_MS = 3000, PROBE_AGAIN_MS = 40, FIRST_REPORTS_MS = 1500, TAKEOVER_QUIET_MS = 3000 };
+enum { PROBE_MS = 3000, PROBE_AGAIN_MS = 40, FIRST_REPORTS_MS = 1500 };
 
 bool mirror_settings_change(const struct broker *broker, const struct mirror_request *body,
                             struct mirror_definition *definition, struct text *reasons)
@@ -43,18 +43,19 @@ static bool definition_store(struct mirror_job *job)
         return false;
     }
     mirror_order_store(job);
+    /* It stays switched until its topics are adopted, so that a repeated start adopts them too. */
+    job->definition.is_switched |= job->order->unswitches;
     mirror_change_definition(job);
+    job->definition.is_switched &= !job->order->unswitches;
     return true;
 }
 
-static bool is_refused_as_switched(struct mirror_job *job)
+static void refuse_as_switched(struct mirror_job *job)
 {
-    if (job->definition.is_switched)
-        mirror_order_refuse(job, ERROR_POLICY_VIOLATION,
-                            "the mirror %s is switched, and copies nothing any more; topicfs "
-                            "mirror remove frees its name",
-                            job->definition.name);
-    return job->definition.is_switched;
+    mirror_order_refuse(job, ERROR_POLICY_VIOLATION,
+                        "the mirror %s is switched, and copies nothing any more; topicfs mirror "
+                        "remove frees its name",
+                        job->definition.name);
 }
 
 void mirror_set_begin(struct mirror_job *job)
@@ -71,7 +72,9 @@ void mirror_set_begin(struct mirror_job *job)
 void mirror_pause_begin(struct mirror_job *job)
 {
     job->definition.is_paused = true;
-    if (!is_refused_as_switched(job) && definition_store(job))
+    if (job->definition.is_switched)
+        refuse_as_switched(job);
+    else if (definition_store(job))
         job->step = mirror_order_finish;
 }
 
@@ -89,35 +92,77 @@ static void start_show(struct mirror_job *job)
     }
     if (mirror_job_has_passes(job) && mirror_now_ms(job->control) < job->due_ms)
         return;
+    text_done(&order->text);
     (void)mirror_status_show(job, &order->text);
+    mirror_adoption_show(job, &order->text);
     job->step = mirror_order_finish;
 }
 
 /* The answer also names the missing users, and the rules and quotas that cannot be copied. */
 static void start_pass(struct mirror_job *job)
 {
-    if (mirror_order_failed(job, job->change_error))
-        return;
     mirror_job_pass(job, MIRROR_PASS_SECURITY, NULL, 0);
+    job->order->until_ms = mirror_now_ms(job->control) + FIRST_REPORTS_MS;
     job->due_ms = mirror_now_ms(job->control) + MIRROR_SOURCE_WAIT_MS;
     job->step = start_show;
 }
 
-/* The source's id is stored last. So a start that is repeated after a crash is still the first. */
+static void start_followed(struct mirror_job *job)
+{
+    mirror_topics_applied(job);
+    job->step = start_pass;
+}
+
+static void start_follow(struct mirror_job *job)
+{
+    if (job->source_failure.code == ERROR_NONE)
+        mirror_topics_apply(job);
+    job->step = start_followed;
+}
+
+/* Adopted topics get the source's settings and further partitions only now. */
+static void start_compared(struct mirror_job *job)
+{
+    job->step = job->order->chosen_count > 0 ? start_follow : start_pass;
+    if (job->order->chosen_count > 0)
+        mirror_discovery_start(job, DISCOVER_ALL_SETTINGS);
+}
+
+static void start_unpaused(struct mirror_job *job)
+{
+    if (!mirror_order_failed(job, job->change_error))
+        mirror_adoption_await(job, start_compared);
+}
+
+/* The source's id is stored last. So a start that is repeated after a crash adopts the rest, and
+ * no topic is copied from a new source before it is adopted. */
 static void start_unpause(struct mirror_job *job)
 {
     const struct mirror_findings *findings = &job->discovery.found;
-    for (uint32_t i = 0; i < findings->count; i++)
-        if (findings->topics[i].verdict == FOUND_RETURNING &&
-            mirror_order_failed(job, findings->topics[i].change_error))
+    bool is_new_source = mirror_has_new_source(job), has_adopted = false;
+    struct mirrored_topic note;
+    for (uint32_t i = 0; i < findings->count; i++) {
+        const struct found_topic *found = &findings->topics[i];
+        bool is_left = is_new_source && found->verdict == FOUND_SKIPPED &&
+                       mirror_own_topic(job, found->name, &note) != NULL;
+        has_adopted |= found->verdict == FOUND_ADOPTED;
+        if ((found->verdict == FOUND_ADOPTED || is_left) &&
+            mirror_order_failed(job, is_left ? ERROR_INVALID_UPDATE_VERSION : found->change_error))
             return;
+    }
+    if (mirror_order_failed(job, job->change_error))
+        return;
+    if (has_adopted) { /* The routine counts those of the other switched topics again. */
+        job->late_records = 0;
+        text_done(&job->late_writes);
+    }
     mirror_topics_applied(job);
+    mirror_opened_prune(job);
     job->has_looked = true;
     job->definition.is_paused = false;
     memcpy(job->definition.cluster_id, job->source->cluster_id, MIRROR_CLUSTER_ID_BYTES);
     mirror_change_definition(job);
-    job->order->until_ms = mirror_now_ms(job->control) + FIRST_REPORTS_MS;
-    job->step = start_pass;
+    job->step = start_unpaused;
 }
 
 static void start_apply(struct mirror_job *job)
@@ -187,51 +232,6 @@ static void start_probe(struct mirror_job *job)
     job->step = start_probed;
 }
 
-static bool is_returning(const struct mirror_job *job, const struct found_topic *found)
-{
-    (void)job;
-    return found->verdict == FOUND_RETURNING;
-}
-
-static void local_ends_ask(struct mirror_job *job, struct mirror_ends *ends,
-                           void (*next)(struct mirror_job *))
-{
-    job->step = next;
-    if (!mirror_ends_start(job, job->broker, ends, is_returning))
-        (void)mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
-}
-
-static void takeover_judge(struct mirror_job *job)
-{
-    struct text *text = &job->order->text;
-    text_done(text);
-    if (!mirror_obstacles_of_takeover(job, text)) {
-        job->step = start_probe;
-        return;
-    }
-    text_add(text, "the start is refused, because it would make these topics read-only: stop "
-                   "their producers, or leave them out with --topics\n");
-    mirror_order_end(job, ERROR_POLICY_VIOLATION);
-}
-
-static void takeover_await(struct mirror_job *job)
-{
-    if (mirror_now_ms(job->control) >= job->due_ms)
-        local_ends_ask(job, &job->ends, takeover_judge);
-}
-
-/* The source's switch may have been a drill, and then the applications still run here. */
-static void takeover_begin(struct mirror_job *job)
-{
-    if (job->first_ends.stats.count == 0) {
-        job->step = start_probe;
-        return;
-    }
-    text_add(&job->order->text, "checking that the local topics have no producers\n");
-    job->due_ms = mirror_now_ms(job->control) + TAKEOVER_QUIET_MS;
-    job->step = takeover_await;
-}
-
 /* True: the source has chosen topics, and none of them can be mirrored. */
 static bool skips_all(struct mirror_job *job)
 {
@@ -252,8 +252,58 @@ static bool skips_all(struct mirror_job *job)
     return mirror_lines_end(&lines) > 0;
 }
 
+/* True: a topic of this mirror would have to be adopted, and cannot be. */
+static bool leaves_own_topics(struct mirror_job *job)
+{
+    const struct mirror_findings *findings = &job->discovery.found;
+    struct mirror_lines lines = mirror_lines_to(&job->order->text, "", MIRROR_LINES_FEW);
+    struct mirrored_topic note;
+    for (uint32_t i = 0; i < findings->count; i++)
+        if (findings->topics[i].verdict == FOUND_SKIPPED &&
+            mirror_own_topic(job, findings->topics[i].name, &note) != NULL)
+            mirror_problem_show(&findings->topics[i], &lines);
+    return mirror_lines_end(&lines) > 0;
+}
+
+static bool has_related_topic(const struct mirror_job *job)
+{
+    struct mirrored_topic note;
+    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));) {
+        const struct found_topic *found = mirror_found(&job->discovery.found, slice_of(own->name));
+        struct topic_origin origin = mirror_origin_of(job->broker->catalog, own);
+        if (found != NULL && mirror_is_related(job, found, &origin))
+            return true;
+    }
+    return false;
+}
+
+static bool copies_a_topic_again(const struct mirror_job *job)
+{
+    const struct mirror_findings *findings = &job->discovery.found;
+    bool is_forced;
+    for (uint32_t i = 0; i < findings->count; i++) {
+        const struct found_topic *found = &findings->topics[i];
+        if (found->verdict == FOUND_ADOPTED || found->verdict == FOUND_COPIED ||
+            (found->verdict == FOUND_NEW && mirror_opened_has(job, found->name, &is_forced)))
+            return true;
+    }
+    return false;
+}
+
+/* A connection keeps to its cluster, so only a new one reaches a source that has been restored. */
+static void redial(struct mirror_job *job)
+{
+    job->order->has_redialed = true;
+    mirror_source_redial(job->control->mirrors, job->definition.client);
+}
+
 static void start_judge(struct mirror_job *job)
 {
+    if (job->source_failure.code != ERROR_NONE && !job->order->has_redialed &&
+        job->definition.cluster_id[0] != '\0') {
+        redial(job); /* The order begins again. */
+        return;
+    }
     if (mirror_order_lacks_source(job))
         return;
     text_done(&job->order->text);
@@ -262,29 +312,50 @@ static void start_judge(struct mirror_job *job)
                             "%s names this cluster itself, or one with the same cluster id, so "
                             "the mirror would be a loop",
                             job->definition.client);
+    } else if (mirror_has_new_source(job) && !has_related_topic(job)) {
+        mirror_order_refuse(job, ERROR_INVALID_CONFIG,
+                            "%s names the cluster %s, but the mirror's source is %s, and none of "
+                            "the mirror's topics has the same origin as that cluster's",
+                            job->definition.client, job->source->cluster_id,
+                            job->definition.cluster_id);
     } else if (job->definition.cluster_id[0] == '\0' && skips_all(job)) {
         text_add(&job->order->text, "no topic can be mirrored, so the mirror was not started\n");
         mirror_order_end(job, ERROR_POLICY_VIOLATION);
+    } else if (leaves_own_topics(job)) {
+        text_add(&job->order->text, "the start is refused\n");
+        mirror_order_end(job, ERROR_POLICY_VIOLATION);
+    } else if (job->order->unswitches && !copies_a_topic_again(job)) {
+        refuse_as_switched(job);
     } else {
-        local_ends_ask(job, &job->first_ends, takeover_begin);
+        mirror_adoption_check(job, start_probe);
     }
 }
 
 /* Only an order that chooses topics may close local ones. Resuming a mirror never does. */
 static void start_discover(struct mirror_job *job)
 {
-    const struct mirror_request *body = &job->order->body;
-    bool chooses = job->definition.cluster_id[0] == '\0';
-    for (uint32_t i = 0; i < body->settings_count; i++)
-        chooses = chooses || slice_equals_text(body->settings[i].key, "topics");
-    if (mirror_order_discover(job, DISCOVER_ALL_SETTINGS | (chooses ? DISCOVER_RETURNS : 0)))
+    const struct mirror_order *order = job->order;
+    unsigned flags = DISCOVER_ALL_SETTINGS | DISCOVER_ALL_ORIGINS;
+    bool chooses = job->definition.cluster_id[0] == '\0' || order->unswitches;
+    for (uint32_t i = 0; i < order->body.settings_count; i++)
+        chooses = chooses || slice_equals_text(order->body.settings[i].key, "topics");
+    if (chooses)
+        flags |= DISCOVER_ADOPTS;
+    if (order->unswitches || (chooses && doubts_accept(&order->doubts, "switch")))
+        flags |= DISCOVER_UNSWITCHES;
+    if (mirror_order_discover(job, flags))
         job->step = start_judge;
 }
 
 void mirror_start_begin(struct mirror_job *job)
 {
-    if (is_refused_as_switched(job) || !settings_take(job))
+    if (!settings_take(job))
         return;
-    mirror_source_retry(job->control->mirrors, job->definition.client);
+    job->order->unswitches = job->definition.is_switched;
+    job->definition.is_switched = false;
+    if (job->source_failure.code != ERROR_NONE && !job->order->has_redialed)
+        redial(job);
+    else
+        mirror_source_retry(job->control->mirrors, job->definition.client);
     job->step = start_discover;
 }

@@ -188,7 +188,10 @@ void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_su
     for (uint32_t i = 0; i < findings->count; i++) {
         const struct found_topic *found = &findings->topics[i];
         bool is_own = mirror_own_topic(job, found->name, &note) != NULL;
-        if (found->problem != NULL && (is_own ? !note.is_switched : !job->definition.is_paused))
+        bool counts = !is_own            ? !job->definition.is_paused
+                      : note.is_switched ? found->verdict == FOUND_SWITCHED && is_copying(job)
+                                         : found->verdict != FOUND_SWITCHED;
+        if (found->problem != NULL && counts)
             mirror_problem_show(found, found->verdict == FOUND_LOST ? counted : troubles);
     }
     partitions_measure(job, ret_summary, troubles, counted);

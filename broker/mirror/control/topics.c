@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Makes, takes over, grows and configures the local topics as a discovery has found. */
+/* Makes, adopts, grows and configures the local topics as a discovery has found. */
 #include "handle/topics/topic_creation.h"
 #include "mirror/control/job.h"
 
@@ -24,13 +24,16 @@ static uint32_t one_command_of(uint32_t partitions)
 
 /* The note keeps the time of the source's own switch. The local switch gets a later one, even if
  * the clocks of the two clusters differ. */
-static void note_write(const struct mirror_job *job, const struct found_topic *found, uint32_t turn,
-                       char ret_text[MIRRORED_NOTE_BYTES])
+static struct mirrored_topic note_of(const struct mirror_job *job, const struct found_topic *found)
 {
-    struct mirrored_topic note = {
-        .source_id = found->source_id, .turn = turn, .switched_ms = found->origin.switched_ms};
+    const struct topic_origin *origin = &found->origin;
+    struct mirrored_topic note = {.source_id = found->source_id,
+                                  .first_id = uuid_is_zero(&origin->first_id) ? origin->source_id
+                                                                              : origin->first_id,
+                                  .turn = 1,
+                                  .switched_ms = origin->switched_ms};
     memcpy(note.mirror, job->definition.name, sizeof note.mirror);
-    mirrored_topic_write(&note, ret_text);
+    return note;
 }
 
 static void topic_make(struct mirror_job *job, struct found_topic *found, struct arena *arena)
@@ -57,22 +60,45 @@ static void topic_make(struct mirror_job *job, struct found_topic *found, struct
                                       .assignment_count = plan.assignment_count,
                                       .pairs = found->settings,
                                       .pair_count = found->setting_count};
-    note_write(job, found, 1, note);
+    struct mirrored_topic first = note_of(job, found);
+    mirrored_topic_write(&first, note);
     catalog_command_mirrors(&command, note);
     mirror_change(job, &command, &found->change_error);
 }
 
-static void topic_take_over(struct mirror_job *job, struct found_topic *found,
-                            const struct catalog_topic *local)
+/* A new turn voids the partitions' notes. But no comparison would find again that a copy has missed
+ * records in the past, so such a partition stops. */
+static void remarks_carry(struct mirror_job *job, const struct catalog_topic *local, uint32_t turn)
+{
+    char text[MIRRORED_NOTE_BYTES];
+    for (int32_t i = 0; i < (int32_t)local->partition_count; i++) {
+        struct mirrored_partition copy = mirrored_partition_of(job->broker->catalog, &local->id, i);
+        if (copy.state != MIRRORED_COPYING || copy.remark[0] == '\0')
+            continue;
+        copy.state = MIRRORED_STOPPED;
+        mirrored_partition_write(&copy, turn, text);
+        mirror_change_note(job, mirrored_note(&local->id, i), text);
+    }
+}
+
+static void topic_adopt(struct mirror_job *job, struct found_topic *found,
+                        const struct catalog_topic *local)
 {
     const struct catalog *catalog = job->broker->catalog;
     struct catalog_note place = mirrored_note(&local->id, -1);
     struct mirrored_topic former = {.turn = 1}; /* Only a new topic has the first turn. */
-    char note[MIRRORED_NOTE_BYTES];
+    struct mirrored_topic note = note_of(job, found);
+    char text[MIRRORED_NOTE_BYTES];
     (void)mirrored_topic_find(catalog, &local->id, &former);
-    note_write(job, found, former.turn + 1, note);
+    note.turn = former.turn + 1;
+    if (note.switched_ms < former.switched_ms)
+        note.switched_ms = former.switched_ms;
+    if (found->partition_count < local->partition_count)
+        note.source_partitions = found->partition_count;
+    remarks_carry(job, local, note.turn);
+    mirrored_topic_write(&note, text);
     struct catalog_command command =
-        catalog_note_command(place, -1, catalog_note_find(catalog, place), note);
+        catalog_note_command(place, -1, catalog_note_find(catalog, place), text);
     mirror_change(job, &command, &found->change_error);
 }
 
@@ -108,7 +134,7 @@ static void topic_follow(struct mirror_job *job, struct found_topic *found,
                                       .pair_count = found->setting_count};
     if (found->partition_count > local->partition_count)
         topic_grow(job, found, local, arena);
-    if (found->setting_count > 0)
+    if (found->setting_count > 0 && !found->holds_settings)
         mirror_change(job, &command, &found->change_error);
 }
 
@@ -121,11 +147,14 @@ void mirror_topics_apply(struct mirror_job *job)
         struct found_topic *found = &findings->topics[i];
         const struct catalog_topic *local =
             catalog_topic_find(job->broker->catalog, slice_of(found->name));
+        bool is_checked = found->verdict == FOUND_ADOPTED;
         mirror_verdict_find(job, found); /* The local topic may be another by now. */
         if (found->verdict == FOUND_NEW)
             topic_make(job, found, &arena);
-        else if (found->verdict == FOUND_RETURNING)
-            topic_take_over(job, found, local);
+        else if (found->verdict == FOUND_ADOPTED && is_checked)
+            topic_adopt(job, found, local);
+        else if (found->verdict == FOUND_ADOPTED) /* It has not been checked for writes. */
+            found->change_error = ERROR_INVALID_UPDATE_VERSION;
         else if (found->verdict == FOUND_COPIED)
             topic_follow(job, found, local, &arena);
         arena_reset(&arena);
@@ -140,7 +169,5 @@ void mirror_topics_applied(struct mirror_job *job)
         struct found_topic *found = &findings->topics[i];
         if (found->change_error != ERROR_NONE)
             refuse(job, found, found->change_error, SLICE_NULL);
-        else if (found->verdict == FOUND_RETURNING)
-            found->remark = "was taken over, and is read-only here until a switch";
     }
 }

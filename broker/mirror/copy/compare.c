@@ -344,17 +344,13 @@ static void doubt_note(struct copying *copying)
         progress_report(copying, REPORT_WARNING, "mirror_records_missed", note.remark);
 }
 
-/* Whether the log ends with records from before the source's switch, of which none could be
- * compared. The source may never have had them, so following its start would delete the only copy.
- */
+/* Whether an adopted log has records, of which none could be compared. The source may never have
+ * had them, so following its start would delete the only copy. */
 static bool is_uncomparable(struct copying *copying)
 {
     const struct partition_offsets *offsets = &copying->offsets;
-    bool is_taken_over = copying->created_ms < copying->mirrored.switched_ms;
-    return is_taken_over && offsets->log_start_offset < offsets->log_end_offset &&
-           copying->comparison.source_start >= offsets->log_end_offset &&
-           log_epoch_latest(copying_log(copying)) <=
-               copying->route.leader_epoch - MIRRORED_EPOCH_LEAD;
+    return copying->noted.is_uncompared && offsets->log_start_offset < offsets->log_end_offset &&
+           copying->comparison.source_start >= offsets->log_end_offset;
 }
 
 static void comparison_begin(struct copying *copying)

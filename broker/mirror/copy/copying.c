@@ -228,6 +228,8 @@ static void copy_on(struct copying *copying)
 {
     bool may_fetch = has_room(copying);
     progress_advance(copying);
+    if (adopted_notes_agreement(copying))
+        return;
     if (copying_is_verified(copying) && start_follows(copying))
         return;
     if (!list_empty(&copying->parts))

@@ -295,6 +295,12 @@ void route_move(struct copying *copying, int32_t node_id);
 /* copying_fail for an error of the source. */
 void route_fail(struct copying *copying, enum error error);
 
+/* ---- adopted.c: true if the step has ended ---- */
+
+bool adopted_notes_agreement(struct copying *copying);
+/* After the source's topic was found. */
+bool adopted_is_spare(struct copying *copying);
+
 /* ---- compare.c ---- */
 
 /* The next step begins a comparison. The source is known to differ at `differs`, or INT64_MAX. */

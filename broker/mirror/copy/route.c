@@ -134,7 +134,7 @@ bool route_find(struct copying *copying)
         refresh_begin(copying);
         return false;
     }
-    if (!topic_check(copying))
+    if (!topic_check(copying) || adopted_is_spare(copying))
         return false;
     struct broker *source = copying->source->broker;
     struct client_target target = client_to_leader(copying->source_id, copying->name.index);

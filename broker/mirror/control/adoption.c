@@ -1,0 +1,298 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The steps of a start that adopts local topics. Closing the side on which the applications run
+ * would stop them, so each open topic is checked first.
+ *
+ *   local records since the last switch -> later ones on the source -> a quiet time -> doubts
+ *
+ * Members of groups are no sign: a copy serves consumers, and a site that was lost starts with the
+ * members that it had. Transaction markers are none either, because such a site aborts by itself.
+ */
+#include "base/memory.h"
+#include "mirror/control/order.h"
+#include "registry/registry.h"
+
+#include <inttypes.h>
+
+enum { QUIET_MS = 3000, COMPARISON_MIN_MS = 30000 };
+
+/* ---- before the adoption ---- */
+
+/* NULL: the topic is not to be adopted. */
+static const struct catalog_topic *local_of(const struct mirror_job *job,
+                                            const struct found_topic *found)
+{
+    return found->verdict != FOUND_ADOPTED
+               ? NULL
+               : catalog_topic_find(job->broker->catalog, slice_of(found->name));
+}
+
+static bool is_closing(const struct mirror_job *job, const struct found_topic *found)
+{
+    const struct catalog_topic *local = local_of(job, found);
+    return local != NULL && mirror_topic_is_open(job->broker->catalog, local);
+}
+
+static int64_t last_switch_ms(const struct found_topic *found, const struct topic_origin *own)
+{
+    return mirror_is_successor(found, own) ? found->origin.switched_ms : own->switched_ms;
+}
+
+static void ends_ask(struct mirror_job *job, struct broker *cluster, struct mirror_ends *ends,
+                     void (*next)(struct mirror_job *))
+{
+    job->step = next;
+    if (!mirror_ends_start(job, cluster, ends, is_closing))
+        (void)mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
+}
+
+static bool has_record_since(const struct client_stat *stat)
+{
+    return stat->answer != NULL && !client_stat_is_read_up(stat);
+}
+
+static void use_doubts_find(struct doubts *doubts, const struct found_topic *found,
+                            const struct topic_origin *own)
+{
+    char time[TIME_TEXT_BYTES];
+    bool is_successor = mirror_is_successor(found, own);
+    if (!is_successor && !own->is_forced) {
+        doubt_add(doubts, "switch", "topic %s %s, so the applications may run here", found->name,
+                  own->state == ORIGIN_SWITCHED
+                      ? "is switched to this cluster as planned, and not back"
+                      : "has never been switched away from this cluster");
+        return;
+    }
+    /* The later records of a source that was opened without this cluster may be a drill's. */
+    bool has_moved = found->is_written_there && !(is_successor && found->origin.is_forced);
+    /* A registry and a restore write records of their own. */
+    if (found->is_written_here && !has_moved && strcmp(found->name, REGISTRY_TOPIC) != 0)
+        doubt_add(doubts, "writes",
+                  "topic %s was written here after %s at %s, so the applications may run here",
+                  found->name, is_successor ? "the source's switch" : "its switch",
+                  text_time(last_switch_ms(found, own), time));
+}
+
+static bool is_loop_possible(const struct mirror_job *job, const struct found_topic *found,
+                             const struct topic_origin *own)
+{
+    bool is_upstream = strcmp(own->cluster_id, job->source->cluster_id) == 0;
+    bool is_sibling = strcmp(own->cluster_id, found->origin.cluster_id) == 0;
+    return found->origin.state == ORIGIN_MIRROR && !is_upstream && !is_sibling;
+}
+
+static void doubts_judge(struct mirror_job *job)
+{
+    const struct mirror_findings *findings = &job->discovery.found;
+    for (uint32_t i = 0; i < findings->count; i++) {
+        const struct found_topic *found = &findings->topics[i];
+        const struct catalog_topic *local = local_of(job, found);
+        if (local == NULL)
+            continue;
+        struct topic_origin own = mirror_origin_of(job->broker->catalog, local);
+        if (is_closing(job, found))
+            use_doubts_find(&job->order->doubts, found, &own);
+        if (is_loop_possible(job, found, &own))
+            doubt_add(&job->order->doubts, "topics",
+                      "the source's topic %s is itself a mirror of the cluster %s, which may be "
+                      "copying from here",
+                      found->name, found->origin.cluster_id);
+    }
+    if (!mirror_order_is_doubted(job))
+        job->step = job->order->after;
+}
+
+static void quiet_judge(struct mirror_job *job)
+{
+    const struct client_stats *before = &job->first_ends.stats, *after = &job->ends.stats;
+    struct mirror_lines lines = mirror_lines_to(&job->order->text, "", MIRROR_LINES_FEW);
+    bool is_same = mirror_has_same_partitions(before, after);
+    text_done(lines.text);
+    if (!is_same)
+        mirror_line(&lines, "this cluster's topics or partitions have just changed");
+    for (uint32_t i = 0; is_same && i < after->count; i++) {
+        const struct client_stat *first = &before->each[i], *last = &after->each[i];
+        const char *name = job->ends.topics[i]->name;
+        if (first->answer == NULL || last->answer == NULL)
+            mirror_line(&lines, "%s/%d cannot be checked for producers here: %s", name, last->index,
+                        error_text(last->answer == NULL ? last->error : first->error));
+        else if (first->answer->log_end_offset != last->answer->log_end_offset)
+            mirror_line(&lines, "%s/%d is still written here", name, last->index);
+    }
+    if (mirror_lines_end(&lines) == 0) {
+        job->step = doubts_judge;
+        return;
+    }
+    text_add(lines.text, "the start is refused, because it would make these topics read-only: stop "
+                         "their producers, or leave them out with --topics\n");
+    mirror_order_end(job, ERROR_POLICY_VIOLATION);
+}
+
+static void quiet_await(struct mirror_job *job)
+{
+    if (mirror_now_ms(job->control) >= job->due_ms)
+        ends_ask(job, job->broker, &job->ends, quiet_judge);
+}
+
+static bool has_retention(const struct mirror_job *job, const struct catalog_topic *topic)
+{
+    const struct config_set *node = job->broker->config;
+    const char *policy = config_topic_value(node, topic->config, "cleanup.policy", NULL);
+    return strstr(policy, "delete") != NULL &&
+           (config_topic_number(node, topic->config, "retention.ms") >= 0 ||
+            config_topic_number(node, topic->config, "retention.bytes") >= 0);
+}
+
+/* A copy only grows at its end, so it never gets back what a drill has deleted. */
+static void starts_compare(struct mirror_job *job, const struct found_topic *found,
+                           const struct client_stat *own, const struct client_stat *theirs)
+{
+    const struct catalog_topic *local = local_of(job, found);
+    if (own->answer == NULL || theirs->answer == NULL || local == NULL ||
+        own->answer->log_start_offset <= theirs->answer->log_start_offset)
+        return;
+    struct topic_origin origin = mirror_origin_of(job->broker->catalog, local);
+    if (!mirror_is_successor(found, &origin) && !has_retention(job, local))
+        doubt_add(&job->order->doubts, "records",
+                  "%s/%d: the offsets %" PRId64 " to %" PRId64
+                  " are deleted here, and would not be copied again unless you delete the topic",
+                  found->name, own->index, theirs->answer->log_start_offset,
+                  own->answer->log_start_offset - 1);
+}
+
+/* Both lists are in the order of the findings, and then of the partitions. */
+static void source_ends_take(struct mirror_job *job)
+{
+    const struct mirror_ends *own = &job->first_ends, *theirs = &job->ends;
+    for (uint32_t i = 0, at = 0; i < theirs->stats.count; i++) {
+        struct found_topic *found = theirs->topics[i];
+        const struct client_stat *stat = &theirs->stats.each[i];
+        found->is_written_there |= has_record_since(stat);
+        while (at < own->stats.count &&
+               (own->topics[at] < found ||
+                (own->topics[at] == found && own->stats.each[at].index < stat->index)))
+            at++;
+        if (at < own->stats.count && own->topics[at] == found)
+            starts_compare(job, found, &own->stats.each[at], stat);
+    }
+    job->step = quiet_await;
+}
+
+static void local_ends_take(struct mirror_job *job)
+{
+    const struct client_stats *stats = &job->first_ends.stats;
+    if (stats->count == 0) {
+        job->step = doubts_judge;
+        return;
+    }
+    for (uint32_t i = 0; i < stats->count; i++) {
+        struct found_topic *found = job->first_ends.topics[i];
+        if (!has_record_since(&stats->each[i]))
+            continue;
+        int64_t newest_ms = stats->each[i].answer->max_timestamp;
+        found->is_written_here = true;
+        if (newest_ms >= found->since_ms)
+            found->since_ms = mirror_sum(newest_ms, 1);
+    }
+    text_add(&job->order->text, "checking that the local topics have no producers\n");
+    job->due_ms = mirror_now_ms(job->control) + QUIET_MS;
+    ends_ask(job, job->source->broker, &job->ends, source_ends_take);
+}
+
+void mirror_adoption_check(struct mirror_job *job, void (*next)(struct mirror_job *job))
+{
+    const struct mirror_findings *findings = &job->discovery.found;
+    for (uint32_t i = 0; i < findings->count; i++) {
+        struct found_topic *found = &findings->topics[i];
+        if (!is_closing(job, found))
+            continue;
+        struct topic_origin own = mirror_origin_of(job->broker->catalog, local_of(job, found));
+        found->since_ms = last_switch_ms(found, &own) + 1;
+    }
+    job->order->after = next;
+    ends_ask(job, job->broker, &job->first_ends, local_ends_take);
+}
+
+/* ---- after the adoption ---- */
+
+int32_t mirror_uncompared_find(const struct mirror_job *job, const struct catalog_topic *topic)
+{
+    const struct catalog *catalog = job->broker->catalog;
+    if (catalog_level(catalog) < CATALOG_LEVEL_SET_ASIDE) /* Older leaders note no agreement. */
+        return -1;
+    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
+        if (mirrored_partition_of(catalog, &topic->id, i).is_uncompared)
+            return i;
+    return -1;
+}
+
+static void comparisons_await(struct mirror_job *job)
+{
+    struct mirror_order *order = job->order;
+    struct mirror_lines lines = mirror_lines_to(&order->text, "", MIRROR_LINES_FEW);
+    int64_t now_ms = mirror_now_ms(job->control);
+    text_done(lines.text);
+    for (uint32_t i = 0; i < order->chosen_count; i++) {
+        const struct catalog_topic *topic =
+            catalog_topic_find_id(job->broker->catalog, &order->chosen[i]);
+        int32_t index = topic == NULL ? -1 : mirror_uncompared_find(job, topic);
+        if (index < 0)
+            continue;
+        const char *trouble = mirror_place_of(job->control, &topic->id, index)->trouble;
+        mirror_line(&lines, "%s/%d has not been compared with the source yet%s%s", topic->name,
+                    index, trouble != NULL ? ": " : "", trouble != NULL ? trouble : "");
+    }
+    if (mirror_lines_end(&lines) == 0) {
+        order->is_storing = true;
+        job->step = order->after;
+    } else if (now_ms >= order->until_ms && now_ms >= order->deadline_ms) {
+        text_add(lines.text, "the mirror is started, and goes on comparing; repeat the order to "
+                             "wait for it\n");
+        mirror_order_end(job, ERROR_REQUEST_TIMED_OUT);
+    } else {
+        order->is_storing = false; /* A switch without the source may have to undo a mistake. */
+    }
+}
+
+void mirror_adoption_await(struct mirror_job *job, void (*next)(struct mirror_job *job))
+{
+    struct mirror_order *order = job->order;
+    struct mirrored_topic note;
+    memory_free(order->chosen);
+    order->chosen_count = 0;
+    order->chosen =
+        memory_allocate_array(catalog_topic_count(job->broker->catalog), sizeof *order->chosen);
+    if (order->chosen == NULL && mirror_order_failed(job, ERROR_OUT_OF_MEMORY))
+        return;
+    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));) {
+        const struct found_topic *found = mirror_found(&job->discovery.found, slice_of(own->name));
+        if (found != NULL &&
+            (found->verdict == FOUND_ADOPTED ||
+             (found->verdict == FOUND_COPIED && mirror_uncompared_find(job, own) >= 0)))
+            order->chosen[order->chosen_count++] = own->id;
+    }
+    order->until_ms = mirror_now_ms(job->control) + COMPARISON_MIN_MS;
+    order->after = next;
+    job->step = comparisons_await;
+}
+
+void mirror_adoption_show(const struct mirror_job *job, struct text *text)
+{
+    const struct catalog *catalog = job->broker->catalog;
+    struct mirror_lines lines = mirror_lines_to(text, "compared:  ", MIRROR_LINES_MANY);
+    for (uint32_t k = 0; k < job->order->chosen_count; k++) {
+        const struct catalog_topic *topic = catalog_topic_find_id(catalog, &job->order->chosen[k]);
+        for (int32_t i = 0; topic != NULL && i < (int32_t)topic->partition_count; i++) {
+            struct mirrored_partition copy = mirrored_partition_of(catalog, &topic->id, i);
+            if (copy.is_uncompared)
+                mirror_line(&lines, "%s/%d is read-only, and is being compared", topic->name, i);
+            else if (copy.state != MIRRORED_COPYING)
+                mirror_line(&lines, "%s/%d differs from offset %" PRId64 ", and needs a rewind",
+                            topic->name, i, copy.offset);
+            else if (copy.remark[0] != '\0')
+                mirror_line(&lines, "%s/%d may differ: %s", topic->name, i, copy.remark);
+            else
+                mirror_line(&lines, "%s/%d agrees with the source", topic->name, i);
+        }
+    }
+    (void)mirror_lines_end(&lines);
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A partition that a mirror has adopted. It may hold records that the source never had, so nothing
+ * changes its log until its note says that the two agree. */
+#include "mirror/copy/copying.h"
+
+enum { SPARE_MS = 2000 };
+
+bool adopted_notes_agreement(struct copying *copying)
+{
+    /* A log without batches is compared only by the first Fetch at its end. */
+    bool is_answered =
+        copying->heard_ms >= 0 || !list_empty(&copying->parts) || copying->source_start >= 0;
+    if (!copying->noted.is_uncompared || !copying_is_verified(copying) || !is_answered)
+        return false;
+    compare_again(copying, INT64_MAX);
+    copying_note(copying, &(struct mirrored_partition){.state = MIRRORED_COPYING});
+    return true;
+}
+
+/* A partition cannot be removed, so one that the source lacks follows an empty log. */
+bool adopted_is_spare(struct copying *copying)
+{
+    const struct catalog_topic *theirs =
+        catalog_topic_find_id(copying->source->broker->catalog, &copying->source_id);
+    uint32_t index = (uint32_t)copying->name.index, first = copying->mirrored.source_partitions;
+    bool has_records = copying->offsets.log_start_offset < copying->offsets.log_end_offset;
+    if (first == 0 || index < first || index < theirs->partition_count)
+        return false;
+    if (has_records && !copying->noted.is_uncompared) /* They are copies: the metadata is old. */
+        return false;
+    if (has_records) {
+        copying_stop(copying, copying->offsets.log_start_offset,
+                     "the source's topic has no such partition");
+        return true;
+    }
+    copying->comparison.state = COMPARISON_AGREED;
+    copying->source_end = copying->offsets.high_watermark;
+    copying->heard_ms = copier_now_ms(copying->copier);
+    copying->trouble[0] = '\0';
+    copying->is_refreshed = false;
+    copying->view = 0; /* It is compared when the source gets the partition. */
+    progress_advance(copying);
+    if (!adopted_notes_agreement(copying))
+        copying_step_in(copying, SPARE_MS);
+    return true;
+}
