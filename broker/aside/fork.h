@@ -8,15 +8,14 @@
 #define BROKER_ASIDE_FORK_H
 
 #include "aside/cursor.h"
+#include "log/set_aside.h"
 
-/* Restored batches have producer ids of a range that no node gives, and that mirrors do not count.
- * The bits above ASIDE_SERIES_BITS name the partition that the records come from. */
-#define ASIDE_PRODUCER_IDS (INT64_C(0x5A) << 56)
+/* Of a restored batch's producer id, the bits above these name the partition of origin. */
 enum { ASIDE_SERIES_BITS = 20 };
 
 static inline bool aside_batch_is_restored(const struct batch_header *batch)
 {
-    return batch->producer_id >> 56 == ASIDE_PRODUCER_IDS >> 56;
+    return set_aside_is_restorer(batch->producer_id);
 }
 
 struct aside_fork {

@@ -144,11 +144,12 @@ static bool node_retry(struct client_request *sent, enum error error)
 static const char *node_obstacle(struct broker *broker, int32_t node_id)
 {
     struct cluster_node_view view;
-    if (catalog_level(broker->catalog) >= CATALOG_LEVEL_SET_ASIDE)
-        return NULL;
-    if (!is_up(broker, node_id) || !cluster_view_node(broker->cluster_view, node_id, &view))
-        return "it is down";
-    return strverscmp(view.report.version, "0.4.0") < 0 ? "it runs a release before 0.4.0" : NULL;
+    if (cluster_view_node(broker->cluster_view, node_id, &view) && view.report.version[0] != '\0')
+        return strverscmp(view.report.version, "0.4.0") < 0 ? "it runs a release before 0.4.0"
+                                                            : NULL;
+    return catalog_level(broker->catalog) < CATALOG_LEVEL_SET_ASIDE
+               ? "it is down, or has not told its release yet"
+               : NULL;
 }
 
 static enum error node_ask(struct relay *relay)

@@ -169,11 +169,12 @@ static void add_ahead(struct text *text, const struct broker *broker)
 {
     const char *ahead = catalog_note_find(broker->catalog, catalog_cluster_note(NOTE_AHEAD));
     if (ahead != NULL)
-        text_add(text,
-                 "backup ahead: %s; topicfs backup list names all such partitions. Restore "
-                 "them, with topicfs set-aside restore if a node has set them aside, and give the "
-                 "checkpoint up: see AFTER A DISASTER in topicfs-cluster(7)\n",
-                 ahead);
+        text_add(
+            text,
+            "backup ahead: %s; topicfs backup list names all such partitions. Restore "
+            "them, with topicfs set-aside restore if a node has set them aside, and end this "
+            "with topicfs backup repair --give-up: see AFTER A DISASTER in topicfs-cluster(7)\n",
+            ahead);
 }
 
 void backup_write_health(struct text *text, const struct broker *broker)

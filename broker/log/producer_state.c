@@ -4,11 +4,12 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "log/set_aside.h"
 #include "record/walk.h"
 
 #include <string.h>
 
-enum { PRODUCER_TABLE_MIN = 4 };
+enum { PRODUCER_TABLE_MIN = 4, RESTORERS_KEPT_MAX = 64 };
 
 void producer_state_init(struct producer_state *state)
 {
@@ -424,11 +425,16 @@ enum error producer_state_restore(struct producer_state *state, const struct pro
 void producer_state_expire(struct producer_state *state, int64_t wall_clock_ms,
                            int64_t expiration_ms)
 {
+    uint32_t restorers = 0;
     if (expiration_ms < 0)
         return;
     for (uint32_t place = 0; place < state->capacity;) {
         const struct producer *producer = &state->table[place];
-        if (producer->id != PRODUCER_ID_NONE && producer->transaction_start_offset < 0 &&
+        /* A restore writes old timestamps, and relies on its sequences to store each record once.
+         */
+        bool stays = expiration_ms > 0 && set_aside_is_restorer(producer->id) &&
+                     restorers++ < RESTORERS_KEPT_MAX;
+        if (producer->id != PRODUCER_ID_NONE && !stays && producer->transaction_start_offset < 0 &&
             wall_clock_ms - producer->last_timestamp >= expiration_ms)
             table_remove(state, place); /* Another may have moved here. */
         else

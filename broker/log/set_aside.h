@@ -9,6 +9,14 @@
 
 #define SET_ASIDE_DIRECTORY "set-aside"
 
+/* Restored batches have producer ids of a range that no node gives, and mirrors do not count. */
+#define ASIDE_PRODUCER_IDS (INT64_C(0x5A) << 56)
+
+static inline bool set_aside_is_restorer(int64_t producer_id)
+{
+    return producer_id >> 56 == ASIDE_PRODUCER_IDS >> 56;
+}
+
 enum { SET_ASIDE_PATH_BYTES = 400 };
 
 /* Copies the batches from the one that holds `offset` to the end of the log into one segment file,

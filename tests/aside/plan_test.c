@@ -64,7 +64,7 @@ struct test_log {
     struct aside_memory_log memory;
 };
 
-static void log_open(struct test_log *log, bool is_live)
+static void log_renew(struct test_log *log, bool is_live)
 {
     aside_memory_log_init(&log->memory, slice_from(log->bytes.bytes, log->bytes.size), is_live);
     log->memory.log.start_offset = 0;
@@ -85,7 +85,7 @@ static void log_make(struct test_log *log, const char *words, bool is_live)
             word_add(&log->bytes, word, offset++, epoch);
     }
     memory_free(copy);
-    log_open(log, is_live);
+    log_renew(log, is_live);
 }
 
 struct scene {
@@ -117,7 +117,7 @@ static enum error append(struct aside_writer *writer, struct slice batch, int64_
     text_add_bytes(&scene->live.bytes, batch.data, batch.size);
     batch_set_base_offset((uint8_t *)scene->live.bytes.bytes + at, *ret_offset);
     batch_set_leader_epoch((uint8_t *)scene->live.bytes.bytes + at, 9);
-    log_open(&scene->live, true);
+    log_renew(&scene->live, true);
     return scene->appends_left-- == 0 ? ERROR_NETWORK : ERROR_NONE;
 }
 

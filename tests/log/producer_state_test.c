@@ -2,6 +2,7 @@
 /* The checks of idempotent producers: manual/produce_checks.md, 18 to 23. */
 #include "log/fixture.h"
 #include "log/producer_state.h"
+#include "log/set_aside.h"
 
 static struct batch_header batch_of(int64_t id, int16_t epoch, int32_t sequence, int count,
                                     int64_t offset)
@@ -176,6 +177,23 @@ static void silent_producers_are_forgotten(void **state)
     producer_state_done(&producers);
 }
 
+/* Their records keep old timestamps. Any client may use such ids, so only some stay. */
+static void restoring_producers_are_remembered(void **state)
+{
+    (void)state;
+    struct producer_state producers;
+    producer_state_init(&producers);
+    take(&producers, batch_of(ASIDE_PRODUCER_IDS, 0, 0, 1, 0));
+    producer_state_expire(&producers, 9000, 100);
+    refused(&producers, batch_of(ASIDE_PRODUCER_IDS, 0, 0, 2, 1),
+            ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER);
+    for (int64_t i = 1; i < 1000; i++)
+        take(&producers, batch_of(ASIDE_PRODUCER_IDS + i, 0, 0, 1, i));
+    producer_state_expire(&producers, 9000, 100);
+    assert_in_range(producers.count, 1, 64);
+    producer_state_done(&producers);
+}
+
 /* A producer with batches on both sides keeps the later ones. Open transactions stay. */
 static void batches_below_an_offset_are_forgotten(void **state)
 {
@@ -208,6 +226,7 @@ int main(void)
         cmocka_unit_test(transactions_open_and_end),
         cmocka_unit_test(a_compressed_marker_ends_no_transaction),
         cmocka_unit_test(batches_below_an_offset_are_forgotten),
+        cmocka_unit_test(restoring_producers_are_remembered),
         cmocka_unit_test(silent_producers_are_forgotten),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -17,6 +17,7 @@ ends_at() { [ "$(kcat -Q -b "${site_address[$1]}" -t "$2:0:-1" -X isolation.leve
 site_start east
 site_start west
 mkdir "$east"/{orders,torn,accounts,large,deleted,remade}
+echo LogAppendTime > "$east/large/.config/message.timestamp.type"
 echo compact > "$east/accounts/.config/cleanup.policy"
 printf 'one\t100\ntwo\t200\n' >> "$east/accounts/.kv/0"
 for topic in orders large deleted remade; do echo both >> "$east/$topic/0"; done
@@ -32,7 +33,7 @@ wait_for 20 ends_at east orders 2
 echo key:plain | kcat -P -b "${site_address[east]}" -t orders -p 0 -K : -H trace=7 -z zstd
 lost=$(records "${site_address[east]}" orders | tail -n 2 | cut -d ' ' -f 3-)
 # A node ends the transactions of its mount when it starts, but not those of a client.
-exec 6> >(exec kcat -P -b "${site_address[east]}" -t orders -p 0 -X transactional.id=open -X transaction.timeout.ms=600000 2> /dev/null)
+exec 6> >(exec kcat -P -b "${site_address[east]}" -t orders -p 0 -X transactional.id=open -X transaction.timeout.ms=200000 2> /dev/null)
 producer=$!
 printf 'open\n%01024d' 0 >&6 # kcat reads whole blocks.
 wait_for 20 ends_at east orders 7

@@ -191,6 +191,9 @@ static void copy_compare(struct aside_copy *copy)
     if (error == ERROR_NONE && !aside_copy_is_internal(copy))
         error = aside_details_add(copy->command, &planning.plan, 0, &copy->details);
     aside_plan_done(&planning.plan);
+    copy->is_verifiable = error == ERROR_NONE && planning.target != NULL &&
+                          !planning.target->topic->is_compacted &&
+                          planning.target->log.start_offset <= planning.plan.fork.other_offset;
     if (error == ERROR_NONE)
         copy->plan = planning.plan;
     else
@@ -277,7 +280,10 @@ const aside_topic *aside_copy_restored(const struct aside_copy *copy, uint64_t *
     char *text = tool_format(&copy->command->tool, "%.*s", SLICE_PRINT(note)), *end;
     text[UUID_TEXT_BYTES - 1] = '\0';
     *ret_left = strtoull(text + UUID_TEXT_BYTES, &end, 10);
-    return end > text + UUID_TEXT_BYTES && uuid_from_text(text, &id)
-               ? aside_topic_find(copy->command, id, "")
-               : NULL;
+    if (end == text + UUID_TEXT_BYTES || !uuid_from_text(text, &id))
+        return NULL;
+    /* Another disaster may have taken the restored records. */
+    bool is_refuted = copy->is_verifiable && uuid_equals(&id, &copy->parts->topic->id) &&
+                      aside_unrestored(&copy->plan.counts) > *ret_left;
+    return is_refuted ? NULL : aside_topic_find(copy->command, id, "");
 }

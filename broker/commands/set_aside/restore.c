@@ -5,9 +5,10 @@
 #include "wire/api_create_topics.h"
 
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 
-enum { BATCH_BYTES_MAX = 1 << 20, NOTE_ATTEMPTS = 3 };
+enum { BATCH_BYTES_MAX = 1 << 20, NOTE_ATTEMPTS = 3, QUIET_MS = 1000 };
 
 /* ---- before the first change ---- */
 
@@ -64,8 +65,9 @@ static bool fork_check(const struct aside_copy *fork, const aside_topic *into)
         return false;
     }
     const aside_topic *restored = aside_copy_restored(fork, &left);
-    if (restored != NULL && target != NULL && uuid_equals(&restored->id, &target->id) &&
-        left == 0) {
+    bool was_restored =
+        restored != NULL && target != NULL && uuid_equals(&restored->id, &target->id);
+    if (was_restored && left == 0) {
         tool_print("%s: was restored into %.*s before\n", label, SLICE_PRINT(target->name));
         return false;
     }
@@ -86,6 +88,12 @@ static bool fork_check(const struct aside_copy *fork, const aside_topic *into)
                                  : "the topic is a mirror that has not switched");
         return false;
     }
+    if (was_restored && fork->parts->topic != NULL &&
+        uuid_equals(&target->id, &fork->parts->topic->id) && plan->counts.missing > 0 &&
+        aside_unrestored(&plan->counts) > left)
+        doubt_add(&command->doubts, "comparison",
+                  "%s: records that were restored have expired since, and would return again",
+                  label);
     plan_doubt(fork, label);
     return true;
 }
@@ -185,6 +193,25 @@ static bool is_worth_repeating(enum error error)
             error != ERROR_CORRUPT_MESSAGE);
 }
 
+/* A new plan takes long, and would be behind again while the other run writes. After an error it
+ * is made at once, and meets that error itself. */
+static void other_run_await(struct aside_partition *target, int64_t origin)
+{
+    for (int64_t from = target->log.end_offset;; from = target->log.end_offset) {
+        struct aside_survey survey = {0};
+        (void)poll(NULL, 0, QUIET_MS);
+        enum error error =
+            aside_partition_open(target->command, target->topic, target->index, target);
+        if (error == ERROR_NONE)
+            error = aside_survey_make(&target->log, from, origin, &survey);
+        bool is_writing = error == ERROR_NONE && survey.restored_count > 0;
+        aside_survey_done(&survey);
+        (void)aside_problem(target->command, error);
+        if (!is_writing)
+            return;
+    }
+}
+
 /* The time limit counts from the last progress, of this run or of another. */
 static bool fork_restore(struct aside_copy *fork, const aside_topic *target)
 {
@@ -218,6 +245,8 @@ static bool fork_restore(struct aside_copy *fork, const aside_topic *target)
                       aside_copy_label(fork), problem);
             return false;
         }
+        if (error == ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER)
+            other_run_await(writing.planning.target, plan->question.origin);
     }
 }
 

@@ -31,6 +31,7 @@ struct aside_copy {
     bool is_named;             /* Some part is. */
     const char *problem;       /* Why it could not be compared; NULL: it was. */
     struct aside_plan plan;    /* Against its own partition. It is done. */
+    bool is_verifiable;        /* That partition would still have every record that was restored. */
     struct text details;       /* Lines about that plan. */
     struct aside_copy *longer; /* The copy that has all its records; NULL: it is a fork itself. */
 };

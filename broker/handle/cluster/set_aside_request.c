@@ -24,6 +24,8 @@ static void audit(struct request *request)
     else if (verb != NULL)
         audit_done(request, "CLUSTER", SLICE_NULL,
                    arena_format(arena, "%s %d:%.*s", verb, body->node_id, SLICE_PRINT(body->name)));
+    else if (body->action == SET_ASIDE_FETCH && topic != NULL)
+        audit_done(request, "TOPIC", slice_of(topic->name), slice_of("compare"));
     else if (body->action == SET_ASIDE_APPEND && topic != NULL)
         audit_done(request, "TOPIC", slice_of(topic->name),
                    arena_format(arena, "restore into partition %d at offset %lld", body->partition,
