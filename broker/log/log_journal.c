@@ -56,9 +56,12 @@ enum error log_journal_leave(struct log *log)
     if (log->failed) /* The journal may hold the only copy. */
         return ERROR_STORAGE;
     enum error error = log_left_overs_retire(log); /* They are not synced, so they must go. */
+    if (error != ERROR_NONE)
+        return error;
+    /* A failed sync may have lost pages, so it is never just a shortage. */
     for (uint32_t i = 0; error == ERROR_NONE && i < log->segment_count; i++) {
-        if (log->segments[i]->file != NULL)
-            error = storage_sync(log->segments[i]->file);
+        if (log->segments[i]->file != NULL && storage_sync(log->segments[i]->file) != ERROR_NONE)
+            error = ERROR_STORAGE;
     }
     if (error == ERROR_NONE)
         error = journal_directory_leave(log->storage, log->directory, false);

@@ -97,20 +97,21 @@ enum error log_truncate(struct log *log, int64_t offset)
     if ((offset <= log->start_offset && offset < log->visible_offset) ||
         holds_nothing_below(log, offset))
         return log_reset(log, log->start_offset);
-    if (log_tier_untrust(log) != ERROR_NONE)
-        return ERROR_STORAGE;
-    if (log_journal_leave(log) != ERROR_NONE)
-        return ERROR_STORAGE;
+    enum error error = log_tier_untrust(log);
+    if (error == ERROR_NONE)
+        error = log_journal_leave(log);
+    if (error != ERROR_NONE)
+        return error;
     log->cuts++;
     log_points_forget(log);
     if (offset < log->visible_offset) {
-        enum error error = log_visible_rewind(log, offset);
+        error = log_visible_rewind(log, offset);
         if (error != ERROR_NONE)
             return error;
     }
     uint32_t index = log_segment_index(log, offset);
     /* Producer state and epochs must not outlive their batches: they go first. */
-    enum error error = log_snapshots_drop_above(log, offset + 1);
+    error = log_snapshots_drop_above(log, offset + 1);
     if (error == ERROR_NONE)
         error = segments_remove(log, index + 1);
     if (error == ERROR_NONE)
@@ -194,11 +195,12 @@ enum error log_reset(struct log *log, int64_t offset)
 {
     ASSERT(log->write == NULL);
     int64_t text = log->visible.text > log->start_text ? log->visible.text : log->start_text;
-    if (log_journal_leave(log) != ERROR_NONE)
-        return ERROR_STORAGE;
+    enum error error = log_journal_leave(log);
+    if (error != ERROR_NONE)
+        return error;
     log->cuts++;
     log_points_forget(log);
-    enum error error = log_left_overs_retire(log);
+    error = log_left_overs_retire(log);
     if (error == ERROR_NONE)
         error = log_snapshots_drop_above(log, 0);
     if (error != ERROR_NONE)

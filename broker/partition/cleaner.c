@@ -148,8 +148,9 @@ static void cleaning_end(struct partition_table *table)
                                          partition->index, result.cleaned_offset);
     if (result.error != ERROR_NONE && result.error != ERROR_INTERRUPTED)
         partition->clean_after_ms = executor_monotonic_ms(executor) + FAILED_WAIT_MS;
-    if (!partition->deleted)
+    if (!partition->deleted && !cleaner->is_reported)
         cleaning_report(partition, &result);
+    cleaner->is_reported = false;
     if (cleaner->gate != NULL)
         cleaner->gate->cleaned(cleaner->gate, partition);
     partition_unref(partition);
@@ -177,6 +178,10 @@ static void step_done(struct log_loan *loan, struct partition *partition, enum e
 {
     struct cleaner *cleaner = container_of(loan, struct cleaner, step);
     bool is_gone = error != ERROR_NONE || partition->deleted;
+    error = log_cleaning_result(cleaner->cleaning).error;
+    /* INTERRUPTED: the log had failed before, in a sync that reports it. */
+    if (!is_gone && error != ERROR_NONE && error != ERROR_INTERRUPTED)
+        cleaner->is_reported = renewal_check_log(partition, error, "compaction_failed");
     step_end(partition->table,
              is_gone ? log_cleaning_step(cleaner->cleaning, NULL) : cleaner->goes_on);
 }

@@ -225,6 +225,8 @@ static struct opening *opening_take(struct partition_table *table)
         opening->options.config.compact_enabled = true;
     opening->high_watermark =
         log_directory_high_watermark(options->directory, topic, partition->index);
+    if (opening->high_watermark < partition->high_watermark) /* The log is opened again. */
+        opening->high_watermark = partition->high_watermark;
     /* A scan may take long on a sound disk; making a log does not. */
     if (!partition_has_log(partition))
         partition->queue.begun_ms = executor_monotonic_ms(options->executor);

@@ -51,6 +51,28 @@ void renewal_found(struct partition *partition, const struct log_damage *damage)
                      (unsigned long long)damage->position);
 }
 
+/* A change that stopped half way has left files that only opening the log puts right. */
+bool renewal_check_log(struct partition *partition, enum error error, const char *event)
+{
+    if (!log_has_failed(partition->log) || partition->sync_failed)
+        return false;
+    partition->cut_met_damage = error == ERROR_CORRUPT_MESSAGE;
+    partition->cut_met_shortage = error_is_shortage(error);
+    partition_report(
+        partition, REPORT_ERROR, event, "error=\"%s\" lost=nothing do=\"%s\"", error_text(error),
+        partition->cut_met_shortage
+            ? error_advice(error)
+            : "check the disk, then restart the node: until then this replica takes no writes");
+    partition->sync_failed = true;
+    if (partition->cut_met_shortage) {
+        isr_retry_later(partition); /* The end of the loan still needs the log. */
+    } else {
+        partition->disk_failed = true;
+        isr_consider(partition);
+    }
+    return true;
+}
+
 /* ---- looking for damage, and storing where it is ---- */
 
 /* One of a partition at a time. */
@@ -193,7 +215,7 @@ static bool log_let_go(struct partition *partition)
     return true;
 }
 
-/* The files are as after a crash in the truncation, which had made the journal's entries void. */
+/* The files are as after a crash in that change, which had made the journal's entries void. */
 static void reopen(struct partition *partition)
 {
     if (!log_let_go(partition))

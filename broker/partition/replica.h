@@ -223,7 +223,7 @@ struct sync_together {
 struct cleaner {
     struct log_lookup lookup;
     struct log_loan step;
-    bool goes_on; /* Result of `step`. */
+    bool goes_on, is_reported; /* Results of `step`. */
     struct timer timer;
     struct work work;
     struct log_cleaning *cleaning; /* NULL: none. */
@@ -493,6 +493,9 @@ bool partition_is_damaged(const struct partition *partition);
 
 /* Notes and reports it; isr_consider then does what can be done. */
 void renewal_found(struct partition *partition, const struct log_damage *damage);
+
+/* After a loan that ended with `error`. True: the log has failed in it, and that is reported. */
+bool renewal_check_log(struct partition *partition, enum error error, const char *event);
 
 /* Before anything else of isr_consider: gives up a place that cannot be kept, or begins anew.
  * False: there is no reason to, or nobody who could take it. */

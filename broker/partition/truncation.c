@@ -62,29 +62,6 @@ static void report_loss(struct partition *partition, int64_t offset, const char 
                      (int)partition->leader, (int)partition->leader_epoch, why);
 }
 
-/* One that stopped half way: the log is shorter than its producers know. Only opening it puts that
- * right, so until then another replica should lead. */
-static void look_for_failure(struct partition *partition, enum error error)
-{
-    if (!log_has_failed(partition->log) || partition->sync_failed)
-        return;
-    partition->cut_met_damage = error == ERROR_CORRUPT_MESSAGE;
-    partition->cut_met_shortage = error_is_shortage(error);
-    partition_report(
-        partition, REPORT_ERROR, "truncation_failed", "error=\"%s\" lost=nothing do=\"%s\"",
-        error_text(error),
-        partition->cut_met_shortage
-            ? error_advice(error)
-            : "check the disk, then restart the node: until then this replica takes no writes");
-    partition->sync_failed = true;
-    if (partition->cut_met_shortage) {
-        isr_retry_later(partition); /* The end of the loan still needs the log. */
-        return;
-    }
-    partition->disk_failed = true;
-    isr_consider(partition);
-}
-
 /* ---- the loan ---- */
 
 static struct partition_truncation *truncation_of(struct log_loan *loan)
@@ -155,7 +132,7 @@ static void cut_done(struct log_loan *loan, struct partition *partition, enum er
     partition_report(partition, REPORT_INFO, "truncated", "offset=%lld end=%lld leader_epoch=%d",
                      (long long)end, (long long)partition->lent.position.end_offset,
                      (int)partition->leader_epoch);
-    look_for_failure(partition, error);
+    renewal_check_log(partition, error, "truncation_failed");
     if (error == ERROR_CORRUPT_MESSAGE) /* Anywhere: a cut reads the producers' batches again. */
         partition_suspect(partition, log_start_offset(partition->log), SIZE_MAX);
     truncation_end(truncation, error);
@@ -185,7 +162,7 @@ static void reset_done(struct log_loan *loan, struct partition *partition, enum 
         followers_begin_anew(partition);
         partition_tell(partition, PARTITION_NEWS_END | PARTITION_NEWS_START);
     }
-    look_for_failure(partition, error);
+    renewal_check_log(partition, error, "truncation_failed");
     truncation_end(truncation_of(loan), error);
 }
 

@@ -127,9 +127,43 @@ static void a_failed_cleaning_is_tried_again(void **state)
     assert_true(size_of(partition) < size / 2);
 }
 
+/* The disk is full for one call, or from that call on until room is made. */
+static void a_shortage_during_a_cleaning_needs_no_restart(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct simulated_fault fault = {.operations = SIMULATED_RENAME | SIMULATED_REMOVE,
+                                    .path_part = "state-0/",
+                                    .error = ERROR_DISK_FULL};
+    f->journal_bytes = 1 << 20;
+    for (long round = 0, met = 1; met > 0; round++) {
+        fixture_close(f, true);
+        simulated_storage_free(f->disk);
+        f->disk = simulated_storage_new(1);
+        fixture_open(f);
+        struct partition *partition = compacted_assign(f, "state", 1);
+        append_many(f, partition, 12);
+        f->config.log.segment_bytes = 4000; /* The cleaning joins the segments. */
+        partition_table_configure(f->table, "state", &f->config);
+        fault.countdown = round / 2;
+        fault.persistent = round % 2 == 1;
+        simulated_storage_fail(f->disk, &fault);
+        simulated_executor_run_for(f->events, BACKOFF_MS + 3000);
+        met = (long)simulated_storage_faults_met(f->disk);
+        simulated_storage_fail_end(f->disk);
+        f->reported[0] = '\0';
+        simulated_executor_run_for(f->events, 3000);
+
+        assert_int_equal(fixture_high_watermark(partition), 12);
+        assert_int_equal(fixture_append_one(f, partition), 12);
+        assert_true(met > 0 || round > 10);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(a_shortage_during_a_cleaning_needs_no_restart,
+                                        partition_fixture_setup, partition_fixture_teardown),
         cmocka_unit_test_setup_teardown(a_dirty_log_is_compacted, partition_fixture_setup,
                                         partition_fixture_teardown),
         cmocka_unit_test_setup_teardown(a_stop_does_not_wait_for_a_cleaning,
