@@ -251,11 +251,14 @@ static void follow_mirroring(const struct broker *broker, struct partition *loca
     int32_t index = partition_index(local);
     struct mirrored_partition noted = mirrored_partition_of(broker->catalog, &id, index);
     bool is_sealed = noted.state == MIRRORED_SEALED;
+    const char *rewinds =
+        catalog_note_find(broker->catalog, (struct catalog_note){NOTE_REWINDS, id, index});
     partition_set_mirroring(local, (struct partition_mirroring){
                                        .is_closed = mirrored_is_closed(broker->catalog, &id, index),
                                        .is_rewinding = noted.state == MIRRORED_REWINDING,
                                        .sealed_epoch = is_sealed ? noted.leader_epoch : 0,
-                                       .sealed_offset = is_sealed ? noted.offset : 0});
+                                       .sealed_offset = is_sealed ? noted.offset : 0,
+                                       .rewinds = rewinds_read(rewinds)});
 }
 
 /* OUT_OF_MEMORY: it is not yet what the catalog says. */

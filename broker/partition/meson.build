@@ -21,6 +21,7 @@ partition_sources = files(
     'renewal.c',
     'replica.c',
     'retention.c',
+    'rewinds.c',
     'role.c',
     'scrub.c',
     'sealing.c',

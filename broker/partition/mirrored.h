@@ -5,7 +5,7 @@
 #ifndef BROKER_PARTITION_MIRRORED_H
 #define BROKER_PARTITION_MIRRORED_H
 
-#include "partition/partition.h"
+#include "partition/rewinds.h"
 
 /* Zero: it was never mirrored. */
 struct partition_mirroring {
@@ -14,6 +14,7 @@ struct partition_mirroring {
     /* Once it is open: the source's batches lie below this offset and this leader epoch. */
     int32_t sealed_epoch;
     int64_t sealed_offset;
+    struct rewinds rewinds;
 };
 
 /* On every replica, as the catalog says. */

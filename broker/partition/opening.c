@@ -56,6 +56,7 @@ static void take_up(struct partition *partition, const struct opening *opening)
 {
     struct log *log = opening->log;
     partition->log = log;
+    partition->rewind_check.epoch = 0;
     partition->was_clean = false;
     partition->nothing_stored = false;
     partition->high_watermark = opening->high_watermark;
@@ -368,7 +369,7 @@ enum error partition_open(struct partition *partition)
     if (storage_files_scarce(table->options.storage))
         upkeep_files_close(partition); /* Here, where nobody is in the middle of anything. */
     if (partition->log != NULL && !partition->visible_lags)
-        return ERROR_NONE;
+        return rewinds_check(partition);
     if (refusal_of(partition) != ERROR_NONE)
         return refusal_of(partition);
     if (partition->visible_lags || queue_is_busy(partition))

@@ -200,8 +200,8 @@ static void yield(struct partition *partition)
 static bool log_let_go(struct partition *partition)
 {
     if (partition->syncing || partition->journal.is_member || queue_is_busy(partition) ||
-        partition->inspecting || partition->advance.partition != NULL ||
-        partition_is_being_cleaned(partition)) {
+        partition->inspecting || partition->rewind_check.runs ||
+        partition->advance.partition != NULL || partition_is_being_cleaned(partition)) {
         isr_retry_later(partition);
         return false;
     }

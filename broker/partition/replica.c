@@ -402,7 +402,8 @@ enum error partition_position(struct partition *partition, struct partition_posi
         *ret_position = (struct partition_position){.last_epoch = -1};
         return ERROR_NONE;
     }
-    enum error error = end_is_known(partition) ? ERROR_NONE : partition_open(partition);
+    enum error error =
+        end_is_known(partition) ? rewinds_check(partition) : partition_open(partition);
     if (error == ERROR_NONE && partition_is_damaged(partition))
         error = ERROR_STORAGE; /* The same. */
     if (error != ERROR_NONE)

@@ -120,4 +120,21 @@ struct partition_adoption {
 void partition_adopt(struct partition *partition, int32_t leader_epoch,
                      struct partition_adoption *adoption);
 
+/* ---- for the files of this folder ---- */
+
+/* The table's piece_source.get. */
+enum error tiering_get(struct piece_source *source, const struct log_piece *pieces, uint32_t count,
+                       struct log_lookup *lookup, struct piece_file **ret_file);
+/* Whenever the role changes, or a leader learns where its log ends. */
+void tiering_consider(struct partition *partition);
+/* These three need the open log. */
+void tiering_opened(struct partition *partition);
+/* Before a leader takes a batch. PENDING: it waits for the upload to make room. DISK_FULL. */
+enum error tiering_admit(struct partition *partition, size_t bytes);
+/* Before a follower writes a batch. */
+void tiering_note_copy(struct partition *partition, size_t bytes);
+void tiering_prepare(struct partition *partition);
+/* Whether a follower that ends at `offset` is to begin behind the pieces. */
+bool tiering_spares_copy(const struct partition *partition, int64_t offset);
+
 #endif

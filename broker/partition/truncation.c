@@ -194,6 +194,7 @@ static void adopt_done(struct log_loan *loan, struct partition *partition, enum 
 
 static const struct log_loan_kind adopt = {NULL, adopt_run, adopt_done, .cuts = true};
 static const struct log_loan_kind cut = {cut_begin, cut_run, cut_done, .cuts = true};
+static const struct log_loan_kind recut = {cut_begin, cut_run, cut_done, .cuts = true};
 static const struct log_loan_kind reset = {reset_begin, reset_run, reset_done, .cuts = true};
 static const struct log_loan_kind restart = {NULL, reset_run, reset_done, .cuts = true};
 
@@ -237,11 +238,14 @@ static enum error checkpoint_lower(struct partition *partition, int64_t offset)
 }
 
 /* The same for a follower's log start: the next open would raise it over the leader's records. */
-static enum error checkpoint_lower_start(struct partition *partition, int64_t offset)
+static enum error checkpoint_lower_start(const struct partition_truncation *truncation)
 {
+    struct partition *partition = truncation->partition;
+    int64_t offset = truncation->offset;
     struct log_directory *directory = partition->table->options.directory;
     const char *topic = partition->topic->directory;
-    if ((partition->role != PARTITION_FOLLOWER && !partition_mirrors(partition)) ||
+    bool follows = partition->role == PARTITION_FOLLOWER || partition_mirrors(partition);
+    if ((!follows && truncation->kind != &recut) ||
         log_directory_start_offset(directory, topic, partition->index) <= offset)
         return ERROR_NONE;
     partition->checkpoint_owed = true;
@@ -283,13 +287,26 @@ static enum error cut_find(struct partition_truncation *truncation, int64_t *ret
 static enum error aside_prepare(struct partition_truncation *truncation)
 {
     struct partition *partition = truncation->partition;
-    if (truncation->kind != &cut || !comparison_keeps(partition, truncation->offset))
+    if ((truncation->kind != &cut && truncation->kind != &recut) ||
+        !comparison_keeps(partition, truncation->offset))
         return ERROR_NONE;
     truncation->aside = memory_allocate(sizeof *truncation->aside);
     if (truncation->aside == NULL)
         return ERROR_OUT_OF_MEMORY;
     truncation->aside->wall_clock_ms = executor_wall_clock_ms(partition->table->options.executor);
     return ERROR_NONE;
+}
+
+static enum error log_await(struct partition_truncation *truncation)
+{
+    struct partition *partition = truncation->partition;
+    if (truncation->kind == &recut) /* Everybody else waits for this cut. */
+        return partition->log == NULL || partition->deleted || partition->sync_failed ||
+                       partition->table->closing
+                   ? ERROR_STORAGE
+                   : ERROR_NONE;
+    enum error error = replica_follows(partition, truncation->leader_epoch);
+    return error == ERROR_NONE ? partition_await(partition, &truncation->lookup) : error;
 }
 
 /* From the top after every wait: the role is checked in the same stay in which the loan begins. */
@@ -302,9 +319,7 @@ static void truncation_attempt(struct task *task)
         queue_behind(partition, task);
         return;
     }
-    enum error error = replica_follows(partition, truncation->leader_epoch);
-    if (error == ERROR_NONE)
-        error = partition_await(partition, &truncation->lookup);
+    enum error error = log_await(truncation);
     if (error == ERROR_NONE && truncation->kind == &cut)
         error = cut_find(truncation, &end);
     if (log_lookup_wait(&truncation->lookup, partition->table->options.executor,
@@ -313,7 +328,7 @@ static void truncation_attempt(struct task *task)
     if (error == ERROR_NONE)
         error = checkpoint_lower(partition, end);
     if (error == ERROR_NONE && truncation->kind != &adopt)
-        error = checkpoint_lower_start(partition, truncation->offset);
+        error = checkpoint_lower_start(truncation);
     if (error == ERROR_NONE && !partition->checkpoint_owed)
         error = aside_prepare(truncation);
     if (error != ERROR_NONE) {
@@ -362,6 +377,13 @@ void truncation_restart(struct partition *partition, int32_t leader_epoch, int64
 {
     truncation->offset = offset;
     truncation_begin(partition, leader_epoch, truncation, &restart);
+}
+
+void truncation_rewind(struct partition *partition, int64_t offset,
+                       struct partition_truncation *truncation)
+{
+    truncation->offset = offset;
+    truncation_begin(partition, partition->leader_epoch, truncation, &recut);
 }
 
 void partition_adopt(struct partition *partition, int32_t leader_epoch,

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Three replicas of a mirror: a new leader copies on, a rewind waits for a replica that is down, the lag survives
-# a move, and each replica forgets the source's producers.
+# Three replicas of a mirror: a new leader copies on, a rewind waits for a replica that is down and reaches an old
+# disk, the lag survives a move, and each replica forgets the source's producers.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/../cluster/cluster.sh"
 . "$(dirname "$0")/mirror.bash"
@@ -60,6 +60,7 @@ done
 wait_for 30 leader_find
 away=$leader
 member_kill "$away"
+cp -a "$TEST_DIR/$away/data" "$TEST_DIR/snapshot"
 add 'lost too'
 wait_for 30 leader_find
 check 'the next leader copies on' all_show_the_source "$leader"
@@ -75,6 +76,10 @@ check 'the rewind waits for the replica that is down' wait_for 30 status_has "wa
 member_start "$away"
 check 'and ends' wait "$rewind"
 check 'no replica keeps the old records' all_show_the_source 1 2 3
+member_stop "$away"
+rm -r "${TEST_DIR:?}/$away/data" && mv "$TEST_DIR/snapshot" "$TEST_DIR/$away/data"
+member_start "$away"
+check 'nor does a disk from before the rewind' all_show_the_source "$away"
 
 wait_for 30 isr_is_full orders 0 3
 wait_for 30 isr_is_full idle 0 3

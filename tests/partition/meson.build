@@ -4,7 +4,7 @@ foreach name : ['sync_choice_test', 'sync_test']
     test(name, executable(name, name + '.c', dependencies: [partition_dep, log_fixture_dep]), suite: 'unit',
         timeout: 120)
 endforeach
-foreach name : ['comparison_test', 'replica_test', 'role_test', 'truncation_test']
+foreach name : ['comparison_test', 'replica_test', 'rewinds_test', 'role_test', 'truncation_test']
     test(name, executable(name, name + '.c', link_with: partition_fixture,
         dependencies: [partition_dep, simulation_dep]), suite: 'unit')
 endforeach

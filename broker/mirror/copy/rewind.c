@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Sets the records aside that the source lacks.
  *
- *   cut the log --> a setback --> all replicas and the backup have followed --> copy again
+ *   cut the log --> note it --> a setback --> all replicas and the backup have followed --> copy
  *
  * The source may have other records under the same offsets and epochs. A replica or a backup that
  * had missed the cut could not tell them from the old ones, so the copy waits for all of them. */
@@ -28,6 +28,25 @@ static void cut(struct copying *copying, int64_t offset)
         copying->partition, copying->leader_epoch,
         (struct partition_divergence){.epoch = copying->leader_epoch, .end_offset = offset},
         &copying->truncation);
+}
+
+/* For the replicas that come back on an older disk. False: the note is being written. */
+static bool is_noted(struct copying *copying, int64_t offset)
+{
+    const struct catalog *catalog = copying->copier->broker->catalog;
+    struct catalog_note note = {NOTE_REWINDS, copying->name.topic_id, copying->name.index};
+    const char *present = catalog_note_find(catalog, note);
+    struct rewinds rewinds = rewinds_read(present);
+    char text[REWINDS_TEXT_BYTES];
+    if (catalog_level(catalog) < CATALOG_LEVEL_SET_ASIDE ||
+        (rewinds.count > 0 && rewinds.epochs[rewinds.count - 1] > copying->leader_epoch))
+        return true;
+    rewinds_add(&rewinds, copying->leader_epoch + 1, offset);
+    rewinds_write(&rewinds, text);
+    struct catalog_command command =
+        catalog_note_command(note, copying->leader_epoch, present, text);
+    copying_propose(copying, &command, NULL);
+    return false;
 }
 
 static void setback_agreed(struct proposal *proposal)
@@ -74,7 +93,8 @@ void mirror_rewind_step(struct copying *copying)
     } else if (copying->rewound_ms == 0) {
         struct catalog_command command = catalog_setback_command(
             &copying->name.topic_id, copying->name.index, copying->leader_epoch);
-        copying_propose(copying, &command, setback_agreed);
+        if (is_noted(copying, offset))
+            copying_propose(copying, &command, setback_agreed);
     } else if (copying->mirrored.is_switched || others_have_followed(copying)) {
         copying->source_end = copying->mark_offset = -1;
         copying_note(copying, &(struct mirrored_partition){.state = MIRRORED_COPYING});
