@@ -19,6 +19,7 @@ client_library = static_library('client', files(
     'producer_attempt.c',
     'producer_epochs.c',
     'request.c',
+    'settling.c',
     'share_acquire.c',
     'share_heartbeat.c',
     'share_member.c',

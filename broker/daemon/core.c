@@ -8,6 +8,7 @@
 #include "client/audit_log.h"
 #include "client/group_logs.h"
 #include "client/group_moves.h"
+#include "client/settling.h"
 #include "client/share_link.h"
 #include "group/group.h"
 #include "handle/cluster/cluster_view.h"
@@ -119,6 +120,8 @@ static enum error parts_make(struct core *core)
         error = groups_make(core);
     if (error == ERROR_NONE)
         error = transactions_make(broker);
+    if (error == ERROR_NONE)
+        error = settling_new(broker, core->options.reporter, &core->settling);
     if (error == ERROR_NONE)
         error = share_state_make(broker, core->options.reporter);
     if (error == ERROR_NONE)
@@ -293,6 +296,7 @@ void core_stop_requests(struct core *core)
     backup_stop(core->backup);
     mirrors_stop(core->mirrors);
     group_logs_stop(core->group_logs);
+    settling_stop(core->settling);
     group_moves_stop(core->group_moves);
     trash_keeper_stop(core->trash_keeper);
     if (core->broker.groups != NULL && !core->stopping)
@@ -347,7 +351,8 @@ bool core_quiet(const struct core *core)
            share_state_quiet(&core->broker) && share_link_idle(&core->broker) &&
            registry_idle(core->broker.registry) && schema_checks_idle(core->broker.write_checks) &&
            backup_idle(core->backup) && mirrors_idle(core->mirrors) &&
-           group_logs_idle(core->group_logs) && core->broker.page_waiters == 0;
+           group_logs_idle(core->group_logs) && settling_idle(core->settling) &&
+           core->broker.page_waiters == 0;
 }
 
 static void cluster_parts_free(struct core *core)
@@ -427,6 +432,8 @@ enum error core_close(struct core *core, bool clean)
     broker->registry = NULL;
     group_logs_free(core->group_logs);
     core->group_logs = NULL;
+    settling_free(core->settling);
+    core->settling = NULL;
     group_moves_free(core->group_moves);
     core->group_moves = NULL;
     trash_keeper_free(core->trash_keeper);

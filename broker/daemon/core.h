@@ -131,6 +131,7 @@ struct core {
     struct heartbeat_events events;
     struct listeners listeners;
     struct group_logs *group_logs;
+    struct settling *settling;
     struct group_moves *group_moves;   /* Also in a cluster of one, */
     struct trash_keeper *trash_keeper; /* and this. */
     struct fetchers *fetchers;

@@ -7,6 +7,7 @@
 #include "catalog/mirroring.h"
 #include "catalog/restoring.h"
 #include "catalog/roles.h"
+#include "catalog/setback.h"
 #include "group/group.h"
 #include "handle/proposal.h"
 #include "handle/records/producer_ids.h"
@@ -18,6 +19,7 @@
 #include "handle/topics/tier_keys.h"
 #include "partition/mirrored.h"
 #include "partition/restoring.h"
+#include "partition/unsettled.h"
 #include "record/codec.h"
 #include "transaction/transaction.h"
 
@@ -278,6 +280,7 @@ static enum error follow_partition(struct broker *broker, const struct catalog_t
         if (error == ERROR_NONE) {
             partition_set_restoring(local, is_closed(broker, topic, index));
             follow_mirroring(broker, local);
+            partition_set_setback(local, catalog_setback_epoch(broker->catalog, topic, index));
         }
     } else if (local != NULL) {
         partition_retire(local, known.doubted_epoch);

@@ -84,6 +84,7 @@ void handle_store_batch(struct request *request);
 void handle_text_read(struct request *request);
 void handle_text_stat(struct request *request);
 void handle_mirror_offsets(struct request *request);
+void handle_transaction_fates(struct request *request);
 void handle_group_takeover(struct request *request);
 void handle_restore_topic(struct request *request);
 

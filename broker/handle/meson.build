@@ -124,6 +124,7 @@ handle_library = static_library('handle', files(
     'transactions/end_txn.c',
     'transactions/enrolment.c',
     'transactions/list_transactions.c',
+    'transactions/transaction_fates.c',
     'transactions/txn_offset_commit.c',
     'transactions/marker_delivery.c',
     'transactions/marker_write.c',

@@ -27,6 +27,7 @@
 #include "wire/api_replica_fetch.h"
 #include "wire/api_restore_topic.h"
 #include "wire/api_store_batch.h"
+#include "wire/api_transaction_fates.h"
 
 /* Who may ask. */
 enum audience {
@@ -148,6 +149,8 @@ static const struct handler_row rows[] = {
      offsetof(struct group_takeover_response, error_code)},
     {API_MIRROR_OFFSETS, handle_mirror_offsets, FOR_NODES,
      offsetof(struct mirror_offsets_response, error_code)},
+    {API_TRANSACTION_FATES, handle_transaction_fates, FOR_NODES,
+     offsetof(struct transaction_fates_response, error_code)},
     {API_RESTORE_TOPIC, handle_restore_topic, FOR_NODES,
      offsetof(struct restore_topic_response, error_code)},
 };

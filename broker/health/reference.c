@@ -362,6 +362,10 @@ static const struct entry reports[] = {
      "earlier keys stay in use; without any every token is refused."},
     {"token_retiring", "This node accepts the cluster's old token beside the new one. Finish the "
                        "change; see \"The token has leaked\" in topicfs-cluster(7)."},
+    {"transaction_aborted",
+     "This partition or a transaction coordinator has lost records, and the marker of an open "
+     "transaction would never come. The leader has aborted it. If it had committed, its records "
+     "in other partitions are visible."},
     {"truncation_failed",
      "A replica could not remove records that its leader does not have. Nothing is lost; check the "
      "disk, then restart the node. Until then the replica takes no writes."},

@@ -193,6 +193,8 @@ static enum error take(struct partition *partition, struct partition_append *app
 {
     struct log_duplicate duplicate;
     enum error error = ERROR_NONE;
+    if (unsettled_refuses(partition, append))
+        return ERROR_NOT_LEADER_OR_FOLLOWER; /* Clients and coordinators send it again. */
     if (append->marker != NULL) {
         error = queue_check_marker(partition, append->marker);
         if (error == ERROR_NONE)

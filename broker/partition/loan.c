@@ -44,6 +44,7 @@ void partition_resume(struct partition *partition)
         partition_commit(partition);
         partition_sync_vote(partition); /* Of a follower, too: nothing more may come for long. */
         partition_check(partition);
+        unsettled_consider(partition);
         appends_resume(partition);
     }
     for (struct list *link; (link = list_take(&partition->lookups)) != NULL;)

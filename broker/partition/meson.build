@@ -32,6 +32,7 @@ partition_sources = files(
     'table.c',
     'tiering.c',
     'truncation.c',
+    'unsettled.c',
     'upkeep.c',
     'queue.c',
 )

@@ -13,6 +13,7 @@
 #include "partition/retention.h"
 #include "partition/sync.h"
 #include "partition/tiering.h"
+#include "partition/unsettled.h"
 
 struct table_topic;
 
@@ -186,6 +187,7 @@ struct partition {
     struct handover handover;
     struct partition_mirroring mirroring;
     struct rewind_check rewind_check;
+    struct unsettled unsettled;
 };
 
 /* Whoever holds a partition may hold its topic's name: former ones stay as long as the topic. */
@@ -279,6 +281,7 @@ struct partition_table {
     int64_t retry_ms;
     int64_t isr_checked_ms;
     struct partition_feed *feed;
+    struct partition_settler *settler;
     struct partition_tiers *tiers; /* NULL: there is no bucket. */
     struct piece_source piece_source;
     struct failure piece_miss;     /* See piece_watch_miss. */

@@ -186,6 +186,7 @@ static void adopt_done(struct log_loan *loan, struct partition *partition, enum 
                          (long long)log_start_offset(partition->log),
                          (long long)log_local_start(partition->log));
         followers_begin_anew(partition);
+        unsettled_adopted(partition);
     }
     reset_done(loan, partition, error);
     if (partition->role == PARTITION_LEADER)

@@ -61,6 +61,12 @@ void transaction_install(struct transaction *transaction, const struct transacti
     if (transaction->record.partitions != next->partitions)
         memory_free(transaction->record.partitions);
     transaction->record = *next;
+    /* Compaction removes older records first, so a load sees every abort behind one of these. */
+    bool ends_epoch = next->version >= 2 && next->state != TRANSACTION_ONGOING;
+    if (next->state == TRANSACTION_EMPTY || ends_epoch)
+        transaction->has_no_abort = true;
+    else if (next->state == TRANSACTION_PREPARE_ABORT || next->state == TRANSACTION_COMPLETE_ABORT)
+        transaction->has_no_abort = false;
     list_remove(&transaction->prepared_link);
     if (transaction_is_prepared(next) && !transaction->resigned)
         list_push(&transaction->coordinator->prepared, &transaction->prepared_link);

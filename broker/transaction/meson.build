@@ -2,6 +2,7 @@ transaction_sources = files(
     'change.c',
     'coordinator.c',
     'expiry.c',
+    'fate.c',
     'hold.c',
     'load.c',
     'machine.c',

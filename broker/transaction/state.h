@@ -75,6 +75,7 @@ struct transaction {
     int32_t shard;
     struct list prepared_link;        /* In coordinator->prepared while its record says so. */
     struct transaction_record record; /* As it is committed; producer_epoch -1: nothing yet. */
+    bool has_no_abort; /* No transaction of the present epoch was aborted. False: not known. */
     bool writing;
     bool delivering;
     bool delivered; /* All markers are there: only the record that says so is missing. */

@@ -91,6 +91,7 @@ wire_apis = [
     'sync_group',
     'text_read',
     'text_stat',
+    'transaction_fates',
     'txn_offset_commit',
     'unregister_broker',
     'update_features',
