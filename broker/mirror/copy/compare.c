@@ -13,6 +13,7 @@
 #include "mirror/copy/scan.h"
 
 #include "base/report.h"
+#include "mirror/missed.h"
 
 #include <stdio.h>
 
@@ -177,8 +178,10 @@ static bool may_have_missed_tombstones(struct copying *copying)
     if (!copying->has_caught_up) /* Another leader may have copied the records. */
         away_ms = executor_wall_clock_ms(copying->copier->broker->executor) -
                   copying->comparison.newest_ms;
+    struct mirror_missed missed = mirror_missed_of(copying->copier->broker->catalog,
+                                                   &copying->name.topic_id, copying->name.index);
     return config->compacted && (away_ms > config->log.delete_retention_ms ||
-                                 copying->noted.remark[0] != '\0' || copying->warning[0] != '\0');
+                                 copying->noted.remark[0] != '\0' || missed.compacted_ms != 0);
 }
 
 static void tally_end(struct copying *copying, enum tally_result result)
