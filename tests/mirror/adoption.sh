@@ -20,14 +20,18 @@ for site in west north; do site_start $site "${settings[@]}"; done
 east=$TEST_DIR/east/mount west=$TEST_DIR/west/mount north=$TEST_DIR/north/mount
 mkdir "$east"/{orders,paid,gone,trimmed}
 for topic in orders gone trimmed; do seq 3 >> "$east/$topic/0"; done
+mkdir -p "$east/.groups/billing/orders"
+echo 1 > "$east/.groups/billing/orders/0"
 for site in west north; do check "$site stands by" order $site start east; done
 
 # A drill
 exec 5> "$east/.tx"
 echo '{"topic":"paid","payload":"never"}' >&5
 check 'an open transaction is copied' wait_for 15 says west '^paid +0 copying +1 ' east --partitions
+check 'and so is an offset' wait_for 15 holds "$west/.groups/billing/orders/0" 1
 check 'a drill opens the topics' order west switch east --topics 'orders,paid,gone,trimmed' --without-source
 for topic in orders trimmed; do echo test >> "$west/$topic/0"; done
+echo 3 > "$west/.groups/billing/orders/0"
 rmdir "$west/gone"
 check 'health names an open topic' wait_for 15 grep -q 'topic orders: it was opened without the source' "$west/.health"
 check 'and the status a deleted one' wait_for 15 says west '^trouble: +topic gone is skipped: it was opened'
@@ -49,6 +53,7 @@ check_equal 'and its retention waits' -1 "$(setting "$west/orders" retention.ms)
 check 'a rewind follows at once' order west rewind east --topics '*'
 for topic in orders gone; do check "$topic is copied again" wait_for 15 holds "$west/$topic/0" '1 2 3 4'; done
 check 'the transaction ends as on the source' wait_for 15 holds "$west/paid/0" 4
+check "the drill's offset gives way to the source's" wait_for 15 holds "$west/.groups/billing/orders/0" 1
 check 'the settings follow' wait_for 15 grep -qx 3600000 "$west/orders/.config/retention.ms"
 check 'and the mirror has no trouble' wait_for 15 order west status --check
 
@@ -89,4 +94,15 @@ check_equal 'with the partitions of both' '1 2 3 4 5 6 again new' "$(cat "$east"
 check 'the lost record is set aside' grep -rq lost "$TEST_DIR/east/data/set-aside"
 check 'west stands by again' order west start east
 check 'for the whole chain' wait_for 30 holds "$north/orders/1" again
+
+# Another mirror, and a planned switch of one topic
+check 'north pauses its mirror' order north pause east
+check 'and another adopts a topic' order north start direct -F east.properties --topics gone
+check 'which switches as planned' order north switch direct --topics gone
+check 'a later start with topics' order north start direct --topics gone
+check 'leaves it open' told '^note: +topic gone stays open'
+ask north delete gone 2 > /dev/null
+check_error 'records that were deleted here are a doubt' 'doubt records: gone/0: the offsets 0 to 1' order north start direct --topics gone --accept switch
+check 'an order that accepts both' order north start direct --topics gone --accept switch,records
+check_error 'closes it' 'Read-only' append_line "$north/gone/0" no
 finish

@@ -10,6 +10,7 @@ for site in east west north; do site_start $site "${settings[@]}"; done
 east=$TEST_DIR/east/mount west=$TEST_DIR/west/mount north=$TEST_DIR/north/mount
 mkdir "$east"/{orders,paid,drill}
 seq 3 >> "$east/orders/0"
+echo rare >> "$east/drill/0"
 
 check 'west mirrors east' at west mirror start east
 check 'and north mirrors west' at north mirror start west --topics orders
@@ -27,6 +28,7 @@ check 'both directions work for different topics' at east mirror start west
 check 'a drill opens one topic' at west mirror switch east --topics drill --without-source
 check 'the mirror in the other direction notices' wait_for 15 says east 'topic drill is skipped: the source has switched'
 check 'it is started again' at east mirror start west
+check_error 'a topic that is written rarely is a doubt' 'doubt writes: topic drill' at east mirror start west --topics own,drill
 check 'and leaves the live topic open' append_line "$east/drill/0" live
 # The read is the writer's pace: it ends when the pipe is closed.
 exec 6> >(while read -r -t 0.1 || [ $? -gt 128 ]; do echo tick >> "$east/drill/0" || exit 1; done)
@@ -34,7 +36,6 @@ writer=$!
 check_error 'no start takes over a topic that is being written' 'drill/0 is still written here' at east mirror start west --topics own,drill
 exec 6>&-
 check 'and its producer is not disturbed' wait $writer
-check_error 'nor one that was written since the drill began' 'doubt writes: topic drill' at east mirror start west --topics own,drill
 check 'it pauses' at east mirror pause west
 rmdir "$east/own" "$west/own"
 check 'and can be removed without its topics' at east mirror remove west

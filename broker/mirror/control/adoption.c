@@ -13,7 +13,7 @@
 
 #include <inttypes.h>
 
-enum { QUIET_MS = 3000, COMPARISON_MIN_MS = 30000 };
+enum { QUIET_MS = 3000, RECENT_MS = 600000, COMPARISON_MIN_MS = 30000 };
 
 /* ---- before the adoption ---- */
 
@@ -37,6 +37,21 @@ static int64_t last_switch_ms(const struct found_topic *found, const struct topi
     return mirror_is_successor(found, own) ? found->origin.switched_ms : own->switched_ms;
 }
 
+/* Records from this time on are a sign of use. A cluster that kept running while its copy was
+ * opened without it was not lost. That may have been a drill, and the next record may just not be
+ * due. */
+static int64_t use_since_ms(const struct mirror_job *job, const struct found_topic *found,
+                            const struct topic_origin *own)
+{
+    const struct mirror_control *control = job->control;
+    int64_t switched_ms = last_switch_ms(found, own), wall_ms = mirror_wall_ms(control);
+    bool kept_running = mirror_is_successor(found, own) && found->origin.is_forced &&
+                        wall_ms - switched_ms < mirror_now_ms(control) - control->started_ms;
+    int64_t since_ms =
+        kept_running && wall_ms - RECENT_MS < switched_ms ? wall_ms - RECENT_MS : switched_ms;
+    return since_ms > 0 ? since_ms + 1 : 1;
+}
+
 static void ends_ask(struct mirror_job *job, struct broker *cluster, struct mirror_ends *ends,
                      void (*next)(struct mirror_job *))
 {
@@ -53,23 +68,26 @@ static bool has_record_since(const struct client_stat *stat)
 static void use_doubts_find(struct doubts *doubts, const struct found_topic *found,
                             const struct topic_origin *own)
 {
-    char time[TIME_TEXT_BYTES];
+    char written[TIME_TEXT_BYTES], switched[TIME_TEXT_BYTES];
     bool is_successor = mirror_is_successor(found, own);
     if (!is_successor && !own->is_forced) {
-        doubt_add(doubts, "switch", "topic %s %s, so the applications may run here", found->name,
-                  own->state == ORIGIN_SWITCHED
-                      ? "is switched to this cluster as planned, and not back"
-                      : "has never been switched away from this cluster");
+        doubt_add(
+            doubts, "switch",
+            "topic %s %s: the applications may run here. --topics can leave it out", found->name,
+            own->state == ORIGIN_SWITCHED ? "is switched to this cluster as planned, and not back"
+                                          : "has never been switched away from this cluster");
         return;
     }
     /* The later records of a source that was opened without this cluster may be a drill's. */
     bool has_moved = found->is_written_there && !(is_successor && found->origin.is_forced);
     /* A registry and a restore write records of their own. */
     if (found->is_written_here && !has_moved && strcmp(found->name, REGISTRY_TOPIC) != 0)
-        doubt_add(doubts, "writes",
-                  "topic %s was written here after %s at %s, so the applications may run here",
-                  found->name, is_successor ? "the source's switch" : "its switch",
-                  text_time(last_switch_ms(found, own), time));
+        doubt_add(
+            doubts, "writes",
+            "topic %s was written here at %s, and %s was at %s: the applications may run here",
+            found->name, text_time(found->since_ms - 1, written),
+            is_successor ? "the source's switch" : "its switch",
+            text_time(last_switch_ms(found, own), switched));
 }
 
 static bool is_loop_possible(const struct mirror_job *job, const struct found_topic *found,
@@ -206,7 +224,7 @@ void mirror_adoption_check(struct mirror_job *job, void (*next)(struct mirror_jo
         if (!is_closing(job, found))
             continue;
         struct topic_origin own = mirror_origin_of(job->broker->catalog, local_of(job, found));
-        found->since_ms = last_switch_ms(found, &own) + 1;
+        found->since_ms = use_since_ms(job, found, &own);
     }
     job->order->after = next;
     ends_ask(job, job->broker, &job->first_ends, local_ends_take);
