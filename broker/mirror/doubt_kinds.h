@@ -5,6 +5,6 @@
 #define BROKER_MIRROR_DOUBT_KINDS_H
 
 #define MIRROR_DOUBT_KINDS                                                                         \
-    "records,comparison,topics,settings,schemas,groups,rules,quotas,writes,switch"
+    "records,comparison,topics,settings,schemas,groups,rules,quotas,users,writes,switch"
 
 #endif

@@ -41,7 +41,8 @@ printf '%s\n' 'remove TOPIC PREFIXED ord ALLOW READ * User:'{ann,bob,CN=till} >>
 echo producer_byte_rate=2000 | tee $far/.users/{ann,bob}/quota > /dev/null
 echo > $far/.users/eve/quota
 start_node $authorizer "topicfs.mirror.dir=$MIRRORS"
-check 'the operator can switch' mirror switch old
+check_error 'the DENY that was left out is a doubt' "doubt rules: the rule $cluster DENY ALTER" mirror switch old
+check 'which the operator can accept' mirror switch old --accept rules
 check_equal "revoked rules are gone, and the operator's own stays" 'TOPIC PREFIXED ord ALLOW READ * User:bob' "$(rules)"
 check_equal 'quotas change and end, but not a local one' 'producer_byte_rate=2000 producer_byte_rate=5' "$(cat "$MOUNT"/.users/{ann,bob,eve}/quota | xargs)"
 disconnect

@@ -2,6 +2,7 @@
 /* A cluster that is restored as a whole keeps its mirrors, which go on from the restored ends. A
  * topic that is restored alone is an ordinary one. */
 #include "backup/restore/state.h"
+#include "catalog/mirror_notes.h"
 #include "catalog/mirroring.h"
 
 static bool topic_carry(void *context, const struct catalog_topic *saved)
@@ -22,6 +23,7 @@ static bool topic_carry(void *context, const struct catalog_topic *saved)
 static void definition_carry(void *context, const char *kind, const char *value)
 {
     if (strncmp(kind, NOTE_MIRROR, strlen(NOTE_MIRROR)) == 0 ||
+        strncmp(kind, NOTE_LEDGER, strlen(NOTE_LEDGER)) == 0 ||
         strncmp(kind, NOTE_MIRROR_OPENED, strlen(NOTE_MIRROR_OPENED)) == 0)
         (void)control_note(context, catalog_cluster_note(kind), value); /* Or in the next step. */
 }

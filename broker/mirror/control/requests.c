@@ -276,6 +276,14 @@ static void definitions_answer(struct request *request, const char *name)
     answer_with(request, error, &text);
 }
 
+static void changes_answer(struct request *request, struct slice cluster_id)
+{
+    struct text text = {0};
+    if (!mirror_changes_write(request->broker->catalog, cluster_id, &request->arena, &text))
+        text.failed = true;
+    answer_with(request, ERROR_NONE, &text);
+}
+
 static bool knows_kinds(struct slice accept)
 {
     char kinds[2 * sizeof MIRROR_DOUBT_KINDS];
@@ -325,6 +333,9 @@ void mirror_request_handle(struct mirror_service *service, struct request *reque
         audit(control, request);
     if (is_of_settings || has_verb(request, "list"))
         definitions_answer(request, waiter->name);
+    else if (has_verb(request, "origins") && body->settings_count == 1 &&
+             slice_equals_text(body->settings->key, MIRROR_CHANGES_KEY))
+        changes_answer(request, body->settings->value);
     else if (has_verb(request, "origins"))
         request_end(request, mirror_origins_write(request->broker->catalog, &request->arena,
                                                   request->response));

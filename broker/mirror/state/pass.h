@@ -74,6 +74,12 @@ bool mirror_imports_schemas(const struct catalog *catalog,
 #define OFFSETS_REWOUND "0 -1"
 #define NOTE_REPEATED "repeated"
 
+/* For a cluster that this one has stood by for: adds the entries that tell which rules, quotas and
+ * passwords were changed here since (ledger.h). False: out of memory. */
+#define MIRROR_CHANGES_KEY "changes"
+bool mirror_changes_write(const struct catalog *catalog, struct slice cluster, struct arena *arena,
+                          struct text *text);
+
 /* For struct mirror_service. */
 bool mirror_schema_importer_next(const struct catalog *catalog, char name[MIRROR_NAME_BYTES]);
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Makes the copied quotas equal to the source's. Beside a copied quota KEY stands "mirrored.KEY",
  * with the value and the mirror's mark. A quota that the operator changes no longer agrees with
- * that, and is his own from then on. */
+ * that, and is his own from then on. Going back is the exception: see revoked.c. */
 #include "mirror/state/security.h"
 
 #include "handle/security/quota_entity.h"
@@ -37,14 +37,16 @@ static void quota_set(struct pass_run *run, struct slice entity, const char *key
     char receipt_key[KEY_BYTES], receipt[RECEIPT_BYTES], value[QUOTA_VALUE_BYTES];
     (void)snprintf(receipt_key, sizeof receipt_key, "mirrored.%s", key);
     const char *present = config_set_get(kept, key), *held = config_set_get(kept, receipt_key);
-    if (wanted == 0 && held == NULL)
+    bool must_follow =
+        pass_source_has_changed(work, ledger_id(CATALOG_RESOURCE_QUOTA, entity, slice_of(key)));
+    if (wanted == 0 && held == NULL && !must_follow)
         return;
     quota_value_format(wanted, value);
     if (present != NULL && strcmp(present, value) == 0) {
         run->pass->count++;
         return;
     }
-    if (present != NULL) {
+    if (present != NULL && !must_follow) {
         (void)snprintf(receipt, sizeof receipt, "%s %s", present, work->mark);
         if (held == NULL || strcmp(held, receipt) != 0) {
             if (wanted > 0)
@@ -88,8 +90,9 @@ static void entity_want(struct quota_copy *copy,
         enum quota_part part = quota_part_find(type);
         if (part == QUOTA_PARTS || (part == QUOTA_IP && told->entity_count > 1) ||
             (!slice_is_null(name) && !quota_name_is_valid(name))) {
-            pass_tell(copy->run, PASS_REMARK, "topicfs cannot hold the quotas of %.*s=%.*s",
-                      SLICE_PRINT(type), SLICE_PRINT(name));
+            doubt_add(&copy->run->pass->doubts, "quotas",
+                      "topicfs cannot hold the quotas of %.*s=%.*s", SLICE_PRINT(type),
+                      SLICE_PRINT(name));
             return;
         }
         entity.has[part] = true;
@@ -104,7 +107,8 @@ static void entity_want(struct quota_copy *copy,
             !isinf(value) && (quota_keys[key].most == 0 || value <= quota_keys[key].most))
             wanted->values[key] = value;
         else
-            pass_tell(copy->run, PASS_REMARK, "topicfs cannot hold the quota %.*s=%g of %.*s",
+            doubt_add(&copy->run->pass->doubts, "quotas",
+                      "topicfs cannot hold the quota %.*s=%g of %.*s",
                       SLICE_PRINT(told->values[i].key), value, SLICE_PRINT(wanted->entity));
     }
 }

@@ -65,7 +65,10 @@ static void withhold(struct pass_run *run, struct wanted_rule *wanted, const cha
 static void denial_withhold(struct pass_run *run, struct wanted_rule *denial)
 {
     const struct security_work *work = run->work;
-    withhold(run, denial, "it would lock out an operator of this cluster");
+    denial->is_withheld = true;
+    doubt_add(&run->pass->doubts, "rules",
+              "the rule %.*s %.*s was not copied: it would lock out an operator of this cluster",
+              SLICE_PRINT(denial->pattern_text), SLICE_PRINT(denial->rule_text));
     if (!slice_equals_text(denial->rule.principal, ACL_USER_TYPE "*"))
         return;
     for (struct wanted_rule *other = work->wanted; other < work->wanted + work->wanted_count;
@@ -159,13 +162,14 @@ static void rules_add(struct pass_run *run, enum acl_permission added)
 static void denials_remove(struct pass_run *run)
 {
     rules_remove(run, ACL_DENY);
+    run->next = pass_revoked_follow;
 }
 
 static void grants_remove(struct pass_run *run)
 {
     rules_remove(run, ACL_ALLOW);
-    if (!((const struct security_work *)run->work)->lacks_denial)
-        run->next = denials_remove;
+    run->next = ((const struct security_work *)run->work)->lacks_denial ? pass_revoked_follow
+                                                                        : denials_remove;
 }
 
 static void grants_add(struct pass_run *run)
@@ -183,13 +187,16 @@ static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
     struct security_work *work = run->work;
     char pattern_text[ACL_TEXT_BYTES], rule_text[ACL_TEXT_BYTES];
     if (!acl_pattern_format(pattern, pattern_text) || !acl_rule_format(rule, rule_text)) {
-        pass_tell(run, PASS_REMARK, "topicfs cannot hold %s rule for %.*s on %.*s",
+        doubt_add(&run->pass->doubts, "rules", "topicfs cannot hold %s rule for %.*s on %.*s",
                   rule->permission == ACL_DENY ? "a DENY" : "an ALLOW",
                   SLICE_PRINT(rule->principal), SLICE_PRINT(pattern->name));
         return rule->permission != ACL_DENY;
     }
     const char *mistake = acls_mistake(run->local, pattern, rule);
-    if (mistake != NULL)
+    if (mistake != NULL && rule->permission == ACL_DENY)
+        doubt_add(&run->pass->doubts, "rules", "the rule %s %s denies no request here: %s",
+                  pattern_text, rule_text, mistake);
+    else if (mistake != NULL)
         pass_tell(run, PASS_REMARK, "the rule %s %s matches no request here: %s", pattern_text,
                   rule_text, mistake);
     work->wanted[work->wanted_count++] =
@@ -197,6 +204,11 @@ static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
                              .rule_text = pass_copy(run, slice_of(rule_text)),
                              .pattern = *pattern,
                              .rule = *rule};
+    if (rule->permission == ACL_ALLOW && !run->is_over &&
+        pass_was_changed_here(
+            work, ledger_id(CATALOG_RESOURCE_ACL, slice_of(pattern_text), slice_of(rule_text))))
+        withhold(run, &work->wanted[work->wanted_count - 1],
+                 "it was revoked here after a topic had switched");
     return true;
 }
 

@@ -4,6 +4,7 @@
 
 #include "handle/security/acls.h"
 #include "wire/api_describe_user_scram_credentials.h"
+#include "wire/api_mirror.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -106,6 +107,9 @@ static void answers_take(struct pass_run *run)
         users_list(run);
         return;
     }
+    if (!pass_revoked_read(run))
+        return;
+    run->next = pass_revoked_follow;
     if (run->pass->definition->copies_acls)
         rules_take(run, work->rules);
     if (work->quotas != NULL && work->quotas->error != ERROR_NONE)
@@ -120,11 +124,29 @@ static enum error answer_error(struct client_request *request)
     const struct describe_acls_response *rules = request->response;
     const struct describe_client_quotas_response *quotas = request->response;
     const struct describe_user_scram_credentials_response *users = request->response;
+    if (request->api->key == API_MIRROR)
+        return error_from_kafka(((const struct mirror_response *)request->response)->error_code);
     if (request->api->key == API_DESCRIBE_ACLS)
         return error_from_kafka(rules->error_code);
     if (request->api->key == API_DESCRIBE_CLIENT_QUOTAS)
         return error_from_kafka(quotas->error_code);
     return error_from_kafka(users->error_code);
+}
+
+/* An older release takes this for the plain verb, and answers without a text. */
+static void changes_ask(struct pass_run *run)
+{
+    struct security_work *work = run->work;
+    struct mirror_request_setting *setting = pass_array(run, &run->arena, 1, sizeof *setting);
+    work->changed = pass_request(run, run->source, API_MIRROR, 0);
+    if (run->is_over)
+        return;
+    setting->key = slice_of(MIRROR_CHANGES_KEY);
+    setting->value = pass_copy(run, slice_of(broker_cluster_id(run->local).text));
+    struct mirror_request *body = work->changed->body;
+    body->verb = slice_of("origins");
+    body->settings = setting;
+    body->settings_count = 1;
 }
 
 void pass_security_begin(struct pass_run *run)
@@ -138,6 +160,7 @@ void pass_security_begin(struct pass_run *run)
     work->users = pass_request(run, run->source, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0);
     if (run->pass->definition->copies_quotas)
         work->quotas = pass_request(run, run->source, API_DESCRIBE_CLIENT_QUOTAS, QUOTAS_VERSION);
+    changes_ask(run);
     if (run->is_over)
         return;
     *(struct describe_acls_request *)work->rules->body =

@@ -4,18 +4,30 @@
 #ifndef BROKER_MIRROR_STATE_SECURITY_H
 #define BROKER_MIRROR_STATE_SECURITY_H
 
-#include "mirror/state/run.h"
+#include "mirror/state/ledger.h"
 #include "wire/api_describe_acls.h"
 #include "wire/api_describe_client_quotas.h"
 
 struct security_work {
     /* The mirror's name and its source, since a later mirror may have the same name. */
     char mark[MIRROR_NAME_BYTES + MIRROR_CLUSTER_ID_BYTES];
-    struct client_request *rules, *quotas, *users;
+    struct client_request *rules, *quotas, *users, *changed;
     struct wanted_rule *wanted; /* rules.c */
     uint32_t wanted_count;
     bool lacks_denial; /* The source has a DENY that topicfs cannot hold. */
+    /* revoked.c */
+    bool stands_by, knows_changes;
+    struct ledger ledger, changes; /* This cluster's ledger, and the source's changes. */
+    struct ledger kept;            /* The entries whose items the operator has changed here. */
+    struct ledger_items items;     /* Valid only in the step that has listed them. */
 };
+
+/* revoked.c. False: the pass has ended. The two questions are valid only in the same step. */
+bool pass_revoked_read(struct pass_run *run);
+bool pass_source_has_changed(const struct security_work *work, uint64_t id);
+bool pass_was_changed_here(const struct security_work *work, uint64_t id);
+/* The last steps of the pass. */
+void pass_revoked_follow(struct pass_run *run);
 
 /* It sets the next step. */
 void pass_rules_copy(struct pass_run *run, const struct describe_acls_response *response);

@@ -22,8 +22,9 @@ static void key_take(struct pass_run *run, struct slice group_id, const describe
         const struct config_row *row = config_find(CONFIG_GROUP, key);
         if (row == NULL || !slice_equals_text(told->value, value) ||
             config_check(row, value, reason) != ERROR_NONE) {
-            pass_tell(run, PASS_REMARK, "the setting %s=%s of group %.*s was not copied: %s", key,
-                      value, SLICE_PRINT(group_id), reason);
+            doubt_add(&run->pass->doubts, "settings",
+                      "the setting %s=%s of group %.*s was not copied: %s", key, value,
+                      SLICE_PRINT(group_id), reason);
             return;
         }
         pair.value = told->value;

@@ -1,0 +1,262 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The ledger's hashes and notes, and the list of changes that another cluster asks for.
+ *
+ *   the cluster's notes ledger.0.CLUSTER to ledger.f.CLUSTER:  SIGN ID VALUE; for each entry, in
+ * hex */
+#include "mirror/state/ledger.h"
+
+#include "catalog/mirror_notes.h"
+#include "handle/security/quota_entity.h"
+#include "secure/acl.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    SHARDS = 16, /* A change rewrites only its share of the ledger. */
+    HASH_DIGITS = 16,
+    ENTRY_BYTES = 2 * HASH_DIGITS + 4,
+    KIND_BYTES = MIRROR_CLUSTER_ID_BYTES + 16,
+};
+
+/* ---- items ---- */
+
+/* FNV-1a, with a zero byte behind the text. The hashes are stored and sent, so it must stay. */
+static uint64_t hash_add(uint64_t hash, struct slice text)
+{
+    for (size_t i = 0; i <= text.size; i++)
+        hash = (hash ^ (i < text.size ? text.data[i] : 0)) * UINT64_C(0x100000001b3);
+    return hash;
+}
+
+uint64_t ledger_id(enum catalog_resource resource, struct slice name, struct slice key)
+{
+    return hash_add(hash_add(UINT64_C(0xcbf29ce484222325) ^ (uint64_t)resource, name), key);
+}
+
+struct listing {
+    struct ledger_items items; /* Without `each` it only counts. */
+    enum catalog_resource resource;
+    struct slice name;
+    uint64_t passwords;
+};
+
+static void item_add(struct listing *listing, const char *key, uint64_t value, bool is_own_denial)
+{
+    if (listing->items.each != NULL)
+        listing->items.each[listing->items.count] =
+            (struct ledger_item){.id = ledger_id(listing->resource, listing->name, slice_of(key)),
+                                 .value = value == 0 ? 1 : value,
+                                 .resource = listing->resource,
+                                 .name = listing->name,
+                                 .key = key,
+                                 .is_own_denial = is_own_denial};
+    listing->items.count++;
+}
+
+static void pair_add(void *context, const char *key, const char *value)
+{
+    struct listing *listing = context;
+    struct acl_rule rule;
+    if (listing->resource == CATALOG_RESOURCE_USER)
+        listing->passwords = hash_add(listing->passwords, slice_of(value));
+    else if (listing->resource == CATALOG_RESOURCE_ACL && acl_rule_parse(slice_of(key), &rule))
+        item_add(listing, key, 1, rule.permission == ACL_DENY && value[0] == '\0');
+    else if (listing->resource == CATALOG_RESOURCE_QUOTA &&
+             quota_key_find(slice_of(key)) != QUOTA_KEYS)
+        item_add(listing, key, hash_add(1, slice_of(value)), false);
+}
+
+static void resource_add(void *context, struct slice name, const struct config_set *kept)
+{
+    struct listing *listing = context;
+    listing->name = name;
+    listing->passwords = 1;
+    config_set_each(kept, pair_add, listing);
+    if (listing->resource == CATALOG_RESOURCE_USER)
+        item_add(listing, NULL, listing->passwords, false);
+}
+
+static void resources_add(const struct catalog *catalog, struct listing *listing)
+{
+    static const enum catalog_resource resources[] = {CATALOG_RESOURCE_ACL, CATALOG_RESOURCE_USER,
+                                                      CATALOG_RESOURCE_QUOTA};
+    listing->items.count = 0;
+    for (size_t i = 0; i < sizeof resources / sizeof resources[0]; i++) {
+        listing->resource = resources[i];
+        catalog_resource_each(catalog, resources[i], resource_add, listing);
+    }
+}
+
+static int item_compare(const void *left, const void *right)
+{
+    const struct ledger_item *a = left, *b = right;
+    return (a->id > b->id) - (a->id < b->id);
+}
+
+bool ledger_items_list(const struct catalog *catalog, struct arena *arena,
+                       struct ledger_items *ret_items)
+{
+    struct listing listing = {0};
+    resources_add(catalog, &listing);
+    listing.items.each =
+        arena_allocate_array(arena, listing.items.count, sizeof *listing.items.each);
+    if (listing.items.each == NULL)
+        return false;
+    resources_add(catalog, &listing);
+    qsort(listing.items.each, listing.items.count, sizeof *listing.items.each, item_compare);
+    *ret_items = listing.items;
+    return true;
+}
+
+const struct ledger_item *ledger_item_find(const struct ledger_items *items, uint64_t id)
+{
+    return bsearch(&(struct ledger_item){.id = id}, items->each, items->count, sizeof *items->each,
+                   item_compare);
+}
+
+/* ---- entries ---- */
+
+static int entry_compare(const void *left, const void *right)
+{
+    const struct ledger_entry *a = left, *b = right;
+    return a->sign != b->sign ? a->sign - b->sign : (a->id > b->id) - (a->id < b->id);
+}
+
+const struct ledger_entry *ledger_find(const struct ledger *ledger, char sign, uint64_t id)
+{
+    if (ledger->count == 0)
+        return NULL;
+    return bsearch(&(struct ledger_entry){.sign = sign, .id = id}, ledger->each, ledger->count,
+                   sizeof *ledger->each, entry_compare);
+}
+
+static void entry_write(struct text *text, struct ledger_entry entry)
+{
+    text_add(text, "%c %016" PRIx64 " %016" PRIx64 ";", entry.sign, entry.id, entry.value);
+}
+
+/* `ledger` has room for the text's entries. */
+static void entries_read(struct slice text, struct ledger *ledger)
+{
+    for (size_t at = 0; at + ENTRY_BYTES <= text.size; at += ENTRY_BYTES) {
+        char line[ENTRY_BYTES + 1] = {0}, *end;
+        memcpy(line, text.data + at, ENTRY_BYTES);
+        struct ledger_entry entry = {.sign = line[0], .id = strtoull(line + 1, &end, 16)};
+        entry.value = strtoull(end, &end, 16);
+        if (end != line + ENTRY_BYTES - 1 || *end != ';')
+            return;
+        ledger->each[ledger->count++] = entry;
+    }
+}
+
+static bool texts_read(const struct slice *texts, size_t count, struct arena *arena,
+                       struct ledger *ret_ledger)
+{
+    size_t most = 0;
+    for (size_t i = 0; i < count; i++)
+        most += texts[i].size / ENTRY_BYTES;
+    *ret_ledger =
+        (struct ledger){.each = arena_allocate_array(arena, most, sizeof *ret_ledger->each)};
+    if (ret_ledger->each == NULL)
+        return false;
+    for (size_t i = 0; i < count; i++)
+        entries_read(texts[i], ret_ledger);
+    qsort(ret_ledger->each, ret_ledger->count, sizeof *ret_ledger->each, entry_compare);
+    return true;
+}
+
+bool ledger_parse(struct slice text, struct arena *arena, struct ledger *ret_ledger)
+{
+    return texts_read(&text, 1, arena, ret_ledger);
+}
+
+static struct catalog_note shard_note(const char *cluster_id, unsigned shard, char kind[KIND_BYTES])
+{
+    (void)snprintf(kind, KIND_BYTES, NOTE_LEDGER "%x.%s", shard, cluster_id);
+    return catalog_cluster_note(kind);
+}
+
+bool ledger_load(const struct catalog *catalog, const char *cluster_id, struct arena *arena,
+                 struct ledger *ret_ledger)
+{
+    struct slice texts[SHARDS];
+    char kind[KIND_BYTES];
+    for (unsigned i = 0; i < SHARDS; i++)
+        texts[i] = slice_of(catalog_note_find(catalog, shard_note(cluster_id, i, kind)));
+    return texts_read(texts, SHARDS, arena, ret_ledger);
+}
+
+void ledger_store(struct pass_run *run, const char *cluster_id, struct ledger *ledger)
+{
+    char kind[KIND_BYTES];
+    qsort(ledger->each, ledger->count, sizeof *ledger->each, entry_compare);
+    for (unsigned shard = 0; shard < SHARDS; shard++) {
+        struct text text = {0};
+        for (uint32_t i = 0; i < ledger->count; i++)
+            if (ledger->each[i].id % SHARDS == shard)
+                entry_write(&text, ledger->each[i]);
+        if (text.failed)
+            pass_abort(run, ERROR_OUT_OF_MEMORY);
+        /* The first note stays even without entries, as a sign that there is a ledger. */
+        pass_note(run, shard_note(cluster_id, shard, kind),
+                  text.size > 0 ? text.bytes
+                  : shard == 0  ? ";"
+                                : NULL);
+        text_done(&text);
+    }
+}
+
+/* ---- changes ---- */
+
+static bool has_switched_topic(const struct catalog *catalog, const char *mirror)
+{
+    struct mirrored_topic note;
+    for (const struct catalog_topic *topic = catalog_topic_next(catalog, SLICE_NULL); topic != NULL;
+         topic = catalog_topic_next(catalog, slice_of(topic->name)))
+        if (mirrored_topic_find(catalog, &topic->id, &note) && note.is_switched &&
+            strcmp(note.mirror, mirror) == 0)
+            return true;
+    return false;
+}
+
+bool ledger_stands_by(const struct catalog *catalog, const char *cluster_id)
+{
+    struct mirror_definition definition = {0};
+    bool has_mirror = false;
+    while (mirror_definition_next(catalog, definition.name, &definition)) {
+        if (strcmp(definition.cluster_id, cluster_id) != 0 || definition.is_switched)
+            continue;
+        if (has_switched_topic(catalog, definition.name))
+            return false;
+        has_mirror = true;
+    }
+    return has_mirror;
+}
+
+bool mirror_changes_write(const struct catalog *catalog, struct slice cluster, struct arena *arena,
+                          struct text *text)
+{
+    char cluster_id[MIRROR_CLUSTER_ID_BYTES], kind[KIND_BYTES];
+    struct ledger ledger;
+    struct ledger_items items;
+    (void)snprintf(cluster_id, sizeof cluster_id, "%.*s", SLICE_PRINT(cluster));
+    if (catalog_note_find(catalog, shard_note(cluster_id, 0, kind)) == NULL ||
+        ledger_stands_by(catalog, cluster_id))
+        return true;
+    if (!ledger_load(catalog, cluster_id, arena, &ledger) ||
+        !ledger_items_list(catalog, arena, &items))
+        return false;
+    for (const struct ledger_entry *had = ledger.each; had < ledger.each + ledger.count; had++) {
+        const struct ledger_item *item = ledger_item_find(&items, had->id);
+        if (had->sign == LEDGER_HAD && (item == NULL || item->value != had->value))
+            entry_write(
+                text, (struct ledger_entry){.sign = item == NULL ? LEDGER_REMOVED : LEDGER_CHANGED,
+                                            .id = had->id});
+    }
+    for (const struct ledger_item *item = items.each; item < items.each + items.count; item++)
+        if (item->is_own_denial && ledger_find(&ledger, LEDGER_HAD, item->id) == NULL)
+            entry_write(text, (struct ledger_entry){.sign = LEDGER_DENIED, .id = item->id});
+    return true;
+}
