@@ -31,6 +31,7 @@ backup_sources = files(
     'restore/order_doubts.c',
     'restore/order_newer.c',
     'restore/order_pieces.c',
+    'restore/order_rights.c',
     'restore/plan.c',
     'restore/positions.c',
     'restore/prepare.c',

@@ -10,7 +10,7 @@
 struct backup;
 struct backup_part;
 
-#define RESTORE_DOUBT_KINDS "records,retention,groups"
+#define RESTORE_DOUBT_KINDS "records,retention,groups,rules,users"
 
 enum { RESTORE_NOTES_BYTES = 10000 };
 

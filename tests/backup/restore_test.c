@@ -171,6 +171,53 @@ static void test_settings_users_rules_and_the_trash_come_back(void **state)
     scene_free(&scene);
 }
 
+static void rule_set(struct backup_node *node, const char *rule, const char *value)
+{
+    struct catalog_pair pair = {slice_of(rule), slice_of(value)};
+    propose(node, (struct catalog_command){.kind = CATALOG_CONFIG_SET,
+                                           .resource = CATALOG_RESOURCE_ACL,
+                                           .resource_name = slice_of("TOPIC LITERAL t"),
+                                           .pairs = &pair,
+                                           .pair_count = 1});
+}
+
+static void test_rights_that_an_older_checkpoint_revives_are_doubts(void **state)
+{
+    (void)state;
+    struct scene scene = scene_new(NULL);
+    struct backup_node *old = scene.old;
+    rule_set(old, "ALLOW READ * User:leaver", "");
+    rule_set(old, "ALLOW READ * User:stayer", "");
+    resource_set(old, CATALOG_RESOURCE_USER, "leaver", "old");
+    resource_set(old, CATALOG_RESOURCE_USER, "rotated", "old");
+    resource_set(old, CATALOG_RESOURCE_USER, "stayer", "old");
+    char first[100];
+    (void)snprintf(first, sizeof first, "%s", strrchr(backup_node_checkpoint(old), '/') + 1);
+    rule_set(old, "ALLOW READ * User:leaver", NULL);
+    rule_set(old, "DENY READ * User:banned", "");
+    resource_set(old, CATALOG_RESOURCE_USER, "leaver", NULL);
+    resource_set(old, CATALOG_RESOURCE_USER, "rotated", "new");
+    (void)backup_node_checkpoint(old);
+
+    scene.fresh_settings =
+        (const struct node_setting[]){{"authorizer.class.name", ""}, {NULL, NULL}};
+    struct backup_node *fresh = fresh_start(&scene);
+    struct restore_order order = whole;
+    order.checkpoint = first;
+    struct restore_order refused = give(fresh, order, restore_begin);
+    assert_true(refused.is_doubted);
+    assert_non_null(strstr(refused.notes, "User:leaver was revoked"));
+    assert_non_null(strstr(refused.notes, "User:banned was made"));
+    assert_non_null(strstr(refused.notes, "user leaver was removed"));
+    assert_non_null(strstr(refused.notes, "user rotated got a new password"));
+    assert_null(strstr(refused.notes, "stayer"));
+    assert_string_equal(resource_get(fresh, CATALOG_RESOURCE_USER, "leaver"), "none");
+    order.accept = "rules,users";
+    restore(fresh, order);
+    assert_string_equal(resource_get(fresh, CATALOG_RESOURCE_USER, "leaver"), "old");
+    scene_free(&scene);
+}
+
 static void test_a_partition_is_closed_until_it_is_complete(void **state)
 {
     (void)state;
@@ -532,6 +579,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_records_come_back_and_open_transactions_are_aborted),
+        cmocka_unit_test(test_rights_that_an_older_checkpoint_revives_are_doubts),
         cmocka_unit_test(test_settings_users_rules_and_the_trash_come_back),
         cmocka_unit_test(test_a_partition_is_closed_until_it_is_complete),
         cmocka_unit_test(test_only_an_empty_cluster_is_restored),

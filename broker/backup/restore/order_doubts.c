@@ -157,7 +157,7 @@ static void aged_next(struct ordering *ordering)
     if (ordering->aged_count < AGED_TOPICS_MAX && !is_for_reading(ordering))
         restore_topic_each(ordering->image, &ordering->job, aged_find, ordering);
     if (ordering->aged == NULL) {
-        order_go_on(ordering);
+        order_rights_weigh(ordering);
         return;
     }
     ordering->aged_load =

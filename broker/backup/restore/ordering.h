@@ -82,6 +82,11 @@ void order_newer_end(struct ordering *ordering);
 bool order_pieces_begin(struct ordering *ordering, void (*done)(struct inventory *inventory));
 void order_pieces_end(struct ordering *ordering);
 
+/* ---- order_rights.c ---- */
+
+/* Adds the doubts about rules and users, and calls order_go_on. It uses ordering.newer. */
+void order_rights_weigh(struct ordering *ordering);
+
 /* ---- refill_order.c ---- */
 
 /* Sets the job's kind. It may set the failure. */
