@@ -95,6 +95,7 @@ simulate_cluster = executable('simulate_cluster', [
     'groups_shifter.c',
     'groups_writer.c',
     'mirrors.c',
+    'mirrors_aside.c',
     'mirrors_disasters.c',
     'mirrors_groups.c',
     'mirrors_ledger.c',

@@ -41,7 +41,11 @@ void cluster_mirrors_configure(struct cluster_node *node)
         {"topicfs.scrub.interval.ms", "30000"},
         {"transaction.abort.timed.out.transaction.cleanup.interval.ms", "1000"},
     };
+    static const char *const thin[][2] = {{"default.replication.factor", "2"},
+                                          {"min.insync.replicas", "1"}};
     cluster_node_configure(node, rows, sizeof rows / sizeof *rows);
+    if (node->cluster->mirroring->is_thin)
+        cluster_node_configure(node, thin, sizeof thin / sizeof *thin);
 }
 
 /* ---- events ---- */
@@ -90,6 +94,15 @@ bool cluster_mirrors_step(struct mirroring *all)
 
 /* ---- faults ---- */
 
+static void side_restart(struct side *side)
+{
+    for (int i = 0; !side->is_away && i < SIDE_NODES; i++) {
+        struct cluster_node *node = &side->cluster->nodes[i];
+        if (!cluster_node_is_up(node) && !node->removed && node != side->absent)
+            cluster_node_start(node);
+    }
+}
+
 /* The everyday faults seldom hit the controller, which does most of a mirror's work. */
 static void controller_end(struct side *side)
 {
@@ -112,8 +125,8 @@ static void disturb(struct mirroring *all)
         cluster_fault_act(side->cluster);
     for (side = all->sides; side < all->sides + SIDES; side++) {
         cluster_faults_look(side->cluster);
-        if (!side->is_away && one_in(all, 3))
-            cluster_restart_all(side->cluster);
+        if (one_in(all, 3))
+            side_restart(side);
     }
     links_follow_pauses(all->links);
     all->fault_ms = mirroring_now_ms(all) + random_between(&all->random, 1, all->fault_gap_ms);
@@ -138,7 +151,7 @@ void mirroring_calm(struct mirroring *all)
 {
     faults_end(all);
     for (struct side *side = all->sides; side < all->sides + SIDES; side++)
-        SIDE_AWAIT(side, side->is_away || cluster_is_whole(side->cluster),
+        SIDE_AWAIT(side, side->is_away || side->absent != NULL || cluster_is_whole(side->cluster),
                    "not every replica is in sync");
 }
 
@@ -149,13 +162,13 @@ void mirroring_pass(struct mirroring *all, int64_t ms)
     int64_t end_ms = mirroring_now_ms(all) + ms;
     for (struct side *side = all->sides; side < all->sides + SIDES; side++) {
         side->cluster->step++;
-        if (all->fault_gap_ms == 0 && !side->is_away)
-            cluster_restart_all(side->cluster);
+        if (all->fault_gap_ms == 0)
+            side_restart(side);
     }
     while (mirroring_now_ms(all) < end_ms) {
         if (!cluster_mirrors_step(all)) { /* Every node is down or paused. */
             faults_end(all);
-            cluster_restart_all(all->target->cluster);
+            side_restart(all->target);
         }
         disturb(all);
     }
@@ -262,6 +275,7 @@ void cluster_mirrors_init(struct cluster *east, struct cluster *west)
     all->target = &all->sides[1];
     all->record_count = 1;
     all->refuses_memory = one_in(all, 3);
+    all->is_thin = one_in(all, 4) || mirroring_needs_thin(east->seed);
     all->links = links_new(all);
 }
 

@@ -9,6 +9,7 @@
 #ifndef TESTS_SIM_MIRRORS_H
 #define TESTS_SIM_MIRRORS_H
 
+#include "base/text.h"
 #include "catalog/mirroring.h"
 #include "sim/cluster_call.h"
 #include "sim/cluster_mirrors.h"
@@ -39,6 +40,17 @@
     X(MET_LOSS_COVERED, "that source had other records at all of those offsets")                   \
     X(MET_SET_ASIDE, "a rewind set a record aside")                                                \
     X(MET_ANEW, "the source made a topic anew")                                                    \
+    X(MET_COMPACTED_FORK, "a compacted partition was rewound")                                     \
+    X(MET_MARKER_LOST, "a partition stopped because its source had compacted a marker away")       \
+    X(MET_UNCOMMITTED, "a switch was refused because the source had not committed a record")       \
+    X(MET_OLD_DISK, "a node of the target went back to a disk from before a rewind")               \
+    X(MET_UNCLEAN_SOURCE, "an unclean election cut a log of the source")                           \
+    X(MET_UNCLEAN_COPY, "an unclean election hit a copy")                                          \
+    X(MET_UNCLEAN_SEAL, "an unclean election cut a log below its seal")                            \
+    X(MET_DRILL, "a mirror adopted a topic after a drill")                                         \
+    X(MET_WORK_REPEATED, "a switch without the source gave a group an older position")             \
+    X(MET_PUT_BACK, "a record that was set aside was put back")                                    \
+    X(MET_PUT_BACK_WHOLE, "a transaction that a switch had torn was put back")                     \
     X(MET_BACK, "the applications went back to the first cluster")
 
 #define X(name, text) name,
@@ -57,7 +69,7 @@ enum {
 
 /* EVENTS_2 and NEWCOMER are made while the mirror runs. IDLE is not written before a switch. */
 enum { EVENTS_0, EVENTS_1, EVENTS_2, TABLE, TRIMMED, NEWCOMER, IDLE, MIRRORING_LOGS };
-enum { ALL_LOGS = (1 << MIRRORING_LOGS) - 1 };
+enum { ALL_LOGS = (1 << MIRRORING_LOGS) - 1, POSITION_UNREAD = -2 };
 enum mirroring_group { READERS, QUEUE, MIRRORING_GROUPS };
 
 struct mirroring_record {
@@ -66,8 +78,10 @@ struct mirroring_record {
     int64_t timestamp;
     uint64_t hash;        /* As in its cell. */
     uint32_t transaction; /* 0: none. */
-    enum { FATE_UNKNOWN, FATE_COMMITTED, FATE_ABORTED } fate;
+    enum { WRITE_UNKNOWN, WRITE_COMMITTED, WRITE_ABORTED } fate;
     uint8_t key;
+    uint8_t log;
+    uint32_t done_tick; /* Its write or its commit was acknowledged then. 0: it was not. */
 };
 
 /* The content of one offset. All zero: a gap, or not known. */
@@ -106,7 +120,11 @@ struct side_log {
 
     int32_t sequence; /* The idempotent producer repeats its batch until that is acknowledged. */
     uint32_t unanswered, unanswered_count;
+    int16_t producer_epoch; /* It rises when the log has lost that producer's records. */
     struct position positions[MIRRORING_GROUPS];
+    uint32_t passed_ticks[MIRRORING_GROUPS][MIRRORING_OFFSETS]; /* A store first reached it then. */
+    int64_t inherited[MIRRORING_GROUPS]; /* The first position that was read after a switch. */
+    uint32_t rewinds;                    /* In the current switch_rewind. */
 };
 
 struct transactor {
@@ -125,7 +143,8 @@ struct side {
     enum call_channel order_lane;
     struct side_log logs[MIRRORING_LOGS];
     struct transactor transactors[SIDE_TRANSACTORS];
-    bool is_away; /* Nobody starts its nodes. */
+    bool is_away;                /* Nobody starts its nodes. */
+    struct cluster_node *absent; /* The same for one node; NULL: none. */
 };
 
 /* A Mirror request. It is repeated until it has a final answer. */
@@ -151,6 +170,8 @@ struct mirroring {
     struct mirroring_record records[MIRRORING_RECORDS]; /* By serial, from 1. */
     uint32_t record_count, transaction_count;
     int64_t order_count;
+    uint32_t tick; /* It orders the applications' writes and stores. */
+    bool is_thin;  /* A partition has two replicas, and one may be in sync alone. */
 
     int64_t fault_gap_ms; /* The longest time between two faults. 0: it is calm. */
     int64_t fault_ms;
@@ -220,10 +241,15 @@ void links_heal(struct mirroring_links *links);
 bool side_create(struct side_log *log);
 bool side_delete(struct side_log *log);
 bool side_trim(struct side_log *log);
+bool side_set(struct side_log *log, const char *key, const char *value);
 bool side_write(struct side_log *log);
+/* With acks=1. */
+bool side_write_hastily(struct side_log *log);
 /* Fails if the mirror takes the record. */
 void side_intrude(struct side_log *log);
 bool side_transact(struct side_log *log, int number);
+bool side_transaction_decide(struct side *side, int number, bool commits);
+/* The same, with any outcome. */
 bool side_transaction_end(struct side *side, int number);
 /* The side's producers know nothing of their past. */
 void side_producers_restart(struct side *side);
@@ -236,6 +262,8 @@ bool side_consume(struct side_log *log, enum mirroring_group group);
 bool side_position_check(struct side_log *log, enum mirroring_group group);
 bool side_position_fetch(struct side_log *log, enum mirroring_group group, int64_t *ret_offset);
 bool side_member(struct side *side, enum mirroring_group group, bool joins);
+/* After a switch without the source and ledger_compare_sealed. */
+void side_work_judge(struct side *side);
 
 /* ---- mirrors_ledger.c ---- */
 
@@ -248,6 +276,11 @@ void ledger_look(struct side *side);
 /* Reads the log as a consumer, who must get all that the ledger has. Waits until no transaction is
  * open, if the log is OPEN. */
 void ledger_verify(struct side_log *log);
+/* How a reader of committed records meets one. UNSTABLE: its transaction may not have ended. */
+enum sight { SIGHT_NONE, SIGHT_SHOWN, SIGHT_UNSTABLE };
+/* Notes the log's content without judging it. It sets the sight of each serial, and adds the
+ * batches; both may be NULL. */
+void ledger_read(struct side_log *log, enum sight *sights, struct text *batches);
 /* Waits until the mirror equals its source, which is quiet. */
 void ledger_await_copy(struct side_log *log);
 /* Compares a sealed log with its source. After an exact switch that has no further record. */
@@ -273,6 +306,7 @@ bool side_reports(struct side *side, bool (*holds)(const struct mirror_summary *
 
 /* ---- mirrors_script.c ---- */
 
+bool mirroring_needs_thin(uint64_t seed);
 /* Returns the name of the ending. */
 const char *mirroring_play(struct mirroring *all);
 

@@ -1,6 +1,44 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The disasters of a seed with two clusters: either side loses disks or records. */
+/* The disasters of a seed with two clusters: either side loses disks or records. Checked:
+ *
+ *   an old disk does not make in-sync replicas differ
+ *   after an unclean election no aborted record is shown, and no transaction stays open
+ *   a marker that compaction has removed does not let the next one decide two transactions */
 #include "sim/mirrors_script.h"
+
+enum { COMPACTION_MS = 2000 };
+
+static void writes_make(struct side_log *log, uint64_t count)
+{
+    for (; count > 0; count--)
+        SIDE_AWAIT(log->side, side_write(log), "a write fails");
+}
+
+static void setting_make(struct side_log *log, const char *key, const char *value)
+{
+    SIDE_AWAIT(log->side, side_set(log, key, value), "a setting is refused");
+}
+
+/* ---- disks ---- */
+
+void disaster_disk_back(struct side *side, struct cluster_node *node,
+                        struct simulated_storage *disk)
+{
+    mirroring_calm(side->all);
+    cluster_node_crash(node, one_in(side->all, 2));
+    cluster_disk_put_back(node, disk);
+    mirroring_calm(side->all);
+    ledger_look(side);
+}
+
+void disaster_old_disk(struct side *side)
+{
+    struct cluster_node *node = &side->cluster->nodes[random_below(&side->all->random, SIDE_NODES)];
+    mirroring_calm(side->all);
+    struct simulated_storage *disk = cluster_disk_copy(node);
+    script_work(side->all, 1, 4);
+    disaster_disk_back(side, node, disk);
+}
 
 /* The node copies every log again, and must end with the same producers and transactions. */
 void disaster_lost_disk(struct side *side)
@@ -32,8 +70,7 @@ void ending_source_loses(struct mirroring *all)
     {
         ends[log->index] = log->end;
         sequences[log->index] = log->sequence;
-        for (uint64_t left = random_below(&all->random, 4); left > 0; left--)
-            SIDE_AWAIT(source, side_write(log), "a write fails");
+        writes_make(log, random_below(&all->random, 4));
     }
     script_catch_up(all);
     cluster_lose(source->cluster);
@@ -46,16 +83,17 @@ void ending_source_loses(struct mirroring *all)
     {
         ledger_forget(log, ends[log->index]);
         log->sequence = sequences[log->index];
-        if (repeats_epochs && log->index == TABLE)
-            continue; /* Compaction could remove the only evidence. */
-        for (uint64_t left = random_below(&all->random, 6); left > 0; left--)
-            SIDE_AWAIT(source, side_write(log), "a write fails");
+        writes_make(log, random_below(&all->random, log->index == TABLE ? 24 : 6));
     }
+    if (one_in(all, 2)) /* Compaction removes evidence. */
+        mirroring_pass(all, COMPACTION_MS);
     mirroring_calm(all);
-    switch_rewind(all);
+    switch_rewind(all, 0);
     script_work(all, 1, 4);
     switch_exactly(all, ALL_LOGS, NULL);
 }
+
+/* ---- topics and markers ---- */
 
 void ending_topic_anew(struct mirroring *all)
 {
@@ -87,10 +125,191 @@ void ending_topic_anew(struct mirroring *all)
     if (end > 0 && one_in(all, 2)) {
         log->positions[READERS].min = log->positions[QUEUE].min = -1;
         log->state = OPEN;
-        switch_rewind(all);
+        switch_rewind(all, 0);
         switch_exactly(all, ALL_LOGS, NULL);
     } else {
         switch_exactly(all, ALL_LOGS & ~(1U << NEWCOMER), "*,!newcomer");
         switch_over(all, 1 << NEWCOMER, (struct order){.is_without_source = true});
     }
+}
+
+/* The copy has the records of a transaction. Its marker is gone when the mirror asks again. */
+void ending_marker_lost(struct mirroring *all)
+{
+    struct side *source = all->source;
+    struct side_log *log = &source->logs[TABLE];
+    script_catch_up(all);
+    SIDE_AWAIT(source, side_transact(log, 0), "no transaction begins");
+    mirroring_pass(all, COMPACTION_MS);
+    if (one_in(all, 2))
+        links_cut(all->links);
+    else
+        order_give(all->target, (struct order){.verb = "pause"});
+    setting_make(log, "delete.retention.ms", "100");
+    SIDE_AWAIT(source, side_transaction_decide(source, 0, one_in(all, 3)), "no transaction ends");
+    for (int64_t left = random_between(&all->random, 1, 4); left > 0; left--) {
+        writes_make(log, 6);
+        mirroring_pass(all, COMPACTION_MS);
+    }
+    setting_make(log, "delete.retention.ms", "86400000");
+    if (!one_in(all, 4))
+        SIDE_AWAIT(source, side_transact(log, 0), "no transaction begins");
+    SIDE_AWAIT(source, side_transaction_decide(source, 0, !one_in(all, 3)), "no transaction ends");
+    mirroring_calm(all);
+    order_give(all->target, (struct order){.verb = "start"});
+    mirroring_pass(all, COMPACTION_MS);
+    mirroring_met(MET_MARKER_LOST, side_note(twin_of(log)).state == MIRRORED_STOPPED);
+    switch_rewind(all, 1 << TABLE);
+    script_catch_up(all);
+    switch_exactly(all, ALL_LOGS, NULL);
+}
+
+/* ---- unclean elections: a partition has two replicas ---- */
+
+static struct catalog_partition placement_of(const struct side_log *log)
+{
+    const struct catalog *catalog = side_controller(log->side)->catalog;
+    struct catalog_partition found;
+    bool is_found = catalog_partition_find(
+        catalog, catalog_topic_find(catalog, slice_of(log->topic)), log->partition, &found);
+    ASSERT(is_found);
+    return found;
+}
+
+static struct cluster_node *node_of(const struct side *side, int32_t id)
+{
+    return &side->cluster->nodes[side->cluster->slots[id]];
+}
+
+struct cluster_node *disaster_replica(const struct side_log *log, bool leads)
+{
+    struct catalog_partition found = placement_of(log);
+    return node_of(log->side, found.replicas[(found.replicas[0] == found.leader) == leads ? 0 : 1]);
+}
+
+void disaster_send_away(struct side *side, struct cluster_node *node)
+{
+    side->absent = node;
+    if (node->state == NODE_SERVING && one_in(side->all, 2))
+        cluster_node_stop(node);
+    if (cluster_node_is_up(node))
+        cluster_node_crash(node, one_in(side->all, 2));
+}
+
+/* Sends the follower of some log away, while transactions are open. Returns that log's leader. */
+static struct cluster_node *follower_lag(struct side *side)
+{
+    struct mirroring *all = side->all;
+    const struct side_log *chosen = &side->logs[random_below(&all->random, IDLE)];
+    switch_await_copies(all);
+    mirroring_calm(all);
+    logs_for_each(log, all->source)
+    {
+        if (log->index != IDLE && one_in(all, 2))
+            (void)side_transact(log, 0);
+    }
+    mirroring_pass(all, random_between(&all->random, 0, 1000));
+    struct cluster_node *leader = disaster_replica(chosen, true);
+    disaster_send_away(side, disaster_replica(chosen, false));
+    mirroring_pass(all, COMPACTION_MS);
+    script_work(all, 1, 6);
+    return leader;
+}
+
+static bool has_leader(const struct side_log *log)
+{
+    int32_t leader = placement_of(log).leader;
+    return leader >= 0 && node_of(log->side, leader) != log->side->absent;
+}
+
+/* The log may have lost any record and marker, so the ledger and the producer begin anew. */
+static void log_relearn(struct side_log *log)
+{
+    struct mirroring *all = log->side->all;
+    for (int64_t offset = 0; offset < log->end; offset++) {
+        struct mirroring_record *record = &all->records[log->cells[offset].serial];
+        if (record->transaction != 0 && record->fate == WRITE_COMMITTED)
+            record->fate = WRITE_UNKNOWN;
+    }
+    int64_t end = log->end;
+    ledger_forget(log, 0);
+    log->producer_epoch++;
+    log->sequence = 0;
+    log->unanswered_count = 0;
+    log->positions[READERS].min = log->positions[QUEUE].min = -1;
+    ledger_read(log, NULL, NULL);
+    mirroring_met(MET_UNCLEAN_SOURCE, log->side == all->source && log->end < end);
+    mirroring_met(MET_UNCLEAN_SEAL, log->side == all->target && log->end < side_note(log).offset);
+}
+
+/* The absent node returns when the leader has left, and leads with the records that it has. */
+static void unclean_elect(struct side *side, struct cluster_node *leader)
+{
+    static const char key[] = "unclean.leader.election.enable";
+    struct mirroring *all = side->all;
+    const struct cluster_node *behind = side->absent;
+    mirroring_calm(all);
+    logs_for_each(log, side)
+    {
+        struct catalog_partition found = placement_of(log);
+        log->is_unchecked = true;
+        for (uint32_t i = 0; i < found.replica_count; i++)
+            log->is_unchecked &= node_of(side, found.replicas[i]) == behind ||
+                                 node_of(side, found.replicas[i]) == leader;
+    }
+    disaster_send_away(side, leader);
+    logs_for_each(log, side)
+    {
+        if (!log->is_unchecked)
+            continue;
+        setting_make(log, key, "true");
+        SIDE_AWAIT(side, has_leader(log), "an unclean election finds no leader");
+        setting_make(log, key, "false");
+        mirroring_met(MET_UNCLEAN_COPY, log->state == CLOSED);
+    }
+    logs_for_each(log, side)
+    {
+        if (log->is_unchecked && log->state == OPEN)
+            log_relearn(log);
+    }
+    script_work(all, 0, 4);
+    side->absent = NULL;
+    mirroring_calm(all);
+    logs_for_each(log, side)
+    {
+        log->is_unchecked = false;
+    }
+}
+
+void ending_source_unclean(struct mirroring *all)
+{
+    struct cluster_node *leader = follower_lag(all->source);
+    if (one_in(all, 2))
+        mirroring_pass(all, COMPACTION_MS);
+    unclean_elect(all->source, leader);
+    script_finish(all->source);
+    switch_rewind(all, 0);
+    script_work(all, 1, 4);
+    switch_exactly(all, ALL_LOGS, NULL);
+}
+
+/* The election comes before the switch, or cuts the switch off. */
+void ending_target_unclean(struct mirroring *all)
+{
+    struct cluster_node *leader = follower_lag(all->target);
+    if (one_in(all, 3)) {
+        unclean_elect(all->target, leader);
+        script_catch_up(all);
+        switch_exactly(all, ALL_LOGS, NULL);
+        return;
+    }
+    bool is_exact = one_in(all, 2);
+    if (is_exact)
+        script_finish(all->source);
+    else
+        side_producers_restart(all->source);
+    switch_over(all, ALL_LOGS, (struct order){.is_without_source = !is_exact});
+    script_work(all, 0, 2);
+    switch_compare_sealed(all, ALL_LOGS, is_exact);
+    unclean_elect(all->target, leader);
 }

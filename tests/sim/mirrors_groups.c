@@ -2,6 +2,7 @@
 /* A consumer group and a share group that move from one cluster to the other. Checked:
  *
  *   a group finds the position that it stored last, on whichever side that was
+ *   after a switch without the source it skips no work
  *
  * The ledger shows that both logs are equal, so such a group gets each record once. */
 #include "sim/mirrors.h"
@@ -94,6 +95,8 @@ bool side_position_check(struct side_log *log, enum mirroring_group group)
     int64_t offset;
     if (!side_position_fetch(log, group, &offset))
         return false;
+    if (log->inherited[group] == POSITION_UNREAD)
+        log->inherited[group] = offset;
     if (offset < position->min || (offset > position->max && offset > log->deleted_to))
         cluster_fail(log->side->cluster,
                      "%s-%d: the group %s is at %" PRId64 ", and not from %" PRId64 " to %" PRId64,
@@ -111,6 +114,8 @@ bool side_consume(struct side_log *log, enum mirroring_group group)
     int64_t offset = from >= log->end || one_in(log->side->all, 2)
                          ? log->end
                          : random_between(&log->side->all->random, from, log->end);
+    for (int64_t at = offset; at > 0 && log->passed_ticks[group][at] == 0; at--)
+        log->passed_ticks[group][at] = log->side->all->tick + 1;
     bool is_stored = (group == READERS ? readers_store : queue_store)(log, offset);
     cluster_say(log->side->cluster, "%s-%d: %s stores %" PRId64 "%s", log->topic, log->partition,
                 mirroring_group_names[group], offset, is_stored ? "" : " in vain");
@@ -119,6 +124,41 @@ bool side_consume(struct side_log *log, enum mirroring_group group)
     if (is_stored || offset > position->max)
         position->max = offset;
     return is_stored;
+}
+
+/* A job stores a position after its results. They may be any records that were done by then. */
+static void results_expect(const struct side_log *log, enum mirroring_group group)
+{
+    const struct side *side = log->side;
+    int64_t position = log->inherited[group];
+    if (position <= log->deleted_to)
+        return;
+    mirroring_met(MET_WORK_REPEATED, position < twin_of(log)->positions[group].min);
+    for (uint32_t serial = 1; serial < side->all->record_count; serial++) {
+        const struct mirroring_record *record = &side->all->records[serial];
+        const struct side_log *results = &side->logs[record->log];
+        if (record->side == side || record->done_tick == 0 ||
+            record->done_tick >= twin_of(log)->passed_ticks[group][position] ||
+            record->offset < twin_of(results)->deleted_to)
+            continue;
+        if (record->fate != WRITE_COMMITTED || record->offset >= side_note(results).offset)
+            cluster_fail(side->cluster,
+                         "%s-%d: the group %s is at %" PRId64 ", but its result %s-%d@%" PRId64
+                         " is lost",
+                         log->topic, log->partition, mirroring_group_names[group], position,
+                         results->topic, results->partition, record->offset);
+    }
+}
+
+void side_work_judge(struct side *side)
+{
+    logs_for_each(log, side)
+    {
+        for (enum mirroring_group group = 0; group < MIRRORING_GROUPS; group++) {
+            SIDE_AWAIT(side, side_position_check(log, group), "a position cannot be read");
+            results_expect(log, group);
+        }
+    }
 }
 
 static bool is_answered(int16_t code, bool joins)

@@ -3,7 +3,7 @@
  *
  *   a record has one offset and the same bytes, in every replica of both sides
  *   a committed offset is never overwritten, and only an order or compaction removes it
- *   both sides hide the same records from readers of committed ones
+ *   both sides hide the same records from readers of committed ones, and give each key one value
  *   a switch aborts the open transactions, and no other
  *   no leader's epoch is below that of a batch */
 #include "sim/mirrors.h"
@@ -21,12 +21,14 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { READ_BYTES = 1 << 20, EARLIEST = -2 };
+enum { READ_BYTES = 1 << 20, VIEW_BYTES = 256 << 10, EARLIEST = -2 };
 
 /* A log as a consumer gets it now. */
 struct view {
     int64_t start, stable, end;
     struct cell cells[MIRRORING_OFFSETS];
+    size_t size;
+    uint8_t bytes[VIEW_BYTES];
 };
 
 void ledger_fail(const struct side_log *log, int64_t offset, const char *text)
@@ -223,8 +225,12 @@ static bool view_fetch(struct side_log *log, struct view *view, int64_t *offset,
     enum error error = client_aborted_init(&aborted, data);
     ASSERT(error == ERROR_NONE);
     for (struct slice rest = data->records.data; fetched_batch_take(&rest, &header) == ERROR_NONE;
-         *offset = batch_last_offset(&header) + 1)
+         *offset = batch_last_offset(&header) + 1) {
         batch_note(log, &header, view, client_aborted_has(&aborted, &header));
+        ASSERT(view->size + header.size <= sizeof view->bytes);
+        memcpy(view->bytes + view->size, header.bytes, header.size);
+        view->size += header.size;
+    }
     client_aborted_done(&aborted);
     if (is_committed)
         view->stable = data->last_stable_offset;
@@ -234,7 +240,7 @@ static bool view_fetch(struct side_log *log, struct view *view, int64_t *offset,
 
 static bool view_read(struct side_log *log, struct view *view)
 {
-    memset(view, 0, sizeof *view);
+    memset(view, 0, offsetof(struct view, bytes));
     if (!start_find(log, &view->start))
         return false;
     int64_t offset = log->start = view->start;
@@ -257,7 +263,7 @@ static bool is_obsolete(const struct side_log *log, const struct view *view, int
         if (view->cells[later].serial != 0 && !view->cells[later].is_hidden &&
             record_of(log, &view->cells[later])->key == record->key)
             return true;
-    return cell->serial == 0 || record->fate != FATE_COMMITTED;
+    return cell->serial == 0 || record->fate != WRITE_COMMITTED;
 }
 
 static void view_judge(const struct side_log *log, const struct view *view)
@@ -269,7 +275,7 @@ static void view_judge(const struct side_log *log, const struct view *view)
         if (!is_filled(cell) && !is_obsolete(log, view, offset, &log->cells[offset]))
             ledger_fail(log, offset, "a record is lost");
         if (cell->serial != 0 && offset < view->stable &&
-            record_of(log, cell)->fate == (cell->is_hidden ? FATE_COMMITTED : FATE_ABORTED))
+            record_of(log, cell)->fate == (cell->is_hidden ? WRITE_COMMITTED : WRITE_ABORTED))
             ledger_fail(log, offset,
                         cell->is_hidden ? "a committed record is hidden"
                                         : "an aborted record is shown");
@@ -301,11 +307,53 @@ void ledger_verify(struct side_log *log)
     free(view);
 }
 
+void ledger_read(struct side_log *log, enum sight *sights, struct text *batches)
+{
+    struct view *view = view_await(log, 0, 0, false);
+    for (int64_t offset = view->start; sights != NULL && offset < view->end; offset++) {
+        const struct cell *cell = &view->cells[offset];
+        if (offset >= view->stable && record_of(log, cell)->transaction != 0)
+            sights[cell->serial] = SIGHT_UNSTABLE;
+        else if (!cell->is_hidden)
+            sights[cell->serial] = SIGHT_SHOWN;
+    }
+    if (batches != NULL)
+        text_add_bytes(batches, view->bytes, view->size);
+    free(view);
+}
+
 /* ---- both sides ---- */
+
+/* Each key's newest record that a reader of committed ones gets. */
+static void table_read(const struct side_log *log, const struct view *view, int64_t end,
+                       uint32_t ret_serials[MIRRORING_KEYS])
+{
+    for (int64_t offset = 0; offset < end; offset++) {
+        const struct cell *cell = &view->cells[offset];
+        if (cell->serial != 0 && !cell->is_hidden)
+            ret_serials[record_of(log, cell)->key] = cell->serial;
+    }
+}
+
+/* A key that was written here from `end` on may have lost its older records. */
+static void tables_compare(const struct side_log *log, const struct view *copy,
+                           const struct view *original, int64_t end)
+{
+    uint32_t ours[MIRRORING_KEYS] = {0}, theirs[MIRRORING_KEYS] = {0};
+    table_read(log, copy, copy->end, ours);
+    table_read(log, original, end, theirs);
+    for (int key = 0; key < MIRRORING_KEYS; key++) {
+        int64_t offset = ours[key] == 0 ? 0 : log->side->all->records[ours[key]].offset;
+        if (ours[key] != theirs[key] && offset < end)
+            ledger_fail(log, offset, "a key has another value than on the source");
+    }
+}
 
 static void views_compare(const struct side_log *log, const struct view *copy,
                           const struct view *original, int64_t end, bool is_whole)
 {
+    if (is_whole && log->index == TABLE)
+        tables_compare(log, copy, original, end);
     for (int64_t offset = 0; offset < end; offset++) {
         const struct cell *ours = &copy->cells[offset], *theirs = &original->cells[offset];
         mirroring_met(log->index == TABLE ? MET_GAP : MET_TRIMMED, !is_filled(ours));
@@ -351,7 +399,7 @@ static void torn_judge(struct side_log *log, const struct view *copy, int64_t en
             continue;
         if (is_filled(&copy->cells[offset]) && !copy->cells[offset].is_hidden)
             ledger_fail(log, offset, "a transaction that was open at the switch is shown");
-        record_of(log, cell)->fate = FATE_UNKNOWN;
+        record_of(log, cell)->fate = WRITE_UNKNOWN;
         mirroring_met(MET_TORN, true);
     }
 }
@@ -410,8 +458,15 @@ void ledger_expect_set_aside(const struct side_log *log, int64_t from_offset)
     bool *is_aside = simulation_allocate(MIRRORING_RECORDS * sizeof *is_aside);
     for (int i = 0; i < SIDE_NODES; i++)
         simulated_disk_walk(log->side->cluster->nodes[i].disk, aside_note, is_aside);
-    for (int64_t offset = from_offset; log->index != TABLE && offset < log->end; offset++) {
+    bool is_replaced[MIRRORING_KEYS] = {false};
+    for (int64_t offset = log->end - 1; offset >= from_offset; offset--) {
         uint32_t serial = offset < log->deleted_to ? 0 : log->cells[offset].serial;
+        const struct mirroring_record *record = &log->side->all->records[serial];
+        if (serial != 0 && log->index == TABLE) { /* Compaction may have come first. */
+            bool is_kept = record->fate == WRITE_COMMITTED && !is_replaced[record->key];
+            is_replaced[record->key] |= record->fate != WRITE_ABORTED;
+            serial = is_kept ? serial : 0;
+        }
         if (serial != 0 && !is_aside[serial])
             ledger_fail(log, offset, "a rewind has not set the record aside");
         mirroring_met(MET_SET_ASIDE, serial != 0);

@@ -29,13 +29,14 @@ static void order_send(struct order *order)
     body->verb = slice_of(order->verb);
     body->name = slice_of("other");
     body->order_id = order->id;
-    body->topics = slice_of(order->topics != NULL ? order->topics : "");
+    bool sets_topics = order->topics != NULL && strcmp(order->verb, "start") == 0;
+    body->topics = slice_of(order->topics != NULL && !sets_topics ? order->topics : "");
     body->accept = slice_of(order->accept != NULL ? order->accept : "");
     body->is_without_source = order->is_without_source;
     body->timeout_ms = order->timeout_ms;
-    if (order->rate != NULL) {
-        SIDE_ONE(order, body->settings)->key = slice_of("rate");
-        body->settings->value = slice_of(order->rate);
+    if (order->rate != NULL || sets_topics) {
+        SIDE_ONE(order, body->settings)->key = slice_of(sets_topics ? "topics" : "rate");
+        body->settings->value = slice_of(sets_topics ? order->topics : order->rate);
     }
     if (controller >= 0)
         mirroring_shortage(&cluster->nodes[controller], 3);

@@ -150,6 +150,8 @@ static void opening(struct mirroring *all)
         loop_try(all);
     if (one_in(all, 10))
         disaster_lost_disk(target);
+    if (one_in(all, 6))
+        disaster_old_disk(one_in(all, 2) ? source : target);
     (void)order_try(target, &(struct order){.verb = one_in(all, 2) ? "status" : "partitions"});
     mirroring_met(MET_ADDED, side_is_closed(&target->logs[EVENTS_0]));
     script_make(&source->logs[EVENTS_2]);
@@ -190,20 +192,39 @@ static void closing(struct mirroring *all)
     cluster_node_stop(side_controller(target));
 }
 
+static const struct ending {
+    void (*play)(struct mirroring *all);
+    const char *name;
+    bool needs_thin;
+} endings[] = {
+    {ending_planned, "a planned switch", false},
+    {ending_forced, "a switch without the source", false},
+    {ending_late_write, "a late write", false},
+    {ending_source_loses, "the source loses records", false},
+    {ending_topic_anew, "the source makes a topic anew", false},
+    {ending_drill, "a drill", false},
+    {ending_forced, "a switch without the source", false},
+    {ending_marker_lost, "the source compacts a marker away", false},
+    {ending_source_unclean, "an unclean election on the source", true},
+    {ending_target_unclean, "an unclean election on the target", true},
+};
+
+static const struct ending *ending_of(uint64_t seed)
+{
+    return &endings[seed % (sizeof endings / sizeof *endings)];
+}
+
+bool mirroring_needs_thin(uint64_t seed)
+{
+    return ending_of(seed)->needs_thin;
+}
+
 const char *mirroring_play(struct mirroring *all)
 {
-    static const struct {
-        void (*play)(struct mirroring *all);
-        const char *name;
-    } endings[] = {{ending_planned, "a planned switch"},
-                   {ending_forced, "a switch without the source"},
-                   {ending_late_write, "a late write"},
-                   {ending_source_loses, "the source loses records"},
-                   {ending_topic_anew, "the source makes a topic anew"}};
-    size_t chosen = all->source->cluster->seed % (sizeof endings / sizeof *endings);
+    const struct ending *ending = ending_of(all->source->cluster->seed);
     opening(all);
-    cluster_say(all->target->cluster, "the ending: %s", endings[chosen].name);
-    endings[chosen].play(all);
+    cluster_say(all->target->cluster, "the ending: %s", ending->name);
+    ending->play(all);
     closing(all);
-    return endings[chosen].name;
+    return ending->name;
 }

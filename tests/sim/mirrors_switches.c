@@ -43,7 +43,7 @@ static void switch_too_early(struct mirroring *all)
     struct side_log *log = &source->logs[EVENTS_0];
     enum mirroring_group group = one_in(all, 2) ? READERS : QUEUE;
     enum mirroring_situation obstacle =
-        (enum mirroring_situation)(MET_WRITTEN + source->cluster->seed % 3);
+        (enum mirroring_situation)(MET_WRITTEN + random_below(&all->random, 3));
     mirroring_calm(all);
     script_finish(source);
     if (obstacle == MET_WRITTEN) {
@@ -67,6 +67,30 @@ static void switch_too_early(struct mirroring *all)
     script_work(all, 1, 3);
 }
 
+/* The source's leader has acknowledged a record that its consumers cannot see yet. */
+static void switch_below_minimum(struct mirroring *all)
+{
+    struct side *source = all->source;
+    struct side_log *log = &source->logs[EVENTS_0];
+    SIDE_AWAIT(source, side_set(log, "min.insync.replicas", "2"), "a setting is refused");
+    disaster_send_away(source, disaster_replica(log, false));
+    mirroring_pass(all, SWITCH_MS / 4);
+    SIDE_AWAIT(source, side_write_hastily(log), "a write with acks=1 fails");
+    switch_expect_refusal(all, NULL, "the source has not committed a record");
+    source->absent = NULL;
+    mirroring_calm(all);
+    SIDE_AWAIT(source, side_set(log, "min.insync.replicas", "1"), "a setting is refused");
+    mirroring_met(MET_UNCOMMITTED, true);
+}
+
+void switch_await_copies(struct mirroring *all)
+{
+    logs_for_each(log, all->target)
+    {
+        SIDE_AWAIT(all->target, side_is_closed(log), "a partition is not mirrored");
+    }
+}
+
 /* The applications leave the source. */
 static void logs_leave(struct mirroring *all, uint32_t logs, bool is_exact)
 {
@@ -78,6 +102,7 @@ static void logs_leave(struct mirroring *all, uint32_t logs, bool is_exact)
         twin_of(log)->state = ABSENT;
         for (int group = 0; group < MIRRORING_GROUPS; group++) {
             struct position theirs = twin_of(log)->positions[group];
+            log->inherited[group] = POSITION_UNREAD;
             if (theirs.max >= 0)
                 log->positions[group] = theirs;
             if (!is_exact || theirs.max < 0)
@@ -128,7 +153,7 @@ void switch_over(struct mirroring *all, uint32_t logs, struct order order)
     }
 }
 
-static void sealed_compare(struct mirroring *all, uint32_t logs, bool is_exact)
+void switch_compare_sealed(struct mirroring *all, uint32_t logs, bool is_exact)
 {
     mirroring_calm(all);
     script_finish(all->target);
@@ -148,60 +173,120 @@ void switch_exactly(struct mirroring *all, uint32_t logs, const char *topics)
     script_finish(all->source);
     switch_over(all, logs, (struct order){.topics = topics});
     script_work(all, 0, 4);
-    sealed_compare(all, logs, true);
+    switch_compare_sealed(all, logs, true);
 }
 
 /* ---- rewinds ---- */
 
-/* Both sides are quiet. A partition must stop if it has records that its source lacks. */
-void switch_rewind(struct mirroring *all)
+static bool asks_for_rewind(const struct side_log *log)
+{
+    struct mirrored_partition note = side_note(log);
+    return note.state == MIRRORED_STOPPED ||
+           (note.state == MIRRORED_COPYING && note.remark[0] != '\0');
+}
+
+/* The operator rewinds whenever a partition asks for it. */
+static bool is_rewound(struct side *side)
+{
+    bool is_asked = false;
+    logs_for_each(log, side)
+    {
+        if (!asks_for_rewind(log))
+            continue;
+        if (!log->is_unchecked)
+            ledger_fail(log, log->end, "the partition has stopped without a reason");
+        /* A second one is due if the source has deleted a transaction's marker. */
+        if (++log->rewinds > (log->index == TRIMMED ? 2 : 1))
+            ledger_fail(log, log->end, "the partition stops again after a rewind");
+        mirroring_met(MET_COMPACTED_FORK, log->index == TABLE);
+        is_asked = true;
+    }
+    if (!is_asked)
+        return side_reports(side, summary_is_current);
+    script_storm(side->all);
+    order_give(side, (struct order){.verb = "rewind", .topics = "*"});
+    mirroring_calm(side->all);
+    mirroring_pass(side->all, SUMMARY_MS);
+    return false;
+}
+
+/* Returns the first offset at which the copy differs from its source; -1: there is none. */
+static int64_t stop_await(struct side_log *log, uint32_t may_stop)
+{
+    struct side *target = log->side;
+    ledger_verify(twin_of(log));
+    ledger_verify(log);
+    int64_t parting = ledger_parting(log);
+    /* A log may also stop if its source has deleted the records that would be compared. */
+    log->is_unchecked = parting >= 0 || is_among(log, may_stop | 1 << TRIMMED);
+    log->rewinds = 0;
+    /* Newer records may have replaced all that differed. Then the keys' values are the judge. */
+    if (parting < 0 || log->index == TABLE)
+        return parting;
+    cluster_say(target->cluster, "%s-%d has parted", log->topic, log->partition);
+    SIDE_AWAIT(target, side_note(log).state == MIRRORED_STOPPED,
+               "a partition goes on though its source lacks records");
+    ledger_verify(log);
+    SIDE_AWAIT(target, side_reports(target, summary_has_stopped),
+               "stopped partitions are not reported");
+    mirroring_met(MET_LOSS, true);
+    mirroring_met(MET_LOSS_COVERED, twin_of(log)->end >= log->end);
+    return parting;
+}
+
+void switch_rewind(struct mirroring *all, uint32_t may_stop)
 {
     struct side *target = all->target;
     int64_t partings[MIRRORING_LOGS];
-    const struct order rewind = {.verb = "rewind", .topics = "*"};
-    bool any = false;
+    struct put_back *put_backs[MIRRORING_LOGS];
     logs_for_each(log, target)
     {
-        ledger_verify(twin_of(log));
-        ledger_verify(log);
-        partings[log->index] = ledger_parting(log);
-        /* A log may also stop if its source has deleted the records that would be compared. */
-        log->is_unchecked = partings[log->index] >= 0 || log->index == TRIMMED;
-        if (!log->is_unchecked && side_note(log).state != MIRRORED_COPYING)
-            ledger_fail(log, log->end, "the partition has stopped without a reason");
-        if (partings[log->index] < 0)
-            continue;
-        cluster_say(target->cluster, "%s-%d has parted", log->topic, log->partition);
-        SIDE_AWAIT(target, side_note(log).state == MIRRORED_STOPPED,
-                   "a partition goes on though its source lacks records");
-        ledger_verify(log);
-        mirroring_met(MET_LOSS, true);
-        mirroring_met(MET_LOSS_COVERED, twin_of(log)->end >= log->end);
-        any = true;
+        partings[log->index] = stop_await(log, may_stop);
+        put_backs[log->index] = put_back_begin(log);
     }
-    SIDE_AWAIT(target, !any || side_reports(target, summary_has_stopped),
-               "stopped partitions are not reported");
-    script_storm(all);
-    order_give(target, rewind);
-    mirroring_calm(all);
+    struct cluster_node *old = &target->cluster->nodes[random_below(&all->random, SIDE_NODES)];
+    struct simulated_storage *disk = one_in(all, 3) ? cluster_disk_copy(old) : NULL;
     mirroring_pass(all, SUMMARY_MS);
-    SIDE_AWAIT(target,
-               side_reports(target, summary_is_current) ||
-                   side_reports(target, summary_has_stopped),
-               "the mirror does not go on after a rewind");
-    if (side_note(&target->logs[TRIMMED]).state == MIRRORED_STOPPED)
-        order_give(target, rewind); /* The source has deleted a transaction's marker. */
-    SIDE_AWAIT(target, side_reports(target, summary_is_current),
-               "a partition stops again after a rewind");
+    SIDE_AWAIT(target, is_rewound(target), "the mirror does not go on after a rewind");
     logs_for_each(log, target)
     {
-        if (!log->is_unchecked)
-            continue;
-        if (partings[log->index] >= 0)
+        if (partings[log->index] >= 0 && log->rewinds > 0)
             ledger_expect_set_aside(log, partings[log->index]);
-        ledger_forget(log, 0);
+        put_back_end(put_backs[log->index], partings[log->index]);
+        if (log->is_unchecked)
+            ledger_forget(log, 0);
         log->is_unchecked = false;
+        mirroring_met(MET_OLD_DISK, disk != NULL && log->rewinds > 0);
     }
+    if (disk != NULL)
+        disaster_disk_back(target, old, disk);
+}
+
+/* The target's open topics become copies again. It may have records that its source lacks. */
+static void stand_by(struct mirroring *all, const char *topics)
+{
+    struct side *target = all->target;
+    side_producers_restart(target);
+    logs_for_each(log, target)
+    {
+        if (log->deleted_to < twin_of(log)->deleted_to)
+            log->deleted_to = twin_of(log)->deleted_to;
+    }
+    script_storm(all);
+    /* The signs of a live side rest on the times of records, and the clocks jump. */
+    order_give(target, (struct order){
+                           .verb = "start", .topics = topics, .accept = "writes,switch,records"});
+    logs_for_each(log, target)
+    {
+        SIDE_AWAIT(target, side_is_closed(log), "the mirror does not adopt a topic");
+        log->state = CLOSED;
+    }
+    mirroring_calm(all);
+    switch_rewind(all, 0);
+    script_work(all, 1, 4);
+    if (one_in(all, 2))
+        script_catch_up(all);
+    switch_exactly(all, ALL_LOGS, NULL);
 }
 
 static void go_back(struct mirroring *all)
@@ -209,28 +294,13 @@ static void go_back(struct mirroring *all)
     script_finish(all->target);
     all->source = all->target;
     all->target = all->source->other;
-    side_producers_restart(all->target);
     logs_for_each(log, all->target)
     {
         log->purged_to = 0;
-        if (log->deleted_to < twin_of(log)->deleted_to)
-            log->deleted_to = twin_of(log)->deleted_to;
     }
     if (one_in(all, 2))
         order_give(all->source, (struct order){.verb = "remove", .accept = "records"});
-    script_storm(all);
-    order_give(all->target, (struct order){.verb = "start", .accept = "writes"});
-    logs_for_each(log, all->target)
-    {
-        SIDE_AWAIT(all->target, side_is_closed(log), "the mirror does not take a topic over");
-        log->state = CLOSED;
-    }
-    mirroring_calm(all);
-    switch_rewind(all);
-    script_work(all, 1, 4);
-    if (one_in(all, 2))
-        script_catch_up(all);
-    switch_exactly(all, ALL_LOGS, NULL);
+    stand_by(all, NULL);
     mirroring_met(MET_BACK, true);
 }
 
@@ -240,6 +310,11 @@ void ending_planned(struct mirroring *all)
 {
     uint32_t first = one_in(all, 2) ? 1 << TABLE | 1 << TRIMMED : 0;
     switch_too_early(all);
+    if (all->is_thin) {
+        mirroring_calm(all);
+        script_finish(all->source);
+        switch_below_minimum(all);
+    }
     if (first != 0) {
         switch_exactly(all, first, "t*");
         script_work(all, 1, 4);
@@ -265,10 +340,9 @@ void ending_late_write(struct mirroring *all)
 
 void ending_forced(struct mirroring *all)
 {
-    logs_for_each(log, all->target)
-    {
-        SIDE_AWAIT(all->target, side_is_closed(log), "a partition is not mirrored");
-    }
+    switch_await_copies(all);
+    if (one_in(all, 3)) /* The records then lag behind the positions. */
+        order_give(all->target, (struct order){.verb = "start", .rate = "1024"});
     script_work(all, 1, 3);
     if (one_in(all, 2))
         links_cut(all->links);
@@ -281,6 +355,30 @@ void ending_forced(struct mirroring *all)
     switch_over(all, ALL_LOGS, (struct order){.is_without_source = true});
     script_work(all, 0, 6);
     all->source->is_away = false;
-    sealed_compare(all, ALL_LOGS, false);
+    switch_compare_sealed(all, ALL_LOGS, false);
+    side_work_judge(all->target);
     go_back(all);
+    if (one_in(all, 4))
+        go_back(all);
+}
+
+/* The standby opens some topics or all, while the source goes on. */
+void ending_drill(struct mirroring *all)
+{
+    bool is_whole = one_in(all, 2);
+    uint32_t logs = is_whole ? ALL_LOGS : 1 << TABLE | 1 << TRIMMED;
+    switch_await_copies(all);
+    script_work(all, 1, 3);
+    switch_over(all, logs,
+                (struct order){.is_without_source = true, .topics = is_whole ? NULL : "t*"});
+    logs_for_each(log, all->source)
+    {
+        log->state = OPEN;
+    }
+    script_work(all, 0, 6);
+    mirroring_calm(all);
+    script_finish(all->source);
+    switch_compare_sealed(all, logs, false);
+    stand_by(all, is_whole ? NULL : "*");
+    mirroring_met(MET_DRILL, true);
 }

@@ -11,6 +11,7 @@
 #include "wire/api_delete_records.h"
 #include "wire/api_delete_topics.h"
 #include "wire/api_end_txn.h"
+#include "wire/api_incremental_alter_configs.h"
 #include "wire/api_init_producer_id.h"
 #include "wire/api_produce.h"
 
@@ -55,7 +56,7 @@ bool side_create(struct side_log *log)
     body->timeout_ms = MIRRORING_CALL_MS;
     topic->name = slice_of(log->topic);
     topic->num_partitions = 1;
-    topic->replication_factor = SIDE_NODES;
+    topic->replication_factor = side->all->is_thin ? 2 : SIDE_NODES;
     topic->configs_count = log->index == TABLE ? 3 : log->index == TRIMMED;
     topic->configs = client_call_take(&side->call, 3 * sizeof *topic->configs);
     for (uint32_t i = 0; i < topic->configs_count; i++) {
@@ -76,6 +77,20 @@ bool side_delete(struct side_log *log)
     const struct delete_topics_response *response = side_call(side);
     return response != NULL &&
            is_done(response->responses->error_code, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+}
+
+bool side_set(struct side_log *log, const char *key, const char *value)
+{
+    enum { OF_TOPIC = 2 };
+    struct side *side = log->side;
+    struct incremental_alter_configs_request *body =
+        side_open(side, API_INCREMENTAL_ALTER_CONFIGS, 1, cluster_any_node(side->cluster));
+    SIDE_ONE(side, body->resources)->resource_type = OF_TOPIC;
+    body->resources->resource_name = slice_of(log->topic);
+    SIDE_ONE(side, body->resources->configs)->name = slice_of(key);
+    body->resources->configs->value = slice_of(value);
+    const struct incremental_alter_configs_response *response = side_call(side);
+    return response != NULL && response->responses->error_code == 0;
 }
 
 bool side_trim(struct side_log *log)
@@ -104,6 +119,7 @@ struct write {
     struct batch_options options;
     struct slice transactional_id;
     uint32_t first, count; /* Serials. */
+    bool is_hasty;
 };
 
 static void records_make(struct side *side, struct write *write, uint32_t transaction)
@@ -118,7 +134,7 @@ static void records_make(struct side *side, struct write *write, uint32_t transa
                                       .side = side,
                                       .timestamp = SIMULATED_WALL_CLOCK_MS + mirroring_now_ms(all),
                                       .transaction = transaction,
-                                      .fate = transaction != 0 ? FATE_ABORTED : FATE_COMMITTED,
+                                      .fate = transaction != 0 ? WRITE_ABORTED : WRITE_COMMITTED,
                                       .key = (uint8_t)random_below(&all->random, MIRRORING_KEYS)};
 }
 
@@ -148,7 +164,7 @@ static enum error produce(struct side_log *log, const struct write *write)
     struct side *side = log->side;
     struct produce_request *body = side_open(side, API_PRODUCE, 12, side_leader(log));
     body->transactional_id = write->transactional_id;
-    body->acks = -1;
+    body->acks = write->is_hasty ? 1 : -1;
     body->timeout_ms = MIRRORING_CALL_MS;
     SIDE_ONE(side, body->topic_data)->name = slice_of(log->topic);
     SIDE_ONE(side, body->topic_data->partition_data)->index = log->partition;
@@ -162,8 +178,13 @@ static enum error produce(struct side_log *log, const struct write *write)
                 "%s-%d gets records %u to %u of producer %" PRId64 " at %" PRId64 ": error %d",
                 log->topic, log->partition, write->first, write->first + write->count - 1,
                 write->options.producer_id, result->base_offset, result->error_code);
-    for (uint32_t i = 0; result->error_code == 0 && i < write->count; i++)
+    for (uint32_t i = 0; result->error_code == 0 && i < write->count; i++) {
+        struct mirroring_record *record = &side->all->records[write->first + i];
         ledger_note(log, result->base_offset + i, (struct cell){.serial = write->first + i});
+        record->log = (uint8_t)log->index;
+        if (record->transaction == 0)
+            record->done_tick = ++side->all->tick;
+    }
     if (result->error_code != error_to_kafka(ERROR_MIRRORED))
         return error_from_kafka(result->error_code);
     if (log->state == OPEN && side->all->fault_gap_ms == 0 && cluster_is_whole(side->cluster))
@@ -179,7 +200,7 @@ bool side_write(struct side_log *log)
     if (write.count == 0)
         records_make(log->side, &write, 0);
     write.options.producer_id = IDEMPOTENT_ID;
-    write.options.producer_epoch = 0;
+    write.options.producer_epoch = log->producer_epoch;
     write.options.base_sequence = log->sequence;
     enum error error = produce(log, &write);
     if (error == ERROR_OUT_OF_ORDER_SEQUENCE_NUMBER && log->deleted_to == 0)
@@ -188,6 +209,13 @@ bool side_write(struct side_log *log)
     log->unanswered_count = error == ERROR_NONE ? 0 : write.count;
     log->sequence += error == ERROR_NONE ? (int32_t)write.count : 0;
     return error == ERROR_NONE;
+}
+
+bool side_write_hastily(struct side_log *log)
+{
+    struct write write = {.options = batch_options_default(), .is_hasty = true};
+    records_make(log->side, &write, 0);
+    return produce(log, &write) == ERROR_NONE;
 }
 
 void side_intrude(struct side_log *log)
@@ -238,7 +266,7 @@ bool side_transact(struct side_log *log, int number)
     return transactor->state == WRITING;
 }
 
-bool side_transaction_end(struct side *side, int number)
+bool side_transaction_decide(struct side *side, int number, bool commits)
 {
     struct mirroring *all = side->all;
     struct transactor *transactor = &side->transactors[number];
@@ -249,20 +277,28 @@ bool side_transaction_end(struct side *side, int number)
     body->transactional_id = slice_of(transactional_ids[number]);
     body->producer_id = transactor->producer_id;
     body->producer_epoch = transactor->epoch;
-    body->committed = !one_in(all, 3);
+    body->committed = commits;
     const struct end_txn_response *response = side_call(side);
     bool has_ended = response != NULL && response->error_code == 0;
     cluster_say(side->cluster, "producer %" PRId64 " %s%s", transactor->producer_id,
                 body->committed ? "commits" : "aborts", has_ended ? "" : " in vain");
-    for (uint32_t i = 1; body->committed && i < all->record_count; i++)
-        if (all->records[i].transaction == transactor->transaction)
-            all->records[i].fate = has_ended ? FATE_COMMITTED : FATE_UNKNOWN;
+    for (uint32_t i = 1; body->committed && i < all->record_count; i++) {
+        if (all->records[i].transaction != transactor->transaction)
+            continue;
+        all->records[i].fate = has_ended ? WRITE_COMMITTED : WRITE_UNKNOWN;
+        all->records[i].done_tick = has_ended ? ++all->tick : 0;
+    }
     transactor->state = IN_DOUBT;
     if (has_ended)
         *transactor = (struct transactor){.producer_id = response->producer_id,
                                           .epoch = response->producer_epoch,
                                           .state = READY};
     return has_ended;
+}
+
+bool side_transaction_end(struct side *side, int number)
+{
+    return side_transaction_decide(side, number, !one_in(side->all, 3));
 }
 
 void side_producers_restart(struct side *side)
