@@ -66,7 +66,7 @@ static enum error restored_mark(struct pass *pass, unsigned undecided)
     struct aside_records records;
     aside_records_init(&records, pass->plan);
     while (aside_records_next(&records)) {
-        if ((*records.fate & (FATE_ABORTED | FATE_UNDECIDED)) != undecided)
+        if ((*records.fate & (FATE_ABORTED | FATE_PRESENT | FATE_UNDECIDED)) != undecided)
             continue;
         struct restored_row *row =
             aside_table_find(&pass->table, record_hash(&records.cursor.record));
@@ -91,6 +91,59 @@ enum error aside_match_restored(struct aside_plan *plan, const struct aside_surv
             error = restored_mark(&pass, FATE_UNDECIDED);
         aside_table_done(&pass.table);
     }
+    return error;
+}
+
+/* ---- batches that were sent again ---- */
+
+enum { IN_FLIGHT_MAX = 5 };
+
+static struct key_hash batch_hash(const struct batch_header *batch)
+{
+    const int64_t fields[] = {batch->producer_id, batch->producer_epoch, batch->base_sequence,
+                              batch->record_count, batch->base_timestamp};
+    return key_hash_of((struct key_hash){0}, slice_from(fields, sizeof fields));
+}
+
+/* Only a producer's first batches after the fork can be repetitions. The table counts them too. */
+static enum error first_batches_collect(struct pass *pass, const struct aside_survey *own,
+                                        int64_t from)
+{
+    struct aside_cursor cursor;
+    const struct batch_header *batch = &cursor.batch;
+    aside_cursor_init(&cursor, pass->plan->question.own, from);
+    while (aside_cursor_batch(&cursor)) {
+        if (!batch_has_producer(batch) || batch_is_control(batch) || aside_batch_is_restored(batch))
+            continue;
+        const struct batch_header producer = {.producer_id = batch->producer_id};
+        struct restored_row *row = row_add(pass, batch_hash(&producer), &cursor);
+        if (row != NULL && row->count++ < IN_FLIGHT_MAX &&
+            aside_survey_outcome(own, batch) == OUTCOME_COMMITTED)
+            (void)row_add(pass, batch_hash(batch), &cursor);
+    }
+    return aside_cursor_done(&cursor);
+}
+
+enum error aside_match_retried(struct aside_plan *plan, const struct aside_survey *own,
+                               int64_t from)
+{
+    struct pass pass = pass_first(plan, 1, sizeof(struct restored_row));
+    enum error error = first_batches_collect(&pass, own, from);
+    if (error == ERROR_NONE && pass.table.count > 0) {
+        struct aside_records records;
+        int64_t base_offset = -1;
+        bool is_retried = false;
+        aside_records_init(&records, plan);
+        while (aside_records_next(&records)) {
+            const struct batch_header *batch = &records.cursor.batch;
+            if (batch->base_offset != base_offset)
+                is_retried = aside_table_find(&pass.table, batch_hash(batch)) != NULL;
+            base_offset = batch->base_offset;
+            *records.fate |= is_retried ? FATE_PRESENT : 0;
+        }
+        error = aside_records_done(&records);
+    }
+    aside_table_done(&pass.table);
     return error;
 }
 

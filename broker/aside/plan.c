@@ -211,6 +211,8 @@ enum error aside_plan_make(const struct aside_question *question, struct aside_p
         error = fates_make(plan, &oldest_ms);
     bool is_in_place = question->own != NULL && question->target == question->own;
     if (error == ERROR_NONE && is_in_place)
+        error = aside_match_retried(plan, &own, from);
+    if (error == ERROR_NONE && is_in_place)
         error = target_match(plan, &own, from);
     if (error == ERROR_NONE && !is_in_place && question->own_is_compacted &&
         plan->fork.certain_offset > plan->first_offset)

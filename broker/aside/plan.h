@@ -18,7 +18,7 @@ enum aside_fate {
     FATE_UNCOMPARED = 4, /* The topic may have had it, and lost it to retention or compaction. */
     /* These never go back. */
     FATE_ABORTED = 8,
-    FATE_PRESENT = 16, /* It is restored, or in a compacted target a later value of its key is. */
+    FATE_PRESENT = 16, /* The target has it, or if it is compacted a later one with its key. */
     /* These two only describe. */
     FATE_NAMES_KEY = 32, /* The first record with FATE_NEWER of its key. */
     FATE_IN_GAP = 64,    /* The topic has no record at its offset. */

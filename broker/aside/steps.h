@@ -12,6 +12,10 @@ enum error aside_head_find(struct aside_plan *plan, const struct aside_survey *o
 enum error aside_match_restored(struct aside_plan *plan, const struct aside_survey *target,
                                 int64_t from);
 
+/* Sets FATE_PRESENT for batches that their producer has sent again after the fork. */
+enum error aside_match_retried(struct aside_plan *plan, const struct aside_survey *own,
+                               int64_t from);
+
 /* Compares the keys with those that a compacted log has from `from` on. In the target that sets
  * FATE_NEWER, and in the copy's own partition FATE_UNCOMPARED. */
 enum error aside_match_keys(struct aside_plan *plan, struct aside_log *log,

@@ -236,6 +236,27 @@ static void cases_are_restored_once(void **state)
     }
 }
 
+/* The new leader had another record first, so the repeated batch has another offset. */
+static void a_batch_that_was_sent_again_is_present(void **state)
+{
+    struct scene scene;
+    struct text repeated = {0}, marker = {0};
+    (void)state;
+    scene_open(&scene, "_ a 7:b", "z @1 x y", TAIL);
+    word_add(&repeated, (char[]){"7:b"}, 2, 0);
+    batch_set_base_offset((uint8_t *)repeated.bytes, 3);
+    batch_set_leader_epoch((uint8_t *)repeated.bytes, 1);
+    word_add(&marker, (char[]){"7C"}, 4, 1);
+    text_add_bytes(&scene.live.bytes, repeated.bytes, repeated.size);
+    text_add_bytes(&scene.live.bytes, marker.bytes, marker.size);
+    log_renew(&scene.live, true);
+    assert_string_equal(restore(&scene, FATE_UNDECIDED), "a");
+    assert_int_equal(scene.plan.counts.present, 1);
+    text_done(&repeated);
+    text_done(&marker);
+    scene_close(&scene);
+}
+
 static void times_stay(void **state)
 {
     struct scene scene;
@@ -388,6 +409,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(cases_are_restored_once),
+        cmocka_unit_test(a_batch_that_was_sent_again_is_present),
         cmocka_unit_test(times_stay),
         cmocka_unit_test(a_run_may_end_after_any_batch),
         cmocka_unit_test(a_run_that_is_behind_stops),
