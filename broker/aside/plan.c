@@ -56,6 +56,12 @@ static uint8_t fate_of(const struct aside_plan *plan, const struct aside_cursor 
     if (outcome == OUTCOME_ABORTED)
         return FATE_ABORTED;
     uint8_t fate = outcome == OUTCOME_UNDECIDED ? FATE_UNDECIDED : 0;
+    /* Earlier releases do not say where the log of a tail began. It may be inside the first batch.
+     */
+    if (question->own != NULL && cursor->batch.base_offset == aside_log_start(question->copy) &&
+        cursor->record.offset < question->own->start_offset &&
+        question->own->start_offset < cursor->next_offset)
+        return fate | FATE_UNCOMPARED;
     if (cursor->record.offset >= plan->fork.certain_offset)
         return fate;
     /* In a compacted range the keys may tell, but not after a tombstone has expired. */

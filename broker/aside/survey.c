@@ -111,7 +111,8 @@ static enum error batch_note(struct aside_survey *survey, struct aside_cursor *c
     survey->has_gap = survey->has_gap || batch->base_offset > survey->end_offset ||
                       batch->record_count <= batch->last_offset_delta;
     if (survey->first_offset == survey->end_offset)
-        survey->first_offset = batch->base_offset;
+        survey->first_offset =
+            batch->base_offset > cursor->from ? batch->base_offset : cursor->from;
     survey->end_offset = cursor->next_offset;
     if (!batch_is_control(batch) && batch->record_count > 0)
         survey->record_count += (uint64_t)batch->record_count;

@@ -67,7 +67,7 @@ enum error set_aside_tail(struct log *log, int64_t offset, int64_t wall_clock_ms
     (void)snprintf(paths[2], sizeof paths[2], SET_ASIDE_DIRECTORY "/%.300s", log->directory);
     (void)snprintf(paths[3], sizeof paths[3], "%.320s/%" PRId64, paths[2], wall_clock_ms);
     (void)snprintf(ret_path, SET_ASIDE_PATH_BYTES, "%.350s/%020" PRId64 LOG_SUFFIX, paths[DEPTH],
-                   header.base_offset);
+                   header.base_offset > log->start_offset ? header.base_offset : log->start_offset);
     for (int i = 1; error == ERROR_NONE && i <= DEPTH; i++) {
         error = storage_make_directory(log->storage, paths[i]);
         /* The last one must be new: it is removed after an error. */

@@ -21,6 +21,7 @@ enum { SET_ASIDE_PATH_BYTES = 400 };
 
 /* Copies the batches from the one that holds `offset` to the end of the log into one segment file,
  * "set-aside/orders-3/WALL_CLOCK_MS/00000000000000000100.log", on stable storage when it returns.
+ * The name gives the first offset that counts: the first batch may begin below the log start.
  * After an error no part of that file is left. `offset` is below the end. */
 enum error set_aside_tail(struct log *log, int64_t offset, int64_t wall_clock_ms,
                           char ret_path[SET_ASIDE_PATH_BYTES]);

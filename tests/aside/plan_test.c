@@ -257,6 +257,36 @@ static void a_batch_that_was_sent_again_is_present(void **state)
     scene_close(&scene);
 }
 
+static void records_below_the_log_start_stay_deleted(void **state)
+{
+    struct scene scene;
+    struct batch_builder builder;
+    struct buffer *batch = NULL;
+    const struct batch_options options = batch_options_default();
+    (void)state;
+    scene_open(&scene, "", "_ @1 x", TAIL);
+    batch_builder_init(&builder, &options);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(batch_builder_append_next(&builder, 5, SLICE_NULL, slice_of("v")),
+                         ERROR_NONE);
+    assert_int_equal(batch_builder_finish(&builder, NULL, &batch), ERROR_NONE);
+    text_add_bytes(&scene.copy.bytes, batch->data, batch->size);
+    log_renew(&scene.copy, false);
+    scene.copy.memory.base_offset = 1;
+    plan_make(&scene);
+    assert_int_equal(aside_unrestored(&scene.plan.counts), 1);
+    assert_int_equal(scene.plan.first_offset, 1);
+
+    scene.copy.memory.base_offset = 0; /* The name that release 0.3.0 gives. */
+    scene.live.memory.log.start_offset = 1;
+    plan_make(&scene);
+    assert_int_equal(scene.plan.counts.missing, 1);
+    assert_int_equal(scene.plan.counts.uncompared, 1);
+    buffer_unref(batch);
+    batch_builder_done(&builder);
+    scene_close(&scene);
+}
+
 static void times_stay(void **state)
 {
     struct scene scene;
@@ -410,6 +440,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(cases_are_restored_once),
         cmocka_unit_test(a_batch_that_was_sent_again_is_present),
+        cmocka_unit_test(records_below_the_log_start_stay_deleted),
         cmocka_unit_test(times_stay),
         cmocka_unit_test(a_run_may_end_after_any_batch),
         cmocka_unit_test(a_run_that_is_behind_stops),

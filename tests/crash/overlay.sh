@@ -30,8 +30,8 @@ start_node topicfs.trash.anonymous=true
 check_empty 'the start finishes an interrupted move' find "$data" -name half -o -name topicfs.moving
 check_same 'a directory of no topic is set aside with its records' "$layers/lower/unknown-0/$segment" "$data"/unknown-0.*-stray/$segment
 check_not 'and loses its name' test -e "$data/unknown-0"
-check 'its records can be restored' "$TOPICFS" set-aside restore unknown --into found -b "$BOOTSTRAP"
-check 'and it is discarded' "$TOPICFS" set-aside discard unknown -b "$BOOTSTRAP"
+check 'it is listed under the topic whose id it has' grep -q '^kept/0: no record is missing' <("$TOPICFS" set-aside list -b "$BOOTSTRAP")
+check 'and is discarded' "$TOPICFS" set-aside discard kept -b "$BOOTSTRAP"
 check_empty 'without a rest' find "$data" -name '*-stray' -o -name 'set-aside*'
 
 rmdir "$MOUNT/orders"
