@@ -19,6 +19,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'line_parser_fuzz': fs_dep,
         'login_fuzz': login_dep,
         'manifest_fuzz': backup_dep,
+        'mirror_ledger_fuzz': mirror_dep,
         'mirror_settings_fuzz': mirror_dep,
         'node_request_fuzz': [handle_fixture_dep, cmocka],
         'old_apis_fuzz': foreign_dep,
