@@ -315,8 +315,9 @@ static void ends_ask(struct pass_run *run)
     const struct catalog *catalog = run->source->catalog;
     uint32_t count = 0;
     work->ends = pass_array(run, &run->arena, catalog_topic_count(catalog), sizeof *work->ends);
-    if (work->ends != NULL)
-        catalog_topic_each(catalog, topic_add, run);
+    if (work->ends == NULL)
+        return;
+    catalog_topic_each(catalog, topic_add, run);
     for (uint32_t i = 0; i < work->end_count; i++)
         count += work->ends[i].partition_count;
     enum error error = client_stats_init(&run->stats, run->source, SLICE_NULL, count);
