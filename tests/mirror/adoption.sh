@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # A mirror adopts related topics: after a drill, from a restored source, as a second standby, and with fewer partitions.
-limit_seconds=180
+limit_seconds=240
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/mirror/orders.bash
 . "$(dirname "$0")/orders.bash"
@@ -58,17 +58,28 @@ check 'the settings follow' wait_for 15 grep -qx 3600000 "$west/orders/.config/r
 check 'and the mirror has no trouble' wait_for 15 order west status --check
 
 # A restored source
-check 'east has a checkpoint' "$TOPICFS" backup now --bootstrap-server "${site_address[east]}"
 site_stop north
+exec 5> "$east/.tx"
+echo '{"topic":"paid","payload":"later"}' >&5
+check 'another transaction is open' wait_for 15 says west '^paid +0 copying +4 ' east --partitions
+check 'east has a checkpoint' "$TOPICFS" backup now --bootstrap-server "${site_address[east]}"
+cp -a "$TEST_DIR/bucket" "$TEST_DIR/older"
+echo commit >&5
+exec 5>&-
+check 'and commits afterwards' wait_for 15 holds "$west/paid/0" '4 later'
 site_stop east
-rm -r "$TEST_DIR/east/data"
+rm -r "$TEST_DIR"/{east/data,bucket}
+mv "$TEST_DIR"/{older,bucket}
 site_start east "${settings[@]}" "topicfs.backup.url=$TEST_DIR/bucket"
 check_error 'an unrelated cluster is refused' "none of the mirror's topics has the same origin" order west start east
 check 'east is restored' "$TOPICFS" backup restore --bootstrap-server "${site_address[east]}"
-echo 5 >> "$east/orders/0"
+for topic in orders paid; do echo 5 >> "$east/$topic/0"; done
 check 'a start goes on with it' order west start east
 check 'after a comparison' told '^compared: +orders/0 agrees'
 check 'and copies its new records' wait_for 15 holds "$west/orders/0" '1 2 3 4 5'
+check 'the commit that the backup lacks is a fork' told '^compared: +paid/0 differs from offset 4'
+check 'a rewind cuts it' order west rewind east --topics '*'
+check "and the restore's marker aborts the transaction" wait_for 15 holds "$west/paid/0" '4 5'
 
 # A second standby
 check 'the copy on west pauses' order west pause east

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A partition that a mirror has adopted. It may hold records that the source never had, so nothing
  * changes its log until its note says that the two agree. */
+#include "catalog/restoring.h"
 #include "mirror/copy/copying.h"
 
 enum { SPARE_MS = 2000 };
@@ -43,4 +44,40 @@ bool adopted_is_spare(struct copying *copying)
     if (!adopted_notes_agreement(copying))
         copying_step_in(copying, SPARE_MS);
     return true;
+}
+
+/* Whether the log's transaction of that producer is still open at this batch. */
+static bool is_open_at(struct log *log, const struct partition_batches *batches, uint32_t index,
+                       int64_t producer_id)
+{
+    struct log_producer producer;
+    if (!log_producer_find(log, producer_id, &producer) ||
+        producer.current_transaction_start_offset < 0)
+        return false;
+    while (index-- > 0) {
+        const struct batch_header *earlier = &batches->facts[index].header;
+        if (batch_is_control(earlier) && earlier->producer_id == producer_id)
+            return false;
+    }
+    return true;
+}
+
+/* A restore may hide the producer ids of one side. A marker with the other id would never end the
+ * transaction, so its remaining batches get the id under which it began here. */
+void adopted_join_transactions(struct copying *copying, struct partition_batches *batches)
+{
+    struct log *log = copying_log(copying);
+    struct log_producer oldest;
+    if (log == NULL || !log_oldest_transaction(log, &oldest))
+        return;
+    for (uint32_t i = 0; i < batches->count; i++) {
+        struct batch_header *header = &batches->facts[i].header;
+        int64_t other_id = header->producer_id ^ RESTORE_PRODUCER_BIT;
+        if (!batch_has_producer(header) || !is_open_at(log, batches, i, other_id))
+            continue;
+        header->producer_id = other_id;
+        batch_set_producer((uint8_t *)header->bytes, header->size, other_id, header->producer_epoch,
+                           header->base_sequence);
+        header->crc = load_be32(header->bytes + BATCH_CRC_AT);
+    }
 }

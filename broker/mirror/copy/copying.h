@@ -295,11 +295,13 @@ void route_move(struct copying *copying, int32_t node_id);
 /* copying_fail for an error of the source. */
 void route_fail(struct copying *copying, enum error error);
 
-/* ---- adopted.c: true if the step has ended ---- */
+/* ---- adopted.c ---- */
 
+/* These two return true if the step has ended. */
 bool adopted_notes_agreement(struct copying *copying);
-/* After the source's topic was found. */
-bool adopted_is_spare(struct copying *copying);
+bool adopted_is_spare(struct copying *copying); /* After the source's topic was found. */
+/* Before fetched batches are appended. */
+void adopted_join_transactions(struct copying *copying, struct partition_batches *batches);
 
 /* ---- compare.c ---- */
 

@@ -72,6 +72,7 @@ void write_part(struct copying *copying)
     }
     if (!copying_leads_epoch(copying, batches->facts[batches->count - 1].header.leader_epoch))
         return;
+    adopted_join_transactions(copying, &part->batches);
     int64_t records = 0, end = batch_last_offset(&batches->facts[batches->count - 1].header) + 1;
     for (uint32_t i = 0; i < batches->count; i++) {
         records += batches->facts[i].header.record_count;
