@@ -31,7 +31,7 @@ is_compacted() {
         put "$topic" busy=again
         ! grep -q '^busy.[0-9]' "$old/$topic/.kv/0" || status=1
     done
-    return $status
+    return "$status"
 }
 
 keys() {

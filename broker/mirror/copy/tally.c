@@ -159,7 +159,8 @@ static enum error key_find(struct tally *tally, const struct record *record,
                                : key_hash_of(options->seed, record->key);
     if (hash.low % options->share_count != options->share)
         return ERROR_NONE;
-    HASH_FIND(hh, tally->keys, &hash, sizeof hash, key);
+    unsigned bucket = (unsigned)(hash.high ^ hash.low);
+    HASH_FIND_BYHASHVALUE(hh, tally->keys, &hash, sizeof hash, bucket, key);
     if (key != NULL || tally->is_closed || record->offset >= options->limit) {
         *ret_key = key != NULL && !key->is_settled ? key : NULL;
         return ERROR_NONE;
@@ -170,7 +171,7 @@ static enum error key_find(struct tally *tally, const struct record *record,
     if (key == NULL)
         return ERROR_OUT_OF_MEMORY;
     *key = (struct tallied_key){.hash = hash, .newest = {{.offset = -1}, {.offset = -1}}};
-    HASH_ADD(hh, tally->keys, hash, sizeof hash, key);
+    HASH_ADD_BYHASHVALUE(hh, tally->keys, hash, sizeof hash, bucket, key);
     if (key->hh.tbl == NULL) {
         memory_free(key);
         return ERROR_OUT_OF_MEMORY;
