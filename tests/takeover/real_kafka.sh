@@ -29,7 +29,7 @@ metadata() {
     java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dlog4j2.level=OFF -cp "$TEST_DIR/classes:$new_jars/*" Metadata "$1" "$2" "$has_groups" > "$TEST_DIR/$3"
 }
 as_user() {
-    kcat -C -e -q -b "$sasl" -X security.protocol=SASL_PLAINTEXT -X "sasl.username=$1" -X "sasl.mechanism=$2" -X sasl.password=secret -t customers
+    kcat -C -e -b "$sasl" -X security.protocol=SASL_PLAINTEXT -X "sasl.username=$1" -X "sasl.mechanism=$2" -X sasl.password=secret -t customers
 }
 count() { consume "$1" 0 | wc -l; }
 has_snapshot() { compgen -G "$kafka/data/__cluster_metadata-0/*.checkpoint" > /dev/null; }
@@ -66,12 +66,13 @@ for version in 3.9 4.3; do
     kill -KILL "$APACHE_PID"
     wait "$APACHE_PID" 2> /dev/null
     take_over "$version, killed" 0
-    check_error 'a removed user cannot log in' 'uthentication' as_user bob SCRAM-SHA-256
+    check_error 'a removed user cannot log in' 'Authentication failed' as_user bob SCRAM-SHA-256
     stop_node
 
-    # The way back, as topicfs-kafka(7) has it.
+    # The way back, by the manual's commands. A Kafka that was started too early leaves a new metadata log.
     rm -rf "$kafka/data" && mv "$TEST_DIR/data" "$kafka/data"
-    (cd "$kafka/data" && rm -rf raft set-aside files.cache topicfs.* && mv __cluster_metadata.adopted __cluster_metadata-0)
+    mkdir "$kafka/data/__cluster_metadata-0"
+    sed -n '/^## The way back$/,/^# /s/^    //p' "$source_root/examples/manual/topicfs-kafka.7.md" | (cd "$kafka/data" && bash)
     run_apache_kafka
     check_equal "Kafka $version reads the directory again, with the node's records" 105 \
         "$(kcat -C -e -q -b "$APACHE" -t clicks | wc -l)"
