@@ -54,7 +54,7 @@
     X(SEEN_UNSAVED, "a disaster struck a restored cluster before its first whole checkpoint")      \
     X(SEEN_COPIED_IN, "newer checkpoints were copied in after a recovery")                         \
     X(SEEN_LEFT, "health asked for a new generation")                                              \
-    X(SEEN_ABORTED, "health named a transaction that hung")
+    X(SEEN_ABORTED, "a leader aborted a transaction that a loss had left open")
 
 #define X(name, text) name,
 enum combined_disaster { COMBINED_DISASTERS(X) COMBINED_DISASTER_COUNT };

@@ -67,6 +67,14 @@ static void crash_soon(struct combined *all)
     take_down(all, any_node(all));
 }
 
+/* A commit must not take in the records of a transaction whose abort marker is lost. */
+static void commit_soon(struct combined *all)
+{
+    combined_await_service(all);
+    if (combined_chance(all, 2) && combined_transact(all))
+        (void)combined_transaction_end(all);
+}
+
 static void go_on_and_return(struct combined *all)
 {
     combined_compare(all);
@@ -135,6 +143,7 @@ static bool lost_disk(struct combined *all)
     node->fixed_id = combined_chance(all, 2) ? id : -1;
     holders_note(all);
     crash_soon(all);
+    commit_soon(all);
     combined_compare(all);
     return true;
 }
@@ -150,6 +159,7 @@ static bool unclean_election(struct combined *all)
     take_down(all, ahead);
     all->away = 1U << ahead->number;
     holders_note(all);
+    commit_soon(all);
     go_on_and_return(all);
     return all->elections > elections;
 }
@@ -294,11 +304,9 @@ static void restore_anew(struct combined *all, bool stays_unsaved)
     struct checkpoint_name name = cluster_replace(all);
     combined_holders_note(all, &name);
     restore_start(all, &name);
+    if (stays_unsaved) /* Its generation begins with this object. */
+        simulated_store_faults(all->store)->held = "/format";
     crash_soon(all);
-    if (stays_unsaved) {
-        combined_await_service(all);
-        simulated_store_faults(all->store)->held = "/checkpoints/";
-    }
     combined_compare(all);
 }
 

@@ -5,7 +5,8 @@
  *     but for retention, compaction and an order that named the loss
  *   where a log goes on without it all the same, it is set aside or stays in a checkpoint, and the
  *     cluster says so
- *   a log loses only its end, and a transaction keeps its outcome unless its marker was there */
+ *   a log loses only its end, and a commit holds unless its marker was there
+ *   aborted records are never shown */
 #include "sim/combined.h"
 
 #include "client/aborted.h"
@@ -189,6 +190,7 @@ void cluster_combined_reported(struct combined *all, const char *event, const ch
         all->cluster->old_disk.may_fork && (strstr(detail, "this cluster did not write") != NULL ||
                                             strcmp(event, "backup_generation_unknown") == 0);
     struct checkpoint_name name;
+    combined_seen(SEEN_ABORTED, strcmp(event, "transaction_aborted") == 0);
     if (is_halted && combined_newest(all, false, &name))
         all->halted = name.generation;
     for (struct combined_log *log = all->logs; log < all->logs + COMBINED_LOGS; log++) {
@@ -248,9 +250,11 @@ static struct sequel sequel_of(const struct combined *all, const struct combined
         sequel.had_key |= later->key == record->key && (record->held & ~later->held) == 0;
         if (!later->is_read)
             continue;
-        /* A record from after the disaster may lie behind the lost ones. */
-        sequel.has_any |= later->held != HELD_BY_PROMISE || record->held == HELD_BY_PROMISE;
         sequel.has_key |= later->key == record->key;
+        /* A record from after the disaster may lie behind the lost ones. */
+        if (later->held == HELD_BY_PROMISE && record->held != HELD_BY_PROMISE)
+            continue;
+        sequel.has_any = true;
         sequel.has_transaction |= later->transaction > record->transaction;
     }
     return sequel;
@@ -312,8 +316,8 @@ static void fate_judge(struct combined *all, struct combined_record *record)
 {
     enum combined_fate fate = record->is_hidden ? ENDS_ABORTED : ENDS_COMMITTED;
     if (record->fate != ENDS_UNKNOWN && record->fate != fate &&
-        (record->held == HELD_BY_PROMISE || record->transaction == 0 ||
-         sequel_of(all, record).has_transaction))
+        (record->fate == ENDS_ABORTED || record->held == HELD_BY_PROMISE ||
+         record->transaction == 0 || sequel_of(all, record).has_transaction))
         combined_record_fail(
             all, record,
             record->is_hidden ? "was committed, and is hidden" : "was aborted, and is shown", "");

@@ -208,7 +208,7 @@ static void transaction_abort(struct combined *all, const char *line)
             record->offset >= producer.current_transaction_start_offset)
             record->fate = ENDS_UNKNOWN;
     }
-    combined_seen(SEEN_ABORTED, combined_call(all) != NULL);
+    (void)combined_call(all);
 }
 
 static void last_aside_find(void *context, const char *path, const uint8_t *bytes, uint64_t size)
@@ -359,7 +359,8 @@ void combined_operate(struct combined *all)
          line = strstr(line + 1, "offline: "))
         offline_mend(all, line);
     line = strstr(health, "records wait in ");
-    if (line != NULL)
+    /* The cluster ends its transactions by itself, unless a coordinator is away. */
+    if (line != NULL && all->away != 0)
         transaction_abort(all, line);
     backup_mend(all, health);
     if (strstr(health, "read its records again") != NULL)
