@@ -102,6 +102,13 @@ check 'the audit has the refusal' wait_for 5 grep -qs 'User:ann.*"Backup".*AUTHO
 check_said 'a topic comes back under another name' 0 "^restored topic copy from checkpoint $second" \
     "$(ask restore --topic orders --as copy --checkpoint "$second")"
 check_same 'with its records' expected "$MOUNT/copy/0"
+kcat -b "$BOOTSTRAP" -G readers payments > /dev/null 2> member &
+member=$!
+check 'a group has a member' wait_for 20 grep -q assigned member
+check_said 'so it gets no offsets, which is no success' 3 'did not get their offsets' "$(ask restore --topic orders --as busy)"
+check_said 'unless that is accepted' 0 'did not get their offsets' "$(ask restore --topic orders --as busy2 --accept groups)"
+kill $member
+wait $member
 check_said 'a topic that exists is not overwritten' 1 'orders' "$(ask restore --topic orders)"
 check_said 'there is nothing to cancel' 1 'restore' "$(ask restore --cancel)"
 check 'the audit has the restore' wait_for 5 grep -qs "restore checkpoint=$second as=copy" "$MOUNT/__audit/0"
@@ -194,6 +201,10 @@ is_refused_as_last() {
 check 'the only generation to restore from stays' wait_for 5 is_refused_as_last
 check_said 'and one whose pieces a tiered topic uses, even with --force' 1 "uses pieces of ${generation:0:8}" \
     "$(offline forget "$generation" bucket --yes --force)"
+cp -a bucket unsaved
+find unsaved -path "*/$second_generation/checkpoints/*" -type f -exec mv {} {}-torn \;
+check_said 'and the parent of a cluster without a whole checkpoint' 1 '^doubt records: .*no whole checkpoint' \
+    "$(offline forget "$generation" unsaved --yes --override topicfs.backup.interval.ms=10)"
 check_said 'forget wants a confirmation' 1 'not confirmed' "$(offline forget "$id" bucket --force <<< yes)"
 check_said 'and removes the generation after it' 0 "removed generation $second_generation" "$(offline forget "$id" bucket --force <<< "$id")"
 check_empty 'no object of it is left' find "$bucket" -path "*/$second_generation/*" -type f

@@ -324,8 +324,8 @@ static void doomed_check(struct forgetting *forgetting)
     object_hex(&forgetting->doomed->generation.id, forgetting->hex);
     if (!command->is_forced)
         life_check(forgetting);
-    use_check(forgetting);
     doubts_check(forgetting);
+    use_check(forgetting);
 }
 
 int backup_forget_run(struct backup_command *command)
