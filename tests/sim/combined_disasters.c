@@ -153,8 +153,12 @@ static bool unclean_election(struct combined *all)
 {
     struct cluster_node *behind = any_node(all), *ahead = other_node(all, behind);
     uint32_t elections = all->elections;
+    /* That node gets the records of a transaction, but not its marker. */
+    bool misses_marker = combined_chance(all, 2) && combined_transact(all);
     send_away(all, behind);
     combined_await_service(all);
+    if (misses_marker)
+        (void)combined_transaction_end(all);
     last_work(all);
     take_down(all, ahead);
     all->away = 1U << ahead->number;

@@ -13,7 +13,6 @@
 #include "sim/process_memory.h"
 #include "sim/simulated_disk.h"
 #include "sim/simulated_file.h"
-#include "wire/api_write_txn_markers.h"
 
 #include <stdio.h>
 
@@ -181,36 +180,6 @@ static struct partition *leader_of(struct combined *all, const struct uuid *topi
                                    index);
 }
 
-static void transaction_abort(struct combined *all, const char *line)
-{
-    char topic[NAME_BYTES];
-    struct combined_log log = {.topic = topic};
-    struct log_producer producer;
-    struct uuid id;
-    int fields = sscanf(line, "records wait in %63[^/]/%d", topic, &log.partition);
-    ASSERT(fields == 2);
-    int32_t leader = combined_leader(all, &log, &id);
-    const struct partition *partition = leader_of(all, &id, log.partition, leader);
-    if (partition == NULL || !partition_oldest_transaction(partition, &producer))
-        return;
-    struct write_txn_markers_request *body = combined_open(all, API_WRITE_TXN_MARKERS, 1, leader);
-    COMBINED_ONE(all, body->markers)->producer_id = producer.producer_id;
-    body->markers->producer_epoch = producer.producer_epoch;
-    body->markers->coordinator_epoch = producer.coordinator_epoch;
-    COMBINED_ONE(all, body->markers->topics)->name = slice_of(topic);
-    *COMBINED_ONE(all, body->markers->topics->partition_indexes) = log.partition;
-    cluster_say(all->cluster, "combined: the operator aborts in %s-%d", topic, log.partition);
-    /* The order names the transaction, whatever its producer was told. */
-    for (uint32_t i = 0; i < all->record_count; i++) {
-        struct combined_record *record = &all->records[i];
-        if (record->transaction != 0 && record->fate == ENDS_COMMITTED &&
-            strcmp(record->log->topic, topic) == 0 &&
-            record->offset >= producer.current_transaction_start_offset)
-            record->fate = ENDS_UNKNOWN;
-    }
-    (void)combined_call(all);
-}
-
 static void last_aside_find(void *context, const char *path, const uint8_t *bytes, uint64_t size)
 {
     (void)bytes;
@@ -304,10 +273,14 @@ static void backup_mend(struct combined *all, const char *health)
     if (ahead != NULL && sscanf(strstr(ahead, "checkpoint "), "checkpoint %63[^; ]", name) == 1) {
         combined_pass(all, COMBINED_AGE_MS); /* Nobody types faster than a round takes. */
         repair(all, name);
-    } else if ((lost != NULL || lacks_generation) && all->versions.count > 0) {
+    } else if ((lost != NULL || lacks_generation || strstr(health, ": not found") != NULL) &&
+               all->versions.count > 0) {
         cluster_say(all->cluster, "combined: the objects are put back");
         combined_seen(SEEN_PUT_BACK, true);
         combined_bucket_put_back(all, &all->versions);
+    } else if (strstr(health, "backup fails: restore") != NULL &&
+               combined_restore_state(all) == RESTORE_STUCK) {
+        (void)combined_order(all, restore_begin, &(struct restore_order){0});
     } else if (strstr(health, "restore --cancel") != NULL) {
         (void)combined_order(all, restore_cancel, &(struct restore_order){0});
     } else if (lost != NULL && !lacks_generation && all->lacks_versions) {
@@ -358,10 +331,6 @@ void combined_operate(struct combined *all)
     for (; line != NULL && now_ms - all->offline_since_ms > OFFLINE_MS;
          line = strstr(line + 1, "offline: "))
         offline_mend(all, line);
-    line = strstr(health, "records wait in ");
-    /* The cluster ends its transactions by itself, unless a coordinator is away. */
-    if (line != NULL && all->away != 0)
-        transaction_abort(all, line);
     backup_mend(all, health);
     if (strstr(health, "read its records again") != NULL)
         for (int i = LOG_TIERED; i <= LOG_EXPIRING; i++)
