@@ -279,8 +279,10 @@ void mirror_adoption_await(struct mirror_job *job, void (*next)(struct mirror_jo
     order->chosen_count = 0;
     order->chosen =
         memory_allocate_array(catalog_topic_count(job->broker->catalog), sizeof *order->chosen);
-    if (order->chosen == NULL && mirror_order_failed(job, ERROR_OUT_OF_MEMORY))
+    if (order->chosen == NULL) {
+        (void)mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
         return;
+    }
     for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));) {
         const struct found_topic *found = mirror_found(&job->discovery.found, slice_of(own->name));
         if (found != NULL &&
