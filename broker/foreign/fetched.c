@@ -174,8 +174,9 @@ static void follower_answered(struct exchange *exchange, struct call *sent)
 static void leader_answered(struct exchange *exchange, struct call *sent)
 {
     struct fetch_one *fetch = container_of(sent->body, struct fetch_one, body);
-    if (fetch_one_data(sent, &fetch->hint) == ERROR_NONE &&
-        fetch->hint->preferred_read_replica >= 0 && fetch_one_lacks_records(fetch, fetch->hint))
+    (void)fetch_one_data(sent, &fetch->hint); /* The owner gets an error with the response. */
+    if (fetch->hint != NULL && fetch->hint->preferred_read_replica >= 0 &&
+        fetch_one_lacks_records(fetch, fetch->hint))
         exchange_send_to(exchange, fetch->hint->preferred_read_replica, API_FETCH, sent->version,
                          &fetch->body, follower_answered);
     else

@@ -63,5 +63,5 @@ check 'a switch without the source names the sign' grep -q 'note: *forced/0: .*m
 check 'a rewind copies the partition anew' at new mirror rewind old --topics stale
 check 'and both switch' at new mirror switch old --topics stale,equal
 check_equal 'without the deleted key' kept "$(records "${site_address[new]}" stale -f '%k\n' | grep -v filler)"
-check 'the missing records can be accepted' at new mirror switch old --accept records
+check 'the missing records can be accepted' at new mirror switch old --topics back --accept records
 finish

@@ -21,7 +21,7 @@ ask old aged 'aged aged' 3600000 > /dev/null
 habits aged 'until 1'
 habits silent 'until 3'
 habits repeats 'repeats 3 6'
-habits huge 'huge 3'
+habits huge 'until 0'
 
 check 'the mirror starts' at new mirror start old
 check 'the follower that the leader names is read' is_copied hinted
@@ -32,10 +32,6 @@ check 'slow remote storage is asked for fewer bytes' is_copied remote
 check 'a batch that repeats an offset delta is copied' wait_for 20 prints '0 9' ask new ends repeats
 check_equal 'with an offset for each record' '6 one 7 two 8 three' \
     "$(records "${site_address[new]}" repeats -f '%o %s\n' | tail -n 3 | xargs)"
-check 'the limit of a batch and a way on are named' wait_for 20 status_has 'huge.* offset 3 .* 128 MiB: delete the records below offset 6'
-check_equal 'the batches before it are copied' '0 3' "$(ask new ends huge)"
-ask old delete huge 6 > /dev/null
-check 'and that way leads on' is_copied huge
 
 mount_remote far "$ODD"
 for topic in hinted remote; do check_same "topicfs mount reads $topic too" "$old/$topic/0" "$TEST_DIR/far/$topic/0"; done
@@ -44,10 +40,16 @@ unmount_remote far
 check 'withheld records of a compacted topic are named' wait_for 30 status_has 'silent.*no records from offset 3 on'
 check_equal 'and are not taken for a gap' '0 3' "$(ask new ends silent)"
 check 'a first copy lags by the age of its records' status_has '^lag: .* 3[6-9][0-9][0-9]\.[0-9] s'
+
+habits huge 'huge 6'
+check 'the limit of a batch and a way on are named' wait_for 20 status_has 'huge.* offset 6 .* 128 MiB: delete the records below offset 9'
+check_equal 'the batches before it are copied' '0 6' "$(ask new ends huge)"
+
+site_kill new
+ask old delete huge 9 > /dev/null
 habits silent
 habits aged
-site_kill new
 site_start new
 check 'the switch compares through the follower' at new mirror switch old
-check 'and every record is there' is_copied hinted trimmed remote silent
+check 'and every record is there' is_copied hinted trimmed remote silent huge
 finish

@@ -41,7 +41,10 @@ def habits_of(topic: str) -> dict[str, list[int]]:
 
 @functools.cache
 def huge_records() -> bytes:
-    return gzip.compress(kafka.record(bytes(130 << 20)))
+    """One record. A gzip stream may have many members, so little has to be compressed."""
+    head = b"\0\0\0" + kafka.varint(-1) + kafka.varint(130 << 20)
+    size = kafka.varint(len(head) + (130 << 20) + 1)
+    return gzip.compress(size + head) + gzip.compress(bytes(1 << 20)) * 130 + gzip.compress(b"\0")
 
 
 def with_records(batch: bytes, records: bytes, count: int, codec: int = 0) -> bytes:
@@ -68,6 +71,11 @@ def records_change(records: bytes, habits: dict[str, list[int]]) -> bytes:
     return changed
 
 
+def wait_as_a_broker(max_wait_ms: int) -> None:
+    """The node has answered at once, because it has the records that are withheld."""
+    time.sleep(min(max_wait_ms, 50) / 1000)
+
+
 def fetch(node: protocol.Connection, version: int, body: dict, is_leader: bool) -> dict:
     """Without a session. The node sends all that it has, so that removed batches leave no answer empty."""
     limits = {}
@@ -90,7 +98,7 @@ def fetch(node: protocol.Connection, version: int, body: dict, is_leader: bool) 
                 part["Records"] = b""
             has_records |= bool(part["Records"])
     if not has_records:
-        time.sleep(0.05)
+        wait_as_a_broker(body["MaxWaitMs"])
     return answer
 
 

@@ -42,7 +42,7 @@ APACHE_PID=$!
 wait_for 120 prints '0 20' ask old ends late-tail
 check 'the mirror takes the other topics' at new mirror start old --topics '*'
 check 'a loss stops its partition' wait_for 30 status_has 'lost.*from offset 1 to 3'
-check 'so does a marker that was never seen' wait_for 30 status_has 'unended.*compacted the transaction at offset 1'
+check 'so does a marker that was never seen' wait_for 30 status_has 'unended/0 is stopped'
 check 'an old message format is named' wait_for 30 status_has 'late-ancient.*format 0 or 1'
 check 'a gap at the end is closed' wait_for 30 prints '0 20' ask new ends late-tail
 check 'the stopped partitions are rewound' at new mirror rewind old --topics lost,unended

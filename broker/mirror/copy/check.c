@@ -7,6 +7,9 @@
 
 #include <stdio.h>
 
+/* Each attempt at such a batch holds up the other partitions of its broker. */
+enum { TOO_LARGE_REST_MS = 10000 };
+
 /* Adds a whole batch to the mended bytes. */
 static enum error batch_mend(const struct batch_header *header, struct codec_context *codecs,
                              struct text *mended)
@@ -86,4 +89,8 @@ void check_fail(struct copying *copying, const struct answer_part *part)
                  "the source's batch at offset %lld %s: delete the records below offset %lld "
                  "there, or open this topic as it is with switch --without-source --topics",
                  (long long)copying->asked.fetch_offset, fault, (long long)part->behind_offset);
+    if (part->error == ERROR_TOO_LARGE) {
+        copying->backoff_ms = TOO_LARGE_REST_MS;
+        copying->rests_until_ms = copier_now_ms(copying->copier) + TOO_LARGE_REST_MS;
+    }
 }

@@ -63,7 +63,8 @@ int32_t compare_epoch_of(const struct batch_header *header)
 /* ---- the search ---- */
 
 /* The first batch at or behind `offset`, which may have to come from the bucket. */
-static enum error own_read(struct copying *copying, int64_t offset, struct batch_header *ret_header)
+enum error compare_own_read(struct copying *copying, int64_t offset,
+                            struct batch_header *ret_header)
 {
     struct log *log = copying_log(copying);
     struct log_slice found;
@@ -89,7 +90,7 @@ static bool probe_make(struct copying *copying)
     int64_t offset = comparison->tries_last
                          ? comparison->searched - 1
                          : comparison->agreed + (comparison->searched - comparison->agreed) / 2;
-    enum error error = own_read(copying, offset, &comparison->own);
+    enum error error = compare_own_read(copying, offset, &comparison->own);
     if (error != ERROR_NONE) {
         if (error != ERROR_PENDING)
             copying_fail_locally(copying, error);

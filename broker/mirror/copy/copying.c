@@ -50,7 +50,7 @@ void copying_fail(struct copying *copying, const char *format, ...)
     copying->backoff_ms = backoff_next(copying->backoff_ms, BACKOFF_MS_MIN, BACKOFF_MS_MAX);
     copying->rests_until_ms = copier_now_ms(copying->copier) + copying->backoff_ms;
     copying->is_refreshed = false;
-    copying->markers.proven_end = 0; /* The source may compact further meanwhile. */
+    markers_interrupt(copying);
     compare_again(copying, INT64_MAX);
 }
 
@@ -250,7 +250,7 @@ static void begin_anew(struct copying *copying)
     copying->has_changed = copying->has_stored_start = false;
     copying->backoff_ms = copying->rests_until_ms = 0;
     copying->window_offset = copying->comparison.lost_since_ms = 0;
-    copying->markers = (struct markers){0};
+    markers_interrupt(copying);
     copying->trouble[0] = '\0';
 }
 

@@ -97,10 +97,14 @@ struct markers {
         int64_t offset, ms;
     } fetched[2];
     int32_t node_id;
-    int64_t proven_end; /* The source has confirmed the commits below this offset. */
+    int32_t leader_epoch;   /* All of this holds while this node leads in that epoch. */
+    int64_t interrupted_ms; /* Since then the source's settings may have changed unnoticed. */
+    int64_t proven_end;     /* The source has confirmed the commits below this offset. */
     /* The transaction that the source is asked about, and the commit that would end it. */
     enum { MARKERS_SOUND, MARKERS_ASKED, MARKERS_LOST } state;
     int64_t producer_id, first_offset, commit_offset;
+    int64_t seen_ms;   /* The source had that transaction's first batch then, or later. */
+    bool has_settings; /* The source's catalog has the topic's, as of now. */
 };
 
 /* A closed partition that this node leads. */
@@ -313,6 +317,9 @@ bool compare_next(struct copying *copying);
 void compare_batches(struct copying *copying, const struct partition_batches *batches);
 void compare_lacks(struct copying *copying, int64_t source_end);
 void compare_starts(struct copying *copying, int64_t source_start);
+/* The header of the copy's first batch from `offset` on. PENDING: it comes from the bucket. */
+enum error compare_own_read(struct copying *copying, int64_t offset,
+                            struct batch_header *ret_header);
 /* The epoch by which the source can check the copy up to this batch; -1: none. */
 int32_t compare_epoch_of(const struct batch_header *header);
 
@@ -326,7 +333,9 @@ void check_fail(struct copying *copying, const struct answer_part *part);
 
 /* ---- markers.c ---- */
 
-/* False: the part may not be appended, and all parts are dropped. */
+/* The copying has failed, or begins anew. */
+void markers_interrupt(struct copying *copying);
+/* False: the part may not be appended now. */
 bool markers_admit(struct copying *copying, const struct answer_part *part);
 /* The copy gets no batch for the offsets just below `end`. */
 void markers_note_gap(struct copying *copying, int64_t end);

@@ -2,12 +2,15 @@
 /* Stops a copy that has the records of a transaction whose marker the source has compacted away.
  * The transaction would stay open, or the producer's next commit would commit aborted records.
  *
- * Only a commit behind a gap is suspect. It is appended if the marker cannot be gone yet, or if a
- * Fetch of committed records confirms the transaction's first batch. */
+ * Only a commit behind a gap is suspect. It is appended if a Fetch of committed records confirms
+ * the transaction's first batch, or if the marker cannot be gone yet: it stays for
+ * delete.retention.ms after the last record of its transaction. Only half of that time is relied
+ * on. */
 #include "mirror/copy/copying.h"
 #include "record/walk.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 /* An earlier leader may have appended gaps. */
 static void markers_begin(struct copying *copying)
@@ -18,7 +21,19 @@ static void markers_begin(struct copying *copying)
     copying->markers =
         (struct markers){.has_begun = true,
                          .gap_end = may_have_gaps ? copying->offsets.log_end_offset : 0,
-                         .node_id = -1};
+                         .node_id = -1,
+                         .leader_epoch = copying->leader_epoch};
+}
+
+void markers_interrupt(struct copying *copying)
+{
+    struct markers *markers = &copying->markers;
+    if (markers->leader_epoch != copying->leader_epoch ||
+        copying->noted.state != MIRRORED_COPYING || copying->mirrored.is_switched)
+        *markers = (struct markers){0};
+    markers->interrupted_ms = copier_now_ms(copying->copier);
+    markers->proven_end = 0; /* The source may compact further meanwhile. */
+    markers->has_settings = false;
 }
 
 void markers_note_gap(struct copying *copying, int64_t end)
@@ -46,14 +61,47 @@ static void fetched_mark(struct copying *copying, const struct answer_part *part
         markers->fetched[0] = markers->fetched[1];
 }
 
-/* A marker stays for delete.retention.ms after the last record of its transaction is gone. */
+/* When the source still had the batch at that offset, at the earliest. */
+static int64_t fetched_ms_of(const struct markers *markers, int64_t offset)
+{
+    size_t mark = offset >= markers->fetched[1].offset;
+    return offset >= markers->fetched[mark].offset ? markers->fetched[mark].ms : INT64_MIN / 2;
+}
+
 static bool is_recent(struct copying *copying, int64_t first_offset)
 {
-    const struct markers *markers = &copying->markers;
-    size_t mark = first_offset >= markers->fetched[1].offset;
-    return first_offset >= markers->fetched[mark].offset &&
-           copier_now_ms(copying->copier) - markers->fetched[mark].ms <
+    int64_t fetched_ms = fetched_ms_of(&copying->markers, first_offset);
+    return fetched_ms >= copying->markers.interrupted_ms &&
+           copier_now_ms(copying->copier) - fetched_ms <
                partition_config(copying->partition)->log.delete_retention_ms / 2;
+}
+
+/* A new leader knows only the batch's timestamp. False: the batch is being read. */
+static bool seen_find(struct copying *copying, int64_t first_offset)
+{
+    struct batch_header own;
+    int64_t wall_ms = executor_wall_clock_ms(copying->copier->broker->executor);
+    enum error error = first_offset < copying->offsets.log_start_offset
+                           ? ERROR_OFFSET_OUT_OF_RANGE
+                           : compare_own_read(copying, first_offset, &own);
+    copying->markers.seen_ms = fetched_ms_of(&copying->markers, first_offset);
+    if (error == ERROR_NONE && own.max_timestamp > 0 && own.max_timestamp < INT64_MAX / 2) {
+        int64_t written_ms = copier_now_ms(copying->copier) - llabs(wall_ms - own.max_timestamp);
+        if (written_ms > copying->markers.seen_ms)
+            copying->markers.seen_ms = written_ms;
+    }
+    return error != ERROR_PENDING;
+}
+
+/* The copy's setting may be out of date, and the source's catalog may lack a broker's default. */
+static bool is_marker_kept(struct copying *copying)
+{
+    const struct broker *source = copying->source->broker;
+    const struct catalog_topic *topic = catalog_topic_find_id(source->catalog, &copying->source_id);
+    int64_t age_ms = copier_now_ms(copying->copier) - copying->markers.seen_ms;
+    return topic != NULL &&
+           age_ms < config_topic_number(source->config, topic->config, "delete.retention.ms") / 2 &&
+           age_ms < partition_config(copying->partition)->log.delete_retention_ms / 2;
 }
 
 static bool is_commit(const struct batch_header *header)
@@ -110,6 +158,9 @@ bool markers_admit(struct copying *copying, const struct answer_part *part)
             (!is_emptied && (first >= markers->gap_end || next <= markers->proven_end ||
                              is_recent(copying, first) || !is_commit(header))))
             continue;
+        if (!seen_find(copying, first))
+            return false;
+        markers->has_settings = false;
         markers->state = is_emptied ? MARKERS_LOST : MARKERS_ASKED;
         markers->producer_id = header->producer_id;
         markers->first_offset = first;
@@ -132,9 +183,10 @@ void markers_take(struct copying *copying, const struct fetch_response_partition
                            (long long)markers->first_offset);
         return;
     }
-    bool is_committed = data->error_code == 0 &&
-                        batches->facts[0].header.base_offset == markers->first_offset &&
-                        batches->facts[0].header.producer_id == markers->producer_id;
+    bool is_committed =
+        is_marker_kept(copying) ||
+        (data->error_code == 0 && batches->facts[0].header.base_offset == markers->first_offset &&
+         batches->facts[0].header.producer_id == markers->producer_id);
     for (uint32_t i = 0; i < data->aborted_transactions_count; i++)
         if (data->aborted_transactions[i].producer_id == markers->producer_id &&
             data->aborted_transactions[i].first_offset <= markers->first_offset)

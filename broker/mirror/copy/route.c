@@ -72,7 +72,10 @@ void route_move(struct copying *copying, int32_t node_id)
 static void refreshed(struct foreign_refresh *refresh, enum error error)
 {
     struct copying *copying = container_of(refresh, struct copying, refresh);
-    copying->is_refreshed = error == ERROR_NONE;
+    if (refresh->subject == FOREIGN_TOPIC)
+        copying->is_refreshed = error == ERROR_NONE;
+    else
+        copying->markers.has_settings = error == ERROR_NONE;
     if (error != ERROR_NONE)
         route_fail(copying, error);
     copying_step_soon(copying);
@@ -94,12 +97,12 @@ static bool source_take(struct copying *copying)
     return error == ERROR_NONE;
 }
 
-static void refresh_begin(struct copying *copying)
+static void refresh_begin(struct copying *copying, enum foreign_subject subject)
 {
     struct broker *source = copying->source->broker;
     if (copying->refresh.state != NULL)
         return;
-    copying->refresh = (struct foreign_refresh){.subject = FOREIGN_TOPIC,
+    copying->refresh = (struct foreign_refresh){.subject = subject,
                                                 .name = slice_of(copying->topic),
                                                 .timeout_ms = REFRESH_MS,
                                                 .done = refreshed};
@@ -131,11 +134,15 @@ bool route_find(struct copying *copying)
     if (!source_take(copying))
         return false;
     if (!copying->is_refreshed) {
-        refresh_begin(copying);
+        refresh_begin(copying, FOREIGN_TOPIC);
         return false;
     }
     if (!topic_check(copying) || adopted_is_spare(copying))
         return false;
+    if (copying->markers.state == MARKERS_ASKED && !copying->markers.has_settings) {
+        refresh_begin(copying, FOREIGN_TOPIC_CONFIG);
+        return false;
+    }
     struct broker *source = copying->source->broker;
     struct client_target target = client_to_leader(copying->source_id, copying->name.index);
     enum error error = client_target_find(source, &target, &route);

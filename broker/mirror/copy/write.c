@@ -47,6 +47,9 @@ static void part_appended(struct partition_replica_append *append)
     if (append->error == ERROR_NONE) {
         copying->window_bytes += (int64_t)append->batches->size;
         copying->copier->mirrors->service.copied_bytes += (int64_t)append->batches->size;
+    }
+    /* The next answer may have failed already. */
+    if (append->error == ERROR_NONE && copying->puller != NULL) {
         copying->backoff_ms = copying->comparison.lost_since_ms = 0;
         copying->trouble[0] = '\0';
     }
