@@ -168,7 +168,7 @@ static enum error log_visit(const struct walk *walk, struct aside_entry entry)
     enum error error =
         children_each(walk->storage, entry.path, segment_add,
                       &(struct segments){walk->storage, &offsets, &entry.size}, NULL);
-    int64_t *segments = (int64_t *)(void *)offsets.bytes;
+    int64_t *segments = (int64_t *)offsets.bytes;
     size_t count = offsets.size / sizeof *segments;
     if (count > 1)
         qsort(segments, count, sizeof *segments, offset_compare);

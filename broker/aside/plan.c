@@ -56,9 +56,11 @@ static uint8_t fate_of(const struct aside_plan *plan, const struct aside_cursor 
     if (outcome == OUTCOME_ABORTED)
         return FATE_ABORTED;
     uint8_t fate = outcome == OUTCOME_UNDECIDED ? FATE_UNDECIDED : 0;
+    if (question->own == NULL)
+        return fate;
     /* Earlier releases do not say where the log of a tail began. It may be inside the first batch.
      */
-    if (question->own != NULL && cursor->batch.base_offset == aside_log_start(question->copy) &&
+    if (cursor->batch.base_offset == aside_log_start(question->copy) &&
         cursor->record.offset < question->own->start_offset &&
         question->own->start_offset < cursor->next_offset)
         return fate | FATE_UNCOMPARED;
@@ -220,8 +222,8 @@ enum error aside_plan_make(const struct aside_question *question, struct aside_p
         error = aside_match_retried(plan, &own, from);
     if (error == ERROR_NONE && is_in_place)
         error = target_match(plan, &own, from);
-    if (error == ERROR_NONE && !is_in_place && question->own_is_compacted &&
-        plan->fork.certain_offset > plan->first_offset)
+    if (error == ERROR_NONE && !is_in_place && question->own != NULL &&
+        question->own_is_compacted && plan->fork.certain_offset > plan->first_offset)
         error = aside_match_keys(plan, question->own, &own, from);
     if (error == ERROR_NONE && !is_in_place && question->target != NULL)
         error = other_target_match(plan);

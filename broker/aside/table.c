@@ -6,7 +6,7 @@
 
 static struct aside_row *row_at(const struct aside_table *table, size_t index)
 {
-    return (struct aside_row *)(void *)(table->rows + index * table->row_bytes);
+    return (struct aside_row *)(table->rows + index * table->row_bytes);
 }
 
 /* The row with the hash, or the free one where it belongs. */
