@@ -113,7 +113,9 @@ check 'the move is over' test ! -e "$TEST_DIR/$away/data/topicfs.conflict"
 set_aside() { in_node "$stale" "$TOPICFS" set-aside -b "$(address_of "$stale")" "$@"; }
 check 'another node finds the fork in the whole log' grep -q '^orders/0: offsets 200 to 200: 1 missing' <(set_aside list)
 check 'it is restored' set_aside restore --all
-check 'and discarded with its metadata' set_aside discard "$away:set-aside/${aside##*/}"
+check 'and discarded without a confirmation' set_aside discard orders
+# The audit of the lost history may be there too, and an internal topic is not restored.
+check 'the metadata is discarded' set_aside discard "$away:set-aside/${aside##*/}" --accept records
 check_empty 'which leaves nothing' ls -A "$TEST_DIR/$away/data/set-aside"
 records=$(seq 200; echo other; echo acknowledged-and-lost)
 check 'and the missing record put back' wait_for 20 holds "$stale" orders "$records"
