@@ -72,9 +72,9 @@ struct broker {
     struct registry *registry;                    /* registry/registry.h */
     struct share_leader *share_leader;            /* share/leader.h; NULL: no share groups. */
     struct foreign *foreign;                      /* client/foreign.h; NULL: this is a node. */
-    struct backup_service *backup;     /* handle/cluster/backup_service.h; NULL: no bucket. */
-    struct mirror_service *mirrors;    /* handle/cluster/mirror_service.h; NULL: none. */
-    struct files_service *files;       /* handle/cluster/files_request.h; NULL: not served now. */
+    struct backup_service *backup;  /* handle/cluster/backup_service.h; NULL: no bucket. */
+    struct mirror_service *mirrors; /* handle/cluster/mirror_service.h; NULL: none. */
+    struct files_service *files;    /* handle/cluster/files_request.h; NULL: not served now. */
     /* Carries out an admitted SetAside request: aside/service.h. NULL: this is no node. */
     void (*set_aside)(struct request *request);
     struct producer_ids *producer_ids; /* handle/producer_ids.h; made by broker_follow_catalog. */

@@ -41,7 +41,6 @@ struct partition_config {
     int32_t max_message_bytes;
     int32_t min_insync_replicas;
     bool compacted;
-    bool unclean_election; /* The operator allows an election that gives up committed records. */
     bool log_append_time;
     int64_t timestamp_before_max_ms;
     int64_t timestamp_after_max_ms;
@@ -445,9 +444,9 @@ struct partition_truncation {
 /* As follower of `leader_epoch`: cuts what the leader's answer says is not in its log: nothing of
  * ours above `divergence.epoch` stays, and of that epoch nothing at or above its end (KIP-279); the
  * next fetch tells whether the logs agree now. Records that may have been acknowledged are set
- * aside first, unless unclean elections are allowed. `done` comes once the cut is on stable
- * storage. FENCED_LEADER_EPOCH, STORAGE; CORRUPT_MESSAGE when the answer makes no sense;
- * LEADER_NOT_AVAILABLE when this replica claims the leadership instead. */
+ * aside first. `done` comes once the cut is on stable storage. FENCED_LEADER_EPOCH, STORAGE;
+ * CORRUPT_MESSAGE when the answer makes no sense; LEADER_NOT_AVAILABLE when this replica claims the
+ * leadership instead. */
 void partition_truncate_replica(struct partition *partition, int32_t leader_epoch,
                                 struct partition_divergence divergence,
                                 struct partition_truncation *truncation);

@@ -44,7 +44,7 @@ struct pass_group {
     bool has_hidden_members; /* It has members on the source whose topics are not known. */
     bool takes_settings;
     uint64_t mark; /* Stands for its offsets on the source. */
-    bool is_read; /* `copy` is valid. */
+    bool is_read;  /* `copy` is valid. */
     struct mirror_offsets_request_group copy;
     /* These hold during its batch. */
     bool is_pending; /* The offsets are not stored yet. */
