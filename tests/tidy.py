@@ -47,7 +47,7 @@ MAY_INCLUDE: dict[str, set[str]] = {
     "transport": {"base", "wire", "secure"},
     "login": {"base", "wire", "catalog", "secure", "http"},
     "backup": {"base", "record", "wire", "log", "partition", "catalog", "transaction", "handle",
-               "group", "client"},
+               "group", "secure", "client"},
     # The buckets of the real world.
     "s3": {"base", "catalog", "http"},
     # Each loop owns the codec contexts its connections decompress with.
