@@ -5,7 +5,7 @@
  * Only a commit behind a gap is suspect. It is appended if a Fetch of committed records confirms
  * the transaction's first batch, or if the marker cannot be gone yet: it stays for
  * delete.retention.ms after the last record of its transaction. Only half of that time is relied
- * on. */
+ * on, and the setting may have been lower meanwhile. So the producer's epochs are asked first. */
 #include "mirror/copy/copying.h"
 #include "record/walk.h"
 
@@ -76,8 +76,9 @@ static bool is_recent(struct copying *copying, int64_t first_offset)
                partition_config(copying->partition)->log.delete_retention_ms / 2;
 }
 
-/* A new leader knows only the batch's timestamp. False: the batch is being read. */
-static bool seen_find(struct copying *copying, int64_t first_offset)
+/* A new leader knows only the batch's timestamp. False: the batch is being read.
+ * *ret_epoch is its producer's, or INT16_MAX if that is not known. */
+static bool seen_find(struct copying *copying, int64_t first_offset, int16_t *ret_epoch)
 {
     struct batch_header own;
     int64_t wall_ms = executor_wall_clock_ms(copying->copier->broker->executor);
@@ -85,6 +86,9 @@ static bool seen_find(struct copying *copying, int64_t first_offset)
                            ? ERROR_OFFSET_OUT_OF_RANGE
                            : compare_own_read(copying, first_offset, &own);
     copying->markers.seen_ms = fetched_ms_of(&copying->markers, first_offset);
+    *ret_epoch = INT16_MAX;
+    if (error == ERROR_NONE && own.base_offset == first_offset && batch_is_transactional(&own))
+        *ret_epoch = own.producer_epoch;
     if (error == ERROR_NONE && own.max_timestamp > 0 && own.max_timestamp < INT64_MAX / 2) {
         int64_t written_ms = copier_now_ms(copying->copier) - llabs(wall_ms - own.max_timestamp);
         if (written_ms > copying->markers.seen_ms)
@@ -158,10 +162,13 @@ bool markers_admit(struct copying *copying, const struct answer_part *part)
             (!is_emptied && (first >= markers->gap_end || next <= markers->proven_end ||
                              is_recent(copying, first) || !is_commit(header))))
             continue;
-        if (!seen_find(copying, first))
+        int16_t first_epoch;
+        if (!seen_find(copying, first, &first_epoch))
             return false;
+        /* A transaction's own commit has the epoch of its batches, or the next one. */
+        bool is_later = header->producer_epoch > first_epoch + 1;
         markers->has_settings = false;
-        markers->state = is_emptied ? MARKERS_LOST : MARKERS_ASKED;
+        markers->state = is_emptied || is_later ? MARKERS_LOST : MARKERS_ASKED;
         markers->producer_id = header->producer_id;
         markers->first_offset = first;
         markers->commit_offset = header->base_offset;
