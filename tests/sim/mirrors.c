@@ -222,9 +222,13 @@ const void *side_call(struct side *side)
     return side->call.call.response;
 }
 
+/* A client asks another node if one is down. */
 int32_t side_leader(const struct side_log *log)
 {
-    return cluster_leader_of(log->side->cluster, log->topic, log->partition, &(int32_t){-1});
+    int32_t leader = -1;
+    for (int i = 0; leader < 0 && i < SIDE_NODES; i++)
+        leader = cluster_leader_of(log->side->cluster, log->topic, log->partition, &(int32_t){-1});
+    return leader;
 }
 
 int32_t side_coordinator(struct side *side, const char *key, bool is_transaction)

@@ -26,6 +26,7 @@ struct put_back {
     uint32_t old_count;
     bool is_rewound;
     struct text tail, live;
+    int64_t tail_offset; /* The name of its file. */
     struct aside_memory_log tail_log, live_log;
     struct aside_writer writer;
     int64_t appends_left;
@@ -50,6 +51,7 @@ static void file_visit(void *context, const char *path, const uint8_t *bytes, ui
     } else if (size > put->tail.size) {
         text_done(&put->tail);
         text_add_bytes(&put->tail, bytes, size);
+        put->tail_offset = strtoll(strrchr(path, '/') + 1, NULL, 10);
     }
 }
 
@@ -103,6 +105,7 @@ static enum error batch_append(struct aside_writer *writer, struct slice batch, 
     text_add_bytes(&put->live, batch.data, batch.size);
     uint8_t *stored = (uint8_t *)put->live.bytes + put->live.size - batch.size;
     store_be64(stored, (uint64_t)*ret_offset);
+    store_be32(stored + BATCH_LEADER_EPOCH_AT, INT32_MAX); /* The topic is open again by then. */
     put->live_log.bytes = slice_from(put->live.bytes, put->live.size);
     aside_memory_log_init(&added, slice_from(stored, batch.size), false);
     aside_cursor_init(&cursor, &added.log, 0);
@@ -171,6 +174,7 @@ void put_back_end(struct put_back *put, int64_t from_offset)
         put->live_log.log =
             (struct aside_log){.start_offset = live->start, .end_offset = live->end};
         aside_memory_log_init(&put->tail_log, slice_from(put->tail.bytes, put->tail.size), false);
+        put->tail_log.base_offset = put->tail_offset;
         plan_run(put, random_between(&log->side->all->random, 1, 3));
         plan_run(put, -1);
         plan_run(put, -1);

@@ -198,8 +198,12 @@ static bool start_find(struct side_log *log, int64_t *ret_offset)
     body->topics->partitions->current_leader_epoch = -1;
     body->topics->partitions->timestamp = EARLIEST;
     const struct list_offsets_response *response = side_call(side);
-    if (response == NULL || response->topics->partitions->error_code != 0)
+    int code = response == NULL ? -1 : response->topics->partitions->error_code;
+    if (code != 0) {
+        cluster_say(side->cluster, "%s-%d does not tell its start: error %d", log->topic,
+                    log->partition, code);
         return false;
+    }
     *ret_offset = response->topics->partitions->offset;
     return true;
 }
@@ -216,10 +220,14 @@ static bool view_fetch(struct side_log *log, struct view *view, int64_t *offset,
     body->topics->partitions->fetch_offset = *offset;
     body->topics->partitions->partition_max_bytes = READ_BYTES;
     const struct fetch_response *response = side_call(side);
-    if (response == NULL || response->responses_count != 1 ||
-        response->responses->partitions->error_code != 0)
+    if (response == NULL || response->responses_count != 1)
         return false;
     const struct fetch_response_partition_data *data = response->responses->partitions;
+    if (data->error_code != 0) {
+        cluster_say(side->cluster, "%s-%d is read at %" PRId64 ": error %d", log->topic,
+                    log->partition, *offset, data->error_code);
+        return false;
+    }
     struct client_aborted aborted;
     struct batch_header header;
     enum error error = client_aborted_init(&aborted, data);
