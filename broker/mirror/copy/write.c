@@ -41,9 +41,24 @@ static void restart_at(struct copying *copying, int64_t offset)
 
 /* ---- fetched batches ---- */
 
+/* Compaction can hide a fork from the comparison. It shows if the source's next batch overlaps the
+ * copy's last one, or has an older leader epoch. */
+static bool shows_fork(struct copying *copying, const struct partition_replica_append *append)
+{
+    const struct batch_header *first = &append->batches->facts[0].header;
+    struct log *log = copying_log(copying);
+    if (log == NULL || copying->has_changed)
+        return false;
+    if (append->error == ERROR_FENCED_LEADER_EPOCH)
+        return first->leader_epoch >= 0 && first->leader_epoch < log_epoch_latest(log);
+    return append->error == ERROR_CORRUPT_MESSAGE && first->base_offset < log_end_offset(log) &&
+           batch_last_offset(first) >= log_end_offset(log);
+}
+
 static void part_appended(struct partition_replica_append *append)
 {
     struct copying *copying = container_of(append, struct copying, append);
+    bool is_forked = shows_fork(copying, append);
     if (append->error == ERROR_NONE) {
         copying->window_bytes += (int64_t)append->batches->size;
         copying->copier->mirrors->service.copied_bytes += (int64_t)append->batches->size;
@@ -55,6 +70,11 @@ static void part_appended(struct partition_replica_append *append)
     }
     answer_part_release(first_part(copying));
     copying_operation_ended(copying, append->error);
+    if (is_forked)
+        copying_stop(copying, copying->offsets.log_start_offset,
+                     "the source's records at offset %lld do not continue this cluster's, so the "
+                     "source has lost some",
+                     (long long)copying->offsets.log_end_offset);
 }
 
 void write_part(struct copying *copying)
