@@ -207,9 +207,11 @@ static void target_judge(const struct aside_records *records, struct key_row *ro
 {
     const struct aside_plan *plan = records->plan;
     const struct record *record = &records->cursor.record;
-    int64_t newer_offset = plan->question.target != plan->question.own ? 0
-                           : records->is_in_head                       ? record->offset
-                                                                       : plan->fork.other_offset;
+    /* A value behind the record is newer even if the copy's compaction has hidden the fork. */
+    int64_t newer_offset =
+        record->offset < plan->fork.other_offset ? record->offset : plan->fork.other_offset;
+    if (plan->question.target != plan->question.own)
+        newer_offset = 0;
     /* A restored value that is not in this plan comes from another fork. */
     bool is_newer =
         row->live_offset > newer_offset ||

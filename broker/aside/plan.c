@@ -153,7 +153,7 @@ static bool is_unsettled(const struct aside_plan *plan, const struct aside_surve
     return false;
 }
 
-/* *ret_from is where the survey begins: low enough for the keys of the head. */
+/* *ret_from is where the survey begins: low enough for the keys of all records in the plan. */
 static enum error own_survey(struct aside_plan *plan, struct aside_survey *ret_survey,
                              int64_t *ret_from)
 {
@@ -165,9 +165,12 @@ static enum error own_survey(struct aside_plan *plan, struct aside_survey *ret_s
     aside_survey_decide(&plan->survey, ret_survey);
     plan->is_unsettled = is_unsettled(plan, ret_survey);
     error = aside_head_find(plan, ret_survey);
-    if (error != ERROR_NONE || plan->head.size == 0 || !question->own_is_compacted)
+    int64_t lowest = plan->fork.offset;
+    if (plan->head.size > 0)
+        lowest = (int64_t)load_be64((const uint8_t *)plan->head.bytes + BATCH_BASE_OFFSET_AT);
+    if (error != ERROR_NONE || lowest >= *ret_from || !question->own_is_compacted)
         return error;
-    *ret_from = (int64_t)load_be64((const uint8_t *)plan->head.bytes + BATCH_BASE_OFFSET_AT);
+    *ret_from = lowest;
     aside_survey_done(ret_survey);
     return aside_survey_make(question->own, *ret_from, question->origin, ret_survey);
 }
@@ -219,7 +222,7 @@ enum error aside_plan_make(const struct aside_question *question, struct aside_p
         error = fates_make(plan, &oldest_ms);
     bool is_in_place = question->own != NULL && question->target == question->own;
     if (error == ERROR_NONE && is_in_place)
-        error = aside_match_retried(plan, &own, from);
+        error = aside_match_retried(plan, &own, plan->fork.other_offset);
     if (error == ERROR_NONE && is_in_place)
         error = target_match(plan, &own, from);
     if (error == ERROR_NONE && !is_in_place && question->own != NULL &&

@@ -84,9 +84,11 @@ static void restored_judge(struct put_back *put, uint32_t serial)
                 put->log->partition, serial);
     if (put->is_restored[serial] || put->after[serial] == SIGHT_SHOWN)
         ledger_fail(put->log, record->offset, "a record is put back twice");
-    /* The tail may be from a replica that had compacted less than the leader. */
-    if ((put->before[serial] == SIGHT_NONE && put->log->index != TABLE) ||
-        record->fate == WRITE_ABORTED)
+    /* The tail may be from a replica that had compacted less than the leader. A torn
+     * transaction returns whole, also if this side has deleted its beginning. */
+    bool may_be_unseen = put->log->index == TABLE ||
+                         (record->transaction != 0 && record->offset < put->log->deleted_to);
+    if ((put->before[serial] == SIGHT_NONE && !may_be_unseen) || record->fate == WRITE_ABORTED)
         ledger_fail(put->log, record->offset, "a record is put back that was not committed");
     if (record->transaction == 0 && twin_of(put->log)->cells[record->offset].serial == serial)
         ledger_fail(put->log, record->offset, "a record is put back that the source has removed");
