@@ -142,6 +142,16 @@ static void remade_topics_stop(struct mirror_job *job)
     job->step = ids_replace;
 }
 
+static const char *delay_reason(const struct mirror_job *job, const struct mirror_place *place)
+{
+    if (place->trouble != NULL)
+        return place->trouble;
+    if (place->round < job->order->round)
+        return "it waits for its leader";
+    return job->definition.bytes_per_second > 0 ? "the mirror's rate slows the comparison down"
+                                                : "the comparison is under way";
+}
+
 /* A partition that has not been compared with the source might stop right after the order. */
 static void comparisons_await(struct mirror_job *job)
 {
@@ -158,12 +168,13 @@ static void comparisons_await(struct mirror_job *job)
             if ((!place->is_verified || place->round < order->round || i == uncompared) &&
                 mirrored_partition_of(job->broker->catalog, &own->id, i).state == MIRRORED_COPYING)
                 mirror_line(&lines, "%s/%d has not been compared with the source: %s", own->name, i,
-                            place->trouble != NULL ? place->trouble : "it waits for its leader");
+                            delay_reason(job, place));
         }
     }
     if (mirror_lines_end(&lines) == 0)
         job->step = remade_topics_stop;
-    else if (mirror_now_ms(job->control) < order->until_ms)
+    else if (mirror_now_ms(job->control) < order->until_ms ||
+             mirror_now_ms(job->control) < order->deadline_ms)
         order->round = mirror_round_want(job->control);
     else
         mirror_order_end(job, ERROR_POLICY_VIOLATION);
