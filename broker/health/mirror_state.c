@@ -40,8 +40,8 @@ static void add_health(struct text *text, const struct mirror_summary *mirror)
     if (mirror->late_records > 0)
         text_add(text,
                  "late writes: the source of mirror %s got %lld record%s that the switch did not "
-                 "copy. Move any producers that are left. For the partitions: topicfs mirror "
-                 "status %s\n",
+                 "copy. Move any producers that are left, or end the drill if this is one. For the "
+                 "partitions: topicfs mirror status %s\n",
                  name, (long long)mirror->late_records, mirror->late_records == 1 ? "" : "s", name);
 }
 
