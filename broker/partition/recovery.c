@@ -82,8 +82,8 @@ static void stray_moved(struct directory_move *move)
     if (move->error != ERROR_NOT_FOUND)
         report_stray(
             stray->table, move->topic, move->index,
-            "directory=%s renamed=%s error=\"%s\" reason=\"its topic is deleted or unknown\" "
-            "lost=nothing do=\"remove it when nobody misses it\"",
+            "directory=%s renamed=%s error=\"%s\" reason=\"its topic is deleted or unknown, or "
+            "the replica has moved\" lost=nothing do=\"see topicfs set-aside list\"",
             from, to, error_text(move->error));
     memory_free(stray);
 }

@@ -114,14 +114,15 @@ void combined_batches_note(struct combined *all, struct slice bytes, struct comb
 
 static void file_search(void *context, const char *path, const uint8_t *bytes, uint64_t size)
 {
+    /* `topicfs set-aside` also finds a replica that was reassigned while its node was away. */
+    bool is_aside = strstr(path, SET_ASIDE_DIRECTORY) != NULL || strstr(path, "-stray/") != NULL;
     const struct cluster_node *node = context;
     const char *suffix = strrchr(path, '.');
     if (bytes == NULL || suffix == NULL || strcmp(suffix, ".log") != 0 || path[1] == '_' ||
         strstr(path, "-delete/") != NULL || strstr(path, "-stray/") != NULL)
         return;
-    struct combined_sight sight = {
-        .to_offset = INT64_MAX,
-        .holder = strstr(path, SET_ASIDE_DIRECTORY) != NULL ? HELD_ASIDE : 1U << node->number};
+    struct combined_sight sight = {.to_offset = INT64_MAX,
+                                   .holder = is_aside ? HELD_ASIDE : 1U << node->number};
     combined_batches_note(node->cluster->combined, slice_from(bytes, size), &sight);
 }
 
