@@ -119,7 +119,7 @@ static void file_search(void *context, const char *path, const uint8_t *bytes, u
     const struct cluster_node *node = context;
     const char *suffix = strrchr(path, '.');
     if (bytes == NULL || suffix == NULL || strcmp(suffix, ".log") != 0 || path[1] == '_' ||
-        strstr(path, "-delete/") != NULL || strstr(path, "-stray/") != NULL)
+        strstr(path, "-delete/") != NULL)
         return;
     struct combined_sight sight = {.to_offset = INT64_MAX,
                                    .holder = is_aside ? HELD_ASIDE : 1U << node->number};
