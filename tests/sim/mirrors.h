@@ -171,7 +171,8 @@ struct mirroring {
     uint32_t record_count, transaction_count;
     int64_t order_count;
     uint32_t tick; /* It orders the applications' writes and stores. */
-    bool is_thin;  /* A partition has two replicas, and one may be in sync alone. */
+    bool writes_one_key;
+    bool is_thin; /* A partition has two replicas, and one may be in sync alone. */
 
     int64_t fault_gap_ms; /* The longest time between two faults. 0: it is calm. */
     int64_t fault_ms;

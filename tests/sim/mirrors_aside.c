@@ -153,14 +153,17 @@ static void losses_judge(const struct put_back *put, int64_t from_offset)
 {
     const struct side_log *log = put->log;
     bool is_replaced[MIRRORING_KEYS] = {false};
-    for (int64_t offset = log->end - 1; offset >= from_offset && offset >= log->deleted_to;
-         offset--) {
+    for (int64_t offset = log->end - 1; offset >= log->deleted_to; offset--) {
         uint32_t serial = log->cells[offset].serial;
         bool *replaced = &is_replaced[log->side->all->records[serial].key];
         if (serial == 0 || put->before[serial] == SIGHT_NONE)
             continue;
-        if (put->before[serial] == SIGHT_SHOWN && !*replaced && !put->is_restored[serial] &&
-            !put->is_listed[serial] && twin_of(log)->cells[offset].serial != serial)
+        /* The source has aborted the beginning of a transaction whose marker it never got. */
+        bool is_torn =
+            log->index != TABLE && log->index != TRIMMED && put->after[serial] == SIGHT_NONE;
+        bool is_forked = offset >= from_offset && twin_of(log)->cells[offset].serial != serial;
+        if (put->before[serial] == SIGHT_SHOWN && (is_torn || is_forked) && !*replaced &&
+            !put->is_restored[serial] && !put->is_listed[serial])
             ledger_fail(log, offset, "a record that was rewound is neither put back nor listed");
         *replaced = log->index == TABLE;
     }

@@ -79,12 +79,14 @@ void ending_source_loses(struct mirroring *all)
         cluster_disk_put_back(&source->cluster->nodes[i], disks[i]);
     if (one_in(all, 2))
         links_cut(all->links);
+    all->writes_one_key = one_in(all, 2); /* Then no newer record replaces a lost one. */
     logs_for_each(log, source)
     {
         ledger_forget(log, ends[log->index]);
         log->sequence = sequences[log->index];
         writes_make(log, random_below(&all->random, log->index == TABLE ? 24 : 6));
     }
+    all->writes_one_key = false;
     if (one_in(all, 2)) /* Compaction removes evidence. */
         mirroring_pass(all, COMPACTION_MS);
     mirroring_calm(all);
@@ -156,8 +158,16 @@ void ending_marker_lost(struct mirroring *all)
         SIDE_AWAIT(source, side_transact(log, 0), "no transaction begins");
     SIDE_AWAIT(source, side_transaction_decide(source, 0, !one_in(all, 3)), "no transaction ends");
     mirroring_calm(all);
-    order_give(all->target, (struct order){.verb = "start"});
-    mirroring_pass(all, COMPACTION_MS);
+    struct order start = {.verb = "start"};
+    bool is_answered = false;
+    order_begin(all->target, &start);
+    /* The copy's own compaction would soon remove an aborted record that it shows. */
+    for (int64_t end_ms = mirroring_now_ms(all) + COMPACTION_MS; mirroring_now_ms(all) < end_ms;) {
+        is_answered = is_answered || order_is_answered(&start);
+        ledger_verify(twin_of(log));
+    }
+    SIDE_AWAIT(all->target, is_answered || order_is_answered(&start),
+               "a start has no final answer");
     mirroring_met(MET_MARKER_LOST, side_note(twin_of(log)).state == MIRRORED_STOPPED);
     switch_rewind(all, 1 << TABLE);
     script_catch_up(all);

@@ -262,10 +262,23 @@ void switch_rewind(struct mirroring *all, uint32_t may_stop)
         disaster_disk_back(target, old, disk);
 }
 
+static bool has_own_record(const struct side_log *log)
+{
+    for (int64_t offset = log->deleted_to; offset < log->end; offset++) {
+        uint32_t serial = log->cells[offset].serial;
+        if (serial != 0 && log->side->all->records[serial].side == log->side &&
+            twin_of(log)->cells[offset].serial != serial)
+            return true;
+    }
+    return false;
+}
+
 /* The target's open topics become copies again. It may have records that its source lacks. */
 static void stand_by(struct mirroring *all, const char *topics)
 {
     struct side *target = all->target;
+    struct side_log *trimmed = &target->logs[TRIMMED];
+    bool is_forked = has_own_record(trimmed) && twin_of(trimmed)->deleted_to >= trimmed->end;
     side_producers_restart(target);
     logs_for_each(log, target)
     {
@@ -283,6 +296,8 @@ static void stand_by(struct mirroring *all, const char *topics)
     }
     mirroring_calm(all);
     switch_rewind(all, 0);
+    if (is_forked && trimmed->rewinds == 0)
+        ledger_fail(trimmed, 0, "records that the source never had are deleted without a rewind");
     script_work(all, 1, 4);
     if (one_in(all, 2))
         script_catch_up(all);

@@ -125,6 +125,7 @@ struct write {
 static void records_make(struct side *side, struct write *write, uint32_t transaction)
 {
     struct mirroring *all = side->all;
+    uint64_t key_count = all->writes_one_key ? 1 : MIRRORING_KEYS;
     write->first = all->record_count;
     write->count = (uint32_t)random_between(&all->random, 1, BATCH_RECORDS_MAX);
     ASSERT(write->first + write->count <= MIRRORING_RECORDS);
@@ -135,7 +136,7 @@ static void records_make(struct side *side, struct write *write, uint32_t transa
                                       .timestamp = SIMULATED_WALL_CLOCK_MS + mirroring_now_ms(all),
                                       .transaction = transaction,
                                       .fate = transaction != 0 ? WRITE_ABORTED : WRITE_COMMITTED,
-                                      .key = (uint8_t)random_below(&all->random, MIRRORING_KEYS)};
+                                      .key = (uint8_t)random_below(&all->random, key_count)};
 }
 
 static struct slice batch_make(struct side *side, const struct write *write)
