@@ -149,14 +149,15 @@ void ending_marker_lost(struct mirroring *all)
         order_give(all->target, (struct order){.verb = "pause"});
     setting_make(log, "delete.retention.ms", "100");
     SIDE_AWAIT(source, side_transaction_decide(source, 0, one_in(all, 3)), "no transaction ends");
-    for (int64_t left = random_between(&all->random, 1, 4); left > 0; left--) {
+    /* Compaction keeps the last batch of a producer. */
+    if (!one_in(all, 4))
+        SIDE_AWAIT(source, side_transact(log, 0), "no transaction begins");
+    SIDE_AWAIT(source, side_transaction_decide(source, 0, !one_in(all, 3)), "no transaction ends");
+    for (int64_t left = random_between(&all->random, 2, 6); left > 0; left--) {
         writes_make(log, 6);
         mirroring_pass(all, COMPACTION_MS);
     }
     setting_make(log, "delete.retention.ms", "86400000");
-    if (!one_in(all, 4))
-        SIDE_AWAIT(source, side_transact(log, 0), "no transaction begins");
-    SIDE_AWAIT(source, side_transaction_decide(source, 0, !one_in(all, 3)), "no transaction ends");
     mirroring_calm(all);
     struct order start = {.verb = "start"};
     bool is_answered = false;

@@ -343,6 +343,10 @@ void ending_planned(struct mirroring *all)
 void ending_late_write(struct mirroring *all)
 {
     struct side_log *log = &all->source->logs[random_below(&all->random, MIRRORING_LOGS)];
+    if (one_in(all, 2)) { /* The switch has to wait for the copy. */
+        order_give(all->target, (struct order){.verb = "start", .rate = "1024"});
+        script_work(all, 4, 8);
+    }
     switch_exactly(all, ALL_LOGS, NULL);
     script_storm(all);
     SIDE_AWAIT(all->source, side_write(log), "a write fails");
