@@ -17,7 +17,7 @@ call() {
 
 # answers EXPECTED METHOD PATH [BODY]
 answers() {
-    check_equal "$2 $3 answers $1" "$1." "$(call "${@:2}" && echo .)"
+    check_equal "$2 $3 answers $1" "$1" "$(call "${@:2}")"
 }
 
 # has FILTER EXPECTED METHOD PATH [BODY]

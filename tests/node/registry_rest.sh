@@ -131,7 +131,7 @@ REGISTRY=$old
 
 answers '[1]' DELETE /subjects/:.shop:sales
 answers '[1,2]' DELETE '/subjects/:.shop:sales?permanent=true'
-answers '' DELETE /contexts/:.shop:
+check_empty 'deleting a context answers nothing' call DELETE /contexts/:.shop:
 answers '["."]' GET /contexts
 
 # Another registry has given the same id to a schema in a context.
