@@ -274,6 +274,19 @@ static bool is_obsolete(const struct side_log *log, const struct view *view, int
     return cell->serial == 0 || record->fate != WRITE_COMMITTED;
 }
 
+/* A source removes a commit marker once all its records are replaced. A copy may then end that
+ * transaction with the producer's next marker. */
+static bool is_replaced_on_twin(const struct side_log *log, int64_t offset, uint8_t key)
+{
+    const struct side_log *twin = twin_of(log);
+    for (int64_t later = offset + 1; log->index == TABLE && later < twin->end; later++) {
+        const struct mirroring_record *record = record_of(log, &twin->cells[later]);
+        if (twin->cells[later].serial != 0 && record->key == key && record->fate == WRITE_COMMITTED)
+            return true;
+    }
+    return false;
+}
+
 static void view_judge(const struct side_log *log, const struct view *view)
 {
     if (view->start > log->deleted_to)
@@ -282,6 +295,8 @@ static void view_judge(const struct side_log *log, const struct view *view)
         const struct cell *cell = &view->cells[offset];
         if (!is_filled(cell) && !is_obsolete(log, view, offset, &log->cells[offset]))
             ledger_fail(log, offset, "a record is lost");
+        if (cell->is_hidden && is_replaced_on_twin(log, offset, record_of(log, cell)->key))
+            continue;
         if (cell->serial != 0 && offset < view->stable &&
             record_of(log, cell)->fate == (cell->is_hidden ? WRITE_COMMITTED : WRITE_ABORTED))
             ledger_fail(log, offset,
