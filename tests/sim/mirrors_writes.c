@@ -96,7 +96,8 @@ bool side_set(struct side_log *log, const char *key, const char *value)
 bool side_trim(struct side_log *log)
 {
     struct side *side = log->side;
-    if (log->deleted_to > log->end)
+    /* A log forgets a producer with its last batch, and would store a retry again. */
+    if (log->deleted_to > log->end || log->unanswered_count > 0)
         return false;
     log->deleted_to = one_in(side->all, 4)
                           ? log->end
