@@ -33,8 +33,9 @@ check 'and copies' wait_for 20 grep -qsx 3 "$MOUNT/orders/0"
 
 for shell in as_user in_far; do
     check_error "$shell: a listing needs a right" 'Permission denied' $shell 'ls .mirrors'
-    check_not "$shell: and so does the status" $shell 'cat .mirrors/old/status'
 done
+check_error 'a mirror is hidden on the node' 'No such file' as_user 'cat .mirrors/old/status'
+check_error 'and its status is refused from afar' 'Permission denied' in_far 'cat .mirrors/old/status'
 check_error 'the door hides the mirror' 'No such file' files cat .mirrors/old/status
 check_error 'the command asks for a login' --command-config mirror status --timeout 1
 check_error 'the command names the right' DESCRIBE mirror status --command-config login
