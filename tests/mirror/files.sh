@@ -49,7 +49,7 @@ for way in node door far; do
     for order in begin 'pause now' rewind 'switch accept=' 'switch accept=setings'; do
         check_error "$way: $order is no order" 'Invalid argument' through write $m/.ctl "$order"
     done
-    check_not "$way: a start without the client file fails its write" through write $m/.ctl start
+    check_error "$way: a start without the client file fails its write" 'Invalid argument' through write $m/.ctl start
     check "$way: .errors names the file" grep -q "write.*\.ctl.*$way.properties" <(through cat .errors)
     through write $m/client "$MIRRORS/old.properties"
     through write $m/topics $way$'\r'
@@ -127,7 +127,9 @@ check 'a diagnosis has the mirror' grep -qx busy,last <(tar -xOf node.tar --wild
 check_not 'without its client file' grep -q hunter2 node.tar
 check 'a switch needs no source' put "$m/.ctl" switch-without-source
 check 'the status says what may be missing' grep -q missing "$m/status"
-rmdir "$m"
+check_error 'late writes are a doubt of the removal' 'Operation not permitted' rmdir "$m"
+check 'which can be accepted' put "$m/.ctl" 'remove accept=records'
+rm -r "$TEST_DIR/data/set-aside" # The records of the rewind.
 check 'the health ends with the mirror' health_has '^ok$'
 stop_node
 finish
