@@ -76,14 +76,15 @@ static void child_read(struct child *child)
     }
     text->bytes[text->size] = '\0';
     for (int round = 0; round < ROUNDS_MAX; round++) {
-        if (child->remark_size >= REMARK_BYTES) {
-            child->remark_size = REMARK_BYTES / 2;
-            memcpy(child->remark, child->remark + REMARK_BYTES / 2, REMARK_BYTES / 2);
-        }
-        got = read(child->errors[0], child->remark + child->remark_size,
-                   REMARK_BYTES - child->remark_size);
+        char piece[REMARK_BYTES / 2];
+        got = read(child->errors[0], piece, sizeof piece);
         if (got <= 0)
             break;
+        if (child->remark_size > sizeof piece) {
+            memmove(child->remark, child->remark + child->remark_size - sizeof piece, sizeof piece);
+            child->remark_size = sizeof piece;
+        }
+        memcpy(child->remark + child->remark_size, piece, (size_t)got);
         child->remark_size += (size_t)got;
     }
 }
