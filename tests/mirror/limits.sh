@@ -55,7 +55,7 @@ for topic in emptied passed; do
     seq 5 >> "$new/$topic/0"
 done
 { ask old delete emptied 2 && ask new delete passed 4; } > /dev/null
-check 'the old site goes back' at old mirror start new
+check 'the old site goes back' at old mirror start new --accept writes # It was written after the switch.
 check 'an empty log that went further stops' wait_for 20 stops_on_old 'emptied.*from offset 1 to 1'
 check "so does one below the source's start" wait_for 20 stops_on_old 'passed.*starts at offset 4'
 check 'both are rewound' at old mirror rewind new --topics '*'
