@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a node has set aside in its data directory. These functions block.
+/* The data that a node has set aside in its data directory. These functions block.
  *
  *   set-aside/orders-0/MS/                   a tail (log/set_aside.h)
  *   set-aside/orders-0.UUID/                 a replica that was moved away before it had compared
@@ -33,7 +33,7 @@ struct aside_entry {
     enum aside_kind kind;
     int64_t size; /* Of its segments, or of a file. */
     /* The rest is for logs. */
-    const char *directory; /* What its topic's files are named after. */
+    const char *directory; /* The name in its topic's directories. */
     int32_t partition;
     struct uuid topic_id; /* Zero: not known. A tail has none. */
     int64_t time_ms;      /* When a tail was cut off; else 0. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What a takeover reads from Apache Kafka's metadata log, whole, torn and damaged. */
+/* A takeover reads Apache Kafka's metadata log, whole, torn and damaged. */
 #include "daemon/kraft_fixture.h"
 #include "daemon/takeover/plan.h"
 #include "sim/simulated_storage.h"

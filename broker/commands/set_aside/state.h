@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What the files of `topicfs set-aside` share. All memory is in the tool's arena. */
+/* The state and calls that the files of `topicfs set-aside` share. All memory is in the tool's
+ * arena. */
 #ifndef BROKER_COMMANDS_SET_ASIDE_STATE_H
 #define BROKER_COMMANDS_SET_ASIDE_STATE_H
 

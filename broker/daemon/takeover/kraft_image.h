@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What Apache Kafka's metadata says after its last record. It judges nothing: a setting or rule
+/* Apache Kafka's metadata after its last record. It judges nothing: a setting or rule
  * that a node cannot take may be removed by a later record. */
 #ifndef BROKER_DAEMON_TAKEOVER_KRAFT_IMAGE_H
 #define BROKER_DAEMON_TAKEOVER_KRAFT_IMAGE_H

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* What two compacted logs prove about each other. */
+/* Compares two compacted logs. */
 #include "catalog/restoring.h"
 #include "mirror/copy/evidence.h"
 #include "record/build.h"
