@@ -275,7 +275,7 @@ static bool is_obsolete(const struct side_log *log, const struct view *view, int
 }
 
 /* A source removes a commit marker once all its records are replaced. A copy may then end that
- * transaction with the producer's next marker. */
+ * transaction with the producer's next marker, and compact its records away. */
 static bool is_replaced_on_twin(const struct side_log *log, int64_t offset, uint8_t key)
 {
     const struct side_log *twin = twin_of(log);
@@ -293,10 +293,12 @@ static void view_judge(const struct side_log *log, const struct view *view)
         ledger_fail(log, log->deleted_to, "records were deleted without an order");
     for (int64_t offset = log->deleted_to; offset < view->end; offset++) {
         const struct cell *cell = &view->cells[offset];
+        const struct mirroring_record *known = record_of(log, &log->cells[offset]);
+        if (known->transaction != 0 && (cell->is_hidden || !is_filled(cell)) &&
+            is_replaced_on_twin(log, offset, known->key))
+            continue;
         if (!is_filled(cell) && !is_obsolete(log, view, offset, &log->cells[offset]))
             ledger_fail(log, offset, "a record is lost");
-        if (cell->is_hidden && is_replaced_on_twin(log, offset, record_of(log, cell)->key))
-            continue;
         if (cell->serial != 0 && offset < view->stable &&
             record_of(log, cell)->fate == (cell->is_hidden ? WRITE_COMMITTED : WRITE_ABORTED))
             ledger_fail(log, offset,
