@@ -16,7 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { OLD_FILES_MAX = 64, BATCH_BYTES = 400 };
+enum { OLD_FILES_MAX = 64, TAILS_MAX = 16, BATCH_BYTES = 400 };
 
 struct put_back {
     struct side_log *log;
@@ -25,14 +25,19 @@ struct put_back {
     uint64_t old_files[OLD_FILES_MAX]; /* Hashes of the paths from before the rewind. */
     uint32_t old_count;
     bool is_rewound;
-    struct text tail, live;
-    int64_t tail_offset; /* The name of its file. */
+    struct {
+        struct text bytes;
+        int64_t offset; /* The name of its file. */
+    } tails[TAILS_MAX];
+    uint32_t tail_count;
+    struct text live;
     struct aside_memory_log tail_log, live_log;
     struct aside_writer writer;
     int64_t appends_left;
 };
 
-/* Keeps the longest new tail. */
+/* Keeps the new tails. A rewind that a new leader repeats leaves one of the source's records too.
+ */
 static void file_visit(void *context, const char *path, const uint8_t *bytes, uint64_t size)
 {
     struct put_back *put = context;
@@ -48,10 +53,10 @@ static void file_visit(void *context, const char *path, const uint8_t *bytes, ui
     if (!put->is_rewound) {
         ASSERT(put->old_count < OLD_FILES_MAX);
         put->old_files[put->old_count++] = hash;
-    } else if (size > put->tail.size) {
-        text_done(&put->tail);
-        text_add_bytes(&put->tail, bytes, size);
-        put->tail_offset = strtoll(strrchr(path, '/') + 1, NULL, 10);
+    } else if (size > 0) {
+        ASSERT(put->tail_count < TAILS_MAX);
+        text_add_bytes(&put->tails[put->tail_count].bytes, bytes, size);
+        put->tails[put->tail_count++].offset = strtoll(strrchr(path, '/') + 1, NULL, 10);
     }
 }
 
@@ -149,6 +154,17 @@ static void plan_run(struct put_back *put, int64_t appends)
     aside_plan_done(&plan);
 }
 
+static void tail_restore(struct put_back *put, uint32_t index)
+{
+    const struct text *bytes = &put->tails[index].bytes;
+    aside_memory_log_init(&put->tail_log, slice_from(bytes->bytes, bytes->size), false);
+    put->tail_log.base_offset = put->tails[index].offset;
+    /* Only the first run draws a number, so the number of tails does not change a seed's course. */
+    plan_run(put, index == 0 ? random_between(&put->log->side->all->random, 1, 3) : 1);
+    plan_run(put, -1);
+    plan_run(put, -1);
+}
+
 static void losses_judge(const struct put_back *put, int64_t from_offset)
 {
     const struct side_log *log = put->log;
@@ -178,14 +194,12 @@ void put_back_end(struct put_back *put, int64_t from_offset)
         ledger_read(live, put->after, &put->live); /* The copy is going to equal it. */
         put->live_log.log =
             (struct aside_log){.start_offset = live->start, .end_offset = live->end};
-        aside_memory_log_init(&put->tail_log, slice_from(put->tail.bytes, put->tail.size), false);
-        put->tail_log.base_offset = put->tail_offset;
-        plan_run(put, random_between(&log->side->all->random, 1, 3));
-        plan_run(put, -1);
-        plan_run(put, -1);
+        for (uint32_t i = 0; i < put->tail_count; i++)
+            tail_restore(put, i);
         losses_judge(put, from_offset);
     }
-    text_done(&put->tail);
+    for (uint32_t i = 0; i < put->tail_count; i++)
+        text_done(&put->tails[i].bytes);
     text_done(&put->live);
     free(put);
 }
