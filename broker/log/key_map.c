@@ -59,7 +59,8 @@ struct key_hash key_hash_of(struct key_hash seed, struct slice key)
     size_t at = 0;
     for (; key.size - at >= 8; at += 8)
         sip_take(&state, word_read(key.data + at, 8));
-    sip_take(&state, word_read(key.data + at, key.size - at) | (uint64_t)key.size << 56);
+    uint64_t rest = at < key.size ? word_read(key.data + at, key.size - at) : 0;
+    sip_take(&state, rest | (uint64_t)key.size << 56);
     struct key_hash hash;
     state.v2 ^= 0xee;
     sip_rounds(&state, 4);
