@@ -34,6 +34,7 @@ partition_sources = files(
     'truncation.c',
     'unsettled.c',
     'upkeep.c',
+    'walk.c',
     'queue.c',
 )
 partition_library = static_library('partition', partition_sources, dependencies: [base_dep, record_dep, log_dep])

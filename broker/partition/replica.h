@@ -4,7 +4,6 @@
 #define BROKER_PARTITION_REPLICA_H
 
 #include "base/table.h"
-#include "log/cleaning.h"
 #include "log/producer_state.h"
 #include "partition/handover.h"
 #include "partition/journal.h"
@@ -14,6 +13,8 @@
 #include "partition/sync.h"
 #include "partition/tiering.h"
 #include "partition/unsettled.h"
+#include "partition/upkeep.h"
+#include "partition/walk.h"
 
 struct table_topic;
 
@@ -203,6 +204,7 @@ struct table_topic {
     bool in_trash;         /* Not in table->by_name. */
     struct topic_text *texts;
     struct uuid id;
+    uint64_t serial; /* Ascends in the order of table->by_id. */
     struct partition_config config;
     struct partition_traffic traffic;
     struct partition **partitions;
@@ -220,34 +222,6 @@ struct sync_together {
     uint32_t count;
     bool under_way;
     bool whole; /* Result: nothing is left to sync. */
-};
-
-/* The cleaning under way: see cleaner.c. While a piece runs the pool thread owns `cleaning`. */
-struct cleaner {
-    struct log_lookup lookup;
-    struct log_loan step;
-    bool goes_on, is_reported; /* Results of `step`. */
-    struct timer timer;
-    struct work work;
-    struct log_cleaning *cleaning; /* NULL: none. */
-    struct partition *partition;   /* Counted. */
-    uint64_t bytes_read;
-    struct cleaner_gate *gate; /* cleaner.h; NULL: none. */
-    bool is_barred;            /* No cleaning begins any more. */
-};
-
-/* See scrub.c. While `work` is under way the pool thread owns slice, codec and results. */
-struct scrub {
-    struct log_lookup lookup;
-    struct timer timer;
-    struct work work;
-    struct partition *partition; /* That is read; counted while `work` is under way. */
-    struct log_slice slice;
-    struct codec_context codec;
-    enum error error;
-    int64_t next_offset;
-    size_t spent; /* Bytes, in the step under way. */
-    uint32_t round;
 };
 
 /* See directory_writer.c. During a round the pool thread owns `checkpoint` and the moves' results.
@@ -272,6 +246,7 @@ struct partition_table {
     struct partition_table_options options;
     struct table_topic *by_name;
     struct table_topic *by_id;
+    uint64_t topics_added;
     bool has_traffic; /* Some topic's traffic is not zero. */
     struct retention retention;
     struct timer checkpoint_timer;
@@ -508,12 +483,6 @@ bool renewal_consider(struct partition *partition);
 /* This replica is in sync: the damaged copy it took the place of can go. */
 void renewal_finish(struct partition *partition);
 
-/* ---- scrub.c ---- */
-
-void scrub_start(struct partition_table *table);
-void scrub_stop(struct partition_table *table);
-void scrub_free(struct partition_table *table);
-
 /* ---- replica.c ---- */
 
 /* Whether this node follows that epoch and its log takes more: UNKNOWN_TOPIC_OR_PARTITION, STORAGE,
@@ -569,22 +538,5 @@ void partition_close_log(struct partition *partition, bool clean);
 
 /* Reports a directory that could not be deleted. */
 void removal_report(struct partition *partition, const struct directory_move *move);
-
-/* ---- cleaner.c ---- */
-
-void cleaner_start(struct partition_table *table);
-/* The cleaning under way ends soon, without a trace: the table is not idle until then. */
-void cleaner_stop(struct partition_table *table);
-
-/* ---- upkeep.c ---- */
-
-void upkeep_start(struct partition_table *table);
-void upkeep_stop(struct partition_table *table);
-
-/* Descriptors are scarce: closes the files of all logs. The next use opens them again. */
-void upkeep_files_close(struct partition *partition);
-
-/* Tells the directory this partition's offsets for the next checkpoint. */
-enum error partition_note_checkpoint(struct partition *partition);
 
 #endif

@@ -94,6 +94,7 @@ static struct table_topic *topic_add(struct partition_table *table, const char *
     if (topic == NULL)
         return NULL;
     topic->id = *id;
+    topic->serial = ++table->topics_added;
     topic->in_trash = assignment->in_trash;
     topic->name = topic_keep_text(topic, name);
     topic->directory = topic->name;

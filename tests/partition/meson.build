@@ -33,6 +33,7 @@ foreach name : [
     'scrub_test',
     'table_test',
     'upkeep_test',
+    'walk_test',
     'queue_test',
 ]
     test('partition_' + name, executable('partition_' + name, name + '.c', link_with: partition_fixture,
