@@ -377,8 +377,11 @@ static void begin_fired(struct timer *timer)
     dial->deadline.fire = deadline_fired;
     peers_timer_start(peers, &dial->deadline, peers->options.attempt_timeout_ms);
     struct lookup_result result;
-    enum error error = lookup_start(peers->desk, dial->host, dial->options.port, found, dial,
-                                    &dial->lookup, &result);
+    struct prover *prover = peers->options.prover;
+    enum error error = ERROR_CLUSTER_AUTHORIZATION_FAILED;
+    if (peers_are_clients(peers) || prover->can_prove(prover))
+        error = lookup_start(peers->desk, dial->host, dial->options.port, found, dial,
+                             &dial->lookup, &result);
     if (error != ERROR_NONE)
         dial_fail(dial, error, "%s", error_text(error));
     else if (dial->lookup == NULL)

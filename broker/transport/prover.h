@@ -25,6 +25,8 @@ struct proof {
 };
 
 struct prover {
+    /* False without a token: no connection is made then. */
+    bool (*can_prove)(struct prover *prover);
     /* PENDING: call it again when the socket is ready. LEADER_NOT_AVAILABLE: another address of
      * the name may serve. */
     enum error (*step)(struct prover *prover, struct proof *proof);

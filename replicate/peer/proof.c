@@ -167,6 +167,15 @@ static enum error encrypt_step(struct proof *proof)
     return because(proof, ERROR_PENDING, "its TLS handshake does not come to an end");
 }
 
+static bool can_prove(struct prover *base)
+{
+    const struct node_prover *prover = container_of(base, struct node_prover, base);
+    monitor_enter(prover->monitor);
+    bool has_token = prover->keeper->token != NULL;
+    monitor_leave(prover->monitor);
+    return has_token;
+}
+
 static enum error step(struct prover *base, struct proof *proof)
 {
     const struct node_prover *prover = container_of(base, struct node_prover, base);
@@ -190,6 +199,6 @@ static void state_free(struct proof_state *state)
 struct prover *node_prover_init(struct node_prover *prover, struct monitor *monitor,
                                 const struct peer_doorkeeper *keeper)
 {
-    *prover = (struct node_prover){{step, state_free}, monitor, keeper};
+    *prover = (struct node_prover){{can_prove, step, state_free}, monitor, keeper};
     return &prover->base;
 }

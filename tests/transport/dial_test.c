@@ -192,17 +192,26 @@ static void without_a_token_nobody_is_let_in(void **state)
     expect_refused(&both, "to let others in set topicfs.token.file");
 }
 
-/* The asking node has none. */
+/* The asking node has none. A connection would stay in the queue of a listener that never accepts.
+ */
 static void without_a_token_nobody_is_asked(void **state)
 {
     (void)state;
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socklen_t size = sizeof address;
+    int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    assert_true(listener >= 0);
+    assert_int_equal(bind(listener, (struct sockaddr *)&address, size), 0);
+    assert_int_equal(listen(listener, 8), 0);
+    assert_int_equal(getsockname(listener, (struct sockaddr *)&address, &size), 0);
     struct both both;
-    both_init(&both);
+    asker_init(&both.asker, ntohs(address.sin_port));
     both.asker.token.size = 0;
     asker_start(&both.asker);
     assert_int_equal(outcome(&both), ERROR_CLUSTER_AUTHORIZATION_FAILED);
-    assert_int_equal(net_connection_count(both.answerer.net), 0);
-    both_stop(&both);
+    asker_stop(&both.asker);
+    assert_int_equal(poll(&(struct pollfd){.fd = listener, .events = POLLIN}, 1, 0), 0);
+    (void)close(listener);
 }
 
 /* Another node listens at the address of node 2: its address has changed. */
