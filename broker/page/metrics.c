@@ -428,6 +428,11 @@ static void add_node(struct text *text, const struct picture *picture)
                picture_is_healthy(picture));
     series_one(text, "kafka_server_replicamanager_underreplicatedpartitions", "gauge",
                "Partitions led by this node of which a replica is not in sync.", lacking);
+    series_begin(
+        text, "topicfs_monitor_longest_stay_seconds", "gauge",
+        "Longest hold of the lock that all requests need, in the last one to two minutes.");
+    text_add(text, "topicfs_monitor_longest_stay_seconds %.6f\n",
+             (double)picture->longest_stay_ns / 1e9);
     series_one(text, "topicfs_history_bytes", "gauge", "Memory for the plots of the status page.",
                (int64_t)picture->history_bytes);
     series_one(text, "topicfs_schema_refused_records_total", "counter",

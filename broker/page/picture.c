@@ -539,6 +539,7 @@ enum error picture_take(struct monitor *monitor, struct broker *broker, struct p
         if (!enter(monitor, broker))
             return ERROR_CLOSING;
         error = stays[i](picture, broker);
+        picture->longest_stay_ns = monitor == NULL ? 0 : monitor_longest_stay_ns(monitor);
         leave(monitor);
     }
     if (error == ERROR_NONE)

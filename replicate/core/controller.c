@@ -10,9 +10,10 @@
 
 #include <stdio.h>
 
+/* Leases depend on this time, so it is never the one at which the stay began. */
 int64_t controller_now_ms(const struct controller *controller)
 {
-    return executor_monotonic_ms(controller->options.executor);
+    return executor_monotonic_ns(controller->options.executor) / 1000000;
 }
 
 /* ---- proposing ---- */

@@ -63,9 +63,10 @@ struct heartbeat {
     struct quorum_change transfer;
 };
 
+/* Leases depend on this time, so it is never the one at which the stay began. */
 static int64_t now_ms(const struct heartbeat *heartbeat)
 {
-    return executor_monotonic_ms(heartbeat->options.executor);
+    return executor_monotonic_ns(heartbeat->options.executor) / 1000000;
 }
 
 static void beat_in(struct heartbeat *heartbeat, int64_t delay_ms)

@@ -13,6 +13,7 @@ foreach name : [
     'memory_test',
     'monitor_stack_test',
     'monitor_test',
+    'monitor_time_test',
     'pattern_test',
     'polite_test',
     'rate_limit_test',
