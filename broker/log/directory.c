@@ -318,21 +318,22 @@ enum error log_directory_checkpoint(struct log_directory *directory)
     return checkpoint.error;
 }
 
-_Static_assert(CHECKPOINT_KINDS == 4, "log_checkpoint has one text for each");
+_Static_assert(CHECKPOINT_KINDS == 4, "log_checkpoint has one flag for each");
 
 bool log_checkpoint_begin(struct log_directory *directory, struct log_checkpoint *ret_checkpoint)
 {
     ASSERT(directory->writing == NULL);
     struct log_checkpoint checkpoint = {0};
     bool any = false;
-    for (int kind = 0; checkpoint.error == ERROR_NONE && kind < CHECKPOINT_KINDS; kind++) {
-        if (!directory->table.changed[kind])
-            continue;
-        any = true;
+    for (int kind = 0; kind < CHECKPOINT_KINDS; kind++) {
+        checkpoint.changes[kind] = directory->table.changed[kind];
         checkpoint.forgets[kind] = directory->table.forgot[kind];
-        checkpoint.error = checkpoint_table_text(&directory->table, kind, &checkpoint.texts[kind],
-                                                 &checkpoint.sizes[kind]);
+        directory->table.changed[kind] = directory->table.forgot[kind] = false;
+        any = any || checkpoint.changes[kind];
     }
+    checkpoint.rows = any ? checkpoint_table_copy(&directory->table) : NULL;
+    if (any && checkpoint.rows == NULL)
+        checkpoint.error = ERROR_OUT_OF_MEMORY;
     *ret_checkpoint = checkpoint;
     directory->writing = any ? ret_checkpoint : NULL;
     return any;
@@ -341,10 +342,9 @@ bool log_checkpoint_begin(struct log_directory *directory, struct log_checkpoint
 void log_checkpoint_run(struct log_directory *directory, struct log_checkpoint *checkpoint)
 {
     for (int kind = 0; checkpoint->error == ERROR_NONE && kind < CHECKPOINT_KINDS; kind++) {
-        if (checkpoint->texts[kind] != NULL)
-            checkpoint->error =
-                storage_write_whole(directory->storage, checkpoint_names[kind],
-                                    checkpoint->texts[kind], checkpoint->sizes[kind]);
+        if (checkpoint->changes[kind])
+            checkpoint->error = checkpoint_copy_store(checkpoint->rows, kind, directory->storage,
+                                                      checkpoint_names[kind]);
     }
 }
 
@@ -352,12 +352,12 @@ void log_checkpoint_end(struct log_directory *directory, struct log_checkpoint *
 {
     directory->writing = NULL;
     for (int kind = 0; kind < CHECKPOINT_KINDS; kind++) {
-        if (checkpoint->texts[kind] != NULL && checkpoint->error != ERROR_NONE) {
+        if (checkpoint->changes[kind] && checkpoint->error != ERROR_NONE) {
             directory->table.changed[kind] = true;
             directory->table.forgot[kind] |= checkpoint->forgets[kind];
         }
-        memory_free(checkpoint->texts[kind]);
     }
+    memory_free(checkpoint->rows);
 }
 
 enum error log_directory_mark_clean(struct log_directory *directory)

@@ -82,8 +82,8 @@ enum error log_directory_checkpoint(struct log_directory *directory);
 
 /* The same in three steps, of which only the second blocks. One at a time. */
 struct log_checkpoint {
-    char *texts[4]; /* One a file; NULL: nothing new. */
-    size_t sizes[4];
+    struct checkpoint_copy *rows;
+    bool changes[4]; /* The file is to be written. */
     bool forgets[4]; /* The file loses a row: log_directory_owes. */
     enum error error;
 };

@@ -142,6 +142,8 @@ void pin_flush_end(struct partition *partition);
 /* The segments need no entry any more. */
 void pins_release(struct partition *partition);
 bool is_pinning(const struct partition *partition);
+/* Whether a sync would release an older file. The ring notes a pin that is stuck. */
+bool pin_needs_flush(struct partition *partition);
 /* No sync will release its pins. */
 bool pin_is_stuck(const struct partition *partition);
 

@@ -153,16 +153,17 @@ uint64_t ring_live_from(const struct journal_ring *ring)
     return file_at(ring->live.next)->first_sequence;
 }
 
-static void flush_add(void *active, struct partition *partition)
+bool pin_needs_flush(struct partition *partition)
 {
-    if (pin_is_stuck(partition))
-        partition->table->journal.ring.is_held = true;
-    else if (partition->journal.pin != NULL && partition->journal.pin != active)
-        flush_member_add(partition);
+    struct journal_ring *ring = &partition->table->journal.ring;
+    if (!pin_is_stuck(partition))
+        return partition->journal.pin != NULL && partition->journal.pin != ring_active(ring);
+    ring->is_held = true;
+    return false;
 }
 
 /* Has the partitions that pin older files synced in the background. */
-static void ring_flush(struct partition_table *table, const struct journal_file *active)
+static void ring_flush(struct partition_table *table)
 {
     struct journal_ring *ring = &table->journal.ring;
     bool is_soon = ring->flushed_ms != 0 && now_ms(table) - ring->flushed_ms < FLUSH_INTERVAL_MS;
@@ -173,7 +174,6 @@ static void ring_flush(struct partition_table *table, const struct journal_file 
     if (table->flush.under_way)
         return;
     ring->flushed_ms = now_ms(table);
-    partition_table_each(table, flush_add, (void *)active);
     flush_start(table);
 }
 
@@ -208,7 +208,7 @@ size_t ring_room(struct partition_table *table, size_t size, uint64_t sequence)
     }
     if (ring->live_count > 1 && (2 * ring->live_count > ring->mark.file_count ||
                                  sync_choice_wants_flush(&table->journal.choice)))
-        ring_flush(table, ring_active(ring));
+        ring_flush(table);
     ring_grow(table); /* A ring of one file has no flush that would ask for the second. */
     return room_left(ring);
 }

@@ -84,9 +84,10 @@ struct lent_log {
 
 /* A partition directory that gets another name: see directory_writer.c. */
 enum move_kind { MOVE_ASIDE, MOVE_TO_DELETE, MOVE_ASIDE_TO_DELETE, MOVE_TO_SET_ASIDE };
-enum { MOVE_PATH_BYTES = LOG_DIRECTORY_NAME_BYTES + 80 };
+enum { MOVE_PATH_BYTES = LOG_DIRECTORY_NAME_BYTES + 80, MOVE_BUCKETS = 256 };
 struct directory_move {
     struct list link;
+    struct list name_link; /* In the writer's by_name. */
     enum move_kind kind;
     int32_t index;
     const char *topic;  /* What the directory is named after; stays until `done`. */
@@ -140,6 +141,7 @@ struct partition {
     bool damage_stored;     /* The next open will find the damage. */
     bool sheds_when_synced; /* Local retention waits for a sync. */
     bool retention_asked;   /* partition_retain_soon */
+    bool retention_due;     /* retention_link is in a list. */
     bool inspecting;        /* Damage is being looked for, or stored. */
     uint32_t cuts_expected; /* Truncations that wait for a lowered recovery point. */
     struct log *log;        /* NULL until first used, and while it is lent. */
@@ -158,17 +160,16 @@ struct partition {
     uint64_t text_left_out;   /* The same. */
     int64_t yield_rests_ms;   /* Until then the lead is not handed on for a failed disk again. */
     int64_t scrubbed_offset;  /* In the round under way. */
-    uint32_t scrub_round;     /* The last one that came to its end. */
-    uint32_t retention_round; /* The last one that looked at it. */
-    uint32_t offer_round;     /* The last one in which its log was offered pieces. */
+    uint32_t offer_round;     /* The last round of retention that offered its log pieces. */
     enum error open_error;    /* Why the log could not be opened; for good if OFFLINE. */
     int64_t high_watermark;
     int64_t found_end;      /* Where the log ended when it was opened. */
     int64_t clean_after_ms; /* Monotonic: its last cleaning failed. */
-    struct list appends;  /* struct partition_append waiting for the commit rule, by end_offset. */
-    struct list synced;   /* Those that wait for our own sync alone (acks=1), by end_offset. */
-    struct list waits;    /* struct partition_wait. */
-    struct list news;     /* struct partition_news. */
+    struct list appends; /* struct partition_append waiting for the commit rule, by end_offset. */
+    struct list synced;  /* Those that wait for our own sync alone (acks=1), by end_offset. */
+    struct list waits;   /* struct partition_wait. */
+    struct list news;    /* struct partition_news. */
+    struct list retention_link;
     struct list guards;   /* struct partition_guard. */
     struct list isr_link; /* In the table's isr_pending: an ISR change is to be tried again. */
     struct followers *followers; /* While leading more than one replica, else NULL. */
@@ -210,6 +211,7 @@ struct table_topic {
     struct partition **partitions;
     uint32_t capacity;
     uint32_t used;
+    struct table_topic *next_owner; /* See recovery.c. */
     UT_hash_handle by_name;
     UT_hash_handle by_id;
 };
@@ -219,7 +221,7 @@ struct table_topic {
 struct sync_together {
     struct work work;
     struct list members; /* By sync_link. */
-    uint32_t count;
+    uint32_t count; /* With those that wait for later rounds: one sync of the storage serves all. */
     bool under_way;
     bool whole; /* Result: nothing is left to sync. */
 };
@@ -234,7 +236,8 @@ struct directory_writer {
     struct list waits_served; /* and of the one under way. */
     struct list moves;        /* struct directory_move: the same. */
     struct list moves_served;
-    struct list name_waits; /* struct checkpoint_wait that wait for a move. */
+    struct list by_name[MOVE_BUCKETS]; /* The moves of both lists. */
+    struct list name_waits;            /* struct checkpoint_wait that wait for a move. */
     bool is_due;
     bool is_running;
     struct work sweep;
@@ -250,6 +253,7 @@ struct partition_table {
     bool has_traffic; /* Some topic's traffic is not zero. */
     struct retention retention;
     struct timer checkpoint_timer;
+    struct partition_walk checkpoint_walk;
     struct timer isr_timer;   /* Members that lag: every half replica.lag.time.max.ms. */
     struct timer retry_timer; /* Runs while isr_pending holds some. */
     struct list isr_pending;
@@ -265,6 +269,7 @@ struct partition_table {
     struct partition_lease *lease; /* By the clock; NULL: `leased` alone. */
     uint32_t works_under_way;      /* Syncs, checkpoints, deleted directories being removed. */
     uint32_t syncs_under_way;
+    uint32_t sync_wanted_count;
     struct list sync_wanted;  /* Of the next round: see sync.c. */
     struct task round_task;   /* Posted: consider a round. */
     struct timer round_timer; /* Running: a round begins at the latest then. */
@@ -272,7 +277,9 @@ struct partition_table {
     uint32_t round_answers;   /* Appends that wait for the one under way. */
     uint32_t round_expected;  /* Appends that waited for the last one. */
     struct sync_together together;
-    struct sync_together flush; /* In the background, for the journal. */
+    struct sync_together flush;       /* In the background, for the journal. */
+    struct partition_walk flush_walk; /* Gathers its members. */
+    struct timer flush_timer;         /* Ends their syncs in turns. */
     struct journal journal;
     uint64_t queued_bytes; /* Of all queues. */
     bool disk_stalled;     /* A write or a sync has been under way for replica.lag.time.max.ms. */

@@ -63,25 +63,35 @@ static void files_report_enough(struct partition *partition)
 
 /* ---- checkpoints ---- */
 
+enum { CHECKPOINTS_IN_A_TURN = 1024 };
+
 /* With durability `replicated` nothing else syncs: this bounds what a recovery has to read. */
-static void checkpoint_one(void *context, struct partition *partition)
+static void checkpoint_one(struct partition_walk *walk, struct partition *partition)
 {
-    (void)context;
+    (void)walk;
     if (partition->log == NULL)
         return;
     files_report_enough(partition);
-    (void)partition_sync_in_place(partition);
+    if (log_needs_sync(partition->log) || is_pinning(partition))
+        (void)partition_sync_in_place(partition);
     (void)partition_note_checkpoint(partition); /* Without memory: next time. */
 }
 
 /* A failed write is tried again next time; recovery then reads a little more. */
+static void checkpoints_noted(struct partition_walk *walk)
+{
+    struct partition_table *table = container_of(walk, struct partition_table, checkpoint_walk);
+    checkpoint_ask(table);
+    executor_timer_start(table->options.executor, &table->checkpoint_timer,
+                         table->options.checkpoint_interval_ms);
+}
+
 static void checkpoint_due(struct timer *timer)
 {
+    static const struct partition_walk_kind kind = {checkpoint_one, checkpoints_noted,
+                                                    CHECKPOINTS_IN_A_TURN};
     struct partition_table *table = container_of(timer, struct partition_table, checkpoint_timer);
-
-    partition_table_each(table, checkpoint_one, NULL);
-    checkpoint_ask(table);
-    executor_timer_start(table->options.executor, timer, table->options.checkpoint_interval_ms);
+    partition_walk_start(&table->checkpoint_walk, table, &kind);
 }
 
 void upkeep_start(struct partition_table *table)
@@ -97,6 +107,7 @@ void upkeep_start(struct partition_table *table)
 void upkeep_stop(struct partition_table *table)
 {
     executor_timer_stop(table->options.executor, &table->checkpoint_timer);
+    partition_walk_stop(&table->checkpoint_walk);
     retention_stop(table);
     cleaner_stop(table);
     scrub_stop(table);

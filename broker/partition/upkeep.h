@@ -5,6 +5,7 @@
 
 #include "log/cleaning.h"
 #include "partition/partition.h"
+#include "partition/walk.h"
 
 /* The cleaning under way: see cleaner.c. While a piece runs the pool thread owns `cleaning`. */
 struct cleaner {
@@ -16,6 +17,9 @@ struct cleaner {
     struct log_cleaning *cleaning; /* NULL: none. */
     struct partition *partition;   /* Counted. */
     uint64_t bytes_read;
+    struct partition_cursor window; /* The next look begins here. */
+    uint32_t window_cleanings;
+    bool is_behind;            /* This pass has left a window in which logs may be due. */
     struct cleaner_gate *gate; /* cleaner.h; NULL: none. */
     bool is_barred;            /* No cleaning begins any more. */
 };
@@ -30,8 +34,8 @@ struct scrub {
     struct codec_context codec;
     enum error error;
     int64_t next_offset;
-    size_t spent; /* Bytes, in the step under way. */
-    uint32_t round;
+    size_t spent;                   /* Bytes, in the step under way. */
+    struct partition_cursor cursor; /* At the partition that is read. */
 };
 
 /* ---- scrub.c ---- */
