@@ -25,6 +25,7 @@ base_sources = files(
     'storage.c',
     'storage_directory.c',
     'syncfs.c',
+    'table_cursor.c',
     'text.c',
     'thread.c',
     'timer_heap.c',
