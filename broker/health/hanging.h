@@ -6,21 +6,27 @@
 
 #include "base/text.h"
 
-struct broker;
 struct partition;
 
-enum { HANGING_PRODUCERS_MAX = 20 };
+enum { HANGING_PRODUCERS_MAX = 20, HANGING_PARTITIONS_MAX = 20 };
+
+struct hanging_producer {
+    int64_t id;
+    int64_t since_ms, start_offset; /* In its first partition. */
+    struct partition *partitions[HANGING_PARTITIONS_MAX];
+    uint32_t count; /* Also those that have no room. */
+};
 
 struct hanging {
     int64_t before_ms; /* A transaction hangs if its last record is older. */
-    int64_t producers[HANGING_PRODUCERS_MAX];
+    struct hanging_producer producers[HANGING_PRODUCERS_MAX];
     uint32_t count;
 };
 
 /* Notes the producer if the partition's oldest transaction hangs. */
 void hanging_find(struct hanging *hanging, struct partition *partition);
 
-/* Writes a line for each noted producer. */
-void hanging_write_health(struct text *text, struct broker *broker, const struct hanging *hanging);
+/* Writes a line for each noted producer. Call it in the same stay. */
+void hanging_write_health(struct text *text, const struct hanging *hanging);
 
 #endif

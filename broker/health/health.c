@@ -254,17 +254,17 @@ static void add_obstacle(void *context, const struct catalog_node *node)
 /* ---- partitions ---- */
 
 /* As its leader decides it for acks=all. */
-static bool has_too_few_in_sync(const struct broker *broker, const struct catalog_topic *topic,
-                                const struct catalog_partition *partition)
+static bool has_too_few_in_sync(const struct catalog_partition *partition, int32_t min_insync)
 {
     uint32_t counted = partition->replica_count - catalog_partition_arriving(partition);
     return partition->leader >= 0 && partition->isr_count < counted &&
-           (int64_t)partition->isr_count < broker_min_insync_replicas(broker, topic->config);
+           (int64_t)partition->isr_count < min_insync;
 }
 
 static bool count_topic_health(void *context, const struct catalog_topic *topic)
 {
     struct health *health = context;
+    int32_t min_insync = broker_min_insync_replicas(health->broker, topic->config);
     for (uint32_t i = 0; i < topic->partition_count; i++) {
         struct catalog_partition partition;
         if (!catalog_partition_find(health->broker->catalog, topic, (int32_t)i, &partition))
@@ -274,7 +274,7 @@ static bool count_topic_health(void *context, const struct catalog_topic *topic)
         health->comparing += partition.comparing;
         health->under_replicated +=
             partition.leader >= 0 && cluster_partition_under_replicated(&partition);
-        health->too_few += has_too_few_in_sync(health->broker, topic, &partition);
+        health->too_few += has_too_few_in_sync(&partition, min_insync);
     }
     return true;
 }
@@ -501,7 +501,7 @@ void health_write(struct text *text, struct broker *broker, uint32_t partitions_
     size_t size_before = text->size;
     add_own_health(text, broker, partitions_max, &hanging);
     add_apart(text, broker);
-    hanging_write_health(text, broker, &hanging);
+    hanging_write_health(text, &hanging);
     if (cluster_cause_no_controller(broker, cause))
         text_add(text,
                  "%s. Until then writes wait, and this node serves the committed records that it "
