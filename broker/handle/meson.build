@@ -75,6 +75,7 @@ handle_library = static_library('handle', files(
     'records/write_checks.c',
     'request.c',
     'request_life.c',
+    'request_walk.c',
     'security/access.c',
     'security/access_rows.c',
     'security/acls.c',

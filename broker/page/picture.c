@@ -168,7 +168,7 @@ static enum error take_groups(struct picture *picture, struct broker *broker)
 {
     if (broker->groups == NULL || picture->scope.without_groups)
         return ERROR_NONE;
-    group_each_unsorted(broker->groups, add_group, picture);
+    group_each(broker->groups, add_group, picture);
     picture->groups_missing = group_coordinator_loading(broker->groups);
     return picture->groups_failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
@@ -233,7 +233,7 @@ static bool take_group(struct picture *picture, struct broker *broker, struct pi
         return false;
     group->lacks_offsets =
         group->type == GROUP_SHARE ||
-        group_offset_each_unsorted(broker->groups, group->name, add_offset, &taking) != ERROR_NONE;
+        group_offset_each(broker->groups, group->name, add_offset, &taking) != ERROR_NONE;
     if (!picture->scope.with_details || group->member_count == 0)
         return !taking.failed;
     group->member_count = 0; /* Members may have come or gone since the groups were listed. */

@@ -31,6 +31,8 @@ struct transaction *transaction_make(struct transaction_coordinator *coordinator
     list_init(&transaction->waiting);
     list_init(&transaction->prepared_link);
     transaction->shard = state_log_partition_of(id, coordinator->shards.count);
+    list_push(state_shards_list(&coordinator->shards, transaction->shard),
+              &transaction->shard_link);
     transaction->record = (struct transaction_record){.producer_id = -1, .producer_epoch = -1};
     return transaction;
 }
@@ -46,6 +48,8 @@ void transaction_free_if_resigned(struct transaction *transaction)
 void transaction_drop(struct transaction *transaction)
 {
     struct transaction_coordinator *coordinator = transaction->coordinator;
+    table_cursors_skip(&coordinator->cursors, transaction);
+    list_remove(&transaction->shard_link);
     HASH_DELETE(hh, coordinator->transactions, transaction);
     list_remove(&transaction->prepared_link);
     executor_timer_stop(coordinator->options.executor, &transaction->retry_timer);
@@ -92,6 +96,7 @@ enum error transaction_coordinator_new(const struct transaction_coordinator_opti
     coordinator->options = *options;
     list_init(&coordinator->prepared);
     list_init(&coordinator->held);
+    list_init(&coordinator->cursors);
     transaction_shards_init(coordinator);
     coordinator->timeout_timer.fire = transaction_timeouts_due;
     coordinator->expiry_timer.fire = transaction_expiry_due;
@@ -155,9 +160,10 @@ void transaction_shard_drop(struct transaction_coordinator *coordinator, int32_t
                             enum shard_state state)
 {
     coordinator->shards.each[partition].state = state;
-    for (struct transaction *transaction = coordinator->transactions, *next; transaction != NULL;
-         transaction = next) {
-        next = transaction->hh.next;
+    table_cursors_mark_short(&coordinator->cursors);
+    list_for_each_safe(link, state_shards_list(&coordinator->shards, partition))
+    {
+        struct transaction *transaction = container_of(link, struct transaction, shard_link);
         if (transaction->shard == partition)
             transaction_drop(transaction);
     }
@@ -234,16 +240,27 @@ enum error transaction_describe(struct transaction_coordinator *coordinator,
     return ERROR_NONE;
 }
 
-static int by_id(struct transaction *a, struct transaction *b)
+uint32_t transaction_cursor_start(struct transaction_coordinator *coordinator,
+                                  struct table_cursor *cursor)
 {
-    return slice_compare(transaction_id_of(a), transaction_id_of(b));
+    return table_cursor_start(cursor, &coordinator->cursors, coordinator->transactions);
+}
+
+bool transaction_cursor_next(struct table_cursor *cursor, struct transaction_view *ret_view)
+{
+    for (const struct transaction *each; (each = table_cursor_next(cursor)) != NULL;) {
+        if (each->record.producer_epoch != -1) {
+            *ret_view = view_of(each);
+            return true;
+        }
+    }
+    return false;
 }
 
 void transaction_each(struct transaction_coordinator *coordinator,
                       void (*each)(void *context, const struct transaction_view *view),
                       void *context)
 {
-    HASH_SORT(coordinator->transactions, by_id);
     for (const struct transaction *transaction = coordinator->transactions; transaction != NULL;
          transaction = transaction->hh.next) {
         struct transaction_view view = view_of(transaction);

@@ -378,6 +378,10 @@ void *exchange_run(struct broker_fixture *f, struct exchange *exchange)
 {
     exchange_start(f, exchange);
     simulated_executor_run_until_idle(f->executor);
+    for (int i = 0; i < 100 && exchange->done == 0; i++) { /* A large request takes turns. */
+        simulated_executor_run_for(f->executor, 0);
+        simulated_executor_run_until_idle(f->executor);
+    }
     return exchange_answer(exchange);
 }
 

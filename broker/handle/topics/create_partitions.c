@@ -6,6 +6,7 @@
 #include "handle/handlers.h"
 #include "handle/proposal.h"
 #include "handle/records/duplicates.h"
+#include "handle/request_walk.h"
 #include "handle/security/access.h"
 #include "handle/security/quotas.h"
 #include "handle/topics/topic_creation.h"
@@ -166,6 +167,14 @@ static void grow_start(struct request *request, uint32_t index, struct grow_one 
     proposal_start(request->broker, &command, body->timeout_ms, &one->proposal);
 }
 
+static bool grow_step(struct request_walk *walk, uint32_t index)
+{
+    struct grow_one *one = (struct grow_one *)walk->context + index;
+    grow_start(walk->request, index, one);
+    walk->spent += one->count;
+    return true;
+}
+
 void handle_create_partitions(struct request *request)
 {
     const struct create_partitions_request *body = request->body;
@@ -182,13 +191,15 @@ void handle_create_partitions(struct request *request)
         request_fail(request);
         return;
     }
-    request_hold(request);
     response->results_count = body->topics_count;
     for (uint32_t i = 0; i < body->topics_count; i++) {
         each[i].request = request;
         each[i].duplicate = duplicates[i];
         each[i].answer = &response->results[i];
-        grow_start(request, i, &each[i]);
     }
-    request_release(request);
+    request_walk_start((struct request_walk){.request = request,
+                                             .count = body->topics_count,
+                                             .item_cost = WALK_WRITE_COST,
+                                             .step = grow_step,
+                                             .context = each});
 }
