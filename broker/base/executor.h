@@ -46,6 +46,7 @@ enum work_class {
     WORK_SYNC,    /* Syncs of logs, the journal and the quorum. */
     WORK_LOG,     /* Other work on logs that appends and fetches wait for. */
     WORK_REQUEST, /* Schemas, assignors, logins, remote reads and the mount's files. */
+    WORK_COLD,    /* Reads for clients that the page cache cannot serve: see disk_wait.h. */
     WORK_UPKEEP,  /* No client waits for it: compaction, retention, the scrub and the backup. */
     WORK_CLASSES
 };

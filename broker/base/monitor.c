@@ -508,6 +508,7 @@ enum error monitor_new(int work_threads, void (*wake)(void *context, int64_t del
     static const char *const names[WORK_CLASSES] = {[WORK_SYNC] = "sync",
                                                     [WORK_LOG] = "log",
                                                     [WORK_REQUEST] = "request",
+                                                    [WORK_COLD] = "cold",
                                                     [WORK_UPKEEP] = "upkeep"};
     struct monitor *monitor = memory_allocate(sizeof *monitor);
     if (monitor == NULL)

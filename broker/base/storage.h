@@ -56,6 +56,9 @@ struct storage_ops {
     void (*close)(struct storage_file *);
     enum error (*read)(struct storage_file *, uint64_t at, void *bytes, size_t size,
                        size_t *ret_size);
+    /* These two are NULL where all is in memory. */
+    bool (*is_cached)(struct storage_file *, uint64_t at, size_t size);
+    enum error (*load)(struct storage_file *, uint64_t at, size_t size, size_t *ret_size);
     enum error (*write)(struct storage_file *, uint64_t at, const struct slice *parts,
                         uint32_t count);
     enum error (*sync)(struct storage_file *);
@@ -85,6 +88,8 @@ struct storage {
 
 struct storage_file {
     struct storage *storage;
+    atomic_uint cuts;          /* See storage_note_cut. */
+    _Atomic uint64_t cut_size; /* After the last cut. */
 };
 
 /* Free bytes do not tell of a quota, nor of inodes that have run out: refused calls do. */
@@ -127,6 +132,35 @@ static inline enum error storage_read(struct storage_file *file, uint64_t at, vo
                                       size_t size, size_t *ret_size)
 {
     return file->storage->ops->read(file, at, bytes, size, ret_size);
+}
+
+/* Whether a read of the range would not wait for the disk. False in doubt. It never waits. */
+static inline bool storage_is_cached(struct storage_file *file, uint64_t at, size_t size)
+{
+    const struct storage_ops *ops = file->storage->ops;
+    return ops->is_cached == NULL || ops->is_cached(file, at, size);
+}
+
+/* As storage_read, but only into the page cache. For a range that is not cached. */
+static inline enum error storage_load(struct storage_file *file, uint64_t at, size_t size,
+                                      size_t *ret_size)
+{
+    return file->storage->ops->load(file, at, size, ret_size);
+}
+
+/* Call before bytes are cut off that an unsent answer may refer to. Other bytes can take their
+ * place. */
+static inline void storage_note_cut(struct storage_file *file, uint64_t size)
+{
+    file->cut_size = size;
+    file->cuts++;
+}
+
+/* Whether bytes before `end` may have been replaced since file->cuts was `cuts`. */
+static inline bool storage_was_cut(struct storage_file *file, unsigned cuts, uint64_t end)
+{
+    unsigned since = file->cuts - cuts;
+    return since > 1 || (since == 1 && end > file->cut_size);
 }
 
 /* Writes all of `size` bytes or fails; after a failure what is there beyond `at` is unknown and the

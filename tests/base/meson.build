@@ -14,6 +14,7 @@ foreach name : [
     'monitor_stack_test',
     'monitor_test',
     'monitor_time_test',
+    'page_cache_test',
     'pattern_test',
     'polite_test',
     'rate_limit_test',
