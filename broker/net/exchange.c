@@ -283,8 +283,12 @@ enum error exchange_respond(struct exchange *exchange)
                                                 &exchange->outgoing);
         }
     }
-    for (const struct chunk *chunk = exchange->outgoing.first; chunk != NULL; chunk = chunk->next)
-        exchange->answer_bytes += chunk->data != NULL ? chunk->size : 0;
+    for (struct chunk *chunk = exchange->outgoing.first; chunk != NULL; chunk = chunk->next) {
+        if (chunk->data != NULL)
+            exchange->answer_bytes += chunk->size;
+        else
+            chunk->cuts = chunk->file->cuts;
+    }
     exchange->state = EXCHANGE_ANSWERED;
     request_drop(exchange);
     return error;

@@ -177,6 +177,31 @@ void loop_exchange_done(struct io_loop *loop, struct exchange *exchange)
     monitor_defer(loop->net->monitor, &exchange->posting);
 }
 
+static void errand_post(struct task *task)
+{
+    struct io_loop *loop = container_of(task, struct loop_errand, task)->loop;
+    (void)pthread_mutex_lock(&loop->mutex);
+    list_push(&loop->errands, &task->link);
+    mailbox_signal(loop);
+    (void)pthread_mutex_unlock(&loop->mutex);
+}
+
+static void errand_done(struct work *work)
+{
+    struct loop_errand *errand = container_of(work, struct loop_errand, work);
+    errand->task.run = errand_post;
+    monitor_defer(errand->loop->net->monitor, &errand->task);
+}
+
+void loop_errand_start(struct io_loop *loop, enum work_class class, struct loop_errand *errand)
+{
+    errand->loop = loop;
+    errand->work.done = errand_done;
+    monitor_enter(loop->net->monitor);
+    executor_work_as(monitor_executor(loop->net->monitor), class, &errand->work);
+    monitor_leave(loop->net->monitor);
+}
+
 /* ---- settling ---- */
 
 void loop_exchange_add(struct io_loop *loop, struct exchange *exchange)
@@ -370,10 +395,12 @@ static void mailbox_arrived(uv_async_t *wake)
     struct io_loop *loop = wake->data;
     struct list accepted;
     struct list posted;
+    struct list errands;
     (void)pthread_mutex_lock(&loop->mutex);
     loop->signalled = false;
     list_move(&loop->accepted, &accepted);
     list_move(&loop->posted, &posted);
+    list_move(&loop->errands, &errands);
     bool closing = loop->closing_asked;
     bool accept = loop->accept_asked;
     loop->accept_asked = false;
@@ -386,6 +413,10 @@ static void mailbox_arrived(uv_async_t *wake)
     order_release_early(loop);
     for (struct list *link; (link = list_take(&posted)) != NULL;)
         list_push(&loop->done, link);
+    for (struct list *link; (link = list_take(&errands)) != NULL;) {
+        struct loop_errand *errand = container_of(link, struct loop_errand, task.link);
+        errand->back(errand);
+    }
     for (struct list *link; (link = list_take(&accepted)) != NULL;) {
         struct accepted *one = container_of(link, struct accepted, link);
         if (closing)
@@ -409,6 +440,7 @@ enum error loop_init(struct io_loop *loop, struct net *net, uint32_t index)
     loop->index = index;
     list_init(&loop->accepted);
     list_init(&loop->posted);
+    list_init(&loop->errands);
     list_init(&loop->connections);
     list_init(&loop->trials);
     list_init(&loop->muted);

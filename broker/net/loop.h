@@ -89,6 +89,7 @@ struct io_loop {
     pthread_mutex_t mutex; /* Guards the mailbox, that is the rest of this paragraph. */
     struct list accepted;  /* struct accepted */
     struct list posted;    /* struct exchange.step: ended by another thread. */
+    struct list errands;   /* struct loop_errand.task: back from the pool. */
     bool closing_asked;
     bool accept_asked; /* Loop 0: room for another connection. */
     bool revoked;      /* The login of a connection was revoked. */
@@ -116,6 +117,15 @@ struct io_loop {
     struct list spare_exchanges;
     uint32_t spare_exchange_count;
     uint32_t idle_sweeps; /* Sweeps since the last large frame. */
+};
+
+/* Work that would stall the loop: run() on a pool thread, then back() on the loop's. Both are
+ * outside the monitor. */
+struct loop_errand {
+    struct work work; /* The caller sets `run`. */
+    void (*back)(struct loop_errand *errand);
+    struct task task;
+    struct io_loop *loop;
 };
 
 struct net {
@@ -170,6 +180,9 @@ void loop_exchange_done(struct io_loop *loop, struct exchange *exchange);
 
 /* Starts what is to be started, answers what is done, sends what can be sent. */
 void loop_settle(struct io_loop *loop);
+
+/* Outside the monitor. The caller holds a connection until back(), so that the loop stays. */
+void loop_errand_start(struct io_loop *loop, enum work_class class, struct loop_errand *errand);
 
 /* To be started by the next settle. */
 void loop_exchange_add(struct io_loop *loop, struct exchange *exchange);
