@@ -25,7 +25,16 @@ count, keys = int(sys.argv[1]), int(sys.argv[2])
 sys.stdout.writelines(f"{n % keys:05}\t{sys.argv[3]}{n:0996}\n" for n in range(count))' "$@" >> "$topic/.kv/0"
 }
 
-bytes_read() { sed -n 's/^rchar: //p' "/proc/$NODE_PID/io"; }
+# The threads of upkeep are left out: the scrub reads 4 MiB each second after a start.
+bytes_read() {
+    local thread name bytes sum=0
+    for thread in "/proc/$NODE_PID"/task/*; do
+        if read -r name < "$thread/comm" && [ "$name" != upkeep ] && read -r _ bytes < "$thread/io"; then
+            sum=$((sum + bytes))
+        fi
+    done 2> /dev/null
+    echo "$sum"
+}
 
 # Checks the size of a view, and whether the node read the partition to learn it.
 check_size() { # WORDS saved|counted [FORMAT]
