@@ -60,7 +60,7 @@ def node(bench: Bench, partitions: int) -> typing.Iterator[Contender]:
 
 
 @contextlib.contextmanager
-def slow_disk(folder: pathlib.Path) -> typing.Iterator[None]:
+def slow_disk(folder: pathlib.Path, direction: str = "write") -> typing.Iterator[None]:
     """An ext4 in memory that is limited like a small cloud volume. No other device is limited."""
     with contextlib.ExitStack() as stack:
         image = stack.enter_context(tempfile.NamedTemporaryFile(dir="/dev/shm"))
@@ -73,7 +73,7 @@ def slow_disk(folder: pathlib.Path) -> typing.Iterator[None]:
         stack.callback(table.output_of, "umount", folder)
         number = f"{os.major(os.stat(device).st_rdev)}:{os.minor(os.stat(device).st_rdev)}"
         for unit, value in (("bps", SLOW_MIB << 20), ("iops", SLOW_OPERATIONS)):
-            limit = CGROUPS / f"blkio/blkio.throttle.write_{unit}_device"
+            limit = CGROUPS / f"blkio/blkio.throttle.{direction}_{unit}_device"
             limit.write_text(f"{number} {value}")
             stack.callback(limit.write_text, f"{number} 0")
         yield
