@@ -32,7 +32,7 @@ enum storage_open_flags {
     STORAGE_TRUNCATE = 1 << 2,
     STORAGE_EXCLUSIVE = 1 << 3, /* With CREATE: EXISTS when present. */
     /* With WRITE: refused (TOO_MANY_OPEN_FILES) when few descriptors are left, which are for the
-     * metadata log and for sockets. */
+     * metadata log and for sockets. file_cache.h parks another such file instead. */
     STORAGE_ONE_OF_MANY = 1 << 4,
     /* With WRITE: writes bypass the page cache where the filesystem allows it. That needs
      * addresses, positions and sizes that are multiples of 4096. They still need storage_sync. */
@@ -66,6 +66,7 @@ struct storage_ops {
     enum error (*truncate)(struct storage_file *, uint64_t size);
     enum error (*size)(struct storage_file *, uint64_t *ret_size);
     int (*descriptor)(struct storage_file *);
+    void (*descriptor_release)(struct storage_file *); /* May be NULL. */
     enum error (*rename)(struct storage *, const char *from, const char *to);
     enum error (*remove)(struct storage *, const char *path);
     /* NULL where no two calls run at once. */
@@ -195,10 +196,17 @@ static inline enum error storage_size(struct storage_file *file, uint64_t *ret_s
     return file->storage->ops->size(file, ret_size);
 }
 
-/* The descriptor to sendfile from, or -1 when the storage has none (simulated). */
+/* The descriptor to sendfile from, or -1 when the storage has none (simulated). It is valid
+ * until storage_descriptor_release. */
 static inline int storage_descriptor(struct storage_file *file)
 {
     return file->storage->ops->descriptor(file);
+}
+
+static inline void storage_descriptor_release(struct storage_file *file)
+{
+    if (file->storage->ops->descriptor_release != NULL)
+        file->storage->ops->descriptor_release(file);
 }
 
 /* Atomic replacement (rename(2)); durable after storage_sync_directory of the parent. */

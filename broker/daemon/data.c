@@ -2,6 +2,8 @@
 /* Lock and identity of the data directory. */
 #include "daemon/data.h"
 
+#include "base/file_cache.h"
+#include "base/syncfs.h"
 #include "base/tree_move.h"
 #include "config/node/data_origin.h"
 #include "daemon/reserve.h"
@@ -72,21 +74,24 @@ enum error data_lock(const struct settings *settings, struct data *ret_data,
                      struct failure *failure)
 {
     struct data data = {.lock = -1};
-    enum error error = storage_directory_open(settings->data_directory, &data.storage);
+    enum error error = storage_directory_open(settings->data_directory, &data.disk);
     if (error != ERROR_NONE)
         return refuse_path("log.dirs=", settings->data_directory, error, failure);
     error = lock_file(settings->data_directory, &data.lock, failure);
     if (error == ERROR_NONE) {
         (void)reserve_lend(settings->data_directory);
         error = tree_move_recover(settings->data_directory);
-        if (error != ERROR_NONE) {
+        if (error != ERROR_NONE)
             (void)failure_at(failure, error, "finish the move in %s/" TREE_MOVE_FOLDER,
                              settings->data_directory);
-            (void)close(data.lock);
-        }
+    }
+    if (error == ERROR_NONE) {
+        data.storage = file_cache_new(data.disk, syncfs_is_trusted(data.lock));
+        if (data.storage == NULL)
+            error = failure_at(failure, ERROR_OUT_OF_MEMORY, "open %s", settings->data_directory);
     }
     if (error != ERROR_NONE) {
-        storage_directory_close(data.storage);
+        data_close(&data);
         return error;
     }
     *ret_data = data;
@@ -206,14 +211,14 @@ void data_forget(struct data *data)
     takeover_free(data->takeover);
     if (data->directory != NULL)
         log_directory_close(data->directory);
-    *data = (struct data){.storage = data->storage, .lock = data->lock};
+    *data = (struct data){.disk = data->disk, .storage = data->storage, .lock = data->lock};
 }
 
 void data_close(struct data *data)
 {
     data_forget(data);
-    if (data->storage != NULL)
-        storage_directory_close(data->storage);
+    file_cache_free(data->storage);
+    storage_directory_close(data->disk);
     if (data->lock >= 0)
         (void)close(data->lock);
     *data = (struct data){.lock = -1};

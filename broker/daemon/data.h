@@ -13,7 +13,8 @@
 #include "log/directory.h"
 
 struct data {
-    struct storage *storage;
+    struct storage *disk;    /* The directory itself. */
+    struct storage *storage; /* The file cache before it, which all code uses. */
     struct log_directory *directory;
     int lock;   /* Held while the node runs; -1: not. */
     bool fresh; /* Identified just now, or holds no partition: a cluster may be founded. */

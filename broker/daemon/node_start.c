@@ -547,7 +547,7 @@ static void core_begin(struct node *node)
         .removed = core_removed,
         .context = node,
     };
-    storage_directory_guard(node->data.storage, node->control.monitor);
+    storage_directory_guard(node->data.disk, node->control.monitor);
     monitor_enter(node->control.monitor);
     enum error error =
         only_reads ? core_start_reading(&node->core, &options) : core_start(&node->core, &options);

@@ -23,7 +23,6 @@
 #define JOURNAL_ADVICE "see FILES in topicfs(1)"
 
 enum {
-    TARGETS_OPEN_MAX = 128,
     COMPARED_BYTES = 16 << 10, /* At a time. */
     /* With fewer free bytes than so many times the journal's, the replay spares space. */
     FREE_SPACE_FACTOR = 8,
@@ -45,7 +44,7 @@ struct target {
     bool has_gap;
     bool is_uncached; /* Reads show what the disk has, and the writes of this replay. */
     uint64_t size;
-    struct storage_file *file; /* NULL: it is opened for each use. */
+    struct storage_file *file; /* Open until its sync: a close could lose a write error. */
     char path[FILE_PATH_BYTES];
     UT_hash_handle hh;
 };
@@ -63,7 +62,6 @@ struct replay {
     uint64_t journal_bytes;
     bool spares_space; /* Bytes that the disk has are not written again. */
     struct target *targets;
-    uint32_t open_count;
     uint64_t entry_count;
     uint64_t void_count; /* Entries that were skipped. */
     uint64_t faults;     /* Damaged headers, records and tickets, and segments with a gap. */
@@ -174,20 +172,9 @@ static enum error target_confirm(struct replay *replay, const struct target *tar
 
 static enum error target_open(struct replay *replay, struct target *target)
 {
-    if (target->file != NULL)
-        return ERROR_NONE;
-    enum error error = storage_open(replay->storage, target->path, STORAGE_WRITE, &target->file);
-    replay->open_count += error == ERROR_NONE;
+    enum error error = storage_open(replay->storage, target->path,
+                                    STORAGE_WRITE | STORAGE_ONE_OF_MANY, &target->file);
     return error == ERROR_NONE && replay->rewrite != NULL ? target_confirm(replay, target) : error;
-}
-
-static void target_rest(struct replay *replay, struct target *target)
-{
-    if (target->file == NULL || replay->open_count <= TARGETS_OPEN_MAX)
-        return;
-    storage_close(target->file);
-    target->file = NULL;
-    replay->open_count--;
 }
 
 /* The entries cannot be replayed from here on. */
@@ -309,9 +296,7 @@ static enum error target_write(struct replay *replay, struct target *target, uin
         replay->void_count++;
         return ERROR_NONE;
     }
-    enum error error = target_open(replay, target);
-    if (error == ERROR_NONE)
-        error = target_restore(replay, target, position, batches);
+    enum error error = target_restore(replay, target, position, batches);
     if (position + batches.size > target->size)
         target->size = position + batches.size;
     replay->entry_count++;
@@ -325,11 +310,9 @@ static enum error targets_run(struct replay *replay, enum target_step step)
     for (struct target *target = replay->targets; target != NULL; target = target->hh.next) {
         if (target->is_void)
             continue;
-        enum error error = target_open(replay, target);
-        if (error == ERROR_NONE)
-            error = step == SYNC_FILE ? storage_sync(target->file)
-                                      : storage_write_back(target->file, step == WRITE_BACK_WAIT);
-        target_rest(replay, target);
+        enum error error = step == SYNC_FILE
+                               ? storage_sync(target->file)
+                               : storage_write_back(target->file, step == WRITE_BACK_WAIT);
         if (error != ERROR_NONE)
             return failure_at(replay->failure, error, "sync %s", target->path);
     }
@@ -378,7 +361,6 @@ static enum error entries_write(struct replay *replay, const uint8_t *entry, siz
                              slice_from(name.data + name.size, load_be32(entry + ENTRY_SIZE_AT)));
         if (error != ERROR_NONE)
             return failure_at(replay->failure, error, "replay the journal into %s", directory);
-        target_rest(replay, target);
         entry += size;
         left -= size;
     }

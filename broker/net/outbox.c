@@ -195,9 +195,6 @@ static enum error send_file(struct connection *connection, const struct chunk *c
 {
     if (is_cut(chunk))
         return file_was_cut(connection);
-    int descriptor = storage_descriptor(chunk->file);
-    if (descriptor < 0)
-        return send_copied(connection, chunk);
     off_t position = (off_t)chunk->position;
     size_t wanted = chunk->size < SHARE_BYTES ? chunk->size : SHARE_BYTES;
     if (connection->cached_bytes == 0) {
@@ -208,9 +205,13 @@ static enum error send_file(struct connection *connection, const struct chunk *c
     }
     if (wanted > connection->cached_bytes)
         wanted = connection->cached_bytes;
+    int descriptor = storage_descriptor(chunk->file);
+    if (descriptor < 0)
+        return send_copied(connection, chunk);
     ssize_t result = connection->tls != NULL
                          ? tls_session_send_file(connection->tls, descriptor, position, wanted)
                          : sendfile(connection->descriptor, descriptor, &position, wanted);
+    storage_descriptor_release(chunk->file);
     if (result == 0)
         return loading_report(connection, "the file ends");
     if (result < 0 && (errno == EIO || errno == EINVAL || errno == EBADF))
@@ -235,8 +236,7 @@ static size_t copy_chunk(struct connection *connection, const struct chunk *chun
         memcpy(to, chunk->data, wanted);
         return wanted;
     }
-    if (chunk->size > COPIED_BYTES_MAX && tls_session_sends_files(connection->tls) &&
-        storage_descriptor(chunk->file) >= 0)
+    if (chunk->size > COPIED_BYTES_MAX && tls_session_sends_files(connection->tls))
         return 0;
     *ret_error = range_read(connection, chunk, used, to, &wanted);
     return *ret_error == ERROR_NONE ? wanted : 0;

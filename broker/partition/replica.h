@@ -293,8 +293,8 @@ struct partition_table {
     struct cleaner cleaner;
     struct scrub scrub;
     struct directory_writer writer;
-    int64_t rests_again_ms; /* Files of idle logs are not closed again before: see upkeep.c. */
-    int64_t files_told_ms;  /* Nor is the operator told again. */
+    int64_t files_scarce_until_ms; /* Until then a write may have to wait for a descriptor. */
+    int64_t files_told_ms;         /* The operator is not told of that again before. */
     bool closing;
     struct refusals refusals;
 };

@@ -55,8 +55,8 @@ void cleaner_stop(struct partition_table *table);
 void upkeep_start(struct partition_table *table);
 void upkeep_stop(struct partition_table *table);
 
-/* Descriptors are scarce: closes the files of all logs. The next use opens them again. */
-void upkeep_files_close(struct partition *partition);
+/* Notes and reports that the storage has parked files (base/file_cache.h). */
+void upkeep_files_check(struct partition *partition);
 
 /* Tells the directory this partition's offsets for the next checkpoint. */
 enum error partition_note_checkpoint(struct partition *partition);

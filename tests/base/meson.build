@@ -8,6 +8,7 @@ foreach name : [
     'crc32c_test',
     'doubts_test',
     'error_test',
+    'file_cache_test',
     'json_document_test',
     'latency_test',
     'memory_test',
