@@ -185,6 +185,15 @@ static enum error cache_truncate(struct storage_file *file, uint64_t size)
     return call_end(&call);
 }
 
+static enum error cache_preallocate(struct storage_file *file, uint64_t bytes)
+{
+    struct file_call call;
+    struct storage_file *inner = call_begin(file, USE_READ, &call); /* It leaves no dirty page. */
+    if (inner != NULL)
+        call.error = storage_preallocate(inner, bytes);
+    return call_end(&call);
+}
+
 static enum error cache_size(struct storage_file *file, uint64_t *ret_size)
 {
     struct file_call call;
@@ -297,11 +306,27 @@ static enum error cache_space(struct storage *storage, struct storage_space *ret
 
 /* Without designators, so that the compiler names an operation that is missing. */
 static const struct storage_ops cache_ops = {
-    cache_open,           cache_close,        cache_read,         cache_is_cached,
-    cache_load,           cache_write,        cache_sync,         cache_write_back,
-    cache_truncate,       cache_size,         cache_descriptor,   cache_descriptor_release,
-    cache_rename,         cache_remove,       cache_remove_empty, cache_make_directory,
-    cache_sync_directory, cache_can_sync_all, cache_sync_all,     cache_list,
+    cache_open,
+    cache_close,
+    cache_read,
+    cache_is_cached,
+    cache_load,
+    cache_write,
+    cache_sync,
+    cache_write_back,
+    cache_truncate,
+    cache_preallocate,
+    cache_size,
+    cache_descriptor,
+    cache_descriptor_release,
+    cache_rename,
+    cache_remove,
+    cache_remove_empty,
+    cache_make_directory,
+    cache_sync_directory,
+    cache_can_sync_all,
+    cache_sync_all,
+    cache_list,
     cache_space,
 };
 

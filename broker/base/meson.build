@@ -21,6 +21,7 @@ base_sources = files(
     'page_cache.c',
     'pattern.c',
     'polite.c',
+    'preallocate.c',
     'rate_limit.c',
     'regex.c',
     'report.c',

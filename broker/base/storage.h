@@ -64,6 +64,7 @@ struct storage_ops {
     enum error (*sync)(struct storage_file *);
     enum error (*write_back)(struct storage_file *, uint64_t at, uint64_t size, bool wait);
     enum error (*truncate)(struct storage_file *, uint64_t size);
+    enum error (*preallocate)(struct storage_file *, uint64_t bytes); /* May be NULL. */
     enum error (*size)(struct storage_file *, uint64_t *ret_size);
     int (*descriptor)(struct storage_file *);
     void (*descriptor_release)(struct storage_file *); /* May be NULL. */
@@ -189,6 +190,16 @@ static inline enum error storage_sync(struct storage_file *file)
 static inline enum error storage_truncate(struct storage_file *file, uint64_t size)
 {
     return file->storage->ops->truncate(file, size);
+}
+
+/* Allocates blocks for `bytes` behind the end, so that syncs of appends write less. The size stays.
+ * 0 gives them back, and so does a truncation. It counts as a write, but its failure changes
+ * nothing. NOT_PERMITTED: this storage does without. */
+static inline enum error storage_preallocate(struct storage_file *file, uint64_t bytes)
+{
+    if (file->storage->ops->preallocate == NULL)
+        return bytes == 0 ? ERROR_NONE : ERROR_NOT_PERMITTED;
+    return file->storage->ops->preallocate(file, bytes);
 }
 
 static inline enum error storage_size(struct storage_file *file, uint64_t *ret_size)

@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "base/monitor.h"
 #include "base/page_cache.h"
+#include "base/preallocate.h"
 #include "base/report.h"
 #include "base/shortage.h"
 #include "base/storage.h"
@@ -351,6 +352,11 @@ static enum error directory_truncate(struct storage_file *file, uint64_t size)
     return result == 0 ? ERROR_NONE : last_error();
 }
 
+static enum error directory_preallocate(struct storage_file *file, uint64_t bytes)
+{
+    return preallocate(descriptor_of(file), bytes);
+}
+
 static enum error directory_size(struct storage_file *file, uint64_t *ret_size)
 {
     struct stat status;
@@ -512,6 +518,7 @@ static const struct storage_ops directory_ops = {
     .sync = directory_sync,
     .write_back = directory_write_back,
     .truncate = directory_truncate,
+    .preallocate = directory_preallocate,
     .size = directory_size,
     .descriptor = descriptor_of,
     .rename = directory_rename,

@@ -21,6 +21,7 @@ log_sources = files(
     'log_epoch.c',
     'log_files.c',
     'log_find.c',
+    'log_preallocate.c',
     'log_producer.c',
     'log_read.c',
     'log_recover.c',

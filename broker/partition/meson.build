@@ -16,6 +16,7 @@ partition_sources = files(
     'obstacle.c',
     'opening.c',
     'partition.c',
+    'preallocation.c',
     'recovery.c',
     'refusals.c',
     'renewal.c',

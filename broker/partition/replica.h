@@ -181,6 +181,7 @@ struct partition {
     int64_t takeover_ends_ms; /* Until then clients may be coming from the last leader. */
     int64_t epoch_begun_ms;
     int64_t sync_begun_ms;
+    uint8_t syncs_in_place; /* In a row; see preallocation.c. */
     bool syncing;
     bool wants_ticket; /* The next sync in place also writes a ticket, for the journal. */
     bool flushing;     /* That sync is part of a flush. */
@@ -292,6 +293,7 @@ struct partition_table {
     uint64_t open_failures; /* So far, from 1. */
     struct cleaner cleaner;
     struct scrub scrub;
+    struct preallocation preallocation;
     struct directory_writer writer;
     int64_t files_scarce_until_ms; /* Until then a write may have to wait for a descriptor. */
     int64_t files_told_ms;         /* The operator is not told of that again before. */

@@ -80,6 +80,8 @@ void sync_count_bytes(struct partition *partition, bool is_journaled)
     /* Otherwise the kernel has written most of the bytes long ago. */
     if (partition->topic->config.durability != PARTITION_FSYNC)
         return;
+    if (fresh > 0)
+        preallocation_note_sync(partition, is_journaled);
     struct sync_bytes bytes = {.in_place = fresh, .overhead = own->flushing_bytes};
     if (is_journaled)
         bytes = (struct sync_bytes){.journaled = fresh};

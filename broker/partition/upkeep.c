@@ -90,6 +90,7 @@ void upkeep_start(struct partition_table *table)
     retention_start(table);
     cleaner_start(table);
     scrub_start(table);
+    preallocation_start(table);
 }
 
 void upkeep_stop(struct partition_table *table)
@@ -99,4 +100,5 @@ void upkeep_stop(struct partition_table *table)
     retention_stop(table);
     cleaner_stop(table);
     scrub_stop(table);
+    preallocation_stop(table);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The table's periodic work: checkpoints, the cleaner and the scrub. For this module only. */
+/* The table's periodic work: checkpoints, cleaner, scrub and preallocation. For this module only.
+ */
 #ifndef BROKER_PARTITION_UPKEEP_H
 #define BROKER_PARTITION_UPKEEP_H
 
@@ -37,6 +38,21 @@ struct scrub {
     size_t spent;                   /* Bytes, in the step under way. */
     struct partition_cursor cursor; /* At the partition that is read. */
 };
+
+/* See preallocation.c. */
+struct preallocation {
+    struct list grants;
+    uint32_t count;
+    struct timer timer; /* Runs while there are grants. */
+    int64_t paused_until_ms;
+};
+
+/* ---- preallocation.c ---- */
+
+void preallocation_start(struct partition_table *table);
+void preallocation_stop(struct partition_table *table);
+/* New records of the partition have become durable. */
+void preallocation_note_sync(struct partition *partition, bool is_journaled);
 
 /* ---- scrub.c ---- */
 
