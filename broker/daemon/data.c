@@ -12,9 +12,12 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <unistd.h>
+
+#define JOURNAL_KEY "topicfs.journal.dir"
 
 /* Says why by errno, and the way out where the node may not write. */
 static enum error refuse_path(const char *key, const char *path, enum error error,
@@ -70,6 +73,41 @@ bool data_is_locked(const struct settings *settings)
     return is_locked;
 }
 
+const char *data_journal_directory(const struct settings *settings)
+{
+    const char *path = config_node_value(settings->config, JOURNAL_KEY, NULL);
+    return path == NULL || path[0] == '\0' ? NULL : path;
+}
+
+/* The directory is never made: it may be missing because its disk is not mounted. */
+static enum error journal_lock(const struct settings *settings, struct data *data,
+                               struct failure *failure)
+{
+    const char *path = data_journal_directory(settings);
+    char real[PATH_MAX], own[PATH_MAX];
+    if (path == NULL)
+        return ERROR_NONE;
+    if (path[0] != '/')
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               JOURNAL_KEY "=%s is not an absolute path", path);
+    if (realpath(path, real) == NULL || realpath(settings->data_directory, own) == NULL)
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               JOURNAL_KEY "=%s: %s: mount its disk, or make it for user %u", path,
+                               strerror(errno), geteuid());
+    size_t size = strlen(own);
+    if (strncmp(real, own, size) == 0 && (real[size] == '/' || real[size] == '\0'))
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               JOURNAL_KEY "=%s must lie outside log.dirs", path);
+    enum error error = lock_file(path, &data->journal_lock, failure);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, JOURNAL_KEY);
+    error = storage_directory_open(path, &data->journal_disk);
+    if (error == ERROR_NONE)
+        return ERROR_NONE;
+    (void)close(data->journal_lock);
+    return failure_at(failure, error, JOURNAL_KEY "=%s", path);
+}
+
 enum error data_lock(const struct settings *settings, struct data *ret_data,
                      struct failure *failure)
 {
@@ -90,6 +128,8 @@ enum error data_lock(const struct settings *settings, struct data *ret_data,
         if (data.storage == NULL)
             error = failure_at(failure, ERROR_OUT_OF_MEMORY, "open %s", settings->data_directory);
     }
+    if (error == ERROR_NONE)
+        error = journal_lock(settings, &data, failure);
     if (error != ERROR_NONE) {
         data_close(&data);
         return error;
@@ -182,7 +222,8 @@ enum error data_open(const struct settings *settings, struct executor *executor,
     if (error != ERROR_NONE)
         return failure_at(failure, error, "take over %s from Apache Kafka",
                           settings->data_directory);
-    error = log_directory_open(data->storage, executor, &data->directory, failure);
+    error = log_directory_open_with(data->storage, data->journal_disk, executor, &data->directory,
+                                    failure);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "open %s", settings->data_directory);
     error = data_check_identity(settings, log_directory_identity(data->directory), failure);
@@ -211,7 +252,11 @@ void data_forget(struct data *data)
     takeover_free(data->takeover);
     if (data->directory != NULL)
         log_directory_close(data->directory);
-    *data = (struct data){.disk = data->disk, .storage = data->storage, .lock = data->lock};
+    *data = (struct data){.disk = data->disk,
+                          .storage = data->storage,
+                          .journal_disk = data->journal_disk,
+                          .journal_lock = data->journal_lock,
+                          .lock = data->lock};
 }
 
 void data_close(struct data *data)
@@ -219,6 +264,9 @@ void data_close(struct data *data)
     data_forget(data);
     file_cache_free(data->storage);
     storage_directory_close(data->disk);
+    if (data->journal_disk != NULL) /* First: a successor waits only for the other lock. */
+        (void)close(data->journal_lock);
+    storage_directory_close(data->journal_disk);
     if (data->lock >= 0)
         (void)close(data->lock);
     *data = (struct data){.lock = -1};

@@ -24,6 +24,12 @@ struct log_identity {
  * the file. */
 enum error log_directory_open(struct storage *storage, struct executor *executor,
                               struct log_directory **ret_directory, struct failure *failure);
+/* The same with the journal on a disk of its own (journal_disk.h); NULL: it has none. */
+enum error log_directory_open_with(struct storage *storage, struct storage *journal_disk,
+                                   struct executor *executor, struct log_directory **ret_directory,
+                                   struct failure *failure);
+/* The journal's files are made there. Any thread. */
+struct storage *log_directory_journal_storage(const struct log_directory *directory);
 void log_directory_close(struct log_directory *directory);
 
 /* Zero ids while the directory is fresh. */

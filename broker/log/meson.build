@@ -13,6 +13,7 @@ log_sources = files(
     'epoch_cache.c',
     'file_name.c',
     'journal.c',
+    'journal_disk.c',
     'journal_replay.c',
     'key_map.c',
     'log.c',

@@ -119,6 +119,8 @@ static void record_done(struct work *work)
                error_is_shortage(journal->error) ? "free space on the disk" : "check the disk");
     else if (!has_failed && journal->has_failed)
         report(REPORT_NOTICE, "journal_resumed", "", "lost=nothing");
+    if (!has_failed)
+        witness_note(table, journal->record.sequence);
     journal->has_failed = has_failed;
     draft_done(journal->written, journal->error);
     members_done(&journal->members, journal->error);
@@ -347,7 +349,8 @@ static void rewrite_consider(struct partition_table *table)
         now_ms(table) < journal->rewrite_after_ms)
         return;
     journal->ring.is_held = false; /* The next flush looks again. */
-    *rewrite = (struct journal_rewrite){.mark = journal->ring.mark,
+    *rewrite = (struct journal_rewrite){.files = journal->ring.storage,
+                                        .mark = journal->ring.mark,
                                         .last_sequence = journal->record.sequence};
     partition_table_each(table, rewrite_join, rewrite);
     if (rewrite->ticket_count > 0)
@@ -490,6 +493,7 @@ void journal_done(struct partition_table *table)
     struct journal *journal = &table->journal;
     ASSERT(!journal->is_writing && list_empty(&journal->wanted));
     list_remove(&journal->task.link);
+    executor_timer_stop(table->options.executor, &journal->witness.timer);
     ring_done(&journal->ring);
     memory_free(journal->record_memory);
 }

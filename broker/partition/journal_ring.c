@@ -18,6 +18,7 @@ enum {
     FLUSH_INTERVAL_MS = 1000,
     GROW_RETRY_MS = 10000,
     FREE_SPACE_FACTOR = 16, /* The disk must have so many times the journal's size free. */
+    OWN_DISK_SPACE_FACTOR = 2,
 };
 
 static struct journal_file *file_at(struct list *link)
@@ -35,6 +36,7 @@ void ring_init(struct partition_table *table)
     struct journal_ring *ring = &table->journal.ring;
     int64_t bytes = table->options.journal_bytes;
     int64_t file_bytes = bytes / 4 / JOURNAL_BLOCK_BYTES * JOURNAL_BLOCK_BYTES;
+    ring->storage = log_directory_journal_storage(table->options.directory);
     list_init(&ring->live);
     list_init(&ring->retired);
     list_init(&ring->spare);
@@ -68,9 +70,12 @@ static void make_run(struct work *work)
     struct journal_ring *ring = &table->journal.ring;
     struct journal_mark grown = {ring->mark.id, ring->mark.file_count + 1};
     ring->error = ERROR_NONE;
+    if (ring->mark.file_count == 0 && journal_has_own_disk(table))
+        ring->error =
+            journal_witness_store(table->options.storage, (struct journal_witness){.id = grown.id});
     /* After a failed attempt meta.properties may name the file, so it is not made a second time. */
-    if (ring->making->file == NULL)
-        ring->error = journal_file_make(table->options.storage, grown.id, ring->mark.file_count,
+    if (ring->error == ERROR_NONE && ring->making->file == NULL)
+        ring->error = journal_file_make(ring->storage, grown.id, ring->mark.file_count,
                                         ring->file_bytes, &ring->making->file);
     if (ring->error == ERROR_NONE)
         ring->error = properties_store(table->options.storage, &ring->identity, &grown);
@@ -109,6 +114,7 @@ static void ring_grow(struct partition_table *table)
 {
     struct journal_ring *ring = &table->journal.ring;
     struct storage_space space;
+    uint64_t factor = journal_has_own_disk(table) ? OWN_DISK_SPACE_FACTOR : FREE_SPACE_FACTOR;
     if (ring->is_making || ring->mark.file_count >= ring->files_wanted ||
         ring->mark.file_count >= ring->files_max || table->closing ||
         now_ms(table) < ring->grow_after_ms)
@@ -117,8 +123,8 @@ static void ring_grow(struct partition_table *table)
     if (ring->making == NULL)
         ring->making = memory_allocate(sizeof *ring->making);
     if (ring->making == NULL || uuid_is_zero(&ring->identity.cluster_id) ||
-        storage_space(table->options.storage, &space) != ERROR_NONE ||
-        space.free_bytes / FREE_SPACE_FACTOR < (uint64_t)ring->files_wanted * ring->file_bytes) {
+        storage_space(ring->storage, &space) != ERROR_NONE ||
+        space.free_bytes / factor < (uint64_t)ring->files_wanted * ring->file_bytes) {
         ring->grow_after_ms = now_ms(table) + GROW_RETRY_MS;
         return;
     }

@@ -10,6 +10,7 @@ partition_sources = files(
     'isr.c',
     'journal.c',
     'journal_ring.c',
+    'journal_witness.c',
     'loan.c',
     'marker.c',
     'mirrored.c',
