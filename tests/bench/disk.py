@@ -80,21 +80,29 @@ def slow_disk(folder: pathlib.Path, direction: str = "write") -> typing.Iterator
         yield
 
 
+def written_bytes(folder: pathlib.Path) -> int:
+    device = folder.stat().st_dev
+    counters = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
+    return 512 * int(counters.read_text().split()[6])
+
+
 def print_slow(bench: Bench, partitions: int, goal: float | None, *settings: str) -> None:
     """The sync at the end counts: until then the journal's bytes were written only once."""
     on_disk = copy.copy(bench)
     on_disk.folder = bench.folder / "slow"
-    rates = []
+    runs = []
     with slow_disk(on_disk.folder), node(on_disk, partitions, *settings) as ours:
         produce(ours, partitions, 5 * bench.scale)
         table.output_of("sync", "-f", on_disk.folder)
         for _ in range(bench.arguments.rounds):
+            before = written_bytes(on_disk.folder)
             result = produce(ours, partitions, 20 * bench.scale)
             result["seconds"] += table.seconds_of("sync", "-f", on_disk.folder)
-            rates.append(mib_rate(result))
+            runs.append((mib_rate(result), result["bytes"] / (written_bytes(on_disk.folder) - before)))
+    rate, useful = max(runs)
     unit = table.MIB_PER_SECOND
-    table.print_cells(str(partitions), unit.text(max(rates)),
-                      *unit.ratio_cells(max(rates) / SLOW_MIB, goal))
+    table.print_cells(str(partitions), unit.text(rate), f"{useful:.2f}",
+                      *unit.ratio_cells(rate / SLOW_MIB, goal))
 
 
 def measure_slow(bench: Bench, partitions: int) -> None:
@@ -198,10 +206,11 @@ def measure_serial(bench: Bench, partitions: int) -> None:
             f"{large[name] / large['bytes'] * (1 << 30):.3f} s")))
 
 
+SLOW = ("topicfs", "records among the written bytes", "share of the disk", "goal")
 BESIDE = ("the disk alone", "topicfs", "Apache Kafka", "ratio", "goal")
 FIGURES = {
-    "slow": (measure_slow, (1, 6, 200), ("topicfs", "share of the disk", "goal")),
-    "second": (measure_second, (1, 6, 200), ("topicfs", "share of one disk", "goal")),
+    "slow": (measure_slow, (1, 6, 200), SLOW),
+    "second": (measure_second, (1, 6, 200), SLOW),
     "short": (measure_short, (6, 200), BESIDE),
     "long": (measure_long, (6, 200), BESIDE),
     "serial": (measure_serial, (6, 200), ("the journal's writer: a request of 1 KiB", "a GiB",

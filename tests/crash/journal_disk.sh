@@ -23,7 +23,7 @@ check_restored() {
     start_node "${@:2}"
     check_same "$1" "$TEST_DIR/sent" "$MOUNT/orders/0"
     stop_node
-    check_equal 'no journal is left' '' "$(find "$data" "$journal" -name 'topicfs.journal.*')"
+    check_equal 'no journal is left' 0 "$(find "$data" "$journal" -name 'topicfs.journal.*' | wc -l)"
 }
 
 check 'the directory must exist' refuses 'mount its disk'
