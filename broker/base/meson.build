@@ -19,6 +19,7 @@ base_sources = files(
     'memory.c',
     'monitor.c',
     'page_cache.c',
+    'partition_map.c',
     'pattern.c',
     'polite.c',
     'preallocate.c',

@@ -23,6 +23,7 @@ log_sources = files(
     'log_files.c',
     'log_find.c',
     'log_preallocate.c',
+    'log_prefetch.c',
     'log_producer.c',
     'log_read.c',
     'log_recover.c',

@@ -18,6 +18,7 @@
 #include "base/assertion.h"
 #include "base/backoff.h"
 #include "base/report.h"
+#include "partition/prefetch.h"
 
 enum {
     /* More is synced in place: writing it twice costs more than a sync of its own. */
@@ -86,6 +87,14 @@ static void member_done(struct partition *partition, enum error error)
 
 static void members_done(struct list *members, enum error error)
 {
+    struct partition_prefetch group;
+    partition_prefetch_begin(&group, PREFETCH_TO_READ);
+    list_for_each(link, members)
+    {
+        if (!partition_prefetch_add(&group, member_at(link)))
+            break;
+    }
+    partition_prefetch_finish(&group);
     for (struct list *link; (link = list_take(members)) != NULL;)
         member_done(member_at(link), error);
 }

@@ -37,6 +37,7 @@ partition_sources = files(
     'unsettled.c',
     'upkeep.c',
     'walk.c',
+    'prefetch.c',
     'queue.c',
 )
 partition_library = static_library('partition', partition_sources, dependencies: [base_dep, record_dep, log_dep])

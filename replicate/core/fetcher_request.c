@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* When the next request goes out, and what it names. */
 #include "base/assertion.h"
+#include "partition/prefetch.h"
 #include "replicate/core/fetcher_state.h"
 
 enum {
@@ -130,12 +131,16 @@ static bool forgotten_fill(struct fetch_lane *lane, struct flight *flight)
     return true;
 }
 
+/* Counts the partitions for one request, and prefetches them. */
 static uint32_t news_count(const struct fetch_lane *lane)
 {
+    struct partition_prefetch group;
+    partition_prefetch_begin(&group, PREFETCH_TO_READ);
     uint32_t count = 0;
-    for (const struct list *link = lane->news.next; link != &lane->news && count < NAMED_MAX;
-         link = link->next)
-        count++;
+    for (struct list *link = lane->news.next; link != &lane->news && count < NAMED_MAX;
+         link = link->next, count++)
+        (void)partition_prefetch_add(&group, container_of(link, struct fetched, link)->partition);
+    partition_prefetch_finish(&group);
     return count;
 }
 
@@ -278,7 +283,7 @@ void fetch_lane_consider(struct fetch_lane *lane)
     const struct fetchers_options *options = &fetchers->options;
     if (fetchers->stopping || timer_running(&fetcher->timer))
         return;
-    if (fetcher->count == 0 && lane->forgotten_count == 0)
+    if (fetcher->by_key.count == 0 && lane->forgotten_count == 0)
         return;
     int64_t epoch = options->node_epoch(options->context);
     if (epoch < 0) {

@@ -16,6 +16,7 @@ foreach name : [
     'monitor_test',
     'monitor_time_test',
     'page_cache_test',
+    'partition_map_test',
     'pattern_test',
     'polite_test',
     'rate_limit_test',

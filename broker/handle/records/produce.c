@@ -17,6 +17,7 @@
 #include "handle/security/access.h"
 #include "handle/security/audit.h"
 #include "partition/mirrored.h"
+#include "partition/prefetch.h"
 #include "record/build.h"
 #include "record/validate.h"
 #include "wire/api_produce.h"
@@ -110,6 +111,7 @@ static enum error find_partition(struct request *request,
         return ERROR_INVALID_TOPIC;
     if (partition == NULL)
         return absent;
+    partition_prefetch_one(partition, PREFETCH_TO_APPEND);
     /* What another node leads is not looked at: that one may see it otherwise. */
     enum error error = partition_check_leader(partition, -1);
     if (error == ERROR_NONE)
