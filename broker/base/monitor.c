@@ -389,6 +389,13 @@ static void give_way(struct monitor *monitor)
     stay_begin(monitor);
 }
 
+void monitor_pause(struct monitor *monitor)
+{
+    monitor_leave(monitor);
+    monitor_enter(monitor);
+    give_way(monitor);
+}
+
 void monitor_serve_timers(struct monitor *monitor)
 {
     monitor_enter(monitor);

@@ -35,6 +35,10 @@ void monitor_leave(struct monitor *monitor);
  * monitor. */
 void monitor_defer(struct monitor *monitor, struct task *task);
 
+/* Leaves, lets the waiting threads in, and enters again. Only on the thread that serves the timers,
+ * and never from a task or a timer. */
+void monitor_pause(struct monitor *monitor);
+
 /* Whether this thread is inside. */
 bool monitor_is_inside(struct monitor *monitor);
 
