@@ -4,6 +4,7 @@
  * twice. */
 #include "base/assertion.h"
 #include "catalog/roles.h"
+#include "handle/cluster/cluster_view.h"
 #include "handle/cluster/node_address.h"
 #include "handle/handlers.h"
 #include "handle/operations.h"
@@ -156,6 +157,16 @@ static bool may_create(const struct request *request)
            config_node_boolean(request->broker->config, "auto.create.topics.enable");
 }
 
+/* Clients give up at this refusal. So it waits for creations under way: one may be this topic's. */
+static bool is_past_limit(struct request *request, struct slice name)
+{
+    struct broker *broker = request->broker;
+    uint32_t count = (uint32_t)config_node_number(broker->config, "num.partitions");
+    struct slice reason;
+    return broker->partitions_pending == 0 && !topic_is_internal(name) &&
+           topic_quota_check(broker, &request->arena, count, &reason) != ERROR_NONE;
+}
+
 static bool fill_asked(struct request *request, const struct metadata_request_topic *asked,
                        struct metadata_response_topic *answer)
 {
@@ -168,6 +179,9 @@ static bool fill_asked(struct request *request, const struct metadata_request_to
     if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION && may_create(request) &&
         !access_may_create(request, asked->name))
         error = ERROR_TOPIC_AUTHORIZATION_FAILED;
+    if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION && may_create(request) &&
+        is_past_limit(request, asked->name))
+        error = ERROR_QUOTA_EXCEEDED;
     metadata_response_topic_init(answer);
     answer->error_code = error_to_kafka(error);
     answer->name = is_by_name(asked) ? asked->name : SLICE_NULL;
@@ -327,6 +341,23 @@ static void creation_done(struct topic_creation *creation)
     metadata_release(container_of(creation, struct metadata_creation, creation)->metadata);
 }
 
+static const char limit_event[] =
+    "topics are not created automatically: topicfs.partitions.max is reached";
+
+static void limit_event_find(void *is_last, const struct cluster_event *event)
+{
+    *(bool *)is_last = strcmp(event->text, limit_event) == 0;
+}
+
+/* The answer has no place for a reason, so the cluster's events name the key. */
+static void limit_tell(struct cluster_view *view)
+{
+    bool is_last = false;
+    cluster_view_event_each(view, limit_event_find, &is_last);
+    if (!is_last)
+        cluster_view_note(view, "%s", limit_event);
+}
+
 static void create_missing(struct metadata *metadata, struct slice name)
 {
     struct request *request = metadata->request;
@@ -340,8 +371,11 @@ static void create_missing(struct metadata *metadata, struct slice name)
                                                  .replication_factor = -1,
                                                  .timeout_ms = METADATA_CREATE_WAIT_MS,
                                                  .done = creation_done};
-    if (topic_creation_plan(request->broker, &request->arena, &creation->creation, &reason) !=
-        ERROR_NONE)
+    enum error error =
+        topic_creation_plan(request->broker, &request->arena, &creation->creation, &reason);
+    if (error == ERROR_QUOTA_EXCEEDED && request->broker->cluster_view != NULL)
+        limit_tell(request->broker->cluster_view);
+    if (error != ERROR_NONE)
         return;
     metadata->pending++;
     topic_creation_start(request->broker, &creation->creation);
