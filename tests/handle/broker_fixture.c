@@ -248,8 +248,8 @@ void fixture_set(struct broker_fixture *f, const char *key, const char *value)
 const struct catalog_topic *fixture_topic(struct broker_fixture *f, const char *name,
                                           uint32_t partitions)
 {
-    struct catalog_assignment assignments[64];
-    assert_true(partitions <= 64);
+    struct catalog_assignment assignments[512];
+    assert_true(partitions <= 512);
     for (uint32_t i = 0; i < partitions; i++)
         assignments[i] = (struct catalog_assignment){.replicas = {1}, .replica_count = 1};
     struct catalog_command command = {.kind = CATALOG_TOPIC_CREATE,
