@@ -312,6 +312,39 @@ uint64_t catalog_hash(const struct catalog *catalog)
     return catalog->image->hash;
 }
 
+/* ---- pauses within an apply ---- */
+
+enum { TURN_PARTITIONS = 256 };
+
+void catalog_set_pause(struct catalog *catalog, struct catalog_pause *pause)
+{
+    ASSERT(!catalog->is_paused);
+    catalog->pause = pause;
+}
+
+bool catalog_is_paused(const struct catalog *catalog)
+{
+    return catalog->is_paused;
+}
+
+uint32_t pause_turn_size(const struct catalog *catalog)
+{
+    return catalog->pause == NULL ? UINT32_MAX
+                                  : executor_turn_size(catalog->executor, TURN_PARTITIONS);
+}
+
+void pause_offer(struct catalog *catalog)
+{
+    struct catalog_pause *pause = catalog->pause;
+    if (pause == NULL)
+        return;
+    catalog->pause = NULL;
+    catalog->is_paused = true;
+    pause->offer(pause);
+    catalog->is_paused = false;
+    catalog->pause = pause;
+}
+
 /* ---- watching ---- */
 
 void catalog_watch(struct catalog *catalog, struct catalog_watcher *watcher)
