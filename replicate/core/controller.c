@@ -112,11 +112,14 @@ static void topic_renamed(struct catalog_watcher *watcher, const struct catalog_
 static void config_changed(struct catalog_watcher *watcher, enum catalog_resource resource,
                            struct slice name)
 {
+    struct controller *controller = container_of(watcher, struct controller, catalog_watcher);
     struct catalog_note note;
     if (resource == CATALOG_RESOURCE_NODE || resource == CATALOG_RESOURCE_TOPIC ||
         (resource == CATALOG_RESOURCE_NOTE && catalog_note_of_name(name, &note) &&
-         uuid_is_zero(&note.topic_id)))
-        container_of(watcher, struct controller, catalog_watcher)->placements_changed = true;
+         uuid_is_zero(&note.topic_id))) {
+        controller->placements_changed = true;
+        moves_forget(controller);
+    }
 }
 
 static void applied(struct catalog_watcher *watcher, int64_t index)
@@ -128,8 +131,10 @@ static void applied(struct catalog_watcher *watcher, int64_t index)
         controller->nodes_changed = false;
         controller->placements_changed = true;
         sessions_follow(controller);
+        moves_forget(controller);
         upkeep_soon(controller);
     }
+    moves_go_on(controller);
 }
 
 /* ---- the operator's lines: from the controller only, so that each comes once ---- */

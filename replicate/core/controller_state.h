@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The controller's parts, for its own files: controller.c (life), session.c (who is alive), join.c
- * (who is taken in), upkeep.c (quorum members, balance), defaults.c (how many replicas topics
- * have), level.c (what all nodes support). */
+ * (who is taken in), upkeep.c (quorum members, leaders), moves.c (balance), defaults.c (how many
+ * replicas topics have), level.c (what all nodes support). */
 #ifndef REPLICATE_CORE_CONTROLLER_STATE_H
 #define REPLICATE_CORE_CONTROLLER_STATE_H
 
@@ -84,6 +84,8 @@ struct controller {
     bool placements_changed; /* Since moves were planned. */
     uint32_t moving;         /* Commands of the plan on their way. */
     bool plan_again;
+    bool plan_is_late;      /* An upkeep could not plan, because commands were on their way. */
+    struct move_plan *plan; /* NULL: no move waits. */
     int64_t leaders_due_ms;
     int32_t stuck_node_id; /* Told; -1: none. */
 };
@@ -185,6 +187,15 @@ void join_start(struct controller *controller, struct membership_join *join);
 void join_timer_fired(struct timer *timer);
 /* Ends those that wait; one whose command is on its way ends with it. */
 void joins_end(struct controller *controller, enum error error);
+
+/* ---- moves.c ---- */
+
+/* Plans anew if something has changed. */
+void moves_keep(struct controller *controller);
+/* A reassignment may have ended. May be called by a watcher. */
+void moves_go_on(struct controller *controller);
+/* Drops the moves that have not begun. */
+void moves_forget(struct controller *controller);
 
 /* ---- upkeep.c ---- */
 
