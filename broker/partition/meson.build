@@ -20,6 +20,7 @@ partition_sources = files(
     'preallocation.c',
     'recovery.c',
     'refusals.c',
+    'rejoin.c',
     'renewal.c',
     'replica.c',
     'retention.c',

@@ -9,6 +9,7 @@
 #include "partition/journal.h"
 #include "partition/mirrored.h"
 #include "partition/refusals.h"
+#include "partition/rejoin.h"
 #include "partition/retention.h"
 #include "partition/sync.h"
 #include "partition/tiering.h"
@@ -172,6 +173,8 @@ struct partition {
     struct list retention_link;
     struct list guards;   /* struct partition_guard. */
     struct list isr_link; /* In the table's isr_pending: an ISR change is to be tried again. */
+    struct list rejoin_link;
+    enum rejoin_state rejoin;
     struct followers *followers; /* While leading more than one replica, else NULL. */
     int64_t epoch_start;         /* Of the epoch led; -1: the log is not open yet. */
     struct list sync_link; /* In the table's sync_wanted, or with one under way in together.members;
@@ -213,6 +216,7 @@ struct table_topic {
     uint32_t capacity;
     uint32_t used;
     struct table_topic *next_owner; /* See recovery.c. */
+    uint32_t listed;                /* Entries of `partitions` that are not NULL. */
     UT_hash_handle by_name;
     UT_hash_handle by_id;
 };
@@ -258,6 +262,11 @@ struct partition_table {
     struct timer isr_timer;   /* Members that lag: every half replica.lag.time.max.ms. */
     struct timer retry_timer; /* Runs while isr_pending holds some. */
     struct list isr_pending;
+    struct list isr_due; /* Taken from isr_pending, and looked at in turns. */
+    struct partition_walk isr_walk, lease_walk;
+    bool isr_stood_still, isr_found_stall; /* In the check that isr_walk makes. */
+    uint32_t isr_events;                   /* Proposals and refusals since the last check. */
+    struct rejoins rejoins;
     int64_t retry_ms;
     int64_t isr_checked_ms;
     struct partition_feed *feed;
@@ -515,6 +524,9 @@ enum error role_assign(struct partition *partition, const struct partition_assig
 
 /* Its log has begun anew: an offline one follows again. */
 void role_renewed(struct partition *partition);
+
+/* Lets a follower fetch, unless it does or must wait. OUT_OF_MEMORY. */
+enum error role_feed(struct partition *partition);
 
 /* The partition leaves: its feed and the readers of its news let go of it. */
 void role_end(struct partition *partition);

@@ -23,6 +23,7 @@ enum error partition_table_new(const struct partition_table_options *options,
     journal_init(table);
     upkeep_start(table);
     isr_watch_start(table);
+    rejoins_init(table);
     *ret_table = table;
     return ERROR_NONE;
 }
@@ -154,6 +155,7 @@ void partition_free(struct partition *partition)
     ASSERT(list_empty(&partition->lookups));
     ASSERT(list_empty(&partition->news));
     ASSERT(list_empty(&partition->isr_link));
+    ASSERT(partition->rejoin == REJOIN_NONE);
     struct table_topic *topic = partition->topic;
     memory_free(partition->followers);
 
@@ -204,8 +206,10 @@ static enum error partition_new(struct table_topic *topic, struct partition_tabl
     list_init(&partition->sync_link);
     list_init(&partition->journal.link);
     list_init(&partition->isr_link);
+    list_init(&partition->rejoin_link);
     queue_init(&partition->queue);
     topic->partitions[index] = partition;
+    topic->listed++;
     topic->used++;
     *ret_partition = partition;
     return ERROR_NONE;
@@ -238,7 +242,9 @@ enum error partition_table_assign(struct partition_table *table, const char *top
     if (error == ERROR_NONE)
         error = role_assign(partition, assignment);
     if (error != ERROR_NONE && partition != NULL && known == NULL) {
+        rejoin_end(partition);
         topic->partitions[index] = NULL;
+        topic->listed--;
         topic->used--;
         memory_free(partition);
     }
@@ -319,10 +325,7 @@ static void remove_replica(struct partition *partition, enum move_kind kind)
     partition_discard_log(partition);
     /* A topic of the same name may be made at once: this one leaves the tables with its last
      * replica. */
-    bool last = true;
-    for (uint32_t i = 0; i < topic->capacity; i++)
-        last = last && topic->partitions[i] == NULL;
-    if (last)
+    if (--topic->listed == 0)
         topic_leave(table, topic, true);
     partition_unref(partition);
 }
@@ -430,6 +433,7 @@ bool partition_table_idle(const struct partition_table *table)
 static void stop_one(void *context, struct partition *partition)
 {
     (void)context;
+    rejoin_end(partition);
     handover_end(partition);
     partition_abandon(partition, ERROR_CLOSING);
     partition_finish_log(partition);
@@ -440,6 +444,8 @@ void partition_table_stop(struct partition_table *table)
     table->closing = true;
     upkeep_stop(table);
     isr_watch_stop(table);
+    rejoins_stop(table);
+    partition_walk_stop(&table->lease_walk);
     partition_table_each(table, stop_one, NULL);
     sync_rounds_stop(table);
 }

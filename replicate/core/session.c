@@ -529,6 +529,8 @@ void session_heartbeat(struct controller *controller, const struct node_heartbea
     compare_clocks(controller, session, request);
     ret_answer->error = ERROR_NONE;
     ret_answer->fenced = node->fenced || session->fencing || level_holds_start(controller, session);
+    if (catalog_is_paused(controller->options.catalog))
+        return; /* The node's state may be ahead of the applied index. Its next beat comes soon. */
     if (request->wants_shutdown)
         heartbeat_shutdown_wanted(controller, session, node, ret_answer);
     else if (node->fenced && !node->shutting_down && request->applied_index >= node->epoch &&
