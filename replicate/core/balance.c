@@ -45,6 +45,7 @@ struct plan {
     struct load total; /* Of all places. */
     bool calm;         /* Nobody is away who may be back soon. */
     bool has_racks;
+    bool has_free_node;  /* Some partition is not on every node. */
     bool lacks_replicas; /* Some partition does. */
     uint32_t owed;       /* survivors_replicas_owed for the topic that a pass looks at. */
     uint32_t under_way;
@@ -175,12 +176,11 @@ static void load_take(struct load *load, uint32_t at)
     }
 }
 
-static void count_replicas(struct plan *plan, const struct catalog_partition *partition,
+static void count_replicas(struct plan *plan, const struct catalog_assignment *target,
                            enum scope scope)
 {
-    struct catalog_assignment target = intended(partition);
-    for (uint32_t i = 0; i < target.replica_count; i++) {
-        struct place *place = place_find(plan, target.replicas[i]);
+    for (uint32_t i = 0; i < target->replica_count; i++) {
+        struct place *place = place_find(plan, target->replicas[i]);
         if (place != NULL) {
             load_add(&place->load, scope, i);
             load_add(&plan->total, scope, i);
@@ -223,7 +223,8 @@ static void count_partition(struct plan *plan, const struct catalog_topic *topic
         plan->leaving_replicas += leaves;
         plan->lost_replicas += leaves && partition->leader < 0;
     }
-    count_replicas(plan, partition, OF_ALL);
+    count_replicas(plan, &target, OF_ALL);
+    plan->has_free_node |= target.replica_count < plan->place_count;
 }
 
 static void forget_topic(struct load *load)
@@ -241,7 +242,8 @@ static bool pass_topic(void *context, const struct catalog_topic *topic)
     for (uint32_t i = 0; plan->partition != count_partition && i < topic->partition_count; i++) {
         bool found = catalog_partition_find(plan->catalog, topic, (int32_t)i, &partition);
         ASSERT(found);
-        count_replicas(plan, &partition, OF_TOPIC);
+        struct catalog_assignment target = intended(&partition);
+        count_replicas(plan, &target, OF_TOPIC);
     }
     for (uint32_t i = 0; i < topic->partition_count && plan->count < plan->capacity; i++) {
         bool found = catalog_partition_find(plan->catalog, topic, (int32_t)i, &partition);
@@ -574,7 +576,7 @@ enum error balance_plan_moves(const struct catalog *catalog, const struct balanc
         pass(&plan, grow);
     if (plan.count == 0 && options->spread && plan.has_racks)
         pass(&plan, spread_over_racks);
-    if (plan.count == 0 && spreads)
+    if (plan.count == 0 && spreads && plan.has_free_node)
         pass(&plan, spread_replicas);
     if (plan.count == 0 && spreads && plan.under_way == 0)
         pass(&plan, spread_preferred);

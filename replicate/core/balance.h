@@ -57,6 +57,9 @@ struct balance_share {
     uint32_t offline;  /* Of these, in partitions without a leader. */
 };
 
+/* Whether the node has a replica; with `lagging`, one outside the ISR. Stops at the first. */
+bool balance_has_replica(const struct catalog *catalog, int32_t node_id, bool lagging);
+
 void balance_share(const struct catalog *catalog, int32_t node_id, struct balance_share *ret_share);
 
 #endif

@@ -91,7 +91,9 @@ static void quorum_changed(struct quorum_watcher *watcher)
 
 static void nodes_changed(struct catalog_watcher *watcher)
 {
-    container_of(watcher, struct controller, catalog_watcher)->nodes_changed = true;
+    struct controller *controller = container_of(watcher, struct controller, catalog_watcher);
+    controller->nodes_changed = true;
+    controller->nodes_changed_ms = controller_now_ms(controller);
 }
 
 static void topic_changed(struct catalog_watcher *watcher, const struct catalog_topic *topic)
@@ -130,6 +132,8 @@ static void applied(struct catalog_watcher *watcher, int64_t index)
     if (controller->nodes_changed) {
         controller->nodes_changed = false;
         controller->placements_changed = true;
+        sessions_forgive_apply(controller,
+                               controller_now_ms(controller) - controller->nodes_changed_ms);
         sessions_follow(controller);
         moves_forget(controller);
         upkeep_soon(controller);

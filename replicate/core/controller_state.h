@@ -66,6 +66,8 @@ struct controller {
     int32_t told_leader_id;
     struct session *sessions;
     bool nodes_changed; /* By the command being applied. */
+    int64_t nodes_changed_ms;
+    int64_t grace_until_ms; /* Silence fences nobody before: see sessions_forgive_apply. */
     struct timer session_timer;
     int64_t session_due_ms;                 /* When it was to fire. */
     struct known_hash hashes[KNOWN_HASHES]; /* A ring by index. */
@@ -75,7 +77,7 @@ struct controller {
     int64_t join_until_ms;
     struct timer join_timer;
     /* upkeep.c */
-    struct timer upkeep_timer;
+    struct timer upkeep_timer, leaders_timer;
     bool changing; /* A change of the quorum's members is under way. */
     struct quorum_change change;
     bool defaulting, electing, levelling, regrowing;
@@ -127,6 +129,9 @@ void sessions_begin(struct controller *controller);
 void sessions_end(struct controller *controller);
 /* After a command: sessions are those of the nodes registered. */
 void sessions_follow(struct controller *controller);
+/* A command took so long to apply here. The other nodes apply it next, and send no heartbeat
+ * meanwhile. A fence for that would be another such command. */
+void sessions_forgive_apply(struct controller *controller, int64_t took_ms);
 void sessions_see_member(struct controller *controller, int32_t node_id);
 struct session *session_find(const struct controller *controller, int32_t node_id);
 void sessions_free(struct controller *controller);

@@ -181,11 +181,7 @@ static void tell_drained(struct controller *controller, struct session *session)
 static void keep_node(struct controller *controller, struct session *session,
                       const struct catalog_node *node)
 {
-    if (!node->draining)
-        return;
-    struct balance_share share;
-    balance_share(controller->options.catalog, node->id, &share);
-    if (share.replicas > 0)
+    if (!node->draining || balance_has_replica(controller->options.catalog, node->id, false))
         return;
     tell_drained(controller, session);
     if (lost_node_successor(controller->options.catalog, node->id) >= 0) {
@@ -247,9 +243,7 @@ static bool somebody_returned(struct controller *controller)
         if (!session->returned ||
             controller_now_ms(controller) - session->returned_ms < RETURNED_SETTLES_MS)
             continue;
-        struct balance_share share;
-        balance_share(controller->options.catalog, session->node_id, &share);
-        if (share.in_sync < share.replicas)
+        if (balance_has_replica(controller->options.catalog, session->node_id, true))
             continue;
         session->returned = false;
         found = true;
@@ -284,6 +278,14 @@ static void keep_leaders(struct controller *controller)
 
 /* ---- */
 
+/* Has a stay of its own, because it walks all partitions, as the plan of moves does. */
+static void leaders_timer_fired(struct timer *timer)
+{
+    struct controller *controller = container_of(timer, struct controller, leaders_timer);
+    keep_online(controller);
+    keep_leaders(controller);
+}
+
 void upkeep_timer_fired(struct timer *timer)
 {
     struct controller *controller = container_of(timer, struct controller, upkeep_timer);
@@ -295,8 +297,8 @@ void upkeep_timer_fired(struct timer *timer)
     regrowth_keep(controller);
     keep_nodes(controller);
     moves_keep(controller);
-    keep_online(controller);
-    keep_leaders(controller);
+    controller->leaders_timer.fire = leaders_timer_fired;
+    executor_next_turn(controller->options.executor, &controller->leaders_timer);
 }
 
 void upkeep_begin(struct controller *controller)
@@ -309,5 +311,6 @@ void upkeep_begin(struct controller *controller)
 void upkeep_end(struct controller *controller)
 {
     executor_timer_stop(controller->options.executor, &controller->upkeep_timer);
+    executor_timer_stop(controller->options.executor, &controller->leaders_timer);
     moves_forget(controller);
 }

@@ -11,7 +11,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-enum { STAY_NS = 8 * 1000 * 1000 };
+enum { STAY_NS_MIN = 8 * 1000 * 1000, STAY_NS_MAX = 4 * STAY_NS_MIN };
 
 void submission_answer(struct submission *submission, const struct catalog_outcome *outcome)
 {
@@ -60,24 +60,28 @@ static void contact_keep(struct engine *engine)
     engine->busy_since_ms = executor_monotonic_ms(engine->executor);
 }
 
-/* Goes by the clock, because each pause also delays the timers. */
+/* Goes by the clock, because each pause also delays the timers, and with them this node's
+ * heartbeats. After a long pause the apply gets as much time, within a limit. */
 static void pause_if_due(struct catalog_pause *pause)
 {
     struct engine *engine = container_of(pause, struct engine, pause);
-    if (executor_monotonic_ns(engine->executor) - engine->stay_begun_ns < STAY_NS)
+    int64_t paused_ns = executor_monotonic_ns(engine->executor);
+    if (paused_ns < engine->pause_due_ns)
         return;
     monitor_leave(engine->monitor);
     contact_keep(engine);
     monitor_enter(engine->monitor);
     monitor_pause(engine->monitor);
-    engine->stay_begun_ns = executor_monotonic_ns(engine->executor);
+    int64_t now_ns = executor_monotonic_ns(engine->executor);
+    int64_t stay_ns = STAY_NS_MIN + now_ns - paused_ns;
+    engine->pause_due_ns = now_ns + (stay_ns < STAY_NS_MAX ? stay_ns : STAY_NS_MAX);
 }
 
 static void change_begin(struct engine *engine)
 {
     engine->busy_since_ms = executor_monotonic_ms(engine->executor);
     engine_monitor_enter(engine);
-    engine->stay_begun_ns = executor_monotonic_ns(engine->executor);
+    engine->pause_due_ns = executor_monotonic_ns(engine->executor) + STAY_NS_MIN;
     catalog_set_pause(engine->catalog, engine->monitor != NULL ? &engine->pause : NULL);
 }
 

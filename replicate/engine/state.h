@@ -106,7 +106,7 @@ struct engine {
     bool closing;          /* Guarded by the monitor. */
     uint32_t submitted_count;
     struct catalog_pause pause;
-    int64_t stay_begun_ns; /* Within the apply that runs. */
+    int64_t pause_due_ns;  /* Within the apply that runs. */
     int64_t busy_since_ms; /* That apply has been counted in busy_ms up to here. */
     int64_t busy_ms;       /* Spent in applies since the last commit_repeat. */
     bool restore_failed;
