@@ -21,7 +21,7 @@ check 'what is there takes records' append_line t20/0 kept
 check 'what the node needs itself is made all the same' bash -c 'mkdir .groups/g && echo 0 > .groups/g/t1/0'
 check 'a topic goes' rmdir t2
 append_line t19/0 kept
-check 'another goes to the trash' rm -r t19
+check 'another goes to the trash' rmdir t19
 check_error 'and cannot come back past the quota' 'Disk quota exceeded' mv .trash/t19@* back
 check 'the reason names the key' grep -q 'rename.*EDQUOT.*topicfs.partitions.max=20' .errors
 check_error 'the node'"'"'s own partitions count' 'Disk quota exceeded' mkdir again
