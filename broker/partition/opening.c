@@ -373,7 +373,9 @@ enum error partition_open(struct partition *partition)
     if (partition->visible_lags || queue_is_busy(partition))
         return ERROR_PENDING;
 
-    struct opening *opening = memory_allocate(sizeof *opening);
+    if (partition->sync == NULL)
+        partition->sync = memory_allocate(sizeof *partition->sync);
+    struct opening *opening = partition->sync == NULL ? NULL : memory_allocate(sizeof *opening);
     if (opening == NULL)
         return ERROR_OUT_OF_MEMORY;
     opening->partition = partition_ref(partition);

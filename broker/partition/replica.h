@@ -179,7 +179,7 @@ struct partition {
     int64_t epoch_start;         /* Of the epoch led; -1: the log is not open yet. */
     struct list sync_link; /* In the table's sync_wanted, or with one under way in together.members;
                               counted. */
-    struct log_sync sync;  /* The one under way. */
+    struct log_sync *sync; /* The one under way. NULL until the log is first opened. */
     struct work sync_work;
     int64_t takeover_ends_ms; /* Until then clients may be coming from the last leader. */
     int64_t epoch_begun_ms;

@@ -54,7 +54,7 @@ enum {
 static void sync_run(struct work *work)
 {
     struct partition *partition = container_of(work, struct partition, sync_work);
-    log_sync_run(&partition->sync);
+    log_sync_run(partition->sync);
 }
 
 /* ---- the choice between the journal and syncs in place ---- */
@@ -144,7 +144,7 @@ static void sync_finish(struct partition *partition)
             executor_timer_stop(table->options.executor, &table->round_timer);
         }
     }
-    enum error error = log_sync_end(partition->log, &partition->sync);
+    enum error error = log_sync_end(partition->log, partition->sync);
     if (partition->deleted) {
         partition_discard_log(partition);
     } else if (error != ERROR_NONE) {
@@ -189,18 +189,18 @@ static bool sync_begin(struct partition *partition, bool is_flush)
     partition->lent.sync_wanted = partition->lent.log != NULL;
     if (partition->log == NULL || partition->deleted || partition->sync_failed)
         return false;
-    if (!log_sync_begin(partition->log, &partition->sync)) {
-        if (!log_has_failed(partition->log) && partition->sync.reach.base_offset >= 0)
+    if (!log_sync_begin(partition->log, partition->sync)) {
+        if (!log_has_failed(partition->log) && partition->sync->reach.base_offset >= 0)
             pins_release(partition);
         return false;
     }
-    if (partition->sync.reach.base_offset >= 0)
+    if (partition->sync->reach.base_offset >= 0)
         pin_flush_begin(partition);
     partition->journal.writes_ticket = partition->wants_ticket && !table->closing &&
-                                       log_sync_lacks_ticket(&partition->sync) &&
+                                       log_sync_lacks_ticket(partition->sync) &&
                                        ring_prepare(table);
     if (partition->journal.writes_ticket)
-        log_sync_add_ticket(&partition->sync, executor_random(table->options.executor) | 1);
+        log_sync_add_ticket(partition->sync, executor_random(table->options.executor) | 1);
     partition->wants_ticket = false;
     partition->journal.sync_reach = partition->journal.appended_bytes;
     partition->journal.flushing_bytes = partition->journal.unflushed_bytes;
@@ -225,7 +225,7 @@ static uint32_t syncs_in_a_turn(const struct partition_table *table)
 
 static struct log_sync *sync_of(struct list *link)
 {
-    return &container_of(link, struct partition, sync_link)->sync;
+    return container_of(link, struct partition, sync_link)->sync;
 }
 
 /* On a pool thread: the members and their syncs belong to it. */

@@ -158,6 +158,7 @@ void partition_free(struct partition *partition)
     ASSERT(partition->rejoin == REJOIN_NONE);
     struct table_topic *topic = partition->topic;
     memory_free(partition->followers);
+    memory_free(partition->sync);
 
     if (partition->log != NULL)
         log_discard(partition->log);
