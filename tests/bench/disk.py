@@ -174,8 +174,8 @@ def measure_short(bench: Bench, partitions: int) -> None:
 def measure_long(bench: Bench, partitions: int) -> None:
     """One run each. Both reuse 1 GiB of page cache, so neither pays for untouched memory."""
     rates = []
-    for start in (node, warm_kafka):
-        with start(bench, partitions) as side, limited_cache(side.pid):
+    for started in (node(bench, partitions), warm_kafka(bench, partitions)):
+        with started as side, limited_cache(side.pid):
             bench.settle(defaults.TOUCH_BYTES)
             rates.append(mib_rate(produce(side, partitions, 60 * bench.scale)))
     print_beside(partitions, disk_rate(bench), rates[0], rates[1], 0.8 if partitions == 6 else None)
