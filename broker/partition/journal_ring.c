@@ -36,7 +36,6 @@ void ring_init(struct partition_table *table)
     struct journal_ring *ring = &table->journal.ring;
     int64_t bytes = table->options.journal_bytes;
     int64_t file_bytes = bytes / 4 / JOURNAL_BLOCK_BYTES * JOURNAL_BLOCK_BYTES;
-    ring->storage = log_directory_journal_storage(table->options.directory);
     list_init(&ring->live);
     list_init(&ring->retired);
     list_init(&ring->spare);
@@ -47,6 +46,7 @@ void ring_init(struct partition_table *table)
     int64_t count = bytes / ring->file_bytes;
     ring->files_max = count < JOURNAL_FILES_MAX ? (uint32_t)count : JOURNAL_FILES_MAX;
     ring->files_wanted = FILES_FIRST;
+    ring->storage = log_directory_journal_storage(table->options.directory);
 }
 
 void ring_done(struct journal_ring *ring)
