@@ -15,8 +15,9 @@ wide_in_sync() {
     [ "$(kcat -L -b "$(address_of "$1")" 2> /dev/null |
         awk '$1 == "topic" { wide = $2 ~ /wide/ } wide && /isrs: .,.,./ { count++ } END { print count + 0 }')" -eq "$2" ]
 }
+# Once a second, as in the manual: each read walks all partitions.
 is_well() {
-    grep -q ^ok "$(mount_of "$1")/.health"
+    grep -q ^ok "$(mount_of "$1")/.health" || { sleep 1; return 1; }
 }
 restart() {
     local began=$SECONDS
@@ -33,9 +34,10 @@ cluster_open 3
 TOPICFS=$TOPICFS_OLD cluster_start
 clients_begin
 for ((topic = 1; topic <= topics; topic++)); do
-    mkdir "$(mount_of 1)/wide$topic" && echo "$each" > "$(mount_of 1)/wide$topic/.config/partitions" &&
-        wait_for 30 wide_in_sync 1 $((topic * each)) || { fail "the old release makes topic $topic"; finish; }
+    mkdir "$(mount_of 1)/wide$topic"
+    echo "$each" > "$(mount_of 1)/wide$topic/.config/partitions"
 done
+wait_for 30 wide_in_sync 1 $((topics * each)) || { fail 'the old release makes the topics'; finish; }
 clients_work 1000 'on the old release'
 
 # The controller comes last, so the first node returns to a cluster that is all old.
