@@ -19,7 +19,15 @@ void disk_wait_forbid(void);
 /* True: a call was refused. Accepts a thread that was allowed to wait. */
 bool disk_wait_allow(void);
 
+/* This thread serves many clients for the rest of its life. A guarded storage then closes deleted
+ * files on the pool, so the thread must be free to enter the monitor when it closes one. */
+void disk_wait_set_serving(void);
+
 /* ---- for storages ---- */
+
+/* Whether closing this file would stall clients: the last close of a deleted file frees its blocks.
+ */
+bool disk_wait_shuns_close(int descriptor);
 
 bool disk_wait_is_forbidden(void);
 bool disk_wait_was_refused(void);

@@ -165,6 +165,8 @@ ssize_t page_cache_load(int descriptor, uint64_t at, size_t size)
     off_t position = (off_t)at, end = (off_t)(at + size);
     int nowhere = size > LOAD_COPY_BYTES ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
     if (nowhere >= 0) {
+        /* Twice the read-ahead keeps the disk busy while the loaded bytes are sent. */
+        (void)posix_fadvise(descriptor, 0, 0, POSIX_FADV_SEQUENTIAL);
         (void)sendfile(nowhere, descriptor, &position, size);
         (void)close(nowhere);
     }

@@ -235,6 +235,16 @@ static void directory_close(struct storage_file *base)
     struct work *closing = &container_of(base, struct directory_file, base)->closing;
     struct monitor *monitor = monitor_held(base->storage);
     *closing = (struct work){.run = close_run, .done = close_done};
+    struct monitor *guard = container_of(base->storage, struct storage_directory, base)->monitor;
+    if (guard != NULL &&
+        disk_wait_shuns_close(container_of(base, struct directory_file, base)->descriptor)) {
+        if (monitor == NULL)
+            monitor_enter(guard);
+        executor_work_as(monitor_executor(guard), WORK_COLD, closing);
+        if (monitor == NULL)
+            monitor_leave(guard);
+        return;
+    }
     if (monitor != NULL) {
         executor_write(monitor_executor(monitor), closing);
         return;
