@@ -69,6 +69,7 @@ handle_library = static_library('handle', files(
     'records/offset_for_leader_epoch.c',
     'records/produce.c',
     'records/produce_answer.c',
+    'records/produce_effort.c',
     'records/produce_enrolment.c',
     'records/producer_ids.c',
     'records/read_replica.c',

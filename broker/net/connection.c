@@ -123,7 +123,7 @@ static void exchanges_drop(struct connection *connection)
     list_for_each_safe(link, &connection->exchanges)
     {
         struct exchange *exchange = container_of(link, struct exchange, link);
-        if (exchange->state == EXCHANGE_STARTED ||
+        if (exchange->state == EXCHANGE_STARTED || exchange->is_deferred ||
             (exchange->state == EXCHANGE_ANSWERED && connection->is_loading))
             continue;
         list_remove(&exchange->step);

@@ -36,7 +36,7 @@ struct connection {
     bool earlier_only_denies;
     bool peer_hung_up;  /* Seen while not reading: it sends no more. */
     bool peer_finished; /* Everything it sent has been read. */
-    uint32_t holds;     /* The poll handle, every exchange that is STARTED, and a load. */
+    uint32_t holds; /* The poll handle, every exchange that is STARTED or deferred, and a load. */
     uint64_t id;
     uint8_t peer_key[16];
     bool is_client; /* In net.client_count: has not proved to be a node's. */
@@ -64,6 +64,11 @@ struct connection {
     struct list held;        /* struct exchange.step, oldest first. */
     uint32_t changes;        /* Handed to the loop, and not done yet. */
     enum api_key change_key; /* Of all of these. */
+
+    /* Its share of the loop: see starting.h. */
+    uint64_t effort_round;
+    size_t effort_left;
+    uint32_t deferred_count;
 
     /* Requests and answers. */
     struct list exchanges;   /* struct exchange.link, oldest first. */

@@ -3,6 +3,7 @@
 #include "net/loop.h"
 
 #include "base/assertion.h"
+#include "base/disk_wait.h"
 #include "base/memory.h"
 #include "base/report.h"
 #include "handle/security/login.h"
@@ -11,6 +12,7 @@
 #include "net/connection.h"
 #include "net/mute.h"
 #include "net/order.h"
+#include "net/starting.h"
 
 #include <signal.h>
 #include <stdio.h>
@@ -210,26 +212,11 @@ void loop_exchange_add(struct io_loop *loop, struct exchange *exchange)
     loop->starting_bytes += exchange->frame_bytes;
 }
 
-/* For all that were read together: one stay in the monitor to learn what their checks need, the
- * checks outside it, one stay to start them. */
-static void start_all(struct io_loop *loop)
-{
-    struct list starting;
-    list_move(&loop->starting, &starting);
-    loop->starting_bytes = 0;
-    monitor_enter(loop->net->monitor);
-    list_for_each(link, &starting) exchange_admit(container_of(link, struct exchange, step));
-    monitor_leave(loop->net->monitor);
-    list_for_each(link, &starting) exchange_prepare(container_of(link, struct exchange, step));
-    monitor_enter(loop->net->monitor);
-    for (struct list *link; (link = list_take(&starting)) != NULL;)
-        exchange_start(container_of(link, struct exchange, step));
-    monitor_leave(loop->net->monitor);
-}
-
 static void exchange_settle(struct exchange *exchange)
 {
     struct connection *connection = exchange->connection;
+    if (exchange_encode_on_pool(exchange))
+        return;
     enum error error = exchange_respond(exchange);
     bool closes = exchange->closes;
     bool knocked = exchange->knocked;
@@ -253,10 +240,11 @@ void loop_settle(struct io_loop *loop)
     if (loop->settling)
         return;
     loop->settling = true;
+    loop->round++;
     for (;;) {
         struct list *link;
         if (!list_empty(&loop->starting))
-            start_all(loop);
+            starting_run(loop);
         else if ((link = list_take(&loop->done)) != NULL)
             exchange_settle(container_of(link, struct exchange, step));
         else if ((link = list_take(&loop->flushing)) != NULL)
@@ -445,6 +433,8 @@ enum error loop_init(struct io_loop *loop, struct net *net, uint32_t index)
     list_init(&loop->trials);
     list_init(&loop->muted);
     list_init(&loop->starting);
+    list_init(&loop->deferred);
+    list_init(&loop->checking);
     list_init(&loop->done);
     list_init(&loop->flushing);
     list_init(&loop->spare_exchanges);
@@ -479,6 +469,7 @@ static void *loop_thread(void *argument)
 {
     struct io_loop *loop = argument;
     loop->self = pthread_self();
+    disk_wait_set_serving();
     (void)uv_run(&loop->uv, UV_RUN_DEFAULT);
     struct net *net = loop->net;
     ASSERT(loop->handles_closed);

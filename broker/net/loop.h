@@ -70,6 +70,15 @@ struct accepted {
     bool over_rate; /* On trial, and no room will be made. */
 };
 
+/* Work that would stall the loop: run() on a pool thread, then back() on the loop's. Both are
+ * outside the monitor. */
+struct loop_errand {
+    struct work work; /* The caller sets `run`. */
+    void (*back)(struct loop_errand *errand);
+    struct task task;
+    struct io_loop *loop;
+};
+
 struct io_loop {
     struct net *net;
     uint32_t index;
@@ -102,6 +111,10 @@ struct io_loop {
     struct list starting; /* struct exchange.step */
     struct list done;     /* struct exchange.step */
     struct list flushing; /* struct connection.flush */
+    struct list deferred; /* struct exchange.step: see starting.h. */
+    struct list checking; /* The deferred ones that `checks` has taken to the pool. */
+    struct loop_errand checks;
+    uint64_t round; /* Each one gives the connections a new effort. */
     size_t starting_bytes;
     uint32_t connection_count; /* Also those whose requests have not all come back. */
     uint32_t connection_peak;  /* Since memory was last given back. */
@@ -117,15 +130,6 @@ struct io_loop {
     struct list spare_exchanges;
     uint32_t spare_exchange_count;
     uint32_t idle_sweeps; /* Sweeps since the last large frame. */
-};
-
-/* Work that would stall the loop: run() on a pool thread, then back() on the loop's. Both are
- * outside the monitor. */
-struct loop_errand {
-    struct work work; /* The caller sets `run`. */
-    void (*back)(struct loop_errand *errand);
-    struct task task;
-    struct io_loop *loop;
 };
 
 struct net {

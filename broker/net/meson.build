@@ -14,6 +14,7 @@ net_library = static_library('net', files(
     'order.c',
     'outbox.c',
     'peers.c',
+    'starting.c',
     'stream.c',
 ),
     include_directories: root_include, dependencies: [base_dep, wire_dep, secure_dep, handle_dep, uv, threads])
