@@ -12,9 +12,8 @@ enum { HANGING_PRODUCERS_MAX = 20, HANGING_PARTITIONS_MAX = 20 };
 
 struct hanging_producer {
     int64_t id;
-    int64_t since_ms, start_offset; /* In its first partition. */
-    struct partition *partitions[HANGING_PARTITIONS_MAX];
-    uint32_t count; /* Also those that have no room. */
+    struct text line; /* Without its end. */
+    uint32_t count;   /* Its partitions; the line names the first ones. */
 };
 
 struct hanging {
@@ -26,7 +25,8 @@ struct hanging {
 /* Notes the producer if the partition's oldest transaction hangs. */
 void hanging_find(struct hanging *hanging, struct partition *partition);
 
-/* Writes a line for each noted producer. Call it in the same stay. */
+/* Writes a line for each noted producer. */
 void hanging_write_health(struct text *text, const struct hanging *hanging);
+void hanging_done(struct hanging *hanging);
 
 #endif
