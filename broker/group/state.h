@@ -301,6 +301,7 @@ struct group_write {
     void *context;
     void (*done)(struct group_write *write, enum error error);
     bool forgets_topic;
+    struct arena scratch; /* For one offset at a time. */
     /* The rest belongs to sequence.c. */
     struct list link;
     struct list calls; /* Answered when it is committed. */
