@@ -3,6 +3,7 @@
 #include "group/state.h"
 #include "page/commit_fixture.h"
 #include "transaction/state.h"
+#include "wire/api_create_topics.h"
 #include "wire/api_delete_groups.h"
 #include "wire/api_delete_topics.h"
 #include "wire/api_describe_configs.h"
@@ -264,6 +265,31 @@ static void changes_start_in_turns(void **state)
     exchange_done(&exchange);
 }
 
+static void an_applied_topic_counts_once_towards_the_limit(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct exchange exchange;
+    struct create_topics_request_creatable_topic topics[] = {
+        {.name = slice_of("a"), .num_partitions = 1, .replication_factor = 1},
+        {.name = slice_of("b"), .num_partitions = 1, .replication_factor = 1}};
+    fixture_set(f, "topicfs.partitions.max", "2");
+    struct create_topics_request *body = exchange_begin(f, &exchange, API_CREATE_TOPICS, 2);
+    *body = (struct create_topics_request){.topics = topics, .topics_count = 2, .timeout_ms = 1000};
+    f->proposals_wait = true;
+    begin_turns(f, &exchange);
+    struct catalog_proposal *first =
+        container_of(list_take(&f->waiting), struct catalog_proposal, link);
+    struct catalog_outcome outcome =
+        catalog_apply(f->broker.catalog, ++f->index, 1, first->bytes, first->size);
+    f->proposals_wait = false;
+    simulated_executor_run_for(f->executor, 10);
+    catalog_proposal_complete(f->broker.catalog, first, &outcome);
+    const struct create_topics_response *answer = end_turns(f, &exchange);
+    assert_kafka_error(answer->topics[1].error_code, ERROR_NONE);
+    assert_int_equal(f->broker.partitions_pending, 0);
+    exchange_done(&exchange);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -275,6 +301,7 @@ int main(void)
         WITH_BROKER(metadata_names_no_leader_without_an_address),
         WITH_BROKER(a_turn_comes_again_after_the_disk),
         WITH_BROKER(changes_start_in_turns),
+        WITH_BROKER(an_applied_topic_counts_once_towards_the_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

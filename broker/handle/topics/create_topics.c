@@ -270,13 +270,24 @@ static void create_start(struct request *request, uint32_t index, struct create_
     topic_creation_start(request->broker, &one->creation);
 }
 
+/* The catalog may get a topic of an earlier turn before the controller's answer comes. The limit of
+ * partitions must not count it twice. */
+static void applied_settle(struct create_one *each, uint32_t count)
+{
+    for (struct create_one *one = each; one < each + count; one++) {
+        if (one->creation.pending_count > 0 &&
+            catalog_topic_find_id(one->request->broker->catalog, &one->creation.topic_id) != NULL)
+            topic_creation_settle(&one->creation);
+    }
+}
+
 static bool create_step(struct request_walk *walk, uint32_t index)
 {
     struct create_one *one = (struct create_one *)walk->context + index;
+    if (index == walk->next)
+        applied_settle(walk->context, index);
     create_start(walk->request, index, one);
-    /* The name may have been compared with every other. */
-    walk->spent +=
-        one->creation.assignment_count + catalog_topic_count(walk->request->broker->catalog) / 64;
+    walk->spent += one->creation.assignment_count;
     return true;
 }
 
