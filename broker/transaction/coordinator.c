@@ -6,6 +6,8 @@
 #include "base/assertion.h"
 #include "transaction/hold.h"
 
+enum { DROPS_A_TURN = 1000 };
+
 static const char state_topic[] = "__transaction_state";
 
 struct transaction *transaction_find(struct transaction_coordinator *coordinator, struct slice id)
@@ -13,7 +15,10 @@ struct transaction *transaction_find(struct transaction_coordinator *coordinator
     struct transaction *transaction = NULL;
     if (id.size > 0)
         HASH_FIND(hh, coordinator->transactions, id.data, id.size, transaction);
-    return transaction;
+    if (transaction == NULL || !transaction->is_stale)
+        return transaction;
+    transaction_drop(transaction);
+    return NULL;
 }
 
 struct transaction *transaction_make(struct transaction_coordinator *coordinator, struct slice id)
@@ -87,6 +92,17 @@ struct partition *transaction_log_of(const struct transaction *transaction)
                                 transaction->shard);
 }
 
+static void stale_drop(struct timer *timer)
+{
+    struct transaction_coordinator *coordinator =
+        container_of(timer, struct transaction_coordinator, stale_timer);
+    uint32_t left = executor_turn_size(coordinator->options.executor, DROPS_A_TURN);
+    for (struct list *link; left > 0 && (link = list_take(&coordinator->stale)) != NULL; left--)
+        transaction_drop(container_of(link, struct transaction, shard_link));
+    if (!list_empty(&coordinator->stale))
+        executor_next_turn(coordinator->options.executor, timer);
+}
+
 enum error transaction_coordinator_new(const struct transaction_coordinator_options *options,
                                        struct transaction_coordinator **ret_coordinator)
 {
@@ -97,6 +113,8 @@ enum error transaction_coordinator_new(const struct transaction_coordinator_opti
     list_init(&coordinator->prepared);
     list_init(&coordinator->held);
     list_init(&coordinator->cursors);
+    list_init(&coordinator->stale);
+    coordinator->stale_timer.fire = stale_drop;
     transaction_shards_init(coordinator);
     coordinator->timeout_timer.fire = transaction_timeouts_due;
     coordinator->expiry_timer.fire = transaction_expiry_due;
@@ -115,6 +133,7 @@ void transaction_coordinator_stop(struct transaction_coordinator *coordinator)
     (void)transaction_hold_end(coordinator);
     state_shards_stop(&coordinator->shards);
     executor_timer_stop(executor, &coordinator->timeout_timer);
+    executor_timer_stop(executor, &coordinator->stale_timer);
     executor_timer_stop(executor, &coordinator->expiry_timer);
     for (struct transaction *transaction = coordinator->transactions; transaction != NULL;
          transaction = transaction->hh.next) {
@@ -160,13 +179,25 @@ void transaction_shard_drop(struct transaction_coordinator *coordinator, int32_t
                             enum shard_state state)
 {
     coordinator->shards.each[partition].state = state;
+    struct executor *executor = coordinator->options.executor;
+    bool defers = !coordinator->stopping && HASH_COUNT(coordinator->transactions) >
+                                                executor_turn_size(executor, DROPS_A_TURN);
     table_cursors_mark_short(&coordinator->cursors);
     list_for_each_safe(link, state_shards_list(&coordinator->shards, partition))
     {
         struct transaction *transaction = container_of(link, struct transaction, shard_link);
-        if (transaction->shard == partition)
+        if (transaction->shard != partition)
+            continue;
+        if (!defers || transaction_is_busy(transaction) || !list_empty(&transaction->waiting)) {
             transaction_drop(transaction);
+            continue;
+        }
+        transaction->is_stale = true;
+        list_remove(link);
+        list_push(&coordinator->stale, link);
     }
+    if (defers)
+        executor_next_turn(executor, &coordinator->stale_timer);
 }
 
 void transaction_coordinator_resigned(struct transaction_coordinator *coordinator,
@@ -249,7 +280,7 @@ uint32_t transaction_cursor_start(struct transaction_coordinator *coordinator,
 bool transaction_cursor_next(struct table_cursor *cursor, struct transaction_view *ret_view)
 {
     for (const struct transaction *each; (each = table_cursor_next(cursor)) != NULL;) {
-        if (each->record.producer_epoch != -1) {
+        if (!each->is_stale && each->record.producer_epoch != -1) {
             *ret_view = view_of(each);
             return true;
         }
@@ -264,7 +295,7 @@ void transaction_each(struct transaction_coordinator *coordinator,
     for (const struct transaction *transaction = coordinator->transactions; transaction != NULL;
          transaction = transaction->hh.next) {
         struct transaction_view view = view_of(transaction);
-        if (transaction->record.producer_epoch != -1)
+        if (!transaction->is_stale && transaction->record.producer_epoch != -1)
             each(context, &view);
     }
 }

@@ -11,7 +11,8 @@ enum { TURN_IDS = 10000, WRITE_COST = 50 };
 
 static bool is_active(const struct transaction *transaction)
 {
-    return transaction->coordinator->shards.each[transaction->shard].state == SHARD_ACTIVE;
+    return !transaction->is_stale &&
+           transaction->coordinator->shards.each[transaction->shard].state == SHARD_ACTIVE;
 }
 
 static bool is_overdue(const struct transaction_record *record, int64_t now_ms)

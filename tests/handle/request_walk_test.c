@@ -290,6 +290,25 @@ static void an_applied_topic_counts_once_towards_the_limit(void **state)
     exchange_done(&exchange);
 }
 
+static void the_ids_of_lost_partitions_are_freed_in_turns(void **state)
+{
+    struct broker_fixture *f = prepare(state);
+    struct transaction_coordinator *coordinator = f->broker.transactions;
+    struct table_cursor cursor = {0};
+    struct transaction_view view;
+    int32_t shard = transaction_find(coordinator, names[2])->shard;
+    f->broker.executor->turn_size_max = 1;
+    for (uint32_t i = 0; i < coordinator->shards.count; i++)
+        transaction_coordinator_resigned(coordinator, (int32_t)i);
+    assert_int_equal(transaction_cursor_start(coordinator, &cursor), COUNT);
+    assert_false(transaction_cursor_next(&cursor, &view));
+    assert_null(transaction_find(coordinator, names[0]));
+    transaction_coordinator_elected(coordinator, shard);
+    simulated_executor_run_for(f->executor, 100);
+    assert_int_equal(HASH_COUNT(coordinator->transactions), 1);
+    assert_int_equal(transaction_describe(coordinator, names[2], &view), ERROR_NONE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -302,6 +321,7 @@ int main(void)
         WITH_BROKER(a_turn_comes_again_after_the_disk),
         WITH_BROKER(changes_start_in_turns),
         WITH_BROKER(an_applied_topic_counts_once_towards_the_limit),
+        WITH_BROKER(the_ids_of_lost_partitions_are_freed_in_turns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
