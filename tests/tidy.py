@@ -59,7 +59,7 @@ MAY_INCLUDE: dict[str, set[str]] = {
     "aside": {"base", "record", "wire", "log", "partition", "catalog", "handle", "client"},
     # The controller implements what handlers ask of the cluster: handle/nodes/membership.h.
     "replicate": {"base", "record", "wire", "partition", "catalog", "secure", "handle", "transport"},
-    "health": {"base", "catalog", "share", "handle"},
+    "health": {"base", "catalog", "partition", "share", "handle"},
     # Looks at everything below it and changes nothing. Leaders elsewhere are asked in wire's structs.
     "page": {"base", "wire", "partition", "catalog", "group", "share", "handle", "client", "http",
              "health"},
