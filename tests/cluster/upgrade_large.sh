@@ -32,12 +32,12 @@ restart() {
 clients_build
 cluster_open 3
 TOPICFS=$TOPICFS_OLD cluster_start
-clients_begin
 for ((topic = 1; topic <= topics; topic++)); do
     mkdir "$(mount_of 1)/wide$topic"
     echo "$each" > "$(mount_of 1)/wide$topic/.config/partitions"
 done
 wait_for 30 wide_in_sync 1 $((topics * each)) || { fail 'the old release makes the topics'; finish; }
+clients_begin
 clients_work 1000 'on the old release'
 
 # The controller comes last, so the first node returns to a cluster that is all old.
