@@ -144,56 +144,62 @@ struct partition {
     bool retention_asked;   /* partition_retain_soon */
     bool retention_due;     /* retention_link is in a list. */
     bool inspecting;        /* Damage is being looked for, or stored. */
-    uint32_t cuts_expected; /* Truncations that wait for a lowered recovery point. */
-    struct log *log;        /* NULL until first used, and while it is lent. */
-    struct opening *opening; /* NULL: none is under way. */
-    struct lent_log lent;
-    struct list lookups;     /* struct log_lookup that wait for the log, by task.link. */
-    struct log_loan advance; /* Of the visible point and the start, where that blocks. */
-    int64_t leader_start;    /* Where a follower's log is to start. */
-    int64_t advance_start;   /* The same, for `advance` under way. */
-    struct directory_move removal;
-    struct commit_sample commit_sample;
-    uint64_t open_failure; /* table->open_failures when its last opening failed; 0: it did not. */
-    struct log_damage damage; /* Known, whether the log knows it or not; offset -1: none. */
-    struct uuid aside;        /* Names the damaged copy until this one is in sync; zero: none. */
-    uint64_t text_start;      /* For a log that begins anew under readers. */
-    uint64_t text_left_out;   /* The same. */
-    int64_t yield_rests_ms;   /* Until then the lead is not handed on for a failed disk again. */
-    int64_t scrubbed_offset;  /* In the round under way. */
-    uint32_t offer_round;     /* The last round of retention that offered its log pieces. */
-    enum error open_error;    /* Why the log could not be opened; for good if OFFLINE. */
+
+    /* Votes and reads need these too. The order of the three groups matters to prefetch.c. */
+    struct log *log;             /* NULL until first used, and while it is lent. */
+    struct followers *followers; /* While leading more than one replica, else NULL. */
     int64_t high_watermark;
-    int64_t found_end;      /* Where the log ended when it was opened. */
-    int64_t clean_after_ms; /* Monotonic: its last cleaning failed. */
+    int64_t epoch_start;      /* Of the epoch led; -1: the log is not open yet. */
+    int64_t leader_start;     /* Where a follower's log is to start. */
+    struct log_damage damage; /* Known, whether the log knows it or not; offset -1: none. */
     struct list appends; /* struct partition_append waiting for the commit rule, by end_offset. */
     struct list synced;  /* Those that wait for our own sync alone (acks=1), by end_offset. */
     struct list waits;   /* struct partition_wait. */
     struct list news;    /* struct partition_news. */
+    struct log_loan advance; /* Of the visible point and the start, where that blocks. */
+    struct rewind_check rewind_check;
+    struct partition_mirroring mirroring;
+    struct lent_log lent;
+
+    /* Appends need these too. */
+    struct opening *opening;  /* NULL: none is under way. */
+    int64_t takeover_ends_ms; /* Until then clients may be coming from the last leader. */
+    bool syncing;
+    bool wants_ticket;      /* The next sync in place also writes a ticket, for the journal. */
+    bool flushing;          /* That sync is part of a flush. */
+    uint8_t syncs_in_place; /* In a row; see preallocation.c. */
+    struct list sync_link; /* In the table's sync_wanted, or with one under way in together.members;
+                              counted. */
+    struct partition_journal journal;
+    struct log_queue queue;
+    struct unsettled unsettled;
+    struct handover handover;
+
+    /* The rest is seldom used. */
+    struct list lookups;    /* struct log_lookup that wait for the log, by task.link. */
+    uint32_t cuts_expected; /* Truncations that wait for a lowered recovery point. */
+    int64_t advance_start;  /* `leader_start` for the `advance` under way. */
+    struct directory_move removal;
+    struct commit_sample commit_sample;
+    uint64_t open_failure;   /* table->open_failures when its last opening failed; 0: it did not. */
+    struct uuid aside;       /* Names the damaged copy until this one is in sync; zero: none. */
+    uint64_t text_start;     /* For a log that begins anew under readers. */
+    uint64_t text_left_out;  /* The same. */
+    int64_t yield_rests_ms;  /* Until then the lead is not handed on for a failed disk again. */
+    int64_t scrubbed_offset; /* In the round under way. */
+    uint32_t offer_round;    /* The last round of retention that offered its log pieces. */
+    enum error open_error;   /* Why the log could not be opened; for good if OFFLINE. */
+    int64_t found_end;       /* Where the log ended when it was opened. */
+    int64_t clean_after_ms;  /* Monotonic: its last cleaning failed. */
     struct list retention_link;
     struct list guards;   /* struct partition_guard. */
     struct list isr_link; /* In the table's isr_pending: an ISR change is to be tried again. */
     struct list rejoin_link;
     enum rejoin_state rejoin;
-    struct followers *followers; /* While leading more than one replica, else NULL. */
-    int64_t epoch_start;         /* Of the epoch led; -1: the log is not open yet. */
-    struct list sync_link; /* In the table's sync_wanted, or with one under way in together.members;
-                              counted. */
     struct log_sync *sync; /* The one under way. NULL until the log is first opened. */
     struct work sync_work;
-    int64_t takeover_ends_ms; /* Until then clients may be coming from the last leader. */
     int64_t epoch_begun_ms;
     int64_t sync_begun_ms;
-    uint8_t syncs_in_place; /* In a row; see preallocation.c. */
-    bool syncing;
-    bool wants_ticket; /* The next sync in place also writes a ticket, for the journal. */
-    bool flushing;     /* That sync is part of a flush. */
-    struct partition_journal journal;
-    struct log_queue queue;
-    struct handover handover;
-    struct partition_mirroring mirroring;
-    struct rewind_check rewind_check;
-    struct unsettled unsettled;
 };
 
 /* Whoever holds a partition may hold its topic's name: former ones stay as long as the topic. */
