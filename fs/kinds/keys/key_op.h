@@ -4,9 +4,9 @@
 #ifndef FS_KEY_OP_H
 #define FS_KEY_OP_H
 
-#include "fs/kinds/derived/scan.h"
 #include "fs/kinds/keys/key_index.h"
 #include "fs/kinds/keys/keys.h"
+#include "fs/kinds/records/scan.h"
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/sources/appending.h"
 

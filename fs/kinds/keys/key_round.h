@@ -4,9 +4,9 @@
 #ifndef FS_KEY_ROUND_H
 #define FS_KEY_ROUND_H
 
-#include "fs/kinds/derived/scan.h"
 #include "fs/kinds/keys/key_index.h"
 #include "fs/kinds/records/kinds_state.h"
+#include "fs/kinds/records/scan.h"
 #include "fs/sources/lag.h"
 
 #include <stdio.h>

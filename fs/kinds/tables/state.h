@@ -7,7 +7,7 @@
 #ifndef FS_TABLES_STATE_H
 #define FS_TABLES_STATE_H
 
-#include "fs/kinds/derived/scan.h"
+#include "fs/kinds/records/scan.h"
 #include "fs/kinds/tables/edition.h"
 #include "fs/kinds/tables/ranges.h"
 #include "fs/kinds/tables/stored.h"

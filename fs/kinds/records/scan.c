@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The loop of a scan: reads inside the monitor, and walks in short steps outside it. */
-#include "fs/kinds/derived/scan.h"
+#include "fs/kinds/records/scan.h"
 
 #include "base/assertion.h"
 #include "base/polite.h"
