@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Converts values to the types of their columns, and notes those that do not fit. */
+/* Begins and rolls back a datum, and notes the values that do not fit. */
 #include "table/fill.h"
 
-#include "schema/avro/avro_type.h"
+#include "schema/path.h"
 
-enum { DAY_SECONDS = 86400 };
+#include <stdlib.h>
 
 static void explain(struct filling *filling, const struct shape *shape, const char *why)
 {
@@ -24,6 +24,27 @@ void fill_missing(struct filling *filling, const struct shape *shape, const char
     if (filling->fit != FIT_MISSING)
         explain(filling, shape, why);
     filling->fit = FIT_MISSING;
+}
+
+void fill_unexpected(struct filling *filling, const struct shape *shape)
+{
+    static const char *const reasons[COLUMN_KINDS] = {
+        [COLUMN_NULL] = "the schema allows only null",
+        [COLUMN_BOOLEAN] = "expected true or false",
+        [COLUMN_INT32] = "expected an integer of 32 bits",
+        [COLUMN_INT64] = "expected an integer of 64 bits",
+        [COLUMN_DECIMAL] = "expected a decimal number",
+        [COLUMN_DOUBLE] = "expected a number",
+        [COLUMN_STRING] = "expected a string",
+        [COLUMN_UUID] = "expected a UUID",
+        [COLUMN_DATE] = "expected a date such as 2026-08-23",
+        [COLUMN_TIME] = "expected a time of day such as 10:00:00",
+        [COLUMN_TIMESTAMP] = "expected a time such as 2026-08-23T10:00:00Z",
+        [COLUMN_LOCAL_TIMESTAMP] = "expected a time such as 2026-08-23T10:00:00",
+    };
+    const char *reason = reasons[shape->column->type.kind];
+    fill_missing(filling, shape,
+                 reason != NULL ? reason : "the value has another type than its schema gives");
 }
 
 const struct shape *fill_root(struct filling *filling, const struct shape_root *root)
@@ -112,115 +133,4 @@ bool fill_check_keys(struct filling *filling, const struct shape *map, size_t st
         }
     }
     return true;
-}
-
-static __int128_t power_of_ten(int32_t exponent)
-{
-    static const int32_t powers[] = {1, 10, 100, 1000, 10000, 100000, 1000000, 10000000};
-    __int128_t power = powers[exponent % 8];
-    for (; exponent >= 8; exponent -= 8)
-        power *= 100000000;
-    return power;
-}
-
-static void fill_decimal(struct filling *filling, const struct shape *shape, __int128_t value)
-{
-    const struct column *column = shape->column;
-    int32_t shift =
-        column->type.scale - (shape->type.kind == COLUMN_DECIMAL ? shape->type.scale : 0);
-    __int128_t limit = power_of_ten(column->type.precision - shift);
-    if (value >= limit || value <= -limit) {
-        fill_missing(filling, shape, "the decimal has more digits than its precision");
-        return;
-    }
-    value *= power_of_ten(shift);
-    uint8_t bytes[COLUMN_FIXED_BYTES];
-    store_be64(bytes, (uint64_t)(value >> 64));
-    store_be64(bytes + 8, (uint64_t)value);
-    if (column_physical(column) == PHYSICAL_FIXED)
-        cells_add_bytes(&filling->cells, column, slice_from(bytes, sizeof bytes));
-    else
-        cells_add_integer(&filling->cells, column, (int64_t)value);
-}
-
-static void fill_ticks(struct filling *filling, const struct shape *shape, __int128_t ticks)
-{
-    struct column_type type = shape->column->type;
-    bool fits = ticks == (int64_t)ticks;
-    if (type.kind == COLUMN_TIME)
-        fits = ticks >= 0 && ticks < DAY_SECONDS * power_of_ten(type.scale);
-    else if (type.scale < 9)
-        fits = fits &&
-               fill_takes_milliseconds(type.scale == 3 ? (int64_t)ticks : (int64_t)ticks / 1000);
-    if (fits)
-        cells_add_integer(&filling->cells, shape->column, (int64_t)ticks);
-    else
-        fill_missing(filling, shape, "the time is out of its column's range");
-}
-
-void fill_number(struct filling *filling, const struct shape *shape, __int128_t value)
-{
-    const struct column *column = shape->column;
-    if (column->type.kind == COLUMN_DECIMAL) {
-        fill_decimal(filling, shape, value);
-    } else if (column->type.kind == COLUMN_DOUBLE) {
-        cells_add_real(&filling->cells, column, (double)value);
-        if ((__int128_t)(double)value != value)
-            fill_partly(filling);
-    } else if (column->type.scale > 0) {
-        fill_ticks(filling, shape, value * power_of_ten(column->type.scale - shape->type.scale));
-    } else {
-        cells_add_integer(&filling->cells, column, (int64_t)value);
-    }
-}
-
-void fill_real_bits(struct filling *filling, const struct shape *shape, uint64_t bits)
-{
-    float narrow;
-    double wide;
-    memcpy(&narrow, &(uint32_t){(uint32_t)bits}, sizeof narrow);
-    memcpy(&wide, &bits, sizeof wide);
-    cells_add_real(&filling->cells, shape->column,
-                   shape->type.kind == COLUMN_FLOAT ? narrow : wide);
-}
-
-void fill_time(struct filling *filling, const struct shape *shape, struct calendar_time time)
-{
-    int32_t tick = shape->column->type.scale == 9 ? 1 : 1000;
-    if (time.nanoseconds % tick != 0)
-        fill_partly(filling);
-    fill_ticks(filling, shape,
-               (__int128_t)time.seconds * (1000000000 / tick) + time.nanoseconds / tick);
-}
-
-void fill_string(struct filling *filling, const struct shape *shape, struct slice text)
-{
-    static const struct avro_type date = {.logical = AVRO_DATE};
-    uint8_t uuid[COLUMN_FIXED_BYTES];
-    struct calendar_time time;
-    int64_t days;
-    switch (shape->column->type.kind) {
-    case COLUMN_UUID:
-        if (avro_uuid_parse(text, uuid))
-            cells_add_bytes(&filling->cells, shape->column, slice_from(uuid, sizeof uuid));
-        else
-            fill_missing(filling, shape, "expected a UUID");
-        break;
-    case COLUMN_DATE:
-        if (avro_time_parse(&date, text, &days))
-            cells_add_integer(&filling->cells, shape->column, days);
-        else
-            fill_missing(filling, shape, "expected a date such as 2026-08-23");
-        break;
-    case COLUMN_TIMESTAMP:
-        if (calendar_parse(text, &time))
-            fill_time(filling, shape, time);
-        else
-            fill_missing(filling, shape, "expected a time such as 2026-08-23T10:00:00Z");
-        break;
-    default:
-        if (fill_has_room(filling,
-                          text.size)) /* One byte can stand for a long symbol of an enum. */
-            cells_add_bytes(&filling->cells, shape->column, text);
-    }
 }

@@ -3,7 +3,7 @@
 #ifndef BROKER_TABLE_FILL_H
 #define BROKER_TABLE_FILL_H
 
-#include "base/calendar.h"
+#include "table/moment.h"
 #include "table/parquet/cells.h"
 #include "table/shape.h"
 
@@ -12,14 +12,16 @@ enum { FILL_BYTES_MAX = 64 << 20 /* The cells of one datum. */ };
 /* How much of a datum the columns hold. */
 enum fill_fit {
     FIT_WHOLE,
-    FIT_PARTLY, /* A number was rounded, or the datum has a field that its schema lacks. */
-    FIT_MISSING /* A value was left out. The problem names the first. */
+    FIT_PARTLY, /* A double or a time was rounded, or the datum has a field that its schema lacks.
+                 */
+    FIT_MISSING /* A value was left out, or a decimal was rounded. The problem names the first. */
 };
 
 struct filling {
     struct cells cells;
     const struct shape_root *root; /* NULL until it is known. */
     enum fill_fit fit;
+    bool is_plain;   /* The record names no schema, so no serializer has checked it. */
     size_t size_max; /* The datum is given up when the cells outgrow it. */
     /* Why the datum was given up, with a problem. If it is NONE then, the decoder has the reason.
      */
@@ -50,6 +52,9 @@ static inline void fill_partly(struct filling *filling)
 
 /* Leaves a value out. `shape` is NULL for the whole datum. */
 void fill_missing(struct filling *filling, const struct shape *shape, const char *why);
+
+/* Leaves out a value that has another type than its column. */
+void fill_unexpected(struct filling *filling, const struct shape *shape);
 
 /* Begins a datum of this type. NULL, also as the result: the type is beyond SHAPE_ROOTS_MAX. */
 const struct shape *fill_root(struct filling *filling, const struct shape_root *root);
@@ -82,7 +87,7 @@ bool fill_check_keys(struct filling *filling, const struct shape *map, size_t st
 
 size_t fill_keys_size(const struct filling *filling, const struct shape *map);
 
-/* A boolean, an integer, a time or a decimal, in units of the shape's scale. */
+/* An integer, or a time in units of the shape's scale. */
 void fill_number(struct filling *filling, const struct shape *shape, __int128_t value);
 
 static inline void fill_integer(struct filling *filling, const struct shape *shape, int64_t value)
@@ -95,16 +100,21 @@ static inline void fill_integer(struct filling *filling, const struct shape *sha
 
 /* A float or a double by its bits. */
 void fill_real_bits(struct filling *filling, const struct shape *shape, uint64_t bits);
-/* For a shape with microseconds. */
-void fill_time(struct filling *filling, const struct shape *shape, struct calendar_time time);
-/* UTF-8, which is parsed if the column has UUIDs, dates or timestamps. */
+/* A number in decimal text, which a NUL follows. It may be null, or no number at all. */
+void fill_numeral(struct filling *filling, const struct shape *shape, struct slice text);
+/* A decimal by its count, in big-endian two's complement. */
+void fill_unscaled(struct filling *filling, const struct shape *shape, struct slice bytes,
+                   int32_t scale);
+void fill_uuid(struct filling *filling, const struct shape *shape, struct slice bytes);
+/* UTF-8, which is parsed if the column has UUIDs, dates or times. */
 void fill_string(struct filling *filling, const struct shape *shape, struct slice text);
 
-/* Whether a timestamp in milliseconds can be written. One that overflows in microseconds would fail
- * whole queries in readers that convert it. */
-static inline bool fill_takes_milliseconds(int64_t value)
-{
-    return value > INT64_MIN / 1024 && value < INT64_MAX / 1024;
-}
+/* These three need a column of dates or times. */
+
+void fill_moment(struct filling *filling, const struct shape *shape, struct moment moment);
+/* The shape's spelling says what the number counts. */
+void fill_time_numeral(struct filling *filling, const struct shape *shape, struct slice text);
+/* Whether this count of the column's unit lies in the years 1 to 9999. */
+bool fill_has_common_year(const struct column *column, int64_t ticks);
 
 #endif

@@ -4,6 +4,7 @@
 
 #include "base/varint.h"
 #include "schema/avro/avro_type.h"
+#include "table/logical.h"
 
 /* ---- shapes ---- */
 
@@ -76,8 +77,6 @@ static struct column_type scalar_type(const struct avro_type *type)
                                                [AVRO_TIME] = COLUMN_TIME,
                                                [AVRO_TIMESTAMP] = COLUMN_TIMESTAMP,
                                                [AVRO_LOCAL_TIMESTAMP] = COLUMN_LOCAL_TIMESTAMP};
-    if (type->logical == AVRO_DECIMAL && type->precision > DECIMAL_DIGITS_MAX)
-        return (struct column_type){.kind = COLUMN_STRING};
     if (type->logical == AVRO_DECIMAL)
         return (struct column_type){COLUMN_DECIMAL, type->precision, .scale = type->scale};
     if (type->logical != AVRO_PLAIN)
@@ -88,12 +87,34 @@ static struct column_type scalar_type(const struct avro_type *type)
     return (struct column_type){.kind = plain[type->kind]};
 }
 
+/* A name of Connect counts only on the type that its converter writes for it. */
+static bool describe_logical(struct shape *shape, const struct avro_type *type)
+{
+    struct shape named = *shape;
+    struct slice name = type->kind == AVRO_RECORD
+                            ? slice_of(type->name)
+                            : jvalue_string(jvalue_get(type->json, "connect.name"));
+    if (type->logical != AVRO_PLAIN ||
+        !logical_of_connect(name, jvalue_get(type->json, "connect.parameters"), &named))
+        return false;
+    bool fits = scalar_type(type).kind ==
+                (named.type.kind == COLUMN_DECIMAL ? COLUMN_BYTES : named.type.plain);
+    if (named.spelling == SPELLED_IN_PARTS)
+        fits = type->kind == AVRO_RECORD && type->count == 2 &&
+               type->fields[0].type->kind == AVRO_INT && type->fields[1].type->kind == AVRO_BYTES;
+    if (fits)
+        *shape = named;
+    return fits;
+}
+
 static void describe(struct shapes *shapes, struct shape *shape)
 {
     static const struct avro_type map_key = {.kind = AVRO_STRING};
     const struct avro_type *type = shape->source;
     if (type->kind == AVRO_UNION && type->count > 0 && !is_choice(type))
         type = type->branches[type->count == 2 && null_branch(type) == 0];
+    if (describe_logical(shape, type))
+        return;
     if (type->kind == AVRO_UNION) {
         describe_choice(shapes, shape, type);
     } else if (type->kind == AVRO_RECORD) {
@@ -153,27 +174,14 @@ static bool read_json(struct reader *reader, const struct shape *shape,
            fill_json(reader->filling, shape);
 }
 
-static bool read_decimal(struct filling *filling, const struct shape *shape,
-                         const struct avro_type *type, struct slice bytes)
+static bool read_scale_and_count(struct reader *reader, const struct shape *shape)
 {
-    if (bytes.size > AVRO_DECIMAL_BYTES_MAX)
+    int64_t scale, size;
+    struct slice bytes;
+    if (!take_long(reader, &scale) || scale != (int32_t)scale || !take_long(reader, &size) ||
+        !take_bytes(reader, size, &bytes))
         return false;
-    if (shape->type.kind == COLUMN_STRING) {
-        struct text *quoted = fill_scratch(filling);
-        avro_decimal_print(type, bytes, quoted);
-        if (!quoted->failed)
-            fill_string(filling, shape, slice_from(quoted->bytes + 1, quoted->size - 2));
-        return true;
-    }
-    __int128_t value = bytes.size > 0 && bytes.data[0] >= 0x80 ? -1 : 0;
-    for (size_t i = 0; i < bytes.size; i++) {
-        if (value >> 119 != 0 && value >> 119 != -1) {
-            value = (__int128_t)INT64_MAX << 64; /* Too large for any column. */
-            break;
-        }
-        value = value * 256 + bytes.data[i];
-    }
-    fill_number(filling, shape, value);
+    fill_unscaled(reader->filling, shape, bytes, (int32_t)scale);
     return true;
 }
 
@@ -185,12 +193,16 @@ static bool read_bytes(struct reader *reader, const struct shape *shape,
     if ((type->kind != AVRO_FIXED && !take_long(reader, &size)) ||
         !take_bytes(reader, size, &bytes))
         return false;
-    if (type->logical == AVRO_DECIMAL)
-        return read_decimal(reader->filling, shape, type, bytes);
+    if (shape->type.kind == COLUMN_DECIMAL) {
+        fill_unscaled(reader->filling, shape, bytes, shape->type.scale);
+        return bytes.size <= AVRO_DECIMAL_BYTES_MAX || type->logical != AVRO_DECIMAL;
+    }
     if (type->kind == AVRO_STRING && !text_is_utf8(bytes))
         return false;
     if (shape->type.plain == COLUMN_STRING)
         fill_string(reader->filling, shape, bytes);
+    else if (type->logical == AVRO_UUID)
+        fill_uuid(reader->filling, shape, bytes);
     else
         cells_add_bytes(&reader->filling->cells, shape->column, bytes);
     return true;
@@ -278,6 +290,8 @@ static inline __attribute__((always_inline)) bool read_value(struct reader *read
         fill_string(filling, shape, type->fields[number].name);
         return true;
     case AVRO_RECORD:
+        if (shape->spelling == SPELLED_IN_PARTS)
+            return read_scale_and_count(reader, shape);
         fill_begin(filling, shape);
         return read_values(reader, shape->children, shape->count);
     case AVRO_ARRAY:

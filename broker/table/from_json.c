@@ -1,17 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* JSON Schema as shapes, and JSON as cells. Several subschemas can describe one value, through
+/* JSON Schema as shapes. Several subschemas can describe one value, through
  * $ref, allOf, anyOf, oneOf, then and else. A shape's identity lists those that describe its
  * children. */
-#include "table/fill.h"
+#include "table/json_cells.h"
 
 #include "schema/json/node.h"
-#include "schema/jvalue_print.h"
-
-#include <math.h>
+#include "table/logical.h"
 
 enum { NODES_MAX = 256, COMBINED_DEPTH_MAX = 32 };
-
-/* ---- shapes ---- */
 
 /* The subschemas of one value. */
 struct nodes {
@@ -109,6 +105,17 @@ static struct slice keep_parents(struct nodes *nodes, enum column_kind kind)
     return slice_from(nodes->each, count * sizeof(void *));
 }
 
+/* With several subschemas, a record may follow one that lacks the field. */
+static bool is_required(struct shapes *shapes, const struct nodes *nodes, struct slice name)
+{
+    const struct jvalue *names = nodes->count == 1 ? nodes->each[0]->required : NULL;
+    for (size_t i = 0; i < jvalue_length(names) && shapes->name_steps-- > 0; i++) {
+        if (slice_equals(jvalue_string(jvalue_at(names, i)), name))
+            return true;
+    }
+    return false;
+}
+
 /* Each name gets one field, in the order of the text. */
 static void describe_properties(struct shapes *shapes, struct shape *shape, struct nodes *nodes)
 {
@@ -130,8 +137,10 @@ static void describe_properties(struct shapes *shapes, struct shape *shape, stru
     uint32_t count = (uint32_t)(names.size / sizeof(struct slice));
     shapes->failed |= names.failed;
     if (shapes->steps >= 0 && shape_branch(shapes, shape, COLUMN_STRUCT, count, identity)) {
-        for (uint32_t i = 0; i < count; i++)
+        for (uint32_t i = 0; i < count; i++) {
             shape->children[i].name = ((const struct slice *)names.bytes)[i];
+            shape->children[i].is_required = is_required(shapes, nodes, shape->children[i].name);
+        }
     }
     text_done(&names);
 }
@@ -162,6 +171,45 @@ static struct column_type string_type(const struct nodes *nodes)
     return (struct column_type){.kind = COLUMN_STRING};
 }
 
+/* Pydantic marks the strings of a Decimal only by their pattern. */
+static bool is_pydantic_decimal(const struct json_node *node)
+{
+    static const char start[] = "^(?!^[-+.]*$)[+-]?0*";
+    return node->pattern != NULL &&
+           strncmp((const char *)node->pattern->text.data, start, strlen(start)) == 0;
+}
+
+/* Connect's converter puts a logical name into the title. */
+static bool describe_logical(struct shape *shape, const struct nodes *nodes, unsigned types)
+{
+    bool is_numeric = (types | TYPE_NUMBER) == TYPE_NUMBER;
+    uint32_t typed_count = 0, string_count = 0;
+    for (uint32_t i = 0; i < nodes->count; i++) {
+        const struct json_node *node = nodes->each[i];
+        typed_count += node->types != TYPE_ANY && node->types != TYPE_NULL;
+        string_count += node->types != TYPE_ANY && (node->types & TYPE_STRING);
+        shape->is_chosen =
+            logical_of_keyword(jvalue_string(jvalue_get(node->json, "x-column")), shape);
+        if (shape->is_chosen && is_numeric && column_is_time(shape->type.kind))
+            shape->type.plain = COLUMN_INT64;
+        if (shape->is_chosen)
+            return true;
+    }
+    for (uint32_t i = 0; i < nodes->count; i++) {
+        const struct jvalue *json = nodes->each[i]->json;
+        if (typed_count == 1 && logical_of_connect(jvalue_string(jvalue_get(json, "title")),
+                                                   jvalue_get(json, "connect.parameters"), shape))
+            return true;
+        if (string_count == 1 && (types | TYPE_NUMBER) == (TYPE_NUMBER | TYPE_STRING) &&
+            is_pydantic_decimal(nodes->each[i])) {
+            shape->type = (struct column_type){COLUMN_DECIMAL, DECIMAL_DIGITS_MAX,
+                                               DECIMAL_OPEN_SCALE, COLUMN_STRING};
+            return true;
+        }
+    }
+    return false;
+}
+
 static void describe(struct shapes *shapes, struct shape *shape)
 {
     static const struct json_node map_key = {.types = TYPE_STRING};
@@ -177,6 +225,8 @@ static void describe(struct shapes *shapes, struct shape *shape)
     if (types == TYPE_ANY && has_list(&nodes, LIST_PROPERTIES))
         types = TYPE_OBJECT;
     types &= ~(unsigned)TYPE_NULL;
+    if (describe_logical(shape, &nodes, types))
+        return;
     if (types == 0) {
         shape->type.kind = COLUMN_NULL;
     } else if (types == TYPE_BOOLEAN) {
@@ -196,103 +246,13 @@ static void describe(struct shapes *shapes, struct shape *shape)
     }
 }
 
-/* ---- cells ---- */
-
-static bool read_value(struct filling *filling, const struct shape *shape,
-                       const struct jvalue *value);
-
-static void read_number(struct filling *filling, const struct shape *shape, struct slice text)
-{
-    __int128_t integer;
-    double real;
-    if (shape->column->type.kind != COLUMN_DOUBLE) {
-        if (number_to_integer(text, &integer) && integer == (int64_t)integer)
-            fill_integer(filling, shape, (int64_t)integer);
-        else
-            fill_missing(filling, shape, "expected an integer of 64 bits");
-        return;
-    }
-    if (number_to_real(text, false, &real) != NUMBER_KEPT)
-        fill_partly(filling);
-    if (isfinite(real))
-        cells_add_real(&filling->cells, shape->column, real);
-    else
-        fill_missing(filling, shape, "the number is too large for a double");
-}
-
-static bool read_struct(struct filling *filling, const struct shape *shape,
-                        const struct jvalue *object)
-{
-    size_t left = jvalue_member_count(object);
-    fill_begin(filling, shape);
-    for (uint32_t i = 0; i < shape->count && left > 0; i++) {
-        const struct jvalue *member = jvalue_find(object, shape->children[i].name);
-        if (member != NULL && !read_value(filling, &shape->children[i], member))
-            return false;
-        left -= member != NULL;
-    }
-    if (left > 0)
-        fill_partly(filling);
-    return true;
-}
-
-/* An array has no members, and an object no length. */
-static bool read_entries(struct filling *filling, const struct shape *shape,
-                         const struct jvalue *value)
-{
-    fill_begin(filling, shape);
-    for (size_t i = 0; i < jvalue_length(value); i++) {
-        if (!fill_entry(filling, shape) ||
-            !read_value(filling, shape->children, jvalue_at(value, i)))
-            return false;
-    }
-    for (size_t i = 0; i < jvalue_member_count(value); i++) {
-        struct jvalue_member member = jvalue_member(value, i);
-        if (!fill_entry(filling, shape) || !read_value(filling, &shape->children[0], member.key) ||
-            !read_value(filling, &shape->children[1], member.value))
-            return false;
-    }
-    return true;
-}
-
-static bool read_value(struct filling *filling, const struct shape *shape,
-                       const struct jvalue *value)
-{
-    enum column_kind kind = shape->type.plain != COLUMN_NULL ? shape->type.plain : shape->type.kind;
-    enum jvalue_kind found = jvalue_kind(value);
-    if (found == JVALUE_NULL)
-        return true;
-    if (fill_wants_json(shape)) {
-        jvalue_print(fill_scratch(filling), value, JVALUE_JAVA_DECIMAL, false);
-        return fill_json(filling, shape);
-    }
-    if (kind == COLUMN_STRUCT && found == JVALUE_OBJECT)
-        return read_struct(filling, shape, value);
-    if ((kind == COLUMN_MAP && found == JVALUE_OBJECT) ||
-        (kind == COLUMN_LIST && found == JVALUE_ARRAY))
-        return read_entries(filling, shape, value);
-    if (kind == COLUMN_STRING && found == JVALUE_STRING)
-        fill_string(filling, shape, jvalue_string(value));
-    else if ((kind == COLUMN_INT64 || kind == COLUMN_DOUBLE) && found == JVALUE_NUMBER)
-        read_number(filling, shape, jvalue_number(value));
-    else if (kind == COLUMN_BOOLEAN && jvalue_is_boolean(value))
-        fill_integer(filling, shape, found == JVALUE_TRUE);
-    else
-        fill_missing(filling, shape, "the value has another type than its schema gives");
-    return true;
-}
-
 static bool fill(struct filling *filling, const struct shapes *shapes, struct schema_datum datum)
 {
     const struct jvalue *value;
     arena_reset(&filling->arena);
     filling->error = jvalue_parse(datum.bytes, JVALUE_KEEP_LAST, SCHEMA_DEPTH_MAX, &filling->arena,
                                   &value, &filling->problem);
-    if (filling->error != ERROR_NONE)
-        return false;
-    if (jvalue_is(value, JVALUE_NULL)) /* Its row would look like that of an empty object. */
-        fill_partly(filling);
-    return read_value(filling, fill_root(filling, shapes->roots), value);
+    return filling->error == ERROR_NONE && json_cells_add(filling, shapes->roots, value);
 }
 
 const struct table_format table_json = {find_roots, describe, fill};

@@ -93,6 +93,58 @@ static void describe_fields(struct shapes *shapes, struct shape *shape, enum col
     }
 }
 
+/* `types` ends with 0. Anybody may define a message under a known name. */
+static bool has_fields(const struct protobuf_message *message, const enum protobuf_type *types)
+{
+    for (uint32_t i = 0; i < message->field_count; i++) {
+        if (message->fields[i].type != types[i] || message->fields[i].is_repeated)
+            return false;
+    }
+    return types[message->field_count] == 0;
+}
+
+/* Connect's converter takes these names from Debezium, or makes one up. */
+static bool is_from_connect(const struct schema *schema)
+{
+    const struct protobuf_message *first = protobuf_of(schema)->root.nested[0];
+    if (strcmp(first->local_name, "Envelope") == 0)
+        return first->field_count > 0 && strcmp(first->fields[0].name, "before") == 0;
+    return strcmp(first->local_name, "Key") == 0 || strcmp(first->local_name, "Value") == 0 ||
+           strcmp(first->local_name, "ConnectDefault1") == 0;
+}
+
+/* Connect's converter writes decimals, dates and times as messages. Elsewhere Google's Date may
+ * lack its year or day, so it stays a struct. */
+static bool describe_parts(const struct shapes *shapes, struct shape *shape)
+{
+    static const enum protobuf_type decimal[] = {PROTOBUF_BYTES, PROTOBUF_UINT32, PROTOBUF_INT32,
+                                                 0};
+    static const enum protobuf_type variable[] = {PROTOBUF_INT32, PROTOBUF_BYTES, 0};
+    static const enum protobuf_type date[] = {PROTOBUF_INT32, PROTOBUF_INT32, PROTOBUF_INT32, 0};
+    static const enum protobuf_type time[] = {PROTOBUF_INT32, PROTOBUF_INT32, PROTOBUF_INT32,
+                                              PROTOBUF_INT32, 0};
+    const struct protobuf_field *field = shape->source;
+    const struct protobuf_message *message = field->message;
+    struct slice name = slice_of(message->name);
+    if (shape->parent == NULL)
+        return false;
+    if ((slice_equals_text(name, "confluent.type.Decimal") && has_fields(message, decimal)) ||
+        (slice_ends_with(name, ".VariableScaleDecimal") && has_fields(message, variable)))
+        shape->type =
+            (struct column_type){COLUMN_DECIMAL, 2 * DECIMAL_DIGITS_MAX,
+                                 .scale = field->has_scale ? field->scale : DECIMAL_OPEN_SCALE};
+    else if (slice_equals_text(name, "google.type.Date") && has_fields(message, date) &&
+             is_from_connect(shapes->schema))
+        shape->type = (struct column_type){.kind = COLUMN_DATE};
+    else if (slice_equals_text(name, "google.type.TimeOfDay") && has_fields(message, time) &&
+             is_from_connect(shapes->schema))
+        shape->type = (struct column_type){.kind = COLUMN_TIME, .scale = 6};
+    else
+        return false;
+    shape->spelling = SPELLED_IN_PARTS;
+    return true;
+}
+
 static void describe(struct shapes *shapes, struct shape *shape)
 {
     const struct protobuf_field *field = shape->source;
@@ -110,7 +162,8 @@ static void describe(struct shapes *shapes, struct shape *shape)
     } else if (message->form == PROTOBUF_WRAPPER) {
         if (!message->fields[0].is_repeated)
             shape->type.kind = scalar_kind(&message->fields[0]);
-    } else if (message->form != PROTOBUF_ANY && message->form != PROTOBUF_VALUE) {
+    } else if (message->form != PROTOBUF_ANY && message->form != PROTOBUF_VALUE &&
+               !describe_parts(shapes, shape)) {
         describe_fields(shapes, shape, COLUMN_STRUCT, message);
     }
 }
@@ -229,6 +282,30 @@ static bool read_fields(struct reader *reader, const struct shape *shape, struct
     return true;
 }
 
+static bool read_parts(struct reader *reader, const struct shape *shape,
+                       const struct protobuf_message *message, struct protobuf_run rest)
+{
+    int32_t parts[MOMENT_PARTS] = {1970, 1, 1};
+    uint32_t count = shape->type.kind == COLUMN_TIME ? MOMENT_DATE_PARTS : 0;
+    struct slice bytes = SLICE_EMPTY;
+    for (uint32_t i = 0; i < message->field_count; i++) {
+        const struct protobuf_field *field = &message->fields[i];
+        struct protobuf_item item = protobuf_last_of(
+            &reader->decoder, protobuf_run_take(&reader->decoder.scanner, &rest, i));
+        if (field->type == PROTOBUF_BYTES)
+            bytes = protobuf_bytes_of(item);
+        else if (protobuf_is_too_wide(field, item.value))
+            return false;
+        else if (field->type == PROTOBUF_INT32)
+            parts[count++] = (int32_t)item.value;
+    }
+    if (shape->type.kind == COLUMN_DECIMAL)
+        fill_unscaled(reader->filling, shape, bytes, parts[0]);
+    else
+        fill_moment(reader->filling, shape, moment_of_parts(shape->type.kind, parts));
+    return true;
+}
+
 static bool read_message(struct reader *reader, const struct shape *shape,
                          const struct protobuf_message *message, struct protobuf_run parts)
 {
@@ -240,7 +317,10 @@ static bool read_message(struct reader *reader, const struct shape *shape,
     if (scanner->has_unknown)
         fill_partly(reader->filling);
     if (message->form == PROTOBUF_TIMESTAMP)
-        fill_time(reader->filling, shape, protobuf_time_of(&reader->decoder, items));
+        fill_moment(reader->filling, shape,
+                    (struct moment){COLUMN_TIMESTAMP, protobuf_time_of(&reader->decoder, items)});
+    else if (shape->spelling == SPELLED_IN_PARTS)
+        is_read = read_parts(reader, shape, message, items);
     else if (message->form == PROTOBUF_WRAPPER)
         is_read = read_single(reader, shape, &message->fields[0], items);
     else

@@ -2,6 +2,7 @@
 /* Merges the shapes of schemas into columns, names them, and finds the columns of a schema. */
 #include "table/layout.h"
 
+#include "base/list.h"
 #include "base/table.h"
 #include "table/parquet/metadata.h"
 
@@ -10,7 +11,7 @@
 
 /* Raise it with any change to the bytes of a file. The release is in the fingerprint too, because
  * files hold the decoders' JSON and their reasons. */
-enum { WRITER_VERSION = 3 };
+enum { WRITER_VERSION = 4 };
 
 enum { SUFFIX_BYTES_MAX = 8 };
 
@@ -29,6 +30,28 @@ struct layout_name {
     uint8_t key[];
 };
 
+static struct layout_column *whole_of(const struct column *column)
+{
+    return container_of(column, struct layout_column, column);
+}
+
+/* Spark also ignores the case of other letters. These are the Latin, Greek and Cyrillic ones. */
+static void fold_two_bytes(uint8_t *bytes)
+{
+    static const struct {
+        unsigned first, last, distance; /* With a distance of 1, the cases alternate. */
+    } capitals[] = {{0xc0, 0xde, 32},  {0x100, 0x137, 1},  {0x139, 0x148, 1},  {0x14a, 0x177, 1},
+                    {0x179, 0x17e, 1}, {0x391, 0x3ab, 32}, {0x400, 0x40f, 80}, {0x410, 0x42f, 32}};
+    unsigned code = (bytes[0] & 0x1fU) << 6 | (bytes[1] & 0x3fU), small = code;
+    for (size_t i = 0; i < sizeof capitals / sizeof capitals[0]; i++) {
+        if (code >= capitals[i].first && code <= capitals[i].last &&
+            (capitals[i].distance > 1 || (code - capitals[i].first) % 2 == 0))
+            small = code + capitals[i].distance;
+    }
+    bytes[0] = (uint8_t)(0xc0 | small >> 6);
+    bytes[1] = (uint8_t)(0x80 | (small & 0x3f));
+}
+
 static unsigned key_fill(struct name_key *key, const struct column *parent, enum name_space space,
                          struct slice name)
 {
@@ -36,6 +59,8 @@ static unsigned key_fill(struct name_key *key, const struct column *parent, enum
     for (size_t i = 0; i < name.size; i++) {
         bool is_folded = space == FILE_NAMES && name.data[i] >= 'A' && name.data[i] <= 'Z';
         key->name[i] = is_folded ? name.data[i] | 0x20 : name.data[i];
+        if (space == FILE_NAMES && parent->is_portable && i > 0 && name.data[i - 1] >> 5 == 6)
+            fold_two_bytes(&key->name[i - 1]);
     }
     return (unsigned)(offsetof(struct name_key, name) + name.size);
 }
@@ -69,14 +94,19 @@ static void name_add(struct table_layout *layout, struct column *column, enum na
 static struct column *column_add(struct table_layout *layout, struct column *parent,
                                  struct slice name, enum column_kind kind)
 {
-    struct column *column = arena_allocate(&layout->arena, sizeof *column);
+    struct layout_column *whole = arena_allocate(&layout->arena, sizeof *whole);
     name = arena_copy(&layout->arena, name);
-    if (parent == NULL || column == NULL || slice_is_null(name)) {
+    if (parent == NULL || whole == NULL || slice_is_null(name)) {
         layout->failed = true;
         return NULL;
     }
-    *column = (struct column){
-        .name = name, .type.kind = kind, .index = layout->column_count++, .parent = parent};
+    struct column *column = &whole->column;
+    whole->field_name = name;
+    *column = (struct column){.name = name,
+                              .type.kind = kind,
+                              .is_portable = parent->is_portable,
+                              .index = layout->column_count++,
+                              .parent = parent};
     *(parent->last == NULL ? &parent->first : &parent->last->next) = column;
     parent->last = column;
     return column;
@@ -85,7 +115,7 @@ static struct column *column_add(struct table_layout *layout, struct column *par
 /* A column of the table itself. It takes its name before any field can. */
 static struct column *own_add(struct table_layout *layout, const char *name, enum column_kind kind)
 {
-    struct column *column = column_add(layout, &layout->root, slice_of(name), kind);
+    struct column *column = column_add(layout, &layout->root.column, slice_of(name), kind);
     if (column != NULL)
         name_add(layout, column, FILE_NAMES);
     return column;
@@ -120,40 +150,65 @@ static struct column *entries_add(struct table_layout *layout, struct column *co
     return column_add(layout, entries, slice_of(is_map ? "value" : "element"), COLUMN_NULL);
 }
 
-static void merge(struct table_layout *layout, struct column *column, const struct shape *shape)
+static void note_json(struct layout_column *column, const struct shape *shape)
 {
-    if (column == NULL || layout->failed || shape->type.kind == COLUMN_NULL)
+    column->json_count++;
+    column->required_count += shape->is_required;
+    if (shape->is_chosen || column->json_spelling == SPELLED_PLAINLY || column->is_chosen) {
+        column->json_type = shape->type;
+        column->json_spelling = shape->spelling;
+    } else if (shape->spelling != SPELLED_PLAINLY &&
+               (shape->spelling != column->json_spelling ||
+                shape->type.scale != column->json_type.scale)) {
+        column->json_spelling = SPELLED_AMBIGUOUSLY;
+    }
+}
+
+static void merge(struct table_layout *layout, struct column *column, const struct shape *shape,
+                  bool is_json)
+{
+    if (column == NULL || layout->failed)
         return;
-    column->type = column_type_widen(column->type, shape->type);
+    struct layout_column *whole = whole_of(column);
+    if (is_json)
+        note_json(whole, shape);
+    if (shape->type.kind == COLUMN_NULL)
+        return;
+    if (column_is_time(shape->type.kind) && whole->first_time.kind == COLUMN_NULL)
+        whole->first_time = shape->type;
+    whole->is_chosen |= shape->is_chosen;
+    column->type =
+        column_type_widen(shape->is_chosen ? (struct column_type){0} : column->type, shape->type);
     enum column_kind kind = column->type.kind;
     for (uint32_t i = 0; kind == COLUMN_STRUCT && i < shape->count; i++)
-        merge(layout, field_of(layout, column, shape->children[i].name), &shape->children[i]);
+        merge(layout, field_of(layout, column, shape->children[i].name), &shape->children[i],
+              is_json);
     if (kind != COLUMN_LIST && kind != COLUMN_MAP)
         return;
     if (column->first == NULL && entries_add(layout, column, kind == COLUMN_MAP) == NULL)
         return;
     struct column *child = column->first->first;
     for (uint32_t i = 0; child != NULL; i++, child = child->next) {
-        merge(layout, child, &shape->children[i]);
+        merge(layout, child, &shape->children[i], is_json);
         if (child->is_required && child->type.kind == COLUMN_JSON)
             column->type.kind = COLUMN_JSON;
     }
 }
 
 static void merge_root(struct table_layout *layout, struct layout_side *side,
-                       const struct shape_root *root)
+                       const struct shape_root *root, bool is_json)
 {
     bool is_key = side == &layout->key;
     if (!slice_is_null(root->inner_name)) {
         if (side->messages == NULL)
             side->messages = own_add(layout, is_key ? "_key_messages" : "_messages", COLUMN_STRUCT);
-        merge(layout, field_of(layout, side->messages, root->inner_name), &root->shape);
+        merge(layout, field_of(layout, side->messages, root->inner_name), &root->shape, is_json);
     } else if (side->fields != NULL && root->shape.type.kind == COLUMN_STRUCT) {
-        merge(layout, side->fields, &root->shape);
+        merge(layout, side->fields, &root->shape, is_json);
     } else if (root->shape.type.kind != COLUMN_NULL) {
         if (side->whole == NULL)
             side->whole = own_add(layout, "_value", COLUMN_NULL);
-        merge(layout, side->whole, &root->shape);
+        merge(layout, side->whole, &root->shape, is_json);
     }
 }
 
@@ -174,6 +229,7 @@ static bool merge_schemas(struct table_layout *layout, struct layout_side *side,
 {
     struct slice name = SLICE_NULL;
     bool has_several = false;
+    side->has_schemas = list.count > 0;
     for (uint32_t i = 0; i < list.count && !layout->failed; i++) {
         struct shapes shapes;
         struct text text = {0};
@@ -181,7 +237,8 @@ static bool merge_schemas(struct table_layout *layout, struct layout_side *side,
         for (uint32_t k = 0; k < shapes.root_count && !layout->failed; k++) {
             has_several |= !slice_is_null(name) && !slice_equals(name, shapes.roots[k].full_name);
             name = shapes.roots[k].full_name;
-            merge_root(layout, side, &shapes.roots[k]);
+            merge_root(layout, side, &shapes.roots[k],
+                       schema_format_of(list.schemas[i]) == SCHEMA_JSON);
         }
         shapes_done(&shapes);
         text_add(&text, "%d %d ", side == &layout->key, schema_format_of(list.schemas[i]));
@@ -193,15 +250,26 @@ static bool merge_schemas(struct table_layout *layout, struct layout_side *side,
 
 /* ---- the finished tree ---- */
 
+/* ClickHouse joins the names of a path with dots, and ends that of a null flag with "null". */
+static bool is_usable(const struct column *column, struct slice name)
+{
+    if (name.size == 0 || !column->is_portable)
+        return name.size > 0;
+    return memchr(name.data, '.', name.size) == NULL &&
+           (column->parent->parent == NULL || !slice_equals_text(name, "null"));
+}
+
 static void rename_apart(struct table_layout *layout, struct column *column)
 {
     char room[LAYOUT_NAME_BYTES_MAX + SUFFIX_BYTES_MAX] = "";
-    struct slice name = slice_from(room, 0);
-    unsigned number = 2;
-    do
-        name.size =
-            (size_t)snprintf(room, sizeof room, "%.*s_%u", SLICE_PRINT(column->name), number++);
-    while (name_find(layout, column->parent, FILE_NAMES, name) != NULL);
+    size_t size = column->name.size;
+    struct slice name = slice_from(memcpy(room, column->name.data, size), size);
+    for (char *dot = room; column->is_portable && (dot = strchr(dot, '.')) != NULL;)
+        *dot = '_';
+    for (unsigned number = 2;
+         !is_usable(column, name) || name_find(layout, column->parent, FILE_NAMES, name) != NULL;
+         number++)
+        name.size = size + (size_t)snprintf(room + size, SUFFIX_BYTES_MAX, "_%u", number);
     column->name = arena_copy(&layout->arena, name);
     layout->failed |= slice_is_null(column->name);
     name_add(layout, column, FILE_NAMES);
@@ -212,17 +280,53 @@ static void settle(struct table_layout *layout, struct column *column)
     /* Parquet has no struct without fields. */
     if (column->type.kind == COLUMN_STRUCT && column->first == NULL)
         column->type.kind = COLUMN_JSON;
-    if (column->type.kind == COLUMN_JSON)
+    if (column->type.kind < COLUMN_STRUCT)
         column->first = column->last = NULL;
+    /* Spark reads no nanoseconds. */
+    if (column->is_portable && column->type.kind >= COLUMN_TIMESTAMP && column->type.scale == 9)
+        column->type.scale = 6;
     /* Two rounds, so that a suffix never takes the name of another field. */
     for (struct column *child = column->first; child != NULL; child = child->next) {
-        if (child->name.size > 0 && name_find(layout, column, FILE_NAMES, child->name) == NULL)
+        if (is_usable(child, child->name) &&
+            name_find(layout, column, FILE_NAMES, child->name) == NULL)
             name_add(layout, child, FILE_NAMES);
     }
     for (struct column *child = column->first; child != NULL; child = child->next) {
         if (name_find(layout, column, FILE_NAMES, child->name) != child)
             rename_apart(layout, child);
         settle(layout, child);
+    }
+}
+
+/* Makes the shape through which plain JSON fills the column, which may be NULL. */
+static void plain_describe(struct table_layout *layout, const struct column *column,
+                           struct shape *shape)
+{
+    const struct layout_column *whole = column == NULL ? NULL : whole_of(column);
+    if (whole == NULL || whole->json_count == 0 || layout->failed)
+        return;
+    bool is_struct = column->type.kind == COLUMN_STRUCT;
+    const struct column *first =
+        is_struct || column->first == NULL ? column->first : column->first->first;
+    uint32_t count = 0;
+    for (const struct column *child = first; child != NULL; child = child->next)
+        count += whole_of(child)->json_count > 0;
+    shape->column = column;
+    shape->type = count > 0 ? column->type : whole->json_type;
+    shape->spelling = whole->json_spelling;
+    if (count == 0)
+        return;
+    shape->children = arena_allocate_array(&layout->arena, count, sizeof *shape->children);
+    layout->failed |= shape->children == NULL;
+    for (const struct column *child = first; child != NULL && shape->children != NULL;
+         child = child->next) {
+        if (whole_of(child)->json_count == 0)
+            continue;
+        struct shape *field = &shape->children[shape->count++];
+        field->parent = shape;
+        field->name = is_struct ? whole_of(child)->field_name : SLICE_NULL;
+        field->is_required = whole_of(child)->required_count == whole->json_count;
+        plain_describe(layout, child, field);
     }
 }
 
@@ -251,7 +355,7 @@ static void columns_add(struct table_layout *layout, struct table_schemas keys,
     if (layout->timestamp == NULL || key->whole == NULL)
         return;
     layout->timestamp->type.scale = 3;
-    value->fields = &layout->root;
+    value->fields = &layout->root.column;
     if (merge_schemas(layout, value, values))
         value->type = own_add(layout, "_type", COLUMN_STRING);
     value->text = own_add(layout, "_text", COLUMN_STRING);
@@ -274,21 +378,26 @@ static void columns_add(struct table_layout *layout, struct table_schemas keys,
 }
 
 enum error table_layout_new(struct table_schemas keys, struct table_schemas values,
-                            struct table_layout **ret_layout)
+                            enum table_types types, struct table_layout **ret_layout)
 {
     struct table_layout *layout = memory_allocate(sizeof *layout);
     if (layout == NULL)
         return ERROR_OUT_OF_MEMORY;
     atomic_init(&layout->holds, 1);
     arena_init(&layout->arena, SIZE_MAX / 2); /* The limits on columns and names bound it. */
-    layout->root = (struct column){.name = slice_of("record"), .type.kind = COLUMN_STRUCT};
+    layout->root.column = (struct column){.name = slice_of("record"), .type.kind = COLUMN_STRUCT};
     layout->column_count = 1;
+    layout->root.column.is_portable = types == TABLE_TYPES_PORTABLE;
     columns_add(layout, keys, values);
-    settle(layout, &layout->root);
+    settle(layout, &layout->root.column);
+    plain_describe(layout, layout->value.fields, &layout->value.plain_fields.shape);
+    plain_describe(layout, layout->value.whole, &layout->value.plain_whole.shape);
+    if (layout->key.whole != layout->key.text)
+        plain_describe(layout, layout->key.whole, &layout->key.plain_whole.shape);
 
     struct text text = {0};
-    text_add(&text, "%d %u ", WRITER_VERSION, ZSTD_versionNumber());
-    parquet_describe_file(&layout->root, &(struct text){0}, 0, 0, &text);
+    text_add(&text, "%d %d %u ", WRITER_VERSION, types, ZSTD_versionNumber());
+    parquet_describe_file(&layout->root.column, &(struct text){0}, 0, 0, &text);
     fingerprint_add(layout, &text);
     if (layout->failed) {
         table_layout_release(layout);
@@ -320,21 +429,30 @@ uint64_t table_layout_fingerprint(const struct table_layout *layout)
 
 /* ---- binding ---- */
 
-static void bind_shape(const struct table_layout *layout, const struct column *column,
-                       struct shape *shape)
+static bool column_takes(const struct column *column, const struct shape *shape, bool is_json)
 {
-    if (column == NULL)
+    const struct layout_column *whole = whole_of(column);
+    if (is_json && whole->is_chosen && column->first == NULL)
+        return true;
+    /* Times that are kept as plain numbers must have one unit. */
+    if (column->type.kind <= COLUMN_DOUBLE && column_is_time(shape->type.kind) &&
+        shape->type.scale != whole->first_time.scale)
+        return false;
+    return column_type_widen(column->type, shape->type).kind == column->type.kind;
+}
+
+static void bind_shape(const struct table_layout *layout, const struct column *column,
+                       struct shape *shape, bool is_json)
+{
+    if (column == NULL || !column_takes(column, shape, is_json))
         return;
-    struct column_type type = column_type_widen(column->type, shape->type);
-    if (type.kind != column->type.kind || type.scale != column->type.scale ||
-        type.precision != column->type.precision)
-        return;
-    for (uint32_t i = 0; i < shape->count && type.kind != COLUMN_JSON; i++) {
+    struct column_type type = column->type;
+    for (uint32_t i = 0; i < shape->count && type.kind >= COLUMN_STRUCT; i++) {
         struct shape *child = &shape->children[i];
         if (type.kind == COLUMN_STRUCT)
-            bind_shape(layout, name_find(layout, column, FIELD_NAMES, child->name), child);
+            bind_shape(layout, name_find(layout, column, FIELD_NAMES, child->name), child, is_json);
         else
-            bind_shape(layout, i == 0 ? column->first->first : column->first->last, child);
+            bind_shape(layout, i == 0 ? column->first->first : column->first->last, child, is_json);
         if (type.kind == COLUMN_MAP && shape->children[0].column == NULL)
             return;
     }
@@ -344,13 +462,14 @@ static void bind_shape(const struct table_layout *layout, const struct column *c
 void layout_bind(const struct table_layout *layout, const struct layout_side *side,
                  struct shapes *shapes)
 {
+    bool is_json = schema_format_of(shapes->schema) == SCHEMA_JSON;
     for (uint32_t i = 0; i < shapes->root_count; i++) {
         struct shape_root *root = &shapes->roots[i];
         bool has_fields = side->fields != NULL && root->shape.type.kind == COLUMN_STRUCT;
         if (slice_is_null(root->inner_name))
-            bind_shape(layout, has_fields ? side->fields : side->whole, &root->shape);
+            bind_shape(layout, has_fields ? side->fields : side->whole, &root->shape, is_json);
         else if (side->messages != NULL)
             bind_shape(layout, name_find(layout, side->messages, FIELD_NAMES, root->inner_name),
-                       &root->shape);
+                       &root->shape, is_json);
     }
 }

@@ -14,6 +14,22 @@ struct layout_side {
     struct column *whole;
     struct column *messages; /* Has a field for each inner message. */
     struct column *type, *schema_id, *text, *json, *bytes;
+    bool has_schemas;
+    /* Plain JSON fills `fields` and `whole` through these. They join all JSON Schemas, because such
+     * a record names no version. One that no JSON Schema describes has no column. */
+    struct shape_root plain_fields, plain_whole;
+};
+
+/* Every column of a layout is one of these. */
+struct layout_column {
+    struct column column;
+    struct column_type first_time; /* The type in the first version where it is a time. */
+    bool is_chosen;                /* As in a shape. */
+    uint32_t json_count;           /* So many JSON Schemas have the field, */
+    uint32_t required_count;       /* and so many demand it. */
+    struct slice field_name;       /* The column's name may have a suffix. */
+    struct column_type json_type;  /* These two say how plain JSON writes a value. */
+    enum spelling json_spelling;
 };
 
 struct layout_name;
@@ -25,7 +41,7 @@ struct table_layout {
     struct layout_name *names;
     uint32_t column_count;
     bool failed;
-    struct column root;
+    struct layout_column root;
     struct layout_side key, value;
     struct column *partition, *offset, *timestamp, *tombstone, *error;
     struct column *header, *header_key, *header_key_bytes, *header_value, *header_value_bytes;

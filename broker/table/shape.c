@@ -37,7 +37,8 @@ static void describe_roots(struct shapes *shapes, bool are_inner)
 
 enum error shapes_init(struct shapes *shapes, const struct schema *schema)
 {
-    *shapes = (struct shapes){.schema = schema, .steps = SEARCH_STEPS_MAX};
+    *shapes = (struct shapes){
+        .schema = schema, .steps = SEARCH_STEPS_MAX, .name_steps = SEARCH_STEPS_MAX};
     arena_init(&shapes->arena, SIZE_MAX / 2); /* The limits on shapes bound it. */
     table_format_of(schema)->find_roots(shapes);
     describe_roots(shapes, false);
@@ -97,31 +98,49 @@ static int32_t whole_digits(struct column_type type)
                                         : type.precision - type.scale;
 }
 
+/* Most values are far shorter than their type allows. Text would hold the others too, but sorts
+ * wrongly and cannot be added up. */
+static struct column_type decimal_of(int32_t whole, int32_t scale, enum column_kind plain)
+{
+    whole = greater(whole, 0);
+    scale = greater(scale, 0);
+    if (whole + scale <= DECIMAL_DIGITS_MAX)
+        return (struct column_type){COLUMN_DECIMAL, greater(whole + scale, 1), scale, plain};
+    int32_t most = greater(DECIMAL_OPEN_SCALE, DECIMAL_DIGITS_MAX - whole);
+    return (struct column_type){COLUMN_DECIMAL, DECIMAL_DIGITS_MAX, scale < most ? scale : most,
+                                plain};
+}
+
 /* `a` is the kind with the lower number. */
 static struct column_type widen_numbers(struct column_type a, struct column_type b)
 {
     if (b.kind == COLUMN_INT64)
         return b;
     if (b.kind >= COLUMN_FLOAT)
-        return (struct column_type){.kind = a.kind == COLUMN_DECIMAL ? COLUMN_JSON : COLUMN_DOUBLE};
-    int32_t scale = greater(a.scale, b.scale);
-    int32_t precision = greater(whole_digits(a), whole_digits(b)) + scale;
-    if (precision > DECIMAL_DIGITS_MAX)
-        return (struct column_type){.kind = COLUMN_JSON};
-    return (struct column_type){.kind = COLUMN_DECIMAL, .precision = precision, .scale = scale};
+        return (struct column_type){.kind = COLUMN_DOUBLE};
+    return decimal_of(greater(whole_digits(a), whole_digits(b)), greater(a.scale, b.scale),
+                      a.plain == b.plain ? a.plain : COLUMN_NULL);
 }
 
 struct column_type column_type_widen(struct column_type a, struct column_type b)
 {
     if (a.kind > b.kind)
         return column_type_widen(b, a);
-    if (a.kind == COLUMN_NULL || (a.kind == COLUMN_STRING && b.kind == COLUMN_BYTES))
+    if (a.kind == COLUMN_NULL && b.kind == COLUMN_DECIMAL)
+        return widen_numbers(b, b);
+    bool is_text =
+        a.kind == COLUMN_STRING || (a.kind == COLUMN_DECIMAL && a.plain == COLUMN_STRING);
+    if (a.kind == COLUMN_NULL || (is_text && (b.kind == COLUMN_STRING || b.kind == COLUMN_BYTES)))
         return b;
     if (a.kind == b.kind && a.kind != COLUMN_DECIMAL) {
         a.plain = a.plain == b.plain && a.scale == b.scale ? a.plain : COLUMN_NULL;
         a.scale = greater(a.scale, b.scale);
         return a;
     }
+    if (column_is_time(a.kind) && column_is_time(b.kind) && a.kind != COLUMN_TIME &&
+        b.kind != COLUMN_TIME)
+        return (struct column_type){.kind = a.kind == COLUMN_DATE ? b.kind : a.kind,
+                                    .scale = greater(a.scale, b.scale)};
     if (a.kind >= COLUMN_INT32 && b.kind <= COLUMN_DOUBLE)
         return widen_numbers(a, b);
     if (a.kind < COLUMN_JSON && b.plain != COLUMN_NULL)

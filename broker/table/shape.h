@@ -11,9 +11,24 @@
 
 enum { SHAPES_MAX = 4000, SHAPE_DEPTH_MAX = 16, SHAPE_ROOTS_MAX = 1000 };
 
+/* A decimal has this scale if its schema gives none, or needs over 38 digits. */
+enum { DECIMAL_OPEN_SCALE = 18 };
+
+/* How records write a time or a decimal that their format has no type for. */
+enum spelling {
+    SPELLED_PLAINLY,
+    SPELLED_IN_TICKS,    /* As a count in the type's scale. JSON has a decimal's count in base64. */
+    SPELLED_IN_SECONDS,  /* As text, or as seconds since 1970. */
+    SPELLED_IN_PARTS,    /* As a struct, such as that of a scale and a count. */
+    SPELLED_AMBIGUOUSLY, /* The versions differ, so a record without an id is not understood. */
+};
+
 struct shape {
     struct slice name; /* Null for the elements of a list, and the keys and values of a map. */
-    struct column_type type;
+    struct column_type type; /* A decimal has its precision and scale as they are declared. */
+    enum spelling spelling;
+    bool is_chosen;     /* "x-column" gives the type, which replaces that of earlier versions. */
+    bool is_required;   /* A JSON Schema demands the field. */
     const void *source; /* The format's own description. */
     struct shape *parent;
     struct shape *children; /* The fields; the element; or the key and the value. */
@@ -40,7 +55,8 @@ struct shapes {
     struct shape_root *roots;
     uint32_t root_count;
     uint32_t count;
-    int64_t steps; /* Left for the format's searches. */
+    int64_t steps;      /* Left for the format's searches. */
+    int64_t name_steps; /* Left for the searches among required names. */
     struct shape *last;
     bool failed;
 };
@@ -73,7 +89,7 @@ void shapes_add_roots(struct shapes *shapes, uint32_t count);
 bool shape_branch(struct shapes *shapes, struct shape *shape, enum column_kind kind, uint32_t count,
                   struct slice identity);
 
-/* The narrowest type for the values of both. JSON takes all. */
+/* The narrowest type for the values of both. JSON takes all. A decimal is cut to 38 digits. */
 struct column_type column_type_widen(struct column_type a, struct column_type b);
 
 #endif

@@ -18,9 +18,14 @@ struct table_schemas {
     uint32_t count;
 };
 
+enum table_types {
+    TABLE_TYPES_EXACT,
+    TABLE_TYPES_PORTABLE, /* Only types and values that all common readers take. */
+};
+
 /* Any schemas have a layout, which keeps no pointer to them. OUT_OF_MEMORY. */
 enum error table_layout_new(struct table_schemas keys, struct table_schemas values,
-                            struct table_layout **ret_layout);
+                            enum table_types types, struct table_layout **ret_layout);
 struct table_layout *table_layout_hold(struct table_layout *layout);
 void table_layout_release(struct table_layout *layout); /* Accepts NULL. */
 
@@ -28,7 +33,8 @@ void table_layout_release(struct table_layout *layout); /* Accepts NULL. */
  * versions of this writer and of zstd. */
 uint64_t table_layout_fingerprint(const struct table_layout *layout);
 
-/* How to read a record's key or value. Zeroed: it names no schema, or is null. */
+/* How to read a record's key or value. Zeroed: it names no schema, or is null. Plain JSON then
+ * fills the columns of the layout's JSON Schemas. */
 struct table_part {
     /* It must outlive the writer. It need not be one of the layout's: a record that does not fit
      * the columns keeps its bytes and the reason. */

@@ -3,12 +3,11 @@
 #include "table/table.h"
 
 #include "base/table.h"
-#include "base/typed_text.h"
 #include "record/batch.h"
 #include "schema/json/node.h"
-#include "schema/json_scan.h"
-#include "table/fill.h"
+#include "table/json_cells.h"
 #include "table/layout.h"
+#include "table/loose_json.h"
 #include "table/parquet/file.h"
 
 #include <inttypes.h>
@@ -38,6 +37,7 @@ struct table_writer {
     struct side key, value;
     struct filling filling;
     struct text reasons; /* For the row that is being added. */
+    struct loose_json plain;
     struct parquet_file file;
 };
 
@@ -91,26 +91,6 @@ static bool is_text(struct slice bytes)
     return memchr(bytes.data, '\0', bytes.size) == NULL && text_is_utf8(bytes);
 }
 
-/* Only objects and arrays count, so that a line "42" stays among the other lines of a text. */
-static bool is_json(struct filling *filling, struct slice bytes)
-{
-    struct json_counts counts;
-    const struct jvalue *value;
-    size_t at = 0;
-    while (at < bytes.size && bytes.data[at] <= ' ')
-        at++;
-    if (at == bytes.size || (bytes.data[at] != '{' && bytes.data[at] != '['))
-        return false;
-    if (memchr(bytes.data, '\\', bytes.size) == NULL)
-        return json_scan(bytes, SCHEMA_DEPTH_MAX, &counts, &filling->problem) == ERROR_NONE;
-    /* The grammar allows half of a surrogate pair, but DuckDB would fail the whole query. */
-    arena_reset(&filling->arena);
-    enum error error = jvalue_parse(bytes, JVALUE_KEEP_LAST, SCHEMA_DEPTH_MAX, &filling->arena,
-                                    &value, &filling->problem);
-    filling->cells.failed |= error == ERROR_OUT_OF_MEMORY;
-    return error == ERROR_NONE;
-}
-
 static void reason_add(struct table_writer *writer, const char *subject, const char *reason)
 {
     struct text *reasons = &writer->reasons;
@@ -131,6 +111,7 @@ static enum error datum_add(struct filling *filling, const struct layout_side *c
     struct cells *cells = &filling->cells;
     struct text *json = &filling->scratch;
     filling->fit = FIT_WHOLE;
+    filling->is_plain = false;
     filling->error = ERROR_NONE;
     filling->root = NULL;
     bool is_filled = table_format_of(shapes->schema)->fill(filling, shapes, datum);
@@ -153,6 +134,51 @@ static enum error datum_add(struct filling *filling, const struct layout_side *c
     return filling->fit == FIT_MISSING ? ERROR_INVALID_RECORD : ERROR_NONE;
 }
 
+/* Returns whether the value fits. Otherwise the filling has the reason. */
+static bool plain_fill(struct filling *filling, const struct layout_side *columns,
+                       const struct jvalue *value)
+{
+    bool has_fields =
+        columns->plain_fields.shape.column != NULL &&
+        (jvalue_is(value, JVALUE_OBJECT) || columns->plain_whole.shape.column == NULL);
+    filling->fit = FIT_PARTLY; /* The row keeps the text in any case. */
+    filling->is_plain = true;
+    filling->error = ERROR_NONE;
+    if (json_cells_add(filling, has_fields ? &columns->plain_fields : &columns->plain_whole, value))
+        return filling->fit != FIT_MISSING;
+    fill_roll_back(filling);
+    return false;
+}
+
+/* Adds a key or a value that names no schema. Returns why a query may miss it, or NULL. */
+static const char *plain_add(struct table_writer *writer, const struct side *side,
+                             struct slice bytes)
+{
+    const struct layout_side *columns = side->columns;
+    struct filling *filling = &writer->filling;
+    struct loose_json *json = &writer->plain;
+    bool is_value = side == &writer->value;
+    bool has_columns =
+        columns->plain_fields.shape.column != NULL || columns->plain_whole.shape.column != NULL;
+    bool may_be_json = is_value && loose_json_has_bracket(bytes);
+    enum error error = ERROR_MALFORMED;
+    if (has_columns || may_be_json)
+        error = loose_json_read(json, bytes, has_columns, &filling->arena, &filling->problem);
+    filling->cells.failed |= error == ERROR_OUT_OF_MEMORY;
+    bool is_json = may_be_json && error == ERROR_NONE;
+    if (is_json)
+        cells_add_bytes(&filling->cells, columns->json, json->text);
+    if (!is_json || json->is_mended)
+        cells_add_bytes(&filling->cells, is_text(bytes) ? columns->text : columns->bytes, bytes);
+    if (has_columns)
+        return error == ERROR_NONE && plain_fill(filling, columns, json->value)
+                   ? NULL
+                   : filling->problem.reason;
+    if (columns->has_schemas && columns->text != columns->whole)
+        return "it names no schema, and only a JSON Schema reads such records";
+    return may_be_json && !is_json && loose_json_is_meant(bytes) ? filling->problem.reason : NULL;
+}
+
 static void part_add(struct table_writer *writer, struct side *side, const struct table_part *part,
                      struct slice bytes)
 {
@@ -171,14 +197,12 @@ static void part_add(struct table_writer *writer, struct side *side, const struc
             return;
         reason = writer->filling.problem.reason;
     }
-    const struct column *column = columns->bytes;
+    if (reason != NULL)
+        cells_add_bytes(cells, columns->bytes, bytes);
+    else
+        reason = plain_add(writer, side, bytes);
     if (reason != NULL)
         reason_add(writer, side->name, reason);
-    else if (side == &writer->value && is_json(&writer->filling, typed_without_mark(bytes)))
-        column = columns->json;
-    else if (is_text(bytes))
-        column = columns->text;
-    cells_add_bytes(cells, column, column == columns->json ? typed_without_mark(bytes) : bytes);
 }
 
 static void headers_add(struct cells *cells, const struct table_layout *layout,
@@ -209,7 +233,7 @@ enum error table_writer_add(struct table_writer *writer, const struct table_row 
     cells_add_integer(cells, layout->partition, row->partition);
     cells_add_integer(cells, layout->offset, record->offset);
     cells_add_integer(cells, layout->tombstone, slice_is_null(record->value));
-    if (!fill_takes_milliseconds(record->timestamp))
+    if (!fill_has_common_year(layout->timestamp, record->timestamp))
         text_add(reasons, "timestamp: %" PRId64 " is out of range", record->timestamp);
     else if (record->timestamp != TIMESTAMP_NONE)
         cells_add_integer(cells, layout->timestamp, record->timestamp);
@@ -246,7 +270,8 @@ enum error table_writer_new(struct table_layout *layout, table_sink sink, void *
     writer->layout = table_layout_hold(layout);
     writer->key = (struct side){.name = "key", .columns = &layout->key};
     writer->value = (struct side){.name = "value", .columns = &layout->value};
-    writer->file = (struct parquet_file){.root = &layout->root, .sink = sink, .context = context};
+    writer->file =
+        (struct parquet_file){.root = &layout->root.column, .sink = sink, .context = context};
     arena_init(&writer->filling.arena, JSON_ARENA_BYTES_MAX);
     *ret_writer = writer;
     return ERROR_NONE;
@@ -262,6 +287,7 @@ void table_writer_free(struct table_writer *writer)
     text_done(&writer->filling.scratch);
     arena_done(&writer->filling.arena);
     text_done(&writer->reasons);
+    text_done(&writer->plain.mended);
     parquet_file_done(&writer->file);
     table_layout_release(writer->layout);
     memory_free(writer);

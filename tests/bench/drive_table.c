@@ -81,7 +81,7 @@ static size_t write_file(const struct schema *schema, int64_t count)
     struct table_layout *layout;
     size_t size = 0;
     ASSERT(table_layout_new((struct table_schemas){0}, (struct table_schemas){&schema, 1},
-                            &layout) == ERROR_NONE);
+                            TABLE_TYPES_EXACT, &layout) == ERROR_NONE);
     struct record record = {0};
     struct table_row row = {.record = &record, .value = {.schema = schema, .schema_id = 1}};
     struct table_writer *writer;

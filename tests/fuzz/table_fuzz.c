@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* libFuzzer target: two schemas and a datum, with a NUL between them. A schema begins with a digit
  * for its format. The columns must take exactly the datums that the decoder takes, and a file must
- * come of them, also where the layout lacks the schema. */
+ * come of them, also where the layout lacks the schema. The proposal for the datum must be a
+ * schema, and a file must come of that too. */
 #include "base/assertion.h"
 #include "table/fill.h"
 #include "table/layout.h"
+#include "table/proposal.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -38,7 +40,9 @@ static void write_file(struct table_schemas all, struct slice bytes)
 {
     struct table_layout *layout;
     struct table_writer *writer;
-    ASSERT(table_layout_new((struct table_schemas){all.schemas, 1}, all, &layout) == ERROR_NONE);
+    ASSERT(table_layout_new((struct table_schemas){all.schemas, 1}, all,
+                            bytes.size % 2 == 0 ? TABLE_TYPES_EXACT : TABLE_TYPES_PORTABLE,
+                            &layout) == ERROR_NONE);
     ASSERT(table_writer_new(layout, discard, NULL, &writer) == ERROR_NONE);
     for (uint32_t i = 0; i < 5; i++) {
         struct slice own = slice_from(bytes.data, i == 2 ? bytes.size / 2 : bytes.size);
@@ -52,6 +56,25 @@ static void write_file(struct table_schemas all, struct slice bytes)
     ASSERT(table_writer_finish(writer) == ERROR_NONE);
     table_writer_free(writer);
     table_layout_release(layout);
+}
+
+static void propose(const struct schema *earlier, struct slice bytes)
+{
+    struct proposal *proposal = proposal_new(earlier);
+    struct text text = {0};
+    struct schema *schema = NULL;
+    struct schema_problem problem;
+    ASSERT(proposal != NULL);
+    bool counts = proposal_add(proposal, bytes);
+    ASSERT(proposal_print(proposal, "", &text) == (counts ? ERROR_NONE : ERROR_NOT_FOUND));
+    if (counts && schema_parse(SCHEMA_JSON, slice_from(text.bytes, text.size), NULL, 0, &schema,
+                               &problem) == ERROR_NONE)
+        write_file((struct table_schemas){(const struct schema *const *)&schema, 1}, bytes);
+    /* An earlier schema may refer to a part that the proposal replaces. */
+    ASSERT(schema != NULL || !counts || earlier != NULL);
+    schema_release(schema);
+    text_done(&text);
+    proposal_free(proposal);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -71,6 +94,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (count == 2)
         write_file((struct table_schemas){(const struct schema *const *)schemas, count},
                    slice_from(data, size));
+    propose(count > 0 ? schemas[0] : NULL, slice_from(data, size));
     while (count > 0)
         schema_release(schemas[--count]);
     return 0;

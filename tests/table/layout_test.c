@@ -10,7 +10,7 @@ static struct table_layout *layout_of(struct schema **schemas, uint32_t key_coun
     struct table_layout *layout;
     assert_int_equal(table_layout_new((struct table_schemas){all, key_count},
                                       (struct table_schemas){all + key_count, count - key_count},
-                                      &layout),
+                                      TABLE_TYPES_EXACT, &layout),
                      ERROR_NONE);
     for (uint32_t i = 0; i < count; i++)
         schema_release(schemas[i]);
@@ -19,7 +19,8 @@ static struct table_layout *layout_of(struct schema **schemas, uint32_t key_coun
 
 static enum column_kind kind_of(const struct table_layout *layout, const char *name)
 {
-    for (const struct column *column = layout->root.first; column != NULL; column = column->next) {
+    for (const struct column *column = layout->root.column.first; column != NULL;
+         column = column->next) {
         if (slice_equals_text(column->name, name))
             return column->type.kind;
     }
@@ -119,19 +120,14 @@ static void a_type_widened_twice_still_takes_all_three(void **state)
 {
     (void)state;
     struct column_type types[32] = {
-        {COLUMN_DECIMAL, 5, .scale = 2},
-        {COLUMN_DECIMAL, 38, .scale = 0},
-        {COLUMN_DECIMAL, 19, .scale = 19},
-        {COLUMN_UUID, .plain = COLUMN_STRING},
-        {COLUMN_UUID, .plain = COLUMN_BYTES},
-        {COLUMN_DATE, .plain = COLUMN_INT32},
-        {COLUMN_DATE, .plain = COLUMN_STRING},
-        {COLUMN_TIME, 0, 3, COLUMN_INT32},
-        {COLUMN_TIME, 0, 6, COLUMN_INT64},
-        {COLUMN_TIMESTAMP, 0, 3, COLUMN_INT64},
-        {COLUMN_TIMESTAMP, 0, 6, COLUMN_STRING},
-        {COLUMN_TIMESTAMP, .scale = 6},
-        {COLUMN_LOCAL_TIMESTAMP, 0, 9, COLUMN_INT64},
+        {COLUMN_DECIMAL, 5, .scale = 2},        {COLUMN_DECIMAL, 38, .scale = 0},
+        {COLUMN_DECIMAL, 19, .scale = 19},      {COLUMN_DECIMAL, 65, .scale = 30},
+        {COLUMN_DECIMAL, 5, .scale = -2},       {COLUMN_DECIMAL, 38, 18, COLUMN_STRING},
+        {COLUMN_UUID, .plain = COLUMN_STRING},  {COLUMN_UUID, .plain = COLUMN_BYTES},
+        {COLUMN_DATE, .plain = COLUMN_INT32},   {COLUMN_DATE, .plain = COLUMN_STRING},
+        {COLUMN_TIME, 0, 3, COLUMN_INT32},      {COLUMN_TIME, 0, 6, COLUMN_INT64},
+        {COLUMN_TIMESTAMP, 0, 3, COLUMN_INT64}, {COLUMN_TIMESTAMP, 0, 6, COLUMN_STRING},
+        {COLUMN_TIMESTAMP, .scale = 6},         {COLUMN_LOCAL_TIMESTAMP, 0, 9, COLUMN_INT64},
     };
     int count = 0;
     while (types[count].kind != COLUMN_NULL)

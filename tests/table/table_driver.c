@@ -57,7 +57,8 @@ static struct table_layout *take_layout(struct text *room)
         used[use][counts[use]++] = schemas[id];
     }
     ASSERT(table_layout_new((struct table_schemas){used[0], counts[0]},
-                            (struct table_schemas){used[1], counts[1]}, &layout) == ERROR_NONE);
+                            (struct table_schemas){used[1], counts[1]}, TABLE_TYPES_EXACT,
+                            &layout) == ERROR_NONE);
     return layout;
 }
 

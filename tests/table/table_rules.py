@@ -7,6 +7,7 @@ from typing import Any
 from uuid import UUID
 
 from table_job import AVRO, JSON, KEYS, PROTOBUF, UNLISTED, Job, avro_bytes, logical, record
+from table_meanings import MEANINGS
 
 SECOND = datetime(1970, 1, 1, 0, 0, 1, tzinfo=timezone.utc)
 
@@ -22,7 +23,6 @@ def values_without_a_schema(job: Job) -> None:
     job.add(0, b"[INFO] up", {"_text": "[INFO] up"})
     job.add(0, b'\xef\xbb\xbf{"a": 1}\r', {"_json": {"a": 1}})
     job.add(0, b' {"a": [1e999, "\\ud83d\\ude00"]}\n', {"_json": {"a": [1e999, "😀"]}})
-    job.add(0, b'["\\ud800"]', {"_text": '["\\ud800"]'})
     job.add(0, b"\xff", {"_bytes": b"\xff", "_key_bytes": b"\0\0\0\5"}, b"\0\0\0\5")
     job.add(9, b"text", {"_error": "value: not registered"})
     job.add(0, None, {"_error": f"timestamp: {2 ** 60} is out of range"}, timestamp=2 ** 60)
@@ -36,7 +36,7 @@ def keys_with_a_schema(job: Job) -> None:
     schema = job.schema(AVRO, record("K", id="long"), UNLISTED)
     job.add(0, b"v", {"_text": "v", "_key_bytes": b"\2xx", "_error": "key: 2 bytes follow the last field"}, b"\2xx", schema)
     job.add(0, None, {"_key": {"id": 2}}, b"\4", schema)
-    job.add(0, None, {"_key_text": "plain"}, b"plain")
+    job.add(0, None, {"_key_text": "plain", "_error": "key: no JSON, line 1, column 1: expected a value"}, b"plain")
     job.add(9, b"v", {"_key_bytes": b"k", "_error": "key: not registered; value: not registered"}, b"k", 9)
 
 
@@ -78,7 +78,7 @@ def mixed_formats(job: Job) -> None:
 def avro_corners(job: Job) -> None:
     chain = {"next": {"next": None, "empty": {}, "nothing": None}, "empty": {}, "nothing": None}
     job.add_avro(record("R", next=["null", "R"], empty=record("E"), nothing="null"), chain, chain)
-    job.add_avro(record("R", wide=logical("bytes", "decimal", precision=50, scale=1)), {"wide": b"\xf1"}, {"wide": "-1.5"})
+    job.add_avro(record("R", wide=logical("bytes", "decimal", precision=50, scale=1)), {"wide": b"\xf1"}, {"wide": Decimal("-1.5")})
     job.add(job.schema(AVRO, record("R", id=logical("fixed", "uuid", size=16) | {"name": "U"})), bytes(16), {"id": UUID(int=0)})
     job.add_avro(record("R", nanos=logical("long", "timestamp-nanos")), {"nanos": 10 ** 9}, {"nanos": SECOND})
     job.add_avro(record("R", d=logical("bytes", "decimal", precision=2)), {"d": b"\x64"},
@@ -134,4 +134,4 @@ def json_corners(job: Job) -> None:
 
 
 RULES = [no_rows, values_without_a_schema, keys_with_a_schema, names_that_collide, types_that_change, mixed_formats, avro_corners,
-         deep_nesting, protobuf_corners, json_corners]
+         deep_nesting, protobuf_corners, json_corners, *MEANINGS]

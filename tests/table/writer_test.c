@@ -62,7 +62,8 @@ static enum error write_file(struct storage *storage, void *context)
     struct table_layout *layout = NULL;
     struct table_writer *writer = NULL;
     job->checksum = 0;
-    enum error error = table_layout_new((struct table_schemas){all.schemas, 1}, all, &layout);
+    enum error error =
+        table_layout_new((struct table_schemas){all.schemas, 1}, all, TABLE_TYPES_EXACT, &layout);
     if (error == ERROR_NONE)
         error = table_writer_new(layout, take, job, &writer);
     table_layout_release(layout);

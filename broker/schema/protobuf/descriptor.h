@@ -101,6 +101,8 @@ struct protobuf_field {
     bool is_packed;
     bool is_always_shown; /* A record cannot tell its zero value from its absence. */
     bool must_be_utf8;
+    bool has_scale; /* The option confluent.field_meta gives a decimal's `scale`. */
+    uint8_t scale;
 };
 
 struct protobuf_message {

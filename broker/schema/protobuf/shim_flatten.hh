@@ -33,6 +33,38 @@ protobuf_form form_of(const Descriptor &message)
                                  : PROTOBUF_PLAIN;
 }
 
+/* The strings and messages with this number in a serialized message. */
+vector<string> members_of(const string &message, int number)
+{
+    pb::UnknownFieldSet fields;
+    vector<string> members;
+    if (!fields.ParseFromString(message))
+        return members;
+    for (int i = 0; i < fields.field_count(); i++) {
+        const pb::UnknownField &field = fields.field(i);
+        if (field.number() == number && field.type() == pb::UnknownField::TYPE_LENGTH_DELIMITED)
+            members.push_back(field.length_delimited());
+    }
+    return members;
+}
+
+void fill_scale(const FieldDescriptor &field, protobuf_field &flat)
+{
+    enum { FIELD_META = 1088, PARAMS = 2, KEY = 1, VALUE = 2 };
+    if (field.message_type() == nullptr || field.message_type()->name() != "Decimal")
+        return;
+    for (const string &meta : members_of(field.options().SerializePartialAsString(), FIELD_META)) {
+        for (const string &entry : members_of(meta, PARAMS)) {
+            const vector<string> values = members_of(entry, VALUE);
+            uint32_t scale = 0;
+            if (members_of(entry, KEY) != vector<string>{"scale"} || values.empty())
+                continue;
+            flat.has_scale = pb::safe_strtou32(values[0], &scale) && scale <= UINT8_MAX;
+            flat.scale = static_cast<uint8_t>(scale);
+        }
+    }
+}
+
 class flattener
 {
   public:
@@ -190,6 +222,7 @@ class flattener
         flat.is_repeated = field.is_repeated();
         flat.is_required = field.is_required();
         flat.has_label = !field.is_optional() || field.has_optional_keyword();
+        fill_scale(field, flat);
         flat.is_packed = field.is_packed();
         flat.is_always_shown = !field.has_presence() && !field.is_extension();
         flat.must_be_utf8 = field.type() == FieldDescriptor::TYPE_STRING &&

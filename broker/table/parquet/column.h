@@ -37,7 +37,7 @@ struct column_type {
     enum column_kind kind;
     int32_t precision; /* The digits of a decimal. */
     int32_t scale;     /* The digits behind the point, of a decimal or of seconds. */
-    /* How the records store a time or a UUID. NULL: in no single plain type. */
+    /* How the records store a time, a UUID or a decimal. NULL: in no single plain type. */
     enum column_kind plain;
 };
 
@@ -45,9 +45,25 @@ struct column {
     struct slice name;
     struct column_type type;
     bool is_required; /* Only the key of a map is. */
+    bool is_portable; /* It has a type and values that all readers take. */
     uint32_t index;   /* Unique in the tree. The root has 0. */
     struct column *parent, *first, *last, *next;
 };
+
+static inline bool column_is_time(enum column_kind kind)
+{
+    return kind >= COLUMN_DATE && kind <= COLUMN_LOCAL_TIMESTAMP;
+}
+
+/* The kind that the file declares. */
+static inline enum column_kind column_stored_kind(const struct column *column)
+{
+    enum column_kind kind = column->type.kind;
+    return column->is_portable &&
+                   (kind == COLUMN_JSON || kind == COLUMN_UUID || kind == COLUMN_TIME)
+               ? COLUMN_STRING
+               : kind;
+}
 
 /* The numbers are those of the format. */
 enum physical_type {
@@ -62,7 +78,7 @@ enum physical_type {
 
 static inline enum physical_type column_physical(const struct column *leaf)
 {
-    switch (leaf->type.kind) {
+    switch (column_stored_kind(leaf)) {
     case COLUMN_BOOLEAN:
         return PHYSICAL_BOOLEAN;
     case COLUMN_INT32:

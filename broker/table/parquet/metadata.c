@@ -8,22 +8,15 @@ enum { DATA_PAGE = 0, DICTIONARY_PAGE = 2 };
 enum { REQUIRED, OPTIONAL, REPEATED };
 enum { COMPRESSED_BY_ZSTD = 6, ORDERED_BY_TYPE = 1, NOT_CONVERTED = -1 };
 
-/* The member of LogicalType, and the ConvertedType that older readers go by. */
+/* The member of LogicalType, and the ConvertedType that older readers go by. That of a time is
+ * for milliseconds, and microseconds have the next number. */
 static const struct {
     int logical, converted;
 } annotations[COLUMN_KINDS] = {
-    [COLUMN_NULL] = {1, 0},
-    [COLUMN_STRING] = {1, 0},
-    [COLUMN_MAP] = {2, 1},
-    [COLUMN_LIST] = {3, 3},
-    [COLUMN_DECIMAL] = {5, 5},
-    [COLUMN_DATE] = {6, 6},
-    [COLUMN_TIME] = {7, NOT_CONVERTED},
-    [COLUMN_TIMESTAMP] = {8, 9}, /* For milliseconds. Microseconds have the next number. */
-    [COLUMN_LOCAL_TIMESTAMP] = {8, NOT_CONVERTED},
-    [COLUMN_UINT64] = {10, 14},
-    [COLUMN_JSON] = {12, 19},
-    [COLUMN_UUID] = {14, NOT_CONVERTED},
+    [COLUMN_NULL] = {1, 0},     [COLUMN_STRING] = {1, 0},    [COLUMN_MAP] = {2, 1},
+    [COLUMN_LIST] = {3, 3},     [COLUMN_DECIMAL] = {5, 5},   [COLUMN_DATE] = {6, 6},
+    [COLUMN_TIME] = {7, 7},     [COLUMN_TIMESTAMP] = {8, 9}, [COLUMN_LOCAL_TIMESTAMP] = {8, 9},
+    [COLUMN_UINT64] = {10, 14}, [COLUMN_JSON] = {12, 19},    [COLUMN_UUID] = {14, NOT_CONVERTED},
 };
 
 void parquet_describe_page(const struct parquet_page *page, struct text *out)
@@ -117,7 +110,7 @@ void parquet_describe_group(const struct column *root, const struct text *chunks
 static void put_annotation(struct thrift *element, struct column_type type)
 {
     int converted = annotations[type.kind].converted;
-    if (type.kind == COLUMN_TIMESTAMP)
+    if (column_is_time(type.kind))
         converted = type.scale == 9 ? NOT_CONVERTED : converted + (type.scale == 6);
     if (converted != NOT_CONVERTED)
         thrift_i32(element, 6, converted);
@@ -158,7 +151,9 @@ static void put_elements(const struct column *column, struct text *out)
     thrift_binary(&element, 4, column->name);
     if (child_count > 0)
         thrift_i32(&element, 5, child_count);
-    if (annotations[column->type.kind].logical != 0)
+    if (column_stored_kind(column) == COLUMN_STRING)
+        put_annotation(&element, (struct column_type){.kind = COLUMN_STRING});
+    else if (annotations[column->type.kind].logical != 0)
         put_annotation(&element, column->type);
     thrift_end(&element);
     for (const struct column *child = column->first; child != NULL; child = child->next)

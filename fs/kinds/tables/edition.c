@@ -149,7 +149,7 @@ static void layout_run(struct work *work)
         return;
     struct table_schemas values = part_order(&parts[0], all, &hash);
     struct table_schemas keys = part_order(&parts[1], all + values.count, &hash);
-    if (table_layout_new(keys, values, &edition->layout) == ERROR_NONE)
+    if (table_layout_new(keys, values, TABLE_TYPES_EXACT, &edition->layout) == ERROR_NONE)
         edition->digest = table_digest(table_hash(hash, table_layout_fingerprint(edition->layout)));
     memory_free(all);
 }
