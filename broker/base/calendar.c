@@ -65,21 +65,25 @@ size_t calendar_print(struct calendar_time time, int decimals, char out[CALENDAR
     return (size_t)(at - out);
 }
 
-static bool take_one_of(struct slice *text, const char *bytes)
+static inline bool take_one_of(struct slice *text, const char *bytes)
 {
-    if (text->size == 0 || text->data[0] == '\0' || strchr(bytes, text->data[0]) == NULL)
-        return false;
-    *text = slice_from(text->data + 1, text->size - 1);
-    return true;
+    for (; text->size > 0 && *bytes != '\0'; bytes++) {
+        if (text->data[0] == (uint8_t)*bytes) {
+            *text = slice_from(text->data + 1, text->size - 1);
+            return true;
+        }
+    }
+    return false;
 }
 
-static bool take_number(struct slice *text, int digits, int most, int *ret_value)
+static inline bool take_number(struct slice *text, int digits, int most, int *ret_value)
 {
     *ret_value = 0;
     for (int i = 0; i < digits; i++) {
-        if (!take_one_of(text, "0123456789"))
+        if (text->size == 0 || text->data[0] < '0' || text->data[0] > '9')
             return false;
-        *ret_value = *ret_value * 10 + (text->data[-1] - '0');
+        *ret_value = *ret_value * 10 + (text->data[0] - '0');
+        *text = slice_from(text->data + 1, text->size - 1);
     }
     return *ret_value <= most;
 }

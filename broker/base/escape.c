@@ -2,6 +2,8 @@
 /* Runs of plain bytes, and JSON's escapes between them. */
 #include "base/escape.h"
 
+#include "base/byteorder.h"
+
 const char json_letters[CONTROL_CHARACTERS] = {
     ['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f', ['\r'] = 'r',
 };
@@ -14,14 +16,13 @@ size_t plain_run(const uint8_t *at, size_t size, uint8_t quote)
     static const uint64_t signs = UINT64_MAX / 255 * 128;
     size_t run = 0;
     for (; size - run >= sizeof(uint64_t); run += sizeof(uint64_t)) {
-        uint64_t word;
-        memcpy(&word, at + run, sizeof word);
+        uint64_t word = load_le64(at + run);
         uint64_t backslashes = word ^ ones * '\\';
         uint64_t quotes = word ^ ones * quote;
         uint64_t found = ((word - ones * CONTROL_CHARACTERS) & ~word) |
                          ((backslashes - ones) & ~backslashes) | ((quotes - ones) & ~quotes);
-        if (found & signs)
-            break;
+        if (found & signs) /* A borrow can mark later bytes wrongly, but never the first. */
+            return run + (size_t)__builtin_ctzll(found & signs) / 8;
     }
     while (run < size && at[run] >= CONTROL_CHARACTERS && at[run] != '\\' && at[run] != quote)
         run++;

@@ -54,7 +54,7 @@ struct slice jvalue_number_or_string(const struct jvalue *value)
     return jvalue_is(value, JVALUE_NUMBER) ? jvalue_number(value) : jvalue_string(value);
 }
 
-static size_t size_of(const struct jvalue *value)
+static inline size_t size_of(const struct jvalue *value)
 {
     if (value->kind >= JVALUE_ARRAY)
         return word_get(value, END_AT);
@@ -85,7 +85,8 @@ size_t jvalue_member_count(const struct jvalue *object)
     return jvalue_is(object, JVALUE_OBJECT) ? word_get(object, COUNT_AT) : 0;
 }
 
-static struct jvalue_member member_in(const struct jvalue *object, size_t tables, size_t index)
+static inline struct jvalue_member member_in(const struct jvalue *object, size_t tables,
+                                             size_t index)
 {
     size_t count = jvalue_member_count(object);
     ASSERT(index < count);
@@ -138,7 +139,7 @@ static uint8_t next_token(struct builder *builder)
     return *builder->at;
 }
 
-static bool build_string(struct builder *builder)
+static inline bool build_string(struct builder *builder)
 {
     uint8_t *head = builder->out;
     builder->out += STRING_HEAD;
@@ -163,7 +164,7 @@ static bool build_string(struct builder *builder)
     return true;
 }
 
-static struct slice name_at(const void *object, const void *word)
+static inline struct slice name_at(const void *object, const void *word)
 {
     return jvalue_string((const struct jvalue *)object + word_get(word, 0));
 }
@@ -200,11 +201,38 @@ static size_t drop_repeats(const uint8_t *object, uint8_t *table, size_t count)
     return kept;
 }
 
+/* Most objects are small, and their names differ in the first bytes. Then numbers are sorted, which
+ * is far faster than qsort. False: it is no such object, and the table is unchanged. */
+static bool sort_by_first_bytes(const uint8_t *object, uint8_t *table, size_t count)
+{
+    enum { FEW = 32, NAME_BYTES = 6, OFFSET_BITS = 16 };
+    uint64_t keys[FEW];
+    if (count > FEW || table - object > UINT16_MAX)
+        return false;
+    for (size_t i = 0; i < count; i++) {
+        struct slice name = name_at(object, table + i * WORD);
+        uint64_t key = word_get(table, i * WORD);
+        size_t at = i;
+        for (size_t k = 0; k < NAME_BYTES && k < name.size; k++)
+            key |= (uint64_t)name.data[k] << (56 - 8 * k);
+        for (; at > 0 && keys[at - 1] >> OFFSET_BITS > key >> OFFSET_BITS; at--)
+            keys[at] = keys[at - 1];
+        if (at > 0 && keys[at - 1] >> OFFSET_BITS == key >> OFFSET_BITS)
+            return false;
+        keys[at] = key;
+    }
+    for (size_t i = 0; i < count; i++)
+        word_put(table, i * WORD, (uint16_t)keys[i]);
+    return true;
+}
+
 /* Turns the offsets in order into an object's two tables. */
 static bool index_names(struct builder *builder, uint8_t *object, size_t *count)
 {
     uint8_t *table = builder->out;
     memcpy(table + *count * WORD, table, *count * WORD);
+    if (sort_by_first_bytes(object, table, *count))
+        return true;
     qsort_r(table, *count, WORD, by_name, object);
     for (size_t i = 1; i < *count; i++) {
         struct slice name = name_at(object, table + i * WORD);

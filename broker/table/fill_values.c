@@ -5,6 +5,7 @@
 #include "schema/avro/avro_type.h"
 #include "schema/number.h"
 
+#include <float.h>
 #include <math.h>
 #include <stdlib.h>
 
@@ -76,11 +77,16 @@ static void numeral_to_decimal(struct filling *filling, const struct shape *shap
         fill_missing(filling, shape, "the decimal was rounded to its column's scale");
 }
 
-static void numeral_to_real(struct filling *filling, const struct shape *shape, struct slice text)
+static void numeral_to_real(struct filling *filling, const struct shape *shape,
+                            const struct number *number, struct slice text)
 {
     double real;
-    /* It is slow to find out whether a number is rounded, and that may not matter any more. */
-    if (filling->fit != FIT_WHOLE)
+    __int128_t digits;
+    /* A quotient of two exact doubles is the nearest double. */
+    if (number->count > 0 && number->count <= DBL_DIG && number->exponent <= 0 &&
+        number->exponent >= -DBL_DIG && number_shift(number, (int32_t)-number->exponent, &digits))
+        real = (double)(int64_t)digits / (double)(int64_t)power_of_ten((int32_t)-number->exponent);
+    else if (filling->fit != FIT_WHOLE) /* The slow check for rounding would change nothing. */
         real = strtod((const char *)text.data, NULL);
     else if (number_to_real(text, false, &real) != NUMBER_KEPT)
         fill_partly(filling);
@@ -104,7 +110,7 @@ void fill_numeral(struct filling *filling, const struct shape *shape, struct sli
     } else if (kind == COLUMN_DECIMAL) {
         numeral_to_decimal(filling, shape, &number);
     } else if (kind == COLUMN_DOUBLE) {
-        numeral_to_real(filling, shape, text);
+        numeral_to_real(filling, shape, &number, text);
     } else if ((kind == COLUMN_INT32 || kind == COLUMN_INT64) && number.exponent >= 0 &&
                number_shift(&number, 0, &integer) &&
                integer == (kind == COLUMN_INT32 ? (int32_t)integer : (int64_t)integer)) {
@@ -226,6 +232,9 @@ void fill_moment(struct filling *filling, const struct shape *shape, struct mome
         fill_unexpected(filling, shape);
     else if (moment.kind == COLUMN_DATE)
         add_time(filling, shape, moment.kind, moment.time.seconds / MOMENT_DAY_SECONDS, 0);
+    else if (moment.time.nanoseconds % 1000 == 0) /* This saves a division of 128 bits. */
+        add_time(filling, shape, moment.kind,
+                 (__int128_t)moment.time.seconds * 1000000 + moment.time.nanoseconds / 1000, 6);
     else
         add_time(filling, shape, moment.kind,
                  (__int128_t)moment.time.seconds * 1000000000 + moment.time.nanoseconds, 9);

@@ -25,7 +25,7 @@ static bool has_offset(const uint8_t *at, const uint8_t *end)
     return at < end;
 }
 
-struct moment moment_of_text(struct slice text)
+static struct moment complete(struct slice text)
 {
     char room[TEXT_BYTES_MAX + sizeof "1970-01-01T:00Z"];
     char *out = room;
@@ -55,6 +55,12 @@ struct moment moment_of_text(struct slice text)
     if (moment.kind == COLUMN_TIME)
         moment.time.seconds = (moment.time.seconds + MOMENT_DAY_SECONDS) % MOMENT_DAY_SECONDS;
     return moment;
+}
+
+struct moment moment_of_text(struct slice text)
+{
+    struct moment moment = {.kind = COLUMN_TIMESTAMP};
+    return calendar_parse(text, &moment.time) ? moment : complete(text);
 }
 
 struct moment moment_of_parts(enum column_kind kind, const int32_t parts[MOMENT_PARTS])
