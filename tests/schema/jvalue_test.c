@@ -37,6 +37,11 @@ static void values_keep_their_text_and_their_order(void **state)
     assert_int_equal(jvalue_kind(jvalue_at(list, 3)), JVALUE_FALSE);
     assert_null(jvalue_at(list, 4));
     arena_done(&arena);
+
+    root = value_of(&arena, json("{'common_a':1,'common_b':2,'common_a':3}"));
+    assert_true(slice_equals_text(jvalue_number(jvalue_get(root, "common_a")), "3"));
+    assert_true(slice_equals_text(jvalue_number(jvalue_get(root, "common_b")), "2"));
+    arena_done(&arena);
 }
 
 static void a_refusal_has_its_cause_and_its_place(void **state)
