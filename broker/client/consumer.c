@@ -226,6 +226,7 @@ static void decode_run(struct work *work)
     if (error == ERROR_NONE)
         error = batches_decode(&decoder, bytes);
     consumer->decode_error = error;
+    consumer->decoded_bytes = decoder.size + decoder.count * sizeof(struct client_record);
     consumer->fetched_bytes += decoder.data->records.data.size;
     buffer_unref(buffer);
     client_aborted_done(&decoder.aborted);

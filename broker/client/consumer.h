@@ -86,6 +86,7 @@ struct client_consumer {
     bool is_decoding;
     bool is_ending;
     struct list decoded;
+    size_t decoded_bytes;
     int64_t decoded_to;
     int32_t decoded_epoch; /* Of the last batch that was decoded; -1: none was. */
     int64_t lost;          /* The offset that was out of range; -1: none was. */
@@ -106,6 +107,12 @@ static inline bool client_consumer_is_over(const struct client_consumer *consume
 static inline bool client_consumer_is_busy(const struct client_consumer *consumer)
 {
     return consumer->request.is_running || consumer->is_decoding;
+}
+
+/* At least the memory of `records`: those of one Fetch count until the last is taken. */
+static inline size_t client_consumer_held_bytes(const struct client_consumer *consumer)
+{
+    return list_empty(&consumer->records) ? 0 : consumer->decoded_bytes;
 }
 
 /* Fetches, unless it has records, is busy or is over. */

@@ -20,7 +20,7 @@ static size_t held_by(const struct connection *connection)
         return 0;
     return (connection->partial == NULL ? 0 : connection->partial->capacity) +
            (connection->tls == NULL ? 0 : tls_session_unsent_bytes(connection->tls)) +
-           connection->open_bytes + connection->answer_bytes +
+           connection->open_bytes + connection->answer_bytes + connection->file_bytes +
            connection->exchange_count * sizeof(struct exchange);
 }
 

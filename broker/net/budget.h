@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The memory that all clients' connections hold together: begun requests, requests under way and
- * answers not sent. Ranges of files take none. Other nodes' connections are not counted.
+/* The memory that all clients' connections hold together: begun requests, requests under way,
+ * answers not sent, and the open files of `topicfs files`. Ranges of files take none. Other nodes'
+ * connections are not counted.
  *
  *   below half of the budget   only the limits of each connection hold
  *   above half                 a connection has one request under way at a time

@@ -77,6 +77,7 @@ struct connection {
     uint64_t unsent_bytes;   /* Of the ANSWERED ones. */
     uint32_t exchange_count; /* All of them: a small answer costs more memory than its bytes. */
     size_t answer_bytes;     /* The memory of the ANSWERED ones. */
+    size_t file_bytes;       /* The memory of its open file, as of the last answer to Files. */
     size_t held_bytes;       /* As last counted: net/budget.h */
     bool is_rationed;        /* The budget was tight at its last read or flush. */
     bool send_blocked;       /* The socket takes no more at the moment. */

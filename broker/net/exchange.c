@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "handle/cluster/files_request.h"
 #include "handle/security/login.h"
 #include "handle/security/user_origin.h"
 #include "net/connection.h"
@@ -329,6 +330,10 @@ enum error exchange_respond(struct exchange *exchange)
 {
     if (!exchange->is_encoded)
         exchange_encode(exchange);
+    if (exchange->request.api->key == API_FILES && exchange->request.handler_state != NULL) {
+        const struct files_call *call = exchange->request.handler_state;
+        exchange->connection->file_bytes = call->held_bytes;
+    }
     exchange->state = EXCHANGE_ANSWERED;
     request_drop(exchange);
     return exchange->encode_error;

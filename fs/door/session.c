@@ -20,6 +20,19 @@ void files_refuse(struct request *request, int error_number, const char *reason)
     request_complete(request);
 }
 
+static struct files_call *call_of(const struct request *request)
+{
+    return request->handler_state;
+}
+
+/* No step is under way, so no other thread changes the file. */
+static size_t session_bytes(const struct session *session)
+{
+    struct open_file *file = session->file;
+    return sizeof *session + sizeof *file + file->ops->state_size + file->text.capacity +
+           (file->ops->held_bytes == NULL ? 0 : file->ops->held_bytes(file));
+}
+
 static struct request *request_take(struct session *session)
 {
     struct request *request = session->request;
@@ -31,8 +44,11 @@ static struct request *request_take(struct session *session)
 static void pending_answer(struct request *request)
 {
     struct files_response *response = request->response;
+    struct session *session = call_of(request)->session;
     response->is_pending = true;
-    request_complete(request_take(request->handler_state));
+    /* A write has its input, and the batches that are made of it. */
+    call_of(request)->held_bytes = session->held_bytes + 2 * session->input.size;
+    request_complete(request_take(session));
 }
 
 static void pending_due(struct timer *timer)
@@ -83,9 +99,11 @@ static void result_answer(struct session *session)
     response->modified_ms =
         (int64_t)session->stat.st_mtim.tv_sec * 1000 + session->stat.st_mtim.tv_nsec / 1000000;
     bool is_whole = !slice_is_null(response->reason) && !slice_is_null(response->data);
+    bool ends = !is_whole || session->error_number != 0 || session->action == FILES_CLOSE ||
+                session->file == NULL;
+    call_of(request)->held_bytes = session->held_bytes = ends ? 0 : session_bytes(session);
     request_end(request, is_whole);
-    if (!is_whole || session->error_number != 0 || session->action == FILES_CLOSE ||
-        session->file == NULL)
+    if (ends)
         session_end(session);
     else
         action_clear(session);
@@ -138,7 +156,7 @@ void session_serve(struct session *session, struct request *request)
 {
     ASSERT(session->request == NULL);
     session->request = request;
-    request->handler_state = session;
+    call_of(request)->session = session;
     request->cancel = pending_answer;
     session->pending.fire = pending_due;
     executor_timer_start(tree_executor(session->tree), &session->pending, FILES_PENDING_MS);

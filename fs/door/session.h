@@ -50,6 +50,7 @@ struct session {
     struct stat stat;
 
     struct open_file *file;
+    size_t held_bytes; /* As counted at the end of the last action. */
     uint64_t position;
     uint64_t page_end; /* A large directory goes on behind this position. 0: it does not. */
     bool appends;

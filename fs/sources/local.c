@@ -3,6 +3,7 @@
 #include "fs/sources/rows.h"
 
 #include "handle/cluster/backup_service.h"
+#include "partition/cleaner.h"
 #include "partition/tiering.h"
 
 /* Around the position where a read came upon damage: it reads ahead less than that. */
@@ -51,6 +52,10 @@ static int64_t local_figure(const struct source *source, enum source_figure figu
         return log_local_bytes(log);
     if (figure == FIGURE_DISK_START_OFFSET)
         return log_local_start(log);
+    if (figure == FIGURE_CLEANED_OFFSET) {
+        int64_t cleaned = partition_cleaned_offset(source->replica);
+        return cleaned > 0 ? cleaned : 0;
+    }
     return figure == FIGURE_LARGEST_TIME ? log_largest_timestamp(log) : log_newest_timestamp(log);
 }
 

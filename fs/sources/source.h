@@ -67,6 +67,7 @@ enum source_figure {
     FIGURE_DISK_START_OFFSET,
     FIGURE_LARGEST_TIME,
     FIGURE_NEWEST_TIME,
+    FIGURE_CLEANED_OFFSET, /* Compaction has removed no record from this offset on. */
 };
 
 /* Brings the extent up to date, and finds offsets and times. The disk is waited for without a

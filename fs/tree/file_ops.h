@@ -58,6 +58,9 @@ struct file_ops {
     /* Sets the size to op->number, and then calls op->truncated. op->file is NULL for truncate(2).
      * NULL: refused. */
     void (*truncate)(struct node_op *op);
+    /* The memory that the state holds between two calls, for the budget of `topicfs files`. NULL:
+     * it holds none. */
+    size_t (*held_bytes)(struct open_file *file);
 
     /* Outside the monitor, on a thread of the mount. */
     void (*read)(struct tree *tree, struct fuse_req *request, struct open_file *file,

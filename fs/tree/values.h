@@ -37,6 +37,7 @@ enum kept_kind {
     KEPT_WRITER,   /* A pid_t: the last process but the opener that wrote, if a close can wait. */
     KEPT_PIECE,    /* struct kept_value: a newer head for KEPT_VALUE, whose text has only grown. */
     KEPT_KEY_FILE, /* struct kept_key_file, the key behind it. KEPT_TEXT has the value. */
+    KEPT_HEADERS,  /* The encoded headers of a key's record. */
     KEPT_FILE_KINDS_END,
     /* By that of a request: */
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */

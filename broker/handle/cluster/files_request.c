@@ -10,7 +10,9 @@
 void handle_files(struct request *request)
 {
     struct files_service *service = request->broker->files;
-    struct files_response *response = request_response(request);
+    request->handler_state = arena_allocate(&request->arena, sizeof(struct files_call));
+    struct files_response *response =
+        request->handler_state == NULL ? NULL : request_response(request);
     if (response != NULL && service != NULL) {
         service->start(service, request);
         return;

@@ -3,6 +3,7 @@
 #ifndef BROKER_HANDLE_FILES_REQUEST_H
 #define BROKER_HANDLE_FILES_REQUEST_H
 
+#include <stddef.h>
 #include <stdint.h>
 
 /* A client that gives this name in ApiVersions is told of the request. */
@@ -36,6 +37,12 @@ enum {
 };
 
 struct request;
+
+/* The handler_state of a request that the service has got. */
+struct files_call {
+    void *session;     /* The service's own. */
+    size_t held_bytes; /* The memory that stays with the connection after the answer. */
+};
 
 /* Inside the monitor. */
 struct files_service {

@@ -404,6 +404,12 @@ static void all_close(struct tree *tree, struct open_file *file)
     all_file_of(file)->all_reader = NULL;
 }
 
+static size_t all_held_bytes(struct open_file *file)
+{
+    const struct all_reader *reader = all_file_of(file)->all_reader;
+    return appender_held_bytes(file) + (reader == NULL ? 0 : all_reader_held_bytes(reader));
+}
+
 const struct file_ops all_file_ops = {
     .name = "all",
     .state_size = sizeof(struct all_file),
@@ -411,6 +417,7 @@ const struct file_ops all_file_ops = {
     .init = appender_init,
     .open = all_open,
     .poll = all_poll,
+    .held_bytes = all_held_bytes,
     .read = all_read,
     .write = append_write,
     .write_refused = append_write_refused,

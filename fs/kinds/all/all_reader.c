@@ -9,12 +9,6 @@
 
 #include <errno.h>
 
-enum {
-    WINDOW_BYTES = 1 << 20,
-    WINDOW_KEPT_BYTES = 256 << 10, /* Of what was read, for reads that go back a little. */
-    PARTITIONS_LOOK_MS = 1000,     /* How soon the records of a partition that was added come. */
-};
-
 /* Merging `range` gives the stream's bytes from `position` on. */
 struct checkpoint {
     struct range *range; /* NULL: there is none. */
@@ -582,6 +576,11 @@ struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, 
     memory_free(whole);
     memory_free(rest);
     return NULL;
+}
+
+size_t all_reader_held_bytes(const struct all_reader *reader)
+{
+    return reader->window_size + all_stream_held_bytes(reader->stream);
 }
 
 void all_reader_close(struct all_reader *reader)

@@ -18,6 +18,12 @@
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/all/range.h"
 
+enum {
+    WINDOW_BYTES = 1 << 20,
+    WINDOW_KEPT_BYTES = 256 << 10, /* Of what was read, for reads that go back a little. */
+    PARTITIONS_LOOK_MS = 1000,     /* How soon the records of a partition that was added come. */
+};
+
 struct all_reader;
 
 /* Takes the range and its places over. NULL: out of memory. Inside the
@@ -28,6 +34,7 @@ struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, str
 struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, struct slice range);
 /* Updates the hand-over store. */
 void all_reader_keep(struct all_reader *reader);
+size_t all_reader_held_bytes(const struct all_reader *reader);
 /* No read is left. Accepts NULL. */
 void all_reader_close(struct all_reader *reader);
 

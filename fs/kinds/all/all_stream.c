@@ -48,6 +48,18 @@ static struct stream_consumer *own_of(struct client_consumer *consumer)
     return container_of(consumer, struct stream_consumer, consumer);
 }
 
+size_t all_stream_held_bytes(const struct all_stream *stream)
+{
+    if (stream == NULL)
+        return 0;
+    size_t size = stream->merging ? STREAM_BYTES_MAX : stream->merge.bytes;
+    if (!stream->merging && stream->merge.job != NULL)
+        size += stream->merge.job->size;
+    for (uint32_t i = 0; i < stream->consumers_open; i++)
+        size += sizeof(struct stream_consumer) + client_consumer_held_bytes(stream->consumers[i]);
+    return size;
+}
+
 /* ---- the end ---- */
 
 static void free_if_over(struct all_stream *stream)

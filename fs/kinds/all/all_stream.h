@@ -52,6 +52,9 @@ struct range *all_stream_rest(const struct all_stream *stream, size_t *ret_given
  * of memory. */
 bool all_stream_save_places(const struct all_stream *stream);
 
+/* The memory of its consumers and their records. Accepts NULL. */
+size_t all_stream_held_bytes(const struct all_stream *stream);
+
 /* Whether everything in the range was given. */
 bool all_stream_is_over(const struct all_stream *stream);
 

@@ -247,6 +247,7 @@ const struct file_ops blob_file_ops = {
     .init = appender_init,
     .open = blob_open,
     .truncate = blob_truncate,
+    .held_bytes = appender_held_bytes,
     .read = blob_read,
     .write = blob_write,
     .fsync = append_sync,

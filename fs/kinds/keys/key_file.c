@@ -463,12 +463,18 @@ static void key_done(struct tree *tree, struct open_file *file)
     text_done(&state_of(file)->key);
 }
 
+static size_t key_held_bytes(struct open_file *file)
+{
+    return state_of(file)->key.capacity;
+}
+
 const struct file_ops key_file_ops = {
     .name = "key",
     .state_size = sizeof(struct key_file),
     .has_own_inodes = true,
     .open = key_open,
     .truncate = key_file_truncate,
+    .held_bytes = key_held_bytes,
     .read = key_file_read,
     .write = key_file_write,
     .write_refused = key_write_refused,

@@ -33,6 +33,20 @@ void appender_done(struct tree *tree, struct open_file *file)
     (void)pthread_mutex_destroy(&appender->writing);
 }
 
+size_t appender_held_bytes(struct open_file *file)
+{
+    enum { ZSTD_ENCODER_BYTES = 1 << 20 }; /* An estimate. */
+    struct appender *appender = appender_of(file);
+    const struct codec_context *codecs = &appender->encoders;
+    (void)pthread_mutex_lock(&appender->writing);
+    size_t size = appender->lines.kept_capacity + appender->input.room_size +
+                  appender->encoder.bytes[0].capacity + appender->encoder.bytes[1].capacity +
+                  (codecs->scratch == NULL ? 0 : codecs->scratch->capacity) +
+                  (codecs->zstd_encoder == NULL ? 0 : ZSTD_ENCODER_BYTES);
+    (void)pthread_mutex_unlock(&appender->writing);
+    return size;
+}
+
 bool appender_refuses(struct node_op *op, const struct inode *inode)
 {
     const struct catalog *catalog = op->op.tree->broker->catalog;

@@ -90,7 +90,8 @@ void appender_done(struct tree *tree, struct open_file *file);
 struct open_file *appender_open(struct node_op *op, struct inode *inode);
 bool appender_refuses(struct node_op *op, const struct inode *inode);
 
-/* Takes the `writing` lock. */
+/* These take the `writing` lock. */
+size_t appender_held_bytes(struct open_file *file);
 bool appender_has_tail(struct appender *appender);
 
 /* Under the `writing` lock. False from the first: out of memory. */

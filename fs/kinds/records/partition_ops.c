@@ -264,6 +264,11 @@ static void file_done(struct tree *tree, struct open_file *file)
     appender_done(tree, file);
 }
 
+static size_t file_held_bytes(struct open_file *file)
+{
+    return appender_held_bytes(file) + read_memory_held_bytes(file);
+}
+
 const struct file_ops partition_file_ops = {
     .name = "partition",
     .state_size = sizeof(struct partition_file),
@@ -271,6 +276,7 @@ const struct file_ops partition_file_ops = {
     .open = file_open,
     .poll = partition_poll,
     .truncate = file_truncate,
+    .held_bytes = file_held_bytes,
     .read = partition_file_read,
     .write = file_write,
     .write_refused = append_write_refused,

@@ -89,13 +89,19 @@ static size_t bytes_held(struct holder *reader)
     struct partition_file *state = container_of(reader, struct partition_file, holder);
     if (pthread_mutex_trylock(&state->reading) != 0)
         return reader->held_bytes; /* The other read counts when it has walked. */
-    size_t size = state->reader.line.capacity + source_cursor_bytes(&state->cursor);
+    size_t size = state->reader.line.capacity + state->reader.window.capacity +
+                  source_cursor_bytes(&state->cursor);
     if (state->reader.window.frame != NULL)
         size += state->reader.window.frame->capacity;
     if (state->decoders.scratch != NULL)
         size += state->decoders.scratch->capacity + DECODERS_BYTES;
     (void)pthread_mutex_unlock(&state->reading);
     return size;
+}
+
+size_t read_memory_held_bytes(struct open_file *file)
+{
+    return bytes_held(&partition_file_of(file)->holder);
 }
 
 static void room_make(struct read_memory *memory, const struct holder *newest)

@@ -32,6 +32,9 @@ void read_memory_init(struct read_memory *memory, struct tree *tree);
 /* After a walk: counts the memory that the file holds, and frees that of others if need be. */
 void read_memory_count(struct tree *tree, struct open_file *file, bool is_at_end);
 
+/* For file_ops.held_bytes. */
+size_t read_memory_held_bytes(struct open_file *file);
+
 void read_memory_close(struct tree *tree, struct open_file *file);
 
 #endif

@@ -199,6 +199,16 @@ static void tx_close(struct tree *tree, struct open_file *file)
         tx_end(*tx_at(file));
 }
 
+static size_t tx_held_bytes(struct open_file *file)
+{
+    struct tx *tx = *tx_at(file);
+    if (pthread_mutex_trylock(&tx->cutting) != 0)
+        return STEP_LINE_BYTES_MAX;
+    size_t size = tx->lines.kept_capacity + tx->input.room_size;
+    (void)pthread_mutex_unlock(&tx->cutting);
+    return sizeof *tx + size + (tx->reader == NULL ? 0 : worker_held_bytes(tx->reader));
+}
+
 const struct file_ops tx_file_ops = {
     .name = "transaction",
     .changes_by_reading = true,
@@ -206,6 +216,7 @@ const struct file_ops tx_file_ops = {
     .has_own_inodes = true,
     .open = tx_open,
     .poll = tx_poll,
+    .held_bytes = tx_held_bytes,
     .read = tx_read,
     .write = tx_write,
     .fsync = tx_fsync,

@@ -548,6 +548,14 @@ static void value_file_done(struct tree *tree, struct open_file *file)
     (void)pthread_mutex_destroy(&state_of(file)->writing);
 }
 
+static size_t value_held_bytes(struct open_file *file)
+{
+    (void)pthread_mutex_lock(&state_of(file)->writing);
+    size_t size = state_of(file)->value.text.capacity;
+    (void)pthread_mutex_unlock(&state_of(file)->writing);
+    return size;
+}
+
 const struct file_ops value_file_ops = {
     .name = "value",
     .state_size = sizeof(struct value_file),
@@ -555,6 +563,7 @@ const struct file_ops value_file_ops = {
     .init = value_init,
     .open = value_open,
     .truncate = value_truncate,
+    .held_bytes = value_held_bytes,
     .read = small_file_read,
     .write = value_write,
     .fsync = value_fsync,

@@ -113,6 +113,11 @@ static void queue_close(struct tree *tree, struct open_file *file)
     *worker_at(file) = NULL;
 }
 
+static size_t queue_held_bytes(struct open_file *file)
+{
+    return *worker_at(file) == NULL ? 0 : worker_held_bytes(*worker_at(file));
+}
+
 const struct file_ops queue_file_ops = {
     .name = "queue",
     .changes_by_reading = true,
@@ -120,6 +125,7 @@ const struct file_ops queue_file_ops = {
     .has_own_inodes = true,
     .open = queue_open,
     .poll = queue_poll,
+    .held_bytes = queue_held_bytes,
     .read = queue_read,
     .write = queue_write,
     .save = queue_save,

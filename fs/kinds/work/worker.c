@@ -380,3 +380,20 @@ void worker_go_back(struct worker *worker)
     worker->must_seek = true;
     worker_offsets_go_on(worker);
 }
+
+size_t worker_held_bytes(const struct worker *worker)
+{
+    size_t size =
+        sizeof *worker + (worker->current.record == NULL ? 0 : worker->current.record->size);
+    list_for_each(link, &worker->partitions)
+    {
+        const struct assigned *partition = container_of(link, struct assigned, link);
+        size += sizeof *partition + client_consumer_held_bytes(&partition->consumer);
+    }
+    list_for_each(link, &worker->shared.held)
+    {
+        const struct record *record = &container_of(link, struct client_delivery, link)->record;
+        size += record->key.size + record->value.size + record->headers.size;
+    }
+    return size;
+}

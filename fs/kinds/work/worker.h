@@ -53,6 +53,9 @@ void worker_write(struct tree *tree, struct fuse_req *request, struct worker *wo
  * `waits` is file_ops.poll's `notifies`. */
 bool worker_poll(struct worker *worker, struct open_file *file, bool waits);
 
+/* For file_ops.held_bytes. */
+size_t worker_held_bytes(const struct worker *worker);
+
 /* Whether an open file of this mount is a member of the group, as far as it knows. */
 bool workers_are_in_group(const struct tree *tree, struct slice group);
 
