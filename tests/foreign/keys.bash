@@ -39,15 +39,18 @@ check_keys() {
     rm "$keys/twice"
     check_equal 'a write goes there, and rm to both' '0 4 0 1 0 -1 2 5 2 -1' "$(records_of twice)"
 
+    send -H type=Customer <<< k2:v2
     exec 5> "$root/.tx"
     printf '{"topic":"%s","key":"%s","payload":"aborted"}\n' "$topic" k1 "$topic" k2 "$topic" k3 >&5
     check_equal 'an open transaction is not shown' v1 "$(cat "$keys/k1")"
-    key_put "$keys/k2" mine
+    key_put "$keys/k2" mi
+    printf ne >> "$keys/k2"
     rm "$keys/k3"
     check_equal 'a writer reads its changes behind it' 'mine k2' "$(cat "$keys/k2") $(key_names "$keys" | grep -x 'k[23]')"
     echo abort >&5
     printf '{"topic":"%s","key":"k1","payload":"committed"}\ncommit\n' "$topic" >&5
     exec 5>&-
     check 'a committed record is shown' wait_for 20 key_is "$keys/k1" committed
-    check_equal 'and an aborted one never' 'old v2 mine' "$(jq -r .payload "$keys/.history/k2" | xargs)"
+    check_equal 'and an aborted one never' 'old v2 v2 mi mine' "$(jq -r .payload "$keys/.history/k2" | xargs)"
+    check_equal 'both writes behind it have kept the headers' 3 "$(grep -c Customer "$keys/.history/k2")"
 }

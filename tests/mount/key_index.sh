@@ -7,7 +7,7 @@ needs python3 fusermount3
 
 cd "$TEST_DIR" || exit 1
 mkdir bucket saved
-settings=(log.cleaner.backoff.ms=100 log.retention.check.interval.ms=100)
+settings=(log.cleaner.backoff.ms=100 log.retention.check.interval.ms=100 transaction.state.log.num.partitions=1)
 keys=$MOUNT/t/.keys
 fill() { seq 20000 | sed "s/.*/&\t$1&/" >> "$MOUNT/t/.kv/0"; }
 answers() { echo "$(key_names "$keys" | wc -l) $(cat "$keys/777")"; }
@@ -23,6 +23,17 @@ check_equal 'and used again after kill -9' "20000 a777 $built" "$(answers) $(key
 for file in data/files.cache/*.keys.??*; do printf damage | dd of="$file" bs=1 seek=9000 conv=notrunc status=none; done
 check_equal 'a damaged one is rebuilt' '20000 a777' "$(answers)"
 check 'in a new file' test "$built" != "$(key_names data/files.cache)"
+
+echo '{"key":"1","payload":"v","headers":["type","Customer"]}' >> "$MOUNT/t/.json/0"
+mkfifo opened restarted
+{ echo > opened; read -r < restarted; printf edited >&5; } 5> "$keys/1" &
+writer=$!
+read -r < opened
+kill_node
+start_node "${settings[@]}"
+echo > restarted
+wait $writer
+check_equal 'an open key keeps its headers over a restart' 'edited 2' "$(cat "$keys/1") $(grep -c Customer "$MOUNT/t/.json/0")"
 
 stop_node
 cp -a data older
@@ -69,6 +80,17 @@ check_equal 'two indexes have a key' 11 "$(cat "$MOUNT"/{state,brief}/.keys/gone
 printf 'gone\t\\N\n' >> "$MOUNT/state/.kv/0"
 check 'compaction removes its tombstone unseen' wait_for 30 log_lacks state gone
 check_equal 'the key is gone all the same' 'stays tick' "$(key_names "$MOUNT/state/.keys" | xargs)"
+commit() { printf '{"topic":"state","key":"%s","payload":%s}\ncommit\n' "$@" > "$MOUNT/.tx"; }
+purge() { # KEY: the index has it, and never sees the tombstone or the low setting.
+    commit "$1" '"1"' && wait_for 20 key_is "$MOUNT/state/.keys/$1" 1 && commit "$1" null &&
+        echo 1 > "$MOUNT/state/.config/delete.retention.ms" && wait_for 30 log_lacks state "$1" &&
+        echo default > "$MOUNT/state/.config/delete.retention.ms"
+}
+check 'a key is purged among transactions' purge first
+check_equal 'the others keep their values' 1 "$(cat "$MOUNT/state/.keys/stays")"
+check_error 'but it has none' 'No such file' cat "$MOUNT/state/.keys/first"
+check 'another one is purged' purge second
+check_equal 'and is not listed' 'stays tick' "$(key_names "$MOUNT/state/.keys" | xargs)"
 echo 1 > "$MOUNT/brief/.config/segment.ms"
 echo 1 > "$MOUNT/brief/.config/retention.bytes"
 check 'retention removes its record' wait_for 30 log_lacks brief gone

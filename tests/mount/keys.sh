@@ -79,6 +79,30 @@ with open("sent", "wb") as sent:
 assert pathlib.Path("sent").read_text() == "x" * 9000
 PYTHON
 
+# ---- headers and times ----
+mkdir "$MOUNT"/{headed,wild}
+keys=$MOUNT/headed/.keys headers='["__TypeId__","shop.Customer","none",null]'
+echo "{\"key\":\"a\",\"payload\":\"1\",\"headers\":$headers}" >> "$MOUNT/headed/.json/0"
+for edit in 'sed -i s/1/2/ a' 'printf 3 > a' 'printf 4 >> a' 'sed -i.bak s/3/5/ a' 'cat a > new && mv new a' \
+    "cat a > $TEST_DIR/outside && mv $TEST_DIR/outside a" 'mv a b && mv b a' 'rm a'; do
+    check_equal "$edit keeps the headers" "$headers" "$(cd "$keys" && bash -c "$edit" && tail -n 1 .history/a | jq -c .headers)"
+done
+check_equal 'mv takes them to a new key' "$headers" "$(head -n 1 "$keys/.history/b" | jq -c .headers)"
+echo "{\"key\":\"a\",\"payload\":null,\"ts\":5000,\"headers\":$headers}" >> "$MOUNT/headed/.json/0"
+key_put "$keys/a" new
+check_equal 'an old tombstone passes none on' null "$(jq -c .headers "$keys/.decoded/a")"
+
+keys=$MOUNT/wild/.keys
+echo 9223372036854775807 > "$MOUNT/wild/.config/message.timestamp.after.max.ms"
+for value in 1 2; do
+    for time in -1 0 1700000000000000000 9223372036854775807; do
+        echo "{\"key\":\"at$time\",\"payload\":\"$value\",\"ts\":$time}"
+    done >> "$MOUNT/wild/.json/0"
+    rsync -a "$keys/" wild
+done
+check_equal 'rsync follows keys with wild times' 2222 "$(cat wild/*)"
+check_empty 'and tar has no complaint' bash -c 'cd "$0" && { tar -c --format=ustar at* | tar -x -C "$1"; } 2>&1' "$keys" "$TEST_DIR/wild"
+
 # ---- schemas ----
 echo '{"type":"record","name":"P","fields":[{"name":"cents","type":"long"}]}' > "$MOUNT/.schemas/typed-value/new"
 printf '{"key":"tea","payload":{"cents":%d}}\n' 1 2 >> "$MOUNT/typed/.decoded/0"
@@ -90,6 +114,9 @@ check_error 'a shell hears that text lacks a schema' 'Invalid argument' key_put 
 check_error 'an unknown schema fails at close' 'Invalid argument' cp <(printf '\0\0\0\0\77\2') "$keys/tea"
 cp "$keys/tea" "$keys/coffee"
 check_equal 'an encoded value passes' 2 "$(jq .payload.cents "$keys/.decoded/coffee")"
+echo '{"key":"milk","payload":{"cents":1},"headers":["__value_schema_id",{"b64":"AAAAAAE="}]}' >> "$MOUNT/typed/.decoded/0"
+printf '\6' > "$keys/milk"
+check_equal 'and so does one whose header names the schema' 3 "$(jq .payload.cents "$keys/.decoded/milk")"
 
 # ---- topicfs files ----
 files() { "$TOPICFS" files -b "$BOOTSTRAP" "$@"; }

@@ -11,7 +11,7 @@
 enum { LOOKUP_AGE_MS = 100, STORING_LOOK_MS = 5 };
 
 struct key_file {
-    struct text key;
+    struct text key, headers;
     struct kept_key_file kept; /* Up to date but for `size`, `is_refused` and `is_changed`. */
     bool is_changed;
     bool is_storing;
@@ -81,7 +81,8 @@ static void open_end(struct settings_wait *wait)
     if (node_op_opens_to_change(op)) {
         if (!key_put_place(key, &place))
             return;
-        enum error error = key_put_check(op->op.tree, inode, key_bytes(&found->key), 0, -1, reason);
+        enum error error = key_put_check(op->op.tree, inode, key_bytes(&found->key),
+                                         key_bytes(&found->headers), 0, -1, reason);
         if (error != ERROR_NONE) {
             op_complete(&op->op, error, reason);
             return;
@@ -92,14 +93,15 @@ static void open_end(struct settings_wait *wait)
         return;
     *state_of(file) = (struct key_file){
         .key = found->key,
+        .headers = found->headers,
         .kept = {.partition = place.partition, .least_timestamp = place.timestamp},
         .is_changed = file->is_writable && ((op->flags & O_TRUNC) || !key_found_has_value(found))};
-    found->key = (struct text){0};
+    found->key = found->headers = (struct text){0};
     file->is_rendered = true;
     open_file_set_unended(op->op.tree, file, state_of(file)->is_changed);
     size_set(op->op.tree, inode, op->text.size);
     if (key_found_has_value(found))
-        key_inode_of(inode)->time_ms = found->latest.timestamp;
+        key_inode_of(inode)->time_ms = key_time_ms(&found->latest);
     node_op_done(op, ERROR_NONE);
 }
 
@@ -124,9 +126,12 @@ static void key_open(struct node_op *op, struct inode *inode)
     state->found_ms = 0;
     if (op->found != NULL && !(op->flags & O_APPEND))
         op->flags |= O_TRUNC; /* The key may have got a value since its look-up. */
+    enum key_view view = (op->flags & O_TRUNC)         ? KEY_HEADERS
+                         : node_op_opens_to_change(op) ? KEY_RECORD
+                                                       : KEY_VALUE;
     if (!appender_refuses(op, inode))
-        key_op_ask(op, inode->file_name, (op->flags & O_TRUNC) ? KEY_FACTS : KEY_VALUE,
-                   age_ms < LOOKUP_AGE_MS ? KEYS_AS_FOUND : KEYS_OF_NOW, open_found);
+        key_op_ask(op, inode->file_name, view, age_ms < LOOKUP_AGE_MS ? KEYS_AS_FOUND : KEYS_OF_NOW,
+                   open_found);
 }
 
 /* ---- reading and editing ---- */
@@ -204,8 +209,9 @@ static bool edit(struct node_op *op, uint64_t at, uint64_t size)
     bool has_first = draft == NULL && at == 0 && op->input.size > 0;
     if (*refused == ERROR_NONE || size == 0)
         *refused = key_put_check(op->op.tree, file->inode,
-                                 draft != NULL ? SLICE_NULL : key_bytes(&state_of(file)->key), size,
-                                 has_first ? op->input.data[0] : -1, reason);
+                                 draft != NULL ? SLICE_NULL : key_bytes(&state_of(file)->key),
+                                 draft != NULL ? SLICE_EMPTY : key_bytes(&state_of(file)->headers),
+                                 size, has_first ? op->input.data[0] : -1, reason);
     if (*refused == ERROR_NONE && size > old_size && !text_reserve(text, size - old_size))
         *refused = ERROR_OUT_OF_MEMORY;
     if (*refused == ERROR_NONE) {
@@ -338,8 +344,9 @@ static void store_start(struct node_op *op)
                                           .timestamp = state->kept.least_timestamp};
         state->is_changed = false;
         state->is_storing = true;
-        key_put_start(&(struct key_put){op, key_bytes(&state->key), key_bytes(&file->text), &place,
-                                        1, file, handed_over, stored, sync_start});
+        key_put_start(&(struct key_put){op, key_bytes(&state->key), key_bytes(&file->text),
+                                        key_bytes(&state->headers), &place, 1, file, handed_over,
+                                        stored, sync_start});
     }
 }
 
@@ -423,7 +430,10 @@ static void key_release(struct tree *tree, struct open_file *file)
 
 static void key_save(struct tree *tree, struct open_file *file, struct kept_file *saved)
 {
+    const struct text *headers = &state_of(file)->headers;
     (void)saved;
+    if (file->is_writable && headers->size > 0)
+        kept_put(tree->kept, KEPT_HEADERS, file->kernel_number, headers->bytes, headers->size);
     state_save(tree, file);
 }
 
@@ -437,13 +447,16 @@ static enum error key_resume(struct tree *tree, struct open_file *file,
     if (slice_is_null(key))
         return saved->is_writable ? ERROR_STALE : ERROR_NONE;
     text_add_bytes(&state->key, key.data, key.size);
+    struct slice headers = kept_left(tree->kept, KEPT_HEADERS, file->kernel_number);
+    if (headers.size > 0)
+        text_add_bytes(&state->headers, headers.data, headers.size);
     state->is_changed = state->kept.is_changed;
     state->refused = state->kept.is_refused ? ERROR_OPERATION_NOT_ATTEMPTED : ERROR_NONE;
     file->written_request = state->kept.request;
     file->written_bytes = state->kept.accepted;
     if (state->is_changed && state->kept.is_left)
         late_begin(tree, &file->late, file->inode, REPEATED_RELEASE_MS);
-    return state->key.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    return state->key.failed || state->headers.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
 /* Otherwise the hand-over store would keep every key that `grep -r` has read. */
@@ -461,11 +474,12 @@ static void key_done(struct tree *tree, struct open_file *file)
 {
     (void)tree;
     text_done(&state_of(file)->key);
+    text_done(&state_of(file)->headers);
 }
 
 static size_t key_held_bytes(struct open_file *file)
 {
-    return state_of(file)->key.capacity;
+    return state_of(file)->key.capacity + state_of(file)->headers.capacity;
 }
 
 const struct file_ops key_file_ops = {

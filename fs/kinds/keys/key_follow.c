@@ -16,20 +16,25 @@ static void scan_next(struct key_index *index);
 
 /* ---- gaps ---- */
 
-/* Compaction keeps a tombstone for delete.retention.ms, so a younger gap cannot hide one. The
- * setting may have been lower meanwhile. It is therefore trusted in full only for a partition with
- * transactions, whose markers leave gaps all the time. */
-static int64_t gap_trust_ms(struct key_index *index, const struct key_reach *reach)
+/* A local replica tells how far it is compacted. Elsewhere only the time helps: compaction keeps a
+ * tombstone for delete.retention.ms, but that setting may have been lower meanwhile. */
+static bool gap_may_hide_tombstone(struct key_index *index, uint32_t partition)
 {
+    const struct key_reach *reach = &index->store.reaches[partition];
     const struct catalog_topic *topic = inode_topic(index->tree, index->directory);
     struct append_settings settings = append_settings_of(index->tree, index->directory);
+    int64_t cleaned_offset = source_figure(index->parts[partition].source, FIGURE_CLEANED_OFFSET);
+    int64_t age_ms = executor_wall_clock_ms(tree_executor(index->tree)) - reach->checked_ms;
+    if (cleaned_offset > reach->checked_offset || age_ms < 0)
+        return true;
     if (topic == NULL || settings.is_guessed)
-        return GAP_TRUST_MS;
-    int64_t kept_ms = INT64_MAX;
-    if (settings.compacted)
-        kept_ms =
-            broker_partition_config(index->tree->broker, topic->config).log.delete_retention_ms;
-    return reach->has_transactions || kept_ms < GAP_TRUST_MS ? kept_ms : GAP_TRUST_MS;
+        return age_ms >= GAP_TRUST_MS;
+    if (settings.compacted &&
+        age_ms >=
+            broker_partition_config(index->tree->broker, topic->config).log.delete_retention_ms)
+        return true;
+    bool is_of_markers = reach->has_transactions && (cleaned_offset >= 0 || !settings.compacted);
+    return age_ms >= GAP_TRUST_MS && !is_of_markers;
 }
 
 static bool has_doubt(const struct key_index *index, uint32_t partition)
@@ -37,19 +42,27 @@ static bool has_doubt(const struct key_index *index, uint32_t partition)
     return index->store.reaches[partition].has_gap && !index->parts[partition].is_new;
 }
 
+/* The markers of transactions leave gaps all the time. There only a listing is worth a new index,
+ * because a look-up can ask the log whether it still has the key's record. */
 static void gaps_judge(struct settings_wait *wait)
 {
     struct key_index *index = container_of(wait, struct key_index, settings);
-    int64_t now_ms = executor_wall_clock_ms(tree_executor(index->tree));
+    bool lists = false;
+    list_for_each(link, &index->asking)
+    {
+        lists |= container_of(link, struct key_query, link)->name[0] == '\0';
+    }
     for (uint32_t i = 0; i < index->part_count; i++) {
         struct key_reach *reach = &index->store.reaches[i];
-        int64_t age_ms = now_ms - reach->checked_ms;
-        if (has_doubt(index, i) && (age_ms < 0 || age_ms >= gap_trust_ms(index, reach))) {
+        if (has_doubt(index, i) && gap_may_hide_tombstone(index, i))
+            reach->is_doubted = true;
+        if (reach->is_doubted && (lists || !reach->has_transactions)) {
             key_round_rebuild(index, ERROR_NONE);
             return;
         }
         reach->has_gap = false;
         reach->checked_ms = index->began_ms;
+        reach->checked_offset = reach->offset;
     }
     key_round_answer(index, ERROR_NONE);
 }

@@ -12,6 +12,9 @@
 
 enum { HISTORY_MIB_MAX = 16, MISSES_MAX = 8, ENTRY_BYTES = 40, PAGE_NAMES_MAX = 4096 };
 
+/* `sed -i.bak`, tar, and mv from another filesystem remove a key just before they write it. */
+enum { REPLACING_MS = 60000 };
+
 struct key_reading {
     struct key_op *key;
     struct scan scan;
@@ -26,6 +29,16 @@ struct key_reading {
 
 static void query_send(struct node_op *op);
 static void reading_next(struct key_reading *reading);
+
+static bool shows_value(enum key_view view)
+{
+    return view == KEY_VALUE || view == KEY_RECORD;
+}
+
+static bool shows_headers(enum key_view view)
+{
+    return view == KEY_HEADERS || view == KEY_RECORD;
+}
 
 /* ---- reading records ---- */
 
@@ -86,7 +99,8 @@ static void reading_end(struct key_reading *reading, enum error error, const cha
 static enum error record_take(struct scan *scan, const struct record *record)
 {
     struct key_reading *reading = container_of(scan, struct key_reading, scan);
-    const struct key_op *key = reading->key;
+    struct key_op *key = reading->key;
+    struct text *headers = &key->query.found.headers;
     enum error error = ERROR_NONE;
     if (!slice_equals(record->key, key_bytes(&key->query.found.key)))
         return ERROR_NONE;
@@ -94,8 +108,12 @@ static enum error record_take(struct scan *scan, const struct record *record)
         return ERROR_TOO_LARGE;
     reading->has_record = true;
     reading->place.has_append_time = scan->walk.has_append_timestamp;
-    if (key->view == KEY_VALUE)
+    if (shows_headers(key->view) && record->header_count > 0 && headers->size == 0)
+        text_add_bytes(headers, record->headers.data, record->headers.size);
+    if (shows_value(key->view) && !slice_is_null(record->value))
         text_add_bytes(&reading->text, record->value.data, record->value.size);
+    if (key->view != KEY_DECODED && key->view != KEY_HISTORY)
+        error = headers->failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
     else if (scan->source->tree->broker->registry == NULL)
         json_format.write(&reading->place, record, &reading->text);
     else
@@ -186,15 +204,30 @@ static void latest_put_last(struct key_found *found)
     }
 }
 
+static bool needs_log(const struct key_op *key)
+{
+    const struct key_found *found = &key->query.found;
+    if (key->view == KEY_HISTORY || (found->is_doubted && key->query.age != KEYS_AS_FOUND) ||
+        (shows_headers(key->view) && found->has_headers && found->headers.size == 0))
+        return true;
+    return key_found_has_value(found) &&
+           (key->view == KEY_DECODED || (shows_value(key->view) && !found->has_bytes));
+}
+
 static void found_take(struct key_op *key)
 {
     struct key_found *found = &key->query.found;
     struct node_op *op = key->op;
-    if (key->view == KEY_FACTS || (key->view != KEY_HISTORY && !key_found_has_value(found))) {
-        key->then(key);
-    } else if (key->view == KEY_VALUE && found->has_bytes) {
-        op->text = found->value;
-        found->value = (struct text){0};
+    int64_t now_ms = executor_wall_clock_ms(tree_executor(op->op.tree));
+    if (!key_found_has_value(found) && found->latest.timestamp < now_ms - REPLACING_MS) {
+        found->has_headers = false;
+        text_done(&found->headers);
+    }
+    if (!needs_log(key)) {
+        if (shows_value(key->view)) {
+            op->text = found->value;
+            found->value = (struct text){0};
+        }
         key->then(key);
     } else if ((key->reading = memory_allocate(sizeof *key->reading)) == NULL) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
@@ -242,6 +275,7 @@ static void state_done(void *state)
     struct key_op *key = state;
     key_found_done(&key->query.found);
     listing_done(&key->query.listing);
+    text_done(&key->moved_headers);
 }
 
 static const struct op_state_class state_class = {sizeof(struct key_op), state_cancel, state_done};

@@ -22,6 +22,15 @@ static inline struct key_inode *key_inode_of(const struct inode *inode)
     return inode->state;
 }
 
+/* The time of a key's file. Archives and other filesystems hold 32 bits of seconds. Any other time
+ * gives way to the offset, because rsync skips a new value that has the old size and time. */
+static inline int64_t key_time_ms(const struct key_version *version)
+{
+    int64_t seconds = version->timestamp / 1000;
+    return seconds > 0 && seconds <= UINT32_MAX ? version->timestamp
+                                                : (version->offset % 1000000000 + 1) * 1000;
+}
+
 /* The `.keys` that the inode is or lies in. */
 static inline struct inode *keys_around(struct inode *inode)
 {
@@ -30,12 +39,20 @@ static inline struct inode *keys_around(struct inode *inode)
     return inode;
 }
 
-enum key_view { KEY_FACTS, KEY_VALUE, KEY_DECODED, KEY_HISTORY };
+enum key_view {
+    KEY_FACTS,
+    KEY_VALUE,
+    KEY_HEADERS, /* query.found.headers are those that the key's next record gets. */
+    KEY_RECORD,  /* The value and those headers. */
+    KEY_DECODED,
+    KEY_HISTORY,
+};
 
 struct key_op {
     struct node_op *op;
     struct key_query query;
     struct settings_wait settings; /* For the caller. It is stopped with the op. */
+    struct text moved_headers;     /* For the caller. It is freed with the op. */
 
     /* Private. */
     void (*then)(struct key_op *key);
@@ -66,11 +83,12 @@ bool key_put_place(struct key_op *key, struct key_version *ret_place);
 /* Why the record is certain to be refused; NONE otherwise. A shell hears only of a failed open(2)
  * or write(2). `first_byte` is that of the value, or -1. */
 enum error key_put_check(struct tree *tree, const struct inode *inode, struct slice key,
-                         uint64_t size, int first_byte, char ret_reason[REASON_BYTES]);
+                         struct slice headers, uint64_t size, int first_byte,
+                         char ret_reason[REASON_BYTES]);
 
 struct key_put {
     struct node_op *op; /* Gives the user and the request. Without a request none is repeated. */
-    struct slice key, value;
+    struct slice key, value, headers;
     /* One record for each place that is no tombstone. */
     const struct key_version *places;
     uint32_t place_count;

@@ -11,15 +11,32 @@
 #include <stdio.h>
 
 struct putting {
-    struct key_put put; /* Its key and its value lie in `bytes`. */
+    struct key_put put; /* The key, the value and the headers lie in `bytes`. */
     uint8_t bytes[];
 };
 
+static struct record record_of(struct slice key, struct slice value, struct slice headers)
+{
+    struct record record = {.key = key, .value = value, .headers = headers};
+    for (struct slice name, content; record_header_next(&headers, &name, &content);)
+        record.header_count++;
+    return record;
+}
+
+static bool header_names_schema(struct slice headers, bool is_key)
+{
+    struct schema_tag tag;
+    struct schema_datum datum;
+    const struct record bare = record_of(SLICE_EMPTY, SLICE_EMPTY, headers);
+    return schema_envelope_read(&bare, is_key, &tag, &datum);
+}
+
 enum error key_put_check(struct tree *tree, const struct inode *inode, struct slice key,
-                         uint64_t size, int first_byte, char ret_reason[REASON_BYTES])
+                         struct slice headers, uint64_t size, int first_byte,
+                         char ret_reason[REASON_BYTES])
 {
     const struct catalog_topic *topic = inode_topic(tree, inode);
-    const struct record record = {.key = key, .value = slice_from("", size)};
+    const struct record record = record_of(key, slice_from("", size), headers);
     size_t most = (size_t)append_settings_of(tree, inode).batch_bytes_max;
     struct schema_rules rules = {0};
     if (mirrored_is_closed(tree->broker->catalog, &inode->topic_id, 0)) {
@@ -35,8 +52,10 @@ enum error key_put_check(struct tree *tree, const struct inode *inode, struct sl
     if (topic != NULL && tree->broker->write_checks != NULL)
         rules = schema_rules_of(tree->broker->config, topic->config);
     bool is_key = rules.key.checks_id && !slice_is_null(key) &&
-                  (key.size < SCHEMA_PREFIX_BYTES || key.data[0] != 0);
-    if (!is_key && !(rules.value.checks_id && first_byte > 0))
+                  (key.size < SCHEMA_PREFIX_BYTES || key.data[0] != 0) &&
+                  !header_names_schema(headers, true);
+    if (!is_key &&
+        !(rules.value.checks_id && first_byte > 0 && !header_names_schema(headers, false)))
         return ERROR_NONE;
     (void)snprintf(ret_reason, REASON_BYTES,
                    "the topic checks schemas, and this %s names none: append it to .decoded/all",
@@ -95,7 +114,9 @@ static enum error batch_add(struct append_op *append, struct append_batch **end,
                                                .text_bytes = put->value.size + 1}};
     codec_context_init(&codecs);
     batch_builder_init(&builder, &options);
-    enum error error = batch_builder_append_next(&builder, time_ms, put->key, put->value);
+    struct record record = record_of(put->key, put->value, put->headers);
+    record.timestamp = time_ms;
+    enum error error = batch_builder_append(&builder, &record);
     if (error == ERROR_NONE)
         error = batch_builder_finish(&builder, &codecs, &built.buffer);
     batch_builder_done(&builder);
@@ -119,7 +140,9 @@ static void records_show(const struct append_op *append, const struct key_put *p
                                     {sent->base_offset, sent->facts.max_timestamp,
                                      batch->sent.partition,
                                      slice_is_null(put->value) ? -1 : (int32_t)put->value.size},
-                                    put->value};
+                                    put->value,
+                                    put->headers.size > 0,
+                                    put->headers};
         if (sent->end_offset > 0) /* The previous program may have had the answer. */
             key_index_show(append->op.tree, keys_around(append->op.inode), &row);
     }
@@ -163,7 +186,8 @@ static bool put_reply(struct op *op)
 static struct append_op *append_new(const struct key_put *put)
 {
     struct op *op = &put->op->op;
-    struct putting *putting = memory_allocate(sizeof *putting + put->key.size + put->value.size);
+    struct putting *putting =
+        memory_allocate(sizeof *putting + put->key.size + put->value.size + put->headers.size);
     struct append_op *append =
         putting == NULL ? NULL : append_op_new(op->tree, NULL, op->inode, op->verb);
     if (append == NULL) {
@@ -175,6 +199,8 @@ static struct append_op *append_new(const struct key_put *put)
     if (!slice_is_null(put->value))
         putting->put.value.data =
             memcpy(putting->bytes + put->key.size, put->value.data, put->value.size);
+    putting->put.headers.data = memcpy(putting->bytes + put->key.size + put->value.size,
+                                       put->headers.data, put->headers.size);
     atomic_fetch_add_explicit(&op->references, 1, memory_order_relaxed);
     if (put->file != NULL)
         open_file_hold(put->file);

@@ -13,7 +13,7 @@ enum { NUMBERS_BYTES_MAX = 48, RADIX_BITS = 11, RADIX = 1 << RADIX_BITS, OFFER_R
 
 bool key_row_write(const struct key_row *row, struct text *text)
 {
-    size_t most = NUMBERS_BYTES_MAX + row->key.size + row->value.size;
+    size_t most = NUMBERS_BYTES_MAX + row->key.size + row->value.size + row->headers.size;
     bool is_long = most > UINT8_MAX;
     uint8_t *begin = (uint8_t *)text_room(text, most);
     text->failed = false;
@@ -26,8 +26,11 @@ bool key_row_write(const struct key_row *row, struct text *text)
     at += varlong_write(at, row->version.offset);
     at += varlong_write(at, row->version.timestamp);
     at += varint_write(at, row->version.size);
+    *at++ = row->has_headers;
     if (row->value.size > 0)
         at = mempcpy(at, row->value.data, row->value.size);
+    if (row->headers.size > 0)
+        at = mempcpy(at, row->headers.data, row->headers.size);
     size_t size = (size_t)(at - begin);
     store_le64(begin, row->order << 8 | (is_long ? 0 : size));
     if (is_long)
@@ -50,8 +53,13 @@ void key_row_read(const uint8_t *at, struct key_row *ret_row)
     at += varlong_read(at, (size_t)(end - at), &version->offset);
     at += varlong_read(at, (size_t)(end - at), &version->timestamp);
     at += varint_read(at, (size_t)(end - at), &version->size);
-    if (end - at == version->size)
+    ret_row->has_headers = *at++ != 0;
+    if (version->size >= 0 && end - at >= version->size) {
         ret_row->value = slice_from(at, (size_t)version->size);
+        at += version->size;
+    }
+    if (at < end)
+        ret_row->headers = slice_from(at, (size_t)(end - at));
 }
 
 int key_row_compare(const struct key_row *a, const struct key_row *b)

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A row of the index is one record of a key. This is its encoding, and a table of rows in memory.
  *
- *   length (1; 0: four more bytes) | order (7) | key | partition | offset | time | size | value
+ *   length (1; 0: four more bytes) | order (7) | key | partition | offset | time | size |
+ *   has headers (1) | value | headers
  *
  * Rows are sorted by order, key and partition, and then the newest comes first. */
 #ifndef FS_KEY_ROWS_H
@@ -23,6 +24,8 @@ struct key_row {
     struct slice key;
     struct key_version version;
     struct slice value; /* Null: it has to be read from the log. */
+    bool has_headers;
+    struct slice headers; /* Null as well, but for a record that this mount has written. */
 };
 
 /* False: out of memory, and the text is as before. */

@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 enum {
-    MANIFEST_MAGIC = 0x4B455931, /* Changes with any layout, and with the byte order. */
+    MANIFEST_MAGIC = 0x4B455932, /* Changes with any layout, and with the byte order. */
     RUNS_WANTED = 32,
     SMALL_RUNS_WANTED = 4,
     /* Values are copied while the index is small, or `grep -r` would read a batch for each key. */
@@ -133,7 +133,12 @@ static enum error found_add(struct key_found *found, const struct key_row *row)
     found->value.size = 0;
     if (found->has_bytes)
         text_add_bytes(&found->value, row->value.data, row->value.size);
-    return found->key.failed || found->value.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    found->has_headers = row->has_headers;
+    found->headers.size = 0;
+    if (row->headers.size > 0)
+        text_add_bytes(&found->headers, row->headers.data, row->headers.size);
+    return found->key.failed || found->value.failed || found->headers.failed ? ERROR_OUT_OF_MEMORY
+                                                                             : ERROR_NONE;
 }
 
 enum error key_store_find(struct key_store *store, const char *name, struct key_found *found)
@@ -152,6 +157,10 @@ enum error key_store_find(struct key_store *store, const char *name, struct key_
     }
     if (found->version_count == 0)
         text_add_bytes(&found->key, wanted.key, wanted.size);
+    if (key_found_has_value(found)) {
+        const struct key_reach *reach = &store->reaches[found->latest.partition];
+        found->is_doubted = reach->is_doubted && found->latest.offset < reach->offset;
+    }
     enum error error = merge_end(&merge);
     return found->key.failed ? ERROR_OUT_OF_MEMORY : error;
 }
@@ -160,6 +169,7 @@ void key_found_done(struct key_found *found)
 {
     text_done(&found->key);
     text_done(&found->value);
+    text_done(&found->headers);
     memory_free(found->versions);
     *found = (struct key_found){0};
 }
@@ -303,7 +313,8 @@ enum error key_store_add(struct key_store *store, int32_t partition, const struc
     struct slice value = record->value;
     struct key_row row = {.key = record->key,
                           .version = {record->offset, record->timestamp, partition,
-                                      slice_is_null(value) ? -1 : (int32_t)value.size}};
+                                      slice_is_null(value) ? -1 : (int32_t)value.size},
+                          .has_headers = record->header_count > 0};
     ASSERT(record->offset >= reach->offset);
     if (!slice_is_null(row.key)) {
         size_t held = store->fresh.bytes.size;

@@ -19,14 +19,16 @@ enum { KEY_RUNS_MAX = 48, KEY_STORE_MEMORY_BYTES = 15 << 20 };
 
 /* How far the store reaches in one partition, as it lies in the manifest. */
 struct key_reach {
-    int64_t start_offset; /* Rows below it do not count. */
-    int64_t offset;       /* The next record. */
-    int64_t last_end;     /* Behind the last record; 0: there was none. */
-    uint64_t last_mark;   /* That record's key_record_mark. */
-    int64_t checked_ms;   /* Wall clock: no tombstone had been missed by then. */
+    int64_t start_offset;   /* Rows below it do not count. */
+    int64_t offset;         /* The next record. */
+    int64_t last_end;       /* Behind the last record; 0: there was none. */
+    uint64_t last_mark;     /* That record's key_record_mark. */
+    int64_t checked_ms;     /* Wall clock: no tombstone had been missed by then. */
+    int64_t checked_offset; /* `offset` at that time. */
     struct client_place place;
     uint32_t has_gap; /* Offsets without a record were passed since then. */
-    uint32_t has_transactions;
+    uint16_t has_transactions;
+    uint16_t is_doubted; /* A gap may hide a tombstone, so the log has to confirm each value. */
 };
 
 /* Zero it, and set the first four. */
@@ -73,6 +75,9 @@ struct key_found {
     struct key_version latest; /* The one with the highest timestamp. */
     bool has_bytes;            /* The index had its value. */
     struct text value;
+    bool has_headers;
+    struct text headers; /* Empty if the index lacks them. */
+    bool is_doubted;     /* See key_reach. */
 };
 
 /* `name` has to pass key_name_read. `found` is empty before, and the caller frees it. */

@@ -141,7 +141,7 @@ static void lookup_found(struct key_op *key)
     const struct inode *created;
     if (key_found_has_value(found) ||
         (found->version_count > 0 && op->op.inode->class == &histories_class))
-        file_found(op, (uint64_t)found->latest.size, found->latest.timestamp);
+        file_found(op, (uint64_t)found->latest.size, key_time_ms(&found->latest));
     else if ((created = created_find(op)) != NULL)
         file_found(op, key_inode_of(created)->size, key_inode_of(created)->time_ms);
     else
@@ -254,7 +254,8 @@ static void remove_found(struct key_op *key)
         kept_batches_drop(op->op.tree->kept, op->op.request);
         node_op_done(op, op->moves_into != NULL ? ERROR_NONE : ERROR_NOT_FOUND);
     } else if (key_put_place(key, &unused)) {
-        key_put_start(&(struct key_put){op, key_bytes(&found->key), SLICE_NULL, found->versions,
+        key_put_start(&(struct key_put){op, key_bytes(&found->key), SLICE_NULL,
+                                        key_bytes(&found->headers), found->versions,
                                         found->version_count, .then = removed});
     }
 }
@@ -269,19 +270,22 @@ static void keys_remove_file(struct node_op *op)
         key_draft_drop(op->op.tree, draft);
         node_op_done(op, ERROR_NONE);
     } else if (key_name_read(op->name, &name)) {
-        key_op_ask(op, op->name, KEY_FACTS, KEYS_AS_FOUND, remove_found);
+        key_op_ask(op, op->name, KEY_HEADERS, KEYS_AS_FOUND, remove_found);
     } else {
         node_op_done(op, op->moves_into != NULL ? ERROR_NONE : ERROR_NOT_FOUND);
     }
 }
 
+/* A source without headers is mostly the edited copy of the target. */
 static void target_found(struct key_op *key)
 {
+    const struct text *headers =
+        key->moved_headers.size > 0 ? &key->moved_headers : &key->query.found.headers;
     struct key_version place;
     if (key_put_place(key, &place))
         key_put_start(&(struct key_put){key->op, key_bytes(&key->query.found.key),
-                                        key_bytes(&key->op->input_text), &place, 1,
-                                        .then = keys_remove_file});
+                                        key_bytes(&key->op->input_text), key_bytes(headers), &place,
+                                        1, .then = keys_remove_file});
 }
 
 /* After a restart ENOENT would count as a rename that the previous program has done. */
@@ -295,9 +299,10 @@ static void source_found(struct key_op *key)
 {
     struct node_op *op = key->op;
     op->input_text = op->text;
-    op->text = (struct text){0};
+    key->moved_headers = key->query.found.headers;
+    op->text = key->query.found.headers = (struct text){0};
     if (key_found_has_value(&key->query.found))
-        key_op_ask(op, op->moves_to, KEY_FACTS, KEYS_AS_FOUND, target_found);
+        key_op_ask(op, op->moves_to, KEY_HEADERS, KEYS_AS_FOUND, target_found);
     else
         source_lost(op);
 }
@@ -317,9 +322,9 @@ static void keys_move(struct node_op *op)
     else if (draft != NULL && draft->refused != ERROR_NONE)
         node_op_fail(op, draft->refused, "a write to this file failed, so it is not stored");
     else if (draft != NULL)
-        key_op_ask(op, op->moves_to, KEY_FACTS, KEYS_AS_FOUND, target_found);
+        key_op_ask(op, op->moves_to, KEY_HEADERS, KEYS_AS_FOUND, target_found);
     else if (key_name_read(op->name, &name))
-        key_op_ask(op, op->name, KEY_VALUE, KEYS_AS_FOUND, source_found);
+        key_op_ask(op, op->name, KEY_RECORD, KEYS_AS_FOUND, source_found);
     else
         source_lost(op);
 }
