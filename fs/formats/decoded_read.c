@@ -110,6 +110,16 @@ static size_t message_path_size(struct slice bytes)
     return size;
 }
 
+/* The line may leave out the package, or the whole name. */
+static bool names_message(struct slice given, struct slice full)
+{
+    if (slice_is_null(given) || given.size > full.size)
+        return slice_is_null(given);
+    size_t start = full.size - given.size;
+    return slice_equals(given, slice_from(full.data + start, given.size)) &&
+           (start == 0 || full.data[start - 1] == '.');
+}
+
 static enum error part_encode(struct part *part, struct text *out)
 {
     const struct schema *schema = part->found.schema;
@@ -119,6 +129,11 @@ static enum error part_encode(struct part *part, struct text *out)
     enum error error =
         has_path ? schema_name(schema, part->datum, &name, &part->problem) : ERROR_NONE;
     struct slice message = has_path ? slice_from(name.bytes, name.size) : part->typed->message;
+    if (error == ERROR_NONE && has_path && !names_message(part->typed->message, message))
+        error = schema_refuse(
+            &part->problem, ERROR_INVALID_RECORD,
+            "a header names the message %.80s, and %s_message another: remove one of them",
+            name.bytes, part->name);
     if (out->failed)
         text_done(out);
     out->size = 0;

@@ -290,6 +290,9 @@ static enum error typed_read(struct json_reader *reader, const struct field *fie
     enum error error = ERROR_NONE;
     if (field->kind >= FIELD_SCHEMA_ID && takes_null(reader))
         return ERROR_NONE;
+    if ((field->kind == FIELD_MESSAGE && !slice_is_null(typed->message)) ||
+        (field->kind == FIELD_SCHEMA_ID && typed->schema_id >= 0))
+        return record_input_refuse(reader->input, "%s is there twice", field->name);
     if (field->kind == FIELD_MESSAGE)
         return string_read(reader, &typed->message);
     if (field->kind == FIELD_SCHEMA_ID) {

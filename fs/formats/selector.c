@@ -76,7 +76,8 @@ static bool date_parse(const char *at, int64_t *ret_ms)
     if (!fixed_digits(&at, 4, &year) || !skip_character(&at, '-') ||
         !fixed_digits(&at, 2, &month) || !skip_character(&at, '-') || !fixed_digits(&at, 2, &day))
         return false;
-    if (month < 1 || month > 12 || day < 1 || day > 31)
+    if (month < 1 || month > 12 || day < 1 ||
+        days_of_date(year, month, day) >= days_of_date(year + month / 12, month % 12 + 1, 1))
         return false;
     if (*at != '\0') {
         if (!skip_character(&at, 'T') || !fixed_digits(&at, 2, &hour) ||

@@ -67,6 +67,11 @@ check_equal 'a line of Protobuf names its message' '["shop.A",{"a":"x"}] ["shop.
     "$(jq -c '[.payload_message, .payload]' proto/.decoded/0 | paste -sd ' ')"
 
 # ---- refusals and editors ----
+first=$(head -c 6 proto/0 | base64) # The id, and the path to the first message.
+append_proto() { echo "{$1,\"payload\":{}}" >> proto/.decoded/0; }
+check 'a header and a line may name the same message' append_proto "\"headers\":[\"__value_schema_id\",{\"b64\":\"$first\"}],\"payload_message\":\"A\""
+check_error 'but not two' 'Bad message' append_proto "\"headers\":[\"__value_schema_id\",{\"b64\":\"$first\"}],\"payload_message\":\"B\""
+check_error 'nor may the line alone' 'Bad message' append_proto '"payload_message":"A","payload_message":"B"'
 printf '{"payload":{"id":%s}}\n' 10 11 '12,"tags":["a",7]' 13 > "$out/lines"
 check_error 'a line that does not fit is refused' 'Bad message' bash -c "cat '$out/lines' >> orders/.decoded/0"
 check 'with its number and the path of the field' grep -q '^line 3: payload does not fit schema 2: tags\[1\]: ' <(reason)

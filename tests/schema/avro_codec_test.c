@@ -81,6 +81,46 @@ static void values_go_both_ways(void **state)
     }
 }
 
+static void a_number_in_quotes_keeps_its_meaning(void **state)
+{
+    static const char *const cases[][3] = {
+        {LOGICAL("int", "date"), "'19727'", "'2024-01-05'"},
+        {LOGICAL("int", "date"), "'2932896'", "'9999-12-31'"},
+        {LOGICAL("int", "time-millis"), "'37800000'", "'10:30:00.000'"},
+        {LOGICAL("long", "timestamp-millis"), "'1704412800000'", "'2024-01-05T00:00:00.000Z'"},
+        {"[" LOGICAL("int", "date") ",'string']", "'12'", "{'string':'12'}"},
+        {"[" LOGICAL("int", "date") ",'long']", "'12'", "12"},
+        {"[" MONEY ",'string']", "'007'", "{'string':'007'}"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct schema *schema = parsed(SCHEMA_AVRO, json(cases[i][0]));
+        assert_codec(schema, json(cases[i][1]), SLICE_NULL, json(cases[i][2]));
+        schema_release(schema);
+    }
+}
+
+static void a_date_without_separators_is_no_count(void **state)
+{
+    static const char *const cases[][2] = {
+        {LOGICAL("int", "date"), "'20240105'"},
+        {LOGICAL("int", "date"), "'240105'"},
+        {LOGICAL("int", "date"), "'2024005'"},
+        {"['null'," LOGICAL("int", "date") "]", "'20240105.0'"},
+        {LOGICAL("int", "time-millis"), "'103000'"},
+        {LOGICAL("int", "time-millis"), "'0930'"},
+        {LOGICAL("long", "time-micros"), "'10.00'"},
+        {LOGICAL("long", "timestamp-millis"), "'20240105'"},
+        {LOGICAL("long", "local-timestamp-micros"), "'20240105103000'"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct schema *schema = parsed(SCHEMA_AVRO, json(cases[i][0]));
+        assert_not_encoded(schema, json(cases[i][1]), "is ambiguous");
+        schema_release(schema);
+    }
+}
+
 static void the_calendar_agrees_with_the_c_library(void **state)
 {
     (void)state;
@@ -204,6 +244,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(values_go_both_ways),
+        cmocka_unit_test(a_number_in_quotes_keeps_its_meaning),
+        cmocka_unit_test(a_date_without_separators_is_no_count),
         cmocka_unit_test(the_calendar_agrees_with_the_c_library),
         cmocka_unit_test(a_refusal_names_the_field),
         cmocka_unit_test(small_records_cannot_stand_for_huge_ones),

@@ -271,6 +271,7 @@ static void records_have_their_zero_values(void **state)
     assert_not_encoded(schema, json("{'a':{'r':[1,2147483648]}}"), "a.r[1]: expected sint32");
     assert_not_encoded(schema, json("{'y':'-1'}"), "from 0 to 18446744073709551615");
     assert_not_encoded(schema, json("{'y':18446744073709551616}"), "y: expected uint64");
+    assert_not_encoded(schema, json("{'m':{'1':1,'2':1,'01':0}}"), "m: two keys");
     assert_not_encoded(schema, json("{'q':1}"), "q: \"A\" has no such field");
     assert_not_encoded(schema, json("{'x':{},'n':1,'y':1}"), "the oneof \"o\" takes one");
     assert_not_encoded(schema, json("{'theName':'','the_name':''}"), "both of its names");

@@ -10,6 +10,7 @@
 #include "schema/number.h"
 
 #include <endian.h>
+#include <fnmatch.h>
 
 /* Unions are tried branch by branch, which can cost more than the text is long. */
 enum { FREE_STEPS = 1000000, STEPS_PER_BYTE = 64 };
@@ -57,6 +58,30 @@ static bool integer_of(const struct jvalue *value, int64_t *ret_number)
     return is_whole && number == *ret_number;
 }
 
+static bool has_form(const char *digits, const char *pattern)
+{
+    return fnmatch(pattern, digits, 0) == 0;
+}
+
+/* A count of days or ticks may stand in quotes. But "20240105" and "103000" are more likely a date
+ * and a time without their separators. */
+static bool looks_like_calendar(const struct avro_type *type, const char *text)
+{
+    size_t count = strspn(text, "0123456789");
+    if (count > 1 && text[0] == '0')
+        return true;
+    if (type->logical == AVRO_TIME)
+        return (count <= 2 && text[count] == '.' && text[0] != '0') ||
+               ((count == 4 || count == 6 || count == 6 + (size_t)type->scale) &&
+                (has_form(text, "1?[0-5]*") || has_form(text, "2[0-4][0-5]*")));
+    bool has_year = has_form(text, "19*") || has_form(text, "20*") || has_form(text, "9999*");
+    if (type->logical == AVRO_DATE)
+        return count == 7 ? has_year : count >= 6;
+    bool has_day =
+        has_year && (has_form(text, "????0[1-9][0-3]*") || has_form(text, "????1[0-2][0-3]*"));
+    return has_day && (count == 8 || count == 10 || count == 12 || count == 14 || count == 17);
+}
+
 static enum error encode_integer(struct encoder *encoder, const struct avro_type *type,
                                  const struct jvalue *value, const struct schema_path *path)
 {
@@ -64,6 +89,12 @@ static enum error encode_integer(struct encoder *encoder, const struct avro_type
     bool is_time = type->logical != AVRO_PLAIN && !encoder->is_default;
     bool is_number =
         encoder->is_default ? avro_json_integer(value, &number) : integer_of(value, &number);
+    const char *text = (const char *)jvalue_string(value).data;
+    if (is_number && is_time && text != NULL && looks_like_calendar(type, text))
+        return REFUSE(
+            encoder, path,
+            "\"%.30s\" is ambiguous: write a string such as \"%s\", or a count without quotes",
+            text, avro_time_example(type));
     if (!is_number && is_time && jvalue_is(value, JVALUE_STRING))
         is_number = avro_time_parse(type, jvalue_string(value), &number);
     if (is_number && (type->kind == AVRO_LONG || number == (int32_t)number))
@@ -234,6 +265,18 @@ static enum error encode_branch(struct encoder *encoder, const struct avro_type 
 
 enum rank { RANK_OWN_SHAPE, RANK_OTHER, RANK_RESPELLED, RANKS };
 
+/* A date would show "12" as "1970-01-13", and a decimal "007" as "7". */
+static bool respells_string(const struct avro_type *branch, struct slice text)
+{
+    struct number number;
+    if (branch->logical == AVRO_PLAIN || !number_parse(text, &number))
+        return false;
+    const char *digits = (const char *)text.data;
+    return avro_is_time(branch) ||
+           (branch->logical == AVRO_DECIMAL &&
+            (has_form(digits, "0[0-9]*") || strpbrk(digits, "+eE") != NULL));
+}
+
 /* "12" is a string before it is a number. 0.100000001 is a double before it is a float, which would
  * show it as 0.1. A default belongs to the first branch that takes it. */
 static enum rank rank_of(struct encoder *encoder, const struct avro_type *branch,
@@ -242,6 +285,8 @@ static enum rank rank_of(struct encoder *encoder, const struct avro_type *branch
     bool is_real = avro_shape_of(branch) == SHAPE_REAL;
     if (encoder->is_default)
         return is_real && shape == SHAPE_STRING ? RANK_OTHER : RANK_OWN_SHAPE;
+    if (respells_string(branch, jvalue_string(value)))
+        return RANK_RESPELLED;
     size_t size = encoder->bytes->size;
     if (is_real && !jvalue_print_same_real(encoder->bytes, value, branch->kind == AVRO_FLOAT))
         return RANK_RESPELLED;

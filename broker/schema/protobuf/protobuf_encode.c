@@ -209,6 +209,31 @@ static enum error encode_key(struct encoder *encoder, const struct protobuf_fiel
     return error;
 }
 
+static int by_bits(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(uint64_t));
+}
+
+/* "1" and "01" are two members but one key, and readers would keep only the last value. */
+static enum error check_integer_keys(struct encoder *encoder, enum protobuf_type type,
+                                     const struct jvalue *map, const struct schema_path *path)
+{
+    size_t count = jvalue_member_count(map);
+    if (type == PROTOBUF_STRING || type == PROTOBUF_BOOL || count < 2)
+        return ERROR_NONE;
+    uint64_t *keys = arena_allocate_array(encoder->arena, count, sizeof *keys);
+    if (keys == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    for (size_t i = 0; i < count; i++) /* encode_key has accepted each. */
+        (void)integer_read(encoder, type, jvalue_member(map, i).name, path, &keys[i]);
+    qsort(keys, count, sizeof *keys, by_bits);
+    for (size_t i = 1; i < count; i++) {
+        if (keys[i] == keys[i - 1])
+            return REFUSE(encoder, path, "two keys of the map are the same number");
+    }
+    return ERROR_NONE;
+}
+
 static enum error encode_map(struct encoder *encoder, const struct protobuf_field *field,
                              const struct jvalue *value, const struct schema_path *path)
 {
@@ -233,7 +258,9 @@ static enum error encode_map(struct encoder *encoder, const struct protobuf_fiel
         length_end(encoder->bytes, start);
     }
     encoder->depth--;
-    return error;
+    return error != ERROR_NONE
+               ? error
+               : check_integer_keys(encoder, field->message->fields[0].type, value, path);
 }
 
 static enum error encode_field(struct encoder *encoder, const struct protobuf_field *field,
