@@ -7,6 +7,7 @@
 #include "base/memory.h"
 
 #include <setjmp.h>
+#include <stdarg.h>
 #include <stdio.h>
 
 struct parsing {
@@ -59,10 +60,14 @@ static bool is_deeper(struct slice text, uint32_t depth_max)
     return depth > depth_max;
 }
 
-static enum error refuse(struct json_document *document, const char *why)
+__attribute__((format(printf, 2, 3))) static enum error refuse(struct json_document *document,
+                                                               const char *format, ...)
 {
+    va_list values;
+    va_start(values, format);
     document->problem = (json_error_t){.line = 1, .column = 1};
-    (void)snprintf(document->problem.text, sizeof document->problem.text, "%s", why);
+    (void)vsnprintf(document->problem.text, sizeof document->problem.text, format, values);
+    va_end(values);
     return ERROR_MALFORMED;
 }
 
@@ -75,14 +80,17 @@ enum error json_document_parse(struct slice text, size_t flags, uint32_t depth_m
     if (text.size > 0 && memchr(text.data, '\0', text.size) != NULL)
         return refuse(ret_document, "the text has a NUL byte");
     if (is_deeper(text, depth_max))
-        return refuse(ret_document, "arrays and objects are nested too deeply");
+        return refuse(ret_document, "arrays and objects are nested too deeply; the limit is %d",
+                      (int)depth_max);
     switch (setjmp(here.exit)) {
     case EXIT_NO_MEMORY:
         parsing = NULL;
         return ERROR_OUT_OF_MEMORY;
     case EXIT_TOO_LARGE:
         parsing = NULL;
-        return refuse(ret_document, "the document is too large");
+        return refuse(ret_document,
+                      "the document is too large: parsing may take %zu bytes of memory",
+                      arena->limit_bytes);
     }
     parsing = &here;
     ret_document->root = json_loadb(text.size == 0 ? "" : (const char *)text.data, text.size, flags,

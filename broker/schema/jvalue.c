@@ -308,7 +308,9 @@ enum error jvalue_parse(struct slice text, enum jvalue_repeats repeats, int dept
     size_t size = text.size + counts.values * (1 + WORD) + counts.strings * (WORD - 2) +
                   counts.containers * (2 * WORD - 2);
     if (arena->used_bytes + size > arena->limit_bytes)
-        return schema_refuse(problem, ERROR_MALFORMED, "the document is too large");
+        return schema_refuse(problem, ERROR_MALFORMED,
+                             "the document is too large: parsing may take %zu bytes of memory",
+                             arena->limit_bytes);
     uint8_t *block = arena_allocate(arena, size);
     if (block == NULL)
         return ERROR_OUT_OF_MEMORY;

@@ -146,7 +146,9 @@ static bool input_read(const struct producer *producer, struct text *text)
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
     char *room = text->size > LINE_BYTES_MAX ? NULL : text_room(text, READ_BYTES);
     if (room == NULL)
-        tool_fail(producer->tool, "line %" PRIu64 " is too long", producer->line_number + 1);
+        tool_fail(producer->tool,
+                  "line %" PRIu64 " has more than %d bytes, or does not fit into memory",
+                  producer->line_number + 1, LINE_BYTES_MAX);
     if (producer->prompts)
         (void)!write(STDOUT_FILENO, ">", 1);
     do

@@ -110,13 +110,14 @@ static enum error session_add(struct files_door *door, const struct requester *r
 
 static const char *reason_of_limit(enum error error)
 {
-    _Static_assert(DOOR_SESSIONS_MAX == 128 && DOOR_VISITOR_SESSIONS_MAX == 64,
+    _Static_assert(DOOR_SESSIONS_MAX == 128 && DOOR_VISITOR_SESSIONS_MAX == 64 &&
+                       VISITORS_MAX == 16384,
                    "the reason names them");
     if (error == ERROR_TOO_MANY_OPEN_FILES)
         return "a node serves 128 of these commands at a time, and 64 of one user and address";
     if (error == ERROR_QUOTA_EXCEEDED)
-        return "too many users and addresses have come: end the running commands, or ask another "
-               "node";
+        return "a node remembers at most 16384 users and addresses: end the running commands, or "
+               "ask another node";
     return "";
 }
 

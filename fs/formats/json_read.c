@@ -133,7 +133,7 @@ static enum error number_read(struct json_reader *reader, const char *name, int6
     for (; reader->at < reader->end && *reader->at >= '0' && *reader->at <= '9'; reader->at++) {
         if (__builtin_mul_overflow(number, 10, &number) ||
             __builtin_add_overflow(number, *reader->at - '0', &number))
-            return record_input_refuse(reader->input, "%s is too large", name);
+            return record_input_refuse(reader->input, "%s is too large for 63 bits", name);
     }
     if (reader->at == begin || is_at(reader, ".eE"))
         return record_input_refuse(reader->input, "%s is not a whole number without quotes", name);

@@ -126,7 +126,8 @@ enum error mount_options_parse(const char *text, struct mount_options *options,
         char option[OPTION_BYTES_MAX];
         if (size >= sizeof option)
             return failure_because(failure, ERROR_INVALID_CONFIG,
-                                   "a mount option of %zu bytes is too long", size);
+                                   "a mount option of %zu bytes is too long; the limit is %zu",
+                                   size, sizeof option - 1);
         memcpy(option, text, size);
         option[size] = '\0';
         if (size > 0 && !option_apply(option, &result))

@@ -98,6 +98,13 @@ check_equal '.errors has only its own' 1 "$(files cat .errors | grep -c 'two wor
 check_error 'a missing path fails the command' 'none/0: No such file' files cat none/0 orders/0
 check_error 'a partition is not overwritten' 'append only' files write orders/0 x
 check_error 'advice needs no mount' 'topicfs files write orders/.config/max.message.bytes' files append orders/0 < <(tr -d '\n' < lines)
+letters() { head -c "$1" /dev/zero | tr '\0' x; }
+check_error 'a long schema is told its limit' 4194304 files write .schemas/quotes-value/new < <(letters 5M)
+check_error 'so is a setting' 65536 files write orders/.config/retention.ms < <(letters 1M)
+check_error 'a line of a transaction' 16777216 files write .tx < <(letters 17M)
+for path in .tx orders/.json/1; do
+    check_error "and a record in $path" 1048588 files append $path <<< "{\"topic\":\"orders\",\"payload\":\"$(letters 2M)\"}"
+done
 check_error 'a partition is not renamed' 'not rotated' files mv orders/0 orders/9
 check_error 'a wrong value without a newline' 'Invalid argument' feed soon write orders/.config/retention.ms
 check_error 'an empty value' 'nothing was changed' files write .users/ann/password < /dev/null

@@ -475,8 +475,8 @@ static void word_copy(struct ordering *ordering, char *to, size_t capacity, cons
 {
     if (from != NULL && (size_t)snprintf(to, capacity, "%s", from) >= capacity &&
         ordering->failure.code == ERROR_NONE)
-        (void)failure_because(&ordering->failure, ERROR_INVALID_REQUEST, "%.60s... is too long",
-                              from);
+        (void)failure_because(&ordering->failure, ERROR_INVALID_REQUEST,
+                              "%.60s... is too long; the limit is %zu bytes", from, capacity - 1);
 }
 
 static void order_refused(struct task *task)

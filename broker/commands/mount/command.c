@@ -73,7 +73,8 @@ static void option_take(struct parsing *parsing, char *option, const struct comm
     if (is_among(option, libfuse_names)) {
         size_t used = strlen(command->fuse_options), room = sizeof command->fuse_options - used;
         if ((size_t)snprintf(command->fuse_options + used, room, ",%s", option) >= room)
-            line_fail(line, "the options for FUSE are too long");
+            line_fail(line, "the options for FUSE are too long; the limit is %zu bytes",
+                      sizeof command->fuse_options - 1);
         return;
     }
     command->names_isolation |= mount_option_value(option, "isolation") != NULL;

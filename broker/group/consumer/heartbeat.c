@@ -67,8 +67,9 @@ static const char *fault_of(const struct consumer_group_heartbeat_request *reque
         return "InstanceId can't be empty.";
     if (epoch_is_blank(request->rack_id))
         return "RackId can't be empty.";
+    _Static_assert(EPOCH_ID_BYTES_MAX == 1024, "the reason names it");
     if (request->rack_id.size > EPOCH_ID_BYTES_MAX)
-        return "RackId is too long.";
+        return "RackId has more than 1024 bytes.";
     if (request->rebalance_timeout_ms < -1)
         return "RebalanceTimeoutMs is invalid.";
     if (epoch == EPOCH_LEAVE_STATIC && slice_is_null(request->instance_id))

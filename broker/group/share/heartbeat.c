@@ -102,8 +102,9 @@ static const char *fault_of(const struct share_group_heartbeat_request *request)
         return "GroupId can't be empty.";
     if (epoch_is_blank(request->rack_id))
         return "RackId can't be empty.";
+    _Static_assert(EPOCH_ID_BYTES_MAX == 1024, "the reason names it");
     if (request->rack_id.size > EPOCH_ID_BYTES_MAX)
-        return "RackId is too long.";
+        return "RackId has more than 1024 bytes.";
     if (request->member_epoch < EPOCH_LEAVE)
         return "MemberEpoch is invalid.";
     if (request->member_epoch == EPOCH_JOIN && request->subscribed_topic_names_count == 0)

@@ -76,12 +76,13 @@ static const char *take_request(const struct node_join_request *body, struct mem
         return "the node has no uuid";
     if (body->wanted_node_id < -1)
         return "the wanted node id is negative";
+    _Static_assert(sizeof join->host == 256 && sizeof join->rack == 64, "the reasons name them");
     if (body->host.size == 0 || body->host.size >= sizeof join->host)
-        return "the host name is empty or too long";
+        return "the host name is empty or has more than 255 bytes";
     if (body->port < 1 || body->port > UINT16_MAX)
         return "not a port";
     if (rack.size >= sizeof join->rack)
-        return "the rack's name is too long";
+        return "the rack's name has more than 63 bytes";
     if (memchr(body->host.data, '\0', body->host.size) != NULL ||
         (rack.size > 0 && memchr(rack.data, '\0', rack.size) != NULL))
         return "a name holds a NUL";

@@ -44,10 +44,11 @@ enum error user_change_problem(const struct broker *broker, struct slice user,
         *ret_reason = "A node of the cluster cannot keep users yet";
         return ERROR_UNSUPPORTED_VERSION;
     }
+    _Static_assert(USER_NAME_BYTES_MAX == 255, "the reason names it");
     if (user.size == 0)
         *ret_reason = "Username must not be empty";
     else if (user.size > USER_NAME_BYTES_MAX || memchr(user.data, '\0', user.size) != NULL)
-        *ret_reason = "Username is too long or holds a NUL byte";
+        *ret_reason = "Username has more than 255 bytes or holds a NUL byte";
     return *ret_reason == NULL ? ERROR_NONE : ERROR_UNACCEPTABLE_CREDENTIAL;
 }
 

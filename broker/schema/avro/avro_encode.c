@@ -429,8 +429,10 @@ static enum error encode(struct encoder *encoder, const struct avro_type *type,
     /* A string or a number costs its length also where it does not fit. */
     encoder->steps -= (int64_t)(jvalue_number_or_string(value).size / STEPS_PER_BYTE);
     if (--encoder->steps < 0 || encoder->bytes->size > encoder->size_max)
-        return schema_refuse_at(encoder->problem, ERROR_TOO_LARGE, path,
-                                "the value is too large, or fits too many branches of unions");
+        return schema_refuse_at(
+            encoder->problem, ERROR_TOO_LARGE, path,
+            "the value has more than %d MiB, or fits too many branches of unions",
+            SCHEMA_DECODED_BYTES_MAX >> 20);
     if (encoder->depth + nests > SCHEMA_DEPTH_MAX)
         return schema_refuse_at(encoder->problem, ERROR_TOO_LARGE, path,
                                 "values nest deeper than %d", SCHEMA_DEPTH_MAX);

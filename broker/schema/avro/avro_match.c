@@ -290,7 +290,10 @@ enum error avro_reads(const struct schema *reader, const struct schema *writer, 
         memory_free(pair);
     }
     if (matcher.error == ERROR_TOO_LARGE)
-        text_add(reasons, "the two schemas are too large to be compared\n");
+        text_add(reasons,
+                 "the two schemas are too large to be compared; the limits are %d steps, %d pairs "
+                 "of types and %d levels\n",
+                 COMPARISONS_MAX, PAIRS_MAX, DEPTH_MAX);
     if (matcher.error != ERROR_NONE)
         return matcher.error;
     return is_read ? ERROR_NONE : ERROR_INVALID_RECORD;

@@ -313,7 +313,10 @@ enum error json_schema_reads(const struct schema *reader, const struct schema *w
     if (comparer.error == ERROR_NONE && comparer.steps < 0)
         comparer.error = ERROR_TOO_LARGE;
     if (comparer.error == ERROR_TOO_LARGE)
-        text_add(reasons, "the two schemas are too large to be compared\n");
+        text_add(reasons,
+                 "the two schemas are too large to be compared; the limits are %d steps, %d pairs "
+                 "of types and %d levels\n",
+                 STEPS_MAX, PAIRS_MAX, DEPTH_MAX);
     if (comparer.error != ERROR_NONE)
         return comparer.error;
     return is_taken ? ERROR_NONE : ERROR_INVALID_RECORD;

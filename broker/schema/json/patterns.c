@@ -12,7 +12,7 @@ enum {
     FIRST_STEPS = 64,
     FIRST_STEPS_PER_BYTE = 4,
     LIMIT_GROWTH = 8,
-    MOST_STEPS = 10000,
+    MOST_STEPS = 10000, /* A refusal in validate.c names these two. */
     MOST_STEPS_PER_BYTE = 200,
     STEPS_PER_BUDGET_STEP = 16,
     DFA_STATES_MAX = 48,

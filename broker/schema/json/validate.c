@@ -375,13 +375,16 @@ enum error json_schema_validate(const struct schema *schema, struct schema_datum
     schema_steps_spend(datum, steps - validator.steps);
     const struct json_pattern *pattern = validator.undecided;
     if (pattern != NULL)
-        return schema_refuse(problem, error, "the pattern %.100s cannot be checked: %s",
-                             (const char *)pattern->text.data,
-                             pattern->code == NULL ? pattern->why
-                                                   : "the search takes too many steps");
-    if (error == ERROR_TOO_LARGE)
         return schema_refuse(
-            problem, error,
-            "the check takes too many steps: subschemas may refer to each other without end");
+            problem, error, "the pattern %.100s cannot be checked: %s",
+            (const char *)pattern->text.data,
+            pattern->code == NULL
+                ? pattern->why
+                : "the search takes too many steps; the limit is 10000, and 200 for each byte");
+    if (error == ERROR_TOO_LARGE)
+        return schema_refuse(problem, error,
+                             "the check takes too many steps: subschemas may refer to each other "
+                             "without end; the limit is %d, and %d for each byte",
+                             FREE_STEPS, STEPS_PER_BYTE);
     return error == ERROR_MALFORMED ? ERROR_INVALID_RECORD : error;
 }

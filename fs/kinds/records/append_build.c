@@ -67,9 +67,10 @@ void line_reason(const struct open_file *file, enum error error, char *out, size
 {
     const struct inode_class *class = file->inode->class;
     const char *kind = has_lines(file->inode) ? "line" : "record";
-    const char *reason = error == ERROR_MESSAGE_TOO_LARGE
-                             ? "the record is larger than max.message.bytes"
-                             : appender_of(file)->input.reason;
+    char limit[80];
+    (void)snprintf(limit, sizeof limit, "the record is larger than max.message.bytes, which is %d",
+                   appender_of(file)->settings.batch_bytes_max);
+    const char *reason = error == ERROR_MESSAGE_TOO_LARGE ? limit : appender_of(file)->input.reason;
     if (format_is_stored(class->format))
         kind = "batch";
     if (class->format != NULL)

@@ -165,9 +165,11 @@ static enum error record_take(struct cutter *cutter, const struct json_place *pl
         return error;
     record.offset = 0;
     error = batch_builder_append(&step->builder, &record);
-    return error == ERROR_TOO_LARGE ? refuse(cutter, ERROR_MESSAGE_TOO_LARGE,
-                                             "the record is larger than max.message.bytes")
-                                    : error;
+    return error == ERROR_TOO_LARGE
+               ? refuse(cutter, ERROR_MESSAGE_TOO_LARGE,
+                        "the record is larger than max.message.bytes, which is %d",
+                        topic.batch_bytes_max)
+               : error;
 }
 
 /* ---- offsets ---- */
@@ -280,6 +282,8 @@ void steps_cut(struct steps *ret_steps, struct lines *lines, struct record_input
         count += error != ERROR_NOT_FOUND;
         if (error == ERROR_NONE)
             error = line_take(&cutter, line, &ends);
+        else if (error == ERROR_MESSAGE_TOO_LARGE)
+            (void)refuse(&cutter, error, "a line has at most %d bytes", STEP_LINE_BYTES_MAX);
     }
     bool is_whole = error == ERROR_NOT_FOUND; /* No line is left: what is, is kept. */
     if (is_whole || error == ERROR_NONE)

@@ -12,6 +12,7 @@
 #include "handle/broker.h"
 
 #include <pthread.h>
+#include <stdio.h>
 
 enum { CONTROLLER_RETRY_MS = 50, KEPT_ANEW_BYTES_MAX = 1024 };
 
@@ -92,12 +93,15 @@ static bool is_repeated(const struct open_file *file)
     return op_asked() != 0 && op_asked() == state_of(file)->kept.request;
 }
 
-static const char *reason_of(enum error error)
+static const char *reason_of(const struct open_file *file, enum error error, char out[REASON_BYTES])
 {
     if (error == ERROR_INVALID_REQUEST)
         return "a value is written from its beginning: this write starts in the middle; use echo "
                "VALUE > FILE";
-    return error == ERROR_MESSAGE_TOO_LARGE ? "the value is too long" : NULL;
+    size_t most = file->inode->class->value_bytes_max;
+    (void)snprintf(out, REASON_BYTES, "the value is too long: this file takes at most %zu bytes",
+                   most == 0 ? VALUE_TEXT_BYTES_MAX : most);
+    return error == ERROR_MESSAGE_TOO_LARGE ? out : NULL;
 }
 
 /* Without a controller the change would time out in close(2), where a shell does not see it. */
@@ -273,8 +277,9 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
         return;
     }
     if (error != ERROR_NONE) {
+        char reason[REASON_BYTES];
         reply_refusal(tree, request, file->inode, "write", NULL, error,
-                      is_lost ? LOST_REASON : reason_of(error));
+                      is_lost ? LOST_REASON : reason_of(file, error, reason));
         return;
     }
     if (!is_line) {
