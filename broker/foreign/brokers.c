@@ -55,7 +55,7 @@ static enum error entry_parse(const char *text, size_t size, const char *protoco
         *address = '\0';
         address += strlen("://");
         address[strcspn(address, "/")] = '\0';
-        if (strcasecmp(entry, protocol) != 0)
+        if (protocol != NULL && strcasecmp(entry, protocol) != 0)
             return failure_because(failure, ERROR_INVALID_CONFIG,
                                    "%.*s: the scheme is not that of security.protocol, which is %s",
                                    shown, text, protocol);

@@ -13,8 +13,8 @@ struct brokers {
     uint32_t count;
 };
 
-/* A scheme has to be `protocol`, the value of security.protocol. INVALID_CONFIG: the list is empty
- * or too long, or `failure` names the entry that is wrong. */
+/* A scheme has to be `protocol`, the value of security.protocol, unless that is NULL.
+ * INVALID_CONFIG: the list is empty or too long, or `failure` names the entry that is wrong. */
 enum error brokers_parse(const char *list, const char *protocol, struct brokers *ret_brokers,
                          struct failure *failure);
 

@@ -18,7 +18,7 @@ A configuration file has the format of Apache Kafka's server.properties: a line 
 service reads */etc/topicfs/server.properties*; **topicfs -c** *FILE* names another one, and **--override** *key=value* sets
 a single key over the file's. A topic's own settings are files in its directory **.config**.
 
-# KEYS
+# KEYS OF A NODE
 """
 
 REPORTS = """topicfs-reports 7 "" topicfs "Health lines and reports of topicfs"

@@ -63,25 +63,12 @@ def joined_strings(source: str) -> str:
     return re.sub(r'(?<!\\)"\s+"', "", source)
 
 
-def topic_keys() -> list[list[str]]:
-    """--help=config has only the keys of a node, so these come from the source."""
-    source = subprocess.check_output(["cc", "-E", "-P", "-Ibroker", "broker/config/config_rows.c"], cwd=ROOT, text=True)
-    rows = []
-    for row in joined_strings(source).split(".scope = "):
-        if row.startswith("CONFIG_TOPIC,"):
-            fields = dict(re.findall(r"\.(\w+) =\s*" + STRING, row))
-            value = re.findall(r"\.type = CONFIG_(\w+)", row)[0].lower()
-            value += f", default {fields.get('default_text', 'not set') or 'empty'}"
-            value += f" or the node's {fields['synonym']}" if "synonym" in fields else ""
-            value += f"; takes {fields['choices'].replace(',', ', ')}" if "choices" in fields else ""
-            rows.append([fields["key"], value, fields["help"]])
-    return rows
-
-
 def keys_page(help_text: str) -> str:
-    rows = entries(help_text.replace("default ,", "default empty,").replace("default \n", "default empty\n"))
+    node_text, topic_text = help_text.split("KEYS OF A TOPIC")
+    topic_rows = [[key, re.sub(r",(?=\S)", ", ", value), meaning] for key, value, meaning in entries(topic_text)]
+    rows = entries(node_text.replace("default ,", "default empty,").replace("default \n", "default empty\n"))
     idle = [row for row in rows if row[1].endswith("no effect")]
-    parts = topic_keys(), [row for row in rows if row not in idle], idle
+    parts = topic_rows, [row for row in rows if row not in idle], idle
     return KEYS.format(*(table(["key", "value", "meaning"], sorted(part)) for part in parts))
 
 

@@ -108,6 +108,15 @@ done
 check_error 'a partition is not renamed' 'not rotated' files mv orders/0 orders/9
 check_error 'a wrong value without a newline' 'Invalid argument' feed soon write orders/.config/retention.ms
 check_error 'an empty value' 'nothing was changed' files write .users/ann/password < /dev/null
+files write jobs/.keys/k kept
+check_error 'a key without input' 'only with -i' files write jobs/.keys/k < /dev/null
+check_error 'or with an empty pipe' 'nothing was changed' feed '' write jobs/.keys/k
+check_equal 'keeps its value' kept "$(files cat jobs/.keys/k)"
+touch empty && files write jobs/.keys/k < empty
+check_empty 'but an empty file empties it' files cat jobs/.keys/k
+check_error 'a blob without input' 'nothing was changed' files write orders/.blob/1 < /dev/null
+check_error 'a path with the usual mount point' '"orders/0"' files cat /mnt/kafka/orders/0
+check_error 'or with another' 'relative to the mount' files cat "$MOUNT/orders/0"
 check_error 'a wrong second line' 'line 2' feed '{"payload":"x"}\nwrong\n' append orders/.json/1
 check_error 'a cut record' 'Bad message' feed '\0\0\0\5ab' append orders/.bin/1
 check_error 'a full output' 'No space left' into /dev/full cat orders/0

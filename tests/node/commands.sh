@@ -34,6 +34,9 @@ for command in files backup mirror set-aside; do
 done
 check_not 'every help fits a terminal' grep '.\{81\}' helps <("$TOPICFS" -h) <("$TOPICFS" mount -h)
 says 0 log.retention.ms help config
+says 2 HOST:PORT files -b localhost:abc ls
+says 2 HOST:PORT backup status -b localhost:abc
+says 2 HOST:PORT mount -b localhost:abc "$TEST_DIR"
 TOPICFS=$TOPICFS-tools says 0 kafka-topics -h
 TOPICFS=$TOPICFS-tools says 0 '^topicfs-tools [0-9]' version
 

@@ -77,6 +77,18 @@ static void node_connect(struct files_connection *connection, struct command_lin
     files_connect(connection, brokers, line_number(line, OPTION_TIMEOUT, 0) * 1000);
 }
 
+/* No file has such a path, and `mkdir -p` would make the topic "mnt" on its way there. */
+static void mount_point_refuse(const struct command_line *line, const char *path)
+{
+    static const char usual[] = "/mnt/kafka";
+    size_t size = sizeof usual - 1;
+    if (strncmp(path, usual, size) != 0 || (path[size] != '/' && path[size] != '\0'))
+        return;
+    const char *rest = path + size + strspn(path + size, "/");
+    line_fail(line, "paths are relative to the mount, so %s is \"%s\"", path,
+              rest[0] == '\0' ? "." : rest);
+}
+
 int files_command_run(struct command_line *line)
 {
     const struct command_row *verb = line->verb;
@@ -97,6 +109,8 @@ int files_command_run(struct command_line *line)
         if (line->operands[i][0] == '-')
             line_fail(line, "options come before --: %s", line->operands[i]);
     }
+    for (uint32_t i = 0; i < (verb->work.files == files_move ? line->operand_count : count); i++)
+        mount_point_refuse(line, line->operands[i]);
     command_tool_open(&tool, "topicfs files");
     node_connect(&run.connection, line);
     if (run.json != NULL)

@@ -28,6 +28,8 @@ static bool succeeds(struct files_run *run, const char *path, const struct files
     if (response->error_number == 0)
         return true;
     (void)advice_without_mount(response->reason, reason, sizeof reason);
+    if (response->error_number == ENOENT && path[0] == '/' && reason[0] == '\0')
+        (void)snprintf(reason, sizeof reason, "paths are relative to the mount, as orders/0 is");
     for (char *at = reason; *at != '\0'; at++) {
         if ((uint8_t)*at < ' ')
             *at = '?';
@@ -191,6 +193,14 @@ static bool input_read(struct files_run *run, uint8_t *block, size_t *ret_size)
     return true;
 }
 
+/* A key or a blob would take the input of a failed command, or a missing one, for its value. */
+static bool needs_input(const char *path)
+{
+    struct stat input;
+    return (strstr(path, "/.keys/") != NULL || strstr(path, "/.blob/") != NULL) &&
+           (fstat(STDIN_FILENO, &input) != 0 || !S_ISREG(input.st_mode));
+}
+
 /* While the input is silent, empty writes keep the connection open. */
 static bool input_send(struct files_run *run, const char *path)
 {
@@ -202,6 +212,13 @@ static bool input_send(struct files_run *run, const char *path)
         is_empty = is_empty && size == 0;
         if (!bytes_send(run, path, slice_from(block, size)))
             return false;
+    }
+    if (is_empty && needs_input(path)) {
+        tool_warn(run->connection.tool,
+                  "%s: standard input is empty, so nothing was changed; kubectl exec and docker "
+                  "exec pass it only with -i, and an empty value has to come from an empty file",
+                  path);
+        return false;
     }
     if (is_empty)
         tool_warn(run->connection.tool,

@@ -6,6 +6,7 @@
 #include "base/doubts.h"
 #include "base/edit_distance.h"
 #include "base/typed_text.h"
+#include "foreign/brokers.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -352,11 +353,24 @@ static void empty_check(const struct command_line *line, const char *word)
         line_fail(line, "an argument is empty");
 }
 
+/* An empty list leaves the brokers to the client file. Some commands allow line ends in it. */
+static void brokers_check(struct command_line *line, const char *list)
+{
+    struct failure failure = {0};
+    struct brokers *brokers = tool_allocate(&line->tool, 1, sizeof *brokers);
+    if (strpbrk(list, "\r\n") == NULL &&
+        brokers_parse(list, NULL, brokers, &failure) != ERROR_NONE && brokers->count > 0)
+        line_fail(line, "%s", failure.where);
+}
+
 static void value_check(struct command_line *line, enum option_id id, const char *value)
 {
     const struct option_row *option = &option_rows[id];
     char *end;
     empty_check(line, value);
+    /* A mount's source may also be the path of a backup. */
+    if (id == OPTION_BROKERS || (id == OPTION_MOUNT_BROKERS && strchr(value, '/') == NULL))
+        brokers_check(line, value);
     struct slice unknown =
         option->kinds == NULL ? SLICE_EMPTY : doubts_unknown_kind(value, option->kinds);
     if (unknown.size > 0)

@@ -524,6 +524,24 @@ void settings_without_effect(const struct settings *settings, char *out, size_t 
         (void)snprintf(out + list.used, size - list.used, " and %u more", list.left_out);
 }
 
+static void topic_keys_print(void)
+{
+    printf("\nKEYS OF A TOPIC\n\n");
+    for (uint32_t i = 0; i < config_row_count; i++) {
+        const struct config_row *row = &config_rows[i];
+        if (row->scope != CONFIG_TOPIC)
+            continue;
+        const char *usual = row->default_text == NULL ? "not set" : row->default_text;
+        printf("%s\n    %s, default %s", row->key, config_type_text(row->type),
+               usual[0] == '\0' ? "empty" : usual);
+        if (row->synonym != NULL)
+            printf(" or the node's %s", row->synonym);
+        if (row->choices != NULL)
+            printf("; takes %s", row->choices);
+        printf("\n    %s\n", row->help);
+    }
+}
+
 void settings_print_help(void)
 {
     for (uint32_t i = 0; i < config_row_count; i++) {
@@ -539,4 +557,5 @@ void settings_print_help(void)
         printf("%s%s\n    %s\n", row->read_only ? "" : ", may change while the node runs",
                row->no_effect ? ", no effect" : "", row->help);
     }
+    topic_keys_print();
 }

@@ -100,7 +100,7 @@ bool settings_know_clients(const struct settings *settings, const struct endpoin
  * short with "and N more" when it is too long. `out` is empty when there is none. */
 void settings_without_effect(const struct settings *settings, char *out, size_t size);
 
-/* Every node key with type, default and help: --help=config. */
+/* Every key of a node and of a topic, with type, default and help: --help=config. */
 void settings_print_help(void);
 
 #endif
