@@ -416,7 +416,9 @@ void action_begin(struct session *session)
     if (session->file != NULL) {
         file_act(session);
     } else if (session->action < FILES_OPEN) {
-        session_fail(session, ESTALE, "the connection was lost, and the open file with it");
+        session_fail(session, ESTALE,
+                     "the connection was lost, and the open file with it: the node may have "
+                     "restarted, or its clients may hold more than topicfs.clients.bytes.max");
     } else {
         walk_begin(session, session->action == FILES_MOVE ? session->new_path : session->path);
         walk(session);
