@@ -101,7 +101,8 @@ for value in 1 2; do
     rsync -a "$keys/" wild
 done
 check_equal 'rsync follows keys with wild times' 2222 "$(cat wild/*)"
-check_empty 'and tar has no complaint' bash -c 'cd "$0" && { tar -c --format=ustar at* | tar -x -C "$1"; } 2>&1' "$keys" "$TEST_DIR/wild"
+archive() { { tar -c --format=ustar -C "$keys" . | tar -x -C wild; } 2>&1; }
+check_empty 'and tar has no complaint' archive
 
 # ---- schemas ----
 echo '{"type":"record","name":"P","fields":[{"name":"cents","type":"long"}]}' > "$MOUNT/.schemas/typed-value/new"

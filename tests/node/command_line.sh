@@ -47,7 +47,7 @@ refused 'two listeners of one name' 'two are named A' "${here[@]}" \
 refused 'a listener with no protocol' 'no protocol for B' "${here[@]}" --override listeners=B://:1
 refused 'a mechanism that is not there' 'must be one of SCRAM' "${here[@]}" --override sasl.enabled.mechanisms=GSSAPI
 refused 'TLS without a certificate' 'set ssl.keystore.location' "${here[@]}" --override listeners=SSL://127.0.0.1:0
-refused 'an address that is not loopback' 'topicfs.insecure=true' "${here[@]}" --override listeners=PLAINTEXT://[::]:0
+refused 'an address that is not loopback' 'topicfs.insecure=true' "${here[@]}" --override 'listeners=PLAINTEXT://[::]:0'
 refused 'quotes around a value' 'take them off' "${here[@]}" --override 'topicfs.pid.file="/tmp/pid"'
 refused 'a key that protects something' 'must be one of org.apache.kafka' "${here[@]}" \
     --override authorizer.class.name=org.example.Authorizer
