@@ -249,7 +249,6 @@ enum error proposal_print(const struct proposal *proposal, const char *comment, 
         print_widened(&object, root, proposal->earlier);
     } else {
         bool is_list = root->votes[GUESS_LIST] > root->votes[GUESS_STRUCT];
-        text_add(keyword_begin(&object, "$schema"), "\"http://json-schema.org/draft-07/schema#\"");
         text_add(keyword_begin(&object, "type"), is_list ? "\"array\"" : "\"object\"");
         /* A pattern allows Connect's schema, and makes no column of it. */
         if (proposal->tallies.has_envelope)
