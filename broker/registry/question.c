@@ -2,7 +2,11 @@
 /* Answers a mount's questions from the node's state, or passes them to the remote back end. */
 #include "registry/question.h"
 
+#include "catalog/catalog.h"
+#include "handle/broker.h"
 #include "registry/state.h"
+
+#include <stdio.h>
 
 static void word_give(struct registry_question *question, struct slice word)
 {
@@ -20,6 +24,23 @@ static void version_give(struct registry_question *question, const struct regist
     if (version != NULL && !version->is_deleted)
         question->each(question, &(struct registry_item){.number = version->number,
                                                          .schema = version->schema});
+}
+
+static void holders_give(struct registry_question *question)
+{
+    char own[TOPIC_NAME_BYTES_MAX + sizeof "-value"];
+    const struct registry_schema *schema = registry_schema_of_stored(
+        question->registry, &question->tag, question->subject, question->is_key);
+    if (schema == NULL)
+        return;
+    (void)snprintf(own, sizeof own, "%.*s-%s", SLICE_PRINT(question->subject),
+                   question->is_key ? "key" : "value");
+    if (registry_version_with(question->registry, schema, slice_of(own)) != NULL)
+        word_give(question, slice_of(own)); /* It may be an alias. */
+    list_for_each(link, &schema->versions)
+    {
+        word_give(question, container_of(link, struct registry_version, of_schema)->subject->name);
+    }
 }
 
 static void items_give(struct registry_question *question)
@@ -45,6 +66,9 @@ static void items_give(struct registry_question *question)
     case QUESTION_MODE:
         word_give(question, slice_of(registry_mode_name(settings.mode)));
         break;
+    case QUESTION_HOLDERS:
+        holders_give(question);
+        break;
     case QUESTION_TAGS:
         break;
     }
@@ -58,14 +82,26 @@ static void refreshed(struct registry_wait *wait, enum error error)
     question->done(question, error, "");
 }
 
+static void answer_from_memory(struct task *task)
+{
+    struct registry_question *question = container_of(task, struct registry_question, task);
+    question->registry->under_way--;
+    refreshed(&question->wait, ERROR_NONE);
+}
+
 void registry_ask(struct registry *registry, struct registry_question *question)
 {
     question->registry = registry;
     question->wait.done = refreshed;
-    if (registry->remote != NULL)
+    if (registry->remote != NULL) {
         registry->remote->ask(registry, question);
-    else
+    } else if (question->kind == QUESTION_HOLDERS && registry->is_whole) {
+        registry->under_way++;
+        question->task.run = answer_from_memory;
+        executor_post(registry->broker->executor, &question->task);
+    } else {
         registry_refresh(registry, &question->wait);
+    }
 }
 
 bool registry_has_schema(const struct registry *registry, const struct schema_tag *tag,

@@ -15,6 +15,9 @@ enum registry_question_kind {
     QUESTION_VERSION,  /* Only the version `number`, if it exists. -1 is the latest. */
     QUESTION_LEVEL,    /* These two give the word that is in force. */
     QUESTION_MODE,
+    /* A word for each subject that has `tag`, also in a deleted version. A node answers from
+     * memory. A remote registry that will not tell gives none. */
+    QUESTION_HOLDERS,
     QUESTION_TAGS, /* No item. It brings registry_has_schema up to date, at least for `tags`. */
 };
 
@@ -27,10 +30,12 @@ struct registry_item {
 /* The caller owns it, and all that it points to, until `done`. */
 struct registry_question {
     enum registry_question_kind kind;
-    struct slice subject; /* Null: the default context. For QUESTION_TAGS it is the topic. */
+    struct slice subject; /* Null: the default context. The last two kinds take a topic. */
     int32_t number;
     const struct schema_tag *tags; /* They had no schema when they were loaded. */
     uint32_t tag_count;
+    struct schema_tag tag; /* These two are for QUESTION_HOLDERS. */
+    bool is_key;
     /* These three are only for a registry behind a URL. */
     bool with_deleted;         /* QUESTION_SUBJECTS also gives the deleted ones. */
     bool is_paced;             /* As in struct registry_export. */

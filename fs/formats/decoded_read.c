@@ -49,6 +49,13 @@ static bool is_null(const struct part *part)
     return slice_equals_text(part->typed->json, "null");
 }
 
+/* Whether the line shows a stored key or value that has no schema. */
+static bool was_plain(const struct part *part)
+{
+    return part->typed->has_offset && part->typed->schema_id < 0 &&
+           part->typed->json.data[0] == '"';
+}
+
 /* NOT_FOUND: the bytes stay as they are. */
 static enum error tag_choose(struct record_input *input, struct part *part,
                              struct schema_tag *ret_tag)
@@ -61,6 +68,9 @@ static enum error tag_choose(struct record_input *input, struct part *part,
         return ERROR_NOT_FOUND;
     if (id != 0 && schema_envelope_read(&bare, part->is_key, ret_tag, &part->datum))
         return ERROR_NONE;
+    /* A number of fixed size often is valid UTF-8, and begins with a NUL. */
+    if (was_plain(part) && part->bytes->size > 0 && part->bytes->data[0] == 0)
+        return ERROR_NOT_FOUND;
     int32_t latest = encoder->latest[part->is_key];
     if (id < 0 && latest == SUBJECT_NOT_ASKED) {
         encoder->wants_latest[part->is_key] = true;
@@ -166,6 +176,9 @@ static enum error part_store(struct record_input *input, struct part *part)
         return error;
     if (is_null(part))
         return ERROR_NONE; /* A null that the schema has no place for is a tombstone. */
+    if (was_plain(part) && slice_is_null(part->datum.header_rest) &&
+        (part->typed->has_same_topic || schema_format_of(part->found.schema) == SCHEMA_JSON))
+        return ERROR_NONE; /* A topic with a subject may also have records without an id. */
     return record_input_refuse(input, "%s does not fit schema %d: %s", part->name, part->found.id,
                                part->problem.reason);
 }

@@ -11,6 +11,7 @@ struct part {
     bool is_key;
     struct slice bytes;
     bool has_tag;
+    bool is_withheld; /* See schema_set.has_unjudged_lines. */
     struct schema_datum datum;
     struct schema_found found;
     enum error error;
@@ -25,10 +26,8 @@ static void part_find(struct part *part, struct schema_cursor *cursor, const str
     part->is_key = is_key;
     part->bytes = is_key ? record->key : record->value;
     part->error = ERROR_NONE;
-    /* Ids begin at 1, and a small number of 8 bytes would look like the id 0. */
-    part->has_tag = !slice_is_null(part->bytes) &&
-                    schema_envelope_read(record, is_key, &tag, &part->datum) &&
-                    (tag.id > 0 || !uuid_is_zero(&tag.guid));
+    part->is_withheld = false;
+    part->has_tag = claim_read(record, is_key, &tag, &part->datum);
     if (part->has_tag)
         part->error =
             schema_set_find(cursor, &tag, is_key, record->offset, &part->found, &part->problem);
@@ -43,6 +42,27 @@ static inline void name_put(struct text *line, const struct part *part, const ch
     json_print_word(line, ending);
 }
 
+/* Whether `at` begins the escape of a surrogate whose second digit is one of `digits`. */
+static bool is_surrogate(const uint8_t *at, const char *digits)
+{
+    return at[0] == '\\' && at[1] == 'u' && (at[2] | 0x20) == 'd' &&
+           strchr(digits, at[3] | 0x20) != NULL;
+}
+
+/* The grammar allows half of a pair, but jq and DuckDB stop at that line. The JSON is valid. */
+static bool has_half_pair(struct slice json)
+{
+    enum { ESCAPE_BYTES = 6 };
+    const uint8_t *at = json.data, *end = json.data + json.size;
+    while ((at = memchr(at, '\\', (size_t)(end - at))) != NULL) {
+        bool is_high = is_surrogate(at, "89ab");
+        if (is_high ? !is_surrogate(at + ESCAPE_BYTES, "cdef") : is_surrogate(at, "cdef"))
+            return true;
+        at += is_high ? 2 * ESCAPE_BYTES : 2;
+    }
+    return false;
+}
+
 static enum error value_put(struct text *line, struct part *part)
 {
     const struct schema *schema = part->found.schema;
@@ -54,7 +74,13 @@ static enum error value_put(struct text *line, struct part *part)
         json_print_word(line, "\"");
     }
     name_put(line, part, "\":");
-    return schema_decode(schema, part->datum, line, &part->problem);
+    enum error error = schema_decode(schema, part->datum, line, &part->problem);
+    part->is_withheld = error == ERROR_NONE && schema_format_of(schema) == SCHEMA_JSON &&
+                        has_half_pair(part->datum.bytes);
+    if (part->is_withheld)
+        return schema_refuse(&part->problem, ERROR_INVALID_RECORD,
+                             "half of a surrogate pair is no character");
+    return error;
 }
 
 static bool is_protobuf(const struct part *part)
@@ -113,7 +139,8 @@ static void part_put(struct text *line, struct part *part)
         json_field_write(part->bytes, line);
         return;
     }
-    if (part->found.id != 0) {
+    part->is_withheld = part->found.verdict != CLAIM_ACCEPTED;
+    if (part->found.id != 0 && part->found.verdict != CLAIM_DOUBTED) {
         name_put(line, part, "_schema_id\":");
         json_print_integer(line, part->found.id);
     }
@@ -149,6 +176,8 @@ enum error decoded_write(struct schema_cursor *cursor, const struct record_place
     if (key.error == ERROR_OUT_OF_MEMORY || value.error == ERROR_OUT_OF_MEMORY)
         return ERROR_OUT_OF_MEMORY;
     if (cursor->set->has_former_lines && (has_changed(&key, line) || has_changed(&value, line)))
+        return ERROR_STALE;
+    if (cursor->set->has_unjudged_lines && (key.is_withheld || value.is_withheld))
         return ERROR_STALE;
     if (key.error != ERROR_NONE)
         reason_put(line, ",\"error\":\"key: ", key.problem.reason);

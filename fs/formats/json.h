@@ -19,6 +19,8 @@ struct json_typed {
     struct slice json;    /* The text of the value, in the line. Null: absent, or in base64. */
     struct slice message; /* Null: not said. */
     int64_t schema_id;    /* -1: not said. */
+    bool has_offset;      /* The line was read from a view. */
+    bool has_same_topic;  /* That view was one of the topic that the line is written to. */
 };
 
 /* As json_read, but key and payload may be any JSON value. Only strings are put into the record.

@@ -491,6 +491,11 @@ enum error json_typed_read(struct slice line, struct record_input *input,
     if (ret_typed != NULL)
         ret_typed[0] = ret_typed[1] = (struct json_typed){.schema_id = -1};
     enum error error = object_read(line, input, &place, ret_typed);
+    for (size_t i = 0; i < 2 && ret_typed != NULL && error == ERROR_NONE; i++) {
+        ret_typed[i].has_offset = place.offset >= 0;
+        ret_typed[i].has_same_topic =
+            input->topic != NULL && slice_equals_text(place.topic, input->topic);
+    }
     if (error == ERROR_NONE && !slice_is_null(place.group))
         error = record_input_refuse(input, "there is no field group");
     if (error == ERROR_NONE && !place.has_payload)

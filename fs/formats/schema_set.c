@@ -13,7 +13,7 @@ struct entry_head {
     int64_t unknown_to;
     uint64_t topic_mark; /* The set's, in the store only. */
     int32_t id;          /* Not 0: records from unknown_to on were decoded. */
-    uint32_t flaw_size;  /* These bytes follow. */
+    uint32_t flaw_size;  /* These bytes follow. A single byte is a claim_verdict. */
 };
 
 enum { KEY_BYTES = offsetof(struct entry_head, unknown_to) };
@@ -71,10 +71,19 @@ static enum error want(struct schema_cursor *cursor, const struct schema_tag *ta
     return ERROR_PENDING;
 }
 
+static enum claim_verdict verdict_of(const struct schema_entry *entry)
+{
+    return entry->head.flaw_size == 1 ? (enum claim_verdict)entry->flaw[0] : CLAIM_ACCEPTED;
+}
+
 static enum error unknown_explain(const struct schema_entry *entry, struct schema_problem *problem)
 {
     char name[48] = "the GUID ";
-    const struct schema_tag *tag = &entry->head.tag;
+    const struct schema_tag named = claim_tag(&entry->head.tag), *tag = &named;
+    if (verdict_of(entry) != CLAIM_ACCEPTED)
+        return schema_refuse(
+            problem, ERROR_NOT_FOUND, "%s",
+            claim_reason(verdict_of(entry), claim_is_doubtful_key(&entry->head.tag)));
     if (tag->id != 0)
         (void)snprintf(name, sizeof name, "the id %d", tag->id);
     for (size_t i = 0, at = strlen(name); tag->id == 0 && i < UUID_BYTES; i++)
@@ -111,6 +120,7 @@ enum error schema_set_find(struct schema_cursor *cursor, const struct schema_tag
                            struct schema_problem *problem)
 {
     const struct schema_entry *entry = cursor->last[is_key];
+    enum claim_verdict verdict = CLAIM_ACCEPTED;
     enum error error = ERROR_NONE;
     if (entry == NULL || memcmp(&entry->head.tag, tag, sizeof *tag) != 0 ||
         offset < entry->head.unknown_to || is_outdated(cursor->set)) {
@@ -122,11 +132,14 @@ enum error schema_set_find(struct schema_cursor *cursor, const struct schema_tag
             error = want(cursor, tag, is_key, offset);
         else
             cursor->last[is_key] = entry;
+        if (entry != NULL && error == ERROR_NOT_FOUND)
+            verdict = verdict_of(entry);
         (void)pthread_mutex_unlock(&cursor->set->lock);
     }
-    *ret_found = (struct schema_found){.id = tag->id};
+    *ret_found = (struct schema_found){.id = tag->id > 0 ? tag->id : 0, .verdict = verdict};
     if (error == ERROR_NONE && entry != NULL)
-        *ret_found = (struct schema_found){entry->schema, entry->head.id, entry->write_rule};
+        *ret_found =
+            (struct schema_found){entry->schema, entry->head.id, entry->write_rule, verdict};
     return error;
 }
 
@@ -165,14 +178,15 @@ static void entry_write(struct schema_set *set, const struct schema_entry *entry
 
 enum error schema_set_add(struct schema_set *set, const struct schema_answer *answer)
 {
-    const struct entry_head head = {.tag = answer->tag,
-                                    .partition = answer->partition,
-                                    .flaw_size =
-                                        answer->flaw == NULL ? 0 : (uint32_t)strlen(answer->flaw)};
+    const char verdict[] = {(char)answer->verdict, '\0'};
+    const char *flaw =
+        answer->verdict != CLAIM_ACCEPTED || answer->flaw == NULL ? verdict : answer->flaw;
+    const struct entry_head head = {
+        .tag = answer->tag, .partition = answer->partition, .flaw_size = (uint32_t)strlen(flaw)};
     (void)pthread_mutex_lock(&set->lock);
     struct schema_entry *entry = entry_find(set, &answer->tag, answer->partition);
     if (entry == NULL)
-        entry = entry_add(set, &head, answer->flaw);
+        entry = entry_add(set, &head, flaw);
     enum error error = entry == NULL ? ERROR_OUT_OF_MEMORY : entry_update(set, entry, answer);
     if (++set->change_count > 2 * HASH_COUNT(set->entries))
         set->saves_changes = false;
@@ -215,7 +229,23 @@ uint32_t schema_set_unknown(struct schema_set *set, struct schema_tag *ret_tags,
     for (const struct schema_entry *entry = set->entries; entry != NULL && count < count_max;
          entry = entry->hh.next) {
         if (entry->head.id == 0 && entry->head.flaw_size == 0)
-            ret_tags[count++] = entry->head.tag;
+            ret_tags[count++] = claim_tag(&entry->head.tag);
+    }
+    (void)pthread_mutex_unlock(&set->lock);
+    return count;
+}
+
+uint32_t schema_set_doubted(struct schema_set *set, struct schema_tag *ret_claims,
+                            uint32_t count_max)
+{
+    uint32_t count = 0;
+    (void)pthread_mutex_lock(&set->lock);
+    for (const struct schema_entry *entry = set->entries; entry != NULL && count < count_max;
+         entry = entry->hh.next) {
+        if (verdict_of(entry) == CLAIM_DOUBTED &&
+            memmem(ret_claims, count * sizeof *ret_claims, &entry->head.tag, sizeof *ret_claims) ==
+                NULL)
+            ret_claims[count++] = entry->head.tag;
     }
     (void)pthread_mutex_unlock(&set->lock);
     return count;
@@ -230,9 +260,11 @@ bool schema_set_is_stale(struct schema_set *set,
     for (const struct schema_entry *entry = set->entries; entry != NULL && !is_stale;
          entry = entry->hh.next) {
         const struct entry_head *head = &entry->head;
-        bool was_registered = head->id != 0 || head->flaw_size > 0;
+        const struct schema_tag tag = claim_tag(&head->tag);
+        bool was_registered =
+            head->id != 0 || (head->flaw_size > 0 && verdict_of(entry) != CLAIM_FORBIDDEN);
         is_stale = (head->id != 0 && head->unknown_to > 0) ||
-                   was_registered != is_registered(context, &head->tag);
+                   was_registered != is_registered(context, &tag);
     }
     (void)pthread_mutex_unlock(&set->lock);
     return is_stale;

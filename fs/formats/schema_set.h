@@ -5,11 +5,11 @@
  *   id 7 in partition 0:   | not registered: bytes and a reason | decoded ...
  *                          0                                 unknown_to
  *
- * Any thread. */
+ * The tags of a reader's set are claims. Any thread. */
 #ifndef FS_SCHEMA_SET_H
 #define FS_SCHEMA_SET_H
 
-#include "schema/envelope.h"
+#include "fs/formats/claim.h"
 
 #include <pthread.h>
 #include <stdatomic.h>
@@ -34,6 +34,7 @@ struct schema_set {
     uint32_t unknown_count;
     bool has_forgotten;
     bool has_former_lines; /* An older release counted the positions. Set before the first read. */
+    bool has_unjudged_lines; /* The same for a release that decoded every claim. */
     /* See schema_set_save. Changes are saved one by one until they outnumber the entries. */
     bool saves_changes;
     uint32_t change_count;
@@ -44,6 +45,7 @@ struct schema_set {
 struct schema_cursor {
     struct schema_set *set;
     int32_t partition;
+    struct slice user; /* The rights of this user count. Null: the inode names the user. */
     const struct schema_entry *last[2]; /* For values and for keys: these need no lock. */
     /* The set has no answer for these tags, of records below `wanted_to`. */
     uint32_t wanted_count;
@@ -56,6 +58,7 @@ struct schema_found {
     const struct schema *schema; /* Valid as long as the set. */
     int32_t id;                  /* 0: a GUID without a schema. */
     const char *write_rule;      /* A rule that a writer would have to run, or NULL. */
+    enum claim_verdict verdict;
 };
 
 /* The schema of the record at `offset`. NOT_FOUND with a problem. PENDING: the tag is wanted now.
@@ -69,10 +72,11 @@ struct schema_answer {
     struct schema_tag tag;
     int32_t partition;
     int32_t id;
-    struct schema *schema;  /* The set takes a hold of its own. NULL: there is none, */
-    int64_t unknown_to;     /* for the records below this offset, */
-    const char *flaw;       /* or it cannot be parsed for this reason. */
-    const char *write_rule; /* See schema_found. The set copies it. */
+    struct schema *schema;      /* The set takes a hold of its own. NULL: there is none, */
+    int64_t unknown_to;         /* for the records below this offset, */
+    const char *flaw;           /* or it cannot be parsed for this reason. */
+    const char *write_rule;     /* See schema_found. The set copies it. */
+    enum claim_verdict verdict; /* Any other than CLAIM_ACCEPTED comes without a schema. */
 };
 
 /* Ties the set to the topic `_schemas` that `current_mark` stands for now (0: none yet). Another
@@ -90,6 +94,10 @@ bool schema_set_is_empty(struct schema_set *set);
 
 /* Stores the first tags that have no schema, and returns their number. */
 uint32_t schema_set_unknown(struct schema_set *set, struct schema_tag *ret_tags,
+                            uint32_t count_max);
+
+/* The same for the claims that were doubted, each once. */
+uint32_t schema_set_doubted(struct schema_set *set, struct schema_tag *ret_claims,
                             uint32_t count_max);
 
 /* Whether the registry would now give another answer for some record. */

@@ -13,11 +13,13 @@
 static const struct fixed_entry entries[] = {
     {".config", &topic_config_class, false},
     {".info", &topic_info_class, true},
+    {".inferred", &inferred_class, true},
     {".follow", &follow_class, true},
     /* The same records again: whoever walks through a mount meets them once. */
     {".blob", &blob_directory_class, true},
     {".keys", &keys_class, true},
     {".parquet", &table_directory_class, true},
+    {".parquet-portable", &portable_directory_class, true},
     {".raw", &raw_view.directory, true},
     {".decoded", &decoded_view.directory, true},
 #define ENTRY(name) {"." #name, &name##_view.directory, true},

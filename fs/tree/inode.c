@@ -51,7 +51,11 @@ static uint64_t hash_identity(const struct inode_key *key, const struct uuid *to
     hash = hash_bytes(hash, topic_id->bytes, sizeof topic_id->bytes);
     if (!is_in_topic(key))
         hash = hash_bytes(hash, &parent, sizeof parent);
-    hash = hash_bytes(hash, key->name.data, key->name.size);
+    /* A view's file has one number for all users: see user_inode.h. */
+    size_t size = key->class->format == NULL
+                      ? key->name.size
+                      : strnlen((const char *)key->name.data, key->name.size);
+    hash = hash_bytes(hash, key->name.data, size);
     return mix(hash);
 }
 

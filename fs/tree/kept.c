@@ -7,6 +7,7 @@
 #include "fs/tree/former.h"
 #include "fs/tree/principals.h"
 #include "fs/tree/tree.h"
+#include "fs/tree/user_inode.h"
 #include "fs/tree/values.h"
 
 enum { FOUND_FILES_KEPT = 256 };
@@ -159,6 +160,9 @@ static void inode_put(struct tree *tree, struct inode *inode)
     (void)strncpy(value.class_name, class->name, sizeof value.class_name - 1);
     if (inode_ops_of(inode)->save != NULL)
         inode_ops_of(inode)->save(tree, inode, &value);
+    struct slice user = user_inode_user(inode);
+    if (!slice_is_null(user))
+        kept_put(tree->kept, KEPT_USER, inode->kernel_number, user.data, user.size);
     kept_put_with(tree->kept, KEPT_INODE, inode->kernel_number, &value, sizeof value,
                   slice_of(inode->file_name));
 }

@@ -7,6 +7,7 @@
 #include "fs/tree/flock.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/tree.h"
+#include "fs/tree/user_inode.h"
 
 #include <fcntl.h>
 
@@ -84,6 +85,11 @@ enum error open_file_new(struct tree *tree, struct inode *inode, uid_t uid,
 struct open_file *open_file_begin(struct node_op *op, struct inode *inode)
 {
     int access = op->flags & O_ACCMODE;
+    if (!user_inode_serves(op, inode)) {
+        node_op_fail(op, ERROR_STALE,
+                     "the file was looked up for another user: open it by its name");
+        return NULL;
+    }
     enum error error = open_file_new(op->op.tree, inode, op->uid, &op->file);
     if (error != ERROR_NONE) {
         op_complete(&op->op, error, error == ERROR_TOO_MANY_OPEN_FILES ? OPEN_FILES_REASON : NULL);

@@ -88,7 +88,8 @@ static struct inode *child_find(struct tree *tree, struct inode *directory,
     if (op == NULL)
         return NULL;
     op->finds = &found;
-    op->op.caller = user_named(tree, kept_left(tree->kept, KEPT_USER, past->kernel_number));
+    op->input = kept_left(tree->kept, KEPT_USER, past->kernel_number); /* See user_inode_get. */
+    op->op.caller = user_named(tree, op->input);
     memcpy(op->name, past->name.data, past->name.size);
     op->op.name = op->name;
     monitor_enter(tree->monitor);

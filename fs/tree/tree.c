@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "fs/formats/file_time.h"
 #include "handle/broker.h"
 
 #include <stdio.h>
@@ -133,6 +134,8 @@ void inode_stat(struct tree *tree, struct inode *inode, struct stat *ret_stat)
 
 void stat_set_time(struct stat *stat, int64_t wall_clock_ms)
 {
+    if (!time_fits_file(wall_clock_ms))
+        return;
     stat->st_mtim = (struct timespec){wall_clock_ms / 1000, wall_clock_ms % 1000 * 1000000};
     stat->st_ctim = stat->st_atim = stat->st_mtim;
 }

@@ -85,16 +85,22 @@ static enum error line_read(struct fixture *f, struct slice line)
     return decoded_format.read(line, &f->input);
 }
 
+static enum error line_write(struct fixture *f, const struct record *record)
+{
+    f->line.size = 0;
+    enum error error = decoded_write(&f->encoder.cursor, &place, record, &f->line);
+    if (error != ERROR_PENDING)
+        return error;
+    assert_int_equal(f->line.size, 0);
+    fetch(f);
+    return decoded_write(&f->encoder.cursor, &place, record, &f->line);
+}
+
 static void assert_round_trip(struct fixture *f, struct record record, const char *expected)
 {
     record.offset = 7;
     record.timestamp = 5;
-    f->line.size = 0;
-    if (decoded_write(&f->encoder.cursor, &place, &record, &f->line) == ERROR_PENDING) {
-        assert_int_equal(f->line.size, 0);
-        fetch(f);
-        assert_int_equal(decoded_write(&f->encoder.cursor, &place, &record, &f->line), ERROR_NONE);
-    }
+    assert_int_equal(line_write(f, &record), ERROR_NONE);
     assert_string_equal(f->line.bytes, expected);
     assert_int_equal(line_read(f, slice_from(f->line.bytes, f->line.size - 1)), ERROR_NONE);
     assert_true(slice_equals(f->input.record.key, record.key));
@@ -120,6 +126,10 @@ static void every_line_gives_its_record_back(void **state)
          HEAD "\"key\":null,\"payload_schema_id\":3,\"payload\":-1}\n"},
         {SLICE_NULL, BYTES("\0\0\0\0\4{\"a\":[1.50]}"),
          HEAD "\"key\":null,\"payload_schema_id\":4,\"payload\":{\"a\":[1.50]}}\n"},
+        {BYTES("\0\0\0\0\4{\"a\":\"\\ud83d\\uDE00\\\\ud83d\"}"), BYTES("\0\0\0\0\4\"\\ud83d\""),
+         HEAD "\"key_schema_id\":4,\"key\":{\"a\":\"\\ud83d\\uDE00\\\\ud83d\"},\"payload_schema_"
+              "id\":4,\"payload_b64\":\"AAAAAAQiXHVkODNkIg==\",\"error\":\"payload: half of a "
+              "surrogate pair is no character\"}\n"},
         {BYTES("\0\0\0\0\x63k"), BYTES("\0\0\0\0\1\x54\2\x20"),
          HEAD "\"key_schema_id\":99,\"key_b64\":\"AAAAAGNr\",\"payload_schema_id\":1,"
               "\"payload_b64\":\"AAAAAAFUAiA=\",\"error\":\"key: no schema has the id 99; payload: "
@@ -283,7 +293,7 @@ static void a_line_names_the_message_of_the_former_numbering(void **state)
                       WARNED "\"payload_b64\":\"AAAAAAUEAAIKAXg=\",\"error\":\"payload: b: the "
                              "value has another wire type; expected int32\"}\n");
     struct record last = {.key = BYTES("\0\0\0\0\5\4\0\4")};
-    assert_int_equal(decoded_write(&f->encoder.cursor, &place, &last, &f->line), ERROR_NONE);
+    assert_int_equal(line_write(f, &last), ERROR_NONE);
     assert_non_null(
         strstr(f->line.bytes, "Java clients do not find E.B\",\"key_message\":\"E.B\""));
 }
@@ -300,8 +310,7 @@ static void positions_of_an_older_release_end_at_a_changed_line(void **state)
         "\"key\":null,\"payload_schema_id\":5,\"payload_message\":\"E\",\"payload\":{\"m\":{}}}\n");
     for (size_t i = 0; i < sizeof changed / sizeof changed[0]; i++) {
         struct record record = {.value = changed[i]};
-        f->line.size = 0;
-        assert_int_equal(decoded_write(&f->encoder.cursor, &place, &record, &f->line), ERROR_STALE);
+        assert_int_equal(line_write(f, &record), ERROR_STALE);
     }
 }
 

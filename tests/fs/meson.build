@@ -1,6 +1,7 @@
 foreach name : [
     'batch_window_test',
     'bin_test',
+    'claim_test',
     'decoded_test',
     'device_test',
     'errors_test',

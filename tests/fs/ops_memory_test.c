@@ -307,6 +307,14 @@ static int read_table(struct kernel *kernel)
     return error;
 }
 
+static int read_inferred(struct kernel *kernel)
+{
+    int error = kernel_cat(kernel, "grows/.inferred", text, sizeof text);
+    if (error == 0)
+        assert_non_null(strstr(text, "cents"));
+    return error;
+}
+
 static void tables_survive_refused_memory(void **state)
 {
     struct kernel kernel;
@@ -316,8 +324,13 @@ static void tables_survive_refused_memory(void **state)
     kernel.tree.broker->data_directory = directory;
     fixture_raise_level(*state);
     assert_int_equal(store(&kernel, ".schemas/grows-value/new", "\"int\"\n"), 0);
-    assert_int_equal(append_decoded(&kernel), 0);
+    /* The key is a Long that looks like the id 1, so each listing holds a trial. */
+    assert_int_equal(kernel_append(&kernel, "grows/.decoded/0",
+                                   "{\"key_b64\":\"AAAAAAGAhgE=\",\"payload\":7}\n"),
+                     0);
     sweep(&kernel, read_table, 0);
+    assert_int_equal(kernel_append(&kernel, "grows/0", "{\"cents\":1}\n"), 0);
+    sweep(&kernel, read_inferred, 0);
     kernel_umount(&kernel);
     assert_int_equal(tree_remove(AT_FDCWD, directory), ERROR_NONE);
 }

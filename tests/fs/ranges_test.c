@@ -61,6 +61,29 @@ static void ranges_are_bounded_if_every_nth_record_is_large(void **state)
     }
 }
 
+static void wild_times_do_not_stop_the_daily_ranges(void **state)
+{
+    (void)state;
+    const int64_t wild[] = {APRIL_MS + INT64_C(20000) * DAY_MS,
+                            APRIL_MS + INT64_C(365) * DAY_MS,
+                            APRIL_MS * 1000000,
+                            INT64_MIN,
+                            INT64_MAX,
+                            -1,
+                            APRIL_MS};
+    struct ranges ranges = {0};
+    struct record record = {0};
+    for (int64_t day = 0; day < 30; day++) {
+        uint32_t before = ranges.count;
+        for (size_t i = 0; i < 2 * (sizeof wild / sizeof wild[0]); i++, record.offset++) {
+            record.timestamp = i % 2 == 0 ? APRIL_MS + day * DAY_MS : wild[i / 2];
+            assert_int_equal(ranges_add(&ranges, &record), ERROR_NONE);
+        }
+        assert_int_equal(ranges.count - before, day == 0 ? 3 : 1);
+    }
+    ranges_reset(&ranges, 0);
+}
+
 static void only_the_lowest_ids_are_kept(void **state)
 {
     (void)state;
@@ -119,6 +142,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(final_names_do_not_depend_on_the_ends_of_the_log),
         cmocka_unit_test(ranges_are_bounded_if_every_nth_record_is_large),
+        cmocka_unit_test(wild_times_do_not_stop_the_daily_ranges),
         cmocka_unit_test(only_the_lowest_ids_are_kept),
         cmocka_unit_test(only_whole_ranges_are_loaded),
         cmocka_unit_test(a_name_has_one_spelling),

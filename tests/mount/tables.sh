@@ -88,6 +88,11 @@ check_equal 'nor when nothing is new' 501,501 "$(exported export)"
 mkdir windows && printf '\xef\xbb\xbf{"a":1}\r\n{"a":2}\r\n' >> windows/0
 check_equal 'JSON may begin with a byte order mark' 3 "$(query windows "sum((_json->>'a')::int)")"
 
+mkdir wild && echo 9223372036854775807 > wild/.config/message.timestamp.after.max.ms
+{ orders 1 1 && printf '{"key":"odd","payload":1,"ts":%s}\n' -1 253402300799000 1790000000000000000; } >> wild/.parsed/0
+check_equal "wild times fail no query, and are not the file's" '4 1775001600' "$(query wild 'count(*)') $(stat -c %Y wild/.parquet/*)"
+check_empty 'nor that of any other file' find wild wild/{.all,.json/0,.keys} -newermt 2262-01-01
+
 # ---- the other ways ----
 sums=$(table_sums orders)
 names=(orders/.parquet/*)

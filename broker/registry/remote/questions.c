@@ -75,7 +75,8 @@ static void items_sort(struct asking *asking)
 static enum error page_take(void *context, struct talk *talk, bool *ret_goes_on)
 {
     struct asking *asking = context;
-    bool has_names = asking->question->kind == QUESTION_SUBJECTS;
+    bool has_names =
+        asking->question->kind == QUESTION_SUBJECTS || asking->question->kind == QUESTION_HOLDERS;
     size_t before = asking->items.size;
     enum error error = ERROR_NONE;
     for (size_t i = 0; error == ERROR_NONE && i < jvalue_length(talk->root); i++) {
@@ -183,6 +184,47 @@ static enum error tags_get(struct asking *asking, struct talk *talk)
     return ERROR_NONE;
 }
 
+/* Not every registry lists the subjects of an id. The topic's own subject is searched then. */
+static enum error own_holder_get(struct asking *asking, struct talk *talk, const char *subject,
+                                 int32_t id)
+{
+    struct answer_version version = {0};
+    enum error error = talk_version_get(talk, slice_of(subject), -1, false, &version);
+    for (int32_t number = error == ERROR_NONE ? version.number : 0;
+         error == ERROR_NONE || error == ERROR_NOT_FOUND;
+         error = talk_version_get(talk, slice_of(subject), number, true, &version)) {
+        if (error == ERROR_NONE && version.schema.id == id)
+            return item_add(asking, talk, (struct registry_item){.word = slice_of(subject)});
+        if (--number <= 0)
+            return ERROR_NONE;
+    }
+    return error;
+}
+
+static enum error holders_get(struct asking *asking, struct talk *talk)
+{
+    const struct registry_question *question = asking->question;
+    const struct remote_wish wish = {.key.tag = question->tag};
+    struct answer_version version = {.schema.id = question->tag.id};
+    char own[sizeof wish.key.topic + sizeof "-value"];
+    bool goes_on;
+    (void)snprintf(own, sizeof own, "%.*s-%s", SLICE_PRINT(question->subject),
+                   question->is_key ? "key" : "value");
+    enum error error =
+        question->tag.id != 0 ? ERROR_NONE : remote_schema_get(talk, &wish, &version);
+    if (error == ERROR_NONE) {
+        error = talk_get(talk, "/schemas/ids", SLICE_NULL, "/%d/subjects?deleted=true&subject=%s",
+                         version.schema.id, own);
+        if (error == ERROR_NONE && talk_succeeded(talk) && jvalue_is(talk->root, JVALUE_ARRAY))
+            return page_take(asking, talk, &goes_on);
+        if (error == ERROR_NONE || error == ERROR_CLUSTER_AUTHORIZATION_FAILED ||
+            error == ERROR_UNKNOWN_SERVER)
+            error = own_holder_get(asking, talk, own, version.schema.id);
+    }
+    return error == ERROR_NOT_FOUND || error == ERROR_CLUSTER_AUTHORIZATION_FAILED ? ERROR_NONE
+                                                                                   : error;
+}
+
 /* ---- the job ---- */
 
 static enum error asking_run(struct remote_job *job, struct talk *talk)
@@ -204,6 +246,8 @@ static enum error asking_run(struct remote_job *job, struct talk *talk)
         return word_get(asking, talk, "/config", "compatibilityLevel");
     case QUESTION_MODE:
         return word_get(asking, talk, "/mode", "mode");
+    case QUESTION_HOLDERS:
+        return holders_get(asking, talk);
     case QUESTION_TAGS:
         break;
     }

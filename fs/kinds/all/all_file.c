@@ -11,6 +11,7 @@
 #include "fs/kinds/records/pinned_file.h"
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/process/size_need.h"
+#include "fs/tree/user_inode.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -53,7 +54,7 @@ bool all_lookup(struct node_op *op, const char *name, const struct inode_class *
                             .parent = op->op.inode,
                             .index = -1,
                             .name = slice_of(op->name)};
-    struct inode *inode = inode_get(&tree->inodes, &key);
+    struct inode *inode = user_inode_get(op, key);
     /* The size must not shrink for a reader, so others get a new inode with the present size. */
     if (inode != NULL && (partition_file_is_read(tree, inode) || is_reserved(op, inode))) {
         struct inode *fresh = inode_renew(&tree->inodes, inode);

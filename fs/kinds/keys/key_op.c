@@ -178,6 +178,7 @@ static void reading_next(struct key_reading *reading)
     reading->next++;
     reading->place = (struct record_place){topic_around(op->inode)->name, last->partition, false};
     reading->cursor.set = &reading->schemas;
+    reading->cursor.user = principal_user(op->caller);
     reading->cursor.partition = last->partition;
     reading->cursor.last[0] = reading->cursor.last[1] = NULL;
     reading->scan = (struct scan){

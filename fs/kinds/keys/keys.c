@@ -2,11 +2,13 @@
 /* The names in `.keys`, `.keys/.decoded` and `.keys/.history`. */
 #include "fs/kinds/keys/keys.h"
 
+#include "fs/formats/decoded.h"
 #include "fs/kinds/keys/key_draft.h"
 #include "fs/kinds/keys/key_op.h"
 #include "fs/kinds/records/appender.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/values/small_file.h"
+#include "fs/tree/user_inode.h"
 
 #include <stdlib.h>
 
@@ -93,7 +95,7 @@ static const struct inode_class key_class = {
 #define LINES_CLASS(name_)                                                                         \
     {                                                                                              \
         .name = (name_), .mode = S_IFREG | 0444, .file = &report_file_ops,                         \
-        .attributes = &key_attributes, .render = lines_render                                      \
+        .attributes = &key_attributes, .format = &decoded_format, .render = lines_render           \
     }
 static const struct inode_class decoded_key_class = LINES_CLASS("key-decoded");
 static const struct inode_class history_class = LINES_CLASS("key-history");
@@ -107,7 +109,8 @@ static void file_found(struct node_op *op, uint64_t size, int64_t time_ms)
     const struct inode_class *class = directory->class == &keys_class        ? &key_class
                                       : directory->class == &histories_class ? &history_class
                                                                              : &decoded_key_class;
-    struct inode *inode = inode_fixed(tree, directory, class, op->name);
+    struct inode *inode = user_inode_get(
+        op, (struct inode_key){class, directory, NULL, -1, slice_of(op->name), NULL});
     if (inode != NULL && inode->open_files > 0 && class == &key_class) {
         struct inode *taken = inode;
         inode = inode_renew(&tree->inodes, taken);

@@ -2,13 +2,15 @@
 /* The positions in a file of `.decoded` hold for the schemas of its inode only. */
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/schema_choice.h"
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/kinds/records/topic_stat.h"
+#include "fs/tree/user_inode.h"
 #include "handle/broker.h"
 #include "registry/question.h"
 
-/* Edition 0 had other lines for some records of Protobuf. */
-enum { DECODED_EDITION = 1 };
+/* Edition 0 had other lines for some records of Protobuf, and edition 1 decoded every claim. */
+enum { DECODED_EDITION = 2 };
 
 struct check {
     struct schema_fetch fetch;
@@ -19,8 +21,12 @@ struct check {
 static bool is_registered(void *context, const struct schema_tag *tag)
 {
     const struct node_op *op = context;
-    return registry_has_schema(op->op.tree->broker->registry, tag,
-                               slice_of(topic_around(op->found)->name));
+    struct tree *tree = op->op.tree;
+    struct slice user = user_inode_user(op->found);
+    const char *topic = topic_around(op->found)->name;
+    return registry_has_schema(tree->broker->registry, tag, slice_of(topic)) &&
+           (schema_is_shown(tree, user, topic, tag, false) ||
+            schema_is_shown(tree, user, topic, tag, true));
 }
 
 /* The number stays while the file is being read, as in partition_file_renew. */
@@ -46,7 +52,8 @@ static void refreshed(struct schema_fetch *fetch, enum error error, const char *
     struct registry *registry = tree->broker->registry;
     struct schema_set *set = &records_of(op->found)->schemas;
     bool is_stale = schema_set_bind(set, registry_topic_mark(registry)) != ERROR_NONE ||
-                    set->has_former_lines || set->id_reuses != registry_id_reuses(registry) ||
+                    error == ERROR_STALE || set->has_unjudged_lines ||
+                    set->id_reuses != registry_id_reuses(registry) ||
                     (error == ERROR_NONE && schema_set_is_stale(set, is_registered, op));
     (void)reason;
     error = is_stale ? renew(tree, &op->found) : ERROR_NONE;
@@ -82,7 +89,8 @@ void decoded_inode_save(struct tree *tree, const struct inode *inode, struct kep
     if (tree->kept == NULL || !format_is_decoded(inode->class->format))
         return;
     if (saved != NULL && !records_of(inode)->schemas.has_former_lines)
-        saved->decoded_edition = DECODED_EDITION;
+        saved->decoded_edition =
+            records_of(inode)->schemas.has_unjudged_lines ? 1 : DECODED_EDITION;
     bool is_whole = schema_set_save(&records_of(inode)->schemas, saved != NULL, &bytes);
     if (bytes.size > 0) /* Without memory the first entries are better than none. */
         (is_whole ? ledger_put : ledger_add)(
@@ -98,6 +106,7 @@ void decoded_inode_resume(struct tree *tree, struct inode *inode, const struct k
         return;
     /* An entry that gets no memory is looked up again, with the same answer nearly always. */
     (void)schema_set_load(set, kept_left(tree->kept, KEPT_SCHEMAS, inode->kernel_number));
-    set->has_former_lines = saved->decoded_edition < DECODED_EDITION && !schema_set_is_empty(set);
+    set->has_unjudged_lines = saved->decoded_edition < DECODED_EDITION && !schema_set_is_empty(set);
+    set->has_former_lines = set->has_unjudged_lines && saved->decoded_edition == 0;
     decoded_inode_save(tree, inode, &(struct kept_inode){0});
 }

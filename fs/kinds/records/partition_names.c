@@ -3,6 +3,7 @@
 #include "fs/formats/name.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/tree/refresh.h"
+#include "fs/tree/user_inode.h"
 #include "handle/broker.h"
 #include "wire/api_create_partitions.h"
 
@@ -13,10 +14,9 @@ enum { CREATE_PARTITIONS_VERSION = 3, PARTITION_NAME_BYTES = 16 };
 /* The inode of partition `index` seen through `class`; completes the op. */
 static void partition_found(struct node_op *op, const struct inode_class *class, int32_t index)
 {
-    struct tree *tree = op->op.tree;
     struct inode *directory = op->op.inode;
     struct inode_key key = {class, directory, NULL, index, slice_of(op->name), NULL};
-    node_op_found(op, inode_get(&tree->inodes, &key));
+    node_op_found(op, user_inode_get(op, key));
 }
 
 static void partition_lookup_end(struct node_op *op)

@@ -314,7 +314,7 @@ void scan_start(struct scan *scan)
     scan->reason[0] = '\0';
     scan->lag_until_ms = scan->stalls = 0;
     scan->work = (struct work){.run = walk_run, .done = walk_done};
-    if (tree->options.read_uncommitted) {
+    if (tree->options.read_uncommitted && !scan->takes_uncommitted) {
         (void)snprintf(scan->reason, sizeof scan->reason, SCAN_UNCOMMITTED_REASON);
         scan_end(scan, ERROR_NOT_PERMITTED);
     } else if (scan->has_window) {

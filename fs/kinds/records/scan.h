@@ -22,7 +22,8 @@ struct scan {
     /* Ties derived data to the log. Save it with the data, and set it before a later scan: that
      * scan fails with SCAN_CUT if the log has lost those records, even if its range is empty. */
     struct client_place place;
-    bool is_brief; /* A caller waits for a few records, so the thread does not give way. */
+    bool is_brief;          /* A caller waits for a few records, so the thread does not give way. */
+    bool takes_uncommitted; /* It also works on a mount that shows uncommitted records. */
     /* On a pool thread, one call at a time. The slices end with the call. Any error ends the scan
      * before this record. After PENDING, scan_start offers the record again without a new read. */
     enum error (*record)(struct scan *scan, const struct record *record);

@@ -4,6 +4,8 @@
 
 #include "fs/kinds/records/appender.h"
 #include "fs/kinds/records/kinds_state.h"
+#include "fs/kinds/records/schema_choice.h"
+#include "fs/tree/user_inode.h"
 #include "handle/broker.h"
 #include "registry/question.h"
 
@@ -22,6 +24,8 @@ enum {
 struct job_load {
     struct registry_load load;
     struct schema_job *job;
+    struct schema_tag claim;
+    enum claim_verdict verdict;
 };
 
 struct schema_job {
@@ -30,6 +34,10 @@ struct schema_job {
     struct inode *inode;    /* A reader's, or NULL. */
     struct open_file *file; /* A writer's, or NULL. */
     struct schema_set *set;
+    struct slice user;
+    struct trial trial;
+    struct failure trial_failure;
+    bool is_refresh; /* The answers are only compared with the set's. */
     int32_t partition;
     int64_t unknown_to;
     uint64_t topic_mark; /* The registry's, when the loads began. */
@@ -64,6 +72,7 @@ void schema_fetch_stop(struct schema_fetch *fetch)
     if (job == NULL)
         return;
     executor_timer_stop(tree_executor(job->tree), &job->timer);
+    trial_stop(&job->trial);
     fetch->job = NULL;
     job->fetch = NULL;
     if (job->pending == 0)
@@ -78,6 +87,8 @@ static bool is_flawed(const struct registry_load *load)
 /* NULL: no load has words for this error. */
 static const char *problem_of(const struct schema_job *job, enum error error)
 {
+    if (job->trial_failure.code == error && job->trial_failure.where[0] != '\0')
+        return job->trial_failure.where;
     for (uint32_t i = 0; i < job->count; i++) {
         const struct registry_load *load = &job->loads[i].load;
         if (load->error == error && load->problem.reason[0] != '\0')
@@ -112,13 +123,15 @@ static enum error answer_take(const struct schema_job *job, const struct job_loa
                               struct schema_set *set)
 {
     const struct registry_load *load = &own->load;
-    struct schema_answer answer = {.tag = load->tag,
+    struct schema_answer answer = {.tag = own->claim,
+                                   .verdict = own->verdict,
                                    .partition = job->partition,
                                    .id = load->id,
-                                   .schema = load->schema,
+                                   .schema = own->verdict == CLAIM_ACCEPTED ? load->schema : NULL,
                                    .unknown_to = job->unknown_to,
                                    .flaw = is_flawed(load) ? load->problem.reason : NULL};
-    if (load->error != ERROR_NONE && load->error != ERROR_NOT_FOUND && !is_flawed(load))
+    if (own->verdict == CLAIM_ACCEPTED && load->error != ERROR_NONE &&
+        load->error != ERROR_NOT_FOUND && !is_flawed(load))
         return load->error;
     if (job->file != NULL && load->write_rule[0] != '\0')
         answer.write_rule = load->write_rule;
@@ -169,7 +182,7 @@ static enum error answers_store(const struct schema_job *job)
 
 static bool job_follows(const struct schema_job *job)
 {
-    return job->inode != NULL && job->inode->class->follows;
+    return job->inode != NULL && !job->is_refresh && job->inode->class->follows;
 }
 
 static void loads_start(struct schema_job *job);
@@ -186,6 +199,54 @@ static void follower_retry(struct schema_job *job, enum error error)
     executor_timer_start(tree_executor(job->tree), &job->timer, RETRY_MS);
 }
 
+static bool has_accepted(const struct schema_job *job)
+{
+    for (uint32_t i = 0; i < job->count; i++)
+        if (job->loads[i].load.schema != NULL && job->loads[i].verdict == CLAIM_ACCEPTED)
+            return true;
+    return false;
+}
+
+static void judged(struct trial *trial, enum error error, const char *reason)
+{
+    struct schema_job *job = container_of(trial, struct schema_job, trial);
+    if (job->topic_mark !=
+        atomic_load(current_mark(job))) { /* The answers may be of either topic. */
+        loads_start(job);
+        return;
+    }
+    if (error != ERROR_NONE)
+        (void)failure_because(&job->trial_failure, error, "%s", reason);
+    else if (job->is_refresh)
+        error = has_accepted(job) ? ERROR_STALE : ERROR_NONE;
+    else
+        error = answers_store(job);
+    if (job_follows(job) && error != ERROR_NONE && error_is_retriable(error))
+        follower_retry(job, error);
+    else
+        job_end(job, error);
+}
+
+/* Sets the verdict, or leaves it to the trial. False: out of memory. */
+static bool load_judge(struct schema_job *job, struct job_load *own)
+{
+    const struct registry_load *load = &own->load;
+    const struct schema_tag tag =
+        slice_is_null(load->subject) ? load->tag : (struct schema_tag){.id = load->id};
+    bool is_doubtful = claim_is_doubtful(&own->claim);
+    own->verdict = CLAIM_ACCEPTED;
+    if ((load->schema != NULL || is_flawed(load)) &&
+        !schema_is_shown(job->tree, job->user, job->topic, &tag, load->is_key))
+        own->verdict = CLAIM_FORBIDDEN;
+    else if (is_doubtful && load->error == ERROR_CLUSTER_AUTHORIZATION_FAILED)
+        own->verdict = CLAIM_DOUBTED;
+    else if (is_doubtful && load->schema != NULL)
+        return trial_add(&job->trial,
+                         &(struct evidence){.claim = own->claim, .schema = load->schema},
+                         &own->verdict);
+    return true;
+}
+
 static void load_done(struct registry_load *load)
 {
     struct schema_job *job = container_of(load, struct job_load, load)->job;
@@ -195,16 +256,16 @@ static void load_done(struct registry_load *load)
         job_free(job);
         return;
     }
-    if (job->topic_mark !=
-        atomic_load(current_mark(job))) { /* The answers may be of either topic. */
-        loads_start(job);
-        return;
+    for (uint32_t i = 0; i < job->count; i++) {
+        if (!load_judge(job, &job->loads[i])) {
+            job_end(job, ERROR_OUT_OF_MEMORY);
+            return;
+        }
     }
-    enum error error = answers_store(job);
-    if (job_follows(job) && error != ERROR_NONE && error_is_retriable(error))
-        follower_retry(job, error);
-    else
-        job_end(job, error);
+    job->trial.done = judged;
+    job->trial_failure = (struct failure){0};
+    if (!trial_start(&job->trial, job->tree, job->inode))
+        judged(&job->trial, ERROR_NONE, "");
 }
 
 static void loads_start(struct schema_job *job)
@@ -225,7 +286,7 @@ static void timer_fired(struct timer *timer)
     struct schema_job *job = container_of(timer, struct schema_job, timer);
     if (job_follows(job))
         loads_start(job);
-    else
+    else if (job->trial.job == NULL || job->is_refresh) /* A trial has deadlines of its own. */
         job_end(job, ERROR_REQUEST_TIMED_OUT);
 }
 
@@ -240,13 +301,16 @@ static struct schema_job *job_new(struct schema_fetch *fetch, struct tree *tree,
         *job = (struct schema_job){.fetch = fetch,
                                    .tree = tree,
                                    .set = cursor->set,
+                                   .user = slice_is_null(cursor->user) ? user_inode_user(inode)
+                                                                       : cursor->user,
                                    .partition = cursor->partition,
                                    .unknown_to = cursor->wanted_to,
                                    .timer.fire = timer_fired,
                                    .count = cursor->wanted_count};
         (void)snprintf(job->topic, sizeof job->topic, "%s", topic_around(inode)->name);
         for (uint32_t i = 0; i < job->count; i++) {
-            job->loads[i].load.tag = cursor->wanted[i];
+            job->loads[i].claim = cursor->wanted[i];
+            job->loads[i].load.tag = claim_tag(&cursor->wanted[i]);
             job->loads[i].load.is_key = cursor->is_wanted_for_key[i];
         }
     }
@@ -299,6 +363,7 @@ void schema_fetch_for_writer(struct schema_fetch *fetch, struct tree *tree, stru
     (void)pthread_mutex_unlock(&appender->writing);
     if (job != NULL) {
         job->file = file;
+        job->user = principal_user(file->caller);
         job->unknown_to = 1; /* A writer's lines all count as offset 0. */
     }
     job_start(fetch);
@@ -311,6 +376,8 @@ static void refreshed(struct registry_question *question, enum error error, cons
     job->pending = 0;
     if (job->fetch == NULL)
         job_free(job);
+    else if (error == ERROR_NONE && job->count > 0)
+        loads_start(job);
     else
         job_end(job, error);
 }
@@ -318,11 +385,18 @@ static void refreshed(struct registry_question *question, enum error error, cons
 void schema_fetch_refresh(struct schema_fetch *fetch, struct tree *tree, struct inode *inode,
                           int64_t timeout_ms)
 {
-    struct schema_job *job = job_new(fetch, tree, inode, &(struct schema_cursor){0});
+    struct schema_cursor doubted = {0};
+    doubted.wanted_count =
+        schema_set_doubted(&records_of(inode)->schemas, doubted.wanted, TAGS_ASKED_MAX);
+    for (uint32_t i = 0; i < doubted.wanted_count; i++)
+        doubted.is_wanted_for_key[i] = claim_is_doubtful_key(&doubted.wanted[i]);
+    struct schema_job *job = job_new(fetch, tree, inode, &doubted);
     if (job == NULL) {
         fetch->done(fetch, ERROR_OUT_OF_MEMORY, NULL);
         return;
     }
+    job->inode = inode;
+    job->is_refresh = true;
     job->pending = 1;
     job->refresh = (struct registry_question){.kind = QUESTION_TAGS,
                                               .subject = slice_of(job->topic),

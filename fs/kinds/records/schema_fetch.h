@@ -26,7 +26,8 @@ void schema_fetch_for_reader(struct schema_fetch *fetch, struct tree *tree, stru
 /* The same for the encoder of a file that appends. */
 void schema_fetch_for_writer(struct schema_fetch *fetch, struct tree *tree, struct open_file *file);
 
-/* Only brings registry_has_schema up to date for the tags of the inode's set. */
+/* Only brings registry_has_schema up to date for the tags of the inode's set. STALE: a claim that
+ * was doubted would be accepted now. */
 void schema_fetch_refresh(struct schema_fetch *fetch, struct tree *tree, struct inode *inode,
                           int64_t timeout_ms);
 

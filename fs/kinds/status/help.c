@@ -26,6 +26,8 @@ static const char topics_part[] =
     "  cat users/.keys/ann                 the latest value of a key; > writes it, rm deletes it,\n"
     "                                      ls lists; also .keys/.decoded/ann, .keys/.history/ann\n"
     "  ls orders/.parquet                  the records as Parquet files, for DuckDB and others\n"
+    "  ls orders/.parquet-portable         the same with types that Spark and ClickHouse read too\n"
+    "  cat orders/.inferred                a schema that gives plain JSON its columns\n"
     "  cp photo.jpg orders/.blob/0         a file as one record; .bin/0 has values of any bytes,\n"
     "                                      each prefixed with its length\n"
     "  cp -r orders /backup/               save the values only; orders/.json has the keys too\n"

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One listing of a table. Callers that come while it runs share the next one.
+/* One listing of a table. Callers that come while it runs share the next one, if they have the same
+ * user and directory.
  *
  *   the topic's partitions and settings --> a survey of each partition --> the edition --> names */
 #include "base/memory.h"
 #include "fs/kinds/records/reason.h"
 #include "fs/kinds/tables/state.h"
+#include "fs/kinds/tables/tables.h"
 #include "fs/sources/appending.h"
 #include "fs/tree/refresh.h"
 #include "handle/broker.h"
@@ -53,6 +55,14 @@ static void census_end(struct census *census, enum error error, const char *reas
 }
 
 /* ---- the edition and the names ---- */
+
+struct edition *table_edition(const struct table *table, uint64_t digest)
+{
+    for (size_t i = 0; i < TABLE_EDITIONS_KEPT; i++)
+        if (table->editions[i] != NULL && table->editions[i]->digest == digest)
+            return table->editions[i];
+    return NULL;
+}
 
 static void edition_keep(struct table *table, struct edition *edition)
 {
@@ -110,8 +120,8 @@ static void edition_ask(struct census *census)
     }
     census->step = CENSUS_WAITING;
     census->fetch.done = edition_fetched;
-    if (error != ERROR_NONE || !edition_fetch_start(&census->fetch, census->tree,
-                                                    topic_around(census->directory)->name, all))
+    if (error != ERROR_NONE ||
+        !edition_fetch_start(&census->fetch, census->tree, census->directory, all))
         census_end(census, ERROR_OUT_OF_MEMORY, NULL);
     memory_free(all[0].each);
     memory_free(all[1].each);
@@ -202,6 +212,22 @@ static void topic_known(struct foreign_refresh *refresh, enum error error)
         settings_known(&census->settings);
 }
 
+/* A round makes one edition, for the first caller and all that need the same. */
+static void waits_admit(struct census *census)
+{
+    const struct table_wait *first = container_of(census->next_waits.next, struct table_wait, link);
+    census->fetch.user = first->user;
+    census->fetch.types = first->types;
+    list_for_each_safe(link, &census->next_waits)
+    {
+        const struct table_wait *wait = container_of(link, struct table_wait, link);
+        if (wait->user == first->user && wait->types == first->types) {
+            list_remove(link);
+            list_push(&census->waits, link);
+        }
+    }
+}
+
 static void census_begin(struct task *task)
 {
     struct census *census = container_of(task, struct census, task);
@@ -213,7 +239,7 @@ static void census_begin(struct task *task)
         atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
         return;
     }
-    list_move(&census->next_waits, &census->waits);
+    waits_admit(census);
     census->trouble.error = ERROR_NONE;
     census->began_ms = executor_monotonic_ms(tree_executor(tree));
     census->step = CENSUS_REFRESHING;
@@ -244,6 +270,8 @@ void census_await(struct tree *tree, struct inode *directory, struct table_wait 
         atomic_fetch_add_explicit(&tree->operations, 1, memory_order_relaxed);
         census_post(census, census_begin);
     }
+    wait->types =
+        directory->class == &portable_directory_class ? TABLE_TYPES_PORTABLE : TABLE_TYPES_EXACT;
     list_push(&census->next_waits, &wait->link);
 }
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The directory `.parquet`. Globs take a failed readdir(3) for the end of the names. So a listing
- * that fails first gives a name for each partition, and opening such a file gives the error. The
- * next readdir(3) fails too, or `rsync --delete` would empty its copy. */
+/* The directories `.parquet` and `.parquet-portable`. Globs take a failed readdir(3) for the end of
+ * the names. So a listing that fails first gives a name for each partition, and opening such a file
+ * gives the error. The next readdir(3) fails too, or `rsync --delete` would empty its copy. */
 #include "base/memory.h"
 #include "fs/kinds/tables/state.h"
 #include "fs/kinds/tables/tables.h"
@@ -92,6 +92,25 @@ static void listing_fail(struct node_op *op, enum error error, const char *reaso
 
 /* ---- the directory ---- */
 
+/* Takes the table of the topic's other directory, or makes one. False: out of memory. */
+static bool table_attach(struct tree *tree, struct inode *directory)
+{
+    struct table_directory *own = directory->state;
+    if (own->table != NULL)
+        return true;
+    struct inode *other =
+        directory->class == &table_directory_class
+            ? inode_fixed(tree, directory->parent, &portable_directory_class, ".parquet-portable")
+            : inode_fixed(tree, directory->parent, &table_directory_class, ".parquet");
+    if (other == NULL)
+        return false;
+    own->table = table_of(other) != NULL ? table_of(other) : memory_allocate(sizeof *own->table);
+    inode_unref(&tree->inodes, other, 1);
+    if (own->table != NULL)
+        own->table->holds++;
+    return own->table != NULL;
+}
+
 struct listing_wait {
     struct table_wait wait;
     struct node_op *op;
@@ -129,6 +148,10 @@ static void directory_list(struct node_op *op)
         listing_fail(op, error, reason);
         return;
     }
+    if (!table_attach(op->op.tree, op->op.inode)) {
+        listing_fail(op, ERROR_OUT_OF_MEMORY, NULL);
+        return;
+    }
     if (op->value > FAILURE_POSITION) {
         error = table_of(op->op.inode)->listing_trouble.error;
         listing_fail(op, error == ERROR_NONE ? ERROR_STALE : error, NULL);
@@ -141,7 +164,7 @@ static void directory_list(struct node_op *op)
     struct listing_wait *own = node_op_state(op, &class);
     if (own == NULL)
         return;
-    *own = (struct listing_wait){.wait.done = listed, .op = op};
+    *own = (struct listing_wait){.wait = {.user = op->op.caller, .done = listed}, .op = op};
     census_await(op->op.tree, op->op.inode, &own->wait);
 }
 
@@ -149,7 +172,9 @@ static void directory_lookup(struct node_op *op)
 {
     struct table_name name;
     char failed[TABLE_NAME_BYTES];
-    if (strcmp(op->name, failure_name((uint32_t)strtoul(op->name, NULL, 10), failed)) == 0)
+    if (!table_attach(op->op.tree, op->op.inode))
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    else if (strcmp(op->name, failure_name((uint32_t)strtoul(op->name, NULL, 10), failed)) == 0)
         node_op_found(op, inode_fixed(op->op.tree, op->op.inode, &failure_class, failed));
     else if (table_name_parse(op->name, &name))
         node_op_found(op, table_file_get(op->op.tree, op->op.inode, &name));
@@ -160,19 +185,32 @@ static void directory_lookup(struct node_op *op)
 static void directory_done(struct inode *inode)
 {
     struct table *table = table_of(inode);
+    if (table == NULL || --table->holds > 0)
+        return;
     for (uint32_t i = 0; i < table->partition_count; i++)
         ranges_reset(&table->partitions[i].ranges, 0);
     for (size_t i = 0; i < TABLE_EDITIONS_KEPT; i++)
         edition_release(table->editions[i]);
     memory_free(table->partitions);
     memory_free(table->names);
+    memory_free(table);
 }
+
+static const struct inode_ops directory_attributes = {.state_size = sizeof(struct table_directory),
+                                                      .done = directory_done};
 
 const struct inode_class table_directory_class = {
     .name = "table",
     .mode = S_IFDIR | 0755, /* A copy gets this mode, and its owner adds files to it. */
-    .attributes =
-        &(const struct inode_ops){.state_size = sizeof(struct table), .done = directory_done},
+    .attributes = &directory_attributes,
+    .lookup = directory_lookup,
+    .list = directory_list,
+};
+
+const struct inode_class portable_directory_class = {
+    .name = "table-portable",
+    .mode = S_IFDIR | 0755,
+    .attributes = &directory_attributes,
     .lookup = directory_lookup,
     .list = directory_list,
 };

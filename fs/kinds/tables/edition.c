@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*   the versions of both subjects --> a load for each tag --> the layout, on a pool thread
+/*   the versions of both subjects --> a load for each tag --> the trial --> the layout (pool)
  *
  * The registry's calls cannot be cancelled, so a job outlives its fetch and even its tree. */
 #include "fs/kinds/tables/edition.h"
 
+#include "fs/kinds/records/schema_choice.h"
 #include "fs/kinds/tables/name.h"
 #include "handle/broker.h"
 #include "registry/question.h"
@@ -17,6 +18,10 @@ struct edition_schema {
     int32_t id;
     int32_t version; /* In the topic's subject. 0: it is not there. */
     struct schema *schema;
+    bool is_sure; /* The subject or a sure claim names it. */
+    bool is_forbidden;
+    struct schema_tag doubtful_claim; /* Zero: no record has one. */
+    enum claim_verdict verdict;       /* For that claim. */
 };
 
 struct job_question {
@@ -35,6 +40,9 @@ struct job_load {
 struct edition_job {
     struct edition_fetch *fetch; /* NULL: it was stopped. */
     struct tree *tree;
+    struct inode *directory;
+    enum table_types types;
+    struct trial trial;
     struct edition *edition;
     uint32_t pending, loads_begun;
     struct failure failure;
@@ -60,6 +68,20 @@ void edition_release(struct edition *edition)
     memory_free(edition);
 }
 
+bool edition_is_shown(const struct edition *edition, struct tree *tree, const char *topic,
+                      const struct principal *user)
+{
+    for (int is_key = 0; is_key < 2; is_key++) {
+        for (uint32_t i = 0; i < edition->parts[is_key].count; i++) {
+            const struct edition_schema *entry = &edition->parts[is_key].schemas[i];
+            if (entry->schema != NULL &&
+                !schema_is_shown(tree, principal_user(user), topic, &entry->tag, is_key))
+                return false;
+        }
+    }
+    return true;
+}
+
 void edition_read(const struct edition *edition, const struct record *record, bool is_key,
                   struct table_part *ret_part, char problem[EDITION_PROBLEM_BYTES])
 {
@@ -67,18 +89,26 @@ void edition_read(const struct edition *edition, const struct record *record, bo
     struct schema_datum datum;
     const struct edition_part *part = &edition->parts[is_key];
     *ret_part = (struct table_part){0};
-    if (!tag_of_record(record, is_key, &tag, &datum))
+    if (!claim_read(record, is_key, &tag, &datum))
         return;
+    bool is_doubtful = claim_is_doubtful(&tag);
+    if (is_doubtful)
+        tag = claim_tag(&tag);
     const struct edition_schema *found =
         part->count == 0 ? NULL
                          : bsearch(&tag, part->schemas, part->count, sizeof *found, tag_compare);
-    if (found != NULL && found->schema != NULL) {
+    if (found != NULL && found->schema != NULL &&
+        (!is_doubtful || found->verdict == CLAIM_ACCEPTED)) {
         *ret_part = (struct table_part){found->schema, datum, found->id, NULL};
         return;
     }
     ret_part->schema_id = tag.id;
     if (!edition->has_registry) {
         ret_part->problem = "the mount has no registry: mount with -o registry=URL";
+    } else if (found != NULL && found->is_forbidden) {
+        ret_part->problem = claim_reason(CLAIM_FORBIDDEN, is_key);
+    } else if (is_doubtful) {
+        *ret_part = (struct table_part){.problem = claim_reason(CLAIM_DOUBTED, is_key)};
     } else if (tag.id == 0) {
         ret_part->problem = "no usable schema was found for its GUID";
     } else {
@@ -88,20 +118,31 @@ void edition_read(const struct edition *edition, const struct record *record, bo
     }
 }
 
-static bool part_add(struct edition_part *part, struct schema_tag tag, int32_t version)
+static bool part_add(struct edition_part *part, struct schema_tag claim, int32_t version)
 {
-    for (uint32_t i = 0; i < part->count; i++) {
-        if (tag_compare(&tag, &part->schemas[i]) == 0) {
-            part->schemas[i].version = version;
-            return true;
-        }
+    const struct schema_tag tag = claim_tag(&claim);
+    uint32_t at = 0;
+    while (at < part->count && tag_compare(&tag, &part->schemas[at]) != 0)
+        at++;
+    if (at == part->count) {
+        struct edition_schema *more = memory_resize(part->schemas, (at + 1) * sizeof *more);
+        if (more == NULL)
+            return false;
+        more[part->count++] = (struct edition_schema){.tag = tag};
+        part->schemas = more;
     }
-    struct edition_schema *more = memory_resize(part->schemas, (part->count + 1) * sizeof *more);
-    if (more == NULL)
-        return false;
-    more[part->count++] = (struct edition_schema){.tag = tag, .version = version};
-    part->schemas = more;
+    part->schemas[at].version = version;
+    if (claim_is_doubtful(&claim))
+        part->schemas[at].doubtful_claim = claim;
+    else
+        part->schemas[at].is_sure = true;
     return true;
+}
+
+static void schema_drop(struct edition_schema *entry)
+{
+    schema_release(entry->schema);
+    entry->schema = NULL;
 }
 
 /* ---- the layout, on a pool thread ---- */
@@ -124,12 +165,17 @@ static struct table_schemas part_order(struct edition_part *part, const struct s
         return (struct table_schemas){out, 0};
     qsort(part->schemas, part->count, sizeof *part->schemas, by_age);
     for (uint32_t i = 0; i < part->count; i++) {
-        const struct edition_schema *entry = &part->schemas[i];
-        if (entry->schema == NULL)
+        struct edition_schema *entry = &part->schemas[i];
+        if (entry->verdict != CLAIM_ACCEPTED && !entry->is_sure)
+            schema_drop(entry);
+        if (entry->schema == NULL && !entry->is_forbidden)
             continue;
-        if (entry->id == 0 || entry->id != last_id) /* Otherwise it is that schema's GUID. */
+        /* The same id again is that schema's GUID. */
+        if (entry->schema != NULL && (entry->id == 0 || entry->id != last_id)) {
             out[count++] = entry->schema;
-        last_id = entry->id;
+            last_id = entry->id;
+        }
+        *hash = table_hash(*hash, entry->is_forbidden ? CLAIM_FORBIDDEN : entry->verdict);
         *hash = table_hash(*hash, (uint32_t)entry->id);
         for (size_t at = 0; at < UUID_BYTES; at++)
             *hash = table_hash(*hash, entry->tag.guid.bytes[at]);
@@ -140,7 +186,8 @@ static struct table_schemas part_order(struct edition_part *part, const struct s
 
 static void layout_run(struct work *work)
 {
-    struct edition *edition = container_of(work, struct edition_job, work)->edition;
+    const struct edition_job *job = container_of(work, struct edition_job, work);
+    struct edition *edition = job->edition;
     struct edition_part *parts = edition->parts;
     uint64_t hash = edition->has_registry;
     const struct schema **all =
@@ -148,8 +195,9 @@ static void layout_run(struct work *work)
     if (all == NULL)
         return;
     struct table_schemas values = part_order(&parts[0], all, &hash);
+    hash = table_hash(hash, UINT64_MAX); /* The keys' tags begin here. */
     struct table_schemas keys = part_order(&parts[1], all + values.count, &hash);
-    if (table_layout_new(keys, values, TABLE_TYPES_EXACT, &edition->layout) == ERROR_NONE)
+    if (table_layout_new(keys, values, job->types, &edition->layout) == ERROR_NONE)
         edition->digest = table_digest(table_hash(hash, table_layout_fingerprint(edition->layout)));
     memory_free(all);
 }
@@ -168,6 +216,7 @@ void edition_fetch_stop(struct edition_fetch *fetch)
     if (job == NULL)
         return;
     executor_timer_stop(tree_executor(job->tree), &job->deadline);
+    trial_stop(&job->trial);
     fetch->job = NULL;
     job->fetch = NULL;
     if (job->pending == 0)
@@ -228,7 +277,9 @@ static void load_done(struct registry_load *load)
     struct job_load *own = container_of(load, struct job_load, load);
     own->entry->schema = load->schema;
     own->entry->id = load->id;
-    if (load->error != ERROR_NONE && load->error != ERROR_NOT_FOUND &&
+    /* A remote registry may refuse an id that no record really has. */
+    bool is_stray = !own->entry->is_sure && load->error == ERROR_CLUSTER_AUTHORIZATION_FAILED;
+    if (!is_stray && load->error != ERROR_NONE && load->error != ERROR_NOT_FOUND &&
         load->error != ERROR_MALFORMED && load->error != ERROR_TOO_LARGE)
         job_fail(own->job, load->error, load->problem.reason);
     call_end(own->job);
@@ -240,7 +291,42 @@ static void deadline_set(struct edition_job *job)
                          job->tree->options.write_timeout_ms);
 }
 
-/* Starts the next loads, or else the layout. */
+static void judged(struct trial *trial, enum error error, const char *reason)
+{
+    struct edition_job *job = container_of(trial, struct edition_job, trial);
+    if (error != ERROR_NONE) {
+        job_fail(job, error, reason);
+        job_end(job);
+        return;
+    }
+    job->pending = 1;
+    job->work = (struct work){.run = layout_run, .done = layout_done};
+    executor_work(tree_executor(job->tree), &job->work);
+}
+
+/* Drops the forbidden schemas, and adds the doubtful claims to the trial. False: out of memory. */
+static bool part_judge(struct edition_job *job, bool is_key)
+{
+    const struct edition_part *part = &job->edition->parts[is_key];
+    for (uint32_t i = 0; i < part->count; i++) {
+        struct edition_schema *entry = &part->schemas[i];
+        const struct evidence known = {.claim = entry->doubtful_claim,
+                                       .schema = entry->schema,
+                                       .has_sure_use = entry->is_sure};
+        if (entry->schema == NULL)
+            continue;
+        entry->is_forbidden = !schema_is_shown(job->tree, principal_user(job->fetch->user),
+                                               job->topic, &entry->tag, is_key);
+        if (entry->is_forbidden)
+            schema_drop(entry);
+        else if (entry->version == 0 && claim_is_doubtful(&known.claim) &&
+                 !trial_add(&job->trial, &known, &entry->verdict))
+            return false;
+    }
+    return true;
+}
+
+/* Starts the next loads, or else the trial. */
 static void job_go_on(struct edition_job *job)
 {
     struct edition_part *parts = job->edition->parts;
@@ -261,9 +347,11 @@ static void job_go_on(struct edition_job *job)
         return;
     }
     executor_timer_stop(tree_executor(job->tree), &job->deadline);
-    job->pending = 1;
-    job->work = (struct work){.run = layout_run, .done = layout_done};
-    executor_work(tree_executor(job->tree), &job->work);
+    job->trial.done = judged;
+    if (!part_judge(job, false) || !part_judge(job, true))
+        judged(&job->trial, ERROR_OUT_OF_MEMORY, "");
+    else if (!trial_start(&job->trial, job->tree, job->directory))
+        judged(&job->trial, ERROR_NONE, "");
 }
 
 /* The GUID counts at once, so that the names stay when the first record with it comes. */
@@ -304,9 +392,10 @@ static void versions_ask(struct edition_job *job, const char *topic, bool is_key
     registry_ask(job->tree->broker->registry, &own->question);
 }
 
-bool edition_fetch_start(struct edition_fetch *fetch, struct tree *tree, const char *topic,
+bool edition_fetch_start(struct edition_fetch *fetch, struct tree *tree, struct inode *directory,
                          const struct used_tags tags[2])
 {
+    const char *topic = topic_around(directory)->name;
     struct edition_job *job = memory_allocate(sizeof *job);
     struct edition *edition = job == NULL ? NULL : memory_allocate(sizeof *edition);
     if (edition == NULL) {
@@ -314,8 +403,12 @@ bool edition_fetch_start(struct edition_fetch *fetch, struct tree *tree, const c
         return false;
     }
     *edition = (struct edition){.holds = 1, .has_registry = tree->broker->registry != NULL};
-    *job = (struct edition_job){
-        .fetch = fetch, .tree = tree, .edition = edition, .deadline.fire = deadline_passed};
+    *job = (struct edition_job){.fetch = fetch,
+                                .tree = tree,
+                                .directory = directory,
+                                .types = fetch->types,
+                                .edition = edition,
+                                .deadline.fire = deadline_passed};
     (void)snprintf(job->topic, sizeof job->topic, "%s", topic);
     fetch->job = job;
     if (!edition->has_registry) {

@@ -20,6 +20,7 @@ enum {
 
 struct file_wait {
     struct table_wait wait;
+    struct table_wait census; /* It is under way while it has a `done`. */
     struct node_op *op;
     struct work reading;
     struct failure failure;
@@ -27,10 +28,38 @@ struct file_wait {
 
 static void wait_cancel(void *state)
 {
-    list_remove(&((struct file_wait *)state)->wait.link);
+    struct file_wait *own = state;
+    if (own->census.done != NULL)
+        census_leave(own->op->op.inode->parent, &own->census);
+    own->census.done = NULL;
+    list_remove(&own->wait.link);
 }
 
 static const struct op_state_class wait_class = {sizeof(struct file_wait), wait_cancel, NULL};
+
+/* All users share the cache and the kernel's pages, so a name alone must not open a file. */
+static bool is_shown(const struct op *op)
+{
+    const struct edition *edition =
+        table_edition(table_of(op->inode->parent), table_file_of(op->inode)->name.edition);
+    return guard_sees_cluster(op->tree, op->caller) ||
+           (edition != NULL &&
+            edition_is_shown(edition, op->tree, topic_around(op->inode)->name, op->caller));
+}
+
+static void census_done(struct table_wait *wait, const struct trouble *trouble)
+{
+    struct file_wait *own = container_of(wait, struct file_wait, census);
+    struct trouble refusal = *trouble;
+    wait->done = NULL;
+    trouble_set(&refusal, ERROR_STALE,
+                "the topic's schemas have changed, or this user may not read them all: list the "
+                "directory again");
+    if (is_shown(&own->op->op))
+        making_await(own->op->op.tree, own->op->op.inode, &own->wait);
+    else
+        own->wait.done(&own->wait, &refusal);
+}
 
 static void file_await(struct node_op *op, bool needs_bytes,
                        void (*done)(struct table_wait *, const struct trouble *))
@@ -38,9 +67,15 @@ static void file_await(struct node_op *op, bool needs_bytes,
     struct file_wait *own = node_op_state(op, &wait_class);
     if (own == NULL)
         return;
-    *own = (struct file_wait){.wait = {.needs_bytes = needs_bytes, .done = done}, .op = op};
+    *own = (struct file_wait){
+        .wait = {.user = op->op.caller, .needs_bytes = needs_bytes, .done = done}, .op = op};
     list_init(&own->wait.link);
-    making_await(op->op.tree, op->op.inode, &own->wait);
+    if (is_shown(&op->op)) {
+        making_await(op->op.tree, op->op.inode, &own->wait);
+        return;
+    }
+    own->census = (struct table_wait){.user = op->op.caller, .done = census_done};
+    census_await(op->op.tree, op->op.inode->parent, &own->census);
 }
 
 static void wait_end(struct table_wait *wait, const struct trouble *trouble)

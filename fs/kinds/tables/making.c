@@ -5,6 +5,7 @@
  *          '-- found ------------------------------------------------------------------'--> end */
 #include "base/crc32c.h"
 #include "base/memory.h"
+#include "fs/formats/file_time.h"
 #include "fs/kinds/records/kinds_state.h"
 #include "fs/kinds/tables/state.h"
 #include "fs/kinds/tables/tables.h"
@@ -170,7 +171,7 @@ static enum error record_take(struct scan *scan, const struct record *record)
     if (record->offset < making->name.last && range_cut_behind(record) == CUT_RANGE)
         return records_refuse(making);
     making->sum += table_record_hash(record);
-    if (record->timestamp > making->made.time_ms)
+    if (record->timestamp > making->made.time_ms && time_fits_file(record->timestamp))
         making->made.time_ms = record->timestamp;
     edition_read(making->edition, record, true, &row.key, problems[0]);
     edition_read(making->edition, record, false, &row.value, problems[1]);
@@ -331,17 +332,13 @@ static void turns_give(struct tree *tree)
 /* False: the table does not have the name's edition. */
 static bool queue_join(struct making *making)
 {
-    for (size_t i = 0; i < TABLE_EDITIONS_KEPT; i++) {
-        struct edition *edition = table_around(making)->editions[i];
-        if (edition != NULL && edition->digest == making->name.edition) {
-            edition->holds++;
-            making->edition = edition;
-            making->step = MAKING_QUEUED;
-            turns_give(making->tree);
-            return true;
-        }
-    }
-    return false;
+    making->edition = table_edition(table_around(making), making->name.edition);
+    if (making->edition == NULL)
+        return false;
+    making->edition->holds++;
+    making->step = MAKING_QUEUED;
+    turns_give(making->tree);
+    return true;
 }
 
 static void census_done(struct table_wait *wait, const struct trouble *trouble)
@@ -417,6 +414,7 @@ static bool making_start(struct tree *tree, struct inode *inode, struct table_wa
     *making = (struct making){.tree = tree,
                               .inode = inode_ref(inode),
                               .name = file->name,
+                              .census_wait.user = wait == NULL ? NULL : wait->user,
                               .known = file->facts,
                               .is_checked = file->is_checked};
     file->making = making;
@@ -434,10 +432,13 @@ static void ahead_start(struct tree *tree, struct inode *inode)
 {
     const struct table *table = table_of(inode->parent);
     const struct table_name *name = listed_as(table, &table_file_of(inode)->name);
-    if (name == NULL || name->edition != table_file_of(inode)->name.edition)
+    uint64_t edition = table_file_of(inode)->name.edition;
+    if (name == NULL || table_edition(table, edition) == NULL)
         return;
     for (uint32_t i = 0; i < 2 * width_of(tree) && ++name < table->names + table->name_count; i++) {
-        struct inode *next = table_file_get(tree, inode->parent, name);
+        struct table_name own = *name; /* The last listing may have had another edition. */
+        own.edition = edition;
+        struct inode *next = table_file_get(tree, inode->parent, &own);
         if (next != NULL && table_file_of(next)->facts.size == 0 &&
             table_file_of(next)->making == NULL)
             (void)making_start(tree, next, NULL); /* Its reader tries again. */

@@ -13,7 +13,10 @@ enum {
     /* 2026 to 2100. Imported history and mistaken units would give a file for each record. */
     FIRST_DAY = 20454,
     LAST_DAY = 47482,
+    LATE_DAYS = 7,
 };
+
+_Static_assert(LAST_DAY - FIRST_DAY + 1 + LATE_DAYS < RANGE_DAY_BYTES * 8, "each day has a bit");
 
 /* Multiples of the golden ratio spread evenly, also if only every nth record is large. A record is
  * picked in proportion to its size, so ranges differ little in bytes. */
@@ -29,6 +32,20 @@ static int32_t day_of(const struct record *record)
 {
     int64_t day = record->timestamp / DAY_MS;
     return day < FIRST_DAY || day > LAST_DAY ? FIRST_DAY - 1 : (int32_t)day;
+}
+
+/* Notes the day, and returns whether it begins a range. Only the next few days make a record late,
+ * so a record from the far future does not stop the daily ranges. */
+static bool day_begins(struct ranges_head *head, int32_t day)
+{
+    int32_t bit = day - (FIRST_DAY - 1);
+    bool begins = head->day != 0 && day > head->day;
+    for (int32_t at = bit; begins && at <= bit + LATE_DAYS; at++)
+        begins = (head->days[at / 8] >> at % 8 & 1) == 0;
+    head->days[bit / 8] |= (uint8_t)(1 << bit % 8);
+    if (head->day == 0 || day < head->day)
+        head->day = day;
+    return begins;
 }
 
 void ranges_reset(struct ranges *ranges, int64_t start)
@@ -75,15 +92,12 @@ enum error ranges_add(struct ranges *ranges, const struct record *record)
     ASSERT(record->offset >= head->end);
     enum error error = room_make(ranges);
     for (int is_key = 0; is_key < 2 && error == ERROR_NONE; is_key++)
-        if (tag_of_record(record, is_key, &tag, &datum))
+        if (claim_read(record, is_key, &tag, &datum))
             error = used_tags_add(&ranges->tags[is_key], &tag, record->offset);
     if (error != ERROR_NONE)
         return error;
-    if (day_of(record) > head->day) {
-        if (head->day != 0)
-            range_end(ranges);
-        head->day = day_of(record);
-    }
+    if (day_begins(head, day_of(record)))
+        range_end(ranges);
     if (head->cut != CUT_NONE || ranges->count == 0)
         ranges->stretches[ranges->count++] =
             (struct stretch){.first = record->offset, .begins_range = head->cut == CUT_RANGE};
@@ -95,6 +109,7 @@ enum error ranges_add(struct ranges *ranges, const struct record *record)
     if (head->cut == CUT_RANGE) {
         range_end(ranges);
         head->day = 0;
+        memset(head->days, 0, sizeof head->days);
     }
     return ERROR_NONE;
 }

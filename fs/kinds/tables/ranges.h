@@ -15,6 +15,8 @@
 #include "fs/kinds/tables/name.h"
 #include "fs/kinds/tables/tags.h"
 
+enum { RANGE_DAY_BYTES = 3384 };
+
 enum range_cut { CUT_NONE, CUT_STRETCH, CUT_RANGE };
 
 /* The records of one file. */
@@ -28,9 +30,10 @@ struct stretch {
 struct ranges {
     struct ranges_head {
         int64_t start, end; /* It covers these offsets. */
-        int32_t day;        /* The latest since the last cut by size. 0: no record came yet. */
+        int32_t day;        /* The earliest since the last cut by size. 0: no record came yet. */
         enum range_cut cut; /* Behind the last record. */
         uint64_t last_hash; /* The last record's table_record_hash. */
+        uint8_t days[RANGE_DAY_BYTES]; /* A bit for each day since that cut. */
         /* For survey.c: the text from `start` to `text_offset` has `text_bytes`. */
         int64_t text_offset;
         uint64_t text_bytes;

@@ -13,7 +13,7 @@
 #include "fs/kinds/tables/stored.h"
 #include "fs/sources/lag.h"
 
-enum { TABLE_EDITIONS_KEPT = 4 };
+enum { TABLE_EDITIONS_KEPT = 8 };
 
 struct trouble {
     enum error error;
@@ -27,6 +27,8 @@ void trouble_set(struct trouble *trouble, enum error error, const char *reason);
 /* Waits for a census or a file. */
 struct table_wait {
     struct list link;
+    const struct principal *user; /* NULL: every schema may be read. */
+    enum table_types types;       /* census_await sets it. */
     bool needs_bytes;
     struct derived_file *bytes; /* Lent during `done`, if they are needed. */
     void (*done)(struct table_wait *wait, const struct trouble *trouble);
@@ -40,8 +42,9 @@ struct table_partition {
     bool is_doubted; /* A listed file turned out to have other records. */
 };
 
-/* The state of the directory's inode. */
+/* Both directories of a topic share it. */
 struct table {
+    uint32_t holds;
     struct table_partition *partitions;
     uint32_t partition_count;
     struct census *census;                         /* NULL: none is under way. */
@@ -50,6 +53,11 @@ struct table {
     size_t name_count;
     uint64_t listings;
     struct trouble listing_trouble, making_trouble;
+};
+
+/* The state of a directory's inode. */
+struct table_directory {
+    struct table *table; /* Set by the first listing or look-up. */
 };
 
 /* The state of a file's inode. */
@@ -70,7 +78,7 @@ struct tables {
 
 static inline struct table *table_of(const struct inode *directory)
 {
-    return directory->state;
+    return ((struct table_directory *)directory->state)->table;
 }
 
 static inline struct table_file *table_file_of(const struct inode *inode)
@@ -118,6 +126,9 @@ void survey_forget(struct tree *tree, const struct inode *inode, int32_t index);
 void trouble_of_find(struct trouble *trouble, const struct source_find *find, enum error error);
 
 /* ---- census.c: renews table.names and table.editions ---- */
+
+/* NULL: the table does not keep this edition. */
+struct edition *table_edition(const struct table *table, uint64_t digest);
 
 /* The result is at least as new as this call. `done` may come from inside. */
 void census_await(struct tree *tree, struct inode *directory, struct table_wait *wait);

@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 enum {
-    NOTE_FORMAT = 2, /* Seeds the checksum, so a note of another format counts as damaged. */
+    NOTE_FORMAT = 3, /* Seeds the checksum, so a note of another format counts as damaged. */
     NOTE_BYTES_MAX = 64 << 20,
     CHECK_BYTES = 32 << 10,
 };

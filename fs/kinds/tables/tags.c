@@ -4,19 +4,12 @@
 
 #include "base/memory.h"
 
-bool tag_of_record(const struct record *record, bool is_key, struct schema_tag *ret_tag,
-                   struct schema_datum *ret_datum)
-{
-    /* Ids begin at 1, and a small number of 8 bytes would look like the id 0. */
-    return !slice_is_null(is_key ? record->key : record->value) &&
-           schema_envelope_read(record, is_key, ret_tag, ret_datum) &&
-           (ret_tag->id > 0 || !uuid_is_zero(&ret_tag->guid));
-}
-
 int tag_compare(const void *one, const void *other)
 {
     const struct schema_tag *a = one, *b = other;
-    if (a->id == 0 || b->id == 0)
+    if (claim_is_doubtful(a) != claim_is_doubtful(b))
+        return claim_is_doubtful(a) ? 1 : -1;
+    if (a->id == b->id || a->id == 0 || b->id == 0)
         return memcmp(&a->guid, &b->guid, sizeof a->guid);
     return (a->id > b->id) - (a->id < b->id);
 }

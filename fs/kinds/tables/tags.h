@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The schemas that the keys or the values of some records name. Pure.
  *
- * Binary data may look like any number of ids. So only the lowest ids are kept, and then GUIDs. */
+ * Binary data may look like any number of ids. So only the lowest ids are kept, then GUIDs, and
+ * then doubtful claims. */
 #ifndef FS_TABLES_TAGS_H
 #define FS_TABLES_TAGS_H
 
-#include "schema/envelope.h"
+#include "fs/formats/claim.h"
 
 enum { USED_TAGS_MAX = 256 };
 
@@ -20,10 +21,6 @@ struct used_tags {
     struct used_tag *each; /* In the order of tag_compare. */
     uint32_t count;
 };
-
-/* False: the key or value is null, or names no schema. */
-bool tag_of_record(const struct record *record, bool is_key, struct schema_tag *ret_tag,
-                   struct schema_datum *ret_datum);
 
 /* For qsort and bsearch, on structs that begin with a tag. */
 int tag_compare(const void *one, const void *other);

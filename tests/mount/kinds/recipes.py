@@ -188,9 +188,10 @@ RECIPES: dict[str, list[Sample]] = {
     "report": [
         text("$P/.info"), text(".help"), of_node(text(".metrics")), text(".groups/$P/.lag", GROUP),
         text(".schemas/$P/latest", ('put .schemas/$P/new "string"\n',)),
+        text("$P/.inferred", ('put $P/0 {"n":1}\n',)),
     ],
     "table": [
-        text("$P/.parquet/*", ("fill $P/0",)),
+        text("$P/.parquet/*", ("fill $P/0",)), text("$P/.parquet-portable/*", ("fill $P/0",)),
     ],
     "growing": [
         Reader(".errors", ("read",), READ, feed=FAILURES, same_as=".errors"),
@@ -198,7 +199,7 @@ RECIPES: dict[str, list[Sample]] = {
 }
 
 # The last release lacks these kinds and directories, and the test of the upgrade begins with it.
-UNRELEASED = {"key", "table", ".mirrors"}
+UNRELEASED = {"key", "table", ".mirrors", ".inferred", ".parquet-portable"}
 
 # Directories have no table of operations, but their changes are writes too.
 NAMES: list[Sample] = [
@@ -225,4 +226,4 @@ def every_sample() -> list[tuple[str, Sample]]:
 def all_samples(node: Node) -> list[tuple[str, Sample]]:
     return [(kind, sample) for kind, sample in every_sample()
             if (node.has_rules or not sample.needs_rules) and not (node.way == "far" and sample.needs_node)
-            and not (node.way == "upgrade" and UNRELEASED & {kind, sample.path.split("/")[0]})]
+            and not (node.way == "upgrade" and UNRELEASED & {kind, *sample.path.split("/")})]
