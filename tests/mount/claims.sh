@@ -1,129 +1,110 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Numbers that look like a schema's id keep their bytes in every view, while copies of a topic and topics with subjects
-# by record are decoded. No view shows a schema that the registry refuses to the user.
-# shellcheck disable=SC2034 # The harness reads it.
-TEST_LOGS=/tmp # Other users must be able to reach the mount.
+# Behind a pipe, only an acknowledgement makes a record of .groups/GROUP/TOPIC/claim done. poll(2) takes no record.
+# shellcheck disable=SC2016 # Inner shells expand them.
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
-# shellcheck source=tests/foreign/mounts.bash
-. "$source_root/tests/foreign/mounts.bash"
-# shellcheck source=tests/table/queries.bash
-. "$source_root/tests/table/queries.bash"
-needs jq python3 setpriv
+needs jq
 
-files() { "$TOPICFS" files -b "$BOOTSTRAP" "$@"; }
-record() { echo "{\"type\":\"record\",\"name\":\"$1\",\"fields\":[{\"name\":\"$2\",\"type\":\"long\"}]}"; }
-# longs FIRST COUNT: keys and values as Java's LongSerializer writes them.
-longs() {
-    python3 -c 'import base64, json, sys
-for n in range(int(sys.argv[2])):
-    text = base64.b64encode((int(sys.argv[1]) + n).to_bytes(8, "big")).decode()
-    print(json.dumps({"key_b64": text, "payload_b64": text}))' "$@"
-}
-# keyed ID FIRST LAST: a key from 8192 on has 8 bytes.
-keyed() { seq "$2" "$3" | sed "s/.*/{\"key_schema_id\":$1,\"key\":{\"id\":&},\"payload\":\"v\"}/"; }
-stored() { jq -c 'del(.topic, .offset)' "$1/.json/0"; }
-# Prints how many keys are decoded in .decoded and in .parquet.
-decoded_keys() { echo "$(grep -c '"key":{' "$1/.decoded/0"),$(query "$1" 'count(_key)')"; }
-all_keys() { for topic in users long named-long retired eu.users wide copy named few; do decoded_keys "$1/$topic"; done | xargs; }
-
-choose_port && registry_port=$PORT
-choose_port
-mkdir "$TEST_DIR"/{bucket,tmp,backup}
-settings=("topicfs.registry.listener=127.0.0.1:$registry_port" "topicfs.backup.url=$TEST_DIR/bucket")
+settings=(offsets.topic.num.partitions=1 group.initial.rebalance.delay.ms=0)
 start_node "${settings[@]}"
-cd "$MOUNT" || exit 1
-mkdir users long named-long retired eu.users wide copy named few back own
-record Key id > .schemas/users-key/new
-record Named id > .schemas/Named/new
-record Person salary > .schemas/users-value/new
-record Retired id > .schemas/retired-key/new
+cd "$TEST_DIR" || exit 1
+mkdir "$MOUNT"/{jobs,wide,quiet}
+seq -f 'job %g' 0 499 >> "$MOUNT/jobs/0"
+use_group() { mkdir "$MOUNT/.groups/$1" && group=$MOUNT/.groups/$1 && queue=$group/${2:-jobs}; }
+offset() { cat "$queue/0"; }
+offset_is() { [ "$(offset 2> /dev/null)" = "$1" ]; }
+has_lines() { [ "$(wc -l < "$1")" -ge "$2" ]; }
+has_no_member() { [ "$(wc -l < "$group/.members")" -eq 1 ]; }
+ack() { printf '%b' "$1" > "$queue/ack"; }
+is_readable() { read -r -t 0 -u "$1"; }
+last_error() { tail -n 1 "$MOUNT/.errors" | grep -q "$1"; }
 
-# ---- numbers and copies ----
-seq 10001 10003 | sed 's/.*/{"key":{"id":&},"payload":{"salary":1}}/' >> users/.decoded/0
-longs 25200000 500 >> long/.json/0
-longs $((25200000 + (1 << 24))) 500 >> named-long/.json/0
-keyed 4 10001 10001 >> retired/.decoded/0 && rm .schemas/retired-key/1
-keyed 1 10001 10002 >> eu.users/.decoded/0
-keyed 1 8190 8194 >> wide/.decoded/0
-cat users/.json/0 >> copy/.json/0 && echo '{"key_schema_id":1,"key":{"id":10001},"payload":null}' >> copy/.decoded/0
-keyed 2 10001 10300 >> named/.decoded/0
-longs 25200129 3 >> few/.json/0
-expected='3,3 0,0 0,0 1,1 2,2 5,5 4,4 300,300 0,0'
-check_equal 'only the keys that have a schema are decoded' "$expected" "$(all_keys .)"
-check_equal 'numbers keep their bytes, and the rows say why' 500,500,VARCHAR \
-    "$(query long 'count(distinct _key_bytes), count(distinct _bytes), any_value(typeof(_key))' "where _error like '%may be a number%'")"
-check_error "they get no stranger's columns" 'not found' query long id
-check_equal 'so it is in all, and for single keys' 9 "$(cat few/.decoded/all few/.keys/.{decoded,history}/* | grep -c 'key_b64.*payload_b64')"
-longs 1 3 >> long/.json/0
-echo '"string"' > .schemas/back-key/new
-cat long/.decoded/0 >> back/.decoded/0
-check_same 'their lines give the same bytes back' <(stored long) <(stored back)
+# ---- reading ahead counts for nothing ----
+use_group ahead
+: > got
+cat "$queue/claim" >> got &
+reader=$!
+check 'a reader runs ahead' wait_for 20 has_lines got 100
+check_equal 'a line is the id, a tab and the value' $'0:0\tjob 0' "$(head -n 1 got)"
+ack '0:1\n0:2\n'
+check_equal 'the offset stays at a record that is not acknowledged' 0 "$(offset)"
+check 'each acknowledgement makes room for a record' wait_for 20 has_lines got 102
+ack '0:0\n'
+check_equal 'and moves over all that are' 3 "$(offset)"
+check 'a second acknowledgement changes nothing' ack '0:0\n'
+ack '\xef\xbb\xbf0:3\r\n\r\n# a note\n 0:4 # another\n0:5\tjob 5\n0:6'
+check 'lines as editors save them, and whole lines of claim' wait_for 10 offset_is 7
+wait_for 20 has_lines got 107
+check_error 'a record that was not given is refused' 'Stale file handle' ack '0:107\n'
+check 'with a reason' last_error 'no reader of claim on this mount holds 0:107'
+for line in 7 '0:7 0:8' 0:-7 0:7x ack '\t0:7' 4294967296:7 "0:7$(printf '%60s' 8)"; do
+    check_error "so is '$line'" 'Invalid argument' ack "$line\n"
+done
+check 'with a reason' last_error 'one PARTITION:OFFSET a line'
+printf '%509s0:7' '' | tr ' ' '\n' > cut_off
+cat cut_off > "$queue/ack"
+check 'a line that ends with a full buffer does not count' wait_for 10 last_error 'may be cut off'
+check_error 'ack cannot be read' 'not permitted' cat "$queue/ack"
+check_error 'claim cannot be written' 'not permitted' append_line "$queue/claim" 0:7
+check_equal 'none of that has counted, and 100 records are open' '7 107' "$(offset) $(wc -l < got)"
 
-mount_remote far "$BOOTSTRAP" -o "compat,registry=http://127.0.0.1:$registry_port,cache_dir=$TEST_DIR/tmp"
-check_equal 'topicfs mount decides the same' "$expected" "$(all_keys "$TEST_DIR/far")"
-"$TOPICFS" backup now --bootstrap-server "$BOOTSTRAP" > /dev/null
-TMPDIR=$TEST_DIR/tmp "$TOPICFS" mount "$TEST_DIR/bucket" "$TEST_DIR/backup" 2> /dev/null
-check_equal 'and so does a backup' "$expected" "$(all_keys "$TEST_DIR/backup")"
-fusermount3 -u "$TEST_DIR/backup"
-cp .schemas/users-key/1 .schemas/few-key/new
-check_equal "the topic's own subject ends the doubt" '3,3 3,3' "$(decoded_keys few) $(decoded_keys "$TEST_DIR/far/few")"
-unmount_remote far
+# ---- across restarts ----
+exec 5> "$queue/ack"
+printf '0:9\n0:' >&5
+for signal in KILL USR2; do
+    kill "-$signal" "$NODE_PID"
+    wait "$NODE_PID" 2> /dev/null
+    start_node "${settings[@]}"
+done
+printf '7\n0:8\n' >&5
+exec 5>&-
+check_equal 'claims, acknowledgements and an unended line outlive the program' 10 "$(offset)"
+wait_for 20 has_lines got 110
+check_equal 'the reader gets each record once' "$(seq -f 'job %g' 0 109)" "$(cut -f 2 got)"
+kill "$reader"
+wait "$reader"
+wait_for 20 has_no_member
+check_error 'an acknowledgement after the reader has ended fails' 'Stale file handle' ack '0:10\n'
+check_equal 'the next reader gets the rest' '0:10 job 10' \
+    "$(timeout 20 head -n 1 "$queue/claim.json" | jq -r '"\(.partition):\(.offset) \(.payload)"')"
 
-# ---- rights ----
-record Own mine > .schemas/own-value/new
-printf '%s\n' '{"key":"a","payload":{"mine":1}}' '{"key":"k","payload_schema_id":3,"payload":{"salary":1}}' >> own/.decoded/0
-cd / && stop_node
-settings+=(authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer)
-start_node "${settings[@]}"
-cd "$MOUNT" || exit 1
-echo 'TOPIC LITERAL own ALLOW ALL * User:*' > .acls
-full=$(ls own/.parquet)
-# fields [COMMAND...]: the fields that each view shows to the user of that command.
-fields() {
-    local file
-    for file in .decoded/{0,all} .keys/.{decoded,history}/k ".parquet/$("$@" ls own/.parquet)"; do
-        "$@" cat "own/$file" | grep -aoE 'mine|salary' | sort -u | paste -sd +
-    done | paste -sd ,
-}
-everything=mine+salary,mine+salary,salary,salary,mine+salary
-check_equal 'the owner sees both schemas' $everything "$(fields env)"
-check_equal 'a visitor sees only that of the topic' mine,mine,,,mine "$(fields files)"
-check 'and learns why' grep -q 'payload_b64.*no access rule' <(files cat own/.decoded/0)
-echo 'TOPIC LITERAL back ALLOW DESCRIBE * User:*' > .acls
-check_error '.inferred needs READ' 'Permission denied' files cat back/.inferred
-check_error "the owner's cached file is refused" 'may not read' files cat "own/.parquet/$full"
-check_error 'a refused line names no field' 'no access rule' files append own/.decoded/0 <<< '{"payload_schema_id":3,"payload":{}}'
-if [ "$UID" -eq 0 ]; then
-    chmod o+x "$TEST_DIR"
-    other=(setpriv --reuid=65534 --regid=65534 --clear-groups)
-    exec 3< own/.decoded/0
-    check_equal 'so it is for a user of the mount' mine,mine,,,mine "$(fields "${other[@]}")"
-    check_error "the owner's pages are refused" 'Stale file handle' "${other[@]}" cat "own/.parquet/$full"
-    check_error "and so is the owner's inode" 'Stale file handle' "${other[@]}" cat /proc/self/fd/3
-    exec 3< own/.keys/.history/k
-    check_error 'also that of a key' 'Stale file handle' "${other[@]}" cat /proc/self/fd/3
-    exec 3<&-
-    check_equal 'the file has one number for both' "$(stat -c %i own/.decoded/0)" "$("${other[@]}" stat -c %i own/.decoded/0)"
-    mkfifo -m 666 "$TEST_DIR/go"
-    # shellcheck disable=SC2016 # The other shell expands it.
-    "${other[@]}" bash -c 'exec < own/.decoded/0; cat "$0" -' "$TEST_DIR/go" > "$TEST_DIR/lines" &
-    reader=$!
-    exec 4> "$TEST_DIR/go"
-    kill -USR2 "$NODE_PID" && wait "$NODE_PID"
-    start_node "${settings[@]}" 4>&-
-    exec 4>&-
-    wait $reader
-    check 'an open file keeps its user across a hand-over' grep -q 'no access rule' "$TEST_DIR/lines"
-    echo 'TOPIC LITERAL users ALLOW DESCRIBE * User:*' > .acls
-    check_equal 'a new right counts at the next open' $everything "$(fields "${other[@]}")"
-    echo 'remove TOPIC LITERAL users ALLOW DESCRIBE * User:*' > .acls
-    check_equal 'and so does its removal' mine,mine,,,mine "$(fields "${other[@]}")"
-else
-    skip 'only root can call as other users'
-fi
-check_equal 'the owner still sees both' $everything "$(fields env)"
-cd /
+# ---- a pipe and xargs share a topic; the pipe stops at its fourth job ----
+echo 4 > "$MOUNT/wide/.config/partitions"
+for partition in 0 1 2 3; do seq -f "$partition-%g" 60 >> "$MOUNT/wide/$partition"; done
+use_group pipes wide
+: > finished
+exec 5< <(exec cat "$queue/claim")
+reader=$!
+for _ in 1 2 3; do read -r -u 5 id job && echo "$job" >> finished && echo "$id" > "$queue/ack"; done
+xargs -P 4 -n 2 sh -c 'echo "$2" >> finished && echo "$1" > "$0/ack"' "$queue" < "$queue/claim" 2> /dev/null &
+parallel=$!
+check 'xargs works beside a reader that is stuck' wait_for 30 has_lines finished 100
+kill -KILL "$reader"
+exec 5<&-
+all_committed() { [ "$(cat "$queue"/{0,1,2,3} 2> /dev/null | paste -s -d ' ')" = '60 60 60 60' ]; }
+check 'and takes its jobs over when it is killed' wait_for 30 all_committed
+check_equal 'no job is lost' "$(sort "$MOUNT/wide/.all")" "$(sort -u finished)"
+kill "$parallel"
+
+# ---- poll(2) ----
+for file in next take claim; do
+    use_group "polled-$file" quiet
+    exec 5< "$queue/$file"
+    if [ $file = next ]; then
+        check_not 'without a record the file is not readable' is_readable 5
+        seq 2 >> "$MOUNT/quiet/0"
+    fi
+    check "$file is readable with a record" wait_for 20 is_readable 5
+    exec 5<&-
+    wait_for 20 has_no_member
+    check_empty 'which is neither taken nor committed' ls "$group"
+done
+exec 5< "$queue/next"
+read -r -u 5 job && read -r -u 5 job
+check_not 'behind the last record it is not readable' is_readable 5
+exec 5<&-
+wait_for 20 has_no_member
+check_equal 'and that record is not done' 1 "$(offset)"
 stop_node
 finish
