@@ -236,6 +236,25 @@ static void status_429_holds_back_later_calls_too(void **state)
     assert_int_equal(requests(f), 1);
 }
 
+static void the_holders_of_an_id_are_found_also_without_their_listing(void **state)
+{
+    struct fixture *f = *state;
+    const char *listing = "GET /schemas/ids/7/subjects?deleted=true&subject=t-value";
+    ROUTES(ROUTE(listing, 200, "[\"b\",\"a\"]"));
+    assert_int_equal(ASK(HOLDERS, .subject = slice_of("t"), .tag.id = 7), ERROR_NONE);
+    assert_string_equal(f->items, "a b ");
+    ROUTES(
+        ROUTE("GET /subjects/t-value/versions/latest", 200, "{\"id\":9,\"version\":3," STRING "}"),
+        ROUTE("GET /subjects/t-value/versions/2?deleted=true", ABSENT),
+        ROUTE("GET /subjects/t-value/versions/1?deleted=true", 200,
+              "{\"id\":7,\"version\":1," STRING "}"));
+    assert_int_equal(ASK(HOLDERS, .subject = slice_of("t"), .tag.id = 7), ERROR_NONE);
+    assert_string_equal(f->items, "t-value ");
+    ROUTES(ROUTE(listing, 403, "{}"), ROUTE("GET /subjects/t-value/versions/latest", 403, "{}"));
+    assert_int_equal(ASK(HOLDERS, .subject = slice_of("t"), .tag.id = 7), ERROR_NONE);
+    assert_int_equal(f->items_size, 0);
+}
+
 static void a_subject_without_settings_has_those_of_the_registry(void **state)
 {
     struct fixture *f = *state;
@@ -407,6 +426,7 @@ int main(void)
         TEST(a_short_page_may_be_cut_off_too),
         TEST(a_paced_export_has_all_pages_and_the_mode),
         TEST(status_429_holds_back_later_calls_too),
+        TEST(the_holders_of_an_id_are_found_also_without_their_listing),
         TEST(a_subject_without_settings_has_those_of_the_registry),
         TEST(changes_are_repeated_and_refusals_quoted),
         TEST(the_next_url_is_tried_and_then_preferred),
