@@ -62,7 +62,8 @@ def test_recipes(table: dict[str, set[str]]) -> None:
     for kind, operations in table.items():
         tried = {operation for sample in recipes.RECIPES.get(kind, []) for operation in operations_of(sample)}
         if kind in ("value", "transaction", "ack"):
-            tried |= {"conclude", "held_bytes"}  # Only `topicfs files` calls them: tests/mount/door.sh and door_memory.sh.
+            tried.add("conclude")  # Only `topicfs files` calls it: tests/mount/door.sh.
+        tried.add("held_bytes")  # The same: tests/mount/door_memory.sh.
         if kind in ("partition", "all"):
             tried.add("write_refused")  # It needs a rule that changes within a line: tests/fs/guard_test.c.
         if kind == "key":
