@@ -1,7 +1,12 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""DuckDB over TOPIC/.parquet with 10 million Avro records of six fields: the first query beside `.decoded`, the second
-beside local copies, and the latency of produce while the files are made.
+"""DuckDB over TOPIC/.parquet with 10 million records of six fields.
+
+  queries   Avro: the first query beside `.decoded`, and the second beside local copies
+  produce   Avro: the latency of produce while the files are made
+  release   Avro: both queries beside those of the program that --beside names, if any
+  json      plain JSON with the schema of `.inferred`: the first query beside `read_json` of the partition, and the second
+            beside local copies
 
     tests/bench/parquet.py --build build-release --rounds 1 --duckdb ~/.cache/topicfs-tests/duckdb-*/duckdb
 
@@ -11,6 +16,7 @@ beside local copies, and the latency of produce while the files are made.
 import argparse
 import concurrent.futures
 import json
+import pathlib
 import shutil
 import time
 
@@ -22,9 +28,10 @@ from table import Bench, Result
 
 RECORDS = 10_000_000
 LOAD_MS = 5000
-FILL = """copy (select {{id: range, customer: 'customer-' || range % 9973, price: hash(range) % 10000 / 100,
+SECOND_QUERIES = 5  # One is too short to show a difference of 10 %.
+ORDERS = """select {{id: range, customer: 'customer-' || range % 9973, price: hash(range) % 10000 / 100,
     "at": 1790000000000 + range, note: if(range % 2 = 1, 'leave it at the door', null), tags: ['web', 'gift']}} as payload
-    from range({})) to '/dev/stdout' (format json)"""
+    from range({})"""
 
 
 def records_of(bench: Bench) -> int:
@@ -39,14 +46,36 @@ def total(bench: Bench, column: str, source: str) -> Result:
     return {"ms": (time.monotonic() - begun) * 1000}
 
 
-def query(bench: Bench, node: Node) -> Result:
-    return total(bench, "id", f"'{node.mount}/orders/.parquet/*.parquet'")
+def query(bench: Bench, node: Node, topic: str = "orders") -> Result:
+    return total(bench, "id", f"'{node.mount}/{topic}/.parquet/*.parquet'")
 
 
-def forget(bench: Bench, node: Node) -> None:
+def query_copies(bench: Bench, node: Node, topic: str) -> Result:
+    shutil.copytree(node.mount / topic / ".parquet", bench.folder / "copies")
+    result = total(bench, "id", f"'{bench.folder}/copies/*.parquet'")
+    shutil.rmtree(bench.folder / "copies")
+    return result
+
+
+def print_times(title: str, sides: list[list[Result]], goal: float) -> None:
+    table.print_row(title, sides, lambda run: run["ms"], table.MILLISECONDS, goal)
+
+
+def fill(bench: Bench, columns: str, file: pathlib.Path) -> None:
+    table.output_of("sh", "-c", '"$0" -c "$1" | dd bs=1M iflag=fullblock >> "$2"', bench.arguments.duckdb,
+                    f"copy (select {columns} from ({ORDERS.format(records_of(bench))})) to '/dev/stdout' (format json)", file)
+
+
+def fill_avro(bench: Bench, node: Node) -> None:
+    (node.mount / "orders").mkdir()
+    (node.mount / ".schemas/orders-value/new").write_text(json.dumps(ORDER) + "\n")
+    fill(bench, "payload", node.mount / "orders/.decoded/0")
+
+
+def forget(node: Node) -> None:
     """Nothing is left in a cache but the log's pages."""
     node.stop()
-    for cache in list(bench.folder.rglob("files.cache")):
+    for cache in list(node.folder.rglob("files.cache")):
         shutil.rmtree(cache)
     node.begin()
 
@@ -54,17 +83,47 @@ def forget(bench: Bench, node: Node) -> None:
 def measure_queries(bench: Bench, node: Node) -> None:
     decoded, first, second, local = [], [], [], []
     for _ in range(bench.arguments.rounds):
-        forget(bench, node)
+        forget(node)
         decoded.append(total(bench, "payload.id", f"read_ndjson('{node.mount}/orders/.decoded/0')"))
         first.append(query(bench, node))
         second.append(query(bench, node))
-        shutil.copytree(node.mount / "orders/.parquet", bench.folder / "copies")
-        local.append(total(bench, "id", f"'{bench.folder}/copies/*.parquet'"))
-        shutil.rmtree(bench.folder / "copies")
-    for title, sides, goal in (("the first query, beside `.decoded`", [first, decoded], 1),
-                               ("the second, beside `.decoded`", [second, decoded], 0.05),
-                               ("the second, beside local copies", [second, local], 2)):
-        table.print_row(title, sides, lambda run: run["ms"], table.MILLISECONDS, goal)
+        local.append(query_copies(bench, node, "orders"))
+    print_times("the first query, beside `.decoded`", [first, decoded], 1)
+    print_times("the second, beside `.decoded`", [second, decoded], 0.05)
+    print_times("the second, beside local copies", [second, local], 2)
+
+
+def measure_release(bench: Bench, node: Node) -> None:
+    if bench.arguments.beside is None:
+        return
+    other = Node(bench, "beside", bench.arguments.beside.resolve(), 2)
+    first: list[list[Result]] = [[], []]
+    second: list[list[Result]] = [[], []]
+    with table.stopped_afterwards(other):
+        other.begin()
+        fill_avro(bench, other)
+        for _ in range(bench.arguments.rounds):
+            for index, side in enumerate([node, other]):
+                forget(side)
+                first[index].append(query(bench, side))
+                second[index] += [query(bench, side) for _ in range(SECOND_QUERIES)]
+    print_times("the first query, beside the other program", first, 1.1)
+    print_times("the second, beside the other program", second, 1.1)
+
+
+def measure_json(bench: Bench, node: Node) -> None:
+    (node.mount / "events").mkdir()
+    fill(bench, "payload.*", node.mount / "events/0")
+    (node.mount / ".schemas/events-value/new").write_bytes((node.mount / "events/.inferred").read_bytes())
+    lines, first, second, local = [], [], [], []
+    for _ in range(bench.arguments.rounds):
+        forget(node)
+        lines.append(total(bench, "id", f"read_json('{node.mount}/events/0')"))
+        first.append(query(bench, node, "events"))
+        second.append(query(bench, node, "events"))
+        local.append(query_copies(bench, node, "events"))
+    print_times("plain JSON: the first query, beside `read_json`", [first, lines], 4)
+    print_times("plain JSON: the second, beside local copies", [second, local], 2)
 
 
 def measure_produce(bench: Bench, node: Node) -> None:
@@ -76,7 +135,7 @@ def measure_produce(bench: Bench, node: Node) -> None:
     contenders.create_replicated(node, "load", 1, 1, {})
     quiet, busy = [], []
     for _ in range(bench.arguments.rounds):
-        forget(bench, node)
+        forget(node)
         bench.settle(0)
         quiet.append(load())
         with concurrent.futures.ThreadPoolExecutor(1) as pool:
@@ -87,7 +146,7 @@ def measure_produce(bench: Bench, node: Node) -> None:
                     latency("p99_ms"), table.MILLISECONDS, 2)
 
 
-WORKS = {"queries": measure_queries, "produce": measure_produce}
+WORKS = {"queries": measure_queries, "produce": measure_produce, "release": measure_release, "json": measure_json}
 
 
 def measure_all(bench: Bench) -> None:
@@ -95,10 +154,8 @@ def measure_all(bench: Bench) -> None:
     table.print_head("work", "topicfs", "beside", "ratio", "goal")
     with table.stopped_afterwards(node):
         node.begin()
-        (node.mount / "orders").mkdir()
-        (node.mount / ".schemas/orders-value/new").write_text(json.dumps(ORDER) + "\n")
-        table.output_of("sh", "-c", '"$0" -c "$1" | dd bs=1M iflag=fullblock >> "$2"', bench.arguments.duckdb,
-                        FILL.format(records_of(bench)), node.mount / "orders/.decoded/0")
+        if set(bench.arguments.names) != {"json"}:
+            fill_avro(bench, node)
         for name in bench.arguments.names:
             with bench.attempt(name):
                 WORKS[name](bench, node)
@@ -106,6 +163,7 @@ def measure_all(bench: Bench) -> None:
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--duckdb", default="duckdb", help="DuckDB's command")
+    parser.add_argument("--beside", type=pathlib.Path, help="another topicfs, such as the last release")
 
 
 if __name__ == "__main__":

@@ -59,8 +59,8 @@ def call(url: str, body: object = None) -> typing.Any:
 
 
 class Node(contenders.Topicfs):
-    def __init__(self, bench: Bench) -> None:
-        super().__init__(bench, port=bench.arguments.port)
+    def __init__(self, bench: Bench, name: str = "topicfs", program: pathlib.Path | None = None, port_offset: int = 0) -> None:
+        super().__init__(bench, name, program, bench.arguments.port + port_offset)
         self.address = f"127.0.0.1:{self.port}"
         self.url = f"http://127.0.0.1:{self.port + 1}"
 
