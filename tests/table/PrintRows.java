@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Reads each FILE with parquet-hadoop, and writes its rows to FILE.java as lines of JSON. A group is an array with an
+// Reads each FOLDER/FILE with parquet-hadoop, and writes its rows to FOLDER.java as lines of JSON. A group is an array with an
 // array of values for each field. Values are physical, and bytes are in hex.
 import java.io.PrintWriter;
 import java.nio.file.Path;
@@ -39,7 +39,7 @@ public class PrintRows {
         var options = ParquetReadOptions.builder(new PlainParquetConfiguration()).usePageChecksumVerification().build();
         for (String file : files) {
             try (var reader = ParquetFileReader.open(new LocalInputFile(Path.of(file)), options);
-                 var out = new PrintWriter(file + ".java")) {
+                 var out = new PrintWriter(Path.of(file).getParent() + ".java")) {
                 var schema = reader.getFileMetaData().getSchema();
                 for (var pages = reader.readNextRowGroup(); pages != null; pages = reader.readNextRowGroup()) {
                     var rows = new ColumnIOFactory().getColumnIO(schema).getRecordReader(pages, new GroupRecordConverter(schema));

@@ -8,7 +8,7 @@ fetch_table_readers() {
         "$1/bin/pip" install --quiet --disable-pip-version-check --only-binary :all: -r "$table_dir/requirements.txt"
 }
 
-# Sets $table_python to a Python that has duckdb, pyarrow, polars, fastavro and protobuf.
+# Sets $table_python to a Python that has duckdb, pyarrow, polars, fastavro, protobuf and pydantic.
 prepare_table_readers() {
     local packages
     packages=$(cache_for table-readers "$table_dir/requirements.txt" <(python3 -V))

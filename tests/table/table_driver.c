@@ -5,7 +5,8 @@
  *   count, then for each schema: format, use (0 keys, 1 values, 2 not in the layout), text
  *   count, then for each row:    timestamp, header count, headers, key's id, key, value's id, value
  *
- * Ids count the schemas from 1, and 0 is none. Any other id is not registered. */
+ * Ids count the schemas from 1, and 0 is none. Any other id is not registered.
+ * The argument "portable" chooses those types. */
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "table/table.h"
@@ -42,7 +43,7 @@ static struct slice take_part(struct text *room, struct table_part *part)
     return part->datum.bytes;
 }
 
-static struct table_layout *take_layout(struct text *room)
+static struct table_layout *take_layout(struct text *room, enum table_types types)
 {
     const struct schema *used[USES][SCHEMAS_MAX];
     uint32_t counts[USES] = {0};
@@ -57,7 +58,7 @@ static struct table_layout *take_layout(struct text *room)
         used[use][counts[use]++] = schemas[id];
     }
     ASSERT(table_layout_new((struct table_schemas){used[0], counts[0]},
-                            (struct table_schemas){used[1], counts[1]}, TABLE_TYPES_EXACT,
+                            (struct table_schemas){used[1], counts[1]}, types,
                             &layout) == ERROR_NONE);
     return layout;
 }
@@ -67,10 +68,12 @@ static enum error put(void *file, struct slice bytes)
     return fwrite(bytes.data, 1, bytes.size, file) == bytes.size ? ERROR_NONE : ERROR_STORAGE;
 }
 
-int main(void)
+int main(int argc, char **argv)
 {
+    bool is_portable = argc > 1 && strcmp(argv[1], "portable") == 0;
     struct text rooms[3] = {0};
-    struct table_layout *layout = take_layout(&rooms[0]);
+    struct table_layout *layout =
+        take_layout(&rooms[0], is_portable ? TABLE_TYPES_PORTABLE : TABLE_TYPES_EXACT);
     struct table_writer *writer;
     ASSERT(table_writer_new(layout, put, stdout, &writer) == ERROR_NONE);
     for (int64_t count = take_number(), offset = 0; offset < count; offset++) {

@@ -60,8 +60,9 @@ class Job:
     def add_avro(self, schema: Any, value: Any, row: dict[str, Any], use: int = VALUES) -> None:
         self.add(self.schema(AVRO, schema, use), avro_bytes(schema, value), row)
 
-    def write(self, driver: str, folder: Path) -> str:
-        path = folder / f"{self.name}.parquet"
+    def write(self, driver: str, folder: Path, is_portable: bool = False) -> Path:
+        path = folder / self.name / (".parquet-portable" if is_portable else ".parquet") / "rows.parquet"
+        path.parent.mkdir(parents=True)
         job = b"".join([numbers(len(self.schemas)), *self.schemas, numbers(len(self.records)), *self.records])
-        path.write_bytes(subprocess.run([driver], input=job, stdout=subprocess.PIPE, check=True).stdout)
-        return str(path)
+        path.write_bytes(subprocess.run([driver] + ["portable"] * is_portable, input=job, stdout=subprocess.PIPE, check=True).stdout)
+        return path

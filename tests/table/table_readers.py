@@ -1,12 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """table_readers.py DRIVER FOLDER CLASSPATH SEED ROUNDS: four readers must find the expected rows in the driver's files."""
-import datetime
 import decimal
 import json
 import random
 import subprocess
 import sys
-import uuid
 from pathlib import Path
 from typing import Any
 
@@ -15,29 +13,10 @@ import polars
 import pyarrow as arrow
 import pyarrow.parquet as parquet
 
-from table_generated import EPOCH, GENERATORS
+from table_engines import DuckDB, Polars, check_agreement, check_same, plain, types
+from table_generated import GENERATORS
 from table_job import AVRO, Job, avro_bytes, record
 from table_rules import RULES
-
-types = arrow.types
-
-
-def plain(value: Any, kind: Any, is_read: bool) -> Any:
-    """One form for the values of all readers, in which 1, 1.0 and True differ and NaN equals itself."""
-    if value is None:
-        return None
-    if isinstance(kind, arrow.JsonType):
-        return json.dumps(json.loads(value) if is_read else value)
-    if types.is_struct(kind):
-        return {name: plain(member, kind.field(name).type, is_read) for name, member in value.items() if member is not None}
-    if types.is_map(kind):
-        pairs = value.items() if isinstance(value, dict) else [pair.values() if isinstance(pair, dict) else pair for pair in value]
-        return sorted((key, plain(item, kind.item_type, is_read)) for key, item in pairs)
-    if types.is_list(kind):
-        return [plain(item, kind.value_type, is_read) for item in value]
-    if isinstance(value, datetime.datetime) and value.tzinfo is not None:
-        return value - EPOCH
-    return repr(value.bytes if isinstance(value, uuid.UUID) else value)
 
 
 def from_java(values: list[Any], kind: Any) -> Any:
@@ -59,31 +38,25 @@ def from_java(values: list[Any], kind: Any) -> Any:
     return value % 2 ** 64 if types.is_uint64(kind) else value.decode() if types.is_string(kind) else value
 
 
-def check_rows(job: Job, path: str) -> None:
+def check_rows(job: Job, path: Path, portable: Path) -> None:
     table = parquet.ParquetFile(path, page_checksum_verification=True).read()
     table.validate(full=True)
     kind = arrow.struct(table.schema)
-    query = duckdb.read_parquet(path)
-    readers = {"pyarrow": table.to_pylist(), "polars": polars.read_parquet(path).to_dicts(),
-               "DuckDB": [dict(zip(query.columns, row)) for row in query.fetchall()],
-               "Java": [from_java([json.loads(line)], kind) for line in Path(path + ".java").read_text().splitlines()]}
+    readers = {"pyarrow": table.to_pylist(), "pyarrow with portable types": parquet.read_table(portable).to_pylist(),
+               "Java": [from_java([json.loads(line)], kind) for line in Path(f"{path.parent}.java").read_text().splitlines()]}
     expected = [plain(row, kind, False) for row in job.rows]
     for reader, rows in readers.items():
-        for wanted, row in zip(expected, rows, strict=True):
-            found = plain(row, kind, True)
-            for name in wanted.keys() | found.keys():
-                assert wanted.get(name) == found.get(name), \
-                    f"{reader}, row {row['_offset']}, {name}: expected {wanted.get(name)}, found {found.get(name)}"
+        check_same(reader, expected, [plain(row, kind) for row in rows])
 
 
-def check_statistics(path: str) -> None:
+def check_statistics(path: Path, exact_schema: Any) -> None:
     file = parquet.ParquetFile(path)
     for group in range(file.num_row_groups):
         table = file.read_row_group(group)
         for index in range(file.metadata.num_columns):
             chunk = file.metadata.row_group(group).column(index)
             name, statistics = chunk.path_in_schema, chunk.statistics
-            if name not in table.column_names or isinstance(table[name].type, arrow.JsonType):
+            if name not in table.column_names or isinstance(exact_schema.types[table.column_names.index(name)], arrow.JsonType):
                 continue
             values = [getattr(value, "bytes", value) for value in table[name].to_pylist() if value is not None]
             assert statistics.null_count == len(table) - len(values), name
@@ -105,7 +78,7 @@ def check_row_groups(driver: str, folder: Path) -> None:
     job.schema(AVRO, schema)
     for pick in picks:
         job.add(1, data[pick], {})
-    path = job.write(driver, folder)
+    path = str(job.write(driver, folder))
     assert parquet.ParquetFile(path).num_row_groups == 3
     expected = {"_offset": list(range(len(picks))), **{name: [values[pick][name] for pick in picks] for name in values[0]}}
     assert parquet.ParquetFile(path).read(list(expected)).to_pydict() == expected
@@ -114,21 +87,29 @@ def check_row_groups(driver: str, folder: Path) -> None:
     assert len(duckdb.read_parquet(path).filter("word >= repeat('x', 100) or _offset = 122879")) == 18
 
 
+def write_jobs(driver: str, folder: Path, rounds: int) -> dict[Job, tuple[Path, Path]]:
+    """Returns each job's files with exact and with portable types."""
+    jobs = {}
+    for number, fill in enumerate(RULES + GENERATORS * rounds):
+        job = Job(f"{number}_{fill.__name__}")
+        fill(job)
+        jobs[job] = job.write(driver, folder), job.write(driver, folder, is_portable=True)
+    return jobs
+
+
 def main(driver: str, folder: str, classpath: str, seed: str, rounds: str) -> None:
     random.seed(int(seed))
     decimal.getcontext().prec = 80
-    duckdb.sql("set TimeZone = 'UTC'; set autoinstall_known_extensions = false")
-    jobs = {}
-    for number, fill in enumerate(RULES + GENERATORS * int(rounds)):
-        job = Job(f"{number}_{fill.__name__}")
-        fill(job)
-        jobs[job.write(driver, Path(folder))] = job
+    jobs = write_jobs(driver, Path(folder), int(rounds))
     program = Path(__file__).with_name("PrintRows.java")
-    subprocess.run(["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classpath, program, *jobs], check=True)
-    for path, job in jobs.items():
+    subprocess.run(["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", classpath, program,
+                    *(exact for exact, _ in jobs.values())], check=True)
+    for job, files in jobs.items():
         print(job.name, flush=True)
-        check_rows(job, path)
-        check_statistics(path)
+        check_rows(job, *files)
+        for file in files:
+            check_agreement([DuckDB(), Polars()], file.parent)
+            check_statistics(file, parquet.read_schema(files[0]))
     check_row_groups(driver, Path(folder))
 
 
