@@ -171,12 +171,25 @@ static struct column_type string_type(const struct nodes *nodes)
     return (struct column_type){.kind = COLUMN_STRING};
 }
 
-/* Pydantic marks the strings of a Decimal only by their pattern. */
+/* Pydantic marks the strings of a Decimal only by their pattern, which varies with its release, the
+ * schema's mode and the limits on digits. */
 static bool is_pydantic_decimal(const struct json_node *node)
 {
-    static const char start[] = "^(?!^[-+.]*$)[+-]?0*";
-    return node->pattern != NULL &&
-           strncmp((const char *)node->pattern->text.data, start, strlen(start)) == 0;
+    static const struct {
+        const char *start, *part;
+    } forms[] = {
+        {"^(?!^[-+.]*$)[+-]?0*", ""},
+        {"^[+-]?(?:(?:[0-9]+\\.?[0-9]*|\\.[0-9]+)(?:[eE][+-]?[0-9]+)?)$", ""},
+        {"^[+-]?(?:", "|(?:[0-9]+\\.?[0-9]*|\\.[0-9]+)[eE][+-]?[0-9]+)$"},
+        {"^-?(?:", "|0E[+-][1-9][0-9]*"},
+    };
+    for (size_t i = 0; node->pattern != NULL && i < sizeof forms / sizeof forms[0]; i++) {
+        const char *pattern = (const char *)node->pattern->text.data;
+        if (strncmp(pattern, forms[i].start, strlen(forms[i].start)) == 0 &&
+            strstr(pattern, forms[i].part) != NULL)
+            return true;
+    }
+    return false;
 }
 
 /* Connect's converter puts a logical name into the title. */

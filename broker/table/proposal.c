@@ -181,6 +181,19 @@ static bool is_only_integer(const struct jvalue *type)
             jvalue_is_text(jvalue_at(type, 1), "null"));
 }
 
+/* By default Pydantic declares a Decimal as a number or a string, or as a string with a title.
+ * So only the values can tell it from text. */
+static bool hides_decimal(const struct tally *tally, const struct jvalue *earlier)
+{
+    const struct jvalue *branches = jvalue_get(earlier, "anyOf");
+    if (tally_guess(tally) == GUESS_DECIMAL)
+        return branches != NULL || (jvalue_get(earlier, "title") != NULL &&
+                                    jvalue_is_text(jvalue_get(earlier, "type"), "string"));
+    return tally->types == TYPE_STRING && tally->votes[GUESS_DECIMAL] == tally->count &&
+           jvalue_length(branches) > 0 &&
+           jvalue_is_text(jvalue_get(jvalue_at(branches, 0), "type"), "number");
+}
+
 /* Somebody may have corrected the earlier schema. So it only gains fields and decimals. */
 static void print_widened(struct object *object, const struct tally *tally,
                           const struct jvalue *earlier)
@@ -193,8 +206,8 @@ static void print_widened(struct object *object, const struct tally *tally,
     bool gains_decimals =
         tally != NULL &&
         (is_chosen ? chosen.type.kind == COLUMN_DECIMAL && scale_of(tally) > chosen.type.scale
-                   : tally_guess(tally) == GUESS_DECIMAL &&
-                         (gains_fractions || jvalue_get(earlier, "anyOf") != NULL));
+                   : (gains_fractions && tally_guess(tally) == GUESS_DECIMAL) ||
+                         hides_decimal(tally, earlier));
     for (size_t i = 0; i < jvalue_member_count(earlier); i++) {
         struct jvalue_member member = jvalue_member(earlier, i);
         if (slice_equals_text(member.name, "properties"))
