@@ -201,8 +201,9 @@ static bool describe_logical(struct shape *shape, const struct nodes *nodes, uns
         const struct json_node *node = nodes->each[i];
         typed_count += node->types != TYPE_ANY && node->types != TYPE_NULL;
         string_count += node->types != TYPE_ANY && (node->types & TYPE_STRING);
-        shape->is_chosen =
-            logical_of_keyword(jvalue_string(jvalue_get(node->json, "x-column")), shape);
+        const struct jvalue *choice = jvalue_get(node->json, LOGICAL_KEYWORD);
+        shape->is_chosen = logical_of_keyword(jvalue_string(choice), shape);
+        shape->has_wrong_choice |= choice != NULL && !shape->is_chosen;
         if (shape->is_chosen && is_numeric && column_is_time(shape->type.kind))
             shape->type.plain = COLUMN_INT64;
         if (shape->is_chosen)

@@ -145,7 +145,11 @@ static bool read_value(struct filling *filling, const struct shape *shape,
     enum jvalue_kind found = jvalue_kind(value);
     if (found == JVALUE_NULL)
         return true;
-    if (fill_wants_json(shape)) {
+    if (shape->has_wrong_choice)
+        fill_missing(filling, shape,
+                     "the schema's " LOGICAL_KEYWORD " names no type of topicfs-tables(7)");
+    if (fill_wants_json(shape) || (shape->spelling == SPELLED_FREELY && found != JVALUE_STRING &&
+                                   shape->column->type.kind == COLUMN_STRING)) {
         jvalue_print(fill_scratch(filling), value, JVALUE_JAVA_DECIMAL, false);
         return fill_json(filling, shape);
     }

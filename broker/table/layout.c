@@ -153,6 +153,7 @@ static struct column *entries_add(struct table_layout *layout, struct column *co
 static void note_json(struct layout_column *column, const struct shape *shape)
 {
     column->json_count++;
+    column->has_wrong_choice = shape->has_wrong_choice;
     column->required_count += shape->is_required;
     if (shape->is_chosen || column->json_spelling == SPELLED_PLAINLY || column->is_chosen) {
         column->json_type = shape->type;
@@ -314,6 +315,7 @@ static void plain_describe(struct table_layout *layout, const struct column *col
     shape->column = column;
     shape->type = count > 0 ? column->type : whole->json_type;
     shape->spelling = whole->json_spelling;
+    shape->has_wrong_choice = whole->has_wrong_choice;
     if (count == 0)
         return;
     shape->children = arena_allocate_array(&layout->arena, count, sizeof *shape->children);
@@ -447,6 +449,16 @@ static void bind_shape(const struct table_layout *layout, const struct column *c
     if (column == NULL || !column_takes(column, shape, is_json))
         return;
     struct column_type type = column->type;
+    /* The latest choice also reads the records of earlier versions. */
+    if (is_json && whole_of(column)->is_chosen) {
+        shape->has_wrong_choice = whole_of(column)->has_wrong_choice;
+        if (shape->spelling == SPELLED_PLAINLY &&
+            whole_of(column)->json_spelling != SPELLED_AMBIGUOUSLY && shape->count == 0 &&
+            column->first == NULL) {
+            shape->type = whole_of(column)->json_type;
+            shape->spelling = whole_of(column)->json_spelling;
+        }
+    }
     for (uint32_t i = 0; i < shape->count && type.kind >= COLUMN_STRUCT; i++) {
         struct shape *child = &shape->children[i];
         if (type.kind == COLUMN_STRUCT)

@@ -25,6 +25,7 @@ struct layout_column {
     struct column column;
     struct column_type first_time; /* The type in the first version where it is a time. */
     bool is_chosen;                /* As in a shape. */
+    bool has_wrong_choice;         /* The latest JSON Schema has one. */
     uint32_t json_count;           /* So many JSON Schemas have the field, */
     uint32_t required_count;       /* and so many demand it. */
     struct slice field_name;       /* The column's name may have a suffix. */

@@ -40,6 +40,10 @@ static const struct logical_row connect_rows[] = {
 };
 
 static const struct logical_row keyword_rows[] = {
+    {"integer", {.kind = COLUMN_INT64}, SPELLED_PLAINLY},
+    {"double", {.kind = COLUMN_DOUBLE}, SPELLED_PLAINLY},
+    {"text", {.kind = COLUMN_STRING}, SPELLED_FREELY},
+    {"json", {.kind = COLUMN_JSON}, SPELLED_PLAINLY},
     {"date", {COLUMN_DATE, 0, 0, COLUMN_STRING}, SPELLED_PLAINLY},
     {"time", {COLUMN_TIME, 0, 6, COLUMN_STRING}, SPELLED_PLAINLY},
     {"timestamp", {COLUMN_TIMESTAMP, 0, 6, COLUMN_STRING}, SPELLED_IN_SECONDS},
@@ -50,7 +54,8 @@ static const struct logical_row keyword_rows[] = {
 
 static bool row_take(const struct logical_row *row, struct slice name, struct shape *shape)
 {
-    while (row->name != NULL && !slice_equals_text(name, row->name))
+    while (row->name != NULL && (name.size != strlen(row->name) ||
+                                 strncasecmp((const char *)name.data, row->name, name.size) != 0))
         row++;
     if (row->name == NULL)
         return false;
@@ -88,7 +93,7 @@ bool logical_of_keyword(struct slice text, struct shape *shape)
 {
     static const char start[] = "decimal(";
     int32_t precision, scale;
-    if (text.size < sizeof start || memcmp(text.data, start, strlen(start)) != 0)
+    if (text.size < sizeof start || strncasecmp((const char *)text.data, start, strlen(start)) != 0)
         return row_take(keyword_rows, text, shape);
     const uint8_t *first = text.data + strlen(start), *last = text.data + text.size - 1;
     const uint8_t *comma = memchr(first, ',', (size_t)(last - first));

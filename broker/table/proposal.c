@@ -10,7 +10,13 @@
 #include "table/loose_json.h"
 #include "table/tally.h"
 
-enum { WHOLE_DIGITS_MIN = 10 /* Later values may be larger than those of the sample. */ };
+/* Later values may be larger than the sample's. The other digits are left for later decimals, so
+ * that a reader can join older and newer exports without rounding. */
+enum { WHOLE_DIGITS_MIN = DECIMAL_DIGITS_MAX - DECIMAL_OPEN_SCALE };
+
+static const char *const type_names[] = {"null",   "boolean", "integer", "number",
+                                         "string", "array",   "object"};
+enum { TYPE_NAMES = sizeof type_names / sizeof type_names[0] };
 
 struct proposal {
     const struct jvalue *earlier;
@@ -21,7 +27,7 @@ struct proposal {
 
 static const struct {
     unsigned types;     /* 0: the types that were seen. */
-    const char *column; /* The value of "x-column". */
+    const char *column; /* The value of "x-topicfs-type". */
     const char *format; /* It takes the place of that if all values are strings. */
 } guesses[GUESSES] = {
     [GUESS_DATE] = {.column = "date", .format = "date"},
@@ -29,10 +35,10 @@ static const struct {
     [GUESS_TIMESTAMP] = {.column = "timestamp", .format = "date-time"},
     [GUESS_TIMESTAMP_MS] = {.column = "timestamp_ms"},
     [GUESS_TIME] = {.column = "time"},
-    [GUESS_INTEGER] = {.types = TYPE_INTEGER},
-    [GUESS_DOUBLE] = {.types = TYPE_NUMBER},
+    [GUESS_INTEGER] = {TYPE_INTEGER, .column = "integer"},
+    [GUESS_DOUBLE] = {TYPE_NUMBER, .column = "double"},
     [GUESS_BOOLEAN] = {.types = TYPE_BOOLEAN},
-    [GUESS_TEXT] = {.types = TYPE_STRING},
+    [GUESS_TEXT] = {TYPE_STRING, .column = "text"},
     [GUESS_LIST] = {.types = TYPE_ARRAY},
     [GUESS_STRUCT] = {.types = TYPE_OBJECT},
 };
@@ -113,34 +119,30 @@ static struct text *keyword_begin(struct object *object, const char *keyword)
 
 static void print_types(struct object *object, unsigned types)
 {
-    static const char *const names[] = {"null",   "boolean", "integer", "number",
-                                        "string", "array",   "object"};
     text_add(keyword_begin(object, "type"), "[");
     if (types & TYPE_FRACTION)
         types &= ~(unsigned)TYPE_INTEGER;
-    for (unsigned i = 1; i < sizeof names / sizeof names[0]; i++) {
+    for (unsigned i = 1; i < TYPE_NAMES; i++) {
         if (types >> i & 1)
-            text_add(object->out, "\"%s\",", names[i]);
+            text_add(object->out, "\"%s\",", type_names[i]);
     }
     text_add(object->out, "\"null\"]");
 }
 
-static int32_t scale_of(const struct tally *tally)
+static struct column_type decimal_for(const struct tally *tally, struct column_type earlier)
 {
     int32_t whole = tally->whole_digits > WHOLE_DIGITS_MIN ? tally->whole_digits : WHOLE_DIGITS_MIN;
     struct column_type type = {COLUMN_DECIMAL, whole + tally->scale, .scale = tally->scale};
-    return column_type_widen(type, type).scale;
+    return column_type_widen(type, earlier.kind == COLUMN_DECIMAL ? earlier : type);
 }
 
-static void print_column(struct object *object, const struct tally *tally, enum guess guess)
+static void print_column(struct object *object, enum guess guess, struct column_type decimal)
 {
+    struct text *out = keyword_begin(object, LOGICAL_KEYWORD);
     if (guess == GUESS_DECIMAL)
-        text_add(keyword_begin(object, "x-column"), "\"decimal(%d,%d)\"", DECIMAL_DIGITS_MAX,
-                 scale_of(tally));
-    else if (guesses[guess].format != NULL && tally->types == TYPE_STRING)
-        text_add(keyword_begin(object, "format"), "\"%s\"", guesses[guess].format);
-    else if (guesses[guess].column != NULL)
-        text_add(keyword_begin(object, "x-column"), "\"%s\"", guesses[guess].column);
+        text_add(out, "\"decimal(%d,%d)\"", decimal.precision, decimal.scale);
+    else
+        text_add(out, "\"%s\"", guesses[guess].column == NULL ? "json" : guesses[guess].column);
 }
 
 /* The tally and the earlier subschema may both be NULL. */
@@ -174,11 +176,35 @@ static void print_children(struct object *object, const struct tally *tally, enu
     }
 }
 
-static bool is_only_integer(const struct jvalue *type)
+/* Reads the keyword "type", and leaves out null. */
+static unsigned types_of(const struct jvalue *type)
 {
-    return jvalue_is_text(type, "integer") ||
-           (jvalue_length(type) == 2 && jvalue_is_text(jvalue_at(type, 0), "integer") &&
-            jvalue_is_text(jvalue_at(type, 1), "null"));
+    unsigned types = 0;
+    for (size_t i = 0; i < jvalue_length(type); i++)
+        types |= types_of(jvalue_at(type, i));
+    for (unsigned i = 1; i < TYPE_NAMES; i++)
+        types |= (unsigned)jvalue_is_text(type, type_names[i]) << i;
+    return types & TYPE_FRACTION ? types | TYPE_INTEGER : types;
+}
+
+/* The column that the earlier subschema gives. GUESS_ANY: it takes any value, or is not simple. */
+static enum guess guess_of(const struct jvalue *earlier, struct column_type chosen)
+{
+    const char *column = jvalue_text(jvalue_get(earlier, LOGICAL_KEYWORD));
+    unsigned types = types_of(jvalue_get(earlier, "type"));
+    if (chosen.kind == COLUMN_DECIMAL)
+        return GUESS_DECIMAL;
+    if (chosen.kind == COLUMN_STRING || jvalue_get(earlier, "connect.type") != NULL)
+        return GUESS_ANY;
+    for (enum guess guess = 0; guess < GUESS_ANY; guess++) {
+        const char *format = guesses[guess].format;
+        if (column != NULL
+                ? guesses[guess].column != NULL && strcasecmp(column, guesses[guess].column) == 0
+            : format != NULL ? jvalue_is_text(jvalue_get(earlier, "format"), format)
+                             : types != 0 && types == guesses[guess].types)
+            return guess;
+    }
+    return GUESS_ANY;
 }
 
 /* By default Pydantic declares a Decimal as a number or a string, or as a string with a title.
@@ -194,20 +220,41 @@ static bool hides_decimal(const struct tally *tally, const struct jvalue *earlie
            jvalue_is_text(jvalue_get(jvalue_at(branches, 0), "type"), "number");
 }
 
-/* Somebody may have corrected the earlier schema. So it only gains fields and decimals. */
+/* Somebody may have corrected the earlier schema, so a type changes only if the sample has outgrown
+ * it. GUESS_NULL: it stays. */
+static enum guess new_guess(const struct tally *tally, const struct jvalue *earlier,
+                            struct column_type chosen)
+{
+    enum guess before = guess_of(earlier, chosen), guess = tally_guess(tally);
+    if (guess == GUESS_NULL)
+        return GUESS_NULL;
+    if (chosen.kind == COLUMN_NULL && hides_decimal(tally, earlier))
+        return GUESS_DECIMAL;
+    if (before == GUESS_ANY)
+        return GUESS_NULL;
+    bool is_time = before < GUESS_INTEGER;
+    if (before <= GUESS_DECIMAL && guess <= GUESS_DECIMAL && is_time == (guess < GUESS_INTEGER) &&
+        tally->votes[guess] > tally->votes[before])
+        return guess;
+    /* A column of times also takes numbers that the tally does not count as times. */
+    if (!tally_mostly_fits(tally, before) && (!is_time || guess == GUESS_TEXT))
+        return guess;
+    bool lacks_digits =
+        before == GUESS_DECIMAL && (decimal_for(tally, chosen).scale > chosen.scale ||
+                                    tally->whole_digits > chosen.precision - chosen.scale);
+    return lacks_digits ? GUESS_DECIMAL : GUESS_NULL;
+}
+
 static void print_widened(struct object *object, const struct tally *tally,
                           const struct jvalue *earlier)
 {
     const struct jvalue *type = jvalue_get(earlier, "type");
+    const struct jvalue *keyword = jvalue_get(earlier, LOGICAL_KEYWORD);
+    bool is_root = object->has_lines;
     struct shape chosen = {0};
-    bool is_chosen = logical_of_keyword(jvalue_string(jvalue_get(earlier, "x-column")), &chosen);
-    bool gains_fractions =
-        tally != NULL && !is_chosen && is_only_integer(type) && (tally->types & TYPE_FRACTION);
-    bool gains_decimals =
-        tally != NULL &&
-        (is_chosen ? chosen.type.kind == COLUMN_DECIMAL && scale_of(tally) > chosen.type.scale
-                   : (gains_fractions && tally_guess(tally) == GUESS_DECIMAL) ||
-                         hides_decimal(tally, earlier));
+    (void)logical_of_keyword(jvalue_string(keyword), &chosen);
+    enum guess guess =
+        tally == NULL || is_root ? GUESS_NULL : new_guess(tally, earlier, chosen.type);
     for (size_t i = 0; i < jvalue_member_count(earlier); i++) {
         struct jvalue_member member = jvalue_member(earlier, i);
         if (slice_equals_text(member.name, "properties"))
@@ -215,15 +262,15 @@ static void print_widened(struct object *object, const struct tally *tally,
         else if (slice_equals_text(member.name, "items"))
             print_subschema(object, member.name, tally == NULL ? NULL : tally->element,
                             member.value);
-        else if (gains_fractions && member.value == type)
-            print_types(object, TYPE_NUMBER);
-        else if (!(gains_decimals && slice_equals_text(member.name, "x-column")) &&
-                 !(object->has_lines && slice_equals_text(member.name, "$comment")))
+        else if (guess != GUESS_NULL && member.value == type) /* A version may only add types. */
+            print_types(object, types_of(type) | tally->types | guesses[guess].types);
+        else if (is_root ? !slice_equals_text(member.name, "$comment")
+                         : guess == GUESS_NULL || member.value != keyword)
             jvalue_print(member_begin(object, member.name), member.value, JVALUE_JAVA_DECIMAL,
                          false);
     }
-    if (gains_decimals)
-        print_column(object, tally, GUESS_DECIMAL);
+    if (guess != GUESS_NULL)
+        print_column(object, guess, decimal_for(tally, chosen.type));
 }
 
 static void print_subschema(struct object *outer, struct slice name, const struct tally *tally,
@@ -242,7 +289,10 @@ static void print_subschema(struct object *outer, struct slice name, const struc
         text_add(keyword_begin(&object, "type"), "\"null\"");
     } else if (guess != GUESS_ANY) {
         print_types(&object, guesses[guess].types != 0 ? guesses[guess].types : tally->types);
-        print_column(&object, tally, guess);
+        if (guesses[guess].format != NULL && tally->types == TYPE_STRING)
+            text_add(keyword_begin(&object, "format"), "\"%s\"", guesses[guess].format);
+        else if (guesses[guess].types == 0)
+            print_column(&object, guess, decimal_for(tally, (struct column_type){0}));
         print_children(&object, tally, guess);
     }
     object_end(&object);

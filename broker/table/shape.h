@@ -14,12 +14,13 @@ enum { SHAPES_MAX = 4000, SHAPE_DEPTH_MAX = 16, SHAPE_ROOTS_MAX = 1000 };
 /* A decimal has this scale if its schema gives none, or needs over 38 digits. */
 enum { DECIMAL_OPEN_SCALE = 18 };
 
-/* How records write a time or a decimal that their format has no type for. */
+/* How records write a value that their format has no type for. */
 enum spelling {
     SPELLED_PLAINLY,
     SPELLED_IN_TICKS,    /* As a count in the type's scale. JSON has a decimal's count in base64. */
     SPELLED_IN_SECONDS,  /* As text, or as seconds since 1970. */
     SPELLED_IN_PARTS,    /* As a struct, such as that of a scale and a count. */
+    SPELLED_FREELY,      /* Any JSON value counts as its text. */
     SPELLED_AMBIGUOUSLY, /* The versions differ, so a record without an id is not understood. */
 };
 
@@ -27,9 +28,10 @@ struct shape {
     struct slice name; /* Null for the elements of a list, and the keys and values of a map. */
     struct column_type type; /* A decimal has its precision and scale as they are declared. */
     enum spelling spelling;
-    bool is_chosen;     /* "x-column" gives the type, which replaces that of earlier versions. */
-    bool is_required;   /* A JSON Schema demands the field. */
-    const void *source; /* The format's own description. */
+    bool is_chosen; /* "x-topicfs-type" gives the type, which replaces that of earlier versions. */
+    bool has_wrong_choice; /* That keyword names no type. */
+    bool is_required;      /* A JSON Schema demands the field. */
+    const void *source;    /* The format's own description. */
     struct shape *parent;
     struct shape *children; /* The fields; the element; or the key and the value. */
     uint32_t count;

@@ -126,7 +126,7 @@ static void vote_number(struct tally *tally, struct slice text)
     tally->is_padded |= number.scale > 1 && number.scale > -number.exponent &&
                         strpbrk((const char *)text.data, "eE") == NULL;
     tally->votes[GUESS_INTEGER] += is_integer;
-    tally->votes[GUESS_DOUBLE] += is_kept && (is_integer || !number.is_plain);
+    tally->votes[GUESS_DOUBLE] += is_kept;
     vote_decimal(tally, (int64_t)number.count + number.exponent, number.scale);
     tally->votes[GUESS_TIMESTAMP] +=
         moment_has_nine_decimals(text) && real >= FIRST_LIKELY_COUNT && real < LAST_LIKELY_COUNT;
@@ -171,6 +171,9 @@ static void count_value(struct tallies *tallies, struct tally *tally, const stru
     if (tally == NULL || jvalue_is(value, JVALUE_NULL))
         return;
     tally->count++;
+    tally->types |= jvalue_is_boolean(value)          ? TYPE_BOOLEAN
+                    : jvalue_is(value, JVALUE_OBJECT) ? TYPE_OBJECT
+                                                      : 0;
     if (jvalue_is(value, JVALUE_NUMBER))
         vote_number(tally, jvalue_number(value));
     else if (jvalue_is(value, JVALUE_STRING))
@@ -278,7 +281,8 @@ static bool is_plausible(const struct tally *tally, enum guess guess)
     case GUESS_TIME:
         return tally->is_time_of_day || is_named_like_time(tally->name);
     case GUESS_DOUBLE:
-        return !tally->is_padded || tally->votes[GUESS_DOUBLE] > tally->votes[GUESS_DECIMAL];
+        return (!tally->is_padded && (tally->types & TYPE_FRACTION)) ||
+               tally->votes[GUESS_DOUBLE] > tally->votes[GUESS_DECIMAL];
     case GUESS_DECIMAL:
         return tally->is_amount;
     case GUESS_LIST:
@@ -299,9 +303,13 @@ enum guess tally_guess(const struct tally *tally)
         /* One odd value must not turn all times into numbers, or all amounts into text. */
         if (best != GUESS_ANY && (guess == GUESS_INTEGER || guess > GUESS_DECIMAL))
             break;
-        if (tally->votes[guess] > tally->votes[best] &&
-            10 * tally->votes[guess] >= 9 * tally->count && is_plausible(tally, guess))
+        if (tally->votes[guess] > tally->votes[best] && tally_mostly_fits(tally, guess) &&
+            is_plausible(tally, guess))
             best = guess;
     }
-    return best;
+    /* A double rounds numbers of very different sizes, but a decimal would lose some. */
+    bool is_too_wide =
+        best == GUESS_DECIMAL && (tally->whole_digits + tally->scale > DECIMAL_DIGITS_MAX ||
+                                  tally->scale > DECIMAL_OPEN_SCALE);
+    return tally->types == TYPE_NUMBER && (is_too_wide || best == GUESS_ANY) ? GUESS_DOUBLE : best;
 }

@@ -56,7 +56,13 @@ void tallies_add(struct tallies *tallies, const struct jvalue *value);
 /* Returns NULL if the field was not seen. Accepts NULL. */
 const struct tally *tally_field(const struct tally *tally, struct slice name);
 
-/* Returns the most useful type that holds nine of ten values. Accepts NULL. */
+/* Whether the type holds nine of ten values. */
+static inline bool tally_mostly_fits(const struct tally *tally, enum guess guess)
+{
+    return 10 * tally->votes[guess] >= 9 * tally->count;
+}
+
+/* Returns the most useful of the types that mostly fit. Accepts NULL. */
 enum guess tally_guess(const struct tally *tally);
 
 #endif

@@ -40,11 +40,12 @@ static void each_field_gets_the_most_useful_type(void **state)
         {"n", "1,0.5,NaN", real},
         {"n", "1,1,1,1,1,1,1,1,1,1,0.5", real},
         {"n", "1.0,2.0,1e300", real},
-        {"n", "12.50,3.25", "decimal(38,2)"},
-        {"n", "18446744073709551615,1", "decimal(38,0)"},
-        {"n", "1234567890123456.789", "decimal(38,3)"},
-        {"n", "'99.5','1200.00','1E+3'", "decimal(38,2)"},
-        {"n", "'1.5','1','1','1','1','1','1','1','1','n/a'", "decimal(38,1)"},
+        {"n", "1.2345678901234567e-9,123456789012345680000,1e+21", real},
+        {"n", "12.50,3.25", "decimal(22,2)"},
+        {"n", "18446744073709551615,1", "decimal(20,0)"},
+        {"n", "1234567890123456.789", "decimal(23,3)"},
+        {"n", "'99.5','1200.00','1E+3'", "decimal(22,2)"},
+        {"n", "'1.5','1','1','1','1','1','1','1','1','n/a'", "decimal(21,1)"},
         {"id", "'2489651045','7'", text},
         {"phone", "'+1.555','030.12'", text},
         {"appVersion", "'1.10','3.9'", text},
@@ -56,7 +57,7 @@ static void each_field_gets_the_most_useful_type(void **state)
         {"d", "'2026-08-23 10:00:00.25','2026-08-23T10:00'", "'local_timestamp'"},
         {"d", "'2026-08-23T10:00:00','2026-08-23T10:00+02:00[Europe/Oslo]'", "'date-time'"},
         {"d", "'10:15:30','10:15'", "'time'"},
-        {"d", "[2026,8,23]", "'x-column': 'date'"},
+        {"d", "[2026,8,23]", "'x-topicfs-type': 'date'"},
         {"d", "[2026,8,23,10,0],[2026,8,23,10,0,1,5]", "'local_timestamp'"},
         {"startTime", "[10,15]", "'time'"},
         {"point", "[1,2,3],[10,11,12]", "{'type': ['integer','null']}"},
@@ -105,16 +106,37 @@ static void a_later_proposal_is_compatible_and_keeps_the_earlier_types(void **st
     struct text third = proposed(second.bytes, later);
 
     assert_reads(SCHEMA_JSON, second.bytes, first.bytes, NULL);
-    assert_contains(second.bytes, json("'n': {'type': ['number','null']}"));
+    assert_contains(second.bytes, json("'n': {'type': ['number','null'],"));
     assert_contains(second.bytes, json("'none': {'type': ['string','null']}"));
     assert_contains(second.bytes, json("'items': {'type': ['integer','null']}"));
     assert_contains(second.bytes, json("'code': {'type': ['string','null']}"));
-    assert_contains(second.bytes, "decimal(38,3)");
+    assert_contains(second.bytes, "decimal(23,3)");
     assert_contains(second.bytes, "boolean");
     assert_string_equal(third.bytes, second.bytes);
     text_done(&first);
     text_done(&second);
     text_done(&third);
+}
+
+static void a_type_that_the_records_have_outgrown_is_replaced(void **state)
+{
+    (void)state;
+    static const char *const rows[][3] = {
+        {"{'v':1}", "{'v':'A1'}", "'text'"},
+        {"{'v':1}", "{'v':1}\n{'v':NaN}", "'double'"},
+        {"{'v':1}", "{'v':18446744073709551615}", "'decimal(20,0)'"},
+        {"{'v':'a'}", "{'v':2}", "'x-topicfs-type': 'integer'"},
+        {"{'v':'2026-08-23'}", "{'v':'2026-08-23'}\n{'v':'2026-08-23T10:00:00Z'}", "'timestamp'"},
+        {"{'v':{'a':1}}", "{'v':{'a':1}}\n{'v':true}", "'json'"},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct text first = proposed(NULL, rows[i][0]);
+        struct text second = proposed(first.bytes, rows[i][1]);
+        assert_contains(second.bytes, json(rows[i][2]));
+        assert_reads(SCHEMA_JSON, second.bytes, first.bytes, NULL);
+        text_done(&first);
+        text_done(&second);
+    }
 }
 
 static void endless_names_and_depth_leave_room_for_the_top_fields(void **state)
@@ -161,6 +183,7 @@ int main(void)
         cmocka_unit_test(each_field_gets_the_most_useful_type),
         cmocka_unit_test(the_schema_in_an_envelope_of_connect_gives_the_types),
         cmocka_unit_test(a_later_proposal_is_compatible_and_keeps_the_earlier_types),
+        cmocka_unit_test(a_type_that_the_records_have_outgrown_is_replaced),
         cmocka_unit_test(endless_names_and_depth_leave_room_for_the_top_fields),
         cmocka_unit_test(without_json_or_memory_there_is_no_proposal),
     };

@@ -69,7 +69,7 @@ def plain_json_beside_avro_says_why_it_has_no_fields(job: Job) -> None:
 
 def times_in_json(job: Job) -> None:
     job.schema(JSON, {"properties": {"at": {"type": "string", "format": "date-time"},
-                                     **{name: {"x-column": name} for name in ("date", "time", "timestamp", "timestamp_ms")}}})
+                                     **{name: {"x-topicfs-type": name} for name in ("date", "time", "timestamp", "timestamp_ms")}}})
     for value in ["2026-08-23T10:00:00", "2026-08-23 10:00", "2026-08-23T12:00+02:00[Europe/Oslo]", "2026-08-23 10:00:00 UTC",
                   [2026, 8, 23, 10, 0], [2026, 8, 23, 10, 0, 0, 999]]:
         add_plain(job, {"at": value}, {"at": TEN_UTC})
@@ -87,7 +87,7 @@ def times_in_json(job: Job) -> None:
 
 def the_keyword_replaces_the_type_of_earlier_versions(job: Job) -> None:
     old = job.schema(JSON, {"properties": {"cost": {"type": "string"}, "day": {"type": "array", "items": {"type": "integer"}}}})
-    job.schema(JSON, {"properties": {"cost": {"type": "string", "x-column": "decimal(6, 2)"}, "day": {"x-column": "date"}}})
+    job.schema(JSON, {"properties": {"cost": {"type": "string", "x-topicfs-type": "decimal(6, 2)"}, "day": {"x-topicfs-type": "date"}}})
     job.add(old, b'{"cost":"99.5","day":[2026,8,23]}', {"cost": Decimal("99.50"), "day": TEN.date()})
     add_plain(job, {"cost": 1e3}, {"cost": Decimal("1000.00")})
     for text, rounded in [("-1.005", "-1.01"), ("0.005", "0.01"), ("9e-9999", "0.00")]:
@@ -96,8 +96,17 @@ def the_keyword_replaces_the_type_of_earlier_versions(job: Job) -> None:
         add_plain(job, {"cost": text}, {"_error": "value: cost: the decimal has more digits than its precision"})
 
 
+def text_takes_any_value_and_a_misspelled_type_is_an_error(job: Job) -> None:
+    old = job.schema(JSON, {"properties": {"id": {"type": "integer"}}})
+    job.schema(JSON, {"properties": {"id": {"x-topicfs-type": "TEXT"}, "cost": {"type": "string", "x-topicfs-type": "decimel(6,2)"}}})
+    job.add(old, b'{"id":1}', {"id": "1"})
+    add_plain(job, {"id": [True]}, {"id": "[true]"})
+    add_plain(job, {"id": "A1", "cost": "1.5"},
+              {"id": "A1", "cost": "1.5", "_error": "value: cost: the schema's x-topicfs-type names no type of topicfs-tables(7)"})
+
+
 def each_envelope_of_connect_gives_its_own_units(job: Job) -> None:
-    job.schema(JSON, {"properties": {"payload": {"properties": {"cost": {"x-column": "decimal(38,3)"}, "seen": {"x-column": "local_timestamp"}}}}})
+    job.schema(JSON, {"properties": {"payload": {"properties": {"cost": {"x-topicfs-type": "decimal(38,3)"}, "seen": {"x-topicfs-type": "local_timestamp"}}}}})
     for scale, name, ticks in [(1, "Timestamp", 1000), (3, "MicroTimestamp", 10 ** 6)]:
         fields = [{"field": "seen", "type": "int64", "name": "io.debezium.time." + name},
                   {"field": "cost", "type": "bytes", "name": DECIMAL, "parameters": {"scale": str(scale)}}]
@@ -145,4 +154,5 @@ def messages_of_connect_in_protobuf(job: Job) -> None:
 
 MEANINGS = [flawed_json, plain_json_fills_the_fields_of_all_versions, plain_json_beside_avro_says_why_it_has_no_fields, times_in_json,
             the_keyword_replaces_the_type_of_earlier_versions, each_envelope_of_connect_gives_its_own_units,
-            titles_of_connect_in_json_schema, names_of_connect_in_avro, messages_of_connect_in_protobuf]
+            text_takes_any_value_and_a_misspelled_type_is_an_error, titles_of_connect_in_json_schema,
+            names_of_connect_in_avro, messages_of_connect_in_protobuf]

@@ -28,7 +28,7 @@ class Order(pydantic.BaseModel):
     status: Literal["paid", "open"]
     ratio: float
     price: decimal.Decimal
-    fee: decimal.Decimal = pydantic.Field(json_schema_extra={"x-column": "decimal(12,2)"})
+    fee: decimal.Decimal = pydantic.Field(json_schema_extra={"x-topicfs-type": "decimal(12,2)"})
     discount: decimal.Decimal | None = pydantic.Field(max_digits=6, decimal_places=2)
     day: date
     clock: time
