@@ -171,8 +171,14 @@ static struct column_type string_type(const struct nodes *nodes)
     return (struct column_type){.kind = COLUMN_STRING};
 }
 
-/* Pydantic marks the strings of a Decimal only by their pattern, which varies with its release, the
- * schema's mode and the limits on digits. */
+static bool is_bare(const struct jvalue *subschema, const char *type)
+{
+    return jvalue_member_count(subschema) == 1 &&
+           jvalue_is_text(jvalue_get(subschema, "type"), type);
+}
+
+/* Pydantic declares a Decimal as a number or a string, under a title. It may add a pattern, which
+ * varies with its release, the schema's mode and the limits on digits. */
 static bool is_pydantic_decimal(const struct json_node *node)
 {
     static const struct {
@@ -189,7 +195,10 @@ static bool is_pydantic_decimal(const struct json_node *node)
             strstr(pattern, forms[i].part) != NULL)
             return true;
     }
-    return false;
+    const struct jvalue *branches = jvalue_get(node->json, "anyOf");
+    return jvalue_get(node->json, "title") != NULL &&
+           jvalue_is_text(jvalue_get(jvalue_at(branches, 0), "type"), "number") &&
+           is_bare(jvalue_at(branches, 1), "string");
 }
 
 /* Connect's converter puts a logical name into the title. */

@@ -207,17 +207,11 @@ static enum guess guess_of(const struct jvalue *earlier, struct column_type chos
     return GUESS_ANY;
 }
 
-/* By default Pydantic declares a Decimal as a number or a string, or as a string with a title.
- * So only the values can tell it from text. */
+/* Pydantic's schema for output declares a Decimal as a mere string with a title. */
 static bool hides_decimal(const struct tally *tally, const struct jvalue *earlier)
 {
-    const struct jvalue *branches = jvalue_get(earlier, "anyOf");
-    if (tally_guess(tally) == GUESS_DECIMAL)
-        return branches != NULL || (jvalue_get(earlier, "title") != NULL &&
-                                    jvalue_is_text(jvalue_get(earlier, "type"), "string"));
-    return tally->types == TYPE_STRING && tally->votes[GUESS_DECIMAL] == tally->count &&
-           jvalue_length(branches) > 0 &&
-           jvalue_is_text(jvalue_get(jvalue_at(branches, 0), "type"), "number");
+    return tally_guess(tally) == GUESS_DECIMAL && tally->types == TYPE_STRING &&
+           jvalue_get(earlier, "title") != NULL && jvalue_get(earlier, "connect.type") == NULL;
 }
 
 /* Somebody may have corrected the earlier schema, so a type changes only if the sample has outgrown

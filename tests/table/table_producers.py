@@ -62,17 +62,17 @@ def pydantic_inferred(topic: Topic) -> None:
 
 
 def check_own_schema(topic: Topic, schema: Any, marks_decimals: bool) -> None:
-    """Every second record names the schema. It gives both kinds of times one format, so those without a zone count as UTC."""
+    """Some records name the schema, or all. It gives both kinds of times one format, so those without a zone count as UTC."""
     rows = orders()
     start = topic.register("JSON", schema)
-    topic.append(start * (row["id"] % 2) + Order(**row).model_dump_json().encode() for row in rows)
+    topic.append(start * (row["id"] % 2 or not marks_decimals) + Order(**row).model_dump_json().encode() for row in rows)
     if not marks_decimals:
         topic.infer()
     topic.check([{**row, "local": row["local"].replace(tzinfo=timezone.utc), "clock": row["clock"].isoformat()} for row in rows])
 
 
 def pydantic_schema(topic: Topic) -> None:
-    check_own_schema(topic, Order.model_json_schema(), marks_decimals=False)
+    check_own_schema(topic, Order.model_json_schema(), marks_decimals=True)
 
 
 def pydantic_output_schema(topic: Topic) -> None:
@@ -94,7 +94,6 @@ def pydantic_whole_amounts(topic: Topic) -> None:
     rows = [{"yen": decimal.Decimal(yen)} for yen in (990, 1200)]
     topic.register("JSON", model.model_json_schema())
     topic.append(model(**row).model_dump_json() for row in rows)
-    topic.infer()
     topic.check(rows)
 
 

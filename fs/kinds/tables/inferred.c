@@ -77,10 +77,12 @@ static enum error record_take(struct sample *sample, const struct record *record
     struct schema_datum datum;
     if (job->proposal == NULL && (job->proposal = proposal_new(job->load.schema)) == NULL)
         return ERROR_OUT_OF_MEMORY;
-    if (claim_read(record, false, &claim, &datum))
-        job->claim_count += !claim_is_doubtful(&claim);
-    else
+    if (!claim_read(record, false, &claim, &datum))
         job->json_count += proposal_add(job->proposal, record->value);
+    else if (job->load.schema != NULL && schema_format_of(job->load.schema) == SCHEMA_JSON)
+        job->json_count += proposal_add(job->proposal, datum.bytes);
+    else
+        job->claim_count += !claim_is_doubtful(&claim);
     return ERROR_NONE;
 }
 
