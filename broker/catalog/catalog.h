@@ -207,7 +207,8 @@ enum catalog_level {
     CATALOG_LEVEL_SETBACKS,      /* Every node handles logs that have lost records. */
     CATALOG_LEVEL_MIRRORS,       /* Every node refuses the producers of a mirrored topic. */
     CATALOG_LEVEL_SET_ASIDE,     /* Set-aside data is listed, doubts count; ISR_CHANGES. */
-    CATALOG_LEVEL_NEWEST = CATALOG_LEVEL_SET_ASIDE
+    CATALOG_LEVEL_KAFKA_4_4,     /* Every node follows access rules for ranges and for groups. */
+    CATALOG_LEVEL_NEWEST = CATALOG_LEVEL_KAFKA_4_4
 };
 extern const char catalog_level_feature[];
 int16_t catalog_level(const struct catalog *catalog);
