@@ -41,6 +41,7 @@ struct requester {
     bool retries_are_few;     /* A client that gives up after a few errors: partition/refusals.h. */
     bool earlier_only_denies; /* These two are of secure/certificate_user.h; null: none. */
     struct slice earlier_principal;
+    struct slice groups; /* See secure/user_groups.h; null: none. */
 };
 
 struct request {

@@ -20,6 +20,7 @@ struct frame_request {
     struct slice client_id; /* In the frame; may be null; any bytes, escape it in reports. */
     struct slice user;      /* The same; counts when it is a node that asks. */
     struct slice origin;    /* Where that user is: wire/user.h. Null: at a mount. */
+    struct slice groups;    /* That user's groups; null: none. */
 };
 
 /* Decodes a request header and leaves the reader at the body.
