@@ -67,6 +67,7 @@ enum error listener_open(struct net *net, struct net_listener *listener,
     listener->protocol = options->protocol;
     listener->tls = options->tls;
     listener->oauth = options->oauth;
+    listener->gssapi = options->gssapi;
     listener->nodes_only = options->nodes_only;
     listener->tells_neighbours = options->tells_neighbours;
     listener->advertised_port = options->advertised_port;

@@ -501,6 +501,7 @@ static bool login_make(struct io_loop *loop, struct connection *connection,
         return false;
     connection->login->encrypted = listener_protocol_has_tls(listener->protocol);
     connection->login->oauth = listener->oauth;
+    connection->login->gssapi = listener->gssapi;
     connection->login->revoked = login_revoked;
     connection->login->context = loop;
     return true;

@@ -20,6 +20,7 @@
 #include <stdint.h>
 
 struct net;
+struct gssapi;
 struct oauth;
 struct tls_context;
 
@@ -51,6 +52,7 @@ struct net_listener_options {
     enum listener_protocol protocol;
     struct tls_context *tls; /* Of a protocol with TLS; outlives the port. */
     struct oauth *oauth;     /* Checks tokens; NULL: none are taken. Outlives the port. */
+    struct gssapi *gssapi;   /* The same for Kerberos tickets. */
     bool nodes_only;         /* Requesters are told so: see requester.nodes_only. */
     bool is_localhost;       /* On one address of localhost it also takes the other, if free. */
     bool tells_neighbours;   /* A neighbour container is told the address that it connected to. */

@@ -51,6 +51,7 @@ struct net_listener {
     enum listener_protocol protocol;
     struct tls_context *tls; /* NULL: what comes here is in clear. */
     struct oauth *oauth;     /* NULL: no tokens are taken here. */
+    struct gssapi *gssapi;   /* NULL: no Kerberos tickets are taken here. */
     bool nodes_only;
     bool tells_neighbours;
     /* On the other address of localhost: the one that its clients count as coming from, so that

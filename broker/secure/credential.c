@@ -21,6 +21,7 @@ static const struct {
     {SASL_SCRAM_SHA_512, "SCRAM-SHA-512"},
     {SASL_PLAIN, "PLAIN"},
     {SASL_OAUTHBEARER, "OAUTHBEARER"},
+    {SASL_GSSAPI, "GSSAPI"},
 };
 
 enum { MECHANISMS = sizeof mechanisms / sizeof mechanisms[0] };

@@ -19,7 +19,8 @@ enum sasl_mechanism {
     SASL_SCRAM_SHA_512 = 2,
     SASL_PLAIN = 3,
     SASL_OAUTHBEARER = 4,
-    SASL_MECHANISM_LAST = SASL_OAUTHBEARER
+    SASL_GSSAPI = 5,
+    SASL_MECHANISM_LAST = SASL_GSSAPI
 };
 
 /* False: not one of ours. */

@@ -93,7 +93,7 @@ static void mechanisms_have_names(void **state)
             sasl_mechanism_find(slice_of(sasl_mechanism_name((enum sasl_mechanism)i)), &mechanism));
         assert_int_equal(mechanism, i);
     }
-    assert_false(sasl_mechanism_find(slice_of("GSSAPI"), &mechanism));
+    assert_false(sasl_mechanism_find(slice_of("DIGEST-MD5"), &mechanism));
     assert_false(sasl_mechanism_find(SLICE_NULL, &mechanism));
 }
 

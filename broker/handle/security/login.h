@@ -5,8 +5,8 @@
  *                               ^ '--------------- PLAIN -----------------------------------^  |
  *                               '------------- SaslHandshake: proves it again (KIP-368) -------'
  *
- * The client answers two kinds of challenge: SCRAM's, and OAUTHBEARER's refusal of a token, whose
- * answer changes nothing. Anything wrong is FAILED: it is told so, and the connection closed.
+ * The client answers the challenges of SCRAM and GSSAPI, and OAUTHBEARER's refusal of a token,
+ * whose answer changes nothing. Anything wrong is FAILED: it is told so, and the connection closed.
  * Belongs to the connection, which reads nothing while such a request is under way: until its
  * answer the handler alone uses it. */
 #ifndef BROKER_HANDLE_LOGIN_H
@@ -19,6 +19,8 @@
 #include <stdatomic.h>
 
 struct broker;
+struct gssapi;
+struct gssapi_session;
 struct oauth;
 struct request;
 
@@ -40,6 +42,9 @@ struct login {
     char principal[LOGIN_PRINCIPAL_BYTES]; /* "User:ann"; stays as it is once it is known. */
     struct scram *scram;                   /* CHALLENGED. */
     char refusal[LOGIN_REFUSAL_BYTES];     /* For the operator; "": none. */
+
+    struct gssapi *gssapi; /* The connection sets it; NULL: the listener takes no tickets. */
+    struct gssapi_session *gssapi_session; /* CHALLENGED. */
 
     /* A login by a password of the catalog is watched from its first message on. When the password
      * is removed, is_revoked is set and `revoked` is called, inside the monitor. The connection
