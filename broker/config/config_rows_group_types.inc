@@ -92,7 +92,8 @@ NODE_WORD("group.consumer.migration.policy", "bidirectional",
           "Whether a classic group with members may become a consumer group (upgrade), and the "
           "reverse (downgrade)."),
 NODE_NUMBER(INT, "group.consumer.regex.refresh.interval.ms", "600000", 10000, INT32_MAX, FIXED,
-            ACCEPTED("patterns follow new topics at once, and access rules within ten minutes.")),
+            "Milliseconds after which a subscription by pattern follows changed access rules. It "
+            "follows new topics at once."),
 NODE_NUMBER(INT, "group.share.session.timeout.ms", "45000", 1, INT32_MAX, FIXED,
             "Milliseconds without a heartbeat after which a member of a share group is removed."),
 NODE_NUMBER(INT, "group.share.min.session.timeout.ms", "45000", 1, INT32_MAX, FIXED,

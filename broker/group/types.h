@@ -21,6 +21,7 @@ struct group_settings {
     int32_t heartbeat_interval_ms;
     int32_t assignment_interval_ms;
     int32_t max_size;
+    int32_t regex_refresh_ms; /* Consumer groups. */
     unsigned migration;       /* Consumer groups. */
     const char *assignors;    /* Consumer groups: a list with commas, the default first. */
     int32_t standby_replicas; /* Streams groups. */

@@ -97,7 +97,8 @@ static void only_a_subscribers_rights_count_and_they_are_checked_again(void **st
     consumers_settle(consumers, 2);
     assert_int_equal(consumers[0].assigned.count, 1);
     consumers[0].denied = "a1";
-    for (int ms = 0; ms <= 600000; ms += SESSION_MS / 2) {
+    node->settings.regex_refresh_ms = 2 * SESSION_MS;
+    for (int ms = 0; ms <= 2 * SESSION_MS; ms += SESSION_MS / 2) {
         node_run(node, SESSION_MS / 2);
         consumers_settle(consumers, 2);
     }

@@ -224,6 +224,7 @@ int node_setup(void **state)
     assert_non_null(node);
     fixture_init(&node->disk, 7);
     node->settings = (struct group_settings){.session_timeout_ms = SESSION_MS,
+                                             .regex_refresh_ms = 600000,
                                              .heartbeat_interval_ms = HEARTBEAT_MS,
                                              .max_size = GROUP_MAX_SIZE,
                                              .migration = GROUP_MAY_UPGRADE | GROUP_MAY_DOWNGRADE,

@@ -10,9 +10,8 @@
 #include "wire/writer.h"
 
 enum {
-    REGEXES_MAX = 256,                /* Different ones in a group. */
-    RESULT_BYTES_MAX = 1 << 20,       /* The names of its topics are one record. */
-    RIGHTS_CHECK_MS = 10 * 60 * 1000, /* Nothing tells a group that access rules have changed. */
+    REGEXES_MAX = 256,          /* Different ones in a group. */
+    RESULT_BYTES_MAX = 1 << 20, /* The names of its topics are one record. */
     QUOTED_BYTES_MAX = 200,
 };
 
@@ -224,8 +223,10 @@ enum error consumer_regex_refresh(struct consumer_member *member, struct group_c
     enum error error =
         regex->matching == NULL ? ERROR_OUT_OF_MEMORY : matching_poll(regex->matching, &result);
     int64_t now_ms = executor_monotonic_ms(coordinator->options.executor);
+    /* Nothing tells a group that access rules have changed. */
     if (error != ERROR_NONE || result.number == 0 ||
-        (result.number == regex->result_number && now_ms - regex->taken_ms < RIGHTS_CHECK_MS))
+        (result.number == regex->result_number &&
+         now_ms - regex->taken_ms < group->settings.regex_refresh_ms))
         return error;
     struct names topics = {0};
     error = visible_matches(regex, &result, call, &topics);

@@ -73,6 +73,8 @@ static void settings(void *context, struct slice group_id, enum group_type type,
     if (type == GROUP_CONSUMER) {
         found.migration = migration(node);
         found.assignors = assignors(node);
+        found.regex_refresh_ms =
+            (int32_t)config_node_number(node, "group.consumer.regex.refresh.interval.ms");
     } else if (type == GROUP_STREAMS) {
         found.standby_replicas = config_group_number(node, own, "streams.num.standby.replicas");
         found.initial_rebalance_delay_ms =
