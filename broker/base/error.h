@@ -125,6 +125,9 @@
     X(STREAMS_INVALID_TOPOLOGY_EPOCH, 131, EINVAL, 0, "invalid topology epoch")                    \
     X(STREAMS_TOPOLOGY_FENCED, 132, EINVAL, 0, "an older topology")                                \
     X(SHARE_SESSION_LIMIT_REACHED, 133, EUSERS, 0, "too many share sessions")                      \
+    X(GROUP_DELETION_FAILED, 134, EIO, 0, "the group could not be deleted")                        \
+    X(STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED, 135, EIO, 0, "the description was not stored")   \
+    X(CONTROLLER_ID_NOT_REGISTERED, 136, ENOENT, 0, "no such controller")                          \
     /* The rows below are ours: a Kafka client sees the nearest code. */                           \
     X(OUT_OF_MEMORY, 56, ENOMEM, 0, "out of memory")                                               \
     X(DISK_FULL, 56, ENOSPC, 0, "no space left on the disk")                                       \
@@ -135,6 +138,7 @@
     X(INTERRUPTED, 7, EINTR, 0, "interrupted")                                                     \
     X(NOT_EMPTY, 44, ENOTEMPTY, 0, "not empty")                                                    \
     X(TOO_LARGE, 42, EMSGSIZE, 0, "larger than the limit")                                         \
+    X(RECORD_TOO_LARGE, 87, EMSGSIZE, 0, "a record is larger than max.decompressed.message.bytes") \
     X(MALFORMED, 42, EBADMSG, 0, "malformed")                                                      \
     X(NAME_TOO_LONG, 17, ENAMETOOLONG, 0, "the name is too long")                                  \
     X(QUOTA_EXCEEDED, 44, EDQUOT, 0, "a quota is used up")                                         \

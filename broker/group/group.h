@@ -222,8 +222,8 @@ struct group_commit {
     struct task task;
     struct slice group_id, member_id, instance_id;
     int32_t generation_id; /* -1: a consumer without membership. */
-    bool knows_epochs;     /* OffsetCommit v9+: generation_id may be a member epoch. */
-    bool remove;           /* Tombstones: OffsetDelete's rules. */
+    bool knows_epochs; /* OffsetCommit v9+, TxnOffsetCommit v6+: the client knows member epochs. */
+    bool remove;       /* Tombstones: OffsetDelete's rules. */
     bool is_transactional; /* TxnOffsetCommit: invisible until the producer's transaction is
                               committed (group_transaction_ended). */
     int64_t producer_id;

@@ -39,6 +39,7 @@ struct partition_config {
     struct log_config log;
     enum partition_durability durability;
     int32_t max_message_bytes;
+    int32_t max_decompressed_message_bytes; /* 0 means no limit. */
     int32_t min_insync_replicas;
     bool compacted;
     bool log_append_time;

@@ -52,6 +52,7 @@ struct batch_facts {
     int32_t max_timestamp_delta; /* Offset delta of the first record that has it. */
     bool offsets_in_order;       /* Deltas are 0, 1, 2, ...: if not, batch_recompress the batch
                                     before appending it, as Kafka does. */
+    uint32_t record_bytes_max;   /* The size of the largest record, without its length field. */
     uint64_t text_bytes;         /* Size in the text view: value length + 1 over all records, a
                                     null value counting 0 + 1; 0 for a control batch. */
 };

@@ -73,6 +73,8 @@ enum error epoch_group_check_commit(const struct epoch_group *group,
                                     const struct group_commit *commit)
 {
     enum error error = check_commit(group, commit);
+    if (commit->knows_epochs)
+        return error;
     bool is_unknown_to_producers =
         error == ERROR_STALE_MEMBER_EPOCH || error == ERROR_GROUP_ID_NOT_FOUND;
     return commit->is_transactional && is_unknown_to_producers ? ERROR_ILLEGAL_GENERATION : error;

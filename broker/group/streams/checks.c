@@ -15,8 +15,6 @@ static const char *find_unsupported(const struct streams_group_heartbeat_request
 {
     if (!slice_is_null(request->instance_id))
         return "Streams groups have no static members.";
-    if (request->task_offsets != NULL || request->task_end_offsets != NULL)
-        return "TaskOffsets and TaskEndOffsets are not supported.";
     if (request->warmup_tasks_count > 0)
         return "WarmupTasks are not supported.";
     const struct streams_group_heartbeat_request_topology *topology = request->topology;

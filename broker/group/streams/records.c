@@ -20,6 +20,8 @@ static bool encode_group(const struct streams_group *group, struct arena *arena,
     struct streams_group_metadata_value_last_assignment_config standbys = {
         slice_of(standbys_key), arena_format(arena, "%d", group->standby_replicas)};
     struct streams_group_metadata_value value = {
+        .stored_description_topology_epoch = -1,
+        .failed_description_topology_epoch = -1,
         .epoch = group->core.epoch,
         .metadata_hash = group->core.topics_hash,
         .validated_topology_epoch = group->ready_topology_epoch,

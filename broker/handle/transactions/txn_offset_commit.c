@@ -14,6 +14,7 @@ enum {
     VERIFIES_UNTIL = 4,      /* Later versions leave it to us to add the partition (KIP-890). */
     ABORTABLE_SINCE = 4,     /* TRANSACTION_ABORTABLE was INVALID_TXN_STATE before. */
     KNOWS_LOADING_SINCE = 2, /* Older producers may end at COORDINATOR_LOAD_IN_PROGRESS. */
+    TOPIC_IDS_SINCE = 6,     /* It also brought the errors of groups with epochs (KIP-1319). */
 };
 
 struct txn_commit {
@@ -78,15 +79,19 @@ static void enrolment_give_up(struct request *request)
     enrolment_cancel(request->broker, &state->enrolment);
 }
 
-static enum error access_check(const struct request *request, struct slice topic)
+static enum error access_check(const struct request *request,
+                               const struct txn_offset_commit_request_topic *asked,
+                               const struct catalog_topic *topic)
 {
     const struct txn_offset_commit_request *body = request->body;
     if (!access_allowed(request, ACL_TRANSACTIONAL_ID, body->transactional_id))
         return ERROR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
     if (!access_allowed(request, ACL_GROUP, body->group_id))
         return ERROR_GROUP_AUTHORIZATION_FAILED;
-    return access_allowed(request, ACL_TOPIC, topic) ? ERROR_NONE
-                                                     : ERROR_TOPIC_AUTHORIZATION_FAILED;
+    if (topic == NULL && request->version >= TOPIC_IDS_SINCE)
+        return ERROR_UNKNOWN_TOPIC_ID;
+    struct slice name = topic == NULL ? asked->name : slice_of(topic->name);
+    return access_allowed(request, ACL_TOPIC, name) ? ERROR_NONE : ERROR_TOPIC_AUTHORIZATION_FAILED;
 }
 
 static bool lay_out_topic(struct txn_commit *state,
@@ -95,9 +100,13 @@ static bool lay_out_topic(struct txn_commit *state,
 {
     struct request *request = state->request;
     struct group_commit *commit = &state->commit;
-    const struct catalog_topic *topic = catalog_topic_find(request->broker->catalog, asked->name);
+    const struct catalog_topic *topic =
+        request->version >= TOPIC_IDS_SINCE
+            ? catalog_topic_find_id(request->broker->catalog, &asked->topic_id)
+            : catalog_topic_find(request->broker->catalog, asked->name);
     txn_offset_commit_response_topic_init(answer);
     answer->name = asked->name;
+    answer->topic_id = asked->topic_id;
     answer->partitions =
         arena_allocate_array(&request->arena, asked->partitions_count, sizeof *answer->partitions);
     if (answer->partitions == NULL)
@@ -107,7 +116,7 @@ static bool lay_out_topic(struct txn_commit *state,
         topic == NULL ? asked->name : arena_copy(&request->arena, slice_of(topic->directory));
     if (slice_is_null(kept))
         return false;
-    enum error refused = access_check(request, asked->name);
+    enum error refused = access_check(request, asked, topic);
     for (uint32_t i = 0; i < asked->partitions_count; i++) {
         const struct txn_offset_commit_request_partition *partition = &asked->partitions[i];
         bool exists = topic != NULL && partition->partition_index >= 0 &&
@@ -219,6 +228,7 @@ void handle_txn_offset_commit(struct request *request)
         .member_id = body->member_id,
         .instance_id = body->group_instance_id,
         .generation_id = body->generation_id_or_member_epoch,
+        .knows_epochs = request->version >= TOPIC_IDS_SINCE,
         .is_transactional = true,
         .producer_id = body->producer_id,
         .producer_epoch = body->producer_epoch,
