@@ -115,6 +115,12 @@ NODE_NUMBER(INT, "topicfs.mount.keep.ms", "30000", 0, INT32_MAX, FIXED,
 NODE_NUMBER(INT, "topicfs.mount.open.files.max", "20000", 16, 10000000, FIXED,
             "Files and directories that may be open on the mount; one user may have half of them, "
             "the node's own all."),
+NODE_TEXT(BOOLEAN, "topicfs.mount.groups.enable", "false", BOOLEANS, FIXED,
+          "Whether access rules for Group:NAME match the Unix groups of the mount's users."),
+NODE_TEXT(STRING, "topicfs.mount.groups.prefix", NULL, NULL, FIXED,
+          "A text that is put before the name of each Unix group."),
+NODE_NUMBER(INT, "topicfs.mount.groups.refresh.ms", "60000", 100, INT32_MAX, FIXED,
+            "Milliseconds after which the node asks for a user's Unix groups again."),
 NODE_TEXT(STRING, "topicfs.mount.principals.file", "/etc/topicfs/principals", NULL, FIXED,
           "Which users of the machine are which users of Kafka to the access rules, a line each: "
           "uid 1000 User:billing, or gid 200 User:ops. Others have their passwd name."),

@@ -33,6 +33,14 @@ LISTENER_NUMBER(INT, "sasl.oauthbearer.clock.skew.seconds", "30", 0, INT32_MAX,
 LISTENER_NUMBER(INT, "topicfs.oauthbearer.lifetime.max.seconds", "31622400", 0, INT32_MAX,
                 "A token that ends more than so many seconds from now is refused, because it "
                 "cannot be revoked; 0: no limit."),
+LISTENER_TEXT(STRING, "topicfs.oauthbearer.groups.claim", NULL, NULL,
+              "The path of the claim that lists a user's groups for the access rules, such as "
+              "groups or realm_access.roles; not set: tokens give no groups."),
+LISTENER_TEXT(STRING, "topicfs.oauthbearer.groups.prefix", NULL, NULL,
+              "A text that is put before the name of each group from a token."),
+LISTENER_TEXT(BOOLEAN, "topicfs.oauthbearer.groups.required", "true", BOOLEANS,
+              "Whether a token without the claim of groups is refused; false: its user has no "
+              "groups."),
 LISTENER_TEXT(STRING, "sasl.oauthbearer.sub.claim.name", "sub", NULL,
               "Which claim of a token has the user's name."),
 LISTENER_TEXT(STRING, "sasl.oauthbearer.scope.claim.name", "scope", NULL,

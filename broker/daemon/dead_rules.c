@@ -25,7 +25,7 @@ static void survey_rule(void *context, const struct acl_pattern *pattern,
     struct survey *survey = context;
     struct text line = {0};
     char subject[32];
-    const char *mistake = acls_mistake(survey->broker, pattern, rule);
+    const char *mistake = acls_defect(survey->broker, pattern, rule);
     if (mistake == NULL)
         return;
     acl_line_format(pattern, rule, ACL_LINE_QUOTED, &line);
@@ -34,10 +34,12 @@ static void survey_rule(void *context, const struct acl_pattern *pattern,
     survey->count++;
     if (survey->reports && survey->count <= REPORTED_MAX) {
         (void)snprintf(subject, sizeof subject, "number=%u", survey->count);
+        bool is_wrong = acls_mistake(survey->broker, pattern, rule) != NULL;
         report(REPORT_WARNING, "access_rule_dead", subject,
-               "rule=\"%.220s\" reason=\"%s\" lost=\"it matches no request\" do=\"write the right "
-               "rule with echo 'RULE' > .acls, and remove this one\"",
-               shown, mistake);
+               "rule=\"%.220s\" reason=\"%s\" lost=\"it matches no request%s\" do=\"%s\"", shown,
+               mistake, is_wrong || rule->permission == ACL_ALLOW ? "" : " on older nodes",
+               is_wrong ? "write the right rule with echo 'RULE' > .acls, and remove this one"
+                        : "follow the reason, or remove the rule");
     }
     text_done(&line);
 }

@@ -10,6 +10,7 @@
 #include "net/connection.h"
 #include "net/loop.h"
 #include "net/mute.h"
+#include "secure/user_groups.h"
 #include "wire/api_api_versions.h"
 #include "wire/api_sasl_authenticate.h"
 
@@ -29,6 +30,8 @@ static void request_drop(struct exchange *exchange)
     struct arena arena = exchange->request.arena;
     arena_init(&exchange->request.arena, 0);
     request_done(&exchange->request);
+    buffer_unref(exchange->groups);
+    exchange->groups = NULL;
     arena_reset(&arena);
     exchange->request.arena = arena;
     loop_buffer_drop(exchange->loop, frame);
@@ -111,12 +114,16 @@ static struct slice principal_of(const struct connection *connection)
     return slice_of(known != NULL && known[0] != '\0' ? known : "User:ANONYMOUS");
 }
 
-static void requester_fill(struct connection *connection, const struct frame_request *head,
+static void requester_fill(struct exchange *exchange, const struct frame_request *head,
                            struct requester *ret_requester)
 {
+    struct connection *connection = exchange->connection;
+    const struct login *login = connection->login;
     int32_t peer_node_id = connection_peer(connection);
+    exchange->groups = login == NULL || login->groups == NULL ? NULL : buffer_ref(login->groups);
     *ret_requester = (struct requester){
         .principal = principal_of(connection),
+        .groups = user_groups_of(exchange->groups),
         .earlier_principal = slice_of(connection->earlier_principal),
         .earlier_only_denies = connection->earlier_only_denies,
         .client_id = head->client_id,
@@ -131,7 +138,9 @@ static void requester_fill(struct connection *connection, const struct frame_req
         .retries_are_few = peer_node_id == PEER_CLIENT && !connection->retries_for_long,
     };
     if (peer_node_id >= 0 && !slice_is_null(head->user))
-        requester_ask_for(ret_requester, head->user, head->origin);
+        requester_ask_for(ret_requester, (struct user_parts){.principal = head->user,
+                                                             .groups = head->groups,
+                                                             .origin = head->origin});
 }
 
 /* sarama retries a batch three times. It gives its name here, or sends no ApiVersions at all. */
@@ -158,7 +167,7 @@ static enum error exchange_fill(struct exchange *exchange, struct buffer *buffer
     request->arena = arena;
     request->frame = buffer_ref(buffer);
     request->done = exchange_request_done;
-    requester_fill(exchange->connection, head, &request->requester);
+    requester_fill(exchange, head, &request->requester);
     /* A mount sends its ApiVersions on only one of its connections to a broker. */
     exchange->connection->is_of_mount |= slice_equals_text(head->client_id, "topicfs-mount");
     request->size_bytes = (uint32_t)frame.size;

@@ -39,6 +39,7 @@ struct exchange {
     size_t frame_bytes;       /* Counted against the connection's limit until answered. */
     size_t answer_bytes;      /* ANSWERED: the part of the answer that is in memory. */
     struct outgoing outgoing; /* ANSWERED: what is left to send. */
+    struct buffer *groups; /* One reference, because a new login may replace the user's groups. */
     struct request request;
 };
 

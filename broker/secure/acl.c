@@ -2,6 +2,8 @@
 /* Rules there and back, and what they speak of. */
 #include "secure/acl.h"
 
+#include "secure/address_range.h"
+
 #include <arpa/inet.h>
 #include <stdio.h>
 
@@ -169,6 +171,21 @@ bool acl_rule_address(const struct acl_rule *rule, char ret_address[ACL_ADDRESS_
     if (IN6_IS_ADDR_V4MAPPED(&address))
         return inet_ntop(AF_INET, &address.s6_addr[12], ret_address, ACL_ADDRESS_BYTES) != NULL;
     return inet_ntop(AF_INET6, &address, ret_address, ACL_ADDRESS_BYTES) != NULL;
+}
+
+bool acl_rule_allows_range(const struct acl_rule *rule)
+{
+    return rule->permission == ACL_ALLOW && address_range_is_meant(rule->host);
+}
+
+bool acl_rule_is_dormant(const struct acl_rule *rule, const char *value)
+{
+    return acl_rule_allows_range(rule) && value[0] != ACL_RANGE_HOLDS[0];
+}
+
+const char *acl_value_mirror(const char *value)
+{
+    return value + strspn(value, ACL_RANGE_HOLDS ACL_RANGE_RESTS);
 }
 
 /* ResourcePatternFilter.matches: MATCH is what a decision on a resource of that name looks at. */

@@ -52,8 +52,8 @@ struct acl_pattern {
 struct acl_rule {
     enum acl_permission permission;
     enum acl_operation operation;
-    struct slice host;      /* "*": every one. */
-    struct slice principal; /* "User:*": everybody. */
+    struct slice host;      /* An address, a range, or "*" for every one. */
+    struct slice principal; /* A user, a group, or "User:*" for everybody. */
 };
 
 #define ACL_USER_TYPE "User:" /* Every principal of a client begins so. */
@@ -86,6 +86,17 @@ enum { ACL_ADDRESS_BYTES = 46 };
  * The node does not know a client's zone (the %eth0 of fe80::1%eth0). So a DENY with a zone holds
  * in every zone, and an ALLOW with a zone has no address. */
 bool acl_rule_address(const struct acl_rule *rule, char ret_address[ACL_ADDRESS_BYTES]);
+
+/* Older releases store an ALLOW rule for a range without effect, and an upgrade must not widen
+ * rights. So such a rule holds only if its value in the catalog begins with ACL_RANGE_HOLDS. A
+ * mirror writes ACL_RANGE_RESTS while the rule has no effect on its source. */
+#define ACL_RANGE_HOLDS "+"
+#define ACL_RANGE_RESTS "!"
+bool acl_rule_allows_range(const struct acl_rule *rule);
+bool acl_rule_is_dormant(const struct acl_rule *rule, const char *value);
+
+/* The rest of the value: the mark of the mirror that copied the rule, or "". */
+const char *acl_value_mirror(const char *value);
 
 /* AclBindingFilter: 1 and null are anything. */
 struct acl_filter {

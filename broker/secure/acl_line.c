@@ -4,6 +4,8 @@
 
 #include "base/typed_text.h"
 #include "catalog/catalog.h"
+#include "secure/address_range.h"
+#include "secure/user_groups.h"
 
 static bool contains(struct slice text, const char *part)
 {
@@ -156,10 +158,12 @@ const char *acl_target_mistake(const struct acl_pattern *pattern, const struct a
         return "no request needs this operation on this type of resource";
     if (slice_equals_text(rule->host, "*"))
         return NULL;
+    if (address_range_is_meant(rule->host))
+        return address_range_parse(rule->host, &(struct address_range){0});
     if (acl_rule_address(rule, address) && strcmp(address, "0.0.0.0") != 0 &&
         strcmp(address, "::") != 0)
         return NULL;
-    return "the host must be * or a client's IP address: no name, range, port or zone";
+    return "the host must be *, a client's IP address or a range: no name, port or zone";
 }
 
 /* RFC 2253, in which a certificate's subject is compared, has no blank after a separator. */
@@ -172,6 +176,23 @@ static bool has_spaced_separator(struct slice subject)
             return true;
     }
     return false;
+}
+
+const char *acl_group_mistake(struct slice principal)
+{
+    const size_t type_size = sizeof ACL_GROUP_TYPE - 1;
+    struct slice name = slice_from(principal.data + type_size, principal.size - type_size);
+    if (name.size == 0)
+        return "a name must follow Group:";
+    if (has_invisible(name) || !text_is_utf8(name))
+        return "the principal has an invisible character, such as a CR, or is not UTF-8";
+    if (typed_trim(name).size < name.size)
+        return "the group's name begins or ends with a blank";
+    if (contains(name, ACL_USER_TYPE) || contains(name, ACL_GROUP_TYPE))
+        return "a rule has one principal: write a line for each";
+    if (slice_ends_with(name, "*"))
+        return "* is no wildcard in a group's name: only User:* is, for all users";
+    return name.data[0] == '"' || name.data[0] == '\'' ? "the group's name is in quotes" : NULL;
 }
 
 const char *acl_principal_mistake(struct slice principal)
@@ -187,7 +208,8 @@ const char *acl_principal_mistake(struct slice principal)
         return "the principal has an invisible character, such as a CR, or is not UTF-8";
     if (name.data[0] == ' ' || (last == ' ' && name.data[name.size - 2] != '\\'))
         return "the user's name begins or ends with a blank";
-    if (contains(name, ACL_USER_TYPE))
+    if (contains(name, ACL_USER_TYPE) || contains(name, " " ACL_GROUP_TYPE) ||
+        contains(name, "," ACL_GROUP_TYPE))
         return "a rule has one principal: write a line for each";
     if (is_subject && has_spaced_separator(name))
         return "a certificate's subject has no blank after a comma: User:CN=ann,O=shop";

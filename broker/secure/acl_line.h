@@ -38,4 +38,7 @@ const char *acl_target_mistake(const struct acl_pattern *pattern, const struct a
 /* NULL, or why no client has this principal unless a user was given this very name. */
 const char *acl_principal_mistake(struct slice principal);
 
+/* The same for a principal that begins with "Group:". */
+const char *acl_group_mistake(struct slice principal);
+
 #endif

@@ -4,17 +4,40 @@
 
 #include "base/arena.h"
 #include "base/table.h"
+#include "secure/address_range.h"
 #include "secure/super_users.h"
+#include "secure/user_groups.h"
 
 #include <stdlib.h>
 
 #define NONE UINT32_MAX
 
-enum { RULES_BYTES_MAX = 256 << 20 };
+enum { RULES_BYTES_MAX = 256 << 20, CACHE_SETS = 4096, CACHE_WAYS = 4 };
 
 struct entry {
     struct acl_pattern pattern;
     struct acl_rule rule;
+    struct slice address; /* The host in the node's spelling. */
+    struct address_range range;
+    bool is_dormant;
+};
+
+struct verdict {
+    bool has_rules;
+    const struct entry *allows, *denies; /* NULL: no rule does. */
+};
+
+/* A question to the rules for `Group:` on one pattern. It has no padding, and is compared whole. */
+struct question {
+    struct user_groups_digest digest;
+    uint32_t pattern;
+    uint16_t operation;
+    char host[ACL_ADDRESS_BYTES];
+};
+
+struct answer {
+    struct question question;
+    struct verdict verdict;
 };
 
 /* The rules on one pattern: a run of the entries. */
@@ -22,6 +45,7 @@ struct group {
     struct slice name; /* The pattern's. */
     uint32_t first, count;
     uint32_t shorter; /* Of PREFIXED ones: the longest other prefix of this one, or NONE. */
+    uint32_t first_for_groups, count_for_groups; /* Its entries for `Group:`. */
 };
 
 /* Where a resource's groups are. */
@@ -39,6 +63,8 @@ struct authorizer {
     struct section sections[ACL_USER + 1];
     uint32_t *places;     /* LITERAL groups by their hash, NONE where there is none. */
     uint32_t place_count; /* A power of two, at least twice as many as there are groups. */
+    struct answer (*cache)[CACHE_WAYS]; /* NULL: no rule is for `Group:`. */
+    bool denies_any_group;
 };
 
 enum error authorizer_new(struct authorizer **ret_authorizer)
@@ -59,6 +85,7 @@ void authorizer_free(struct authorizer *authorizer)
     memory_free(authorizer->entries);
     memory_free(authorizer->groups);
     memory_free(authorizer->places);
+    memory_free(authorizer->cache);
     memory_free(authorizer);
 }
 
@@ -74,16 +101,31 @@ enum error authorizer_add(struct authorizer *authorizer, const struct acl_patter
         authorizer->entry_capacity = capacity;
     }
     char address[ACL_ADDRESS_BYTES];
-    struct slice host = acl_rule_address(rule, address) ? slice_of(address) : rule->host;
-    struct entry entry = {*pattern, *rule};
+    struct entry entry = {.pattern = *pattern, .rule = *rule};
     entry.pattern.name = arena_copy(&authorizer->arena, pattern->name);
     entry.rule.principal = arena_copy(&authorizer->arena, rule->principal);
-    entry.rule.host = arena_copy(&authorizer->arena, host);
+    entry.rule.host = entry.address = arena_copy(&authorizer->arena, rule->host);
+    if (address_range_parse(rule->host, &entry.range) != NULL && acl_rule_address(rule, address))
+        entry.address = arena_copy(&authorizer->arena, slice_of(address));
+    bool is_for_group = principal_is_group(rule->principal);
+    if (is_for_group && authorizer->cache == NULL)
+        authorizer->cache = memory_allocate_array(CACHE_SETS, sizeof *authorizer->cache);
     if (slice_is_null(entry.pattern.name) || slice_is_null(entry.rule.principal) ||
-        slice_is_null(entry.rule.host))
+        slice_is_null(entry.rule.host) || slice_is_null(entry.address) ||
+        (is_for_group && authorizer->cache == NULL))
         return ERROR_OUT_OF_MEMORY;
+    authorizer->denies_any_group |= is_for_group && rule->permission == ACL_DENY;
     authorizer->entries[authorizer->entry_count++] = entry;
     return ERROR_NONE;
+}
+
+enum error authorizer_add_dormant(struct authorizer *authorizer, const struct acl_pattern *pattern,
+                                  const struct acl_rule *rule)
+{
+    enum error error = authorizer_add(authorizer, pattern, rule);
+    if (error == ERROR_NONE)
+        authorizer->entries[authorizer->entry_count - 1].is_dormant = true;
+    return error;
 }
 
 /* ---- sorting ---- */
@@ -155,8 +197,16 @@ static void groups_make(struct authorizer *authorizer)
                        pattern_of(authorizer, last)->type == ACL_PREFIXED &&
                        pattern_of(authorizer, last)->resource == pattern->resource;
         groups[authorizer->group_count++] = (struct group){
-            pattern->name, i, 1, follows ? prefix_from(authorizer, last, pattern->name) : NONE};
+            .name = pattern->name,
+            .first = i,
+            .count = 1,
+            .shorter = follows ? prefix_from(authorizer, last, pattern->name) : NONE};
     }
+    for (struct group *group = groups; group < groups + authorizer->group_count; group++)
+        for (uint32_t i = group->first; i < group->first + group->count; i++)
+            if (principal_is_group(authorizer->entries[i].rule.principal) &&
+                group->count_for_groups++ == 0)
+                group->first_for_groups = i;
 }
 
 static void sections_make(struct authorizer *authorizer)
@@ -201,35 +251,91 @@ enum error authorizer_sort(struct authorizer *authorizer)
 
 /* ---- deciding ---- */
 
-struct verdict {
-    bool has_rules, allows, denies;
-};
+/* The first entry whose principal is not sorted before this one, or `end`. */
+static const struct entry *entry_seek(const struct entry *at, const struct entry *end,
+                                      struct slice principal)
+{
+    while (at < end) {
+        const struct entry *middle = at + (end - at) / 2;
+        if (slice_compare(middle->rule.principal, principal) < 0)
+            at = middle + 1;
+        else
+            end = middle;
+    }
+    return at;
+}
+
+static void judge_entry(const struct entry *entry, struct slice host, enum acl_operation operation,
+                        struct verdict *verdict)
+{
+    const struct entry **found =
+        entry->rule.permission == ACL_ALLOW ? &verdict->allows : &verdict->denies;
+    if (*found == NULL && !entry->is_dormant && acl_rule_covers(&entry->rule, operation) &&
+        (slice_equals_text(entry->address, "*") || slice_equals(entry->address, host) ||
+         address_range_contains(&entry->range, host)))
+        *found = entry;
+}
+
+static void verdict_add(struct verdict *verdict, struct verdict more)
+{
+    verdict->allows = verdict->allows != NULL ? verdict->allows : more.allows;
+    verdict->denies = verdict->denies != NULL ? verdict->denies : more.denies;
+}
 
 /* The rules of the group for one principal. */
 static void judge_for(const struct authorizer *authorizer, const struct group *group,
                       struct slice principal, struct slice host, enum acl_operation operation,
                       struct verdict *verdict)
 {
-    const struct entry *entries = authorizer->entries + group->first;
-    uint32_t low = 0;
-    uint32_t high = group->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (slice_compare(entries[middle].rule.principal, principal) < 0)
-            low = middle + 1;
-        else
-            high = middle;
+    const struct entry *at = authorizer->entries + group->first, *end = at + group->count;
+    for (at = entry_seek(at, end, principal);
+         at < end && slice_equals(at->rule.principal, principal); at++)
+        judge_entry(at, host, operation, verdict);
+}
+
+/* The rules and the user's groups are both sorted, so each list can skip ahead to the other. */
+static struct verdict judge_user_groups(const struct authorizer *authorizer, uint32_t group,
+                                        const struct authorizer_subject *subject,
+                                        enum acl_operation operation)
+{
+    const struct entry *first = authorizer->entries + authorizer->groups[group].first_for_groups;
+    const struct entry *end = first + authorizer->groups[group].count_for_groups;
+    struct verdict verdict = {.has_rules = true};
+    for (const struct entry *at = first; at < end;) {
+        struct slice name = user_groups_seek(subject->groups, at->rule.principal);
+        if (slice_is_null(name))
+            break;
+        if (slice_equals(name, at->rule.principal))
+            judge_entry(at, subject->host, operation, &verdict);
+        at = entry_seek(at + 1, end, name);
     }
-    for (; low < group->count && slice_equals(entries[low].rule.principal, principal); low++) {
-        const struct acl_rule *rule = &entries[low].rule;
-        if (!acl_rule_covers(rule, operation) ||
-            (!slice_equals_text(rule->host, "*") && !slice_equals(rule->host, host)))
-            continue;
-        if (rule->permission == ACL_ALLOW)
-            verdict->allows = true;
-        else
-            verdict->denies = true;
-    }
+    if (!user_groups_are_partial(subject->groups))
+        return verdict;
+    for (const struct entry *at = first; at < end; at++)
+        if (at->rule.permission == ACL_DENY)
+            judge_entry(at, subject->host, operation, &verdict);
+    return verdict;
+}
+
+static struct verdict judge_user_groups_cached(const struct authorizer *authorizer, uint32_t group,
+                                               const struct authorizer_subject *subject,
+                                               enum acl_operation operation)
+{
+    struct question question = {.digest = user_groups_digest(subject->groups),
+                                .pattern = group,
+                                .operation = (uint16_t)operation};
+    uint32_t hash;
+    if (subject->host.size == 0 || subject->host.size > sizeof question.host)
+        return judge_user_groups(authorizer, group, subject, operation);
+    memcpy(question.host, subject->host.data, subject->host.size);
+    HASH_VALUE(&question, sizeof question, hash);
+    struct answer *set = authorizer->cache[hash % CACHE_SETS];
+    for (size_t i = 0; i < CACHE_WAYS; i++)
+        if (memcmp(&set[i].question, &question, sizeof question) == 0)
+            return set[i].verdict;
+    memmove(set + 1, set, (CACHE_WAYS - 1) * sizeof *set);
+    set[0] = (struct answer){question, judge_user_groups(authorizer, group, subject, operation)};
+    return set[0].verdict;
 }
 
 static void judge(const struct authorizer *authorizer, uint32_t group,
@@ -241,13 +347,16 @@ static void judge(const struct authorizer *authorizer, uint32_t group,
               verdict);
     judge_for(authorizer, &authorizer->groups[group], slice_of("User:*"), subject->host, operation,
               verdict);
+    if (authorizer->groups[group].count_for_groups > 0 && !slice_is_null(subject->groups))
+        verdict_add(verdict, judge_user_groups_cached(authorizer, group, subject, operation));
     if (slice_is_null(subject->earlier_principal))
         return;
     struct verdict earlier = {.has_rules = true};
     judge_for(authorizer, &authorizer->groups[group], subject->earlier_principal, subject->host,
               operation, &earlier);
-    verdict->denies |= earlier.denies;
-    verdict->allows |= earlier.allows && !subject->earlier_only_denies;
+    if (subject->earlier_only_denies)
+        earlier.allows = NULL;
+    verdict_add(verdict, earlier);
 }
 
 /* By the rules on the name itself. */
@@ -317,19 +426,37 @@ bool authorizer_denies(const struct authorizer *authorizer,
                        const struct authorizer_subject *subject, enum acl_operation operation,
                        enum acl_resource resource, struct slice name)
 {
-    return !is_super(subject) && judge_all(authorizer, subject, operation, resource, name).denies;
+    return !is_super(subject) &&
+           judge_all(authorizer, subject, operation, resource, name).denies != NULL;
+}
+
+bool authorizer_denies_any_group(const struct authorizer *authorizer)
+{
+    return authorizer->denies_any_group;
+}
+
+struct authorizer_decision authorizer_decide(const struct authorizer *authorizer,
+                                             const struct authorizer_subject *subject,
+                                             enum acl_operation operation,
+                                             enum acl_resource resource, struct slice name)
+{
+    if (is_super(subject))
+        return (struct authorizer_decision){.is_allowed = true, .reason = AUTHORIZER_SUPER_USER};
+    struct verdict verdict = judge_all(authorizer, subject, operation, resource, name);
+    const struct entry *entry = verdict.denies != NULL ? verdict.denies : verdict.allows;
+    if (entry != NULL)
+        return (struct authorizer_decision){verdict.denies == NULL, AUTHORIZER_RULE,
+                                            &entry->pattern, &entry->rule};
+    if (!verdict.has_rules && subject->allows_unruled)
+        return (struct authorizer_decision){.is_allowed = true, .reason = AUTHORIZER_UNRULED};
+    return (struct authorizer_decision){.reason = AUTHORIZER_NO_MATCH};
 }
 
 bool authorizer_allows(const struct authorizer *authorizer,
                        const struct authorizer_subject *subject, enum acl_operation operation,
                        enum acl_resource resource, struct slice name)
 {
-    if (is_super(subject))
-        return true;
-    struct verdict verdict = judge_all(authorizer, subject, operation, resource, name);
-    if (verdict.denies)
-        return false;
-    return verdict.allows || (!verdict.has_rules && subject->allows_unruled);
+    return authorizer_decide(authorizer, subject, operation, resource, name).is_allowed;
 }
 
 /* Authorizer.authorizeByResourceType: a rule allows it for a pattern, and none denies it for all of
@@ -342,9 +469,9 @@ bool authorizer_allows_some(const struct authorizer *authorizer,
     if (is_super(subject))
         return true;
     judge_everything(authorizer, subject, operation, resource, &everything);
-    if (everything.denies)
+    if (everything.denies != NULL)
         return false;
-    if (everything.allows || (subject->allows_unruled && !everything.has_rules))
+    if (everything.allows != NULL || (subject->allows_unruled && !everything.has_rules))
         return true;
     const struct section *section = &authorizer->sections[resource];
     for (uint32_t i = section->literal; i < section->end; i++) {
@@ -353,7 +480,7 @@ bool authorizer_allows_some(const struct authorizer *authorizer,
         struct verdict above = {.has_rules = false};
         judge_prefixes(authorizer, subject, operation, resource, authorizer->groups[i].name,
                        &above);
-        if (own.allows && !own.denies && !above.denies)
+        if (own.allows != NULL && own.denies == NULL && above.denies == NULL)
             return true;
     }
     return false;

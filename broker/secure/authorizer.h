@@ -9,7 +9,9 @@
  * The rules of a resource are those on its name, on "*" and on each prefix of its name. Names are
  * found by a hash. Prefixes are sorted and know the next shorter one that is a pattern too, so that
  * a decision looks at one place and goes up from there. The rules of a pattern are sorted by
- * principal. */
+ * principal. A rule for one of the user's groups counts like one for the user.
+ *
+ * Decisions share a cache, so only one thread at a time may ask. */
 #ifndef BROKER_SECURE_AUTHORIZER_H
 #define BROKER_SECURE_AUTHORIZER_H
 
@@ -25,6 +27,9 @@ void authorizer_free(struct authorizer *authorizer);
  * decision. Text is copied. OUT_OF_MEMORY. */
 enum error authorizer_add(struct authorizer *authorizer, const struct acl_pattern *pattern,
                           const struct acl_rule *rule);
+/* The same for a rule that matches nobody. Its resource still counts as one with rules. */
+enum error authorizer_add_dormant(struct authorizer *authorizer, const struct acl_pattern *pattern,
+                                  const struct acl_rule *rule);
 enum error authorizer_sort(struct authorizer *authorizer);
 
 /* Who asks for something. */
@@ -35,7 +40,30 @@ struct authorizer_subject {
     bool allows_unruled;      /* allow.everyone.if.no.acl.found */
     bool earlier_only_denies; /* These two are of certificate_user.h; null: none. */
     struct slice earlier_principal;
+    struct slice groups; /* See user_groups.h. If they are partial, every group's DENY applies. */
 };
+
+enum authorizer_reason {
+    AUTHORIZER_SUPER_USER,
+    AUTHORIZER_RULE,
+    AUTHORIZER_NO_MATCH, /* No rule allows it. */
+    AUTHORIZER_UNRULED,  /* The resource has no rules, and is open to everybody. */
+};
+
+struct authorizer_decision {
+    bool is_allowed;
+    enum authorizer_reason reason;
+    /* With AUTHORIZER_RULE these two name a rule that decides. They point into the authorizer. */
+    const struct acl_pattern *pattern;
+    const struct acl_rule *rule;
+};
+
+struct authorizer_decision authorizer_decide(const struct authorizer *authorizer,
+                                             const struct authorizer_subject *subject,
+                                             enum acl_operation operation,
+                                             enum acl_resource resource, struct slice name);
+
+bool authorizer_denies_any_group(const struct authorizer *authorizer);
 
 bool authorizer_allows(const struct authorizer *authorizer,
                        const struct authorizer_subject *subject, enum acl_operation operation,

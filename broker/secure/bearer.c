@@ -202,7 +202,7 @@ static enum error claims_check(const struct bearer_rules *rules, const json_t *c
         return refuse(failure, "the token's scope is empty");
     if (!name_read(json_object_get(claims, rules->subject_claim), ret_user->name))
         return refuse(failure, "the token names no user: see sasl.oauthbearer.sub.claim.name");
-    return ERROR_NONE;
+    return groups_claim_read(&rules->groups, claims, &ret_user->groups, failure);
 }
 
 enum error bearer_claims_check(const struct bearer_rules *rules, struct slice payload,

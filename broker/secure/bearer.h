@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "base/slice.h"
 #include "secure/credential.h"
+#include "secure/groups_claim.h"
 
 enum { BEARER_TOKEN_BYTES_MAX = 64 << 10 };
 
@@ -27,11 +28,13 @@ struct bearer_rules {
     const char *scope_claim;   /* "scope": may be missing, but not empty. */
     int64_t life_seconds_max;  /* How far ahead a token may end; 0: any time. */
     int64_t skew_seconds;      /* How far the provider's clock may be from ours. */
+    struct groups_claim groups;
 };
 
 struct bearer_user {
     char name[USER_NAME_BYTES_MAX + 1];
-    int64_t ends_ms; /* Wall clock: the token's end. */
+    int64_t ends_ms;       /* Wall clock: the token's end. */
+    struct buffer *groups; /* After a success: NULL, or one reference for the caller. */
 };
 
 /* SASL_AUTHENTICATION_FAILED: the failure says why, without a word of the token. OUT_OF_MEMORY. */

@@ -1,11 +1,13 @@
 secure_library = static_library('secure', files(
     'acl.c',
     'acl_line.c',
+    'address_range.c',
     'authorizer.c',
     'bearer.c',
     'certificate_subject.c',
     'certificate_user.c',
     'credential.c',
+    'groups_claim.c',
     'https.c',
     'jaas.c',
     'jaas_earlier.c',
@@ -30,6 +32,7 @@ secure_library = static_library('secure', files(
     'tls_session.c',
     'tls_settings.c',
     'tls_store.c',
+    'user_groups.c',
 ),
     include_directories: root_include, dependencies: [base_dep, catalog_dep, openssl, threads])
 secure_dep = declare_dependency(link_with: secure_library, include_directories: root_include,

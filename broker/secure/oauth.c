@@ -315,6 +315,8 @@ enum error oauth_open(const struct config_set *config, const char *listener, oau
     if (oauth == NULL)
         return ERROR_OUT_OF_MEMORY;
     enum error error = settings_read(oauth, config, failure);
+    if (error == ERROR_NONE)
+        error = groups_claim_configure(config, listener, &oauth->rules.groups, failure);
     if (error == ERROR_NONE && oauth->path != NULL) {
         error = file_fetch(oauth, &oauth->keys, failure);
         oauth->due_ms = clock_now_ms() + oauth->refresh_ms;
@@ -393,9 +395,12 @@ enum error oauth_check(struct oauth *oauth, struct slice message, int64_t now_ms
     if (error == ERROR_NONE)
         error = bearer_claims_check(&oauth->rules, claims, now_ms, ret_user, failure);
     if (error == ERROR_NONE && bearer.acting_as[0] != '\0' &&
-        strcmp(bearer.acting_as, ret_user->name) != 0)
+        strcmp(bearer.acting_as, ret_user->name) != 0) {
+        buffer_unref(ret_user->groups);
+        ret_user->groups = NULL;
         error = failure_because(failure, ERROR_SASL_AUTHENTICATION_FAILED,
                                 "it asks to act as another user than its token's");
+    }
     if (room != NULL)
         secret_wipe(room, bearer.token.size);
     memory_free(room);

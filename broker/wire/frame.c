@@ -33,6 +33,7 @@ enum error frame_request_decode(struct reader *reader, struct frame_request *ret
         .client_id = header.client_id,
         .user = header.user,
         .origin = header.origin,
+        .groups = header.groups,
     };
     return ERROR_NONE;
 }
@@ -76,14 +77,15 @@ enum error frame_request_encode_for(struct slice user, const struct api *api, in
 {
     struct writer writer;
     writer_init_frame(&writer);
-    struct slice principal = user_part_take(&user);
+    struct user_parts parts = user_split(user);
     struct request_header header = {
         .request_api_key = (int16_t)api->key,
         .request_api_version = version,
         .correlation_id = correlation_id,
         .client_id = client_id,
-        .user = principal,
-        .origin = user,
+        .user = parts.principal,
+        .origin = parts.origin,
+        .groups = parts.groups,
     };
     request_header_encode(&writer, api_request_header_version(api, version), &header);
     api->request.encode(&writer, version, request);

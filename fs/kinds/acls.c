@@ -38,8 +38,10 @@ static const char *line_problem(const struct node_op *op, struct slice text)
     const struct broker *broker = op->op.tree->broker;
     struct acl_line line;
     const char *problem = acl_line_parse(text, &line);
+    if (problem == NULL && !line.removes)
+        problem = acls_level_problem(broker, &line.rule);
     /* A stored rule can be written back and removed, even if it matches nothing. */
-    if (problem != NULL || acls_has(broker, &line.pattern, &line.rule))
+    if (problem != NULL || acls_value(broker, &line.pattern, &line.rule) != NULL)
         return problem;
     /* The write has found the rule, so the program before has removed it. */
     if (line.removes && op->op.is_again && !op->only_checks)

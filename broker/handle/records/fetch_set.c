@@ -135,6 +135,7 @@ void fetch_set_check_basis(struct fetch_set *set)
     const struct fetch_basis now = {
         .catalog_index = catalog_applied_index(request->broker->catalog),
         .connection_id = request->requester.connection_id,
+        .groups = user_groups_digest(request->requester.groups),
         .rack_hash =
             body->rack_id.size == 0 ? 0 : crc32c(0, body->rack_id.data, body->rack_id.size),
         .isolation_level = body->isolation_level,
@@ -143,6 +144,7 @@ void fetch_set_check_basis(struct fetch_set *set)
     /* The users of a mount share one connection. */
     if (now.catalog_index == was.catalog_index && now.connection_id == was.connection_id &&
         now.rack_hash == was.rack_hash && now.isolation_level == was.isolation_level &&
+        memcmp(&now.groups, &was.groups, sizeof now.groups) == 0 &&
         now.is_leased == was.is_leased && !request->requester.asks_for_user)
         return;
     set->basis = now;

@@ -9,6 +9,7 @@
 #define BROKER_HANDLE_FETCH_SET_H
 
 #include "handle/request.h"
+#include "secure/user_groups.h"
 #include "wire/api_fetch.h"
 
 struct fetch_part {
@@ -36,8 +37,9 @@ struct fetch_part {
 
 /* All that decides an answer and wakes no partition when it changes. */
 struct fetch_basis {
-    int64_t catalog_index;  /* Access rules, topics, in-sync replicas, racks, settings. */
-    uint64_t connection_id; /* The user and the host: any client can name any session. */
+    int64_t catalog_index;            /* Access rules, topics, in-sync replicas, racks, settings. */
+    uint64_t connection_id;           /* The user and the host: any client can name any session. */
+    struct user_groups_digest groups; /* A new login on the connection may change them. */
     uint32_t rack_hash;
     int8_t isolation_level;
     bool is_leased;

@@ -10,6 +10,7 @@
 #include "handle/security/user_origin.h"
 #include "handle/topics/config_edit.h"
 #include "secure/authorizer.h"
+#include "secure/groups_claim.h"
 
 #include <stdatomic.h>
 
@@ -19,6 +20,8 @@ struct access {
     struct authorizer *authorizer; /* NULL: the rules have changed, or were never read. */
     const char *super_users;       /* These two are of the static configuration. */
     bool allows_unruled;
+    bool reads_groups;
+    bool has_older_nodes;            /* As it was when the rules were read. */
     atomic_uint_fast64_t generation; /* Of the rules; any thread reads it. */
 };
 
@@ -27,15 +30,22 @@ struct access {
 struct reading {
     struct authorizer *authorizer;
     struct acl_pattern pattern;
+    bool has_older_nodes;
     enum error error;
 };
 
+/* An older node ignores the denials for groups and ranges, which may limit their ALLOW rules. */
 static void read_rule(void *context, const char *key, const char *value)
 {
     struct reading *reading = context;
     struct acl_rule rule;
-    (void)value;
-    if (reading->error == ERROR_NONE && acl_rule_parse(slice_of(key), &rule))
+    if (reading->error != ERROR_NONE || !acl_rule_parse(slice_of(key), &rule))
+        return;
+    bool needs_level = acl_rule_allows_range(&rule) ||
+                       (rule.permission == ACL_ALLOW && principal_is_group(rule.principal));
+    if (acl_rule_is_dormant(&rule, value) || (needs_level && reading->has_older_nodes))
+        reading->error = authorizer_add_dormant(reading->authorizer, &reading->pattern, &rule);
+    else
         reading->error = authorizer_add(reading->authorizer, &reading->pattern, &rule);
 }
 
@@ -51,7 +61,8 @@ static const struct authorizer *authorizer_of(struct access *access)
 {
     if (access->authorizer != NULL)
         return access->authorizer;
-    struct reading reading = {.error = ERROR_NONE};
+    access->has_older_nodes = catalog_level(access->broker->catalog) < CATALOG_LEVEL_KAFKA_4_4;
+    struct reading reading = {.has_older_nodes = access->has_older_nodes};
     if (authorizer_new(&reading.authorizer) != ERROR_NONE)
         return NULL;
     catalog_resource_each(access->broker->catalog, CATALOG_RESOURCE_ACL, read_pattern, &reading);
@@ -76,6 +87,27 @@ static void rules_changed(struct catalog_watcher *watcher, enum catalog_resource
     authorizer_free(access->authorizer);
     access->authorizer = NULL;
     atomic_fetch_add(&access->generation, 1);
+}
+
+static void level_follow(struct catalog_watcher *watcher, int64_t index)
+{
+    struct access *access = container_of(watcher, struct access, watcher);
+    (void)index;
+    if (access->authorizer != NULL && access->has_older_nodes &&
+        catalog_level(access->broker->catalog) >= CATALOG_LEVEL_KAFKA_4_4)
+        rules_changed(watcher, CATALOG_RESOURCE_ACL, SLICE_NULL);
+}
+
+/* The key may have a listener's prefix. */
+static void claim_find(void *context, const char *key, const char *value)
+{
+    if (slice_ends_with(slice_of(key), GROUPS_CLAIM_KEY) && value[0] != '\0')
+        *(bool *)context = true;
+}
+
+bool access_reads_groups(const struct broker *broker)
+{
+    return broker->access != NULL && broker->access->reads_groups;
 }
 
 bool access_is_configured(const struct config_set *config)
@@ -103,6 +135,9 @@ enum error access_new(struct broker *broker, struct access **ret_access)
     atomic_init(&access->generation, 1);
     access->super_users = config_node_value(config, "super.users", NULL);
     access->allows_unruled = config_node_boolean(config, "allow.everyone.if.no.acl.found");
+    access->reads_groups = config_node_boolean(config, "topicfs.mount.groups.enable");
+    config_set_each(config, claim_find, &access->reads_groups);
+    access->watcher.applied = level_follow;
     access->watcher.config_changed = rules_changed;
     catalog_watch(broker->catalog, &access->watcher);
     *ret_access = access;
@@ -139,6 +174,7 @@ static struct authorizer_subject subject_make(const struct access *access,
     return (struct authorizer_subject){.principal = requester->principal,
                                        .earlier_principal = requester->earlier_principal,
                                        .earlier_only_denies = requester->earlier_only_denies,
+                                       .groups = requester->groups,
                                        .host = host,
                                        .super_users = access->super_users,
                                        .allows_unruled = access->allows_unruled};
@@ -220,6 +256,31 @@ bool access_denies_user(const struct broker *broker, struct slice principal,
     const struct authorizer *authorizer = authorizer_of(broker->access);
     struct authorizer_subject subject = subject_of_user(broker->access, principal);
     return authorizer != NULL && authorizer_denies(authorizer, &subject, operation, resource, name);
+}
+
+enum error access_decide(const struct broker *broker, const struct requester *requester,
+                         enum acl_operation operation, enum acl_resource resource,
+                         struct slice name, struct authorizer_decision *ret_decision)
+{
+    const struct authorizer *authorizer = authorizer_of(broker->access);
+    struct authorizer_subject subject = subject_make(broker->access, requester);
+    if (authorizer == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    *ret_decision = authorizer_decide(authorizer, &subject, operation, resource, name);
+    return ERROR_NONE;
+}
+
+enum error access_token_check(const struct broker *broker, struct slice groups,
+                              struct failure *failure)
+{
+    if (broker->access == NULL || !user_groups_are_partial(groups))
+        return ERROR_NONE;
+    const struct authorizer *authorizer = authorizer_of(broker->access);
+    if (authorizer != NULL && !authorizer_denies_any_group(authorizer))
+        return ERROR_NONE;
+    return failure_because(failure, ERROR_SASL_AUTHENTICATION_FAILED,
+                           "the user has too many groups for the provider to list them in the "
+                           "token, and a DENY rule names a group");
 }
 
 uint64_t access_generation(const struct broker *broker)

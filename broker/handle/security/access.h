@@ -59,6 +59,20 @@ bool access_denies_user(const struct broker *broker, struct slice principal,
                         enum acl_operation operation, enum acl_resource resource,
                         struct slice name);
 
+/* The decision with its reason, where there is an authorizer. It is valid until the monitor is
+ * left. OUT_OF_MEMORY. */
+struct authorizer_decision;
+enum error access_decide(const struct broker *broker, const struct requester *requester,
+                         enum acl_operation operation, enum acl_resource resource,
+                         struct slice name, struct authorizer_decision *ret_decision);
+
+/* Whether this node takes groups from tokens or from Unix. */
+bool access_reads_groups(const struct broker *broker);
+
+/* SASL_AUTHENTICATION_FAILED: a token's groups are partial, and a DENY rule names a group. */
+enum error access_token_check(const struct broker *broker, struct slice groups,
+                              struct failure *failure);
+
 /* Rises with every change of the rules: an answer holds as long as it stays the same. 0: without an
  * authorizer. Any thread. */
 uint64_t access_generation(const struct broker *broker);

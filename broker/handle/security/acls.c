@@ -8,6 +8,8 @@
 #include "handle/request_walk.h"
 #include "handle/security/access.h"
 #include "secure/acl_line.h"
+#include "secure/address_range.h"
+#include "secure/user_groups.h"
 #include "wire/api_create_acls.h"
 #include "wire/api_delete_acls.h"
 #include "wire/api_describe_acls.h"
@@ -37,16 +39,16 @@ static enum error change_problem(const struct request *request, const char **ret
     return ERROR_CLUSTER_AUTHORIZATION_FAILED;
 }
 
-bool acls_has(const struct broker *broker, const struct acl_pattern *pattern,
-              const struct acl_rule *rule)
+const char *acls_value(const struct broker *broker, const struct acl_pattern *pattern,
+                       const struct acl_rule *rule)
 {
     char pattern_text[ACL_TEXT_BYTES];
     char rule_text[ACL_TEXT_BYTES];
     if (!acl_pattern_format(pattern, pattern_text) || !acl_rule_format(rule, rule_text))
-        return false;
+        return NULL;
     const struct config_set *rules =
         catalog_resource_config(broker->catalog, CATALOG_RESOURCE_ACL, slice_of(pattern_text));
-    return config_set_get(rules, rule_text) != NULL;
+    return config_set_get(rules, rule_text);
 }
 
 bool acls_is_known_user(const struct broker *broker, struct slice principal)
@@ -61,10 +63,36 @@ bool acls_is_known_user(const struct broker *broker, struct slice principal)
 const char *acls_mistake(const struct broker *broker, const struct acl_pattern *pattern,
                          const struct acl_rule *rule)
 {
-    const char *mistake = acl_principal_mistake(rule->principal);
+    bool is_group = principal_is_group(rule->principal);
+    if (is_group && !access_reads_groups(broker))
+        return "this node reads no groups: set topicfs.oauthbearer.groups.claim or "
+               "topicfs.mount.groups.enable";
+    const char *mistake =
+        is_group ? acl_group_mistake(rule->principal) : acl_principal_mistake(rule->principal);
     if (mistake != NULL && !acls_is_known_user(broker, rule->principal))
         return mistake;
     return acl_target_mistake(pattern, rule);
+}
+
+const char *acls_level_problem(const struct broker *broker, const struct acl_rule *rule)
+{
+    bool is_new = address_range_is_meant(rule->host) ||
+                  (principal_is_group(rule->principal) && access_reads_groups(broker));
+    return is_new && catalog_level(broker->catalog) < CATALOG_LEVEL_KAFKA_4_4
+               ? "older nodes ignore rules for ranges and groups: upgrade every node first"
+               : NULL;
+}
+
+const char *acls_defect(const struct broker *broker, const struct acl_pattern *pattern,
+                        const struct acl_rule *rule)
+{
+    const char *mistake = acls_mistake(broker, pattern, rule);
+    if (mistake != NULL)
+        return mistake;
+    const char *value = acl_rule_allows_range(rule) ? acls_value(broker, pattern, rule) : NULL;
+    if (value != NULL && acl_rule_is_dormant(rule, value))
+        return "it was made where ranges had no effect: make it again to allow the range";
+    return acls_level_problem(broker, rule);
 }
 
 /* ---- going through the rules ---- */
@@ -174,6 +202,9 @@ static void describe_rule(struct search *search, struct slice rule_text,
     acl->host = arena_copy(arena, rule->host);
     acl->operation = (int8_t)rule->operation;
     acl->permission_type = (int8_t)rule->permission;
+    const struct describe_acls_request *body = description->request->body;
+    acl->range_holds = body->asks_ranges && acl_rule_allows_range(rule) &&
+                       acls_defect(description->request->broker, pattern, rule) == NULL;
     description->failed = description->failed || slice_is_null(last->resource_name) ||
                           slice_is_null(acl->principal) || slice_is_null(acl->host);
 }
@@ -258,6 +289,12 @@ struct permission {
 
 /* ---- CreateAcls ---- */
 
+static struct acl_rule rule_asked(const struct create_acls_request_acl_creation *asked)
+{
+    return (struct acl_rule){(enum acl_permission)asked->permission_type,
+                             (enum acl_operation)asked->operation, asked->host, asked->principal};
+}
+
 /* NULL: it is a rule. The texts are those of the catalog. */
 static const char *creation_problem(const struct create_acls_request_acl_creation *asked,
                                     char pattern_text[ACL_TEXT_BYTES],
@@ -266,8 +303,7 @@ static const char *creation_problem(const struct create_acls_request_acl_creatio
     struct acl_pattern pattern = {(enum acl_resource)asked->resource_type,
                                   (enum acl_pattern_type)asked->resource_pattern_type,
                                   asked->resource_name};
-    struct acl_rule rule = {(enum acl_permission)asked->permission_type,
-                            (enum acl_operation)asked->operation, asked->host, asked->principal};
+    struct acl_rule rule = rule_asked(asked);
     if (pattern.resource == ACL_CLUSTER && !slice_equals_text(pattern.name, ACL_CLUSTER_NAME))
         return "The only valid name for the CLUSTER resource is " ACL_CLUSTER_NAME;
     if (pattern.name.size == 0)
@@ -277,9 +313,11 @@ static const char *creation_problem(const struct create_acls_request_acl_creatio
                "the principal name)";
     if (!acl_pattern_format(&pattern, pattern_text))
         return "Invalid resourceType, patternType or resource name";
-    return acl_rule_format(&rule, rule_text)
-               ? NULL
-               : "Invalid operation, permissionType, host or principal";
+    if (!acl_rule_format(&rule, rule_text))
+        return "Invalid operation, permissionType, host or principal";
+    return address_range_is_meant(rule.host)
+               ? address_range_parse(rule.host, &(struct address_range){0})
+               : NULL;
 }
 
 static bool create_step(struct request_walk *walk, uint32_t index)
@@ -299,12 +337,17 @@ static bool create_step(struct request_walk *walk, uint32_t index)
                                    .error_code = &response->results[index].error_code,
                                    .error_message = &response->results[index].error_message};
     const char *problem = creation_problem(&body->creations[index], pattern, rule);
+    struct acl_rule asked = rule_asked(&body->creations[index]);
+    const char *too_early = acls_level_problem(request->broker, &asked);
     if (permission->error != ERROR_NONE)
         refuse(change, permission->error, permission->reason);
     else if (problem != NULL)
         refuse(change, ERROR_INVALID_REQUEST, problem);
+    else if (too_early != NULL)
+        refuse(change, ERROR_UNSUPPORTED_VERSION, too_early);
     else
-        change_start(change, slice_of(pattern), slice_of(rule), SLICE_EMPTY);
+        change_start(change, slice_of(pattern), slice_of(rule),
+                     slice_of(acl_rule_allows_range(&asked) ? ACL_RANGE_HOLDS : ""));
     return true;
 }
 

@@ -13,13 +13,20 @@ typedef void acls_visit(void *context, const struct acl_pattern *pattern,
                         const struct acl_rule *rule);
 void acls_each(const struct broker *broker, acls_visit *visit, void *context);
 
-/* Whether exactly this rule is stored. */
-bool acls_has(const struct broker *broker, const struct acl_pattern *pattern,
-              const struct acl_rule *rule);
+/* The value of exactly this rule in the catalog; NULL: it is not stored. */
+const char *acls_value(const struct broker *broker, const struct acl_pattern *pattern,
+                       const struct acl_rule *rule);
 
 /* NULL, or why the rule matches no request. CreateAcls stores such rules, as Kafka does. */
 const char *acls_mistake(const struct broker *broker, const struct acl_pattern *pattern,
                          const struct acl_rule *rule);
+
+/* NULL, or why the rule cannot be made until all nodes are upgraded. */
+const char *acls_level_problem(const struct broker *broker, const struct acl_rule *rule);
+
+/* NULL, or why the rule has no effect on some node: one of the two above, or it is dormant. */
+const char *acls_defect(const struct broker *broker, const struct acl_pattern *pattern,
+                        const struct acl_rule *rule);
 
 /* Whether the cluster stores a user of this principal. */
 bool acls_is_known_user(const struct broker *broker, struct slice principal);

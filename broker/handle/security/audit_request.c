@@ -94,7 +94,8 @@ static void add_pairs(struct text *text, const struct catalog_command *command)
         const char *between = i == 0 ? "" : ",";
         if (slice_is_null(pair->value))
             text_add(text, "%s-%.*s", between, SLICE_PRINT(pair->key));
-        else if (is_secret(command, pair->key) || pair->value.size == 0)
+        else if (is_secret(command, pair->key) || pair->value.size == 0 ||
+                 command->resource == CATALOG_RESOURCE_ACL)
             text_add(text, "%s%.*s", between, SLICE_PRINT(pair->key));
         else
             text_add(text, "%s%.*s=%.*s", between, SLICE_PRINT(pair->key),

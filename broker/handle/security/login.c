@@ -34,6 +34,7 @@ void login_release(struct login *login)
     if (login->scram != NULL)
         secret_wipe(login->scram, sizeof *login->scram);
     memory_free(login->scram);
+    buffer_unref(login->groups);
     memory_free(login);
 }
 

@@ -46,6 +46,8 @@ struct login {
     struct gssapi *gssapi; /* The connection sets it; NULL: the listener takes no tickets. */
     struct gssapi_session *gssapi_session; /* CHALLENGED. */
 
+    struct buffer *groups; /* The groups in the last token; one reference, or NULL. */
+
     /* A login by a password of the catalog is watched from its first message on. When the password
      * is removed, is_revoked is set and `revoked` is called, inside the monitor. The connection
      * sets `revoked` and `context`; NULL: the login is not watched. */

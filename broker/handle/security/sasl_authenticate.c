@@ -11,6 +11,7 @@
  * part of that time, so that its length says nothing about the user. */
 #include "base/memory.h"
 #include "handle/handlers.h"
+#include "handle/security/access.h"
 #include "handle/security/audit_request.h"
 #include "handle/security/login.h"
 #include "secure/oauth.h"
@@ -42,6 +43,7 @@ static void attempt_end(struct attempt *attempt)
     if (body->auth_bytes.size > 0)
         secret_wipe((void *)(uintptr_t)body->auth_bytes.data, body->auth_bytes.size);
     struct request *request = attempt->request;
+    buffer_unref(attempt->user.groups);
     secret_wipe(attempt, sizeof *attempt);
     request_complete(request);
 }
@@ -106,6 +108,9 @@ static void succeed(struct attempt *attempt, struct slice user, int64_t lasts_ms
         refuse(attempt, ERROR_SASL_AUTHENTICATION_FAILED, user);
         return;
     }
+    buffer_unref(request->login->groups);
+    request->login->groups = attempt->user.groups;
+    attempt->user.groups = NULL;
     int64_t now_ms = executor_monotonic_ms(request->broker->executor);
     if (request->login->ends_ms != 0)
         response->session_lifetime_ms = request->login->ends_ms - now_ms;
@@ -243,6 +248,9 @@ static void token_checked(struct work *work)
     struct login *login = request->login;
     struct sasl_authenticate_response *response = request->response;
     int64_t lasts_ms = attempt->user.ends_ms - executor_wall_clock_ms(request->broker->executor);
+    if (attempt->error == ERROR_NONE)
+        attempt->error = access_token_check(request->broker, user_groups_of(attempt->user.groups),
+                                            &attempt->failure);
     if (attempt->error == ERROR_NONE) {
         succeed(attempt, slice_of(attempt->user.name), lasts_ms > 0 ? lasts_ms : 1);
         return;

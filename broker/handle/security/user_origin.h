@@ -10,6 +10,10 @@
 static inline void requester_write_user(const struct requester *requester, struct text *user)
 {
     text_add(user, "%.*s", SLICE_PRINT(requester->principal));
+    if (!slice_is_null(requester->groups)) {
+        text_add_bytes(user, "", 1);
+        text_add(user, "%c%.*s", USER_GROUPS_TAG, SLICE_PRINT(requester->groups));
+    }
     text_add_bytes(user, "", 1);
     text_add(user, "%.*s", SLICE_PRINT(requester->client_host));
     if (slice_is_null(requester->earlier_principal))
@@ -20,13 +24,14 @@ static inline void requester_write_user(const struct requester *requester, struc
 }
 
 /* To the rules a user without an origin is on this machine. The slices are borrowed. */
-static inline void requester_ask_for(struct requester *requester, struct slice principal,
-                                     struct slice origin)
+static inline void requester_ask_for(struct requester *requester, struct user_parts user)
 {
+    struct slice origin = user.origin;
     struct slice host = user_part_take(&origin);
     requester->asks_for_user = true;
     requester->user_is_client = !slice_is_null(host);
-    requester->principal = principal;
+    requester->principal = user.principal;
+    requester->groups = user.groups;
     requester->client_host = slice_is_null(host) ? slice_of("/" ACCESS_LOCAL_HOST) : host;
     requester->earlier_only_denies = origin.size > 0 && origin.data[0] == '-';
     requester->earlier_principal =
@@ -35,8 +40,7 @@ static inline void requester_ask_for(struct requester *requester, struct slice p
 
 static inline void requester_ask_for_user(struct requester *requester, struct slice user)
 {
-    struct slice principal = user_part_take(&user);
-    requester_ask_for(requester, principal, user);
+    requester_ask_for(requester, user_split(user));
 }
 
 #endif

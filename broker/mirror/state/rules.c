@@ -150,7 +150,7 @@ static void rules_add(struct pass_run *run, enum acl_permission added)
         if (wanted->is_withheld || wanted->rule.permission != added)
             continue;
         run->pass->count++;
-        if (!acls_has(run->local, &wanted->pattern, &wanted->rule))
+        if (acls_value(run->local, &wanted->pattern, &wanted->rule) == NULL)
             pass_configure(run, CATALOG_RESOURCE_ACL, wanted->pattern_text,
                            &(struct catalog_pair){wanted->rule_text, slice_of(work->mark)}, 1);
     }

@@ -7,6 +7,7 @@
  * fill it. */
 #include "base/base64.h"
 #include "base/report.h"
+#include "handle/security/access.h"
 #include "handle/security/login.h"
 #include "registry/rest/call.h"
 #include "secure/oauth.h"
@@ -37,6 +38,7 @@ struct cached_login {
     int64_t ends_ms; /* Wall clock. */
     uint64_t last_use;
     char user[USER_NAME_BYTES_MAX + 1];
+    struct buffer *groups; /* One reference, or NULL. */
 };
 
 struct check {
@@ -79,8 +81,12 @@ enum error rest_logins_new(struct rest_logins **ret_logins)
 
 void rest_logins_free(struct rest_logins *logins)
 {
-    if (logins != NULL)
-        EVP_MD_CTX_free(logins->hasher);
+    if (logins == NULL)
+        return;
+    for (size_t set = 0; set < CACHE_SETS; set++)
+        for (size_t i = 0; i < CACHE_WAYS; i++)
+            buffer_unref(logins->cache[set][i].groups);
+    EVP_MD_CTX_free(logins->hasher);
     memory_free(logins);
 }
 
@@ -167,17 +173,22 @@ static void cache_add(struct rest_logins *logins, const struct check *check)
     struct cached_login *set = logins->cache[check->proof.digest[0]], *oldest = set;
     for (size_t i = 1; i < CACHE_WAYS; i++)
         oldest = set[i].last_use < oldest->last_use ? &set[i] : oldest;
+    buffer_unref(oldest->groups);
     *oldest = (struct cached_login){.ends_ms = check->user.ends_ms, .last_use = ++logins->uses};
     memcpy(oldest->digest, check->proof.digest, DIGEST_BYTES);
     memcpy(oldest->user, check->user.name, sizeof oldest->user);
+    oldest->groups = check->user.groups == NULL ? NULL : buffer_ref(check->user.groups);
 }
 
 /* ---- verdicts ---- */
 
-static void admit(struct rest_call *call, const char *user)
+static void admit(struct rest_call *call, const char *user, const struct buffer *groups)
 {
-    call->request.requester.principal = arena_format(&call->request.arena, "User:%s", user);
-    if (slice_is_null(call->request.requester.principal))
+    struct requester *requester = &call->request.requester;
+    if (groups != NULL)
+        requester->groups = arena_copy(&call->request.arena, user_groups_of(groups));
+    requester->principal = arena_format(&call->request.arena, "User:%s", user);
+    if (slice_is_null(requester->principal) || (groups != NULL && slice_is_null(requester->groups)))
         rest_refuse(call, CODE_UNAVAILABLE, "Out of memory");
     else
         rest_route(call);
@@ -249,15 +260,19 @@ static void check_done(struct work *work)
     struct rest_logins *logins = container_of(check, struct rest_logins, check);
     struct rest_call *call = check->call;
     if (check->error == ERROR_NONE)
+        check->error = access_token_check(call->request.broker, user_groups_of(check->user.groups),
+                                          &check->failure);
+    if (check->error == ERROR_NONE)
         cache_add(logins, check);
     if (rest_resume(call)) {
         if (check->error == ERROR_NONE)
-            admit(call, check->user.name);
+            admit(call, check->user.name, check->user.groups);
         else if (check->error == ERROR_OUT_OF_MEMORY)
             rest_refuse(call, CODE_UNAVAILABLE, "Out of memory");
         else
             refuse(call, check);
     }
+    buffer_unref(check->user.groups);
     secret_wipe(check, sizeof *check);
     while (check->call == NULL && !list_empty(&logins->waiting)) {
         call = container_of(list_take(&logins->waiting), struct rest_call, link);
@@ -311,7 +326,7 @@ void rest_login(struct rest_call *call)
     if (!is_parsed) {
         challenge(call, "This registry needs a login, as the Kafka listener does");
     } else if (cached != NULL) {
-        admit(call, cached->user);
+        admit(call, cached->user, cached->groups);
     } else if (logins->check.call == NULL) {
         check_start(call, &logins->check);
     } else {
