@@ -26,6 +26,9 @@ struct foreign_options {
     const char *transactional_id; /* Begins the transactional ids; NULL: "topicfs-mount". */
     /* Whether the user wants the topic left out. May be NULL. */
     bool (*hides_topic)(void *context, struct slice name);
+
+    /* The level of a feature as the brokers last told it; 0: they did not name it. */
+    int16_t foreign_feature_level(struct broker *broker, const char *name);
     bool ignores_text;       /* The mount option `compat`: topicfs is treated as any Kafka. */
     bool lacks_api_versions; /* The user says that the brokers are older than Kafka 0.10. */
     bool keeps_cluster;      /* Another cluster at a bootstrap address counts as unreachable. */

@@ -126,9 +126,9 @@ static const char *name_mistake(const struct acl_pattern *pattern)
     return NULL;
 }
 
-/* Whether requests ask for the operation on that type of resource. These are the pairs that
- * kafka-acls takes, and DELETE on the cluster, which Kafka's controller asks for. */
-static bool operation_fits(enum acl_resource resource, const struct acl_rule *rule)
+/* These are the pairs that kafka-acls takes, and DELETE on the cluster, which Kafka's controller
+ * asks for. */
+bool acl_operation_is_asked(enum acl_resource resource, enum acl_operation operation)
 {
     enum { CONFIGS = 1 << ACL_DESCRIBE_CONFIGS | 1 << ACL_ALTER_CONFIGS };
     enum { MANAGE = CONFIGS | 1 << ACL_DESCRIBE | 1 << ACL_DELETE };
@@ -141,8 +141,13 @@ static bool operation_fits(enum acl_resource resource, const struct acl_rule *ru
         [ACL_DELEGATION_TOKEN] = 1 << ACL_DESCRIBE,
         [ACL_USER] = 1 << ACL_CREATE_TOKENS | 1 << ACL_DESCRIBE_TOKENS,
     };
+    return (asked[resource] & 1 << operation) != 0;
+}
+
+static bool operation_fits(enum acl_resource resource, const struct acl_rule *rule)
+{
     for (int operation = ACL_READ; operation <= ACL_TWO_PHASE_COMMIT; operation++)
-        if ((asked[resource] & 1 << operation) != 0 &&
+        if (acl_operation_is_asked(resource, (enum acl_operation)operation) &&
             acl_rule_covers(rule, (enum acl_operation)operation))
             return true;
     return false;

@@ -32,6 +32,9 @@ enum acl_line_form {
 void acl_line_format(const struct acl_pattern *pattern, const struct acl_rule *rule,
                      enum acl_line_form form, struct text *text);
 
+/* Whether requests ask for the operation on that type of resource. */
+bool acl_operation_is_asked(enum acl_resource resource, enum acl_operation operation);
+
 /* NULL, or why no request has the rule's resource, operation or host. */
 const char *acl_target_mistake(const struct acl_pattern *pattern, const struct acl_rule *rule);
 

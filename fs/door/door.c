@@ -130,6 +130,10 @@ static void request_start(struct files_service *service, struct request *request
         session != NULL ? ERROR_NONE : session_add(door, &request->requester, &session);
     if (error != ERROR_NONE) {
         files_refuse(request, error_to_errno(error), reason_of_limit(error));
+    } else if (!slice_equals(user_split(principal_user(session->caller)).groups,
+                             request->requester.groups)) {
+        files_refuse(request, EACCES, "the renewed login has other groups: run the command again");
+        session_cut(session);
     } else if (session->request != NULL ||
                (session->state != SESSION_IDLE && body->action != FILES_WAIT)) {
         files_refuse(request, EBUSY, "the connection has an operation under way");

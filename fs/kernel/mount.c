@@ -18,6 +18,7 @@
 #include "fs/kernel/request_buffers.h"
 #include "fs/kinds/kinds.h"
 #include "fs/tree/kept.h"
+#include "fs/tree/members.h"
 #include "handle/broker.h"
 
 #include <errno.h>
@@ -428,6 +429,18 @@ static struct principals_file principals_file_of(const struct mount_settings *se
                                     .earlier_data = settings->earlier_data};
 }
 
+static enum error groups_start(const struct broker *broker, struct principals *principals)
+{
+    const struct config_set *config = broker->static_config;
+    const struct members_options options = {
+        .prefix = config_node_value(config, "topicfs.mount.groups.prefix", NULL),
+        .refresh_ms = config_node_number(config, "topicfs.mount.groups.refresh.ms"),
+        .wait_ms = MEMBERS_WAIT_MS};
+    if (broker->access == NULL || !config_node_boolean(config, "topicfs.mount.groups.enable"))
+        return ERROR_NONE;
+    return principals_read_groups(principals, &options);
+}
+
 enum error mount_open(const struct mount_settings *settings, struct mount **ret_mount,
                       struct failure *failure)
 {
@@ -438,6 +451,8 @@ enum error mount_open(const struct mount_settings *settings, struct mount **ret_
     struct kept *kept = NULL;
     struct mount_files files;
     enum error error = principals_new(principals_file_of(settings), NULL, &principals, failure);
+    if (error == ERROR_NONE)
+        error = groups_start(settings->broker, principals);
     if (error == ERROR_NONE)
         error = device_open(settings, &files, &kept, failure);
     if (error != ERROR_NONE) {

@@ -12,6 +12,7 @@ extern const struct inode_class trash_class;       /* trash.c */
 extern const struct inode_class users_class;       /* users.c */
 extern const struct inode_class mirrors_class;     /* mirrors.c */
 extern const struct inode_class acls_class;        /* acls.c */
+extern const struct inode_class access_class;      /* access.c */
 
 /* The root's entries besides topics; ended by a NULL name. */
 const struct fixed_entry *root_entries(void);

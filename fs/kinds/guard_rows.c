@@ -72,6 +72,10 @@ const struct guard_row guard_rows[] = {
      {ON(CLUSTER, DESCRIBE), ON(CLUSTER, DESCRIBE), ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER),
       ON(CLUSTER, ALTER)}},
     {"acls", {FREE, FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), FREE}},
+    /* Callers learn their own verdicts. A question about another user would tell the rules. */
+    {"access", {FREE, FREE, FREE, ON(CLUSTER, ALTER), ON(CLUSTER, ALTER)}},
+    {"access-of",
+     {FREE, ON(CLUSTER, DESCRIBE), ON(CLUSTER, DESCRIBE), ON(CLUSTER, ALTER), ON(CLUSTER, ALTER)}},
 
     /* The subjects of a topic also follow the rights on it: see kinds/schemas/schemas.c. */
     {"schemas",

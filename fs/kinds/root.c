@@ -22,21 +22,14 @@ enum {
 };
 
 static const struct fixed_entry entries[] = {
-    {".acls", &acls_class, true},
-    {".brokers", &brokers_class, false},
-    {".cluster", &cluster_class, false},
-    {".config", &node_config_class, false},
-    {".errors", &errors_class, false},
-    {".groups", &groups_class, false},
-    {".health", &health_class, false},
-    {".help", &help_class, false},
-    {".metrics", &metrics_class, true},
-    {".mirrors", &mirrors_class, true},
-    {".schemas", &schemas_class, true},
-    {".trash", &trash_class, true},
-    {".tx", &tx_class, true},
-    {".users", &users_class, true},
-    {NULL, NULL, false},
+    {".access", &access_class, true},       {".acls", &acls_class, true},
+    {".brokers", &brokers_class, false},    {".cluster", &cluster_class, false},
+    {".config", &node_config_class, false}, {".errors", &errors_class, false},
+    {".groups", &groups_class, false},      {".health", &health_class, false},
+    {".help", &help_class, false},          {".metrics", &metrics_class, true},
+    {".mirrors", &mirrors_class, true},     {".schemas", &schemas_class, true},
+    {".trash", &trash_class, true},         {".tx", &tx_class, true},
+    {".users", &users_class, true},         {NULL, NULL, false},
 };
 
 static struct inode *topic_inode(struct tree *tree, struct inode *root,
@@ -70,8 +63,12 @@ const struct fixed_entry *root_entries(void)
 /* Where access rules hold each user has a file of his own failures. */
 static struct inode *own_errors(struct node_op *op)
 {
-    struct inode_key key = {
-        &own_errors_class, op->op.inode, NULL, -1, principal_user(op->op.caller), op->name};
+    struct inode_key key = {&own_errors_class,
+                            op->op.inode,
+                            NULL,
+                            -1,
+                            principal_user(principal_with_errors(op->op.caller)),
+                            op->name};
     return inode_get(&op->op.tree->inodes, &key);
 }
 

@@ -41,7 +41,8 @@ struct principal *guard_caller(struct tree *tree, struct fuse_req *request)
     if (origin.visitor != NULL)
         return origin.visitor;
     bool is_free = !tree->options.root_squash && (origin.uid == 0 || origin.uid == tree->uid);
-    return !tree->guard.holds || is_free ? NULL : guard_user(tree, request);
+    struct principal *user = !tree->guard.holds || is_free ? NULL : guard_user(tree, request);
+    return user == NULL ? NULL : principals_member(tree->guard.principals, user, origin.uid);
 }
 
 struct principal *guard_user_of(struct tree *tree, const struct inode *inode)
@@ -168,7 +169,7 @@ bool guard_file_allows(struct tree *tree, struct open_file *file, enum need need
     if (file->caller == NULL)
         return true;
     atomic_uint_fast64_t *known = need == NEED_READ ? &file->may_read : &file->may_write;
-    uint64_t generation = access_generation(tree->broker);
+    uint64_t generation = access_generation(tree->broker) + atomic_load(&file->caller->changes);
     if (atomic_load(known) == generation)
         return true;
     monitor_enter(tree->monitor);
@@ -325,6 +326,7 @@ void guard_note(struct tree *tree, struct principal *caller, const char *verb, c
         tree_can(tree)->failure_report(verb, path, error, reason);
     if (caller == NULL)
         return;
+    caller = principal_with_errors(caller);
     if (caller->errors.kept == NULL && tree->kept != NULL)
         errors_keep(&caller->errors, tree->kept, caller->name, SLICE_EMPTY);
     errors_add(&caller->errors, now_ms, verb, path, error, reason);

@@ -219,7 +219,7 @@ void kept_open(struct tree *tree, struct open_file *file)
     if (file->ops->save != NULL)
         file->ops->save(tree, file, &value);
     kept_put_with(kept, KEPT_FILE, file->kernel_number, &value, sizeof value,
-                  slice_of(file->caller == NULL ? "" : file->caller->name));
+                  file->caller == NULL ? SLICE_EMPTY : principal_user(file->caller));
     if (file->is_rendered || (file->is_relisted && file->text.size > 0))
         kept_put(kept, KEPT_TEXT, file->kernel_number, file->text.bytes, file->text.size);
     ledger_end(kept->ledger);

@@ -8,6 +8,8 @@
 #include "base/thread.h"
 #include "base/typed_text.h"
 #include "base/watched_file.h"
+#include "fs/tree/members.h"
+#include "wire/user.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -56,9 +58,10 @@ struct principals {
     struct file_state file; /* When it was read. The thread's. */
     bool earlier_data;
     principals_passwd *passwd;
-    pthread_mutex_t lock; /* Around all below. */
-    pthread_cond_t wake;  /* The thread. */
-    pthread_cond_t known; /* Who waits for a name. */
+    struct members *members; /* NULL: Unix groups are not read. */
+    pthread_mutex_t lock;    /* Around all below. */
+    pthread_cond_t wake;     /* The thread. */
+    pthread_cond_t known;    /* Who waits for a name. */
     bool closing;
     int owners;      /* The mount, and the thread, which may still ask a slow name service. */
     struct list all; /* struct principal. */
@@ -466,6 +469,7 @@ void principals_free(struct principals *principals)
 {
     if (principals == NULL)
         return;
+    members_free(principals->members);
     (void)pthread_mutex_lock(&principals->lock);
     principals->closing = true;
     (void)pthread_cond_signal(&principals->wake);
@@ -518,10 +522,41 @@ struct principal *principals_find(struct principals *principals, uid_t uid, cons
     return found;
 }
 
-struct principal *principals_named(struct principals *principals, const char *name)
+static struct principal *named_get(struct principals *principals, struct slice name)
 {
     (void)pthread_mutex_lock(&principals->lock);
-    struct principal *found = principal_get(principals, name, strlen(name));
+    struct principal *found = principal_get(principals, (const char *)name.data, name.size);
     (void)pthread_mutex_unlock(&principals->lock);
     return found == NULL ? principals->anonymous : found;
+}
+
+struct principal *principals_named(struct principals *principals, const char *name)
+{
+    return named_get(principals, slice_of(name));
+}
+
+enum error principals_read_groups(struct principals *principals,
+                                  const struct members_options *options)
+{
+    return members_new(options, principals->anonymous, &principals->members);
+}
+
+struct principal *principals_member(struct principals *principals, struct principal *named,
+                                    uid_t uid)
+{
+    return principals->members == NULL ? named : members_find(principals->members, named, uid);
+}
+
+struct principal *principals_resume(struct principals *principals, struct slice user, uid_t uid)
+{
+    struct user_parts parts = user_split(user);
+    uint32_t kept_uid = 0;
+    if (user.size == 0)
+        return NULL;
+    struct principal *named = named_get(principals, parts.principal);
+    if (parts.uid.size > 0)
+        uid = id_parse(parts.uid, &kept_uid) ? kept_uid : PRINCIPAL_NO_UID;
+    if (principals->members == NULL || (uid == PRINCIPAL_NO_UID && slice_is_null(parts.groups)))
+        return named;
+    return members_resume(principals->members, named, uid, parts.groups);
 }

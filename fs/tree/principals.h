@@ -16,6 +16,7 @@
 #include "base/slice.h"
 #include "fs/tree/errors.h"
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -24,15 +25,26 @@ struct principal {
     struct list link;
     struct error_list errors; /* What failed for this user, for `.errors`. Inside the monitor. */
     size_t origin_size;       /* A visitor has so many more bytes behind its name: wire/user.h. */
-    char name[];              /* "User:ann" */
+    /* Only a member (members.h) has the next three. */
+    struct principal *named;          /* The same without a uid. It has the errors. */
+    const struct slice *_Atomic user; /* With the present groups. */
+    atomic_uint_fast64_t changes;     /* It rises after each change of the groups. */
+    char name[];                      /* "User:ann" */
 };
 
 /* As struct client_request names a user. NULL, who may do everything, gives the null slice. */
 static inline struct slice principal_user(const struct principal *principal)
 {
-    return principal == NULL
-               ? SLICE_NULL
-               : slice_from(principal->name, strlen(principal->name) + principal->origin_size);
+    if (principal == NULL)
+        return SLICE_NULL;
+    if (principal->named != NULL)
+        return *principal->user;
+    return slice_from(principal->name, strlen(principal->name) + principal->origin_size);
+}
+
+static inline struct principal *principal_with_errors(struct principal *principal)
+{
+    return principal->named != NULL ? principal->named : principal;
 }
 
 struct principals;
@@ -64,5 +76,19 @@ struct principal *principals_find(struct principals *principals, uid_t uid, cons
 
 /* One that was found before, by its name. Inside the monitor, too: it waits for nobody. */
 struct principal *principals_named(struct principals *principals, const char *name);
+
+/* From now on users have their Unix groups. Call it before any other use. OUT_OF_MEMORY. */
+struct members_options;
+enum error principals_read_groups(struct principals *principals,
+                                  const struct members_options *options);
+
+/* The principal with the groups of that uid, if groups are read. */
+struct principal *principals_member(struct principals *principals, struct principal *named,
+                                    uid_t uid);
+
+/* The principal of a principal_user that the previous program has kept; NULL for an empty one.
+ * `uid` counts if that program read no groups. Inside the monitor, too. */
+#define PRINCIPAL_NO_UID ((uid_t)-1)
+struct principal *principals_resume(struct principals *principals, struct slice user, uid_t uid);
 
 #endif

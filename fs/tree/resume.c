@@ -174,7 +174,7 @@ static enum error file_fill(struct tree *tree, struct open_file *file, const str
 
 /* Inside the monitor. */
 static void file_resume(struct past *past, uint64_t id, const struct kept_file *was,
-                        const char *caller)
+                        struct slice caller)
 {
     struct tree *tree = past->tree;
     struct open_file *file;
@@ -188,7 +188,7 @@ static void file_resume(struct past *past, uint64_t id, const struct kept_file *
     open_file_set_unended(tree, file, was->is_writable); /* Its next write tells. */
     file->keeps_positions = was->keeps_positions;
     file->is_rendered = was->is_rendered;
-    file->caller = caller[0] == '\0' ? NULL : principals_named(tree->guard.principals, caller);
+    file->caller = principals_resume(tree->guard.principals, caller, was->uid);
     atomic_store(&file->end_told, was->end_told);
     if (file_fill(tree, file, was) != ERROR_NONE) {
         open_file_free(tree, file);
@@ -205,12 +205,9 @@ static void file_resume(struct past *past, uint64_t id, const struct kept_file *
 static void file_take(void *context, uint64_t id, struct slice value)
 {
     struct kept_file was;
-    char caller[PRINCIPAL_NAME_BYTES + 1] = "";
-    struct slice name = kept_read(value, &was, sizeof was);
-    if (slice_is_null(name) || name.size >= sizeof caller)
-        return;
-    memcpy(caller, name.data, name.size);
-    file_resume(context, id, &was, caller);
+    struct slice caller = kept_read(value, &was, sizeof was);
+    if (!slice_is_null(caller))
+        file_resume(context, id, &was, caller);
 }
 
 /* ---- all of it ---- */

@@ -97,7 +97,7 @@ void append_tail_save(const struct append_op *op)
 {
     struct kept *kept = op->op.tree->kept;
     const struct client_batch *sent = &op->batches->sent;
-    struct slice user = slice_of(op->op.caller == NULL ? "" : op->op.caller->name);
+    struct slice user = op->op.caller == NULL ? SLICE_EMPTY : principal_user(op->op.caller);
     struct kept_tail value = {.size = sizeof value,
                               .partition = sent->partition,
                               .inode = op->op.inode->kernel_number,
@@ -179,7 +179,7 @@ struct resumption {
 };
 
 static enum error tail_resume(struct tree *tree, uint64_t id, const struct kept_tail *was,
-                              const char *user, struct slice bytes)
+                              struct slice user, struct slice bytes)
 {
     struct partition_append append = {
         .facts = {.offsets_in_order = true, .text_bytes = was->text_bytes}};
@@ -200,7 +200,7 @@ static enum error tail_resume(struct tree *tree, uint64_t id, const struct kept_
     memcpy(append.buffer->data, bytes.data, bytes.size);
     append.buffer->size = bytes.size;
     op->id = id;
-    op->op.caller = user[0] == '\0' ? NULL : principals_named(tree->guard.principals, user);
+    op->op.caller = principals_resume(tree->guard.principals, user, PRINCIPAL_NO_UID);
     memcpy(op->topic_id.bytes, was->topic_id, sizeof was->topic_id);
     (void)append_batch_add(op, &op->batches, was->partition, &append); /* The first is embedded. */
     append_tail_save(op);
@@ -212,14 +212,11 @@ static void tail_take(void *context, uint64_t id, struct slice value)
 {
     struct resumption *resumption = context;
     struct kept_tail was;
-    char user[PRINCIPAL_NAME_BYTES + 1] = "";
     struct slice rest = kept_read(value, &was, sizeof was);
-    if (resumption->error != ERROR_NONE || slice_is_null(rest) || was.user_bytes >= sizeof user ||
-        was.user_bytes > rest.size)
+    if (resumption->error != ERROR_NONE || slice_is_null(rest) || was.user_bytes > rest.size)
         return;
-    memcpy(user, rest.data, was.user_bytes);
     resumption->error =
-        tail_resume(resumption->tree, id, &was, user,
+        tail_resume(resumption->tree, id, &was, slice_from(rest.data, was.user_bytes),
                     slice_from(rest.data + was.user_bytes, rest.size - was.user_bytes));
 }
 

@@ -49,6 +49,7 @@ static const char others_part[] =
     "  cat order.avsc > .schemas/orders-value/new    the next version of a schema, if it\n"
     "                                      fits the last one; cat .schemas/*/latest shows them\n"
     "  cat FILE > .users/ann/password      make a SASL user; rmdir removes the user\n"
+    "  cat .access/topic/orders            what you may do with a topic, and why\n"
     "  while read job; do ...; done < .groups/work/orders/next    shells share a topic's records\n"
     "                                      next counts a record as done at the next read: use it\n"
     "                                      with < only, because a pipe or xargs reads ahead\n"
@@ -100,6 +101,7 @@ static const char *const node_entries[] = {"  mv .trash",
                                            "  cp -r orders",
                                            "  cp orders/.raw",
                                            "  cat FILE > .users",
+                                           "  cat .access",
                                            "  cat .health",
                                            "  cat .metrics",
                                            "  cat .brokers",

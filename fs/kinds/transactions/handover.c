@@ -25,7 +25,7 @@ static void id_note(const struct tx *tx)
                                      .producer_epoch = tx->producer.producer_epoch,
                                      .producer_id = tx->producer.producer_id};
     kept_put_with(tx->tree->kept, KEPT_TX_ID, tx->number, &value, sizeof value,
-                  slice_of(tx->caller == NULL ? "" : tx->caller->name));
+                  tx->caller == NULL ? SLICE_EMPTY : principal_user(tx->caller));
 }
 
 /* A reader goes back to the last commit, so its transaction always counts as begun. */
@@ -151,13 +151,10 @@ static void closed_resume(void *context, uint64_t number, struct slice value)
 {
     struct tree *tree = context;
     struct kept_tx_id was;
-    char user[PRINCIPAL_NAME_BYTES + 1] = "";
     struct slice name = kept_read(value, &was, sizeof was);
-    if (slice_is_null(name) || name.size >= sizeof user || tx_number_is_taken(tree, number))
+    if (slice_is_null(name) || tx_number_is_taken(tree, number))
         return;
-    memcpy(user, name.data, name.size);
-    struct principal *caller =
-        name.size == 0 ? NULL : principals_named(tree->guard.principals, user);
+    struct principal *caller = principals_resume(tree->guard.principals, name, PRINCIPAL_NO_UID);
     struct inode *inode = inode_fixed(tree, tree->root, &tx_class, ".tx");
     struct tx *tx = inode == NULL ? NULL : tx_new(tree, inode, caller, (uint32_t)number);
     inode_unref(&tree->inodes, inode, 1);

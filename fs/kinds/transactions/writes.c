@@ -274,6 +274,7 @@ static void first_step_start(struct tx *tx)
     struct write_op *write = first_write(tx);
     struct steps *steps = &write->steps;
     int64_t timeout_ms = tx->tree->options.write_timeout_ms;
+    producer->user = principal_user(tx->caller); /* The groups may have changed. */
     if (write->is_repeated) {
         repeat(tx);
         return;
