@@ -26,9 +26,6 @@ struct foreign_options {
     const char *transactional_id; /* Begins the transactional ids; NULL: "topicfs-mount". */
     /* Whether the user wants the topic left out. May be NULL. */
     bool (*hides_topic)(void *context, struct slice name);
-
-    /* The level of a feature as the brokers last told it; 0: they did not name it. */
-    int16_t foreign_feature_level(struct broker *broker, const char *name);
     bool ignores_text;       /* The mount option `compat`: topicfs is treated as any Kafka. */
     bool lacks_api_versions; /* The user says that the brokers are older than Kafka 0.10. */
     bool keeps_cluster;      /* Another cluster at a bootstrap address counts as unreachable. */
@@ -53,6 +50,9 @@ struct broker *foreign_broker(struct foreign_cluster *cluster);
 
 /* The id that the cluster itself tells for a topic of the catalog. Zero: it tells none. */
 struct uuid foreign_topic_id(struct broker *broker, struct slice name);
+
+/* The level of a feature as the brokers last told it; 0: they did not name it. */
+int16_t foreign_feature_level(struct broker *broker, const char *name);
 
 /* For the link: the advertised address of a broker. False: it is not known. */
 bool foreign_address_find(struct foreign_cluster *cluster, int32_t node_id,

@@ -84,7 +84,12 @@ static void features_take(struct foreign_cluster *cluster,
 
 int16_t exchange_feature(const struct exchange *exchange, const char *name)
 {
-    const struct foreign_cluster *cluster = exchange->cluster;
+    return foreign_feature_level(&exchange->cluster->broker, name);
+}
+
+int16_t foreign_feature_level(struct broker *broker, const char *name)
+{
+    const struct foreign_cluster *cluster = cluster_of(broker);
     for (uint32_t i = 0; i < cluster->feature_count; i++)
         if (strcmp(cluster->features[i].name, name) == 0)
             return cluster->features[i].level;

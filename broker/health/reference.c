@@ -110,7 +110,8 @@ static const struct entry reports[] = {
     {"access_rule_dead",
      "A stored access rule matches no request, so a DENY denies nobody; the line has the rule and "
      "the reason. Add the rule that was meant with echo 'RULE' >> .acls, and remove the reported "
-     "one with echo 'remove RULE' >> .acls."},
+     "one with echo 'remove RULE' >> .acls. An ALLOW rule for a range from an older release only "
+     "needs to be written again."},
     {"answer_unreadable", "A file could not be read while it was sent; check the disk."},
     {"apache_kafka_taken_over",
      "The node has taken over Apache Kafka's data directory. If the line has lost=, the metadata "
@@ -375,6 +376,9 @@ static const struct entry reports[] = {
     {"truncation_failed",
      "A replica could not remove records that its leader does not have. Nothing is lost; check the "
      "disk, then restart the node. Until then the replica takes no writes."},
+    {"unix_groups_unknown",
+     "The name service does not know this user of the mount, or one of its groups, or the user has "
+     "more than 1000 groups. Every group's DENY rules apply to it until that changes."},
     {"zookeeper_silent",
      "ZooKeeper does not answer, so the node cannot tell whether it has other brokers. Each would "
      "be a cluster of its own. For a single broker take zookeeper.connect out; for a cluster set "

@@ -5,6 +5,9 @@
 
 #include "base/slice.h"
 
+/* Apache Kafka has ranges from this metadata.version on. */
+enum { ADDRESS_RANGE_METADATA_VERSION = 32 };
+
 struct address_range {
     uint8_t size; /* 4 or 16 bytes; 0: the range is empty. */
     uint8_t bits;

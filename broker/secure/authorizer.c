@@ -12,7 +12,7 @@
 
 #define NONE UINT32_MAX
 
-enum { RULES_BYTES_MAX = 256 << 20, CACHE_SETS = 4096, CACHE_WAYS = 4 };
+enum { RULES_BYTES_MAX = 256 << 20, CACHE_SETS_MAX = 8192, CACHE_WAYS = 4 };
 
 struct entry {
     struct acl_pattern pattern;
@@ -63,7 +63,8 @@ struct authorizer {
     struct section sections[ACL_USER + 1];
     uint32_t *places;     /* LITERAL groups by their hash, NONE where there is none. */
     uint32_t place_count; /* A power of two, at least twice as many as there are groups. */
-    struct answer (*cache)[CACHE_WAYS]; /* NULL: no rule is for `Group:`. */
+    struct answer (*cache)[CACHE_WAYS]; /* It grows with the rules for `Group:`. */
+    uint32_t cache_sets;
     bool denies_any_group;
 };
 
@@ -108,12 +109,11 @@ enum error authorizer_add(struct authorizer *authorizer, const struct acl_patter
     if (address_range_parse(rule->host, &entry.range) != NULL && acl_rule_address(rule, address))
         entry.address = arena_copy(&authorizer->arena, slice_of(address));
     bool is_for_group = principal_is_group(rule->principal);
-    if (is_for_group && authorizer->cache == NULL)
-        authorizer->cache = memory_allocate_array(CACHE_SETS, sizeof *authorizer->cache);
     if (slice_is_null(entry.pattern.name) || slice_is_null(entry.rule.principal) ||
-        slice_is_null(entry.rule.host) || slice_is_null(entry.address) ||
-        (is_for_group && authorizer->cache == NULL))
+        slice_is_null(entry.rule.host) || slice_is_null(entry.address))
         return ERROR_OUT_OF_MEMORY;
+    if (is_for_group && authorizer->cache_sets < CACHE_SETS_MAX)
+        authorizer->cache_sets += 4;
     authorizer->denies_any_group |= is_for_group && rule->permission == ACL_DENY;
     authorizer->entries[authorizer->entry_count++] = entry;
     return ERROR_NONE;
@@ -239,7 +239,9 @@ enum error authorizer_sort(struct authorizer *authorizer)
     authorizer->groups = memory_allocate_array(count, sizeof *authorizer->groups);
     authorizer->places = memory_allocate_array(place_count, sizeof *authorizer->places);
     authorizer->place_count = place_count;
-    if (authorizer->groups == NULL || authorizer->places == NULL)
+    memory_free(authorizer->cache);
+    authorizer->cache = memory_allocate_array(authorizer->cache_sets, sizeof *authorizer->cache);
+    if (authorizer->groups == NULL || authorizer->places == NULL || authorizer->cache == NULL)
         return ERROR_OUT_OF_MEMORY;
     memset(authorizer->places, 0xff, place_count * sizeof *authorizer->places);
     if (count > 0)
@@ -329,7 +331,7 @@ static struct verdict judge_user_groups_cached(const struct authorizer *authoriz
         return judge_user_groups(authorizer, group, subject, operation);
     memcpy(question.host, subject->host.data, subject->host.size);
     HASH_VALUE(&question, sizeof question, hash);
-    struct answer *set = authorizer->cache[hash % CACHE_SETS];
+    struct answer *set = authorizer->cache[hash % authorizer->cache_sets];
     for (size_t i = 0; i < CACHE_WAYS; i++)
         if (memcmp(&set[i].question, &question, sizeof question) == 0)
             return set[i].verdict;

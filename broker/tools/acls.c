@@ -152,7 +152,8 @@ static void rules_list(struct admin *admin, const struct acl_filter *filter)
                                                   slice_of(tool_value(admin->tool, "principal")),
                                                   SLICE_NULL,
                                                   ACL_ANY,
-                                                  ACL_ANY};
+                                                  ACL_ANY,
+                                                  .asks_ranges = false};
     const struct describe_acls_response *response =
         admin_call(admin, NULL, API_DESCRIBE_ACLS, &request);
     tool_check(admin->tool, response->error_code, response->error_message);

@@ -210,6 +210,11 @@ def figure_handshakes(bench: typing.Any) -> list[Row]:
 # ---- access rules ----
 
 def figure_rules(bench: typing.Any) -> list[Row]:
-    results = [result_of(bench, "drive_rules", 10_000, int(2_000_000 * bench.scale)) for _ in range(bench.rounds)]
-    each_us = median(results, lambda result: result["seconds"] / result["requests"] * 1e6)
-    return [Row("access decision among 10,000 rules", f"{each_us:.3g} us", "1 us", each_us, 1, True)]
+    def each_us(*groups: int) -> float:
+        results = [result_of(bench, "drive_rules", 10_000, int(2_000_000 * bench.scale), *groups)
+                   for _ in range(bench.rounds)]
+        return median(results, lambda result: result["seconds"] / result["requests"] * 1e6)
+
+    alone, in_groups = each_us(), each_us(200)
+    return [Row("access decision among 10,000 rules", f"{alone:.3g} us", "1 us", alone, 1, True),
+            Row("access decision with 200 groups", f"{in_groups:.3g} us", "2 us", in_groups, 2, True)]

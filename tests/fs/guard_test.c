@@ -119,6 +119,8 @@ static void every_row_is_of_a_file(void **state)
                                         ".groups/billing/orders/0",
                                         ".users",
                                         ".users/ann",
+                                        ".access",
+                                        ".access/User:bob",
                                         ".acls",
                                         ".schemas",
                                         ".brokers",

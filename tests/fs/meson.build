@@ -24,6 +24,7 @@ foreach name : [
     'parcel_test',
     'partition_read_test',
     'pool_test',
+    'members_test',
     'principals_test',
     'proc_test',
     'ranges_test',

@@ -14,6 +14,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'format_fuzz': fs_dep,
         'frame_fuzz': wire_dep,
         'frames_fuzz': fs_dep,
+        'groups_fuzz': secure_dep,
         'http_target_fuzz': http_dep,
         'journal_fuzz': log_fixture_dep,
         'line_parser_fuzz': fs_dep,

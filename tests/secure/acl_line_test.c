@@ -90,7 +90,7 @@ static void mistakes_are_named(void **state)
         {FOR_USER("User:eve ;left"), "\\x3b"},
         {FOR_USER("User:eve,"), "\\x2c"},
         {FROM_HOST("localhost"), "IP address"},
-        {FROM_HOST("10.0.0.0/8"), "IP address"},
+        {FROM_HOST("10.0.0.0/33"), "at most 32 bits"},
         {FROM_HOST("10.0.0.7:9092"), "IP address"},
         {FROM_HOST("0.0.0.0"), "IP address"},
         {FROM_HOST("fe80::1%eth0"), "zone"},

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decisions, compared with a reader of all rules who knows no index, on many random sets. */
 #include "secure/authorizer.h"
+#include "secure/user_groups.h"
 
 #include "base/memory.h"
 
@@ -11,8 +12,9 @@
 enum { SETS = 100000, SETS_SEARCHED = 2000, RULES_MAX = 12, QUESTIONS = 10 };
 
 static const char *const names[] = {"a", "b", "aa", "ab", "aab", "abb", "ba", "*"};
-static const char *const principals[] = {"User:ann", "User:bob", "User:*"};
-static const char *const hosts[] = {"10.0.0.1", "10.0.0.2", "*"};
+static const char *const principals[] = {"User:ann", "User:bob",  "User:*",
+                                         "Group:a",  "Group:a b", "Group:c"};
+static const char *const hosts[] = {"10.0.0.1", "10.0.0.2", "*", "10.0.0.3/31"};
 
 struct plain_rule {
     struct acl_pattern pattern;
@@ -42,8 +44,8 @@ static struct set make_set(void)
         set.rules[i] = (struct plain_rule){
             {ACL_TOPIC + pick(2), prefixed ? ACL_PREFIXED : ACL_LITERAL,
              slice_of(pick_of(names, prefixed ? 7 : 8))},
-            {pick(3) == 0 ? ACL_DENY : ACL_ALLOW, ACL_ALL + pick(7), slice_of(pick_of(hosts, 3)),
-             slice_of(pick_of(principals, 3))},
+            {pick(3) == 0 ? ACL_DENY : ACL_ALLOW, ACL_ALL + pick(7), slice_of(pick_of(hosts, 4)),
+             slice_of(pick_of(principals, 6))},
         };
     }
     return set;
@@ -58,6 +60,17 @@ static bool is_on(const struct acl_pattern *pattern, enum acl_resource resource,
     return strncmp(name, (const char *)pattern->name.data, pattern->name.size) == 0;
 }
 
+static bool is_for_a_group(const struct acl_rule *rule, struct slice groups)
+{
+    if (principal_is_group(rule->principal) && rule->permission == ACL_DENY &&
+        user_groups_are_partial(groups))
+        return true;
+    struct slice group = user_groups_next(groups, SLICE_NULL);
+    while (!slice_is_null(group) && !slice_equals(group, rule->principal))
+        group = user_groups_next(groups, group);
+    return !slice_is_null(group);
+}
+
 /* As the documentation of Kafka says it. */
 static bool plainly_allowed(const struct set *set, const struct authorizer_subject *subject,
                             enum acl_operation operation, enum acl_resource resource,
@@ -70,12 +83,16 @@ static bool plainly_allowed(const struct set *set, const struct authorizer_subje
         if (!is_on(&set->rules[i].pattern, resource, name))
             continue;
         ruled = true;
+        bool is_in_range =
+            slice_ends_with(rule->host, "/31") && slice_ends_with(subject->host, "2");
         bool implied = rule->permission == ACL_ALLOW && operation == ACL_DESCRIBE &&
                        (rule->operation == ACL_READ || rule->operation == ACL_WRITE ||
                         rule->operation == ACL_DELETE || rule->operation == ACL_ALTER);
         if ((!slice_equals(rule->principal, subject->principal) &&
-             !slice_equals_text(rule->principal, "User:*")) ||
-            (!slice_equals(rule->host, subject->host) && !slice_equals_text(rule->host, "*")) ||
+             !slice_equals_text(rule->principal, "User:*") &&
+             !is_for_a_group(rule, subject->groups)) ||
+            (!slice_equals(rule->host, subject->host) && !slice_equals_text(rule->host, "*") &&
+             !is_in_range) ||
             (rule->operation != ACL_ALL && rule->operation != operation && !implied))
             continue;
         if (rule->permission == ACL_DENY)
@@ -116,6 +133,15 @@ static struct authorizer *index_of(const struct set *set)
 static void decisions_are_those_of_a_plain_reader(void **state)
 {
     (void)state;
+    struct buffer *groups[32] = {NULL};
+    for (int i = 1; i < 32; i++) {
+        struct user_groups_draft draft = {.is_partial = i >= 16};
+        for (int k = 0; k < 4; k++)
+            if (i & 1 << k)
+                assert_null(
+                    user_groups_add(&draft, slice_of((const char *[]){"c", "a", "b", "a b"}[k])));
+        groups[i] = user_groups_finish(&draft);
+    }
     srandom(1);
     for (int i = 0; i < SETS; i++) {
         struct set set = make_set();
@@ -123,6 +149,7 @@ static void decisions_are_those_of_a_plain_reader(void **state)
         for (int j = 0; j < QUESTIONS; j++) {
             struct authorizer_subject subject = {.principal = slice_of(pick_of(principals, 2)),
                                                  .host = slice_of(pick_of(hosts, 2)),
+                                                 .groups = user_groups_of(groups[pick(32)]),
                                                  .allows_unruled = pick(2) == 0};
             enum acl_operation operation = ACL_READ + pick(6);
             enum acl_resource resource = ACL_TOPIC + pick(2);
@@ -137,6 +164,8 @@ static void decisions_are_those_of_a_plain_reader(void **state)
         }
         authorizer_free(authorizer);
     }
+    for (int i = 0; i < 32; i++)
+        buffer_unref(groups[i]);
 }
 
 static void super_users_may_do_everything(void **state)

@@ -5,6 +5,9 @@ secure_fixture_dep = declare_dependency(link_with: secure_fixture, include_direc
 foreach name : ['acl_line_test', 'acl_test', 'authorizer_test', 'bearer_test', 'credential_test', 'jaas_earlier_test', 'jaas_test', 'jwks_test', 'jws_test', 'oauth_test', 'peer_handshake_test', 'peer_token_test', 'plain_test', 'scram_test']
     test(name, executable(name, name + '.c', dependencies: secure_fixture_dep), suite: 'unit')
 endforeach
+foreach name : ['address_range_test', 'groups_claim_test']
+    test(name, executable(name, name + '.c', dependencies: [secure_dep, cmocka]), suite: 'unit')
+endforeach
 authority_library = static_library('authority', 'authority.c', include_directories: include_directories('..'),
     dependencies: [openssl, cmocka])
 authority_dep = declare_dependency(link_with: authority_library, include_directories: include_directories('..'),

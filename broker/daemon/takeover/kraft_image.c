@@ -336,6 +336,8 @@ static enum error feature_apply(struct kraft_image *image, const struct kraft_re
         return failure_because(image->failure, ERROR_UNSUPPORTED_VERSION,
                                "metadata.version %d is newer than Apache Kafka 4.3",
                                feature.feature_level);
+    if (slice_equals_text(feature.name, "metadata.version"))
+        image->metadata_version = feature.feature_level;
     return ERROR_NONE;
 }
 

@@ -50,6 +50,7 @@ struct kraft_image {
     struct kraft_topic *ids;    /* With them. */
     struct kraft_entry *entries;
     uint32_t partition_room; /* Of all topics. */
+    int16_t metadata_version;
     int64_t producer_id_next;
     int64_t last_ms; /* The newest timestamp of a record. */
     struct arena arena;

@@ -3,6 +3,7 @@
 #include "daemon/takeover/plan.h"
 #include "handle/security/access.h"
 #include "handle/security/quota_entity.h"
+#include "secure/address_range.h"
 #include "secure/credential.h"
 #include "wire/kraft_records.h"
 #include "wire/reader.h"
@@ -16,24 +17,27 @@
 /* ---- access rules ---- */
 
 static bool rule_add(struct takeover *takeover, const struct acl_pattern *pattern,
-                     const struct acl_rule *rule)
+                     const struct acl_rule *rule, const char *value)
 {
     char pattern_text[ACL_TEXT_BYTES];
     char rule_text[ACL_TEXT_BYTES];
     if (!acl_pattern_format(pattern, pattern_text) || !acl_rule_format(rule, rule_text))
         return false;
-    plan_add_pair(takeover, CATALOG_RESOURCE_ACL, slice_of(pattern_text), rule_text, "");
+    plan_add_pair(takeover, CATALOG_RESOURCE_ACL, slice_of(pattern_text), rule_text, value);
     return true;
 }
 
-static void rule_plan(struct takeover *takeover, const struct access_control_entry_record *record)
+static void rule_plan(struct takeover *takeover, const struct kraft_image *image,
+                      const struct access_control_entry_record *record)
 {
     struct acl_pattern pattern = {(enum acl_resource)record->resource_type,
                                   (enum acl_pattern_type)record->pattern_type,
                                   record->resource_name};
     struct acl_rule rule = {(enum acl_permission)record->permission_type,
                             (enum acl_operation)record->operation, record->host, record->principal};
-    if (rule_add(takeover, &pattern, &rule))
+    bool range_holds =
+        acl_rule_allows_range(&rule) && image->metadata_version >= ADDRESS_RANGE_METADATA_VERSION;
+    if (rule_add(takeover, &pattern, &rule, range_holds ? ACL_RANGE_HOLDS : ""))
         takeover->rule_count++;
     else
         doubt_add(
@@ -51,7 +55,7 @@ static void resources_close(struct takeover *takeover)
     for (int resource = ACL_TOPIC; resource <= ACL_USER; resource++) {
         struct acl_pattern pattern = {(enum acl_resource)resource, ACL_LITERAL,
                                       slice_of(resource == ACL_CLUSTER ? ACL_CLUSTER_NAME : "*")};
-        (void)rule_add(takeover, &pattern, &rule);
+        (void)rule_add(takeover, &pattern, &rule, "");
     }
     plan_note(takeover, "allow.everyone.if.no.acl.found has no effect until you remove the access "
                         "rules of " LOST_RULES_PRINCIPAL);
@@ -171,8 +175,9 @@ static void quota_plan(struct takeover *takeover, const struct client_quota_reco
 /* ---- all of them ---- */
 
 static enum error entry_plan(struct takeover *takeover, const struct kraft_entry *entry,
-                             struct arena *arena)
+                             struct kraft_image *image)
 {
+    struct arena *arena = &image->arena;
     struct access_control_entry_record rule;
     struct user_scram_credential_record user;
     struct client_quota_record quota;
@@ -181,7 +186,7 @@ static enum error entry_plan(struct takeover *takeover, const struct kraft_entry
     reader_init(&reader, entry->body);
     if (entry->type == KRAFT_RULE &&
         access_control_entry_record_decode(&reader, 0, arena, &rule) == ERROR_NONE)
-        rule_plan(takeover, &rule);
+        rule_plan(takeover, image, &rule);
     if (entry->type == KRAFT_CREDENTIAL &&
         user_scram_credential_record_decode(&reader, 0, arena, &user) == ERROR_NONE)
         credential_plan(takeover, &user);
@@ -201,7 +206,7 @@ void plan_rights(struct takeover *takeover, struct kraft_image *image)
 {
     for (const struct kraft_entry *entry = image->entries; entry != NULL; entry = entry->hh.next) {
         arena_reset(&image->arena);
-        if (!plan_holds(takeover, entry_plan(takeover, entry, &image->arena)))
+        if (!plan_holds(takeover, entry_plan(takeover, entry, image)))
             return;
     }
     authorizer_judge(takeover);

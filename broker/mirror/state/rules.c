@@ -3,14 +3,19 @@
  * value in the catalog. CreateAcls clears that value, so the operator can make a rule his own. */
 #include "mirror/state/security.h"
 
+#include "foreign/foreign.h"
 #include "handle/security/acls.h"
+#include "secure/address_range.h"
+#include "secure/user_groups.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 struct wanted_rule {
     struct slice pattern_text, rule_text;
     struct acl_pattern pattern;
     struct acl_rule rule;
+    bool range_holds; /* If it allows a range, that has effect on the source. */
     bool is_withheld;
 };
 
@@ -38,7 +43,8 @@ static void operator_match(void *context, const char *key, const char *mark)
 {
     struct operator_search *search = context;
     struct acl_rule rule;
-    if (mark[0] == '\0' && acl_rule_parse(slice_of(key), &rule) && rule.permission == ACL_ALLOW &&
+    if (acl_value_mirror(mark)[0] == '\0' && acl_rule_parse(slice_of(key), &rule) &&
+        !acl_rule_is_dormant(&rule, mark) && rule.permission == ACL_ALLOW &&
         acl_rule_covers(&rule, ACL_ALTER) && principals_overlap(rule.principal, search->principal))
         search->is_found = true;
 }
@@ -69,7 +75,8 @@ static void denial_withhold(struct pass_run *run, struct wanted_rule *denial)
     doubt_add(&run->pass->doubts, "rules",
               "the rule %.*s %.*s was not copied: it would lock out an operator of this cluster",
               SLICE_PRINT(denial->pattern_text), SLICE_PRINT(denial->rule_text));
-    if (!slice_equals_text(denial->rule.principal, ACL_USER_TYPE "*"))
+    if (!slice_equals_text(denial->rule.principal, ACL_USER_TYPE "*") &&
+        !principal_is_group(denial->rule.principal))
         return;
     for (struct wanted_rule *other = work->wanted; other < work->wanted + work->wanted_count;
          other++)
@@ -120,7 +127,8 @@ static void rule_revoke(void *context, const char *key, const char *mark)
     const struct security_work *work = revocation->run->work;
     struct wanted_rule held = {.pattern_text = revocation->pattern_text,
                                .rule_text = slice_of(key)};
-    if (strcmp(mark, work->mark) != 0 || !acl_rule_parse(held.rule_text, &held.rule) ||
+    if (strcmp(acl_value_mirror(mark), work->mark) != 0 ||
+        !acl_rule_parse(held.rule_text, &held.rule) ||
         held.rule.permission != revocation->permission)
         return;
     const struct wanted_rule *wanted =
@@ -142,6 +150,22 @@ static void rules_remove(struct pass_run *run, enum acl_permission removed)
                           &(struct revocation){.run = run, .permission = removed});
 }
 
+/* A copied range follows its effect on the source, unless an older release has copied it. */
+static void rule_add(struct pass_run *run, const struct wanted_rule *wanted)
+{
+    const struct security_work *work = run->work;
+    char value[1 + sizeof work->mark];
+    const char *effect = wanted->range_holds ? ACL_RANGE_HOLDS : ACL_RANGE_RESTS;
+    const char *held = acls_value(run->local, &wanted->pattern, &wanted->rule);
+    bool notes_effect = acl_rule_allows_range(&wanted->rule) &&
+                        catalog_level(run->local->catalog) >= CATALOG_LEVEL_KAFKA_4_4;
+    (void)snprintf(value, sizeof value, "%s%s", notes_effect ? effect : "", work->mark);
+    if (held == NULL || (acl_value_mirror(held) != held &&
+                         strcmp(acl_value_mirror(held), work->mark) == 0 && held[0] != value[0]))
+        pass_configure(run, CATALOG_RESOURCE_ACL, wanted->pattern_text,
+                       &(struct catalog_pair){wanted->rule_text, slice_of(value)}, 1);
+}
+
 static void rules_add(struct pass_run *run, enum acl_permission added)
 {
     const struct security_work *work = run->work;
@@ -150,9 +174,7 @@ static void rules_add(struct pass_run *run, enum acl_permission added)
         if (wanted->is_withheld || wanted->rule.permission != added)
             continue;
         run->pass->count++;
-        if (acls_value(run->local, &wanted->pattern, &wanted->rule) == NULL)
-            pass_configure(run, CATALOG_RESOURCE_ACL, wanted->pattern_text,
-                           &(struct catalog_pair){wanted->rule_text, slice_of(work->mark)}, 1);
+        rule_add(run, wanted);
     }
 }
 
@@ -182,7 +204,7 @@ static void grants_add(struct pass_run *run)
 
 /* False: it is a DENY that topicfs cannot hold. */
 static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
-                      const struct acl_rule *rule)
+                      const struct acl_rule *rule, bool range_holds)
 {
     struct security_work *work = run->work;
     char pattern_text[ACL_TEXT_BYTES], rule_text[ACL_TEXT_BYTES];
@@ -192,7 +214,7 @@ static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
                   SLICE_PRINT(rule->principal), SLICE_PRINT(pattern->name));
         return rule->permission != ACL_DENY;
     }
-    const char *mistake = acls_mistake(run->local, pattern, rule);
+    const char *mistake = acls_defect(run->local, pattern, rule);
     if (mistake != NULL && rule->permission == ACL_DENY)
         doubt_add(&run->pass->doubts, "rules", "the rule %s %s denies no request here: %s",
                   pattern_text, rule_text, mistake);
@@ -203,7 +225,8 @@ static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
         (struct wanted_rule){.pattern_text = pass_copy(run, slice_of(pattern_text)),
                              .rule_text = pass_copy(run, slice_of(rule_text)),
                              .pattern = *pattern,
-                             .rule = *rule};
+                             .rule = *rule,
+                             .range_holds = range_holds};
     if (rule->permission == ACL_ALLOW && !run->is_over &&
         pass_was_changed_here(
             work, ledger_id(CATALOG_RESOURCE_ACL, slice_of(pattern_text), slice_of(rule_text))))
@@ -215,6 +238,10 @@ static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
 void pass_rules_copy(struct pass_run *run, const struct describe_acls_response *response)
 {
     struct security_work *work = run->work;
+    /* A topicfs tells it for each rule. */
+    bool ranges_hold =
+        foreign_feature_level(run->source, catalog_level_feature) == 0 &&
+        foreign_feature_level(run->source, "metadata.version") >= ADDRESS_RANGE_METADATA_VERSION;
     size_t count = 0;
     for (uint32_t i = 0; i < response->resources_count; i++)
         count += response->resources[i].acls_count;
@@ -230,7 +257,8 @@ void pass_rules_copy(struct pass_run *run, const struct describe_acls_response *
             struct acl_rule rule = {(enum acl_permission)told->acls[k].permission_type,
                                     (enum acl_operation)told->acls[k].operation, told->acls[k].host,
                                     told->acls[k].principal};
-            work->lacks_denial |= !rule_want(run, &pattern, &rule);
+            work->lacks_denial |=
+                !rule_want(run, &pattern, &rule, ranges_hold || told->acls[k].range_holds);
         }
     }
     qsort(work->wanted, work->wanted_count, sizeof *work->wanted, by_text);

@@ -167,7 +167,8 @@ void pass_security_begin(struct pass_run *run)
         (struct describe_acls_request){.resource_type_filter = ACL_ANY,
                                        .pattern_type_filter = ACL_ANY,
                                        .operation = ACL_ANY,
-                                       .permission_type = ACL_ANY};
+                                       .permission_type = ACL_ANY,
+                                       .asks_ranges = true};
     ((struct describe_user_scram_credentials_request *)work->users->body)->users = NULL;
     list_for_each(link, &run->requests)
     {

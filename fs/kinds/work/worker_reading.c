@@ -353,6 +353,19 @@ static struct worker_op *worker_op_new(struct worker *worker, struct fuse_req *r
     return one;
 }
 
+/* The caller's groups may have changed, and only the leaders check the reader of a `.tx`. */
+static void user_renew(struct worker *worker)
+{
+    struct slice user = principal_user(worker->caller);
+    if (user.data == worker->member.user.data)
+        return;
+    worker->member.user = user;
+    list_for_each(link, &worker->partitions)
+    {
+        container_of(link, struct assigned, link)->consumer.user = user;
+    }
+}
+
 void worker_read(struct tree *tree, struct fuse_req *request, struct worker *worker, size_t size,
                  uint64_t position, bool waits)
 {
@@ -363,6 +376,7 @@ void worker_read(struct tree *tree, struct fuse_req *request, struct worker *wor
     read->op.is_interruptible = true;
     monitor_enter(tree->monitor);
     op_enter(&read->op);
+    user_renew(worker);
     list_push(&worker->reads, &read->wait.link);
     worker_serve(worker);
     if (!waits && !read->op.complete) {

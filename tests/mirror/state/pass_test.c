@@ -540,12 +540,12 @@ static void rules_neither_lock_out_nor_allow_more(void **state)
     rig.pass.kind = MIRROR_PASS_SECURITY;
     rig.definition.copies_acls = true;
     rig.rules[0] = (struct describe_acls_response_acl_description){
-        slice_of("User:bob"), slice_of("*"), ACL_ALL, ACL_ALLOW};
+        slice_of("User:bob"), slice_of("*"), ACL_ALL, ACL_ALLOW, false};
     pass_fails("would lock you out");
     assert_true(may_alter("User:ann"));
     fixture_allow_ann(f, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_ALL);
-    rig.rules[1] = (struct describe_acls_response_acl_description){slice_of("User:*"),
-                                                                   slice_of("*"), 99, ACL_DENY};
+    rig.rules[1] = (struct describe_acls_response_acl_description){
+        slice_of("User:*"), slice_of("*"), 99, ACL_DENY, false};
     pass_fails("a DENY rule that topicfs cannot hold");
     rig.rules[1].operation = ACL_ALTER;
     assert_int_equal(pass(false), ERROR_NONE);
@@ -561,6 +561,16 @@ static void rules_neither_lock_out_nor_allow_more(void **state)
         assert_true(error == ERROR_NONE ? may_alter(principal) : has_fired);
         assert_false(error == ERROR_NONE && may_alter("User:bob") && may_alter("User:eve"));
     }
+    /* A copied range allows only while it does on the source. */
+    for (int turn = 0; turn < 4; turn++) {
+        rig.rules[0] = (struct describe_acls_response_acl_description){
+            slice_of("User:bob"), slice_of("127.0.0.0/8"), ACL_ALL, ACL_ALLOW, turn % 2 == 1};
+        assert_int_equal(pass(false), ERROR_NONE);
+        assert_int_equal(may_alter("User:bob"), turn % 2 == 1);
+    }
+    rig.rules[0].principal = slice_of("User:eve");
+    assert_int_equal(pass(false), ERROR_NONE);
+    assert_false(may_alter("User:bob"));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)

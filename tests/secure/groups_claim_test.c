@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The groups in the claims that providers send. */
+#include "base/json_document.h"
+#include "secure/groups_claim.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+/* Returns the groups without their digest, or the reason of the refusal. */
+static const char *read_with(struct groups_claim claim, const char *claims)
+{
+    static char result[USER_GROUPS_BYTES_MAX + 2];
+    struct arena arena;
+    struct json_document document;
+    struct failure failure = {0};
+    struct buffer *groups;
+    arena_init(&arena, JOSE_ARENA_BYTES_MAX);
+    assert_int_equal(
+        json_document_parse(slice_of(claims), JOSE_FLAGS, JOSE_DEPTH_MAX, &arena, &document),
+        ERROR_NONE);
+    if (groups_claim_read(&claim, document.root, &groups, &failure) != ERROR_NONE)
+        (void)snprintf(result, sizeof result, "%s", failure.where);
+    else
+        (void)snprintf(result, sizeof result, "%.*s", (int)groups->size - USER_GROUPS_DIGEST_BYTES,
+                       (const char *)groups->data + USER_GROUPS_DIGEST_BYTES);
+    buffer_unref(groups);
+    arena_done(&arena);
+    return result;
+}
+
+static const char *read_at(const char *path, const char *claims)
+{
+    return read_with((struct groups_claim){.path = path}, claims);
+}
+
+static void names_stay_whole(void **state)
+{
+    (void)state;
+    assert_string_equal(read_at("g", "{\"g\":[\"b\",\"/a, c\",\"b\",\"\"]}"),
+                        "=Group:/a, c\nGroup:b\n");
+    assert_string_equal(read_at("g", "{\"g\":\"b c, a,\"}"), "=Group:a\nGroup:b c\n");
+    assert_string_equal(read_at("g", "{\"g\":[]}"), "=");
+    assert_string_equal(read_at("a.'b.c'.\"d/e\"", "{\"a\":{\"b.c\":{\"d/e\":[\"x\"]}}}"),
+                        "=Group:x\n");
+    assert_string_equal(read_with((struct groups_claim){"g", "idp-", false}, "{\"g\":\"x\"}"),
+                        "=Group:idp-x\n");
+}
+
+static void groups_that_the_provider_left_out_are_partial(void **state)
+{
+    const struct groups_claim optional = {.path = "groups", .is_optional = true};
+    (void)state;
+    assert_string_equal(read_with(optional, "{}"), "=");
+    assert_string_equal(read_with(optional, "{\"_claim_names\":{\"groups\":\"src1\"}}"), "?");
+    assert_string_equal(read_at("groups", "{\"hasgroups\":true}"), "?");
+}
+
+static void no_group_is_dropped_in_silence(void **state)
+{
+    (void)state;
+    assert_non_null(strstr(read_at("g.h", "{\"g\":[]}"), "lacks the claim"));
+    assert_non_null(strstr(read_at("g", "{\"g\":[\"a\",1]}"), "neither a list"));
+    assert_non_null(strstr(read_at("g", "{\"g\":{}}"), "neither a list"));
+    assert_non_null(strstr(read_at("g", "{\"g\":[\"a\\nGroup:b\"]}"), "control character"));
+    assert_non_null(strstr(read_at("g", "{\"g\":[\"a\\u0000b\"]}"), "control character"));
+    static const struct {
+        int count, width;
+        const char *result;
+    } sizes[] = {{1000, 4, "Group:0999\n"},
+                 {1001, 4, "too many"},
+                 {100, 400, "too many"},
+                 {1, 495, "500 bytes"}};
+    for (size_t i = 0; i < sizeof sizes / sizeof sizes[0]; i++) {
+        struct text claims = {0};
+        text_add(&claims, "{\"g\":\"");
+        for (int k = 0; k < sizes[i].count; k++)
+            text_add(&claims, "%0*d,", sizes[i].width, k);
+        text_add(&claims, "\"}");
+        assert_non_null(strstr(read_at("g", claims.bytes), sizes[i].result));
+        text_done(&claims);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(names_stay_whole),
+        cmocka_unit_test(groups_that_the_provider_left_out_are_partial),
+        cmocka_unit_test(no_group_is_dropped_in_silence),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
