@@ -2,7 +2,7 @@
 /* The node keys of Apache Kafka 4.3 whose feature is not here. Included by config_rows.c.
  * tests/kafka/keys.sh checks against Kafka's jars that none is missing. */
 #define DELEGATION "there are no delegation tokens here."
-#define KERBEROS "there is no Kerberos here."
+#define KERBEROS "a node checks tickets with its keytab, and needs no ticket of its own."
 #define OWN_JAAS "plain.sasl.jaas.config names the users of PLAIN here."
 #define NO_LOGIN "nodes prove the cluster's token to each other, and do not log in."
 #define ANY_CERTIFICATE "a new certificate may always have other names here."
@@ -97,8 +97,6 @@ KAFKA_UNUSED("sasl.client.callback.handler.class", FIXED, NO_LOGIN),
 KAFKA_SECRET("sasl.jaas.config", OWN_JAAS),
 KAFKA_UNUSED("sasl.kerberos.kinit.cmd", LIVE, KERBEROS),
 KAFKA_UNUSED("sasl.kerberos.min.time.before.relogin", LIVE, KERBEROS),
-KAFKA_UNUSED("sasl.kerberos.principal.to.local.rules", LIVE, KERBEROS),
-KAFKA_UNUSED("sasl.kerberos.service.name", LIVE, KERBEROS),
 KAFKA_UNUSED("sasl.kerberos.ticket.renew.jitter", LIVE, KERBEROS),
 KAFKA_UNUSED("sasl.kerberos.ticket.renew.window.factor", LIVE, KERBEROS),
 KAFKA_UNUSED("sasl.login.callback.handler.class", FIXED, NO_LOGIN),

@@ -1,15 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Node keys of who may come in. Included by config_rows.c. */
-LISTENER_TEXT(LIST, "sasl.enabled.mechanisms", SASL_PASSWORDS, SASL_PASSWORDS ",OAUTHBEARER",
+LISTENER_TEXT(LIST, "sasl.enabled.mechanisms", SASL_PASSWORDS,
+              SASL_PASSWORDS ",OAUTHBEARER,GSSAPI",
               "How clients prove who they are on listeners with SASL. PLAIN sends the password "
               "itself, and OAUTHBEARER the token: they are offered with TLS only, unless "
-              "topicfs.insecure is true."),
+              "topicfs.insecure is true. GSSAPI is Kerberos."),
 LISTENER_SECRET("plain.sasl.jaas.config",
                 "Users of PLAIN besides those of the cluster, written "
                 "PlainLoginModule required user_NAME=\"password\"; as in Apache Kafka."),
 LISTENER_SECRET("topicfs.scram.credentials",
                 "Users of SCRAM and PLAIN besides those of the cluster. --container makes it of "
                 "KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS."),
+LISTENER_SECRET("gssapi.sasl.jaas.config",
+                "Names the keytab for GSSAPI: Krb5LoginModule required keyTab=\"PATH\"; The "
+                "options principal and serviceName may name the service."),
+LISTENER_TEXT(STRING, "sasl.kerberos.service.name", NULL, NULL,
+              "Clients ask for a ticket to SERVICE/HOST. This is SERVICE, unless "
+              "gssapi.sasl.jaas.config names it; not set: kafka."),
+LISTENER_TEXT(STRING, "sasl.kerberos.principal.to.local.rules", "DEFAULT", NULL,
+              "The first of these rules that fits turns a Kerberos principal into a user. DEFAULT "
+              "takes the first part of a principal in the default realm."),
 LISTENER_SECRET("oauthbearer.sasl.jaas.config",
                 "Its options ssl.truststore.location and ssl.truststore.password say who vouches "
                 "for the provider of OAUTHBEARER's keys; without them the system's authorities."),

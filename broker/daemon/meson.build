@@ -15,6 +15,7 @@ daemon_sources = files(
     'data_survey.c',
     'dead_rules.c',
     'http_port.c',
+    'keytabs.c',
     'mirror_files.c',
     'mount_point.c',
     'node.c',

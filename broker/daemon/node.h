@@ -24,6 +24,7 @@
 #include "daemon/data.h"
 #include "daemon/dead_rules.h"
 #include "daemon/http_port.h"
+#include "daemon/keytabs.h"
 #include "daemon/mirror_files.h"
 #include "daemon/node_cluster.h"
 #include "daemon/registry_port.h"
@@ -72,6 +73,7 @@ struct node {
     struct data data;
     struct certificates certificates;
     struct token_keys token_keys;
+    struct keytabs keytabs;
     struct mirror_files mirror_files;
     struct bucket *bucket; /* NULL: there is no backup. */
     struct net *net;

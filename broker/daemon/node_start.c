@@ -92,6 +92,8 @@ static enum error port_open(struct node *node)
         error = access_settings_check(settings, &node->failure);
     if (error == ERROR_NONE)
         error = token_keys_open(settings, &node->token_keys, &node->failure);
+    if (error == ERROR_NONE)
+        error = keytabs_open(settings, &node->keytabs, &node->failure);
     if (error != ERROR_NONE)
         return error;
     for (uint32_t i = 0; i < settings->listener_count; i++)
@@ -104,6 +106,7 @@ static enum error port_open(struct node *node)
             .protocol = settings->listeners[i].protocol,
             .tls = node->certificates.contexts[i],
             .oauth = node->token_keys.listeners[i],
+            .gssapi = node->keytabs.listeners[i],
             .nodes_only = is_for_nodes(node, &settings->listeners[i]),
             .tells_neighbours = settings->tells_neighbours,
             .is_localhost = strcmp(settings->listeners[i].host, "localhost") == 0 ||

@@ -327,6 +327,7 @@ void node_done(struct node *node)
     net_free(node->net);
     certificates_done(&node->certificates);
     token_keys_close(&node->token_keys);
+    keytabs_close(&node->keytabs);
     mount_free(node->mount);
     files_door_free(node->files);
     fetch_sessions_free(node->core.broker.fetch_sessions);

@@ -4,6 +4,7 @@
 
 #include "base/report.h"
 #include "handle/security/login.h"
+#include "secure/keytab.h"
 #include "secure/oauth.h"
 
 #include <stdio.h>
@@ -29,8 +30,7 @@ static bool names_keys(const struct settings *settings, const struct endpoint *l
     return address != NULL && address[0] != '\0';
 }
 
-/* Whether some client needs no unsigned token, which Kafka accepts when it has no keys. */
-static bool has_other_way_in(const struct settings *settings)
+bool listeners_have_way_in(const struct settings *settings)
 {
     for (uint32_t i = 0; i < settings->listener_count; i++) {
         const struct endpoint *listener = &settings->listeners[i];
@@ -41,7 +41,9 @@ static bool has_other_way_in(const struct settings *settings)
         if (!listener_protocol_has_sasl(listener->protocol) || names_keys(settings, listener))
             return true;
         for (struct slice name; config_list_next(&list, &name);) {
-            if (!slice_equals_text(name, sasl_mechanism_name(SASL_OAUTHBEARER)))
+            if (slice_equals_text(name, sasl_mechanism_name(SASL_GSSAPI))
+                    ? keytab_is_named(settings->config, listener->name)
+                    : !slice_equals_text(name, sasl_mechanism_name(SASL_OAUTHBEARER)))
                 return true;
         }
     }
@@ -65,7 +67,7 @@ enum error token_keys_open(const struct settings *settings, struct token_keys *r
         if (!listener_protocol_has_sasl(listener->protocol) ||
             !login_enabled(settings->config, listener->name, SASL_OAUTHBEARER))
             continue;
-        if (!names_keys(settings, listener) && has_other_way_in(settings)) {
+        if (!names_keys(settings, listener) && listeners_have_way_in(settings)) {
             missing_keys_report(listener);
             continue;
         }

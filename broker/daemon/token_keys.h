@@ -11,6 +11,10 @@ struct token_keys {
     struct oauth *listeners[ENDPOINTS_MAX]; /* As settings.listeners; NULL: it takes no tokens. */
 };
 
+/* Whether a client can get in anywhere. OAUTHBEARER without keys and GSSAPI without a keytab let
+ * nobody in. */
+bool listeners_have_way_in(const struct settings *settings);
+
 /* INVALID_CONFIG: the failure names the listener and the key. token_keys_close is owed all the
  * same. */
 enum error token_keys_open(const struct settings *settings, struct token_keys *ret_keys,

@@ -221,6 +221,12 @@ static const struct entry reports[] = {
     {"journal_tail_cut",
      "After a crash the last record of the journal was incomplete. It was never acknowledged, "
      "unless the disk has damaged it since; nothing to do."},
+    {"kerberos_off",
+     "Kerberos needs both GSSAPI in sasl.enabled.mechanisms and a keytab in "
+     "gssapi.sasl.jaas.config. The listener has only one of them. Other logins work."},
+    {"keytab_lacks_host",
+     "Clients ask the KDC for a ticket to the advertised host, and the keytab has no key for it. "
+     "Add the key with kadmin's ktadd; no restart is needed."},
     {"listener_open", "In a container the named listener serves other hosts without a login, as "
                       "Apache Kafka's does. CONTAINERS in topicfs(1) says how to secure it."},
     {"log_damaged, batch_damaged, partition_offline",

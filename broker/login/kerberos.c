@@ -1,57 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* GSSAPI (RFC 4752) through MIT's library, which is loaded only for this mechanism. Its types are
- * those of RFC 2744, declared here so that a build needs no headers of Kerberos. */
+/* GSSAPI (RFC 4752) as a client. */
 #include "base/clock.h"
 #include "base/memory.h"
 #include "login/command.h"
 #include "login/sasl.h"
-
-#include <dlfcn.h>
+#include "secure/gss_library.h"
 
 #define KINIT_KEY "sasl.kerberos.kinit.cmd"
 #define RELOGIN_KEY "sasl.kerberos.min.time.before.relogin"
 
-enum { GSS_CONTINUE_NEEDED = 1, GSS_INITIATE = 1, GSS_MAJOR_CODE = 1, GSS_MINOR_CODE = 2 };
-enum { GSS_MUTUAL = 2, GSS_SEQUENCE = 8, GSS_INTEGRITY = 32, GSS_ERRORS_SHIFT = 16 };
-enum { NO_SECURITY_LAYER = 1, LAYER_BYTES = 4, ROUNDS_MAX = 8, RELOGIN_MS = 60000 };
-
-struct gss_buffer {
-    size_t size;
-    const void *bytes;
-};
-
-struct gss_oid {
-    uint32_t size;
-    const void *bytes;
-};
-
-struct gss_store {
-    uint32_t count;
-    const char *(*pairs)[2];
-};
-
-/* The first argument is the minor status. Names, credentials and contexts are handles. */
-struct gss {
-    uint32_t (*import_name)(uint32_t *, struct gss_buffer *, const struct gss_oid *, void **);
-    uint32_t (*acquire_cred_from)(uint32_t *, void *, uint32_t, void *, int,
-                                  const struct gss_store *, void **, void *, uint32_t *);
-    uint32_t (*init_sec_context)(uint32_t *, void *, void **, void *, const struct gss_oid *,
-                                 uint32_t, uint32_t, void *, struct gss_buffer *, void *,
-                                 struct gss_buffer *, uint32_t *, uint32_t *);
-    uint32_t (*unwrap)(uint32_t *, void *, struct gss_buffer *, struct gss_buffer *, int *,
-                       uint32_t *);
-    uint32_t (*wrap)(uint32_t *, void *, int, uint32_t, struct gss_buffer *, int *,
-                     struct gss_buffer *);
-    uint32_t (*display_status)(uint32_t *, uint32_t, int, void *, uint32_t *, struct gss_buffer *);
-    uint32_t (*release_buffer)(uint32_t *, struct gss_buffer *);
-    uint32_t (*release_name)(uint32_t *, void **);
-    uint32_t (*release_cred)(uint32_t *, void **);
-    uint32_t (*delete_sec_context)(uint32_t *, void **, void *);
-};
-
-static const struct gss_oid kerberos_5 = {9, "\x2a\x86\x48\x86\xf7\x12\x01\x02\x02"};
-static const struct gss_oid principal_name = {10, "\x2a\x86\x48\x86\xf7\x12\x01\x02\x02\x01"};
-static const struct gss_oid service_name = {10, "\x2a\x86\x48\x86\xf7\x12\x01\x02\x01\x04"};
+enum { ROUNDS_MAX = 8, RELOGIN_MS = 60000 };
 
 struct kerberos {
     struct gss gss;
@@ -65,38 +23,6 @@ struct kerberos {
 };
 
 /* ---- the properties ---- */
-
-static enum error library_load(struct gss *gss, struct failure *failure)
-{
-#define SYMBOL(name)                                                                               \
-    {                                                                                              \
-        "gss_" #name, offsetof(struct gss, name)                                                   \
-    }
-    static const struct {
-        const char *name;
-        size_t offset;
-    } symbols[] = {SYMBOL(import_name),
-                   SYMBOL(acquire_cred_from),
-                   SYMBOL(init_sec_context),
-                   SYMBOL(unwrap),
-                   SYMBOL(wrap),
-                   SYMBOL(display_status),
-                   SYMBOL(release_buffer),
-                   SYMBOL(release_name),
-                   SYMBOL(release_cred),
-                   SYMBOL(delete_sec_context)};
-    void *library = dlopen("libgssapi_krb5.so.2", RTLD_NOW | RTLD_LOCAL), *function = library;
-    for (size_t i = 0; function != NULL && i < sizeof symbols / sizeof symbols[0]; i++) {
-        function = dlsym(library, symbols[i].name);
-        memcpy((char *)gss + symbols[i].offset, (const void *)&function, sizeof function);
-    }
-    if (function != NULL)
-        return ERROR_NONE;
-    return failure_because(failure, ERROR_INVALID_CONFIG,
-                           "sasl.mechanism=GSSAPI, the default, needs the package "
-                           "libgssapi-krb5-2: %s",
-                           dlerror());
-}
 
 /* Replaces each %{KEY} by its value, as librdkafka does. */
 static enum error kinit_expand(const struct login *login, const char *command, struct text *kinit,
@@ -159,7 +85,9 @@ enum error kerberos_prepare(struct login *login, struct failure *failure)
     enum error error = source_choose(login, kerberos, failure);
     if (error == ERROR_NONE && (kerberos->kinit.failed || kerberos->keytab.failed))
         error = failure_at(failure, ERROR_OUT_OF_MEMORY, "SASL");
-    return error == ERROR_NONE ? library_load(&kerberos->gss, failure) : error;
+    return error == ERROR_NONE
+               ? gss_library_load(&kerberos->gss, "sasl.mechanism=GSSAPI, the default,", failure)
+               : error;
 }
 
 void kerberos_free(struct kerberos *kerberos)
@@ -188,14 +116,10 @@ static enum error status_check(struct attempt *attempt, uint32_t major)
     enum { KDC_UNREACHABLE = -1765328228 };
     if (major >> GSS_ERRORS_SHIFT == 0)
         return ERROR_NONE;
-    struct gss_buffer said = {0};
-    uint32_t minor = attempt->minor, ignored, position = 0;
-    char words[200];
-    (void)attempt->gss->display_status(&ignored, minor != 0 ? minor : major,
-                                       minor != 0 ? GSS_MINOR_CODE : GSS_MAJOR_CODE, NULL,
-                                       &position, &said);
-    (void)sasl_quote(slice_from(said.bytes, said.size), words, sizeof words);
-    (void)attempt->gss->release_buffer(&ignored, &said);
+    uint32_t minor = attempt->minor;
+    char said[200], words[200];
+    gss_status_text(attempt->gss, major, minor, said, sizeof said);
+    (void)sasl_quote(slice_of(said), words, sizeof words);
     return failure_because(attempt->sasl->conversation->failure,
                            minor == (uint32_t)KDC_UNREACHABLE ? ERROR_NETWORK
                                                               : ERROR_SASL_AUTHENTICATION_FAILED,
@@ -226,17 +150,13 @@ static enum error credential_acquire(struct attempt *attempt)
         return ERROR_NONE;
     }
     if (principal != NULL)
-        error = name_import(attempt, principal, &principal_name, &attempt->user);
+        error = name_import(attempt, principal, &gss_principal_name, &attempt->user);
     if (error != ERROR_NONE)
         return error;
-    /* Without this list the library would also try SPNEGO, and report only that failure. */
-    struct {
-        size_t count;
-        const struct gss_oid *oids;
-    } mechanisms = {1, &kerberos_5};
-    error = status_check(attempt, attempt->gss->acquire_cred_from(
-                                      &attempt->minor, attempt->user, UINT32_MAX, &mechanisms,
-                                      GSS_INITIATE, &store, &attempt->credential, NULL, NULL));
+    error = status_check(attempt,
+                         attempt->gss->acquire_cred_from(&attempt->minor, attempt->user, UINT32_MAX,
+                                                         &gss_only_kerberos, GSS_INITIATE, &store,
+                                                         &attempt->credential, NULL, NULL));
     return error == ERROR_NONE ? ERROR_NONE
                                : failure_at(attempt->sasl->conversation->failure, error, "%s",
                                             pairs[store.count - 1][1]);
@@ -246,7 +166,7 @@ static enum error context_step(struct attempt *attempt, struct slice answer)
 {
     struct gss_buffer input = {answer.size, answer.data};
     uint32_t major = attempt->gss->init_sec_context(
-        &attempt->minor, attempt->credential, &attempt->context, attempt->service, &kerberos_5,
+        &attempt->minor, attempt->credential, &attempt->context, attempt->service, &gss_kerberos_5,
         GSS_MUTUAL | GSS_SEQUENCE | GSS_INTEGRITY, 0, NULL, &input, NULL, &attempt->output, NULL,
         NULL);
     attempt->is_complete = (major & GSS_CONTINUE_NEEDED) == 0;
@@ -292,13 +212,13 @@ static enum error output_send(struct attempt *attempt, struct slice *ret_answer)
 static enum error layer_choose(struct attempt *attempt, struct slice offer)
 {
     const struct gss *gss = attempt->gss;
-    const uint8_t choice[LAYER_BYTES] = {NO_SECURITY_LAYER};
+    const uint8_t choice[GSS_LAYER_BYTES] = {GSS_NO_LAYER};
     struct gss_buffer input = {offer.size, offer.data}, *output = &attempt->output;
     enum error error = status_check(
         attempt, gss->unwrap(&attempt->minor, attempt->context, &input, output, NULL, NULL));
     if (error != ERROR_NONE)
         return error;
-    if (output->size != LAYER_BYTES || (*(const uint8_t *)output->bytes & NO_SECURITY_LAYER) == 0)
+    if (output->size != GSS_LAYER_BYTES || (*(const uint8_t *)output->bytes & GSS_NO_LAYER) == 0)
         return failure_because(attempt->sasl->conversation->failure,
                                ERROR_SASL_AUTHENTICATION_FAILED,
                                "Kerberos: the broker insists on a security layer");
@@ -317,7 +237,7 @@ static enum error exchange(struct attempt *attempt)
     struct slice answer = SLICE_NULL;
     char name[512];
     (void)snprintf(name, sizeof name, "%s@%s", service == NULL ? "kafka" : service, sasl->host);
-    enum error error = name_import(attempt, name, &service_name, &attempt->service);
+    enum error error = name_import(attempt, name, &gss_service_name, &attempt->service);
     if (error == ERROR_NONE)
         error = conversation_lock(sasl->conversation, &kerberos->mutex, "a request to the KDC");
     if (error != ERROR_NONE)

@@ -75,8 +75,8 @@ for program in curl "$@"; do copy_system_file "/usr/bin/$program" bin; done
 for library in libgcc_s.so.1 libnss_compat.so.2 libpthread.so.0 libdl.so.2 librt.so.1 libresolv.so.2 libutil.so.1; do
     copy_system_file "/usr/lib/$triplet/$library" lib
 done
-# broker/http/client/libraries.c loads these by name.
-for library in libcurl.so.4 libexpat.so.1; do copy_system_file "/usr/lib/$triplet/$library" lib; done
+# broker/http/client/libraries.c and broker/secure/gss_library.c load these by name.
+for library in libcurl.so.4 libexpat.so.1 libgssapi_krb5.so.2; do copy_system_file "/usr/lib/$triplet/$library" lib; done
 copy_libraries_of "$directory"/{bin,lib}/*
 # Debian's own list: the machine that builds may trust more.
 awk 1 /usr/share/ca-certificates/mozilla/*.crt > "$directory/share/ca-certificates.crt"

@@ -45,7 +45,7 @@ refused 'a port out of range' 'no port from 0 to 65535' "${here[@]}" --override 
 refused 'two listeners of one name' 'two are named A' "${here[@]}" \
     --override listeners=A://:1,A://:2 --override listener.security.protocol.map=A:PLAINTEXT
 refused 'a listener with no protocol' 'no protocol for B' "${here[@]}" --override listeners=B://:1
-refused 'a mechanism that is not there' 'must be one of SCRAM' "${here[@]}" --override sasl.enabled.mechanisms=GSSAPI
+refused 'a mechanism that is not there' 'must be one of SCRAM' "${here[@]}" --override sasl.enabled.mechanisms=DIGEST-MD5
 refused 'TLS without a certificate' 'set ssl.keystore.location' "${here[@]}" --override listeners=SSL://127.0.0.1:0
 refused 'an address that is not loopback' 'topicfs.insecure=true' "${here[@]}" --override 'listeners=PLAINTEXT://[::]:0'
 refused 'quotes around a value' 'take them off' "${here[@]}" --override 'topicfs.pid.file="/tmp/pid"'

@@ -94,6 +94,8 @@ enum error access_settings_check(const struct settings *settings, struct failure
             error = check_plain(settings, name, failure);
         if (error == ERROR_NONE && login_enabled(settings->config, name, SASL_OAUTHBEARER))
             error = check_jaas(settings, name, "oauthbearer.sasl.jaas.config", failure);
+        if (error == ERROR_NONE && login_enabled(settings->config, name, SASL_GSSAPI))
+            error = check_jaas(settings, name, "gssapi.sasl.jaas.config", failure);
     }
     return error;
 }

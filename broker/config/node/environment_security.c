@@ -133,15 +133,19 @@ static void use_login_module(void *context, struct slice section, struct slice m
     /* The users of SCRAM are in the cluster, as in Kafka. */
     if (ends_with(module, ".ScramLoginModule"))
         return;
-    bool is_plain = ends_with(module, ".PlainLoginModule");
-    if (!is_plain && !ends_with(module, ".OAuthBearerLoginModule"))
+    const char *mechanism = "plain";
+    if (ends_with(module, ".OAuthBearerLoginModule"))
+        mechanism = "oauthbearer";
+    else if (ends_with(module, ".Krb5LoginModule"))
+        mechanism = "gssapi";
+    else if (!ends_with(module, ".PlainLoginModule"))
         translation_refuse(translation, reading->variable,
-                           "the JAAS file has a login module other than those of PLAIN, SCRAM and "
-                           "OAUTHBEARER; no Java class is loaded here");
+                           "the JAAS file has a login module other than those of PLAIN, SCRAM, "
+                           "OAUTHBEARER and GSSAPI; no Java class is loaded here");
     struct slice listener = slice_from(section.data, section.size - strlen(server));
     const char *key = translation_format(translation, "%s%.*s%s.sasl.jaas.config",
                                          listener.size > 0 ? "listener.name." : "",
-                                         SLICE_PRINT(listener), is_plain ? "plain" : "oauthbearer");
+                                         SLICE_PRINT(listener), mechanism);
     translation_default(translation, reading->variable, key,
                         translation_format(translation, "%.*s", SLICE_PRINT(entry)));
 }
@@ -166,6 +170,9 @@ static void use_jaas_file(struct translation *translation, bool has_sasl)
     if ((path != NULL && !has_sasl) ||
         (options != NULL && strstr(options, "-Djavax.net.ssl.") != NULL))
         translation_without_effect(translation, reading.variable);
+    /* MIT's library reads the file that KRB5_CONFIG names. */
+    if (options != NULL && strstr(options, "-Djava.security.krb5.") != NULL)
+        translation_without_effect(translation, "java.security.krb5.*");
     /* Bitnami's image makes this file, from a mounted one or from its variables. */
     if (path == NULL || (fnmatch("/opt/bitnami/kafka/conf*/kafka_jaas.conf", path, 0) == 0 &&
                          !translation->environment->exists(path)))

@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "handle/request.h"
+#include "secure/gssapi.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -35,6 +36,7 @@ void login_release(struct login *login)
         secret_wipe(login->scram, sizeof *login->scram);
     memory_free(login->scram);
     buffer_unref(login->groups);
+    gssapi_session_free(login->gssapi_session);
     memory_free(login);
 }
 
@@ -90,6 +92,7 @@ bool login_offers(const struct request *request, enum sasl_mechanism mechanism)
     bool is_bare = mechanism == SASL_PLAIN || mechanism == SASL_OAUTHBEARER;
     return (!is_bare || login->encrypted || config_node_boolean(config, "topicfs.insecure")) &&
            (mechanism != SASL_OAUTHBEARER || login->oauth != NULL) &&
+           (mechanism != SASL_GSSAPI || login->gssapi != NULL) &&
            login_enabled(config, request->requester.listener_name, mechanism);
 }
 

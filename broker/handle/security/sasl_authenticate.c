@@ -6,6 +6,7 @@
  *   PLAIN        password -> hashed as each credential was               by the pool: milliseconds
  *   OAUTHBEARER  token -> signature and claims checked                   by the pool
  *                a refusal in JSON, which the client answers by a byte
+ *   GSSAPI       ticket -> proof ... offer ... choice                    by the pool
  *
  * A refusal is told connection.failed.authentication.delay.ms after the message came. The check is
  * part of that time, so that its length says nothing about the user. */
@@ -14,6 +15,7 @@
 #include "handle/security/access.h"
 #include "handle/security/audit_request.h"
 #include "handle/security/login.h"
+#include "secure/gssapi.h"
 #include "secure/oauth.h"
 #include "secure/plain.h"
 #include "wire/api_sasl_authenticate.h"
@@ -24,8 +26,9 @@
 struct attempt {
     struct request *request;
     int64_t begun_ms;
-    struct timer timer; /* Of a refusal. */
-    struct work work;   /* Of PLAIN and OAUTHBEARER. */
+    struct timer timer;  /* Of a refusal. */
+    struct work work;    /* SCRAM needs none. */
+    struct slice answer; /* Only GSSAPI has one here. */
     enum error error;
     struct bearer_user user; /* These two are OAUTHBEARER's. */
     struct failure failure;
@@ -284,6 +287,71 @@ static void token_start(struct attempt *attempt)
     executor_work(request->broker->executor, &attempt->work);
 }
 
+/* ---- GSSAPI ---- */
+
+static void ticket_check(struct work *work)
+{
+    struct attempt *attempt = container_of(work, struct attempt, work);
+    const struct sasl_authenticate_request *body = attempt->request->body;
+    attempt->error = gssapi_step(attempt->request->login->gssapi_session, body->auth_bytes,
+                                 &attempt->answer, &attempt->failure);
+}
+
+static void ticket_refuse(struct attempt *attempt)
+{
+    struct request *request = attempt->request;
+    struct login *login = request->login;
+    (void)snprintf(login->refusal, sizeof login->refusal, "GSSAPI: %s", attempt->failure.where);
+    if (attempt->error == ERROR_SASL_AUTHENTICATION_FAILED) {
+        refuse_with(
+            attempt, attempt->error, SLICE_EMPTY,
+            slice_of(
+                "Authentication failed due to invalid credentials with SASL mechanism GSSAPI"));
+        return;
+    }
+    /* A client tries again after a connection that closes without an answer. */
+    login->state = LOGIN_FAILED;
+    request->close_connection = true;
+    attempt_end(attempt);
+}
+
+static void ticket_checked(struct work *work)
+{
+    struct attempt *attempt = container_of(work, struct attempt, work);
+    struct request *request = attempt->request;
+    struct login *login = request->login;
+    struct sasl_authenticate_response *response = request->response;
+    struct gssapi_session *session = login->gssapi_session;
+    if (attempt->error != ERROR_NONE) {
+        ticket_refuse(attempt);
+    } else if (gssapi_user(session) != NULL) {
+        login->gssapi_session = NULL;
+        request->no_response = login->bare_tokens; /* Such clients read no last answer. */
+        succeed(attempt, slice_of(gssapi_user(session)), INT64_MAX);
+        gssapi_session_free(session);
+    } else {
+        login->state = LOGIN_CHALLENGED;
+        response->auth_bytes = arena_copy(&request->arena, attempt->answer);
+        request->close_connection = slice_is_null(response->auth_bytes);
+        attempt_end(attempt);
+    }
+}
+
+static void ticket_start(struct attempt *attempt)
+{
+    struct request *request = attempt->request;
+    struct login *login = request->login;
+    if (login->gssapi_session == NULL)
+        login->gssapi_session = gssapi_session_new(login->gssapi);
+    if (login->gssapi_session == NULL) {
+        request_fail(request);
+        return;
+    }
+    attempt->work.run = ticket_check;
+    attempt->work.done = ticket_checked;
+    executor_work(request->broker->executor, &attempt->work);
+}
+
 void handle_sasl_authenticate(struct request *request)
 {
     const struct sasl_authenticate_request *body = request->body;
@@ -309,6 +377,8 @@ void handle_sasl_authenticate(struct request *request)
         plain_start(attempt, body->auth_bytes);
     } else if (login->mechanism == SASL_OAUTHBEARER) {
         token_start(attempt);
+    } else if (login->mechanism == SASL_GSSAPI) {
+        ticket_start(attempt);
     } else {
         scram_start(attempt, body->auth_bytes);
     }

@@ -280,9 +280,12 @@ static void users_come_from_a_jaas_file(void **state)
     set_files(LIST("/j.conf=KafkaServer {\n a.PlainLoginModule required user_ann=\"secret\"\n};"));
     refuse(LIST(SASL, JAAS), "KAFKA_OPTS: /j.conf line 3: a JAAS file has the form NAME { MODULE "
                              "required OPTION=\"VALUE\"; };");
-    set_files(LIST("/j.conf=KafkaServer { a.Krb5LoginModule required; };"));
+    set_files(LIST("/j.conf=KafkaServer { a.Krb5LoginModule required keyTab=k; };"));
+    accept_all(LIST(SASL, JAAS));
+    expect_password("gssapi.sasl.jaas.config", "keyTab", "k");
+    set_files(LIST("/j.conf=KafkaServer { a.LdapLoginModule required; };"));
     refuse(LIST(SASL, JAAS), "KAFKA_OPTS: the JAAS file has a login module other than those of "
-                             "PLAIN, SCRAM and OAUTHBEARER; no Java class is loaded here");
+                             "PLAIN, SCRAM, OAUTHBEARER and GSSAPI; no Java class is loaded here");
 }
 
 static void users_come_from_bitnamis_lists(void **state)
