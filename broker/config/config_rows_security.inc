@@ -26,6 +26,9 @@ LISTENER_SECRET("oauthbearer.sasl.jaas.config",
 LISTENER_TEXT(STRING, "sasl.oauthbearer.jwks.endpoint.url", NULL, NULL,
               "Where the public keys are that tokens of OAUTHBEARER are checked with: "
               "file:///PATH, read again when it changes, or https://..., fetched by curl(1)."),
+LISTENER_TEXT(STRING, "topicfs.oauthbearer.jwks.token.file", NULL, NULL,
+              "The node sends the token in this file when it fetches the keys, as the API server "
+              "of Kubernetes demands. The file is read for each fetch."),
 LISTENER_NUMBER(LONG, "sasl.oauthbearer.jwks.endpoint.refresh.ms", "3600000", 0, INT64_MAX,
                 "Milliseconds after which the keys are fetched again."),
 LISTENER_NUMBER(LONG, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", "100", 0, INT64_MAX,
@@ -38,6 +41,12 @@ LISTENER_TEXT(STRING, "sasl.oauthbearer.expected.issuer", NULL, NULL,
 LISTENER_TEXT(LIST, "sasl.oauthbearer.expected.audience", NULL, NULL,
               "For whom a token has to be issued (aud), one of these; not set: only tokens that "
               "name nobody are taken."),
+LISTENER_TEXT(BOOLEAN, "sasl.oauthbearer.allow.unverified.issuer", "false", BOOLEANS,
+              "With true, the node does not warn that sasl.oauthbearer.expected.issuer is not "
+              "set."),
+LISTENER_TEXT(BOOLEAN, "sasl.oauthbearer.allow.unverified.audience", "false", BOOLEANS,
+              "With true and without sasl.oauthbearer.expected.audience, a token for any audience "
+              "logs in, also one that was issued for another service."),
 LISTENER_NUMBER(INT, "sasl.oauthbearer.clock.skew.seconds", "30", 0, INT32_MAX,
                 "Seconds that the provider's clock may differ from the node's."),
 LISTENER_NUMBER(INT, "topicfs.oauthbearer.lifetime.max.seconds", "31622400", 0, INT32_MAX,

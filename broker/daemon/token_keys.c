@@ -59,6 +59,21 @@ static void missing_keys_report(const struct endpoint *listener)
            "do=\"set sasl.oauthbearer.jwks.endpoint.url, or use another mechanism\"");
 }
 
+/* Kafka 4.4 refuses to start so. Here the settings of earlier releases must keep working. */
+static void expectations_report(const struct settings *settings, const struct endpoint *listener)
+{
+    char subject[ENDPOINT_NAME_BYTES + 10];
+    (void)snprintf(subject, sizeof subject, "listener=%s", listener->name);
+    if (oauth_expectation(settings->config, listener->name, "issuer") == OAUTH_MISSING)
+        report(REPORT_WARNING, "token_issuer_unchecked", subject,
+               "reason=\"every issuer that signs with these keys can log users in\" lost=nothing "
+               "do=\"set sasl.oauthbearer.expected.issuer\"");
+    if (oauth_expectation(settings->config, listener->name, "audience") == OAUTH_MISSING)
+        report(REPORT_WARNING, "token_audience_missing", subject,
+               "reason=\"any token without an audience logs in\" lost=\"logins with all other "
+               "tokens\" do=\"set sasl.oauthbearer.expected.audience\"");
+}
+
 enum error token_keys_open(const struct settings *settings, struct token_keys *ret_keys,
                            struct failure *failure)
 {
@@ -75,6 +90,7 @@ enum error token_keys_open(const struct settings *settings, struct token_keys *r
                                       &ret_keys->listeners[i], failure);
         if (error != ERROR_NONE)
             return error;
+        expectations_report(settings, listener);
     }
     return ERROR_NONE;
 }

@@ -364,9 +364,16 @@ static const struct entry reports[] = {
                          "topicfs.takeover in the data directory keeps these lines."},
     {"tiered_records_given_up", "On an operator's order, these offsets of a tiered partition have "
                                 "become a gap. See \"Missing objects\" in topicfs-backup(7)."},
+    {"token_audience_missing",
+     "Without sasl.oauthbearer.expected.audience the listener cannot tell whether a token is meant "
+     "for this cluster. It takes only tokens that name no audience."},
     {"token_file_edited", "The token file has a byte order mark, a comment or another trace of an "
                           "editor. All of it is the token, except for white space at the end. If "
                           "other nodes refuse this one, copy their file byte for byte."},
+    {"token_issuer_unchecked",
+     "A provider may sign the tokens of all its tenants with the same keys, so strangers could log "
+     "in. Set sasl.oauthbearer.expected.issuer, or accept that with "
+     "sasl.oauthbearer.allow.unverified.issuer=true."},
     {"token_keys_missing",
      "A listener has OAUTHBEARER, but no sasl.oauthbearer.jwks.endpoint.url. It takes no tokens, "
      "where Kafka would take unsigned ones. Other logins work."},

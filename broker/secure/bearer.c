@@ -196,7 +196,7 @@ static enum error claims_check(const struct bearer_rules *rules, const json_t *c
     if (rules->issuer != NULL && rules->issuer[0] != '\0' &&
         !json_equals_text(json_object_get(claims, "iss"), rules->issuer))
         return refuse(failure, "the token is not of sasl.oauthbearer.expected.issuer");
-    if (!audience_fits(rules, claims))
+    if (!rules->takes_any_audience && !audience_fits(rules, claims))
         return refuse(failure, "the token is not for sasl.oauthbearer.expected.audience");
     if (!scope_valid(rules, claims))
         return refuse(failure, "the token's scope is empty");

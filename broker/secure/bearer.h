@@ -22,6 +22,7 @@ bool bearer_parse(struct slice message, struct bearer *ret_bearer);
 
 /* What a listener wants of a token; the text is the configuration's. */
 struct bearer_rules {
+    bool takes_any_audience;
     const char *issuer;        /* NULL or "": anybody. */
     const char *audiences;     /* A list of which it names one; NULL or "": it may name none. */
     const char *subject_claim; /* Who the user is: "sub". */

@@ -1,10 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Running curl(1):
  *
- *   request -- arguments, authorities in a file without a name --> curl -- pipe --> body
- *                                                                   '--> exit status */
+ *   request -- arguments; authorities and token in files without a name --> curl -- pipe --> body
+ *                                                                             '--> exit status */
 #include "secure/https.h"
 
+#include "base/memory.h"
+#include "base/typed_text.h"
+#include "base/watched_file.h"
+#include "secure/credential.h"
+
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -17,6 +23,13 @@
 #include <unistd.h>
 
 enum { AUTHORITIES_DESCRIPTOR = 3 }; /* In the child. */
+enum { TOKEN_BYTES_MAX = 64 << 10 };
+
+/* These descriptors are passed to curl. The header is its standard input, and may be empty. */
+struct inputs {
+    int header;
+    int authorities; /* -1: the system's. */
+};
 
 static enum error refuse(struct failure *failure, const char *what)
 {
@@ -37,10 +50,37 @@ static int authorities_write(const struct text *authorities)
     return descriptor;
 }
 
-/* Nothing is passed on but the pipe and the authorities. An errno. */
-static int files_choose(posix_spawn_file_actions_t *files, int output, int authorities)
+/* Every user of the machine could read the token in curl's arguments. Curl keeps this header from
+ * any other server that it is redirected to. */
+static enum error header_write(const char *token_file, int header, struct failure *failure)
 {
-    int refused = posix_spawn_file_actions_addopen(files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+    char *bytes;
+    size_t size;
+    enum error error = watched_file_read(token_file, TOKEN_BYTES_MAX, &bytes, &size, failure);
+    if (error != ERROR_NONE)
+        return error;
+    struct slice token = typed_without_mark(slice_from(bytes, size));
+    while (token.size > 0 && isspace(token.data[token.size - 1]))
+        token.size--;
+    bool is_token = token.size > 0;
+    for (size_t i = 0; i < token.size; i++)
+        is_token = is_token && isgraph(token.data[i]);
+    if (!is_token)
+        error = failure_because(failure, ERROR_INVALID_CONFIG,
+                                "%s must hold one token and nothing else", token_file);
+    else if (dprintf(header, "Authorization: Bearer %.*s\n", SLICE_PRINT(token)) < 0 ||
+             lseek(header, 0, SEEK_SET) != 0)
+        error = refuse(failure, "pass the token to curl");
+    secret_wipe(bytes, size);
+    memory_free(bytes);
+    return error;
+}
+
+/* Nothing is passed on but the pipe and the inputs. An errno. */
+static int files_choose(posix_spawn_file_actions_t *files, int output, struct inputs inputs)
+{
+    int authorities = inputs.authorities;
+    int refused = posix_spawn_file_actions_adddup2(files, inputs.header, STDIN_FILENO);
     if (refused == 0)
         refused = posix_spawn_file_actions_adddup2(files, output, STDOUT_FILENO);
     if (refused == 0)
@@ -54,7 +94,7 @@ static int files_choose(posix_spawn_file_actions_t *files, int output, int autho
 }
 
 /* An errno. Signals are as after a login. */
-static int child_start(char *const arguments[], int output, int authorities, pid_t *ret_child)
+static int child_start(char *const arguments[], int output, struct inputs inputs, pid_t *ret_child)
 {
     sigset_t none, pipe_signal;
     posix_spawn_file_actions_t files;
@@ -67,7 +107,7 @@ static int child_start(char *const arguments[], int output, int authorities, pid
     (void)posix_spawnattr_setsigdefault(&attributes, &pipe_signal);
     (void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
     (void)posix_spawn_file_actions_init(&files);
-    int refused = files_choose(&files, output, authorities);
+    int refused = files_choose(&files, output, inputs);
     if (refused == 0)
         refused = posix_spawnp(ret_child, arguments[0], &files, &attributes, arguments, environ);
     (void)posix_spawnattr_destroy(&attributes);
@@ -123,24 +163,25 @@ static enum error child_wait(pid_t child, bool is_wanted, const struct text *tex
     return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? ERROR_NONE : say_why(text, failure);
 }
 
-static enum error fetch(const char *address, int authorities, int stop, struct text *text,
+static enum error fetch(const char *address, struct inputs inputs, int stop, struct text *text,
                         struct failure *failure)
 {
     /* What ~/.curlrc and other protocols would add stays out. With authorities of its own the
      * server is not trusted for those of the system. */
     const char *arguments[] = {
-        "curl",       "--disable", "--silent",  "--show-error", "--fail",     "--globoff",
-        "--location", "--proto",   "=https",    "--max-time",   "10",         "--url",
-        address,      "--cacert",  "/dev/fd/3", "--capath",     "/dev/fd/3/", NULL,
+        "curl",      "--disable",  "--silent", "--show-error", "--fail",
+        "--globoff", "--location", "--proto",  "=https",       "--max-time",
+        "10",        "--header",   "@-",       "--url",        address,
+        "--cacert",  "/dev/fd/3",  "--capath", "/dev/fd/3/",   NULL,
     };
-    enum { WITHOUT_AUTHORITIES = 13 };
-    if (authorities < 0)
+    enum { WITHOUT_AUTHORITIES = 15 };
+    if (inputs.authorities < 0)
         arguments[WITHOUT_AUTHORITIES] = NULL;
     int ends[2];
     pid_t child;
     if (pipe2(ends, O_CLOEXEC) != 0)
         return refuse(failure, "pipe");
-    int refused = child_start((char *const *)(uintptr_t)arguments, ends[1], authorities, &child);
+    int refused = child_start((char *const *)(uintptr_t)arguments, ends[1], inputs, &child);
     (void)close(ends[1]);
     enum error error;
     if (refused == 0) {
@@ -159,12 +200,20 @@ enum error https_get(const struct https_request *request, struct text *ret_body,
                      struct failure *failure)
 {
     struct text text = {0};
-    int authorities = authorities_write(&request->authorities);
-    if (authorities < 0 && request->authorities.size > 0)
+    struct inputs inputs = {.header = memfd_create("header", MFD_CLOEXEC)};
+    if (inputs.header < 0)
         return refuse(failure, "memfd_create");
-    enum error error = fetch(request->address, authorities, request->stop, &text, failure);
-    if (authorities >= 0)
-        (void)close(authorities);
+    enum error error = ERROR_NONE;
+    inputs.authorities = authorities_write(&request->authorities);
+    if (inputs.authorities < 0 && request->authorities.size > 0)
+        error = refuse(failure, "memfd_create");
+    if (error == ERROR_NONE && request->token_file != NULL)
+        error = header_write(request->token_file, inputs.header, failure);
+    if (error == ERROR_NONE)
+        error = fetch(request->address, inputs, request->stop, &text, failure);
+    (void)close(inputs.header);
+    if (inputs.authorities >= 0)
+        (void)close(inputs.authorities);
     if (error != ERROR_NONE)
         text_done(&text);
     else

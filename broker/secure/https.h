@@ -12,11 +12,13 @@ enum { HTTPS_BYTES_MAX = 1 << 20 };
 struct https_request {
     const char *address;
     struct text authorities; /* In PEM: who may vouch for the server. Empty: the system's. */
+    const char *token_file;  /* It holds a bearer token for the server; NULL: none is sent. */
     int stop; /* A descriptor: when it can be read, or its other end is closed, it is over. */
 };
 
 /* Blocks for 10 seconds at most. The whole document in `ret_body`, which text_done frees. NETWORK:
- * the failure is what curl says. CLOSING: it was stopped. OUT_OF_MEMORY. */
+ * the failure is what curl says. CLOSING: it was stopped. INVALID_CONFIG: the token file cannot be
+ * used. OUT_OF_MEMORY. */
 enum error https_get(const struct https_request *request, struct text *ret_body,
                      struct failure *failure);
 

@@ -189,6 +189,34 @@ static int64_t number_of(const struct config_set *config, const char *listener, 
     return number < least ? least : number > number_max ? number_max : number;
 }
 
+enum oauth_expectation oauth_expectation(const struct config_set *config, const char *listener,
+                                         const char *claim)
+{
+    char key[64];
+    (void)snprintf(key, sizeof key, "sasl.oauthbearer.expected.%s", claim);
+    const char *expected = value_of(config, listener, key);
+    if (expected != NULL && expected[0] != '\0')
+        return OAUTH_EXPECTED;
+    (void)snprintf(key, sizeof key, "sasl.oauthbearer.allow.unverified.%s", claim);
+    return strcasecmp(value_of(config, listener, key), "true") == 0 ? OAUTH_WAIVED : OAUTH_MISSING;
+}
+
+static enum error token_file_choose(struct oauth *oauth, const struct config_set *config,
+                                    struct failure *failure)
+{
+    static const char key[] = "topicfs.oauthbearer.jwks.token.file";
+    const char *path = value_of(config, oauth->listener, key);
+    if (path == NULL || path[0] == '\0')
+        return ERROR_NONE;
+    if (oauth_expectation(config, oauth->listener, "audience") != OAUTH_EXPECTED)
+        return failure_because(failure, ERROR_INVALID_CONFIG,
+                               "%s needs sasl.oauthbearer.expected.audience, so that a pod's token "
+                               "for another service is no login",
+                               key);
+    oauth->request.token_file = path;
+    return ERROR_NONE;
+}
+
 static enum error address_choose(struct oauth *oauth, struct failure *failure)
 {
     static const char file[] = "file:", local[] = "//localhost/", https[] = "https://";
@@ -265,6 +293,7 @@ static enum error settings_read(struct oauth *oauth, const struct config_set *co
     oauth->address = value_of(config, listener, address_key);
     oauth->request.address = oauth->address;
     oauth->rules = (struct bearer_rules){
+        .takes_any_audience = oauth_expectation(config, listener, "audience") == OAUTH_WAIVED,
         .issuer = value_of(config, listener, "sasl.oauthbearer.expected.issuer"),
         .audiences = value_of(config, listener, "sasl.oauthbearer.expected.audience"),
         .subject_claim = value_of(config, listener, "sasl.oauthbearer.sub.claim.name"),
@@ -278,6 +307,8 @@ static enum error settings_read(struct oauth *oauth, const struct config_set *co
     oauth->backoff_max_ms = number_of(
         config, listener, "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", oauth->backoff_ms);
     enum error error = address_choose(oauth, failure);
+    if (error == ERROR_NONE)
+        error = token_file_choose(oauth, config, failure);
     if (error != ERROR_NONE)
         return error;
     oauth->refresh_ms = oauth->path != NULL ? FILE_LOOK_MS

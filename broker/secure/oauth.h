@@ -26,6 +26,12 @@ typedef void oauth_told(const char *listener, const char *address, const char *w
 enum error oauth_open(const struct config_set *config, const char *listener, oauth_told *told,
                       struct oauth **ret_oauth, struct failure *failure);
 
+enum oauth_expectation { OAUTH_EXPECTED, OAUTH_WAIVED, OAUTH_MISSING };
+
+/* Says how the listener's settings treat a claim, "issuer" or "audience". */
+enum oauth_expectation oauth_expectation(const struct config_set *config, const char *listener,
+                                         const char *claim);
+
 /* Accepts NULL. */
 void oauth_close(struct oauth *oauth);
 
