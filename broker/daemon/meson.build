@@ -34,6 +34,7 @@ daemon_sources = files(
     'registry_port.c',
     'reserve.c',
     'service_status.c',
+    'shadowed_passwords.c',
     'sole_broker.c',
     'token_keys.c',
     'zookeeper.c',

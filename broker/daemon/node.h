@@ -29,6 +29,7 @@
 #include "daemon/node_cluster.h"
 #include "daemon/registry_port.h"
 #include "daemon/service_status.h"
+#include "daemon/shadowed_passwords.h"
 #include "daemon/token_keys.h"
 #include "fs/door/door.h"
 #include "fs/kernel/mount.h"
@@ -121,6 +122,7 @@ struct node {
     bool reserve_timer_opened;
     struct service_status service_status;
     struct dead_rules dead_rules;
+    struct shadowed_passwords shadowed_passwords;
     uv_timer_t mount_timer; /* Retries a mount that failed. */
     bool mount_timer_opened;
     char no_mount[NO_MOUNT_BYTES]; /* The text of broker.no_mount. */

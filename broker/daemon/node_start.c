@@ -450,6 +450,7 @@ static void serve(struct node *node)
                "do=\"set topicfs.insecure=true to let every machine in\"");
     report_access(node);
     monitor_enter(node->control.monitor);
+    shadowed_passwords_watch(&node->shadowed_passwords, node->settings, node->core.broker.catalog);
     dead_rules_watch(&node->dead_rules, &node->core.broker);
     monitor_leave(node->control.monitor);
     notify_service_manager("READY=1");

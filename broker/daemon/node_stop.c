@@ -105,6 +105,7 @@ static void partitions_stop(struct node *node)
     if (node->data.storage != NULL) /* Port, mount and quorum are closed: nobody waits any more. */
         storage_directory_guard(node->data.disk, NULL);
     monitor_enter(node->control.monitor);
+    shadowed_passwords_unwatch(&node->shadowed_passwords);
     dead_rules_unwatch(&node->dead_rules);
     core_stop(&node->core);
     monitor_leave(node->control.monitor);

@@ -275,6 +275,10 @@ static const struct entry reports[] = {
      "only a notice, and the health stays ok."},
     {"not_unmounted", "The node has ended and its mount could not be removed; the line has the "
                       "command that does it."},
+    {"password_shadowed",
+     "The user has a password in .users, and one in KAFKA_CLIENT_PASSWORDS or the chart's Secret. "
+     "Only the first counts, even after the second is changed or removed. Remove the user from "
+     ".users to let the second count."},
     {"piece_damaged",
      "An object with records of a tiered topic is damaged or missing in the bucket. The line names "
      "it; put it back from a copy or an older version. topicfs backup repair finds all such "
