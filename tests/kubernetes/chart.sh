@@ -42,6 +42,13 @@ for type in NodePort LoadBalancer; do
         <(render -f all.yaml --set "nodes=5,external.type=$type" | query "$pods")
 done
 check_not 'a setting changes the pods' cmp -s <(query "$pods" < default.out) <(render --set 'settings.num\.partitions=2' | query "$pods")
+accounts=(--set logins.enabled=true --set logins.serviceAccounts.enabled=true --namespace shop)
+check_equal "service accounts add their mechanism, for the release's own audience" 'SCRAM-SHA-512,OAUTHBEARER topicfs.shop' \
+    "$(render "${accounts[@]}" --set 'settings.sasl\.enabled\.mechanisms=SCRAM-SHA-512' | query 'the("ConfigMap").data[]' |
+        sed -En 's/^listener.name.clients.*(mechanisms|audience)=//p' | xargs)"
+check_error 'they need access rules' 'every pod can get a token' render "${accounts[@]}" --set logins.accessRules=false
+check_error "and another audience than the API's" 'must not be' render "${accounts[@]}" --set logins.serviceAccounts.audience=kubernetes.default.svc
+check_error 'they replace no other provider' 'only the tokens of Kubernetes' render "${accounts[@]}" --set 'settings.sasl\.oauthbearer\.expected\.issuer=other'
 check_equal "only the nodes get the mirrors' Secret" 'StatefulSet sources /etc/topicfs/mirrors' \
     "$(query '.[] | .kind as $kind | .. | objects | select(.name == "mirrors") | .mountPath // "\($kind) \(.secret.secretName)"' < all.out | tac | xargs)"
 check_same 'reused values of an older chart need no mirrors' default.out <(render --set mirrors=null)

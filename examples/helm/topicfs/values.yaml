@@ -53,6 +53,11 @@ logins:
   admin: admin
   # With false, every user may do everything.
   accessRules: true
+  serviceAccounts:
+    # A pod may then log in with a projected token, as the user system:serviceaccount:NAMESPACE:ACCOUNT.
+    enabled: false
+    # The token must be for this audience. The default is NAME.NAMESPACE, such as topicfs.shop.
+    audience: ""
 
 # For {name: billing}, a Job makes the Secret NAME-user-billing once, with username, password and sasl.jaas.config.
 # {name: billing, existingSecret: mine, key: password} takes your own password. A node takes up to 100 users.

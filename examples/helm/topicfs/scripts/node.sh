@@ -13,6 +13,22 @@ if [[ $PROTOCOL == SASL_* ]]; then
     done > /tmp/passwords
 fi
 
+# Each Kubernetes has its own issuer, and the node's own token names it.
+if [ -n "${ACCOUNTS_AUDIENCE:-}" ]; then
+    claims=$(cut -d . -f 2 /etc/topicfs-account/token | tr _- /+)
+    while ((${#claims} % 4)); do claims+='='; done
+    claims=$(base64 -d <<< "$claims")
+    [[ ! $claims =~ \"aud\":\[[^]]*\""$ACCOUNTS_AUDIENCE"\" ]] ||
+        refuse "logins.serviceAccounts.audience must not be that of Kubernetes' API"
+    [[ $claims =~ \"iss\":\"([^\"]+)\" ]] || refuse "the token of the node's service account names no issuer"
+    issuer=${BASH_REMATCH[1]} api=$KUBERNETES_SERVICE_HOST
+    export no_proxy=${no_proxy:-${NO_PROXY:-}}
+    [ "$no_proxy" = '*' ] || no_proxy+=${no_proxy:+,}$api
+    [[ $api != *:* ]] || api=[$api]
+    printf 'listener.name.clients.sasl.oauthbearer.%s\n' "expected.issuer=$issuer" \
+        "jwks.endpoint.url=https://$api:$KUBERNETES_SERVICE_PORT/openid/v1/jwks" >> /mnt/shared/config/server.properties
+fi
+
 if [ -n "${EXTERNAL_TYPE:-}" ]; then
     host=${EXTERNAL_HOST:-$(< /tmp/balancer)} port=$EXTERNAL_PORT
     host=${host//'{id}'/$KAFKA_NODE_ID}

@@ -8,6 +8,11 @@ With --reuse-values the keys that an older chart lacked are missing, so their pa
 {{ if or .Values.logins.enabled .Values.logins.existingSecret }}true{{ end }}
 {{- end }}
 
+{{- /* The tokens of service accounts must be for this audience. */}}
+{{- define "topicfs.audience" -}}
+{{ if (.Values.logins.serviceAccounts).enabled }}{{ .Values.logins.serviceAccounts.audience | default (print (include "topicfs.name" .) "." .Release.Namespace) }}{{ end }}
+{{- end }}
+
 {{- define "topicfs.tlsSecret" -}}
 {{ if (.Values.tls.certManager).enabled }}{{ include "topicfs.name" . }}-certificate{{ else }}{{ .Values.tls.existingSecret | default "" }}{{ end }}
 {{- end }}

@@ -1,5 +1,5 @@
 {{- /* SPDX-License-Identifier: Apache-2.0 */}}
-{{- /* These are the rights of scripts/addresses.sh. The node's own container has none. */}}
+{{- /* These are the rights of scripts/addresses.sh. The node's own container has them only with logins.serviceAccounts. */}}
 {{- $name := include "topicfs.name" . }}
 apiVersion: v1
 kind: ServiceAccount

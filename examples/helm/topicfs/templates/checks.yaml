@@ -35,6 +35,15 @@
   {{- end }}
 {{- end }}
 
+{{- with include "topicfs.audience" . }}
+  {{- if not (and $logins $.Values.logins.accessRules) }}
+    {{- fail "logins.serviceAccounts needs logins.enabled and logins.accessRules, because every pod can get a token" }}
+  {{- end }}
+  {{- if contains "kubernetes.default" . }}
+    {{- fail "logins.serviceAccounts.audience must not be that of Kubernetes' API" }}
+  {{- end }}
+{{- end }}
+
 {{- $names := dict }}
 {{- range $index, $_ := .Values.users }}
   {{- if not $logins }}{{ fail "users need logins.enabled=true" }}{{ end }}

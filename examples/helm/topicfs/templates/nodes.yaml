@@ -99,6 +99,9 @@ spec:
             - {name: EXTERNAL_HOST, valueFrom: {fieldRef: {fieldPath: status.hostIP}}}
             {{- end }}
             {{- end }}
+            {{- with include "topicfs.audience" . }}
+            - {name: ACCOUNTS_AUDIENCE, value: {{ quote . }}}
+            {{- end }}
             {{- range .Values.extraEnv }}
             - {{ toJson . }}
             {{- end }}
@@ -134,6 +137,9 @@ spec:
             - {name: pod-settings, mountPath: /mnt/shared/config}
             {{- if include "topicfs.hasLogins" . }}
             - {name: pod-logins, mountPath: /etc/topicfs-logins, readOnly: true}
+            {{- end }}
+            {{- if include "topicfs.audience" . }}
+            - {name: account, mountPath: /etc/topicfs-account, readOnly: true}
             {{- end }}
             {{- if $mutual }}
             - {name: client-authority, mountPath: /etc/topicfs-client-authority, readOnly: true}

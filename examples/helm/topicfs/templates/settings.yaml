@@ -50,6 +50,20 @@
     {{- $_ = set $own $key (include "topicfs.text" (list (print "settings." $key) $value)) }}
   {{- end }}
 {{- end }}
+{{- /* scripts/node.sh adds the issuer and the address of its keys. */}}
+{{- with include "topicfs.audience" . }}
+  {{- range $key, $value := $own }}
+    {{- if regexMatch `^(listener\.name\.clients\.)?(oauthbearer\.sasl\.jaas|.*oauthbearer\.(jwks\.(endpoint\.url|token)|expected|sub\.|groups))` $key | and (not (hasPrefix "listener.name.external." $key)) }}
+      {{- fail (printf "settings.%s: with logins.serviceAccounts, port 9092 takes only the tokens of Kubernetes. For clients outside, begin the key with listener.name.external." $key) }}
+    {{- end }}
+  {{- end }}
+  {{- $prefix := "listener.name.clients." }}
+  {{- $mechanisms := coalesce (get $own (print $prefix "sasl.enabled.mechanisms")) (get $own "sasl.enabled.mechanisms") "SCRAM-SHA-512,SCRAM-SHA-256,PLAIN" }}
+  {{- $_ = set $own (print $prefix "sasl.enabled.mechanisms") (append (nospace $mechanisms | splitList ",") "OAUTHBEARER" | uniq | join ",") }}
+  {{- $_ = set $own (print $prefix "sasl.oauthbearer.expected.audience") . }}
+  {{- $_ = set $own (print $prefix "topicfs.oauthbearer.jwks.token.file") "/etc/topicfs-account/token" }}
+  {{- $_ = set $own (print $prefix "oauthbearer.sasl.jaas.config") `OAuthBearerLoginModule required ssl.truststore.location="/etc/topicfs-account/ca.crt";` }}
+{{- end }}
 {{- if include "topicfs.hasLogins" . }}
   {{- $_ = set $own "super.users" (list (print "User:" .Values.logins.admin) (get $own "super.users") | compact | join ";") }}
 {{- end }}

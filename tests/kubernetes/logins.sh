@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A pod logs in with the token that a real kubelet gives it, as the guide says. Its ordinary token is no login.
+limit_seconds=600
+# shellcheck source=../harness.sh
+. "$(dirname "$0")/../harness.sh"
+# shellcheck source=cluster.sh
+. "$source_root/tests/kubernetes/cluster.sh"
+# shellcheck source=../manual/guides.bash
+. "$source_root/tests/manual/guides.bash"
+
+reader=(env "KUBECONFIG=$TEST_DIR/kubeconfig")
+kubectl() { inside "${reader[@]}" kubectl "$@"; }
+logged() { "$@" >> commands.log; }
+with_token() {
+    kubectl exec web -- topicfs files -b topicfs:9092 -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=OAUTHBEARER \
+        -X "sasl.oauthbearer.token.location=$1" "${@:2}"
+}
+
+TOPICFS=$(realpath "$TOPICFS")
+cd "$TEST_DIR" || exit
+ln -s "$source_root/examples" .
+use_cluster
+require 'the image is made' load_image logins "${TOPICFS%/*}"
+logged inside ctr -n k8s.io images tag --force localhost/topicfs:logins registry.example.com/topicfs:1
+require 'the cluster has a volume' add_volumes 1
+cp "$KUBERNETES/kubeconfig" .
+logged kubectl config set-context --current --namespace shop
+logged kubectl create namespace shop
+printf '%s\n' 'nodes: 1' 'image: {repository: registry.example.com/topicfs, tag: "1"}' > values.yaml
+require 'the chart is installed' logged inside "${reader[@]}" helm install topicfs examples/helm/topicfs -f values.yaml --wait
+require 'it has a record' kubectl exec topicfs-0 -- sh -c 'topicfs files mkdir orders && topicfs files append orders/0 "first order"'
+
+machine '' "$KUBERNETES/enter" "${reader[@]}"
+PATIENCE=$((3 * ${PATIENCE:-1})) type_page "$source_root/examples/manual/guides/kubernetes_logins.md"
+check_error 'the account has only the listed rights' 'Permission denied' with_token /login/token mkdir other
+check_error "the pod's ordinary token is refused" invalid_token with_token /var/run/secrets/kubernetes.io/serviceaccount/token ls
+# shellcheck disable=SC2016 # The pod reads the file.
+check_equal 'the registry takes the token' '[]' \
+    "$(kubectl exec web -- sh -c 'curl -sS -H "Authorization: Bearer $(cat /login/token)" http://topicfs:8081/subjects')"
+kubectl logs topicfs-0 > pod.log
+check 'the report names the audience' grep -q 'login_refused.*expected.audience' pod.log
+check_not 'the issuer is checked, and no token is reported' grep -E 'token_issuer_unchecked|eyJ' pod.log
+logged kubectl delete namespace shop --wait=false
+finish
