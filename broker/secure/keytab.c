@@ -7,6 +7,7 @@
 
 #include <stdio.h>
 #include <strings.h>
+#include <unistd.h>
 
 /* False: the option is missing, empty or too long. */
 static bool option_read(const struct config_set *config, const char *listener, const char *name,
@@ -132,7 +133,12 @@ enum error keytab_survey(const struct gss *gss, const struct config_set *config,
     const char *path =
         option + (strncasecmp(option, scheme, strlen(scheme)) == 0 ? strlen(scheme) : 0);
     *ret_keytab = (struct keytab){0};
-    (void)snprintf(ret_keytab->name, sizeof ret_keytab->name, "%s%s", scheme, path);
+    /* A node in the background leaves its working directory, and reads the keytab later too. */
+    char directory[KEYTAB_NAME_BYTES] = "";
+    if (path[0] != '/' && getcwd(directory, sizeof directory) == NULL)
+        return failure_because(failure, ERROR_INVALID_CONFIG, "give the full path of %s", path);
+    (void)snprintf(ret_keytab->name, sizeof ret_keytab->name, "%s%s%s%s", scheme, directory,
+                   path[0] == '/' ? "" : "/", path);
     service_choose(config, listener, ret_keytab->service);
     struct survey survey = {.krb5 = &gss->krb5, .host = host, .keytab = ret_keytab};
     enum error error = files_read(&survey, path, failure);

@@ -11,7 +11,7 @@
 enum { KEYTAB_NAME_BYTES = 1024 };
 
 struct keytab {
-    char name[sizeof "FILE:" + KEYTAB_NAME_BYTES];
+    char name[sizeof "FILE:" + 2 * KEYTAB_NAME_BYTES];
     char service[KEYTAB_NAME_BYTES];
     char default_realm[KEYTAB_NAME_BYTES]; /* From krb5.conf, or else from the service's first key.
                                             */

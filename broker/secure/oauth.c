@@ -213,6 +213,8 @@ static enum error token_file_choose(struct oauth *oauth, const struct config_set
                                "%s needs sasl.oauthbearer.expected.audience, so that a pod's token "
                                "for another service is no login",
                                key);
+    if (path[0] != '/')
+        return failure_because(failure, ERROR_INVALID_CONFIG, "%s must be a full path", key);
     oauth->request.token_file = path;
     return ERROR_NONE;
 }

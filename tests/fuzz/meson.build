@@ -30,6 +30,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'peer_stream_fuzz': peer_dep,
         'index_fuzz': log_fixture_dep,
         'piece_fuzz': log_fixture_dep,
+        'kerberos_rules_fuzz': secure_dep,
         'principal_rules_fuzz': secure_dep,
         'registry_answer_fuzz': remote_registry_dep,
         'rest_request_fuzz': rest_dep,

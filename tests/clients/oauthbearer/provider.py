@@ -5,7 +5,8 @@ provider.py keys DIRECTORY              makes rsa.key, ec.key, next.key and stra
 provider.py publish DIRECTORY KEY...    writes keys.json, the set of these keys
 provider.py token DIRECTORY KEY         prints a token of ann that is good for an hour
 provider.py cases DIRECTORY             writes cases: a name, a tab and a token a line
-provider.py serve DIRECTORY             serves keys.json over https with server.pem, on the port that it writes into port
+provider.py serve DIRECTORY             serves keys.json over https with server.pem, on the port that it writes into port.
+                                        If the file wanted.token exists, a caller must send that token
 """
 
 import base64
@@ -110,6 +111,10 @@ def write_cases(directory: pathlib.Path) -> None:
 def serve(directory: pathlib.Path) -> None:
     class Keys(http.server.BaseHTTPRequestHandler):
         def do_GET(self) -> None:
+            wanted = directory / "wanted.token"
+            if self.headers["Authorization"] != (f"Bearer {wanted.read_text()}" if wanted.exists() else None):
+                self.send_error(401)
+                return
             found = self.path == "/keys"
             self.send_response(200 if found else 404)
             body = (directory / "keys.json").read_bytes() if found else b"not here"

@@ -1,0 +1,1 @@
+executable('answers', 'topicfs.c', dependencies: [answers_dep, secure_dep])
