@@ -101,7 +101,8 @@ static enum error view_make(const char *const written[], size_t count, struct fa
     bool is_view = mount_setattr(AT_FDCWD, "/", AT_RECURSIVE, &reads, sizeof reads) == 0;
     for (size_t i = 0; i < count; i++) {
         if (failed == NULL && is_view &&
-            move_mount(taken[i], "", AT_FDCWD, written[i], MOVE_MOUNT_F_EMPTY_PATH) != 0) {
+            move_mount(taken[i], "", AT_FDCWD, written[i],
+                       MOVE_MOUNT_F_EMPTY_PATH | MOVE_MOUNT_T_SYMLINKS) != 0) {
             failed = written[i];
             refused = errno;
         }
