@@ -6,6 +6,7 @@
 #include "base/byteorder.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "handle/security/login.h"
 #include "net/connection.h"
 #include "net/order.h"
 #include "net/stream.h"
@@ -52,6 +53,13 @@ static enum frames_result frames_refuse(const struct connection *connection, con
     return FRAMES_DAMAGED;
 }
 
+/* GSSAPI has an empty message, and after SaslHandshake 0 no header comes before it. */
+static bool takes_empty_frame(const struct connection *connection)
+{
+    return connection->login != NULL && !connection->login_under_way &&
+           connection->login->bare_tokens;
+}
+
 /* *ret_total: the frame with its size, 0 when that has not come yet. */
 static enum frames_result frame_total(const struct connection *connection, const uint8_t *bytes,
                                       size_t size, size_t *ret_total)
@@ -67,7 +75,7 @@ static enum frames_result frame_total(const struct connection *connection, const
         return frames_refuse(connection, "a request above socket.request.max.bytes");
     if (!connection_is_known(connection) && most > STRANGER_BYTES_MAX)
         most = STRANGER_BYTES_MAX;
-    if (frame_size <= 0 || frame_size > most)
+    if (frame_size < 0 || (frame_size == 0 && !takes_empty_frame(connection)) || frame_size > most)
         return frames_refuse(connection, protocol_guess(bytes));
     *ret_total = SIZE_BYTES + (size_t)frame_size;
     return FRAMES_MORE;
