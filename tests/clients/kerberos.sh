@@ -45,8 +45,8 @@ settings=("$listener" sasl.enabled.mechanisms=GSSAPI "$(jaas 'useKeyTab=true key
 start_node "${settings[@]}" connections.max.reauth.ms=3000
 check_equal 'Java writes and logs in again; a user without rights and a principal without a name are refused' \
     'written TopicAuthorizationException SaslAuthenticationException' \
-    "$(java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Djava.security.krb5.conf="$KRB5_CONFIG" -cp "$jars/*" \
-        "$source_root/tests/clients/kerberos/LogIn.java" "$BOOTSTRAP" users.keytab admin nobody a/b/c 2> java.err | grep -x '[A-Za-z]*' | xargs)"
+    "$(java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Dlog4j2.level=OFF -Djava.security.krb5.conf="$KRB5_CONFIG" -cp "$jars/*" \
+        "$source_root/tests/clients/kerberos/LogIn.java" "$BOOTSTRAP" users.keytab admin nobody a/b/c | xargs)"
 stop_node
 
 start_node "${settings[@]}"

@@ -10,7 +10,8 @@ node_options=(--container)
 export KAFKA_CLIENT_USERS=admin,billing KAFKA_LISTENERS=SASL_PLAINTEXT://$BOOTSTRAP
 start_with() { KAFKA_CLIENT_PASSWORDS=secret,$1 start_node "listeners=$KAFKA_LISTENERS" topicfs.http.listener=none; }
 as() {
-    "$TOPICFS" files -b "$BOOTSTRAP" -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=SCRAM-SHA-512 -X "sasl.username=$1" -X "sasl.password=$2" "${@:3}"
+    "$TOPICFS" files -b "$BOOTSTRAP" -X security.protocol=SASL_PLAINTEXT -X sasl.mechanism=SCRAM-SHA-512 -X "sasl.username=$1" -X "sasl.password=$2" \
+        "${@:3}" > /dev/null
 }
 warned_of() { sed -n 's/.*event=password_shadowed user="\([^"]*\)".*/\1/p' "$NODE_LOG" | sort -u; }
 

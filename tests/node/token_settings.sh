@@ -22,7 +22,7 @@ settings=("listeners=SASL_PLAINTEXT://$BOOTSTRAP" topicfs.insecure=true sasl.ena
     "$key.jwks.endpoint.url=file://$PWD/keys.json")
 
 logs_in() {
-    "$TOPICFS" files ls -b "$BOOTSTRAP" -X security.protocol=sasl_plaintext -X sasl.mechanism=OAUTHBEARER -X "$key.token.location=user.token"
+    "$TOPICFS" files ls -b "$BOOTSTRAP" -X security.protocol=sasl_plaintext -X sasl.mechanism=OAUTHBEARER -X "$key.token.location=user.token" > /dev/null
 }
 reported() { wait_for 20 grep -q "$1" "$NODE_LOG"; }
 

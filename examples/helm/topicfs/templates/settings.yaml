@@ -53,7 +53,7 @@
 {{- /* scripts/node.sh adds the issuer and the address of its keys. */}}
 {{- with include "topicfs.audience" . }}
   {{- range $key, $value := $own }}
-    {{- if regexMatch `^(listener\.name\.clients\.)?(oauthbearer\.sasl\.jaas|.*oauthbearer\.(jwks\.(endpoint\.url|token)|expected|sub\.|groups))` $key | and (not (hasPrefix "listener.name.external." $key)) }}
+    {{- if regexMatch `^(listener\.name\.clients\.)?(oauthbearer\.sasl\.jaas|.*oauthbearer\.(jwks\.(endpoint\.url|token)|expected|sub\.))` $key | and (not (hasPrefix "listener.name.external." $key)) }}
       {{- fail (printf "settings.%s: with logins.serviceAccounts, port 9092 takes only the tokens of Kubernetes. For clients outside, begin the key with listener.name.external." $key) }}
     {{- end }}
   {{- end }}
