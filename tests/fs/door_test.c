@@ -192,7 +192,9 @@ static void another_node_gets_the_origin_beside_the_name(void **state)
     reader_init(&reader, slice_from(outgoing.first->data + 4, outgoing.first->size - 4));
     assert_int_equal(frame_request_decode(&reader, &head), ERROR_NONE);
     assert_slice(head.user, "User:ann");
-    requester_ask_for(&there, head.user, head.origin);
+    requester_ask_for(
+        &there,
+        (struct user_parts){.principal = head.user, .groups = head.groups, .origin = head.origin});
     assert_slice(there.client_host, "/10.0.0.7");
     assert_slice(there.earlier_principal, "User:CN=ann");
     assert_true(there.earlier_only_denies);

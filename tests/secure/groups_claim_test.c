@@ -84,9 +84,29 @@ static void no_group_is_dropped_in_silence(void **state)
     }
 }
 
+static void a_wrong_path_stops_the_start(void **state)
+{
+    static const char *const wrong[] = {"a.",     ".a",       "\"a",
+                                        "\"a\"b", "$.groups", "https://example.com/groups"};
+    struct groups_claim claim;
+    struct config_set *set;
+    (void)state;
+    assert_int_equal(config_set_new(&set), ERROR_NONE);
+    for (size_t i = 0; i < sizeof wrong / sizeof wrong[0]; i++) {
+        assert_int_equal(config_set_put_agreed(set, CONFIG_NODE,
+                                               "listener.name.out." GROUPS_CLAIM_KEY, wrong[i]),
+                         ERROR_NONE);
+        assert_int_equal(groups_claim_configure(set, "OUT", &claim, NULL), ERROR_INVALID_CONFIG);
+        assert_int_equal(groups_claim_configure(set, "IN", &claim, NULL), ERROR_NONE);
+        assert_null(claim.path);
+    }
+    config_set_free(set);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_wrong_path_stops_the_start),
         cmocka_unit_test(names_stay_whole),
         cmocka_unit_test(groups_that_the_provider_left_out_are_partial),
         cmocka_unit_test(no_group_is_dropped_in_silence),

@@ -8,7 +8,7 @@ import re
 from collections.abc import Iterator
 
 Address = ipaddress.IPv4Address | ipaddress.IPv6Address
-NO_ADDRESSES = ["localhost", "a.example.com", "10.0.0.0/8", "10.0.0.*", "**", "/10.0.0.7", "10.0.0.7:9092", "10.7",
+NO_ADDRESSES = ["localhost", "a.example.com", "::ffff:10.0.0.0/104", "10.0.0.*", "**", "/10.0.0.7", "10.0.0.7:9092", "10.7",
                 "0.0.0.0", "::", "[10.0.0.7]", "10.0.0.7\r"]
 LOOPBACK = ipaddress.ip_address("::1").packed
 
@@ -42,6 +42,9 @@ def mistyped(rng: random.Random, host: str) -> str:
 
 
 def rule_host(rng: random.Random, client: Address) -> str:
+    if rng.random() < 0.2:
+        address = rng.choice([client, some_address(rng)])
+        return f"{address}/{rng.randrange(address.max_prefixlen + 2)}"
     host = spelling(rng, rng.choice([client, client, some_address(rng)]))
     return rng.choices([host, "*", mistyped(rng, host), rng.choice(NO_ADDRESSES), f"{host}%2"], [12, 4, 1, 2, 1])[0]
 
@@ -75,9 +78,15 @@ def address_of(host: str | bytes) -> Address | None:
     return address
 
 
+def matches(host: str, client: Address | None) -> bool:
+    if "/" in host:
+        return client is not None and client in ipaddress.ip_network(host, strict=False)
+    return host == "*" or address_of(host) == client
+
+
 def decision(client: Address | None, rules: list[tuple[str, str]]) -> str:
     """By Python's reading of the addresses."""
-    matching = {permission for permission, host in rules if host == "*" or address_of(host) == client}
+    matching = {permission for permission, host in rules if matches(host, client)}
     return "ALLOWED" if matching == {"ALLOW"} else "DENIED"
 
 
@@ -92,5 +101,7 @@ def difference(fields: list[bytes], kafka: str, topicfs: str) -> str | None:
     zoneless = [(permission, re.sub(r"(?<!])%\d+$", "", host) if permission == "DENY" and ":" in host else host)
                 for permission, host in rules]
     if kafka == "refused" or topicfs != decision(client, zoneless):
+        return None
+    if all("/" in host or host == "*" for _, host in rules):
         return None
     return "spelling" if topicfs == decision(client, rules) else "zone"

@@ -4,6 +4,7 @@
 #include "base/assertion.h"
 #include "kafka/answers.h"
 #include "net/address.h"
+#include "secure/address_range.h"
 #include "secure/authorizer.h"
 
 #include <arpa/inet.h>
@@ -49,7 +50,9 @@ static const char *decide(const struct slice *fields, size_t count, struct autho
     for (size_t i = 2; i + 1 < count; i += 2) {
         struct acl_rule rule = {slice_equals_text(fields[i], "DENY") ? ACL_DENY : ACL_ALLOW,
                                 ACL_READ, fields[i + 1], slice_of("User:ann")};
-        if (!acl_rule_format(&rule, stored)) /* As CreateAcls does. */
+        bool is_wrong_range = address_range_is_meant(rule.host) &&
+                              address_range_parse(rule.host, &(struct address_range){0}) != NULL;
+        if (is_wrong_range || !acl_rule_format(&rule, stored)) /* As CreateAcls does. */
             return "refused";
         bool is_added = acl_rule_parse(slice_of(stored), &rule) &&
                         authorizer_add(authorizer, &pattern, &rule) == ERROR_NONE;
