@@ -58,6 +58,7 @@ struct candidate {
     uint64_t subject_generation; /* The next two hold for this generation of the subject. */
     int64_t compared_from;       /* The versions from this number on have been compared. */
     struct text reasons;
+    int32_t first_misfit; /* The version that gave the first of the reasons. */
 };
 
 struct change {

@@ -359,6 +359,8 @@ static void compare_run(struct work *work)
     for (uint32_t i = 0;
          i < job->count && job->error == ERROR_NONE && reasons->size < REASONS_BYTES_MAX; i++) {
         struct job_item *item = &job->items[i];
+        if (reasons->size == 0)
+            job->change->candidate.first_misfit = item->number;
         parsing_run(&item->parsing);
         if (item->parsing.error == ERROR_OUT_OF_MEMORY)
             job->error = ERROR_OUT_OF_MEMORY;

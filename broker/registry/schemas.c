@@ -224,28 +224,32 @@ static bool has_wanted_number(const struct change *change, const struct registry
     if (change->is_in_doubt && version->number == request->version)
         return true; /* This change has written it. */
     if (names_version(change) &&
-        (change->version < 0 ? version != registry_version_find(version->subject, -1, false)
-                             : change->version == number_next(version->subject)))
+        (change->version > 0 || version != registry_version_find(version->subject, -1, false)))
         return false;
     int32_t wanted = contract_version(request->contract);
     int32_t own = contract_version(version->schema->contract);
     return wanted <= 0 || wanted == (own > 0 ? own : version->number);
 }
 
-/* The newest version that matches. */
+/* The newest version that matches. One that also agrees in confluent:version is preferred. */
 static const struct registry_version *version_match(const struct change *change,
                                                     const struct registry_subject *subject,
                                                     schema_test *matches, struct slice contract,
                                                     bool is_deleted)
 {
+    const struct registry_version *newest = NULL;
     for (uint32_t i = subject == NULL ? 0 : subject->version_count; i-- > 0;) {
         const struct registry_version *version = subject->versions[i];
-        if (version->is_deleted == is_deleted && matches(change, version->schema) &&
-            contract_equals(contract, version->schema->contract) &&
-            has_wanted_number(change, version))
+        if (version->is_deleted != is_deleted || !matches(change, version->schema) ||
+            !contract_equals(contract, version->schema->contract) ||
+            !has_wanted_number(change, version))
+            continue;
+        if (contract_version(contract) == contract_version(version->schema->contract))
             return version;
+        if (newest == NULL)
+            newest = version;
     }
-    return NULL;
+    return newest;
 }
 
 /* The contract as it was sent is tried first, unless that would get round a default or an override,
@@ -290,8 +294,11 @@ static bool candidate_is_compared(struct change *change, const struct registry_s
     return false;
 }
 
+/* With reasons, the request's version becomes the one that they begin with. */
 static void reasons_hand_over(struct change *change)
 {
+    if (change->candidate.reasons.size > 0)
+        change->request->version = change->candidate.first_misfit;
     text_done(&change->request->message);
     change->request->message = change->candidate.reasons;
     change->candidate.reasons = (struct text){0};

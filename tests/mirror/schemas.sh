@@ -16,7 +16,7 @@ done
 use() { BOOTSTRAP=${site_address[$1]} REGISTRY=${url[$1]}; }
 add() { call POST "/subjects/$1/versions" "$(avro "${@:2}")" | jq .id; }
 contents() {
-    call GET '/schemas?deleted=true' | jq -c '.[] | select(.subject != "gone") | del(.ts)' | md5sum
+    call GET '/schemas?deleted=true&subjectPrefix=:*:' | jq -c '.[] | select(.subject != "gone") | del(.ts)' | md5sum
     for path in '' /order /:.team: /orders-{key,value}; do call GET "/config$path"; done
     call GET '/mode/many[12]'
 }

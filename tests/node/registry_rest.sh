@@ -41,6 +41,10 @@ answers '["."]' GET /contexts
 answers '[]' GET '/associations/resources/-/orders?resourceType=topic'
 answers '{"is_compatible":true}' POST /compatibility$orders/versions/latest "$first"
 has '[.is_compatible, (.messages[0] | contains("other"))]' '[false,true]' POST "/compatibility$orders/versions?verbose=true" "$wrong"
+has '.messages[-3]' '"{oldSchemaVersion: 1}"' POST "/compatibility$orders/versions/1?verbose=true" "$wrong"
+has '.message | test("oldSchemaVersion: 2.*oldSchema: .*note.*BACKWARD"; "p")' true POST $orders/versions "$wrong"
+has '[.ts > 0, .deleted]' '[true,false]' GET /schemas/ids/1
+answers '{"attributes":[]}' GET /v1/metadata/deployment
 
 refused 404 GET /nothing/here
 refused 405 PUT /subjects '{}'
@@ -69,6 +73,9 @@ refused 42204 PUT /mode '{"mode":"SOMETIMES"}'
 answers '{"mode":"IMPORT"}' PUT '/mode/moved?force=true' '{"mode":"IMPORT"}'
 has '[.id, .version]' '[70,7]' POST /subjects/moved/versions "$(avro Moved "$id" 'id: 70, version: 7')"
 answers '{"mode":"IMPORT"}' DELETE /mode/moved
+answers '{"mode":null}' PUT /mode/moved '{"mode":null}'
+answers '{"mode":"READONLY"}' PUT /mode '{"mode":"READONLY"}'
+answers '{"mode":null}' PUT /mode '{"mode":null}'
 answers '{"mode":"READWRITE"}' GET /mode
 
 # References and deletion.
@@ -80,7 +87,7 @@ refused 42206 DELETE /subjects/moved/versions/7
 refused 40407 DELETE "$orders/versions/2?permanent=true"
 answers 2 DELETE $orders/versions/latest
 answers '[2]' GET "$orders/versions?deletedOnly=true"
-has .id 2 GET /schemas/ids/2
+has '[.id, .deleted]' '[2,true]' GET /schemas/ids/2
 answers '[1]' DELETE $orders
 refused 40404 DELETE $orders
 answers '["orders-value"]' GET '/subjects?deletedOnly=true'
@@ -99,6 +106,10 @@ has '[.subject, .id, .metadata.properties.owner]' '[":.shop:sales",73,"ann"]' PO
 answers '[".shop"]' GET '/contexts?offset=1'
 answers '[":.shop:sales"]' GET /contexts/shop/subjects
 answers '[":.shop:sales"]' GET '/subjects?subjectPrefix=:*:sa'
+has 'any(. == ":.shop:sales")' true GET /subjects
+has 'any(. == ":.shop:sales")' false GET '/subjects?subjectPrefix='
+has 'any(. == ":.shop:sales")' false GET /contexts/:.:/subjects
+has 'any(.id == 73)' false GET /schemas
 refused 40403 GET /schemas/ids/73
 has '[.subject, .version, .maxId]' '[":.shop:sales",1,73]' GET '/schemas/ids/73?subject=sales&fetchMaxId=true'
 answers '[{"context":".shop","id":73}]' GET "/schemas/guids/$(call GET /contexts/.shop/schemas/ids/73 | jq -r .guid)/ids"
@@ -107,12 +118,12 @@ refused 40401 POST /subjects/sales "$wrong"
 has .id 73 GET '/subjects/:.shop:sales/metadata?key=owner&value=ann'
 refused 40403 GET '/subjects/:.shop:sales/metadata?key=owner&value=bob'
 has .alias '"sales"' PUT /contexts/.shop/config/deals '{"alias":"sales"}'
-has 'map([.id, .aliases, .ts > 0])' '[[73,[":.shop:deals"],true]]' GET '/schemas?ruleType=CEL&aliases=true'
+has 'map([.id, .aliases, .ts > 0])' '[[73,[":.shop:deals"],true]]' GET '/schemas?ruleType=CEL&aliases=true&subjectPrefix=:*:'
 has '.message | test("is incompatible with")' true POST /subjects/:.shop:deals/versions "$wrong"
 has .version 2 POST '/subjects/:.shop:deals/versions?force=true' "$wrong"
 answers 2 DELETE /subjects/:.shop:sales/versions/2
 answers '[1,-2]' GET '/subjects/:.shop:sales/versions?deletedAsNegative=true'
-has .is_compatible false POST '/compatibility/subjects/x/versions?verbose=true' '{"schema":"{"}'
+has '[.is_compatible, .messages[0][:14]]' '[false,"Invalid schema"]' POST '/compatibility/subjects/x/versions?verbose=true' '{"schema":"{"}'
 refused 42201 POST /compatibility/subjects/x/versions "$(avro A '{"name":"a","type":"int","default":""}')"
 has .id 71 POST /subjects/bills "$(call GET '/schemas/ids/71?format=resolved' | jq -c '{schema}')"
 refused 42211 DELETE /contexts/.shop
@@ -124,7 +135,8 @@ second_pid=$! old=$REGISTRY
 NODE_LOG=second.log find_registry
 sed -n '/^old=/,/^```/p' "$source_root/examples/manual/topicfs-schemas.7.md" | sed '1d; $d' > migrate.sh
 check 'the migration runs' env "old=$old" "new=$REGISTRY" no_proxy='*' bash -e -o pipefail -c '. ./migrate.sh > migrate.out'
-check_equal 'and keeps ids, versions and references' "$(REGISTRY=$old call GET /schemas | jq 'del(.[].ts)')" "$(call GET /schemas | jq 'del(.[].ts)')"
+check_equal 'and keeps ids, versions and references' "$(REGISTRY=$old call GET '/schemas?subjectPrefix=:*:' | jq 'del(.[].ts)')" \
+    "$(call GET '/schemas?subjectPrefix=:*:' | jq 'del(.[].ts)')"
 kill $second_pid
 wait $second_pid
 REGISTRY=$old
@@ -140,6 +152,8 @@ jq -nc --argjson id "$point_id" --arg guid $guid '{subject: ":.team:line", versi
     key: {keytype: "SCHEMA", subject, version, magic: 1} | tojson,
     payload: (. + {$id, $guid, schemaType: "PROTOBUF", schema: "syntax = \"proto3\"; message Line {}"}) | tojson}' >> "$MOUNT/_schemas/.json/0"
 check 'a GUID gives its own descriptor' grep -aq Line <(call GET "/schemas/guids/$guid?format=serialized" | jq -r .schema | base64 -d)
+has .version 1 POST /subjects/:.team-eu:line/versions "$first"
+answers '[".",".team",".team-eu"]' GET /contexts
 
 # An import takes the id of a permanently deleted version, and .decoded follows.
 mkdir "$MOUNT/trial"

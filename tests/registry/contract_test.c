@@ -94,7 +94,8 @@ static void a_named_version_is_a_property(void **state)
     struct broker_fixture *f = *state;
     GIVES(1, REGISTER, "a", INT);
     GIVES(2, REGISTER, "a", INT ",'version':2");
-    GIVES(2, REGISTER, "a", INT ",'version':2");
+    GIVES(-42201, REGISTER, "a", INT ",'version':2");
+    GIVES(1, LOOK_UP, "a", INT);
     GIVES(2, REGISTER, "a", INT ",'version':-1");
     GIVES(1, LOOK_UP, "a", INT ",'metadata':" PROPERTIES("'confluent:version':1"));
     GIVES(3, REGISTER, "a", LONG);

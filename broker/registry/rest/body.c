@@ -204,6 +204,9 @@ static void read_root(struct reader *reader, const struct jvalue *root,
     refuse_unsupported(reader, root);
     if (request->action == REGISTRY_SET_CONFIG)
         read_config(reader, root, request);
+    else if (request->action == REGISTRY_SET_MODE &&
+             jvalue_is(jvalue_get(root, "mode"), JVALUE_NULL))
+        request->action = REGISTRY_DELETE_MODE;
     else if (request->action == REGISTRY_SET_MODE)
         read_mode(reader, root, &request->settings);
     else

@@ -118,8 +118,9 @@ bool rest_element_begins(struct rest_call *call);
 void rest_answer_listing(struct rest_call *call);
 
 rest_step rest_get_root, rest_get_types, rest_get_contexts, rest_get_associations, rest_get_cluster,
-    rest_get_release, rest_get_subjects, rest_get_schemas, rest_get_versions, rest_get_version,
-    rest_get_version_text, rest_get_by_metadata, rest_get_referrers, rest_get_config, rest_get_mode;
+    rest_get_deployment, rest_get_release, rest_get_subjects, rest_get_schemas, rest_get_versions,
+    rest_get_version, rest_get_version_text, rest_get_by_metadata, rest_get_referrers,
+    rest_get_config, rest_get_mode;
 
 /* ---- ids.c ---- */
 

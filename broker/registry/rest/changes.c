@@ -17,7 +17,38 @@ static const enum registry_right rights[] = {
     [REGISTRY_DELETE_CONTEXT] = RIGHT_DELETE,
 };
 
+enum { OLD_SCHEMA_BYTES_MAX = 4 << 10 };
+
+/* A PUT with a null mode deletes the mode, and also succeeds if none is set. */
+static bool clears_mode(const struct rest_call *call)
+{
+    return call->route->action == REGISTRY_SET_MODE && call->change.action == REGISTRY_DELETE_MODE;
+}
+
 /* ---- answers ---- */
+
+/* Confluent's registry ends the reasons with these lines, and programs search for them. */
+static void reasons_complete(struct rest_call *call, struct registry_request *change)
+{
+    struct text *reasons = &change->message;
+    const struct registry_version *old = registry_version_find(
+        registry_subject_find(call->registry, change->subject), change->version, true);
+    if (reasons->size == 0 || old == NULL)
+        return;
+    text_add(reasons, "%s{oldSchemaVersion: %d}\n",
+             reasons->bytes[reasons->size - 1] == '\n' ? "" : "\n", old->number);
+    if (old->schema->text.size <= OLD_SCHEMA_BYTES_MAX &&
+        registry_allows(&call->user, RIGHT_READ, change->subject)) {
+        size_t begin = reasons->size;
+        text_add(reasons, "{oldSchema: '%.*s'}\n", SLICE_PRINT(old->schema->text));
+        for (size_t i = begin; i + 1 < reasons->size; i++) {
+            if (reasons->bytes[i] == '\n')
+                reasons->bytes[i] = ' ';
+        }
+    }
+    struct slice level = registry_settings_in_force(call->registry, change->subject).compatibility;
+    text_add(reasons, "{validateFields: 'false', compatibility: '%.*s'}\n", SLICE_PRINT(level));
+}
 
 static void print_verdict(struct rest_call *call, const struct text *reasons)
 {
@@ -106,6 +137,16 @@ static void look_up_elsewhere(struct rest_call *call)
     }
 }
 
+/* A verbose check gives the schema's fault as the reason against it. */
+static void answer_invalid(struct rest_call *call, struct slice fault)
+{
+    struct text reason = {0};
+    text_add(&reason, "Invalid schema: %.*s", SLICE_PRINT(fault));
+    print_verdict(call, &reason);
+    text_done(&reason);
+    rest_answer(call);
+}
+
 static void refuse(struct rest_call *call, const struct registry_request *change)
 {
     struct slice message = slice_from(change->message.bytes, change->message.size);
@@ -113,11 +154,15 @@ static void refuse(struct rest_call *call, const struct registry_request *change
     message.size -= message.size > 0 && message.data[message.size - 1] == '\n';
     if (is_absent && change->action == REGISTRY_LOOK_UP && context_of(change->subject).size == 0)
         call->absence_code = change->code;
-    if (call->absence_code != 0 && (is_absent || change->code == CODE_BAD_SCHEMA))
+    if (change->code == CODE_INCOMPATIBLE && change->message.failed)
+        rest_refuse(call, CODE_UNAVAILABLE, "Out of memory");
+    else if (call->absence_code != 0 && (is_absent || change->code == CODE_BAD_SCHEMA))
         look_up_elsewhere(call);
     else if (change->code == CODE_BAD_SCHEMA && change->action == REGISTRY_CHECK &&
              rest_flag(call, "verbose"))
-        answer(call, change); /* The fault is the reason against it. */
+        answer_invalid(call, message);
+    else if (is_absent && clears_mode(call))
+        answer(call, change);
     else if (change->code == CODE_INCOMPATIBLE)
         rest_refuse(call, change->code,
                     "Schema being registered is incompatible with an earlier schema for subject "
@@ -132,8 +177,12 @@ static void changed(struct registry_request *request)
 {
     struct rest_call *call = container_of(request, struct rest_call, change);
     struct registry_request change = *request;
-    if (rest_resume(call))
+    if (rest_resume(call)) {
+        if (change.code == CODE_INCOMPATIBLE ||
+            (change.code == 0 && change.action == REGISTRY_CHECK))
+            reasons_complete(call, &change);
         (change.code == 0 ? answer : refuse)(call, &change);
+    }
     registry_request_done(&change);
 }
 
@@ -148,6 +197,8 @@ static void print_outgoing(struct rest_call *call)
     } else if (call->change.action == REGISTRY_DELETE_CONFIG) {
         own.compatibility = in_force.compatibility;
         rest_print_settings(&call->response->body, "compatibilityLevel", &own);
+    } else if (clears_mode(call)) {
+        json_print_word(&call->response->body, "{\"mode\":null}");
     } else if (call->change.action == REGISTRY_DELETE_MODE) {
         text_add(&call->response->body, "{\"mode\":\"%s\"}", registry_mode_name(in_force.mode));
     }
@@ -180,7 +231,7 @@ void rest_change(struct rest_call *call)
     if (change->action == REGISTRY_REGISTER && rest_flag(call, "force") &&
         !rest_demand(call, RIGHT_CONFIGURE, call->subject))
         return;
-    change->is_recursive = rest_flag(call, "recursive");
+    change->is_recursive = rest_flag(call, "recursive") && !clears_mode(call);
     change->normalize = rest_flag(call, "normalize");
     change->with_deleted = rest_flag(call, "deleted");
     change->is_permanent = rest_flag(call, "permanent");

@@ -64,6 +64,19 @@ static void references_print(struct text *text, const struct registry_schema *sc
     json_print_word(text, "]");
 }
 
+/* An id counts as deleted only if all its versions are. NULL: it has none. */
+static const struct registry_version *version_for_id(const struct registry_schema *schema)
+{
+    const struct registry_version *version = NULL;
+    list_for_each(link, &schema->versions)
+    {
+        version = container_of(link, struct registry_version, of_schema);
+        if (!version->is_deleted)
+            break;
+    }
+    return version;
+}
+
 void rest_print_head(struct rest_call *call, const struct registry_schema *schema,
                      const struct registry_version *version)
 {
@@ -74,9 +87,13 @@ void rest_print_head(struct rest_call *call, const struct registry_schema *schem
         rest_print_text(text, version->subject->name);
         json_print_word(text, ",\"version\":");
         json_print_integer(text, version->number);
-        json_print_word(text, ",\"ts\":");
-        json_print_integer(text, version->timestamp_ms);
-        json_print_word(text, version->is_deleted ? ",\"deleted\":true," : ",\"deleted\":false,");
+        json_print_word(text, ",");
+    }
+    const struct registry_version *dated = version != NULL ? version : version_for_id(schema);
+    if (dated != NULL) {
+        json_print_word(text, "\"ts\":");
+        json_print_integer(text, dated->timestamp_ms);
+        json_print_word(text, dated->is_deleted ? ",\"deleted\":true," : ",\"deleted\":false,");
     }
     ids_print(text, schema->id, &schema->guid);
     json_print_word(text, ",\"schemaType\":");

@@ -28,6 +28,11 @@ void rest_get_release(struct rest_call *call)
     answer_with(call, "{\"version\":\"" TOPICFS_VERSION "\",\"commitId\":\"topicfs\"}");
 }
 
+void rest_get_deployment(struct rest_call *call)
+{
+    answer_with(call, "{\"attributes\":[]}");
+}
+
 void rest_get_associations(struct rest_call *call)
 {
     answer_with(call, "[]");
@@ -68,6 +73,7 @@ struct listing {
     struct slice prefix;
     struct slice context; /* Not null: only this one is listed. */
     struct text aliases;  /* struct alias, sorted. */
+    struct text names;    /* struct slice: the contexts. */
     bool in_any_context, with_live, with_deleted, only_latest;
 };
 
@@ -81,17 +87,23 @@ static struct listing listing_of(struct rest_call *call)
                             .only_latest = rest_flag(call, "latestOnly")};
 }
 
-/* False: the call was refused. */
-static bool prefix_read(struct listing *listing)
+/* A prefix that names no context selects from the default one. False: the call was refused. */
+static bool prefix_read(struct listing *listing, const char *if_absent)
 {
     struct rest_call *call = listing->call;
     struct slice prefix = http_request_parameter(call->http, "subjectPrefix");
+    if (slice_is_null(prefix))
+        prefix = slice_of(slice_is_null(call->context) ? if_absent : "");
     listing->in_any_context = name_begins(prefix, slice_of(":*:"));
-    if (name_begins(prefix, slice_of(":.:")))
-        listing->context = SLICE_EMPTY;
     listing->prefix =
         listing->in_any_context ? slice_from(prefix.data + 3, prefix.size - 3) : prefix;
-    return listing->in_any_context || rest_qualify(call, &listing->prefix);
+    if (listing->in_any_context)
+        return true;
+    if (!rest_qualify(call, &listing->prefix))
+        return false;
+    if (!name_begins(listing->prefix, slice_of(":.")))
+        listing->context = SLICE_EMPTY;
+    return true;
 }
 
 static bool has_prefix(const struct listing *listing, struct slice name)
@@ -103,8 +115,14 @@ static bool has_prefix(const struct listing *listing, struct slice name)
 static void context_add(struct listing *listing, struct slice context)
 {
     listing->context = context;
-    if (name_begins(context_name(context), listing->prefix) && rest_element_begins(listing->call))
-        rest_print_text(&listing->call->response->body, context_name(context));
+    struct slice name = context_name(context);
+    if (name_begins(name, listing->prefix))
+        text_add_bytes(&listing->names, &name, sizeof name);
+}
+
+static int name_order(const void *first, const void *second)
+{
+    return slice_compare(*(const struct slice *)first, *(const struct slice *)second);
 }
 
 static void list_context(void *argument, const struct registry_subject *subject)
@@ -123,6 +141,17 @@ void rest_get_contexts(struct rest_call *call)
                               .prefix = http_request_parameter(call->http, "contextPrefix")};
     context_add(&listing, SLICE_EMPTY);
     registry_subject_each(call->registry, list_context, &listing);
+    /* Among the subjects, :.a-b: comes before :.a:. */
+    struct slice *names = (void *)listing.names.bytes;
+    size_t count = listing.names.size / sizeof *names;
+    if (count > 0)
+        qsort(names, count, sizeof *names, name_order);
+    for (size_t i = 0; i < count; i++) {
+        if (rest_element_begins(call))
+            rest_print_text(&call->response->body, names[i]);
+    }
+    call->response->body.failed |= listing.names.failed;
+    text_done(&listing.names);
     rest_answer_listing(call);
 }
 
@@ -152,7 +181,7 @@ static void list_subject(void *context, const struct registry_subject *subject)
 void rest_get_subjects(struct rest_call *call)
 {
     struct listing listing = listing_of(call);
-    if (!prefix_read(&listing))
+    if (!prefix_read(&listing, ":*:"))
         return;
     registry_subject_each(call->registry, list_subject, &listing);
     rest_answer_listing(call);
@@ -227,7 +256,7 @@ static void list_schemas(void *context, const struct registry_subject *subject)
 void rest_get_schemas(struct rest_call *call)
 {
     struct listing listing = listing_of(call);
-    if (!prefix_read(&listing))
+    if (!prefix_read(&listing, ""))
         return;
     if (rest_flag(call, "aliases"))
         registry_subject_each(call->registry, alias_collect, &listing);

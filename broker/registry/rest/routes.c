@@ -50,6 +50,7 @@ static const struct rest_route routes[] = {
     {CHANGE(DELETE, "contexts/S", DELETE_CONTEXT, "DeleteSchemaContext")},
     {GET("v1/metadata/version", rest_get_release), .is_immediate = true},
     {GET("v1/metadata/id", rest_get_cluster), .is_immediate = true},
+    {GET("v1/metadata/deployment", rest_get_deployment), .is_immediate = true},
     /* New serializers ask for these before they fall back to the topic's name. */
     {GET("associations/resources/*/*", rest_get_associations), .is_immediate = true},
     {GET("associations/resources/*", rest_get_associations), .is_immediate = true},

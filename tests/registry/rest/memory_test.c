@@ -60,6 +60,7 @@ static const struct swept_call calls[] = {
     CALL(GET, "/subjects/user/versions/latest", NULL, 200, false),
     CALL(GET, "/subjects/r/versions/1/referencedby", NULL, 200, false),
     CALL(GET, "/config/alias", NULL, 200, false),
+    CALL(GET, "/contexts", NULL, 200, false),
     CALL(GET, "/mode", NULL, 200, false),
     CALL(GET, "/v1/metadata/id", NULL, 200, false),
     CALL(POST, "/subjects/r/versions", RECORD(FIELD(",\\\"default\\\":1")), 200, false),
@@ -162,8 +163,8 @@ static struct answer answer_of(struct broker_fixture *f, const struct swept_call
 /* All versions and the settings that the calls change. */
 static struct answer state_of(struct broker_fixture *f)
 {
-    static const char *const targets[] = {"/schemas?deleted=true", "/config/r", "/config/alias",
-                                          "/mode", "/mode/j"};
+    static const char *const targets[] = {"/schemas?deleted=true&subjectPrefix=:*:", "/config/r",
+                                          "/config/alias", "/mode", "/mode/j"};
     struct answer all = {0};
     for (size_t i = 0; i < sizeof targets / sizeof *targets; i++) {
         struct answer one = answer_of(f, &(struct swept_call){.target = targets[i]});
