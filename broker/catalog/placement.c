@@ -19,6 +19,8 @@
  * a leader's followers over the others. */
 enum { EVEN_WITHIN = 1 };
 
+enum { EVENED_ROUNDS = 8 };
+
 struct place {
     int32_t id;
     const char *rack;
@@ -158,6 +160,50 @@ static void place_from(struct placement *placement, uint32_t partitions, uint32_
     }
 }
 
+static struct place *place_of(const struct placement *placement, int32_t id)
+{
+    for (uint32_t i = 0; i < placement->count; i++)
+        if (placement->places[i].id == id)
+            return &placement->places[i];
+    return NULL;
+}
+
+/* Moves a follower to a node that has at least two replicas fewer, if the racks stay as far apart.
+ */
+static bool follower_move(struct placement *placement, struct catalog_assignment *assignment,
+                          uint32_t slot)
+{
+    struct place *from = place_of(placement, assignment->replicas[slot]), *to = from;
+    ASSERT(from != NULL);
+    assignment->replicas[slot] = -1;
+    uint32_t used = used_in_rack(placement, assignment, from);
+    for (uint32_t i = 0; i < placement->serving; i++) {
+        struct place *place = &placement->places[i];
+        if (place->given + 1 < from->given && place->given < to->given &&
+            !assigned(assignment, place->id) && used_in_rack(placement, assignment, place) <= used)
+            to = place;
+    }
+    assignment->replicas[slot] = to->id;
+    from->given--;
+    to->given++;
+    return to != from;
+}
+
+/* The circle leaves some nodes a few replicas ahead, which balancing would move a moment later. */
+static void even_out(struct placement *placement, struct catalog_assignment *assignments,
+                     uint32_t partitions)
+{
+    /* The excess is small, so the last rounds of leaders have enough followers to move. */
+    uint32_t window = EVENED_ROUNDS * placement->serving;
+    uint32_t first = partitions > window ? partitions - window : 0;
+    for (bool has_moved = true; has_moved;) {
+        has_moved = false;
+        for (uint32_t i = first; i < partitions; i++)
+            for (uint32_t slot = 1; slot < assignments[i].replica_count; slot++)
+                has_moved |= follower_move(placement, &assignments[i], slot);
+    }
+}
+
 /* Where the circle goes on behind the topic's partitions; `start` where its first node has left. */
 static uint32_t start_after(const struct placement *placement, const struct catalog *catalog,
                             const struct catalog_topic *topic, uint32_t start)
@@ -186,16 +232,10 @@ enum error catalog_place(const struct catalog *catalog, const struct catalog_top
     if (grown != NULL)
         start = start_after(&placement, catalog, grown, start);
     place_from(&placement, partitions, replication_factor, start, ret_assignments);
+    if (partitions >= placement.serving) /* Smaller topics are spread by their random starts. */
+        even_out(&placement, ret_assignments, partitions);
     memory_free(placement.places);
     return ERROR_NONE;
-}
-
-static const struct place *place_of(const struct placement *placement, int32_t id)
-{
-    for (uint32_t i = 0; i < placement->count; i++)
-        if (placement->places[i].id == id)
-            return &placement->places[i];
-    return NULL;
 }
 
 /* Takes one replica away: the last that is not in sync, else the last in the fullest rack. The

@@ -71,7 +71,7 @@ static void loads_are_even(void **state)
                                  ERROR_NONE);
                 struct loads loads = loads_of(assignments, 101, factor);
                 assert_even(loads.leaders, nodes, 1);
-                assert_even(loads.replicas, nodes, factor == 1 ? 1 : 3);
+                assert_even(loads.replicas, nodes, 1);
             }
     }
 }
@@ -128,13 +128,20 @@ static void racks_are_apart(void **state)
         assert_int_equal(catalog_place(f->catalog, NULL, 90, 3, start, assignments), ERROR_NONE);
         struct loads loads = loads_of(assignments, 90, 3);
         assert_even(loads.leaders, 6, 0);
-        assert_even(loads.replicas, 6, 2);
+        assert_even(loads.replicas, 6, 0);
         for (uint32_t i = 0; i < 90; i++) {
             const int32_t *replicas = assignments[i].replicas;
             assert_string_not_equal(rack_of(f, replicas[0]), rack_of(f, replicas[1]));
             assert_string_not_equal(rack_of(f, replicas[0]), rack_of(f, replicas[2]));
             assert_string_not_equal(rack_of(f, replicas[1]), rack_of(f, replicas[2]));
         }
+        for (uint32_t count = 6; count <= 18; count += 6)
+            for (uint32_t factor = 2; factor <= 4; factor++) {
+                assert_int_equal(catalog_place(f->catalog, NULL, count, factor, start, assignments),
+                                 ERROR_NONE);
+                loads = loads_of(assignments, count, factor);
+                assert_even(loads.replicas, 6, 0);
+            }
         /* More replicas than racks: two racks with two of them at most. */
         assert_int_equal(catalog_place(f->catalog, NULL, 90, 4, start, assignments), ERROR_NONE);
         for (uint32_t i = 0; i < 90; i++) {
