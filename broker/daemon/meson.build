@@ -37,6 +37,7 @@ daemon_sources = files(
     'shadowed_passwords.c',
     'sole_broker.c',
     'token_keys.c',
+    'unused_keys.c',
     'zookeeper.c',
 )
 daemon_library = static_library('daemon', daemon_sources,

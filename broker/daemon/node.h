@@ -36,6 +36,7 @@
 #include "fs/kernel/mounter.h"
 #include "fs/kinds/records/notifier.h"
 #include "net/listener.h"
+#include "partition/producer_expiry.h"
 #include "replicate/engine/engine.h"
 
 enum { NO_MOUNT_BYTES = 800 };
@@ -123,6 +124,7 @@ struct node {
     struct service_status service_status;
     struct dead_rules dead_rules;
     struct shadowed_passwords shadowed_passwords;
+    struct producer_expiry producer_expiry;
     uv_timer_t mount_timer; /* Retries a mount that failed. */
     bool mount_timer_opened;
     char no_mount[NO_MOUNT_BYTES]; /* The text of broker.no_mount. */

@@ -11,6 +11,7 @@
 #include "config/node/access_settings.h"
 #include "daemon/notify.h"
 #include "daemon/reserve.h"
+#include "daemon/unused_keys.h"
 #include "handle/records/produce_effort.h"
 #include "handle/security/access.h"
 #include "net/address.h"
@@ -288,15 +289,6 @@ static void member_removed(struct slice group_id, struct slice member_id, const 
            report_escape(member_id.data, member_id.size, member, sizeof member), reason);
 }
 
-static void config_without_effect(const struct config_row *row, struct slice resource_name)
-{
-    char name[TOPIC_NAME_BYTES_MAX + 1], subject[TOPIC_NAME_BYTES_MAX + 100];
-    (void)snprintf(
-        subject, sizeof subject, "%s=%s key=%s", row->scope & CONFIG_TOPIC ? "topic" : "node",
-        report_escape(resource_name.data, resource_name.size, name, sizeof name), row->key);
-    report(REPORT_WARNING, "config_without_effect", subject, "lost=nothing why=\"%s\"", row->help);
-}
-
 /* Inside the monitor, on any thread. */
 static void config_changed(const struct broker *broker)
 {
@@ -338,7 +330,7 @@ enum error node_start(struct node *node)
     if (error != ERROR_NONE)
         return failure_at(&node->failure, error, "make the catalog");
     core_init(&node->core, executor, node->catalog, node->settings->config);
-    node->core.broker.config_without_effect = config_without_effect;
+    node->core.broker.config_without_effect = unused_key_report;
     node->core.broker.config_changed = config_changed;
     node->core.broker.decompressed_bytes_max =
         (size_t)config_node_number(node->settings->config, "topicfs.batch.decompressed.bytes.max");
@@ -437,11 +429,7 @@ static void serve(struct node *node)
            catalog_partition_count(node->catalog),
            node->data.fresh || log_directory_was_clean(node->data.directory) ? "yes" : "no",
            (long long)(took_ns / 1000000));
-    char keys[300];
-    settings_without_effect(node->settings, keys, sizeof keys);
-    if (keys[0] != '\0')
-        report(REPORT_WARNING, "settings_without_effect", "",
-               "keys=\"%s\" lost=nothing do=\"topicfs --help=config says why\"", keys);
+    unused_keys_report_static(node->settings);
     settings_report_tolerated(node->settings);
     budgets_report(&node->settings->budgets, node->settings->config);
     if (node->settings->kept_to_machine)
@@ -451,6 +439,10 @@ static void serve(struct node *node)
     report_access(node);
     monitor_enter(node->control.monitor);
     shadowed_passwords_watch(&node->shadowed_passwords, node->settings, node->core.broker.catalog);
+    unused_keys_report_stored(&node->core.broker);
+    producer_expiry_start(
+        &node->producer_expiry, node->core.broker.partitions,
+        config_node_number(node->settings->config, "producer.id.expiration.check.interval.ms"));
     dead_rules_watch(&node->dead_rules, &node->core.broker);
     monitor_leave(node->control.monitor);
     notify_service_manager("READY=1");

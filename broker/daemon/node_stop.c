@@ -106,6 +106,7 @@ static void partitions_stop(struct node *node)
         storage_directory_guard(node->data.disk, NULL);
     monitor_enter(node->control.monitor);
     shadowed_passwords_unwatch(&node->shadowed_passwords);
+    producer_expiry_stop(&node->producer_expiry);
     dead_rules_unwatch(&node->dead_rules);
     core_stop(&node->core);
     monitor_leave(node->control.monitor);

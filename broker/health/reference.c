@@ -333,7 +333,8 @@ static const struct entry reports[] = {
      "has run alone. Nodes that ran alone are separate clusters, and topicfs.nodes does not join "
      "their data: found one cluster with empty directories and copy the topics into it."},
     {"settings_without_effect, config_without_effect",
-     "A key that is accepted and does nothing; topicfs --help=config says why. In a container "
+     "A key that is accepted and does nothing; topicfs --help=config says why. Each start names "
+     "all such keys, and counts the other topics or groups that have one. In a container "
      "the line also names unknown keys and variables: check their spelling."},
     {"share_dead_letter_failed, share_dead_letter_bare, share_dead_letter_dropped",
      "A dead letter waits because its topic refuses it, was written without key and value, or was "

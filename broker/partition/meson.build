@@ -39,6 +39,7 @@ partition_sources = files(
     'upkeep.c',
     'walk.c',
     'prefetch.c',
+    'producer_expiry.c',
     'queue.c',
 )
 partition_library = static_library('partition', partition_sources, dependencies: [base_dep, record_dep, log_dep])

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* DescribeProducers: the producers a partition remembers. */
 #include "handle/produce_fixture.h"
+#include "partition/producer_expiry.h"
 #include "wire/api_describe_producers.h"
 
 #include <cmocka.h>
@@ -99,12 +100,38 @@ static void other_topics_are_refused(void **state)
     }
 }
 
+static void an_idle_producer_expires_at_the_next_check(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct producer_expiry expiry = {0};
+    int32_t partition = 0;
+    struct describe_producers_request_topic_request topic = {slice_of("orders"), &partition, 1};
+    fixture_set(f, "producer.id.expiration.ms", "1000");
+    fixture_set(f, "log.message.timestamp.type", "LogAppendTime");
+    fixture_topic(f, "orders", 1);
+    fixture_append(f, "orders", 0, 1, 17);
+    producer_expiry_start(&expiry, f->broker.partitions, 200);
+    for (int left = 1; left >= 0; left--) {
+        struct exchange exchange;
+        simulated_executor_run_for(f->executor, 700);
+        struct describe_producers_request *body =
+            exchange_begin(f, &exchange, API_DESCRIBE_PRODUCERS, 0);
+        body->topics = &topic;
+        body->topics_count = 1;
+        const struct describe_producers_response *answer = exchange_run(f, &exchange);
+        assert_int_equal(answer->topics->partitions->active_producers_count, left);
+        exchange_done(&exchange);
+    }
+    producer_expiry_stop(&expiry);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(producers_are_described),
         WITH_BROKER(each_producer_is_told_with_its_last_batch),
         WITH_BROKER(other_topics_are_refused),
+        WITH_BROKER(an_idle_producer_expires_at_the_next_check),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

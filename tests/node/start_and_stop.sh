@@ -50,9 +50,9 @@ check 'the stop was clean' test -e "$data/.kafka_cleanshutdown"
 
 check_not 'a node set to what it can do has no warning' grep -q settings_without_effect "$data/topicfs.report"
 check 'it starts again' "$TOPICFS" "${daemon[@]}" --override num.io.threads=9 \
-    --override producer.id.expiration.check.interval.ms=5000
+    --override queued.max.requests=5000
 check_equal 'and says once what was set in vain' 1 \
-    "$(grep -c 'event=settings_without_effect.*num.io.threads, producer.id.expiration.check.interval.ms' "$data/topicfs.report")"
+    "$(grep -c 'event=settings_without_effect.*num.io.threads, queued.max.requests' "$data/topicfs.report")"
 check_equal 'with what it had' "a b c" "$(consume things 0 | tr '\n' ' ' | sed 's/ $//')"
 end_daemon
 

@@ -481,10 +481,8 @@ void settings_done(struct settings *settings)
 }
 
 struct key_list {
-    char *out;
-    size_t size;
-    size_t used;
-    uint32_t left_out;
+    void (*each)(void *context, const char *key);
+    void *context;
     bool has_tls; /* Some listener. */
 };
 
@@ -496,7 +494,6 @@ static bool has_effect(const struct key_list *list, const struct config_row *row
 
 static void add_without_effect(void *context, const char *key, const char *value)
 {
-    enum { MORE_BYTES = 24 }; /* " and 4294967295 more" */
     struct key_list *list = context;
     const struct config_row *row = config_find(CONFIG_NODE, key);
     if (row == NULL)
@@ -504,24 +501,16 @@ static void add_without_effect(void *context, const char *key, const char *value
     if (row != NULL && (has_effect(list, row) ||
                         (row->default_text != NULL && strcmp(value, row->default_text) == 0)))
         return;
-    size_t needed = strlen(key) + 2;
-    if (list->left_out > 0 || list->used + needed + MORE_BYTES > list->size) {
-        list->left_out++;
-        return;
-    }
-    list->used += (size_t)snprintf(list->out + list->used, list->size - list->used, "%s%s",
-                                   list->used == 0 ? "" : ", ", key);
+    list->each(list->context, key);
 }
 
-void settings_without_effect(const struct settings *settings, char *out, size_t size)
+void settings_without_effect(const struct settings *settings,
+                             void (*each)(void *context, const char *key), void *context)
 {
-    struct key_list list = {.out = out, .size = size};
+    struct key_list list = {.each = each, .context = context};
     for (uint32_t i = 0; i < settings->listener_count; i++)
         list.has_tls |= listener_protocol_has_tls(settings->listeners[i].protocol);
-    out[0] = '\0';
     config_set_each(settings->config, add_without_effect, &list);
-    if (list.left_out > 0)
-        (void)snprintf(out + list.used, size - list.used, " and %u more", list.left_out);
 }
 
 static void topic_keys_print(void)

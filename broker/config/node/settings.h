@@ -96,9 +96,9 @@ void settings_report_tolerated(const struct settings *settings);
 /* Whether clients have to prove who they are on this listener: then it may be off loopback. */
 bool settings_know_clients(const struct settings *settings, const struct endpoint *listener);
 
-/* The keys that are set, to something else than their default, and have no effect: "a, b". Cut
- * short with "and N more" when it is too long. `out` is empty when there is none. */
-void settings_without_effect(const struct settings *settings, char *out, size_t size);
+/* Lists the keys that differ from their default and have no effect, in order. */
+void settings_without_effect(const struct settings *settings,
+                             void (*each)(void *context, const char *key), void *context);
 
 /* Every key of a node and of a topic, with type, default and help: --help=config. */
 void settings_print_help(void);

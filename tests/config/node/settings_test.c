@@ -3,6 +3,7 @@
 #include "config/node/settings.h"
 
 #include "base/memory.h"
+#include "base/text.h"
 
 #include <cmocka.h>
 #include <stdio.h>
@@ -65,6 +66,20 @@ static void overrides_win_over_the_file(void **state)
     (void)unlink(path);
 }
 
+static void key_add(void *context, const char *key)
+{
+    struct text *named = context;
+    text_add(named, "%s%s", named->size == 0 ? "" : ", ", key);
+}
+
+static void assert_without_effect(const struct settings *settings, const char *expected)
+{
+    struct text named = {0};
+    settings_without_effect(settings, key_add, &named);
+    assert_string_equal(named.size == 0 ? "" : named.bytes, expected);
+    text_done(&named);
+}
+
 /* What the operator set in vain is named, once, in the order of keys; a default is not. */
 static void keys_without_effect_are_named(void **state)
 {
@@ -74,17 +89,12 @@ static void keys_without_effect_are_named(void **state)
     char buffer[] = "transaction.state.log.load.buffer.size=5000";
     char real[] = "num.partitions=4";
     char *overrides[] = {threads, same, buffer, real};
-    char named[100];
     struct settings settings;
     assert_int_equal(load(&settings, NULL, overrides, 4), ERROR_NONE);
-    settings_without_effect(&settings, named, sizeof named);
-    assert_string_equal(named, "num.io.threads, transaction.state.log.load.buffer.size");
-    settings_without_effect(&settings, named, 42);
-    assert_string_equal(named, "num.io.threads and 1 more");
+    assert_without_effect(&settings, "num.io.threads, transaction.state.log.load.buffer.size");
     settings_done(&settings);
     assert_int_equal(load(&settings, NULL, overrides + 3, 1), ERROR_NONE);
-    settings_without_effect(&settings, named, sizeof named);
-    assert_string_equal(named, "");
+    assert_without_effect(&settings, "");
     settings_done(&settings);
 }
 
@@ -199,12 +209,10 @@ static void values_and_keys_are_read_as_people_write_them(void **state)
     char store[] = "ssl.keystore.location=/etc/keystore";
     char *overrides[] = {age, size, store};
     struct settings settings;
-    char named[100];
     assert_int_equal(load(&settings, NULL, overrides, 3), ERROR_NONE);
     assert_int_equal(config_node_number(settings.config, "log.retention.ms"), 604800000);
     assert_int_equal(config_node_number(settings.config, "log.segment.bytes"), 512 << 20);
-    settings_without_effect(&settings, named, sizeof named);
-    assert_string_equal(named, "ssl.keystore.location");
+    assert_without_effect(&settings, "ssl.keystore.location");
     settings_done(&settings);
 }
 
@@ -302,14 +310,12 @@ static void certificates_open_a_listener(void **state)
     char *overrides[] = {listeners, map, required, store};
     static const char *const hosts[] = {"", "127.0.0.1", "127.0.0.1"};
     struct settings settings;
-    char named[100];
     assert_int_equal(load(&settings, NULL, overrides, 4), ERROR_NONE);
     for (int i = 0; i < 3; i++)
         assert_string_equal(settings.listeners[i].host, hosts[i]);
     assert_int_equal(settings.listeners[0].protocol, LISTENER_SSL);
     assert_int_equal(config_node_value(settings.config, "ssl.keystore.location", NULL)[0], '/');
-    settings_without_effect(&settings, named, sizeof named);
-    assert_string_equal(named, "");
+    assert_without_effect(&settings, "");
     settings_done(&settings);
 }
 
