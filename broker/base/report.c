@@ -8,9 +8,11 @@
 #include "base/advice.h"
 #include "base/assertion.h"
 #include "base/report_output.h"
+#include "base/report_threshold.h"
 
 #include <pthread.h>
 #include <stdarg.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,6 +41,17 @@ static unsigned long suppressed_forgotten; /* Of rows that made room, and lines 
 static char kept[REPORT_KEPT][REPORT_LINE_BYTES];
 static int64_t kept_at_ms[REPORT_KEPT]; /* CLOCK_REALTIME. */
 static uint64_t kept_count;             /* Ever; the line n is kept[n % REPORT_KEPT]. */
+static atomic_int threshold = REPORT_INFO;
+
+int report_threshold(void)
+{
+    return atomic_load(&threshold);
+}
+
+void report_set_threshold(int level)
+{
+    atomic_store(&threshold, level);
+}
 
 const char *report_escape(const void *bytes, size_t size, char *out, size_t out_size)
 {
@@ -247,7 +260,8 @@ void report(enum report_level level, const char *event, const char *subject, con
         kept_at_ms[kept_count % REPORT_KEPT] = clock_ms(CLOCK_REALTIME);
         memcpy(kept[kept_count++ % REPORT_KEPT], line.text, line.used + 1);
     }
-    suppressed_forgotten = line_print(&line, level) ? 0 : suppressed_forgotten + suppressed + 1;
+    if ((int)level <= report_threshold())
+        suppressed_forgotten = line_print(&line, level) ? 0 : suppressed_forgotten + suppressed + 1;
     (void)pthread_mutex_unlock(&lock);
 }
 

@@ -113,7 +113,8 @@ static enum error remove_check(struct group *group, struct group_commit *commit)
     if (group->epochs == NULL && !group_is_of_consumers(group))
         return ERROR_NON_EMPTY_GROUP;
     for (uint32_t i = 0; i < commit->offset_count; i++) {
-        if (group_may_subscribe(group, commit->offsets[i].topic))
+        if (commit->offsets[i].error == ERROR_NONE &&
+            group_may_subscribe(group, commit->offsets[i].topic))
             commit->offsets[i].error = ERROR_GROUP_SUBSCRIBED_TO_TOPIC;
     }
     return ERROR_NONE;

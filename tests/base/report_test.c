@@ -2,6 +2,8 @@
 /* Reports: format, escaping, the limit of one a second, the kept lines, the journal's prefix. */
 #include "base/report.h"
 
+#include "base/report_threshold.h"
+
 #include <cmocka.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -242,6 +244,18 @@ static void threads_report_whole_lines(void **state)
     assert_int_equal(lines, 2000);
 }
 
+static void the_threshold_leaves_reports_out(void **state)
+{
+    (void)state;
+    catch_begin();
+    report_set_threshold(REPORT_WARNING);
+    report(REPORT_INFO, "quiet", "", "a=1");
+    report(REPORT_WARNING, "loud", "", "a=1");
+    report_set_threshold(REPORT_INFO);
+    assert_null(strstr(catch_end(), "event=quiet"));
+    assert_non_null(strstr(caught, "event=loud"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -253,6 +267,7 @@ int main(void)
         cmocka_unit_test(the_last_warnings_are_kept_in_order),
         cmocka_unit_test(the_journal_gets_level_prefixes),
         cmocka_unit_test(threads_report_whole_lines),
+        cmocka_unit_test(the_threshold_leaves_reports_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include "handle/cluster/backup_service.h"
 #include "handle/topics/config_alteration.h"
 #include "handle/topics/config_edit.h"
+#include "handle/topics/logger.h"
 #include "wire/api_alter_configs.h"
 #include "wire/api_incremental_alter_configs.h"
 
@@ -195,7 +196,8 @@ static void strange_resources_are_refused(void **state)
         {RESOURCE_NODE, "9", ERROR_BROKER_ID_NOT_REGISTERED},
         {RESOURCE_NODE, "one", ERROR_INVALID_REQUEST},
         {RESOURCE_NODE, "-1", ERROR_INVALID_REQUEST},
-        {RESOURCE_LOGGER, "1", ERROR_INVALID_REQUEST},
+        {RESOURCE_LOGGER, "1", ERROR_INVALID_CONFIG},
+        {RESOURCE_LOGGER, "2", ERROR_INVALID_REQUEST},
         {RESOURCE_CLIENT_METRICS, "m", ERROR_INVALID_REQUEST},
         {RESOURCE_GROUP, "", ERROR_INVALID_REQUEST},
         {RESOURCE_GROUP, "readers", ERROR_UNSUPPORTED_VERSION},
@@ -358,6 +360,31 @@ static void kafkas_dynamic_keys_are_accepted_and_kept(void **state)
     }
 }
 
+static void the_root_logger_takes_a_level(void **state)
+{
+    static const struct {
+        const char *value, *after;
+        enum error expected;
+        int8_t operation;
+        bool validate_only;
+    } steps[] = {
+        {"WARN", "INFO", ERROR_NONE, CONFIG_SET_KEY, true},
+        {"WARN", "WARN", ERROR_NONE, CONFIG_SET_KEY, false},
+        {"LOUD", "WARN", ERROR_INVALID_CONFIG, CONFIG_SET_KEY, false},
+        {NULL, "WARN", ERROR_INVALID_REQUEST, CONFIG_DELETE_KEY, false},
+        {"INFO", "INFO", ERROR_NONE, CONFIG_SET_KEY, false},
+    };
+    for (size_t i = 0; i < sizeof steps / sizeof *steps; i++) {
+        struct exchange exchange;
+        struct incremental_alter_configs_request *body =
+            begin(*state, &exchange, RESOURCE_LOGGER, "1");
+        body->validate_only = steps[i].validate_only;
+        add(&exchange, body, steps[i].operation, "root", steps[i].value);
+        finish(*state, &exchange, steps[i].expected);
+        assert_string_equal(logger_level(), steps[i].after);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -373,6 +400,7 @@ int main(void)
         WITH_BROKER(the_older_api_replaces_everything),
         WITH_BROKER(kafkas_dynamic_keys_are_accepted_and_kept),
         WITH_BROKER(a_key_without_effect_is_told_of),
+        WITH_BROKER(the_root_logger_takes_a_level),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -143,6 +143,40 @@ static void nothing_is_added_without_being_asked(void **state)
     assert_int_equal(partitions_of(f), 1);
 }
 
+static void a_dry_run_refuses_unknown_and_fenced_nodes(void **state)
+{
+    struct broker_fixture *f = *state;
+    fixture_add_node(f, 2);
+    fixture_topic(f, "orders", 1);
+    fixture_fence(f, 2, true);
+    for (int32_t node = 1; node <= 3; node++) {
+        struct exchange exchange;
+        struct create_partitions_request *body = begin(f, &exchange, "orders", 2);
+        body->validate_only = true;
+        assign(&exchange, body, &node, 1);
+        finish(f, &exchange, "orders", node == 1 ? ERROR_NONE : ERROR_INVALID_REPLICA_ASSIGNMENT);
+    }
+}
+
+static void a_dry_run_counts_all_topics_towards_the_limit(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct exchange exchange;
+    struct create_partitions_request_create_partitions_topic topics[] = {
+        {.name = slice_of("a"), .count = 3}, {.name = slice_of("b"), .count = 3}};
+    fixture_set(f, "topicfs.partitions.max", "5");
+    fixture_topic(f, "a", 1);
+    fixture_topic(f, "b", 1);
+    struct create_partitions_request *body = begin(f, &exchange, "a", 3);
+    body->validate_only = true;
+    body->topics = topics;
+    body->topics_count = 2;
+    const struct create_partitions_response *answer = exchange_run(f, &exchange);
+    assert_kafka_error(answer->results[0].error_code, ERROR_NONE);
+    assert_kafka_error(answer->results[1].error_code, ERROR_QUOTA_EXCEEDED);
+    exchange_done(&exchange);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -151,6 +185,8 @@ int main(void)
         WITH_BROKER(assignments_are_taken_or_refused),
         WITH_BROKER(the_quota_of_partitions_holds),
         WITH_BROKER(nothing_is_added_without_being_asked),
+        WITH_BROKER(a_dry_run_refuses_unknown_and_fenced_nodes),
+        WITH_BROKER(a_dry_run_counts_all_topics_towards_the_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

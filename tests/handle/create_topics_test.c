@@ -345,6 +345,22 @@ static void every_version_is_answered(void **state)
     }
 }
 
+static void a_dry_run_judges_its_topics_together(void **state)
+{
+    struct broker_fixture *f = *state;
+    static const struct asked asked[] = {{"a.b", 4, 1}, {"a_b", 1, 1}, {"c", 7, 1}};
+    fixture_set(f, "topicfs.partitions.max", "10");
+    for (int run = 0; run < 2; run++) {
+        struct exchange exchange;
+        begin(f, &exchange, 7, asked, 3)->validate_only = run == 0;
+        const struct create_topics_response *answer = exchange_run(f, &exchange);
+        assert_kafka_error(answer->topics[0].error_code, ERROR_NONE);
+        assert_kafka_error(answer->topics[1].error_code, ERROR_INVALID_TOPIC);
+        assert_kafka_error(answer->topics[2].error_code, ERROR_QUOTA_EXCEEDED);
+        exchange_done(&exchange);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -361,6 +377,7 @@ int main(void)
         WITH_BROKER(the_quota_of_partitions_holds),
         WITH_BROKER(a_refused_proposal_is_told),
         WITH_BROKER(every_version_is_answered),
+        WITH_BROKER(a_dry_run_judges_its_topics_together),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,6 +2,7 @@
 /* DeleteTopics by name and by id. */
 #include "handle/broker_fixture.h"
 #include "handle/cluster/cluster_view.h"
+#include "handle/security/access.h"
 #include "wire/api_delete_topics.h"
 
 #include <cmocka.h>
@@ -150,12 +151,43 @@ static void a_deletion_is_an_event(void **state)
     }
 }
 
+static void a_deletion_tells_absent_from_forbidden(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct exchange exchange;
+    fixture_raise_level(f);
+    fixture_set(f, "authorizer.class.name",
+                "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    fixture_set(f, "super.users", "User:root");
+    fixture_allow_ann(f, ACL_TOPIC, "absent", ACL_DESCRIBE);
+    struct uuid id = fixture_topic(f, "hidden", 1)->id;
+    struct delete_topics_request *body = exchange_begin(f, &exchange, API_DELETE_TOPICS, 6);
+    body->topics = arena_allocate_array(&exchange.arena, 3, sizeof *body->topics);
+    body->topics[0].name = slice_of("absent");
+    body->topics[1].name = slice_of("other");
+    body->topics[2].topic_id = id;
+    body->topics_count = 3;
+    body->timeout_ms = 1000;
+    exchange.request.requester.principal = slice_of("User:ann");
+    exchange.request.requester.listener_name = "OUTSIDE";
+    const struct delete_topics_response *answer = exchange_run(f, &exchange);
+    assert_kafka_error(answer->responses[0].error_code, ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+    assert_kafka_error(answer->responses[1].error_code, ERROR_TOPIC_AUTHORIZATION_FAILED);
+    assert_kafka_error(answer->responses[2].error_code, ERROR_TOPIC_AUTHORIZATION_FAILED);
+    assert_true(slice_is_null(answer->responses[2].name));
+    exchange_done(&exchange);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WITH_BROKER(topics_are_deleted_by_name),     WITH_BROKER(topics_are_deleted_by_id),
-        WITH_BROKER(ambiguous_requests_are_refused), WITH_BROKER(deletion_may_be_disabled),
-        WITH_BROKER(a_lost_race_is_told_by_name),    WITH_BROKER(a_deletion_is_an_event),
+        WITH_BROKER(topics_are_deleted_by_name),
+        WITH_BROKER(topics_are_deleted_by_id),
+        WITH_BROKER(ambiguous_requests_are_refused),
+        WITH_BROKER(deletion_may_be_disabled),
+        WITH_BROKER(a_lost_race_is_told_by_name),
+        WITH_BROKER(a_deletion_is_an_event),
+        WITH_BROKER(a_deletion_tells_absent_from_forbidden),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

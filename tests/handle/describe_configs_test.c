@@ -146,7 +146,7 @@ static void a_node_shows_its_configuration(void **state)
     for (uint32_t i = 0; i < config_row_count; i++)
         shown +=
             config_rows[i].scope == CONFIG_NODE && config_rows[i].foreign == CONFIG_FOREIGN_NONE;
-    assert_int_equal(answer->results[0].configs_count, shown);
+    assert_int_equal(answer->results[0].configs_count, shown - 3); /* No throttle is set. */
     assert_slice(config_of(answer, "num.partitions")->value, "3");
     assert_int_equal(config_of(answer, "num.partitions")->config_source, CONFIG_SOURCE_STATIC_NODE);
     assert_true(config_of(answer, "num.partitions")->read_only);
@@ -185,7 +185,7 @@ static void other_resources_are_answered(void **state)
         {RESOURCE_TOPIC, "missing", ERROR_UNKNOWN_TOPIC_OR_PARTITION},
         {RESOURCE_TOPIC, "a/b", ERROR_INVALID_TOPIC},
         {RESOURCE_NODE, "2", ERROR_INVALID_REQUEST},
-        {RESOURCE_LOGGER, "1", ERROR_NONE},
+        {RESOURCE_CLIENT_METRICS, "all", ERROR_INVALID_REQUEST},
         {RESOURCE_LOGGER, "2", ERROR_INVALID_REQUEST},
         {RESOURCE_GROUP, "readers", ERROR_NONE},
         {RESOURCE_GROUP, "", ERROR_INVALID_REQUEST},
@@ -204,6 +204,22 @@ static void other_resources_are_answered(void **state)
     }
 }
 
+static void a_node_shows_its_id_its_logger_and_only_set_throttles(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct exchange exchange;
+    set(f, CATALOG_RESOURCE_NODE, "1", "leader.replication.throttled.rate", "5");
+    begin(f, &exchange, RESOURCE_NODE, "1");
+    const struct describe_configs_response *answer = exchange_run(f, &exchange);
+    assert_slice(config_of(answer, "broker.id")->value, "1");
+    assert_slice(config_of(answer, "leader.replication.throttled.rate")->value, "5");
+    assert_null(config_of(answer, "follower.replication.throttled.rate"));
+    exchange_done(&exchange);
+    begin(f, &exchange, RESOURCE_LOGGER, "1");
+    assert_slice(config_of(exchange_run(f, &exchange), "root")->value, "INFO");
+    exchange_done(&exchange);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -213,6 +229,7 @@ int main(void)
         WITH_BROKER(a_node_shows_its_configuration),
         WITH_BROKER(the_cluster_wide_default_shows_what_is_set),
         WITH_BROKER(other_resources_are_answered),
+        WITH_BROKER(a_node_shows_its_id_its_logger_and_only_set_throttles),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -138,6 +138,29 @@ static void hostile_limits_are_bounded(void **state)
     exchange_done(&exchange);
 }
 
+static void a_partition_without_a_leader_names_the_last_one(void **state)
+{
+    struct broker_fixture *f = *state;
+    static const int32_t order[] = {3, 1, 2};
+    const struct catalog_pair least = {slice_of("min.insync.replicas"), slice_of("3")};
+    const struct catalog_command command = {.kind = CATALOG_CONFIG_SET,
+                                            .resource = CATALOG_RESOURCE_TOPIC,
+                                            .resource_name = slice_of("orders"),
+                                            .pairs = &least,
+                                            .pair_count = 1};
+    fixture_replicated_topic(f, "orders");
+    assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
+    for (int i = 0; i < 3; i++) {
+        struct exchange exchange;
+        fixture_fence(f, order[i], true);
+        begin(f, &exchange, 1);
+        const struct describe_topic_partitions_response *answer = exchange_run(f, &exchange);
+        assert_int_equal(answer->topics->partitions->last_known_elr_count, i == 2);
+        assert_true(i < 2 || answer->topics->partitions->last_known_elr[0] == 2);
+        exchange_done(&exchange);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -145,6 +168,7 @@ int main(void)
         WITH_BROKER(named_topics_are_described),
         WITH_BROKER(a_stale_cursor_goes_on),
         WITH_BROKER(hostile_limits_are_bounded),
+        WITH_BROKER(a_partition_without_a_leader_names_the_last_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -306,6 +306,20 @@ static void offsets_are_deleted_unless_they_are_needed(void **state)
     assert_kafka_error(delete_offset(f, "other", &partition), ERROR_GROUP_ID_NOT_FOUND);
     assert_kafka_error(delete_offset(f, "g", &partition), ERROR_NONE);
     assert_kafka_error(partition, ERROR_GROUP_SUBSCRIBED_TO_TOPIC);
+
+    struct exchange exchange;
+    struct offset_delete_request *body = exchange_begin(f, &exchange, API_OFFSET_DELETE, 0);
+    struct offset_delete_request_partition first = {0}, beyond = {99};
+    struct offset_delete_request_topic unknown[] = {{slice_of("ordres"), &first, 1},
+                                                    {slice_of("orders"), &beyond, 1}};
+    body->group_id = slice_of("g");
+    body->topics = unknown;
+    body->topics_count = 2;
+    const struct offset_delete_response *answer = answer_of(f, &exchange);
+    for (int i = 0; i < 2; i++)
+        assert_kafka_error(answer->topics[i].partitions[0].error_code,
+                           ERROR_UNKNOWN_TOPIC_OR_PARTITION);
+    exchange_done(&exchange);
 }
 
 /* ---- groups ---- */

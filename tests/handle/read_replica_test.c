@@ -4,6 +4,7 @@
 
 #include "handle/broker_fixture.h"
 #include "wire/api_fetch.h"
+#include "wire/api_list_offsets.h"
 
 #include <cmocka.h>
 #include <stdio.h>
@@ -29,7 +30,8 @@ static void follower_has(struct broker_fixture *f, int32_t id, int64_t end)
                                end, 0);
 }
 
-/* The node that a consumer in that rack is sent to, at offset 0. */
+/* The node that a consumer in that rack is sent to, at offset 0. NULL stands for a node's own
+ * reader. */
 static int32_t sent_to(struct broker_fixture *f, const char *rack, int32_t index,
                        enum error expected)
 {
@@ -44,7 +46,9 @@ static int32_t sent_to(struct broker_fixture *f, const char *rack, int32_t index
     body->max_bytes = 10000;
     body->topics = &topic;
     body->topics_count = 1;
-    body->rack_id = slice_of(rack);
+    body->rack_id = slice_of(rack == NULL ? "" : rack);
+    if (rack != NULL && rack[0] == '\0')
+        exchange.request.requester.listener_name = "PLAINTEXT";
     const struct fetch_response *answer = exchange_run(f, &exchange);
     const struct fetch_response_partition_data *got = &answer->responses[0].partitions[0];
     assert_kafka_error(got->error_code, expected);
@@ -86,7 +90,8 @@ static void a_follower_serves_while_it_is_in_sync(void **state)
     struct broker_fixture *f = *state;
     three_racks(f);
     assert_int_equal(sent_to(f, "a", 1, ERROR_NONE), -1);
-    assert_int_equal(sent_to(f, "", 1, ERROR_NOT_LEADER_OR_FOLLOWER), -1);
+    assert_int_equal(sent_to(f, "", 1, ERROR_NONE), -1);
+    assert_int_equal(sent_to(f, NULL, 1, ERROR_NOT_LEADER_OR_FOLLOWER), -1);
     struct catalog_partition known = fixture_partition(f, "orders", 1);
     struct catalog_command shrink = {
         .kind = CATALOG_ISR_CHANGE,
@@ -100,12 +105,35 @@ static void a_follower_serves_while_it_is_in_sync(void **state)
     assert_int_equal(sent_to(f, "a", 1, ERROR_NOT_LEADER_OR_FOLLOWER), -1);
 }
 
+static void every_replica_tells_a_debugging_tool_its_log_end(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct list_offsets_request_list_offsets_partition partitions[] = {
+        {.partition_index = 0, .timestamp = -1}, {.partition_index = 1, .timestamp = -1}};
+    struct list_offsets_request_list_offsets_topic topic = {
+        .name = slice_of("orders"), .partitions = partitions, .partitions_count = 2};
+    three_racks(f);
+    for (int32_t id = -2; id <= -1; id++) {
+        struct exchange exchange;
+        struct list_offsets_request *body = exchange_begin(f, &exchange, API_LIST_OFFSETS, 2);
+        body->replica_id = id;
+        body->topics = &topic;
+        body->topics_count = 1;
+        const struct list_offsets_response *answer = exchange_run(f, &exchange);
+        assert_int_equal(answer->topics->partitions[0].offset, id == -2 ? 1 : 0);
+        assert_kafka_error(answer->topics->partitions[1].error_code,
+                           id == -2 ? ERROR_NONE : ERROR_NOT_LEADER_OR_FOLLOWER);
+        exchange_done(&exchange);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(a_consumer_is_sent_to_its_rack),
         WITH_BROKER(without_a_selector_the_leader_serves),
         WITH_BROKER(a_follower_serves_while_it_is_in_sync),
+        WITH_BROKER(every_replica_tells_a_debugging_tool_its_log_end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,10 +3,12 @@
 #include "handle/topics/unknown_topics.h"
 
 #include "handle/broker_fixture.h"
+#include "wire/api_alter_configs.h"
 #include "wire/api_delete_topics.h"
 #include "wire/api_describe_configs.h"
 #include "wire/api_fetch.h"
 #include "wire/api_list_offsets.h"
+#include "wire/api_offset_delete.h"
 #include "wire/api_produce.h"
 
 #include <cmocka.h>
@@ -79,6 +81,17 @@ static void others_are_of_topics(void **state)
         describe->resources = &(struct describe_configs_request_describe_configs_resource){
             .resource_type = CATALOG_RESOURCE_TOPIC, .resource_name = name};
         describe->resources_count = 1;
+        assert_unknown(&naming, i == 1);
+
+        struct alter_configs_request *alter = begin(f, &naming, API_ALTER_CONFIGS, 2);
+        alter->resources = &(struct alter_configs_request_alter_configs_resource){
+            .resource_type = CATALOG_RESOURCE_TOPIC, .resource_name = name};
+        alter->resources_count = 1;
+        assert_unknown(&naming, i == 1);
+
+        struct offset_delete_request *offsets = begin(f, &naming, API_OFFSET_DELETE, 0);
+        offsets->topics = &(struct offset_delete_request_topic){.name = name};
+        offsets->topics_count = 1;
         assert_unknown(&naming, i == 1);
     }
     struct describe_configs_request *describe = begin(f, &naming, API_DESCRIBE_CONFIGS, 4);

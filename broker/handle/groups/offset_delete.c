@@ -68,19 +68,22 @@ static bool lay_out(struct delete_state *state)
         answer->partitions_count = asked->partitions_count;
         bool is_allowed = access_allowed(request, ACL_TOPIC, asked->name);
         const struct catalog *catalog = request->broker->catalog;
-        struct slice kept = arena_copy(
-            &request->arena,
-            offsets_kept_name(catalog, catalog_topic_find(catalog, asked->name), asked->name));
+        const struct catalog_topic *topic = catalog_topic_find(catalog, asked->name);
+        struct slice kept =
+            arena_copy(&request->arena, offsets_kept_name(catalog, topic, asked->name));
         if (slice_is_null(kept))
             return false;
         for (uint32_t j = 0; j < asked->partitions_count; j++) {
             int32_t index = asked->partitions[j].partition_index;
+            bool exists = topic != NULL && index >= 0 && (uint32_t)index < topic->partition_count;
             answer->partitions[j].partition_index = index;
             state->answers[commit->offset_count] = &answer->partitions[j].error_code;
-            commit->offsets[commit->offset_count++] = (struct group_offset){
-                .topic = kept,
-                .partition = index,
-                .error = is_allowed ? ERROR_NONE : ERROR_TOPIC_AUTHORIZATION_FAILED};
+            commit->offsets[commit->offset_count++] =
+                (struct group_offset){.topic = kept,
+                                      .partition = index,
+                                      .error = !is_allowed ? ERROR_TOPIC_AUTHORIZATION_FAILED
+                                               : exists    ? ERROR_NONE
+                                                           : ERROR_UNKNOWN_TOPIC_OR_PARTITION};
         }
     }
     return true;

@@ -16,6 +16,9 @@ enum {
     LIST_EARLIEST_PENDING = -6, /* v11+ */
 };
 
+/* Every replica answers this id for its own log, up to its end. */
+enum { DEBUGGING_REPLICA_ID = -2 };
+
 static bool marker_known(int64_t timestamp, int16_t version)
 {
     switch (timestamp) {
@@ -120,10 +123,16 @@ static enum error answer_partition(struct request *request, struct slice topic,
                                   asked->partition_index);
     struct partition_offsets offsets;
     enum error error = partition_check_leader(partition, asked->current_leader_epoch);
+    bool is_debugging = body->replica_id == DEBUGGING_REPLICA_ID;
+    if (is_debugging && error == ERROR_NOT_LEADER_OR_FOLLOWER &&
+        partition_role(partition) == PARTITION_FOLLOWER)
+        error = ERROR_NONE;
     if (error == ERROR_NONE)
         error = partition_await(partition, &request->lookup);
     if (error == ERROR_NONE)
         error = partition_offsets(partition, &offsets);
+    if (error == ERROR_NONE && is_debugging)
+        offsets.high_watermark = offsets.last_stable_offset = offsets.log_end_offset;
     struct log_found found = {.offset = -1, .timestamp = -1, .leader_epoch = -1};
     struct piece_watch watch = piece_watch_begin(request->broker->partitions, &request->lookup);
     if (error == ERROR_NONE)

@@ -3,6 +3,7 @@
 #include "handle/records/read_replica.h"
 
 #include "handle/cluster/node_address.h"
+#include "handle/nodes/peer_door.h"
 #include "wire/api_fetch.h"
 
 enum { FETCH_VERSION_WITH_RACK = 11 };
@@ -79,10 +80,12 @@ enum error read_replica_check(const struct request *request, const struct partit
 {
     const struct fetch_request *body = request->body;
     enum error error = partition_check_leader(partition, current_leader_epoch);
-    bool serves = error == ERROR_NOT_LEADER_OR_FOLLOWER &&
-                  request->version >= FETCH_VERSION_WITH_RACK && body->rack_id.size > 0 &&
-                  partition_role(partition) == PARTITION_FOLLOWER &&
-                  partition_table_is_leased(request->broker->partitions) &&
-                  is_in_sync(request->broker, partition);
+    bool is_client =
+        request->requester.listener_name != NULL && request->requester.peer_node_id == PEER_CLIENT;
+    bool serves =
+        error == ERROR_NOT_LEADER_OR_FOLLOWER && request->version >= FETCH_VERSION_WITH_RACK &&
+        (is_client || body->rack_id.size > 0) && partition_role(partition) == PARTITION_FOLLOWER &&
+        partition_table_is_leased(request->broker->partitions) &&
+        is_in_sync(request->broker, partition);
     return serves ? ERROR_NONE : error;
 }

@@ -12,10 +12,9 @@
 int32_t read_replica_choose(const struct request *request, struct partition *partition,
                             int64_t offset);
 
-/* partition_check_leader for a Fetch: a follower answers a consumer that gives its rack, too, while
- * it is in sync and hears of the controller. Otherwise its NOT_LEADER_OR_FOLLOWER sends the
- * consumer back to the leader. Nobody without a rack is ever sent to a follower: he is told who
- * leads. */
+/* partition_check_leader for a Fetch. A follower also answers, while it is in sync and has its
+ * lease. Otherwise NOT_LEADER_OR_FOLLOWER sends the consumer back to the leader. The nodes' own
+ * readers, which name no rack, are always sent there, because they must see their own writes. */
 enum error read_replica_check(const struct request *request, const struct partition *partition,
                               int32_t current_leader_epoch);
 

@@ -8,6 +8,7 @@
 #include "handle/request_walk.h"
 #include "handle/security/access.h"
 #include "handle/topics/config_edit.h"
+#include "handle/topics/logger.h"
 
 struct alter_one {
     struct config_change change;
@@ -178,13 +179,16 @@ static enum error check_keys(const struct alter_one *one, struct slice *ret_reas
     return ERROR_NONE;
 }
 
-/* The edit's pairs, checked. */
+/* The edit's pairs, checked. A logger has none, because it is changed here, without the quorum. */
 static enum error make_edit(const struct config_alteration *all, struct alter_one *one,
                             struct slice *ret_reason)
 {
     struct request *request = all->request;
     struct config_edit *edit = &one->edit;
     enum error error = check_keys(one, ret_reason);
+    if (error == ERROR_NONE && edit->resource_type == RESOURCE_LOGGER && !all->replace)
+        return logger_alter(request, edit->resource_name, one->changes, one->change_count,
+                            all->validate_only, ret_reason);
     if (error == ERROR_NONE)
         error = config_edit_check_resource(request->broker, &request->arena, edit, ret_reason);
     if (error != ERROR_NONE)

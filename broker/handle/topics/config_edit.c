@@ -75,6 +75,12 @@ enum error config_edit_check_resource(struct broker *broker, struct arena *arena
             return ERROR_NONE;
         *ret_reason = slice_of("A node of the cluster does not know the settings of groups yet.");
         return ERROR_UNSUPPORTED_VERSION;
+    case RESOURCE_LOGGER:
+        *ret_reason = slice_of("Only IncrementalAlterConfigs changes a logger.");
+        return ERROR_INVALID_REQUEST;
+    case RESOURCE_CLIENT_METRICS:
+        *ret_reason = slice_of(NO_CLIENT_METRICS);
+        return ERROR_INVALID_REQUEST;
     default:
         *ret_reason = arena_format(arena, "Resources of type %d have no configuration here.",
                                    edit->resource_type);

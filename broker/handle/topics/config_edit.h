@@ -17,6 +17,8 @@ enum {
     RESOURCE_GROUP = 32
 };
 
+#define NO_CLIENT_METRICS "topicfs does not collect the metrics of clients."
+
 /* One resource whose configuration is to change. */
 struct config_edit {
     int8_t resource_type;

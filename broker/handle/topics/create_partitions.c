@@ -9,6 +9,7 @@
 #include "handle/request_walk.h"
 #include "handle/security/access.h"
 #include "handle/security/quotas.h"
+#include "handle/topics/assignment.h"
 #include "handle/topics/topic_creation.h"
 #include "wire/api_create_partitions.h"
 
@@ -19,7 +20,8 @@ struct grow_one {
     struct request *request;
     struct create_partitions_response_create_partitions_topic_result *answer;
     const struct catalog_assignment *assignments;
-    uint32_t count; /* Of new partitions. */
+    uint32_t count;     /* Of new partitions. */
+    uint32_t dry_count; /* The partitions that a dry run has passed so far. */
     bool duplicate;
     bool is_pending; /* They count in broker->partitions_pending. */
 };
@@ -79,6 +81,7 @@ take_assignments(struct request *request,
                  const struct create_partitions_request_create_partitions_topic *asked,
                  uint32_t factor, struct grow_one *one, struct slice *ret_reason)
 {
+    const struct create_partitions_request *body = request->body;
     struct arena *arena = &request->arena;
     if (asked->assignments_count != one->count) {
         *ret_reason =
@@ -101,12 +104,13 @@ take_assignments(struct request *request,
                                        asked->assignments[i].broker_ids_count, factor);
             return ERROR_INVALID_REPLICA_ASSIGNMENT;
         }
-        memcpy(assignments[i].replicas, asked->assignments[i].broker_ids,
-               factor * sizeof assignments[i].replicas[0]);
-        assignments[i].replica_count = factor;
+        enum error error = assignment_take(request, asked->assignments[i].broker_ids, factor,
+                                           body->validate_only, &assignments[i], ret_reason);
+        if (error != ERROR_NONE)
+            return error;
     }
     one->assignments = assignments;
-    return ERROR_NONE; /* Unknown and repeated nodes are refused when it is applied. */
+    return ERROR_NONE;
 }
 
 static enum error plan(struct request *request, uint32_t index, const struct catalog_topic *topic,
@@ -133,7 +137,8 @@ static enum error plan(struct request *request, uint32_t index, const struct cat
     bool found = catalog_partition_find(request->broker->catalog, topic, 0, &first);
     ASSERT(found);
     one->count = (uint32_t)asked->count - topic->partition_count;
-    error = topic_quota_check(request->broker, &request->arena, one->count, ret_reason);
+    error = topic_quota_check(request->broker, &request->arena, one->dry_count + one->count,
+                              ret_reason);
     if (error != ERROR_NONE)
         return error;
     uint32_t factor = first.replica_count - first.removing_count;
@@ -160,8 +165,10 @@ static void grow_start(struct request *request, uint32_t index, struct grow_one 
         refuse(one, ERROR_THROTTLING_QUOTA_EXCEEDED, SLICE_NULL);
         return;
     }
-    if (body->validate_only)
+    if (body->validate_only) {
+        one->dry_count += one->count;
         return;
+    }
     struct catalog_command command = {.kind = CATALOG_PARTITIONS_ADD,
                                       .topic_id = topic->id,
                                       .expected_count = topic->partition_count,
@@ -196,6 +203,7 @@ static bool grow_step(struct request_walk *walk, uint32_t index)
     struct grow_one *one = (struct grow_one *)walk->context + index;
     if (index == walk->next)
         applied_settle(walk->request, walk->context, index);
+    one->dry_count = index == 0 ? 0 : one[-1].dry_count;
     grow_start(walk->request, index, one);
     walk->spent += one->count;
     return true;

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* CreateTopics: every topic is checked, then proposed on its own; the answer waits for all of them.
  * Kafka's ReplicationControlManager.createTopics. */
-#include "catalog/roles.h"
 #include "handle/handlers.h"
 #include "handle/records/duplicates.h"
 #include "handle/request_walk.h"
 #include "handle/security/access.h"
 #include "handle/security/audit.h"
 #include "handle/security/quotas.h"
+#include "handle/topics/assignment.h"
 #include "handle/topics/config_edit.h"
 #include "handle/topics/topic_creation.h"
 #include "wire/api_create_topics.h"
@@ -19,6 +19,8 @@ struct create_one {
     struct request *request;
     struct create_topics_response_creatable_topic_result *answer;
     bool duplicate;
+    bool may_collide;   /* Another name of the request differs only in '.' and '_'. */
+    uint32_t dry_count; /* The partitions that a dry run has passed so far. */
 };
 
 static void refuse(struct create_one *one, enum error error, struct slice reason)
@@ -97,45 +99,11 @@ static void one_done(struct topic_creation *creation)
 
 /* ---- assignments given by hand ---- */
 
-static enum error
-check_replicas(struct request *request,
-               const struct create_topics_request_creatable_replica_assignment *by,
-               struct catalog_assignment *assignment, struct slice *ret_reason)
-{
-    struct arena *arena = &request->arena;
-    if (by->broker_ids_count == 0 || by->broker_ids_count > CATALOG_REPLICAS_MAX) {
-        *ret_reason = arena_format(arena, "The manual partition assignment includes %u replicas.",
-                                   by->broker_ids_count);
-        return ERROR_INVALID_REPLICA_ASSIGNMENT;
-    }
-    for (uint32_t i = 0; i < by->broker_ids_count; i++) {
-        int32_t id = by->broker_ids[i];
-        for (uint32_t j = 0; j < i; j++) {
-            if (assignment->replicas[j] != id)
-                continue;
-            *ret_reason = arena_format(
-                arena, "The manual partition assignment includes the broker %d more than once.",
-                id);
-            return ERROR_INVALID_REPLICA_ASSIGNMENT;
-        }
-        if (catalog_node_find(request->broker->catalog, id) == NULL ||
-            !roles_is_broker(request->broker->catalog, id)) {
-            *ret_reason = arena_format(
-                arena,
-                "The manual partition assignment includes broker %d, but no such broker is "
-                "registered.",
-                id);
-            return ERROR_INVALID_REPLICA_ASSIGNMENT;
-        }
-        assignment->replicas[assignment->replica_count++] = id;
-    }
-    return ERROR_NONE;
-}
-
 static enum error take_assignments(struct request *request,
                                    const struct create_topics_request_creatable_topic *asked,
                                    struct topic_creation *creation, struct slice *ret_reason)
 {
+    const struct create_topics_request *body = request->body;
     uint32_t count = asked->assignments_count;
     if (asked->num_partitions != -1 || asked->replication_factor != -1) {
         *ret_reason = slice_of("A manual partition assignment was specified, but the number of "
@@ -155,8 +123,9 @@ static enum error take_assignments(struct request *request,
                                    "from 0, each once.");
             return ERROR_INVALID_REPLICA_ASSIGNMENT;
         }
-        enum error error =
-            check_replicas(request, &asked->assignments[i], &assignments[index], ret_reason);
+        enum error error = assignment_take(request, asked->assignments[i].broker_ids,
+                                           asked->assignments[i].broker_ids_count,
+                                           body->validate_only, &assignments[index], ret_reason);
         if (error != ERROR_NONE)
             return error;
         if (assignments[index].replica_count != asked->assignments[0].broker_ids_count) {
@@ -196,6 +165,48 @@ static enum error take_configs(struct request *request,
                                   ret_reason);
 }
 
+/* A real request would have made its earlier topics by now. */
+static enum error dry_run_check(struct request *request, uint32_t index,
+                                const struct create_one *one, struct slice *ret_reason)
+{
+    for (const struct create_one *earlier = one - index; one->may_collide && earlier < one;
+         earlier++) {
+        if (earlier->answer->error_code != 0 ||
+            !topic_name_collides(earlier->creation.name, one->creation.name))
+            continue;
+        *ret_reason = arena_format(&request->arena, "collides with topic '%.*s' of this request",
+                                   SLICE_PRINT(earlier->creation.name));
+        return ERROR_INVALID_TOPIC;
+    }
+    if (topic_is_internal(one->creation.name))
+        return ERROR_NONE;
+    return topic_quota_check(request->broker, &request->arena,
+                             one->dry_count + one->creation.assignment_count, ret_reason);
+}
+
+/* False: out of memory. */
+static bool collisions_mark(struct request *request, struct create_one *each)
+{
+    const struct create_topics_request *body = request->body;
+    struct slice *names = arena_allocate_array(&request->arena, body->topics_count, sizeof *names);
+    if (names == NULL)
+        return false;
+    for (uint32_t i = 0; i < body->topics_count; i++) {
+        struct slice name = body->topics[i].name;
+        uint8_t *letters = arena_allocate(&request->arena, name.size + 1);
+        if (letters == NULL)
+            return false;
+        for (size_t k = 0; k < name.size; k++)
+            letters[k] = name.data[k] == '.' ? '_' : name.data[k];
+        names[i] = slice_from(letters, name.size);
+    }
+    const bool *marks =
+        duplicates_mark(&request->arena, names, body->topics_count, sizeof *names, 0);
+    for (uint32_t i = 0; marks != NULL && i < body->topics_count; i++)
+        each[i].may_collide = marks[i];
+    return marks != NULL;
+}
+
 static enum error plan(struct request *request, uint32_t index, struct create_one *one,
                        struct slice *ret_reason)
 {
@@ -219,6 +230,8 @@ static enum error plan(struct request *request, uint32_t index, struct create_on
         error = topic_creation_plan(request->broker, &request->arena, &one->creation, ret_reason);
     if (error == ERROR_NONE)
         error = take_configs(request, asked, &one->creation, ret_reason);
+    if (error == ERROR_NONE && body->validate_only)
+        error = dry_run_check(request, index, one, ret_reason);
     if (error == ERROR_NONE &&
         !quotas_admit_partitions(request, one->creation.assignment_count, STRICT_QUOTA_SINCE))
         error = ERROR_THROTTLING_QUOTA_EXCEEDED;
@@ -261,6 +274,7 @@ static void create_start(struct request *request, uint32_t index, struct create_
         return;
     }
     if (body->validate_only) {
+        one->dry_count += one->creation.assignment_count;
         fill_validated(one);
         return;
     }
@@ -286,8 +300,9 @@ static bool create_step(struct request_walk *walk, uint32_t index)
     struct create_one *one = (struct create_one *)walk->context + index;
     if (index == walk->next)
         applied_settle(walk->context, index);
+    one->dry_count = index == 0 ? 0 : one[-1].dry_count;
     create_start(walk->request, index, one);
-    walk->spent += one->creation.assignment_count;
+    walk->spent += one->creation.assignment_count + (one->may_collide ? index : 0);
     return true;
 }
 
@@ -303,7 +318,8 @@ void handle_create_topics(struct request *request)
     if (response != NULL)
         response->topics =
             arena_allocate_array(arena, body->topics_count, sizeof *response->topics);
-    if (response == NULL || response->topics == NULL || each == NULL || duplicates == NULL) {
+    if (response == NULL || response->topics == NULL || each == NULL || duplicates == NULL ||
+        (body->validate_only && !collisions_mark(request, each))) {
         request_fail(request);
         return;
     }

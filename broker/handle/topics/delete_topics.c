@@ -128,8 +128,8 @@ static bool *mark_duplicates(struct request *request)
     return duplicates_mark(&request->arena, names, count, sizeof *names, 0);
 }
 
-/* A topic that may not be described is not known by its id either. As in Kafka, DELETE on the
- * cluster holds for every topic. */
+/* As in Kafka, DESCRIBE is enough to learn that a topic does not exist, and DELETE on the cluster
+ * holds for every topic. */
 static enum error access_check(const struct request *request, struct named one)
 {
     const struct catalog_topic *topic = topic_of(request, one);
@@ -138,9 +138,10 @@ static enum error access_check(const struct request *request, struct named one)
         return ERROR_NONE;
     struct slice name = has_name ? one.name : slice_of(topic->name);
     bool is_seen = access_allows(request, ACL_DESCRIBE, ACL_TOPIC, name);
-    if (access_allowed(request, ACL_TOPIC, name) && is_seen)
+    if (topic == NULL && is_seen)
         return ERROR_NONE;
-    return has_name || is_seen ? ERROR_TOPIC_AUTHORIZATION_FAILED : ERROR_UNKNOWN_TOPIC_ID;
+    return access_allowed(request, ACL_TOPIC, name) && is_seen ? ERROR_NONE
+                                                               : ERROR_TOPIC_AUTHORIZATION_FAILED;
 }
 
 static enum error check(const struct request *request, uint32_t index, bool duplicate,
@@ -149,6 +150,10 @@ static enum error check(const struct request *request, uint32_t index, bool dupl
     struct named one = named_at(request, index);
     bool has_name = !slice_is_null(one.name);
     bool has_id = !uuid_is_zero(&one.id);
+    if (!config_node_boolean(request->broker->config, "delete.topic.enable")) {
+        *ret_reason = "delete.topic.enable is false.";
+        return request->version < 3 ? ERROR_INVALID_REQUEST : ERROR_TOPIC_DELETION_DISABLED;
+    }
     if (has_name == has_id) {
         *ret_reason = has_name ? "You may not specify both topic name and topic id."
                                : "Neither topic name nor id were specified.";
@@ -168,10 +173,6 @@ static enum error check(const struct request *request, uint32_t index, bool dupl
     if (topic_is_audit(slice_of(topic_of(request, one)->name))) {
         *ret_reason = "Records of the audit go by their retention only.";
         return ERROR_POLICY_VIOLATION;
-    }
-    if (!config_node_boolean(request->broker->config, "delete.topic.enable")) {
-        *ret_reason = "delete.topic.enable is false.";
-        return request->version < 3 ? ERROR_INVALID_REQUEST : ERROR_TOPIC_DELETION_DISABLED;
     }
     return ERROR_NONE;
 }

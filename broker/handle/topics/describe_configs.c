@@ -5,6 +5,7 @@
 #include "handle/request_walk.h"
 #include "handle/security/access.h"
 #include "handle/topics/config_edit.h"
+#include "handle/topics/logger.h"
 #include "wire/api_describe_configs.h"
 
 #include <stdio.h>
@@ -68,18 +69,33 @@ static bool fill_config(struct request *request, const struct config_row *row,
     config->synonyms = WIRE_EMPTY;
     if (body->include_documentation)
         config->documentation = slice_of(row->help);
-    if (!copy_value(request, row, config_in_force(request->broker, row, topic), &config->value))
+    const char *value = config_in_force(request->broker, row, topic);
+    char id[16];
+    /* The id may come from either key, or from the cluster. */
+    if (strcmp(row->key, "broker.id") == 0 || strcmp(row->key, "node.id") == 0) {
+        (void)snprintf(id, sizeof id, "%d", request->broker->node_id);
+        value = id;
+    }
+    if (!copy_value(request, row, value, &config->value))
         return false;
     return !body->include_synonyms || fill_synonyms(request, row, places, count, config);
 }
 
-/* Kafka's internal keys, and those of features that are not here, are shown only where they are
- * set. */
+static bool is_throttle(const struct config_row *row)
+{
+    return strstr(row->key, ".throttled.rate") != NULL ||
+           strstr(row->key, ".log.dirs.io.max.") != NULL;
+}
+
+/* Kafka's internal keys, throttles, and the keys of missing features are shown only where they are
+ * set. Programs wait for a removed throttle to disappear. */
 static bool is_hidden(const struct broker *broker, const struct config_row *row,
                       const struct config_set *topic)
 {
     if (row->foreign != CONFIG_FOREIGN_NONE)
         return config_in_force(broker, row, NULL) == NULL;
+    if (row->scope == CONFIG_NODE && is_throttle(row))
+        return config_set_get(broker->config, row->key) == NULL;
     return strncmp(row->key, "internal.", 9) == 0 && config_set_get(topic, row->key) == NULL;
 }
 
@@ -159,6 +175,24 @@ static enum error fill_topic(struct request *request,
     return fill_scope(request, asked, CONFIG_TOPIC, topic->config, answer);
 }
 
+static enum error
+fill_logger(struct request *request,
+            const struct describe_configs_request_describe_configs_resource *asked,
+            struct describe_configs_response_describe_configs_result *answer)
+{
+    if (!is_asked(asked, LOGGER_NAME))
+        return ERROR_NONE;
+    answer->configs = arena_allocate(&request->arena, sizeof *answer->configs);
+    if (answer->configs == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    answer->configs_count = 1;
+    answer->configs->name = slice_of(LOGGER_NAME);
+    answer->configs->value = slice_of(logger_level());
+    answer->configs->config_source = LOGGER_CONFIG_SOURCE;
+    answer->configs->synonyms = WIRE_EMPTY;
+    return ERROR_NONE;
+}
+
 static enum error fill_resource(
     struct request *request, const struct describe_configs_request_describe_configs_resource *asked,
     struct describe_configs_response_describe_configs_result *answer, struct slice *ret_reason)
@@ -174,8 +208,12 @@ static enum error fill_resource(
             return fill_every_node(request, asked, answer);
         error = check_own_id(request, asked, ret_reason);
         return error != ERROR_NONE ? error : fill_scope(request, asked, CONFIG_NODE, NULL, answer);
-    case RESOURCE_LOGGER: /* There are none here whose level could be set. */
-        return check_own_id(request, asked, ret_reason);
+    case RESOURCE_LOGGER:
+        error = check_own_id(request, asked, ret_reason);
+        return error != ERROR_NONE ? error : fill_logger(request, asked, answer);
+    case RESOURCE_CLIENT_METRICS:
+        *ret_reason = slice_of(NO_CLIENT_METRICS);
+        return ERROR_INVALID_REQUEST;
     case RESOURCE_GROUP:
         if (asked->resource_name.size == 0) {
             *ret_reason = slice_of("Default group resources are not allowed.");

@@ -41,7 +41,10 @@ static bool fill_partition(struct request *request, const struct catalog_topic *
     answer->isr_nodes_count = known.isr_count;
     answer->eligible_leader_replicas = eligible;
     answer->eligible_leader_replicas_count = known.elr_count;
-    answer->last_known_elr = WIRE_EMPTY;
+    /* Replicas become eligible in the order in which they leave the ISR, so the leader is last. */
+    bool names_last = known.leader < 0 && known.elr_count > 0;
+    answer->last_known_elr = names_last ? &eligible[known.elr_count - 1] : WIRE_EMPTY;
+    answer->last_known_elr_count = names_last;
     answer->offline_replicas = nodes.offline;
     answer->offline_replicas_count = nodes.offline_count;
     return true;

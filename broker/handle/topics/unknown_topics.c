@@ -2,6 +2,7 @@
 /* One row a kind of request: where in its struct topics are named, and their partitions. */
 #include "handle/topics/unknown_topics.h"
 
+#include "wire/api_alter_configs.h"
 #include "wire/api_create_partitions.h"
 #include "wire/api_delete_records.h"
 #include "wire/api_delete_topics.h"
@@ -11,6 +12,7 @@
 #include "wire/api_incremental_alter_configs.h"
 #include "wire/api_list_offsets.h"
 #include "wire/api_metadata.h"
+#include "wire/api_offset_delete.h"
 #include "wire/api_offset_for_leader_epoch.h"
 #include "wire/api_produce.h"
 
@@ -93,6 +95,16 @@ static const struct topics_row rows[] = {
      .name_at = offsetof(struct describe_configs_request_describe_configs_resource, resource_name),
      .has_type = true,
      .type_at = offsetof(struct describe_configs_request_describe_configs_resource, resource_type)},
+    {.key = API_OFFSET_DELETE,
+     .topics = LIST(offset_delete_request, topics),
+     .name_at = offsetof(struct offset_delete_request_topic, name),
+     .partitions = LIST(offset_delete_request_topic, partitions),
+     .index_at = offsetof(struct offset_delete_request_partition, partition_index)},
+    {.key = API_ALTER_CONFIGS,
+     .topics = LIST(alter_configs_request, resources),
+     .name_at = offsetof(struct alter_configs_request_alter_configs_resource, resource_name),
+     .has_type = true,
+     .type_at = offsetof(struct alter_configs_request_alter_configs_resource, resource_type)},
     {.key = API_INCREMENTAL_ALTER_CONFIGS,
      .topics = LIST(incremental_alter_configs_request, resources),
      .name_at =
