@@ -13,7 +13,6 @@ machines_open 2
 name_machine 2 client
 name_machine 2 kdc
 mkdir -m 755 /run/realm
-# shellcheck disable=SC2317 # realm_start calls it.
 krb5kdc() { exec "$source_root/tests/manual/machine/enter" kdc krb5kdc "$@"; }
 check 'the KDC starts' realm_start /run/realm 127.0.0.1:88
 on 1 mount --make-shared / # As under systemd. The node then makes all but its own directories read-only.
