@@ -79,7 +79,8 @@ static const char *brokers_greet(struct admin *admin, int64_t limit_ms)
 {
     const struct api_versions_request request = {.client_software_name = slice_of("topicfs"),
                                                  .client_software_version =
-                                                     slice_of(TOPICFS_VERSION)};
+                                                     slice_of(TOPICFS_VERSION),
+                                                 .node_id = -1};
     const char *problems = "", *problem;
     int64_t usual_ms = admin->request_timeout_ms;
     admin->request_timeout_ms = limit_ms < usual_ms ? limit_ms : usual_ms;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Keys that a server.properties may hold for Apache Kafka, other releases of it or its plugins, and
  * whose feature is not here. Most are of no use and do no harm. One that protects something is
- * refused: its operator would count on it. Those of Kafka 4.3 have rows; the rest is below. */
+ * refused: its operator would count on it. Those of Kafka 4.4 have rows; the rest is below. */
 #include "config/config.h"
 
 #include <strings.h>

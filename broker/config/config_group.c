@@ -11,6 +11,9 @@
 
 #define DURATION_MS_MAX (INT64_C(100000) * 365 * 86400000)
 
+enum { TAGS_BYTES_MAX = 1024 };
+
+static const char tags_key[] = "streams.rack.aware.assignment.tags";
 static const char reset_key[] = "share.auto.offset.reset";
 static const char dead_letter_key[] = "errors.deadletterqueue.topic.name";
 
@@ -139,6 +142,15 @@ static enum error refuse(char ret_reason[CONFIG_REASON_BYTES], const char *key, 
     return ERROR_INVALID_CONFIG;
 }
 
+static bool has_duplicate(const char *list)
+{
+    for (struct slice one, other; config_list_next(&list, &one);)
+        for (const char *rest = list; config_list_next(&rest, &other);)
+            if (slice_equals(one, other))
+                return true;
+    return false;
+}
+
 enum error config_group_check(const struct config_set *node, const struct config_set *group,
                               char ret_reason[CONFIG_REASON_BYTES])
 {
@@ -159,5 +171,8 @@ enum error config_group_check(const struct config_set *node, const struct config
         return refuse(ret_reason, dead_letter_key, "must be a valid name of a topic");
     if (strncmp(topic, "__", 2) == 0)
         return refuse(ret_reason, dead_letter_key, "must not begin with two underscores");
+    const char *tags = config_set_get(group, tags_key);
+    if (tags != NULL && (strlen(tags) > TAGS_BYTES_MAX || has_duplicate(tags)))
+        return refuse(ret_reason, tags_key, "must name each tag once, in at most 1024 bytes");
     return check_heartbeats(node, group, ret_reason);
 }

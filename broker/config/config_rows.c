@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The table of configuration keys, put together from one file of rows a subject.
  *
- * Defaults, types and bounds are Apache Kafka 4.3's (LogConfig, ReplicationConfigs,
+ * Defaults, types and bounds are Apache Kafka 4.4's (LogConfig, ReplicationConfigs,
  * SocketServerConfigs, GroupCoordinatorConfig, TransactionLogConfig, KRaftConfigs) unless the help
  * says otherwise. Keys of features that are not here are in config_rows_kafka.inc; those of
  * older releases and of plugins have no rows, and config_foreign.c judges them. */
@@ -100,6 +100,7 @@ enum { LIVE, FIXED };
 /* Of rows accepted so that a server.properties written for Kafka works as it is. */
 #define NO_EFFECT ACCEPTED("it tunes Apache Kafka's own machinery: no effect here.")
 #define ACCEPTED(why_) "Accepted for compatibility; " why_, .no_effect = true
+#define NO_COPY_LAG ACCEPTED("uploads never wait, because they are also the backup.")
 /* Of rows whose feature is not here yet: what it will do, and why it does not. Setting one is
  * reported when the node starts. */
 #define NOT_YET(help_, why_) help_ " No effect yet: " why_ ".", .no_effect = true

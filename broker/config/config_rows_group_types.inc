@@ -62,6 +62,12 @@ GROUP_NUMBER("streams.num.standby.replicas", "0", 0, NULL, "group.streams.max.st
 GROUP_NUMBER("streams.initial.rebalance.delay.ms", "3000", 0, NULL, NULL,
              "Milliseconds an empty streams group waits for more members before its first "
              "assignment."),
+GROUP_TEXT(STRING, "streams.assignor.name", "sticky", "sticky",
+           "The assignor of a streams group's tasks. There is only one."),
+{.scope = CONFIG_GROUP, .type = CONFIG_LIST, .key = "streams.rack.aware.assignment.tags",
+ .default_text = "", .synonym = "group.streams.rack.aware.assignment.tags",
+ .help = "A member of a streams group is warned if it lacks one of these client tags. As in Kafka, "
+         "the sticky assignor does not use them."},
 NODE_NUMBER(INT, "group.consumer.session.timeout.ms", "45000", 1, INT32_MAX, FIXED,
             "Milliseconds without a heartbeat after which a member of a consumer group is "
             "removed."),
@@ -171,6 +177,10 @@ NODE_NUMBER(INT, "group.streams.num.standby.replicas", "0", 0, INT32_MAX, FIXED,
             "Standby copies of each stateful task of a streams group."),
 NODE_NUMBER(INT, "group.streams.max.standby.replicas", "2", 0, INT32_MAX, FIXED,
             "The highest streams.num.standby.replicas that a group may set."),
+NODE_TEXT(LIST, "group.streams.rack.aware.assignment.tags", "", NULL, FIXED,
+          "Default of the group key streams.rack.aware.assignment.tags."),
+NODE_TEXT(LIST, "group.streams.assignors", "sticky", NULL, FIXED,
+          ACCEPTED("the only assignor is sticky, and no class is loaded.")),
 NODE_NUMBER(INT, "group.streams.initial.rebalance.delay.ms", "3000", 0, INT32_MAX, FIXED,
             "Milliseconds an empty streams group waits for more members before its first "
             "assignment."),

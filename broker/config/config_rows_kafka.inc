@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The node keys of Apache Kafka 4.3 whose feature is not here. Included by config_rows.c.
+/* The node keys of Apache Kafka 4.4 whose feature is not here. Included by config_rows.c.
  * tests/kafka/keys.sh checks against Kafka's jars that none is missing. */
 #define DELEGATION "there are no delegation tokens here."
 #define KERBEROS "a node checks tickets with its keytab, and needs no ticket of its own."
@@ -143,3 +143,19 @@ KAFKA_UNUSED("unstable.api.versions.enable", FIXED, MACHINERY),
 KAFKA_UNUSED("unstable.feature.versions.enable", FIXED, MACHINERY),
 /* Of releases before 4.0. Its value says that the node is part of a cluster. */
 KAFKA_UNUSED("zookeeper.connect", FIXED, JOINING),
+KAFKA_UNUSED("group.consumer.assignor.offload.enable", LIVE,
+             "large assignments are always made in the background."),
+KAFKA_UNUSED("group.share.assignor.offload.enable", LIVE,
+             "large assignments are always made in the background."),
+KAFKA_UNUSED("group.streams.assignor.offload.enable", LIVE,
+             "large assignments are always made in the background."),
+KAFKA_UNUSED("group.share.dlq.manager.class.name", FIXED, "dead letters are built in."),
+KAFKA_UNUSED("group.streams.acceptable.recovery.lag", FIXED, "there are no warm-up tasks."),
+KAFKA_UNUSED("group.streams.max.warmup.replicas", FIXED, "there are no warm-up tasks."),
+KAFKA_UNUSED("group.streams.num.warmup.replicas", FIXED, "there are no warm-up tasks."),
+KAFKA_UNUSED("group.streams.task.offset.interval.ms", FIXED,
+             "members report their offsets once a minute."),
+KAFKA_UNUSED("group.streams.min.task.offset.interval.ms", FIXED,
+             "members report their offsets once a minute."),
+KAFKA_UNUSED("group.streams.topology.description.plugin.class", FIXED,
+             "descriptions of topologies are not stored."),

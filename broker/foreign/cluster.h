@@ -18,6 +18,7 @@ enum {
     FOREIGN_NODES_MAX = 4096,
     FOREIGN_TROUBLE_BYTES = 320,
     FOREIGN_VERSION_SLOTS = 128,
+    FOREIGN_ASKING_VERSION = 4, /* ApiVersions 5 only adds a check that identity_send makes. */
     FOREIGN_FEATURES_MAX = 32,
     FOREIGN_FEATURE_BYTES = 64,
 };

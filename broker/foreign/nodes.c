@@ -15,7 +15,7 @@ static void node_init(struct foreign_cluster *cluster, struct foreign_node *node
     node->id = id;
     node->view = ++cluster->views;
     node->failed_ms = FOREIGN_NEVER_MS;
-    node->asking_version = api_find(API_API_VERSIONS)->version_max;
+    node->asking_version = FOREIGN_ASKING_VERSION;
     list_init(&node->waiting);
 }
 

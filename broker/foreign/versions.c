@@ -178,7 +178,7 @@ static void versions_answered(struct call *call)
         return;
     }
     if (call->error == ERROR_NONE || error == ERROR_MALFORMED) /* It may be upgraded. */
-        node->asking_version = call->api->version_max;
+        node->asking_version = FOREIGN_ASKING_VERSION;
     if (call->error == ERROR_NONE && error != ERROR_NONE)
         node_lose(node, "the broker refuses to tell its versions");
     if (error != ERROR_NONE) {

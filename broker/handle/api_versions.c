@@ -90,6 +90,28 @@ static bool add_features(struct request *request, struct api_versions_response *
     return true;
 }
 
+/* KIP-1242: the address may belong to another node or cluster than the client's metadata says.
+ * PENDING: the node is starting, and does not know its ids yet. */
+static enum error check_request(const struct request *request)
+{
+    const struct api_versions_request *body = request->body;
+    const struct broker *broker = request->broker;
+    if (request->version >= 3 && (!software_name_valid(body->client_software_name) ||
+                                  !software_name_valid(body->client_software_version)))
+        return ERROR_INVALID_REQUEST;
+    if (request->version < 5 || (slice_is_null(body->cluster_id) && body->node_id == -1))
+        return ERROR_NONE;
+    if (slice_is_null(body->cluster_id) || body->node_id == -1)
+        return ERROR_INVALID_REQUEST;
+    struct uuid cluster_id = catalog_cluster_id(broker->catalog);
+    if (broker->node_id < 0 || uuid_is_zero(&cluster_id))
+        return ERROR_PENDING;
+    struct cluster_name own = broker_cluster_id(broker);
+    bool is_meant =
+        body->node_id == broker->node_id && slice_equals_text(body->cluster_id, own.text);
+    return is_meant ? ERROR_NONE : ERROR_REBOOTSTRAP_REQUIRED;
+}
+
 void handle_api_versions(struct request *request)
 {
     const struct api_versions_request *body = request->body;
@@ -99,13 +121,14 @@ void handle_api_versions(struct request *request)
     if (response != NULL)
         response->api_keys =
             arena_allocate_array(&request->arena, count, sizeof *response->api_keys);
-    if (response == NULL || response->api_keys == NULL) {
+    enum error error = check_request(request);
+    /* A starting node closes the connection. A refusal would end the client's other ones too. */
+    if (response == NULL || response->api_keys == NULL || error == ERROR_PENDING) {
         request_fail(request);
         return;
     }
-    if (request->version >= 3 && (!software_name_valid(body->client_software_name) ||
-                                  !software_name_valid(body->client_software_version))) {
-        response->error_code = error_to_kafka(ERROR_INVALID_REQUEST);
+    if (error != ERROR_NONE) {
+        response->error_code = error_to_kafka(error);
         request_complete(request);
         return;
     }

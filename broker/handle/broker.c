@@ -116,6 +116,8 @@ struct partition_config broker_partition_config(const struct broker *broker,
             },
         .durability = strcmp(durability, "fsync") == 0 ? PARTITION_FSYNC : PARTITION_REPLICATED,
         .max_message_bytes = (int32_t)config_topic_number(node, topic, "max.message.bytes"),
+        .max_decompressed_message_bytes =
+            (int32_t)config_topic_number(node, topic, "max.decompressed.message.bytes"),
         .min_insync_replicas = broker_min_insync_replicas(broker, topic),
         .compacted = list_contains(policy, "compact"),
         .log_append_time = strcmp(timestamp, "LogAppendTime") == 0,

@@ -18,7 +18,7 @@ sys.path.insert(0, str(HERE.parent / "wire"))
 
 import schema  # noqa: E402
 
-# The APIs that a broker of Apache Kafka 4.3 offers for features that began without a handler here.
+# The APIs that a broker of Apache Kafka 4.4 offers for features that began without a handler here.
 # One that gets a handler leaves the page's list. tests/wire/facts_test.py compares the page with Kafka's jars.
 FEATURES = {
     "client metrics": {71: "GetTelemetrySubscriptions", 72: "PushTelemetry"},

@@ -184,6 +184,16 @@ static void facts_add_record(struct batch_facts *facts, const struct record *rec
     }
 }
 
+/* `bytes` is one record that has decoded, and begins with its length as a varint. */
+static void facts_add_size(struct batch_facts *facts, const uint8_t *bytes, size_t size)
+{
+    size_t length_bytes = 1;
+    while (bytes[length_bytes - 1] & 0x80)
+        length_bytes++;
+    if (size - length_bytes > facts->record_bytes_max)
+        facts->record_bytes_max = (uint32_t)(size - length_bytes);
+}
+
 static struct batch_facts facts_begin(const struct batch_header *header)
 {
     return (struct batch_facts){
@@ -212,6 +222,7 @@ static enum error produce_records_check(struct slice records, const struct batch
         size_t used = record_read(next, (size_t)(end - next), &record);
         if (used == 0)
             return refuse(refusal, ERROR_INVALID_RECORD, "a record does not decode");
+        facts_add_size(facts, next, used);
         next += used;
         int64_t timestamp = record_timestamp(header, &record);
         produce_record_check(header, &record, timestamp, index, limits, &refusals);
@@ -285,6 +296,7 @@ static enum error log_records_check(struct slice records, struct batch_facts *fa
         if (used == 0 || record.offset <= offset_before ||
             record.offset > header->last_offset_delta)
             return ERROR_CORRUPT_MESSAGE;
+        facts_add_size(facts, next, used);
         next += used;
         offset_before = record.offset;
         facts_add_record(facts, &record, record_timestamp(header, &record), index);

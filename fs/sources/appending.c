@@ -228,6 +228,8 @@ struct append_settings topic_settings_as_client(struct tree *tree,
         return settings;
     settings.batch_bytes_max = (int32_t)limit;
     settings.is_guessed = config_set_get(config, "max.message.bytes") == NULL;
+    settings.record_limit =
+        (int32_t)smaller(number_of(config, "max.decompressed.message.bytes", 1, 0), INT32_MAX);
     settings.compacted = has_word(config, "cleanup.policy", "compact");
     if (has_word(config, "message.timestamp.type", "LogAppendTime"))
         return settings;
@@ -251,6 +253,7 @@ struct append_settings topic_settings_as_node(struct tree *tree, const struct ca
         here = broker_partition_config(tree->broker, topic == NULL ? NULL : topic->config);
     struct append_settings settings = {
         .batch_bytes_max = config->max_message_bytes,
+        .record_limit = config->max_decompressed_message_bytes,
         .batch_bytes_wanted = NODE_BATCH_BYTES_WANTED,
         .codec = config->compression_codec > 0 ? (enum codec)config->compression_codec : CODEC_NONE,
         .level = config->compression_level,
@@ -272,7 +275,7 @@ struct append_settings append_settings_of(struct tree *tree, const struct inode 
 
 bool append_settings_equal(const struct append_settings *a, const struct append_settings *b)
 {
-    return a->batch_bytes_max == b->batch_bytes_max &&
+    return a->batch_bytes_max == b->batch_bytes_max && a->record_limit == b->record_limit &&
            a->batch_bytes_wanted == b->batch_bytes_wanted && a->codec == b->codec &&
            a->level == b->level && a->append_time == b->append_time &&
            a->compacted == b->compacted &&

@@ -21,6 +21,7 @@
 struct append_settings {
     int32_t batch_bytes_max;    /* max.message.bytes. */
     int32_t batch_bytes_wanted; /* A batch of several records ends before this size. */
+    int32_t record_limit;       /* max.decompressed.message.bytes, or 0. */
     bool is_guessed;            /* max.message.bytes is not known, and the broker decides. */
     size_t line_bytes_max;      /* The longest value that fits a batch of that size alone. */
     enum codec codec;

@@ -109,7 +109,7 @@ tool() { # CLASS ARGUMENTS...
     java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xmx256M -Dlog4j2.level=ERROR -cp "$jars/*" "$@" 2>&1
 }
 java_says() {
-    tool kafka.admin.ConfigCommand --bootstrap-server "$USERS" --command-config "$TEST_DIR/java.properties" "$@"
+    tool org.apache.kafka.tools.ConfigCommand --bootstrap-server "$USERS" --command-config "$TEST_DIR/java.properties" "$@"
 }
 # Whether the output of COMMAND, which runs to its end, has WORDS.
 says() {

@@ -18,6 +18,7 @@ run_shop() {
 }
 
 prepare_java
+prepare_older_java
 prepare_python
 check 'the application builds' javac -nowarn -d "$TEST_DIR/classes" -cp "$jars/*" "$suite_dir/streams/Shop.java"
 connect "${settings[@]}"

@@ -11,7 +11,7 @@ public final class ClusterTools {
     private static final String TOPICS = "org.apache.kafka.tools.TopicCommand";
     private static final String QUORUM = "org.apache.kafka.tools.MetadataQuorumCommand";
     private static final String CLUSTER = "org.apache.kafka.tools.ClusterTool";
-    private static final String CONFIGS = "kafka.admin.ConfigCommand";
+    private static final String CONFIGS = "org.apache.kafka.tools.ConfigCommand";
     private static final String GROUPS = "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand";
     private static String bootstrap;
     private static Path directory;
@@ -111,7 +111,7 @@ public final class ClusterTools {
     private static void features() throws Exception {
         String feature = "org.apache.kafka.tools.FeatureCommand";
         Tool before = tool(feature, "describe");
-        says(before, "features describe", "metadata.version", "FinalizedVersionLevel: 4.3-IV0");
+        says(before, "features describe", "metadata.version", "FinalizedVersionLevel: 4.4-IV2");
         says(tool(feature, "upgrade", "--feature", "eligible.leader.replicas.version=1", "--dry-run"), "features upgrade, dry run",
              "eligible.leader.replicas.version can be upgraded to 1");
         refuses(tool(feature, "downgrade", "--feature", "metadata.version=7", "--dry-run"), "features downgrade, dry run",
@@ -131,7 +131,7 @@ public final class ClusterTools {
     }
 
     private static void configs() throws Exception {
-        String configs = "kafka.admin.ConfigCommand";
+        String configs = "org.apache.kafka.tools.ConfigCommand";
         says(tool(configs, "--alter", "--broker", "2", "--add-config", "message.max.bytes=2000000"), "configs alters one node",
              "Completed updating config for broker 2");
         says(tool(configs, "--alter", "--broker-defaults", "--add-config", "message.max.bytes=3000000"), "and the default of all",

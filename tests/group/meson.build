@@ -23,6 +23,7 @@ foreach name : [
     'sticky_test',
     'simple_test',
     'store_test',
+    'streams_restart_test',
     'streams_test',
     'topology_test',
 ]

@@ -26,7 +26,8 @@ static bool create(struct streams_creator *creator, const struct streams_new_top
 void thread_init(struct stream_thread *thread, struct node *node, const char *id,
                  const char *process_id, const char *topology)
 {
-    *thread = (struct stream_thread){.node = node, .creator.create = create, .topology = topology};
+    *thread = (struct stream_thread){
+        .node = node, .creator.create = create, .topology = topology, .required_tags = ""};
     arena_init(&thread->arena, ARENA_BYTES);
     streams_group_heartbeat_request_init(&thread->request);
     thread->request.group_id = group_name();
@@ -124,8 +125,8 @@ enum error thread_ask(struct stream_thread *thread,
 {
     const struct streams_group_heartbeat_response *response = &thread->response;
     thread->created[0] = '\0';
-    streams_heartbeat_start(thread->node->coordinator, begin(thread), request, &thread->creator,
-                            &thread->response);
+    streams_heartbeat_start(thread->node->coordinator, begin(thread), request,
+                            thread->required_tags, &thread->creator, &thread->response);
     if (await(thread) != ERROR_NONE)
         return thread->call.error;
     thread->epoch = response->member_epoch;

@@ -26,6 +26,7 @@ struct stream_thread {
     struct streams_group_describe_response_described_group described;
     const char *denied; /* A topic that its user may not describe. NULL: none. */
     char created[200];  /* "name:partitions ..." of the last heartbeat. */
+    const char *required_tags;
     bool may_not_create;
     int32_t epoch, endpoints_epoch;
     struct task_bits assigned, owned;

@@ -412,13 +412,12 @@ static void a_refused_join_leaves_no_group(void **state)
     ASSERT_INVALID(&a, sent.member_id = SLICE_EMPTY);
     ASSERT_INVALID(&a, sent.group_id = slice_of(" "));
     ASSERT_INVALID(&a, sent.rack_id = SLICE_EMPTY);
-    ASSERT_INVALID(&a, sent.instance_id = slice_of("static"));
+    ASSERT_INVALID(&a, sent.instance_id = SLICE_EMPTY);
     ASSERT_INVALID(&a, sent.rebalance_timeout_ms = -1);
     ASSERT_INVALID(&a, sent.topology = NULL);
     ASSERT_INVALID(&a, sent.standby_tasks = NULL);
     ASSERT_INVALID(&a, sent.active_tasks_count = 1);
-    ASSERT_INVALID(&a, sent.task_offsets = WIRE_EMPTY);
-    ASSERT_INVALID(&a, sent.task_end_offsets = WIRE_EMPTY);
+    ASSERT_INVALID(&a, sent.warmup_tasks_count = 1);
     ASSERT_INVALID(&a, sent.topology->subtopologies[1].source_topic_regex_count = 1);
     ASSERT_INVALID(&a, sent.member_id = endpoint.host);
     ASSERT_INVALID(&a, sent.process_id = endpoint.host);
@@ -445,7 +444,6 @@ static void a_refused_heartbeat_changes_nothing(void **state)
     ASSERT_INVALID(&a, sent.member_epoch = -3);
     ASSERT_INVALID(&a, sent.topology = topology_from_text(&a.arena, counting));
     ASSERT_INVALID(&a, sent.warmup_tasks = NULL);
-    ASSERT_INVALID(&a, (sent.warmup_tasks = sent.active_tasks, sent.warmup_tasks_count = 1));
     ASSERT_INVALID(&a, sent.active_tasks[0].subtopology_id = slice_of("7"));
     ASSERT_INVALID(&a, sent.active_tasks[1].partitions[1] = 2);
     ASSERT_INVALID(&a, sent.active_tasks[1].partitions[0] = -1);

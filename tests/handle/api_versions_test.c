@@ -19,7 +19,7 @@ static const struct api_versions_response *ask(struct broker_fixture *f, struct 
 static void what_is_served_is_advertised(void **state)
 {
     struct broker_fixture *f = *state;
-    for (int16_t version = 0; version <= 4; version++) {
+    for (int16_t version = 0; version <= 5; version++) {
         struct exchange exchange;
         const struct api_versions_response *answer = ask(f, &exchange, version, "client");
         assert_kafka_error(answer->error_code, ERROR_NONE);
@@ -72,11 +72,38 @@ static void odd_software_names_are_refused(void **state)
     }
 }
 
+static void a_client_at_the_wrong_node_bootstraps_again(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct cluster_name own = broker_cluster_id(&f->broker);
+    int32_t node_id = f->broker.node_id;
+    const struct {
+        const char *cluster_id;
+        int32_t node_id;
+        enum error error;
+    } cases[] = {{own.text, node_id, ERROR_NONE},
+                 {own.text, node_id + 1, ERROR_REBOOTSTRAP_REQUIRED},
+                 {"other", node_id, ERROR_REBOOTSTRAP_REQUIRED},
+                 {own.text, -1, ERROR_INVALID_REQUEST},
+                 {NULL, node_id, ERROR_INVALID_REQUEST}};
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct exchange exchange;
+        struct api_versions_request *body = exchange_begin(f, &exchange, API_API_VERSIONS, 5);
+        body->client_software_name = body->client_software_version = slice_of("a");
+        body->cluster_id = slice_of(cases[i].cluster_id);
+        body->node_id = cases[i].node_id;
+        const struct api_versions_response *answer = exchange_run(f, &exchange);
+        assert_kafka_error(answer->error_code, cases[i].error);
+        exchange_done(&exchange);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(what_is_served_is_advertised),
         WITH_BROKER(only_our_own_client_is_told_of_text),
+        WITH_BROKER(a_client_at_the_wrong_node_bootstraps_again),
         WITH_BROKER(odd_software_names_are_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

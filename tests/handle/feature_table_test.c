@@ -40,6 +40,10 @@ static void told_with_level(struct broker_fixture *f, int16_t level)
             if (strcmp(name, "group.version") == 0 || strcmp(name, "share.version") == 0 ||
                 strcmp(name, "streams.version") == 0)
                 expected = level < CATALOG_LEVEL_GROUP_TYPES ? 0 : 1;
+            if (strcmp(name, "share.version") == 0 && level >= CATALOG_LEVEL_KAFKA_4_4)
+                expected = 2;
+            if (strcmp(name, "metadata.version") == 0)
+                expected = level < CATALOG_LEVEL_KAFKA_4_4 ? 30 : 33;
             if (features[i].level_min > 0 || version >= 4)
                 assert_slice(answer->supported_features[supported++].name, name);
             if (expected == 0)

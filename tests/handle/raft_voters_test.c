@@ -3,6 +3,7 @@
 #include "handle/broker_fixture.h"
 #include "wire/api_add_raft_voter.h"
 #include "wire/api_remove_raft_voter.h"
+#include "wire/api_unregister_controller.h"
 
 #include <cmocka.h>
 
@@ -24,6 +25,10 @@ static void voters_are_not_for_clients_to_choose(void **state)
     body->cluster_id = SLICE_NULL;
     const struct remove_raft_voter_response *removed = exchange_run(f, &exchange);
     assert_kafka_error(removed->error_code, ERROR_UNSUPPORTED_VERSION);
+    exchange_done(&exchange);
+    (void)exchange_begin(f, &exchange, API_UNREGISTER_CONTROLLER, 0);
+    const struct unregister_controller_response *unregistered = exchange_run(f, &exchange);
+    assert_kafka_error(unregistered->error_code, ERROR_UNSUPPORTED_VERSION);
     exchange_done(&exchange);
 }
 

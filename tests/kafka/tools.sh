@@ -15,7 +15,7 @@ coproc JAVA { exec java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dlog4j2.level=
 package=org.apache.kafka.tools
 declare -A classes=([topics]=$package.TopicCommand [broker-api-versions]=$package.BrokerApiVersionsCommand
     [console-producer]=$package.ConsoleProducer [console-consumer]=$package.consumer.ConsoleConsumer
-    [consumer-groups]=$package.consumer.group.ConsumerGroupCommand [configs]=kafka.admin.ConfigCommand
+    [consumer-groups]=$package.consumer.group.ConsumerGroupCommand [configs]=org.apache.kafka.tools.ConfigCommand
     [cluster]=$package.ClusterTool [metadata-quorum]=$package.MetadataQuorumCommand [get-offsets]=$package.GetOffsetShell
     [acls]=$package.AclCommand [transactions]=$package.TransactionsCommand)
 

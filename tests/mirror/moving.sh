@@ -24,7 +24,7 @@ old=$cluster_net.254:9093 new=$cluster_net.1:9093 plain=$cluster_net.254:9094 fi
 tools=${TOPICFS%/*}/topicfs-tools
 
 topicfs() { in_node 1 "$TOPICFS" "$@"; }
-kafka-configs.sh() { java -XX:TieredStopAtLevel=1 -cp "$jars/*" kafka.admin.ConfigCommand "$@"; }
+kafka-configs.sh() { java -XX:TieredStopAtLevel=1 -cp "$jars/*" org.apache.kafka.tools.ConfigCommand "$@"; }
 kafka-acls.sh() { java -XX:TieredStopAtLevel=1 -cp "$jars/*" org.apache.kafka.tools.AclCommand "$@"; }
 export -f topicfs in_node kafka-configs.sh kafka-acls.sh
 export TOPICFS cluster_name jars

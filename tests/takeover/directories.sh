@@ -91,8 +91,8 @@ while IFS='|' read -r variant kind pattern; do
     refused "$variant" "$pattern" "$kind" "${settings[@]}"
     check_not 'no secret is shown' grep -q hunter2 "$TEST_DIR/said"
 done << 'ROWS'
-newer_version|metadata|metadata.version 31 is newer than Apache Kafka 4.3
-newer_record|metadata|type 29 and version 0 is newer
+newer_version|metadata|metadata.version 34 is newer than Apache Kafka 4.4
+newer_record|metadata|type 30 and version 0 is newer
 other_broker|partitions|far-0 is on another broker
 replicated|partitions|far-0 has replicas on other brokers
 other_disk|partitions|far-0 is in another of several log.dirs

@@ -115,8 +115,8 @@ def partitions_write(root: pathlib.Path, name: str, count: int) -> None:
 
 
 VARIANTS = {
-    "newer_version": [feature(31)],
-    "newer_record": [record(29, b"")],
+    "newer_version": [feature(34)],
+    "newer_record": [record(30, b"")],
     "other_broker": topic("far", 1, (2,)),
     "replicated": topic("far", 1, (1, 2)),
     "other_disk": topic("far", 1, disk="second"),

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A node takes over what Apache Kafka 3.9 and 4.3 left, stopped and killed, and describes it as Kafka did.
+# A node takes over what Apache Kafka 3.9 and 4.4 left, stopped and killed, and describes it as Kafka did.
 # shellcheck disable=SC2317 # `prepare`, check and wait_for call the functions.
 limit_seconds=900
 # shellcheck source=tests/clients/connect.sh
@@ -47,7 +47,7 @@ take_over() {
     check_not 'nothing differs' grep -E 'event=(takeover_differs|stray_directory)' "$NODE_LOG"
 }
 
-for version in 3.9 4.3; do
+for version in 3.9 4.4; do
     jars=$old_jars has_groups=no
     [ $version = 3.9 ] || jars=$new_jars has_groups=yes
     rm -rf "$kafka"

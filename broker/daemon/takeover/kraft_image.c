@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 enum {
-    METADATA_VERSION_NEWEST = 30, /* 4.3-IV0. */
+    METADATA_VERSION_NEWEST = 33, /* 4.4-IV2. */
     PARTITIONS_MAX = 1 << 21,
     RECORD_ARENA_BYTES_MAX = 16 << 20,
     LEADER_UNCHANGED = -2,
@@ -334,7 +334,7 @@ static enum error feature_apply(struct kraft_image *image, const struct kraft_re
     if (slice_equals_text(feature.name, "metadata.version") &&
         feature.feature_level > METADATA_VERSION_NEWEST)
         return failure_because(image->failure, ERROR_UNSUPPORTED_VERSION,
-                               "metadata.version %d is newer than Apache Kafka 4.3",
+                               "metadata.version %d is newer than Apache Kafka 4.4",
                                feature.feature_level);
     if (slice_equals_text(feature.name, "metadata.version"))
         image->metadata_version = feature.feature_level;

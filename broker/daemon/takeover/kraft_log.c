@@ -49,7 +49,7 @@ struct reading {
 
 /* ---- records ---- */
 
-/* -1: Kafka 4.3 has no such type. */
+/* -1: Kafka 4.4 has no such type. */
 static int version_newest(uint32_t type)
 {
     static const int8_t versions[KRAFT_TYPE_LAST + 1] = {
@@ -112,7 +112,7 @@ static enum error record_take(struct reading *reading, const struct record *stor
     if (frame > FRAME_VERSION || (int64_t)version > version_newest(type))
         return failure_because(reading->failure, ERROR_UNSUPPORTED_VERSION,
                                "a record of type %" PRIu32 " and version %" PRIu32
-                               " is newer than Apache Kafka 4.3",
+                               " is newer than Apache Kafka 4.4",
                                type, version);
     struct kraft_record record = {(enum kraft_type)type, (int16_t)version, stored->timestamp,
                                   slice_from(reader.next, reader_left(&reader))};

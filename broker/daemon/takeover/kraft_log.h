@@ -5,7 +5,7 @@
  *                          OFFSET.log                segments, as in any partition
  *   bootstrap.checkpoint                             the records that a new log begins with
  *
- * MALFORMED: the log is damaged. UNSUPPORTED_VERSION: a Kafka after 4.3 wrote it. */
+ * MALFORMED: the log is damaged. UNSUPPORTED_VERSION: a Kafka after 4.4 wrote it. */
 #ifndef BROKER_DAEMON_TAKEOVER_KRAFT_LOG_H
 #define BROKER_DAEMON_TAKEOVER_KRAFT_LOG_H
 
@@ -36,7 +36,7 @@ enum kraft_type {
     KRAFT_END = 24,
     KRAFT_ABORT = 25,
     KRAFT_REMOVE_TOKEN = 26,
-    KRAFT_TYPE_LAST = 28
+    KRAFT_TYPE_LAST = 29
 };
 
 struct kraft_record {

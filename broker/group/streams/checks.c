@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Refuses heartbeats that break the protocol, use a part of it that Kafka 4.3 does not serve
+/* Refuses heartbeats that break the protocol, use a part of it that Kafka 4.4 does not serve
  * either, or exceed a limit. */
 #include "group/streams/inside.h"
 
@@ -13,10 +13,6 @@ static bool is_blank(struct slice text)
 
 static const char *find_unsupported(const struct streams_group_heartbeat_request *request)
 {
-    if (!slice_is_null(request->instance_id))
-        return "Streams groups have no static members.";
-    if (request->warmup_tasks_count > 0)
-        return "WarmupTasks are not supported.";
     const struct streams_group_heartbeat_request_topology *topology = request->topology;
     for (uint32_t i = 0; topology != NULL && i < topology->subtopologies_count; i++)
         if (topology->subtopologies[i].source_topic_regex_count > 0)
@@ -34,8 +30,12 @@ static const char *find_misuse(const struct streams_group_heartbeat_request *req
         return "GroupId can't be empty.";
     if (is_blank(request->rack_id))
         return "RackId can't be empty.";
-    if (request->member_epoch < EPOCH_LEAVE)
-        return "MemberEpoch must be -1 or more.";
+    if (is_blank(request->instance_id))
+        return "InstanceId can't be empty.";
+    if (request->member_epoch < EPOCH_LEAVE_STATIC)
+        return "MemberEpoch must be -2 or more.";
+    if (request->member_epoch == EPOCH_LEAVE_STATIC && slice_is_null(request->instance_id))
+        return "A leave with MemberEpoch -2 must have an InstanceId.";
     if (request->member_epoch != EPOCH_JOIN) {
         if (lists != 0 && lists != 3)
             return "The three lists of tasks must be sent together.";
@@ -43,7 +43,8 @@ static const char *find_misuse(const struct streams_group_heartbeat_request *req
     }
     if (request->rebalance_timeout_ms == -1)
         return "A join must have a RebalanceTimeoutMs.";
-    if (lists != 3 || request->active_tasks_count > 0 || request->standby_tasks_count > 0)
+    if (lists != 3 || request->active_tasks_count > 0 || request->standby_tasks_count > 0 ||
+        request->warmup_tasks_count > 0)
         return "A join must have three empty lists of tasks.";
     return request->topology != NULL ? NULL : "A join must have a topology.";
 }
@@ -106,6 +107,8 @@ enum error streams_check_tasks(const struct topology *topology,
 {
     enum error error =
         check_list(topology, request->active_tasks, request->active_tasks_count, call);
+    if (error == ERROR_NONE)
+        error = check_list(topology, request->warmup_tasks, request->warmup_tasks_count, call);
     return error != ERROR_NONE
                ? error
                : check_list(topology, request->standby_tasks, request->standby_tasks_count, call);

@@ -121,6 +121,22 @@ static void describe_tasks(struct description *description, const struct units *
         description->failed = true;
 }
 
+static struct streams_group_describe_response_task_offset *
+describe_offsets(struct description *description, const struct task_offsets *offsets)
+{
+    struct streams_group_describe_response_task_offset *all =
+        take(description, offsets->count, sizeof *all);
+    for (uint32_t i = 0; all != NULL && i < offsets->count; i++) {
+        const struct unit *task = &offsets->items[i].task;
+        const struct subtopology *subtopology =
+            topology_find(description->group->topology, &task->source);
+        all[i].subtopology_id = copy(description, subtopology->stored->subtopology_id);
+        all[i].partition = task->partition;
+        all[i].offset = offsets->items[i].offset;
+    }
+    return all;
+}
+
 static void describe_member(struct description *description, const struct streams_member *member,
                             struct streams_group_describe_response_member *described)
 {
@@ -143,6 +159,10 @@ static void describe_member(struct description *description, const struct stream
     described->client_tags =
         streams_member_tags(member, description->arena, &described->client_tags_count);
     description->failed = description->failed || described->client_tags == NULL;
+    described->task_offsets = describe_offsets(description, &member->offsets);
+    described->task_offsets_count = member->offsets.count;
+    described->task_end_offsets = describe_offsets(description, &member->end_offsets);
+    described->task_end_offsets_count = member->end_offsets.count;
     describe_tasks(description, &core->assigned, &described->assignment);
     describe_tasks(description, &core->target, &described->target_assignment);
 }
@@ -155,6 +175,7 @@ static enum error describe(const struct streams_group *group, struct group_call 
                                  "The group uses topics that the client may not describe.");
     struct description description = {.arena = call->arena, .group = group};
     described->group_state = slice_of(streams_type.state_name(&group->core));
+    described->assignor_name = slice_of("sticky");
     described->group_epoch = group->core.epoch;
     described->assignment_epoch = group->core.assignment_epoch;
     if (group->topology != NULL)

@@ -3,22 +3,27 @@
  * topics is a status of the answer, because an error would end the application. */
 #include "group/streams/inside.h"
 
+#include "config/config.h"
 #include "group/epochs/assigning.h"
-#include "group/streams/sticky.h"
 #include "wire/writer.h"
 
-enum { STATUSES_MAX = 4 };
+enum { STATUSES_MAX = 5 };
+
+/* These are the defaults of two internal keys of Kafka. */
+enum { TASK_OFFSET_INTERVAL_MS = 60000, ACCEPTABLE_RECOVERY_LAG = 10000 };
 
 struct heartbeat {
     const struct streams_group_heartbeat_request *request;
     struct streams_group_heartbeat_response *response;
     struct group_call *call;
     struct streams_creator *creator;
+    const char *required_tags;
     struct topology *sent; /* A join's topology, unless the group has taken it. */
     struct units tasks;    /* The tasks in the request. */
     struct epoch_claim claim;
     struct streams_group *group;
     struct streams_member *member;
+    bool must_assign; /* The member is new, or has changed in a way that counts. */
 };
 
 static int64_t now_ms(const struct streams_group *group)
@@ -54,6 +59,7 @@ static enum error read_request(struct heartbeat *beat)
     units_sort(&beat->tasks);
     beat->claim = (struct epoch_claim){
         .member_id = request->member_id,
+        .instance_id = request->instance_id,
         .epoch = request->member_epoch,
         .owned = request->active_tasks == NULL ? NULL : &beat->tasks,
     };
@@ -123,31 +129,78 @@ static struct slice or_empty(struct slice text)
     return slice_is_null(text) ? SLICE_EMPTY : text;
 }
 
-/* A field that the request leaves out keeps its value. */
-static enum error update_member(const struct heartbeat *beat)
+static bool replaces(struct slice sent, struct slice known)
+{
+    return !slice_is_null(sent) && !slice_equals(sent, known);
+}
+
+/* An assignment may depend on these fields. */
+static enum error update_placement(struct heartbeat *beat)
 {
     const struct streams_group_heartbeat_request *request = beat->request;
     struct streams_member *member = beat->member;
     struct epoch_member *core = &member->core;
-    if (request->rebalance_timeout_ms != -1)
-        epoch_member_set_number(core, &core->rebalance_timeout_ms, request->rebalance_timeout_ms);
+    if ((request->topology != NULL && request->topology->epoch != member->topology_epoch) ||
+        replaces(request->rack_id, core->rack_id) || member->process == NULL ||
+        replaces(request->process_id, member->process->id))
+        beat->must_assign = true;
+    enum error error = ERROR_NONE;
     if (request->topology != NULL)
         epoch_member_set_number(core, &member->topology_epoch, request->topology->epoch);
-    enum error error =
-        epoch_member_set_text(core, &core->client_id, or_empty(beat->call->client_id));
-    if (error == ERROR_NONE)
-        error = epoch_member_set_text(core, &core->client_host, or_empty(beat->call->client_host));
-    if (error == ERROR_NONE && !slice_is_null(request->rack_id))
+    if (!slice_is_null(request->rack_id))
         error = epoch_member_set_text(core, &core->rack_id, request->rack_id);
     if (error == ERROR_NONE && (!slice_is_null(request->process_id) || member->process == NULL))
         error = streams_member_set_process(member, or_empty(request->process_id));
+    if (error != ERROR_NONE || request->client_tags == NULL)
+        return error;
+    struct slice old_tags;
+    if (!epoch_copy_text(beat->call->arena, member->tags, &old_tags))
+        return ERROR_OUT_OF_MEMORY;
+    error = streams_member_set_tags(member, request->client_tags, request->client_tags_count,
+                                    beat->call->arena);
+    if (!slice_equals(old_tags, member->tags))
+        beat->must_assign = true;
+    return error;
+}
+
+/* A field that the request leaves out keeps its value, except for the endpoint in a join. */
+static enum error update_member(struct heartbeat *beat)
+{
+    const struct streams_group_heartbeat_request *request = beat->request;
+    struct streams_member *member = beat->member;
+    struct epoch_member *core = &member->core;
+    enum error error = update_placement(beat);
+    if (request->rebalance_timeout_ms != -1)
+        epoch_member_set_number(core, &core->rebalance_timeout_ms, request->rebalance_timeout_ms);
+    if (error == ERROR_NONE)
+        error = epoch_member_set_text(core, &core->client_id, or_empty(beat->call->client_id));
+    if (error == ERROR_NONE)
+        error = epoch_member_set_text(core, &core->client_host, or_empty(beat->call->client_host));
     if (error == ERROR_NONE && request->user_endpoint != NULL)
         error = streams_member_set_endpoint(member, or_empty(request->user_endpoint->host),
                                             request->user_endpoint->port);
-    if (error == ERROR_NONE && request->client_tags != NULL)
-        error = streams_member_set_tags(member, request->client_tags, request->client_tags_count,
-                                        beat->call->arena);
+    else if (error == ERROR_NONE && request->member_epoch == EPOCH_JOIN)
+        error = streams_member_set_endpoint(member, SLICE_NULL, 0);
+    /* A static member may come back from another host without a rebalance. */
+    if (slice_is_null(core->instance_id) && core->changed & 1U << EPOCH_RECORD_MEMBER)
+        beat->must_assign = true;
     return error;
+}
+
+/* A join forgets the earlier report, because a successor may have another disk. */
+static enum error update_offsets(const struct heartbeat *beat)
+{
+    const struct streams_group_heartbeat_request *request = beat->request;
+    const struct topology *topology = beat->group->topology;
+    struct streams_member *member = beat->member;
+    if (request->member_epoch == EPOCH_JOIN)
+        member->offsets.count = member->end_offsets.count = 0;
+    enum error error = streams_offsets_set(&member->offsets, topology, request->task_offsets,
+                                           request->task_offsets_count);
+    if (error != ERROR_NONE)
+        return error;
+    return streams_offsets_set(&member->end_offsets, topology, request->task_end_offsets,
+                               request->task_end_offsets_count);
 }
 
 static enum error note_shutdown(const struct heartbeat *beat)
@@ -174,6 +227,22 @@ struct task_assigning {
 static enum error assign_tasks(struct assigning *core)
 {
     return sticky_assign(&container_of(core, struct task_assigning, core)->input);
+}
+
+/* The assignor may run on another thread. False: out of memory. */
+static bool copy_offsets(struct assigning *assigning, const struct task_offsets *offsets,
+                         struct task_offsets *ret_copy)
+{
+    if (offsets->count == 0)
+        return true;
+    struct task_offset *items =
+        arena_allocate_array(&assigning->arena, offsets->count, sizeof *items);
+    if (items == NULL)
+        return false;
+    memcpy(items, offsets->items, offsets->count * sizeof *items);
+    *ret_copy = (struct task_offsets){items, offsets->count};
+    assigning->size += offsets->count;
+    return true;
 }
 
 /* False: out of memory. */
@@ -205,7 +274,8 @@ static bool list_input(struct streams_group *group, struct assigning *assigning)
         struct sticky_member *listed = &input->members[input->member_count++];
         listed->process = streams_member_of(core)->process->index;
         listed->previous = assigning_add(assigning, core, &listed->target);
-        if (listed->previous == NULL)
+        if (listed->previous == NULL ||
+            !copy_offsets(assigning, &streams_member_of(core)->offsets, &listed->on_disk))
             return false;
     }
     return true;
@@ -252,6 +322,37 @@ static bool create_topics(const struct heartbeat *beat, struct slice *detail)
     return true;
 }
 
+static bool list_missing_tags(const struct heartbeat *beat)
+{
+    const char *list = beat->required_tags;
+    if (list[0] == '\0')
+        return true;
+    uint32_t count;
+    struct arena *arena = beat->call->arena;
+    const struct streams_group_heartbeat_request_key_value *tags =
+        streams_member_tags(beat->member, arena, &count);
+    char *missing = arena_allocate(arena, strlen(list) + 1);
+    if (tags == NULL || missing == NULL)
+        return false;
+    size_t size = 0;
+    for (struct slice key; config_list_next(&list, &key);) {
+        uint32_t i = 0;
+        while (i < count && !slice_equals(tags[i].key, key))
+            i++;
+        if (i < count)
+            continue;
+        memcpy(missing + size, key.data, key.size);
+        size += key.size;
+        missing[size++] = ',';
+    }
+    return size == 0 ||
+           add_status(beat, STREAMS_MISSING_CLIENT_TAGS,
+                      arena_format(
+                          arena,
+                          "The member lacks these client tags: %.*s. Set client.tag.NAME for each.",
+                          (int)size - 1, missing));
+}
+
 static bool list_statuses(const struct heartbeat *beat)
 {
     const struct streams_group *group = beat->group;
@@ -279,7 +380,7 @@ static bool list_statuses(const struct heartbeat *beat)
         listed = add_status(beat, STREAMS_SHUTDOWN_APPLICATION,
                             arena_format(arena, "Member %.*s asked the application to shut down.",
                                          SLICE_PRINT(group->shutdown_member_id)));
-    return listed;
+    return listed && list_missing_tags(beat);
 }
 
 /* After a lost answer the member sends its old epoch or its old tasks, and must be told again. */
@@ -301,6 +402,8 @@ static bool answer(const struct heartbeat *beat, bool tasks_changed)
     response->heartbeat_interval_ms = group->topology->status == STREAMS_MISSING_SOURCE_TOPICS
                                           ? group->core.settings.heartbeat_interval_ms
                                           : epoch_member_heartbeat_ms(core);
+    response->task_offset_interval_ms = TASK_OFFSET_INTERVAL_MS;
+    response->acceptable_recovery_lag = ACCEPTABLE_RECOVERY_LAG;
     response->endpoint_information_epoch = group->endpoints_epoch;
     if ((tasks_changed || lacks_assignment(beat)) &&
         !(TASKS_LIST(response->active_tasks, group->topology, &core->assigned, UNIT_ACTIVE,
@@ -317,15 +420,26 @@ static bool answer(const struct heartbeat *beat, bool tasks_changed)
 
 /* ---- the steps ---- */
 
+static bool all_have_left(const struct streams_group *group)
+{
+    for (const struct epoch_member *core = group->core.members; core != NULL; core = core->hh.next)
+        if (core->epoch != EPOCH_LEAVE_STATIC)
+            return false;
+    return true;
+}
+
 static enum error admit(struct heartbeat *beat)
 {
     struct streams_group *group = beat->group;
     bool was_empty = group->core.member_count == 0;
     struct epoch_member *core;
-    bool is_new;
+    /* Static members that restart at once would otherwise be shut down again and again. */
+    if (!slice_is_null(group->shutdown_member_id) && all_have_left(group))
+        epoch_text_free(&group->shutdown_member_id);
     enum error error = check_topology(beat);
     if (error == ERROR_NONE)
-        error = epoch_member_admit(&group->core, &beat->claim, beat->call, &core, &is_new);
+        error =
+            epoch_member_admit(&group->core, &beat->claim, beat->call, &core, &beat->must_assign);
     if (error == ERROR_NONE && group->topology == NULL)
         error = store_topology(beat);
     if (error != ERROR_NONE)
@@ -343,10 +457,12 @@ static enum error stay(struct heartbeat *beat)
     if (error != ERROR_NONE)
         return error;
     struct epoch_member *core = &beat->member->core;
-    if (follow_cluster(group) || core->changed & 1U << EPOCH_RECORD_MEMBER)
+    if (follow_cluster(group) || beat->must_assign)
         epoch_group_raise(&group->core);
     if (streams_group_is_ready(group))
         error = streams_check_tasks(group->topology, beat->request, beat->call);
+    if (error == ERROR_NONE)
+        error = update_offsets(beat);
     if (error == ERROR_NONE && now_ms(group) >= group->assign_after_ms &&
         epoch_group_assignment_is_due(&group->core))
         error = assign(group);
@@ -378,11 +494,14 @@ static enum error leave(struct heartbeat *beat)
 
 void streams_heartbeat_start(struct group_coordinator *coordinator, struct group_call *call,
                              const struct streams_group_heartbeat_request *request,
-                             struct streams_creator *creator,
+                             const char *required_tags, struct streams_creator *creator,
                              struct streams_group_heartbeat_response *response)
 {
-    struct heartbeat beat = {
-        .request = request, .response = response, .call = call, .creator = creator};
+    struct heartbeat beat = {.request = request,
+                             .response = response,
+                             .call = call,
+                             .creator = creator,
+                             .required_tags = required_tags};
     struct epoch_group *core;
     streams_group_heartbeat_response_init(response);
     response->member_id = request->member_id;
@@ -393,7 +512,7 @@ void streams_heartbeat_start(struct group_coordinator *coordinator, struct group
     if (error == ERROR_NONE) {
         beat.group = streams_group_of(core);
         epoch_group_commit(core, call,
-                           request->member_epoch == EPOCH_LEAVE ? leave(&beat) : stay(&beat));
+                           request->member_epoch < EPOCH_JOIN ? leave(&beat) : stay(&beat));
     } else {
         epoch_call_end(coordinator, call, error);
     }

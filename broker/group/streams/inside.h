@@ -4,6 +4,7 @@
 #define BROKER_GROUP_STREAMS_INSIDE_H
 
 #include "group/epochs/epochs.h"
+#include "group/streams/sticky.h"
 #include "group/streams/streams.h"
 #include "group/streams/topology.h"
 
@@ -25,6 +26,8 @@ struct streams_member {
     struct slice host; /* The host for interactive queries. Null: it has none. */
     int32_t port;
     struct slice tags; /* Keys and values in turn, as compact strings. Null: none. */
+    /* These are not stored. */
+    struct task_offsets offsets, end_offsets;
 };
 
 struct streams_group {
@@ -74,6 +77,10 @@ enum error streams_member_set_tags(struct streams_member *member, const void *ta
 /* A copy in the arena, as such structs. NULL: out of memory. */
 void *streams_member_tags(const struct streams_member *member, struct arena *arena,
                           uint32_t *ret_count);
+/* Replaces `offsets` unless `list` is NULL. Subtopologies that the topology lacks are left out. */
+enum error streams_offsets_set(struct task_offsets *offsets, const struct topology *topology,
+                               const struct streams_group_heartbeat_request_task_offset *list,
+                               uint32_t count);
 /* Members learn the endpoints again with their next heartbeat. */
 void streams_endpoints_changed(struct streams_group *group);
 /* These have the meaning of the entries of struct epoch_type. */

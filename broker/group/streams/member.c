@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A member of a streams group: its process, its endpoint and its tags. */
+/* A member of a streams group: its process, its endpoint, its tags and its offsets. */
 #include "group/streams/inside.h"
 
 #include "wire/reader.h"
@@ -94,12 +94,36 @@ void *streams_member_tags(const struct streams_member *member, struct arena *are
     return texts;
 }
 
+enum error streams_offsets_set(struct task_offsets *offsets, const struct topology *topology,
+                               const struct streams_group_heartbeat_request_task_offset *list,
+                               uint32_t count)
+{
+    if (list == NULL)
+        return ERROR_NONE;
+    uint32_t room = count < TOPOLOGY_TASKS_MAX ? count : TOPOLOGY_TASKS_MAX;
+    struct task_offsets read = {0};
+    if (room > 0 && (read.items = memory_allocate_array(room, sizeof *read.items)) == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    for (uint32_t i = 0; i < count && read.count < room; i++) {
+        struct unit task = {.source = subtopology_source(list[i].subtopology_id),
+                            .partition = list[i].partition};
+        if (topology_find(topology, &task.source) != NULL)
+            read.items[read.count++] = (struct task_offset){task, list[i].offset};
+    }
+    memory_free(offsets->items);
+    *offsets = read;
+    return ERROR_NONE;
+}
+
 void streams_member_clear(struct epoch_member *core)
 {
     struct streams_member *member = streams_member_of(core);
     leave_process(member);
     epoch_text_free(&member->host);
     epoch_text_free(&member->tags);
+    memory_free(member->offsets.items);
+    memory_free(member->end_offsets.items);
+    member->offsets = member->end_offsets = (struct task_offsets){0};
 }
 
 enum error streams_member_leaves(struct epoch_member *core)

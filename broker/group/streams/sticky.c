@@ -31,6 +31,7 @@ struct holder {
     struct holder *next;
     int32_t member;
     bool was_active;
+    int64_t offset; /* A running copy has INT64_MAX. */
 };
 
 struct task_copies {
@@ -227,21 +228,40 @@ static struct task_copies *task_of(const struct sticky *sticky, const struct uni
                           (uint32_t)unit->partition];
 }
 
+static bool add_holder(struct sticky *sticky, const struct unit *unit, struct holder holder)
+{
+    struct task_copies *task = task_of(sticky, unit);
+    if (task == NULL)
+        return true;
+    holder.next = task->holders;
+    task->holders = take(sticky, 1, sizeof holder);
+    if (task->holders != NULL)
+        *task->holders = holder;
+    return task->holders != NULL;
+}
+
+static bool note_disks(struct sticky *sticky)
+{
+    for (uint32_t member = sticky->input->member_count; member-- > 0;) {
+        const struct task_offsets *on_disk = &sticky->input->members[member].on_disk;
+        for (uint32_t i = 0; i < on_disk->count; i++) {
+            struct holder holder = {.member = (int32_t)member, .offset = on_disk->items[i].offset};
+            if (!add_holder(sticky, &on_disk->items[i].task, holder))
+                return false;
+        }
+    }
+    return true;
+}
+
 static bool note_holders(struct sticky *sticky, bool active)
 {
     for (uint32_t member = sticky->input->member_count; member-- > 0;) {
         const struct units *previous = sticky->input->members[member].previous;
         for (uint32_t i = 0; i < previous->count; i++) {
             const struct unit *unit = &previous->items[i];
-            struct task_copies *task =
-                (unit->role == UNIT_ACTIVE) == active ? task_of(sticky, unit) : NULL;
-            if (task == NULL)
-                continue;
-            struct holder *holder = take(sticky, 1, sizeof *holder);
-            if (holder == NULL)
+            struct holder holder = {NULL, (int32_t)member, active, INT64_MAX};
+            if ((unit->role == UNIT_ACTIVE) == active && !add_holder(sticky, unit, holder))
                 return false;
-            *holder = (struct holder){task->holders, (int32_t)member, active};
-            task->holders = holder;
         }
     }
     return true;
@@ -274,13 +294,17 @@ static int32_t last_owner(const struct sticky *sticky, const struct task_copies 
 static int32_t member_with_state(const struct sticky *sticky, const struct task_copies *task)
 {
     int32_t best = NOBODY;
+    int64_t newest = INT64_MIN;
     for (const struct holder *holder = task->holders; holder != NULL; holder = holder->next) {
         int32_t member = holder->member;
         if (!has_room(sticky, member))
             member = lightest_of(sticky, &sticky->processes[process_of(sticky, member)]);
-        if (has_room(sticky, member) &&
-            (best == NOBODY || sticky->members[member].load < sticky->members[best].load))
+        if (!has_room(sticky, member) || holder->offset < newest)
+            continue;
+        if (best == NOBODY || holder->offset > newest ||
+            sticky->members[member].load < sticky->members[best].load)
             best = member;
+        newest = holder->offset;
     }
     return best;
 }
@@ -393,8 +417,9 @@ enum error sticky_assign(const struct sticky_input *input)
         return ERROR_NONE;
     struct sticky sticky = {.input = input};
     arena_init(&sticky.arena, SIZE_MAX / 2);
-    bool done = make_heaps(&sticky) && make_tasks(&sticky) && note_holders(&sticky, false) &&
-                note_holders(&sticky, true) && assign_active(&sticky);
+    bool done = make_heaps(&sticky) && make_tasks(&sticky) && note_disks(&sticky) &&
+                note_holders(&sticky, false) && note_holders(&sticky, true) &&
+                assign_active(&sticky);
     if (done) {
         assign_standbys(&sticky);
         done = give_targets(&sticky);

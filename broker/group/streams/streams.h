@@ -29,9 +29,10 @@ struct streams_creator {
                    uint32_t count, struct slice *detail);
 };
 
+/* A status names each client tag in the list `required_tags` that the member lacks. */
 void streams_heartbeat_start(struct group_coordinator *coordinator, struct group_call *call,
                              const struct streams_group_heartbeat_request *request,
-                             struct streams_creator *creator,
+                             const char *required_tags, struct streams_creator *creator,
                              struct streams_group_heartbeat_response *response);
 
 /* Fills all of `described` but its id, its error and the authorized operations. */

@@ -13,7 +13,8 @@ struct feature {
     const char *name;
     int16_t level_min; /* Inclusive, both. */
     int16_t level_max;
-    int16_t since; /* The feature is off below this metadata level. */
+    int16_t since;         /* The feature is off below this metadata level. */
+    int16_t earlier_level; /* Unless it is 0, it holds below CATALOG_LEVEL_KAFKA_4_4. */
 };
 
 extern const struct feature features[];

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* AddRaftVoter and RemoveRaftVoter (KIP-853): the cluster chooses its voters by itself, so that
- * both are refused, as by an Apache Kafka whose voters are fixed. */
+/* AddRaftVoter, RemoveRaftVoter (KIP-853) and UnregisterController: the cluster chooses its voters
+ * by itself, so they are refused, as by an Apache Kafka whose voters are fixed. */
 #include "handle/handlers.h"
 #include "wire/api_add_raft_voter.h"
 #include "wire/api_remove_raft_voter.h"
+#include "wire/api_unregister_controller.h"
 
 static enum error refuse(struct request *request, struct slice cluster_id,
                          struct slice *ret_message)
@@ -39,4 +40,13 @@ void handle_remove_raft_voter(struct request *request)
         response->error_code =
             error_to_kafka(refuse(request, body->cluster_id, &response->error_message));
     request_end(request, response != NULL && response->error_message.data != NULL);
+}
+
+void handle_unregister_controller(struct request *request)
+{
+    struct unregister_controller_response *response = request_response(request);
+    if (response != NULL)
+        response->error_code =
+            error_to_kafka(refuse(request, SLICE_NULL, &response->error_message));
+    request_end(request, response != NULL);
 }

@@ -30,6 +30,7 @@ static void state_deleted(struct group_call *call)
 {
     struct delete_one *one = container_of(call, struct delete_one, state_deletion);
     one->deletion.error = call->error;
+    one->answer->error_message = call->message;
     if (call->error == ERROR_NONE)
         group_delete_start(one->request->broker->groups, &one->deletion);
     else

@@ -26,6 +26,18 @@ static enum error call_begin(struct request *request, enum group_type type, stru
     return *ret_call == NULL ? ERROR_COORDINATOR_NOT_AVAILABLE : ERROR_NONE;
 }
 
+static void streams_start(struct group_coordinator *coordinator, struct group_call *call,
+                          struct slice group_id,
+                          struct streams_group_describe_response_described_group *answer)
+{
+    enum { DESCRIPTION_NOT_STORED = 1 };
+    const struct streams_group_describe_request *body =
+        container_of(call, struct request_call, call)->request->body;
+    if (body->include_topology_description)
+        answer->topology_description_status = DESCRIPTION_NOT_STORED;
+    streams_describe_start(coordinator, call, group_id, answer);
+}
+
 /* `api` is the beginning of the names of the message's structs. */
 #define DESCRIBE_HANDLER(handler, api, type, start)                                                \
     static void api##_refuse(struct request_call *call)                                            \
@@ -83,4 +95,4 @@ DESCRIBE_HANDLER(handle_consumer_group_describe, consumer_group_describe, GROUP_
 DESCRIBE_HANDLER(handle_share_group_describe, share_group_describe, GROUP_SHARE,
                  share_describe_start)
 DESCRIBE_HANDLER(handle_streams_group_describe, streams_group_describe, GROUP_STREAMS,
-                 streams_describe_start)
+                 streams_start)

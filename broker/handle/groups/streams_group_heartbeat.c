@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* StreamsGroupHeartbeat (KIP-1071). Missing internal topics are created as CreateTopics would
  * create them for the heartbeat's user. A refusal goes into the answer's status. */
+#include "config/config_group.h"
 #include "group/streams/streams.h"
 #include "handle/groups/group_call.h"
 #include "handle/groups/group_catalog.h"
@@ -9,6 +10,7 @@
 #include "handle/security/quotas.h"
 #include "handle/topics/config_edit.h"
 #include "handle/topics/topic_creation.h"
+#include "wire/api_streams_group_topology_description_update.h"
 
 enum {
     CREATE_MAX = 500,      /* Topics for one heartbeat. Later ones create the rest. */
@@ -147,6 +149,18 @@ static void refuse(struct request_call *call)
     response->error_message = call->call.message;
 }
 
+/* A client of version 0 would fail on the status that names the missing tags. */
+static const char *required_tags(const struct request *request)
+{
+    const struct streams_group_heartbeat_request *body = request->body;
+    const struct broker *broker = request->broker;
+    if (request->version == 0)
+        return "";
+    const struct config_set *own =
+        catalog_resource_config(broker->catalog, CATALOG_RESOURCE_GROUP, body->group_id);
+    return config_group_value(broker->config, own, "streams.rack.aware.assignment.tags");
+}
+
 void handle_streams_group_heartbeat(struct request *request)
 {
     struct creator *creator = arena_allocate(&request->arena, sizeof *creator);
@@ -160,6 +174,17 @@ void handle_streams_group_heartbeat(struct request *request)
         *creator = (struct creator){.interface.create = create, .request = request};
         call->call.may_describe = may_describe;
         streams_heartbeat_start(request->broker->groups, &call->call, request->body,
-                                &creator->interface, call->answer);
+                                required_tags(request), &creator->interface, call->answer);
     }
+}
+
+/* No heartbeat asks for a description. Kafka answers the same without its plug-in (KIP-1331). */
+void handle_streams_group_topology_description_update(struct request *request)
+{
+    struct streams_group_topology_description_update_response *response = request_response(request);
+    if (response != NULL) {
+        response->error_code = error_to_kafka(ERROR_UNSUPPORTED_VERSION);
+        response->error_message = slice_of("The cluster stores no descriptions of topologies.");
+    }
+    request_end(request, response != NULL);
 }

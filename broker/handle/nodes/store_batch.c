@@ -7,6 +7,7 @@
 #include "handle/records/produce_answer.h"
 #include "handle/records/write_checks.h"
 #include "handle/security/access.h"
+#include "record/record_limit.h"
 #include "record/validate.h"
 #include "wire/api_store_batch.h"
 
@@ -29,6 +30,8 @@ static void store_end(struct batch_store *store, enum error error)
     response->error_code = error_to_kafka(error);
     if (error == ERROR_MIRRORED)
         response->error_message = produce_answer_mirrored(store->request, store->partition);
+    if (error == ERROR_RECORD_TOO_LARGE)
+        response->error_message = slice_of(error_text(error));
     response->base_offset = error == ERROR_NONE ? store->append.base_offset : -1;
     response->log_start_offset = error == ERROR_NONE ? store->append.log_start_offset : -1;
     partition_unref(store->partition);
@@ -91,6 +94,9 @@ static void store_checked(struct work *work)
     if (store->error == ERROR_NONE &&
         header->size > (size_t)partition_config(store->partition)->max_message_bytes)
         store->error = ERROR_MESSAGE_TOO_LARGE;
+    int32_t limit = partition_config(store->partition)->max_decompressed_message_bytes;
+    if (store->error == ERROR_NONE && !record_limit_allows_batch(limit, &store->facts))
+        store->error = ERROR_RECORD_TOO_LARGE;
     if (store->error != ERROR_NONE) {
         store_end(store, store->error);
         return;

@@ -20,6 +20,7 @@
 #include "partition/mirrored.h"
 #include "partition/prefetch.h"
 #include "record/build.h"
+#include "record/record_limit.h"
 #include "record/validate.h"
 #include "wire/api_produce.h"
 
@@ -45,6 +46,7 @@ struct produce_part {
     enum error error;
     struct batch_refusal *refusal; /* Set with an error of the record checks. */
     struct buffer *rewritten;      /* The batch when it had to be built anew. */
+    int32_t record_limit;
     struct batch_facts facts;
     bool is_unchecked; /* The topic checks schemas, and the batch has not passed yet. */
     struct write_check check;
@@ -141,6 +143,7 @@ static void part_admit(struct produce_part *part,
         return;
     }
     const struct partition_config *config = partition_config(part->partition);
+    part->record_limit = config->max_decompressed_message_bytes;
     part->compression_codec = config->compression_codec;
     part->compression_level = config->compression_level;
     size_t decompressed_max = request->broker->decompressed_bytes_max;
@@ -276,6 +279,10 @@ static void part_prepare(struct produce_part *part, struct codec_context *contex
     struct batch_refusal refusal = {0};
     part->error = batch_validate_produce(part->records.data, part->records.size, &part->limits,
                                          context, &part->facts, &refusal);
+    if (part->error == ERROR_NONE && !record_limit_allows_batch(part->record_limit, &part->facts)) {
+        part->error = ERROR_RECORD_TOO_LARGE;
+        refusal.text = error_text(part->error);
+    }
     if (part->error == ERROR_NONE)
         part->error = rewrite(part, context);
     if (part->error == ERROR_NONE) {

@@ -25,8 +25,10 @@
 #include "wire/api_share_fetch.h"
 #include "wire/api_share_group_heartbeat.h"
 #include "wire/api_streams_group_heartbeat.h"
+#include "wire/api_streams_group_topology_description_update.h"
 #include "wire/api_sync_group.h"
 #include "wire/api_unregister_broker.h"
+#include "wire/api_unregister_controller.h"
 #include "wire/api_update_features.h"
 
 #define NOTHING(api_)                                                                              \
@@ -98,6 +100,8 @@ const struct access_row access_rows[] = {
     EACH(API_CONSUMER_GROUP_DESCRIBE, ACL_GROUP, ACL_DESCRIBE),
     NAMED(API_STREAMS_GROUP_HEARTBEAT, ACL_GROUP, ACL_READ, streams_group_heartbeat, group_id),
     EACH(API_STREAMS_GROUP_HEARTBEAT, ACL_TOPIC, ACL_DESCRIBE),
+    NAMED(API_STREAMS_GROUP_TOPOLOGY_DESCRIPTION_UPDATE, ACL_GROUP, ACL_READ,
+          streams_group_topology_description_update, group_id),
     EACH(API_STREAMS_GROUP_DESCRIBE, ACL_GROUP, ACL_DESCRIBE),
     NAMED(API_LEAVE_GROUP, ACL_GROUP, ACL_READ, leave_group, group_id),
     NAMED(API_OFFSET_DELETE, ACL_GROUP, ACL_DELETE, offset_delete, group_id),
@@ -149,6 +153,7 @@ const struct access_row access_rows[] = {
     CLUSTER(API_ALTER_PARTITION_REASSIGNMENTS, ACL_ALTER, alter_partition_reassignments),
     CLUSTER(API_LIST_PARTITION_REASSIGNMENTS, ACL_DESCRIBE, list_partition_reassignments),
     CLUSTER(API_UNREGISTER_BROKER, ACL_ALTER, unregister_broker),
+    CLUSTER(API_UNREGISTER_CONTROLLER, ACL_ALTER, unregister_controller),
     CLUSTER(API_UPDATE_FEATURES, ACL_ALTER, update_features),
     CLUSTER(API_ADD_RAFT_VOTER, ACL_ALTER, add_raft_voter),
     CLUSTER(API_REMOVE_RAFT_VOTER, ACL_ALTER, remove_raft_voter),

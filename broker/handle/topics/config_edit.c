@@ -176,6 +176,13 @@ static enum error put_pair(struct arena *arena, enum config_scope scope,
 static enum error check_topic(const struct broker *broker, const struct config_set *set,
                               char ret_reason[CONFIG_REASON_BYTES])
 {
+    if (config_set_get(set, "max.decompressed.message.bytes") != NULL &&
+        catalog_level(broker->catalog) < CATALOG_LEVEL_KAFKA_4_4) {
+        (void)snprintf(ret_reason, CONFIG_REASON_BYTES,
+                       "A node of the cluster does not know max.decompressed.message.bytes yet: "
+                       "upgrade every node first.");
+        return ERROR_INVALID_CONFIG;
+    }
     const struct schema_rules rules = schema_rules_of(broker->config, set);
     if (!schema_rules_are_on(&rules) || catalog_level(broker->catalog) >= CATALOG_LEVEL_GROUP_TYPES)
         return config_topic_check(broker->config, set, ret_reason);

@@ -31,6 +31,7 @@ static const char *const keys[] = {
     "errors.deadletterqueue.group.enable",
     "internal.segment.bytes",
     "max.compaction.lag.ms",
+    "max.decompressed.message.bytes",
     "max.message.bytes",
     "message.timestamp.after.max.ms",
     "message.timestamp.before.max.ms",

@@ -7,6 +7,7 @@
 #include "fs/kinds/records/reason.h"
 #include "record/build.h"
 #include "record/partitioner.h"
+#include "record/record_limit.h"
 
 #include <stdio.h>
 
@@ -37,7 +38,8 @@ enum error key_put_check(struct tree *tree, const struct inode *inode, struct sl
 {
     const struct catalog_topic *topic = inode_topic(tree, inode);
     const struct record record = record_of(key, slice_from("", size), headers);
-    size_t most = (size_t)append_settings_of(tree, inode).batch_bytes_max;
+    const struct append_settings settings = append_settings_of(tree, inode);
+    size_t most = (size_t)settings.batch_bytes_max;
     struct schema_rules rules = {0};
     if (mirrored_is_closed(tree->broker->catalog, &inode->topic_id, 0)) {
         (void)mirrored_refusal(tree->broker->catalog, inode->topic_id, ret_reason);
@@ -48,6 +50,10 @@ enum error key_put_check(struct tree *tree, const struct inode *inode, struct sl
         ret_reason[0] = '\0';
         (void)reason_of_records(tree, inode, 0, ERROR_MESSAGE_TOO_LARGE, ret_reason);
         return ERROR_MESSAGE_TOO_LARGE;
+    }
+    if (!record_limit_allows(settings.record_limit, settings.codec, record_size(&record, 0, 0))) {
+        (void)snprintf(ret_reason, REASON_BYTES, "%s", error_text(ERROR_RECORD_TOO_LARGE));
+        return ERROR_RECORD_TOO_LARGE;
     }
     if (topic != NULL && tree->broker->write_checks != NULL)
         rules = schema_rules_of(tree->broker->config, topic->config);
@@ -117,6 +123,10 @@ static enum error batch_add(struct append_op *append, struct append_batch **end,
     struct record record = record_of(put->key, put->value, put->headers);
     record.timestamp = time_ms;
     enum error error = batch_builder_append(&builder, &record);
+    if (error == ERROR_NONE &&
+        !record_limit_allows(settings->record_limit, settings->codec,
+                             batch_builder_size(&builder) - BATCH_HEADER_BYTES))
+        error = ERROR_RECORD_TOO_LARGE;
     if (error == ERROR_NONE)
         error = batch_builder_finish(&builder, &codecs, &built.buffer);
     batch_builder_done(&builder);

@@ -7,6 +7,7 @@
 #include "fs/formats/raw.h"
 #include "record/build.h"
 #include "record/partitioner.h"
+#include "record/record_limit.h"
 
 #include <stdio.h>
 
@@ -60,17 +61,23 @@ size_t append_line_bytes_max(const struct append_settings *settings,
 static bool line_is_refused(enum error error)
 {
     return error == ERROR_MALFORMED || error == ERROR_INVALID_RECORD ||
-           error == ERROR_INVALID_TIMESTAMP || error == ERROR_MESSAGE_TOO_LARGE;
+           error == ERROR_INVALID_TIMESTAMP || error == ERROR_MESSAGE_TOO_LARGE ||
+           error == ERROR_RECORD_TOO_LARGE;
 }
 
 void line_reason(const struct open_file *file, enum error error, char *out, size_t size)
 {
     const struct inode_class *class = file->inode->class;
     const char *kind = has_lines(file->inode) ? "line" : "record";
-    char limit[80];
-    (void)snprintf(limit, sizeof limit, "the record is larger than max.message.bytes, which is %d",
-                   appender_of(file)->settings.batch_bytes_max);
-    const char *reason = error == ERROR_MESSAGE_TOO_LARGE ? limit : appender_of(file)->input.reason;
+    const struct append_settings *settings = &appender_of(file)->settings;
+    bool is_expanded = error == ERROR_RECORD_TOO_LARGE;
+    char limit[96];
+    (void)snprintf(limit, sizeof limit,
+                   "the record is larger than max.%smessage.bytes, which is %d",
+                   is_expanded ? "decompressed." : "",
+                   is_expanded ? (int)settings->record_limit : settings->batch_bytes_max);
+    const char *reason =
+        error == ERROR_MESSAGE_TOO_LARGE || is_expanded ? limit : appender_of(file)->input.reason;
     if (format_is_stored(class->format))
         kind = "batch";
     if (class->format != NULL)
@@ -148,6 +155,10 @@ static enum error line_to_batch(struct open_file *file, struct slice bytes,
                  &appender_of(file)->input, &batch, &facts);
     if (error != ERROR_NONE)
         return error;
+    if (!record_limit_allows_batch(appender_of(file)->settings.record_limit, &facts)) {
+        buffer_unref(batch);
+        return ERROR_RECORD_TOO_LARGE;
+    }
     bool keeps_offsets = appender_of(file)->restored_to >= 0;
     if (!keeps_offsets && facts.header.record_count == 0) {
         buffer_unref(batch);
@@ -213,11 +224,19 @@ static enum error build_stored(struct append_build *build, struct slice bytes)
     return link_batch(build, &build->keyless, &append, build->taken);
 }
 
-static enum error build_record(struct part *part, struct record *record)
+static enum error build_record(struct part *part, struct record *record, int32_t limit)
 {
     struct batch_builder *builder = &part->builder;
     int32_t place = builder->record_count;
     bool is_newest = place == 0 || record->timestamp > builder->max_timestamp;
+    if (builder->options.codec != CODEC_NONE) {
+        /* A record is smallest as the first of a batch, so TOO_LARGE lets it try there. */
+        uint64_t delta =
+            place == 0 ? 0 : (uint64_t)record->timestamp - (uint64_t)builder->base_timestamp;
+        if (!record_limit_allows(limit, builder->options.codec,
+                                 record_size(record, (int64_t)delta, place)))
+            return place == 0 ? ERROR_RECORD_TOO_LARGE : ERROR_TOO_LARGE;
+    }
     record->offset = place;
     enum error error = batch_builder_append(builder, record);
     if (error == ERROR_NONE && is_newest)
@@ -270,11 +289,11 @@ static enum error build_line(struct append_build *build, struct slice line, size
     size_t size = batch_builder_size(&part->builder);
     error = ERROR_TOO_LARGE;
     if (size == 0 || size + line.size <= (size_t)op->settings.batch_bytes_wanted)
-        error = build_record(part, &record);
+        error = build_record(part, &record, op->settings.record_limit);
     if (error == ERROR_TOO_LARGE && size > 0) {
         error = build_batch(build, part, taken_before);
         if (error == ERROR_NONE)
-            error = build_record(part, &record);
+            error = build_record(part, &record, op->settings.record_limit);
     }
     if (error == ERROR_NONE)
         part->text_bytes += record.value.size + 1;

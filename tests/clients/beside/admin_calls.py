@@ -33,7 +33,6 @@ EXPECTED = {
     r"create_topics.*\.retention\.ms\.value": "records stay for ever here unless a limit is set",
     r"create_topics, validated only .*\.num_partitions": "the test sets num.partitions=3",
     r"alter_configs with a bad value .*must be a whole number": "our words say what is right",
-    r".*\.errors\.deadletterqueue\.": "dead letters are newer than Apache Kafka 4.3",
     r"describe_features .*\.(kraft|metadata|eligible\.leader\.replicas)\.version": "we have our own controller",
     r"describe_metadata_quorum .*\.name: 'PLAINTEXT'": "nodes talk over the client listener",
 }

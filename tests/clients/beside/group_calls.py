@@ -13,7 +13,7 @@ import consumer_stories as consumer
 import share_stories as share
 import streams_stories as streams
 from comparison import Expected, check_same
-from group_broker import GROUP_RESOURCE, GroupBroker
+from group_broker import GROUP_RESOURCE, NO_TOPIC, GroupBroker
 from protocol import ROOT
 
 EXPECTED = {
@@ -38,7 +38,6 @@ EXPECTED = {
     r"a task has one active.*EndpointInformationEpoch": "endpoints",
     r"a task has one active.* \.03 .*PartitionsByUserEndpoint: .* instead of None": "endpoints",
     r"a task has one active.* \.1[12] .*(Tasks|ActivePartitions|GroupState)": "promotion",
-    r"the settings of a group.*Configs\.errors\.deadletterqueue\.": "dead_letters",
 }
 TYPES = ("classic", "consumer", "share", "streams")
 Story = Callable[[GroupBroker], None]
@@ -132,6 +131,8 @@ def bad_settings(one: GroupBroker) -> None:
         "share.renew.acknowledge.enable": ("FALSE", "odd"),
         "streams.num.standby.replicas": ("-1", "2", "3"),
         "streams.initial.rebalance.delay.ms": ("-1", "0", "1000000"),
+        "streams.assignor.name": ("sticky", "odd"),
+        "streams.rack.aware.assignment.tags": ("", "a,b", "a, a"),
         "retention.ms": ("1",), "group.consumer.session.timeout.ms": ("50000",)}
     for key, values in tried.items():
         for value in values:
@@ -153,9 +154,41 @@ def tokens(one: GroupBroker) -> None:
         one.ask("expire_delegation_token", version, {"Hmac": b"x"})
 
 
+def offsets_by_id(one: GroupBroker) -> None:
+    """a transaction commits offsets by topic id, and learns of a stale epoch"""
+    one.ask("find_coordinator", 4, {"KeyType": 1, "CoordinatorKeys": [one.group]}, silent=True)
+    producer = one.ask("init_producer_id", 5, {"TransactionalId": one.group, "TransactionTimeoutMs": 60000})
+    head = {"TransactionalId": one.group} | {key: producer[key] for key in ("ProducerId", "ProducerEpoch")}
+
+    def commit(version: int, epoch: int, topic_id: bytes = one.id) -> None:
+        partition = {"PartitionIndex": 0, "CommittedOffset": epoch, "CommittedMetadata": ""}
+        (one.ask if topic_id == one.id else one.refuse)("txn_offset_commit", version, head | {
+            "GroupId": one.group, "MemberId": "a", "GenerationIdOrMemberEpoch": epoch,
+            "Topics": [{"Name": one.topic, "TopicId": topic_id, "Partitions": [partition]}]})
+
+    commit(5, 2)
+    commit(6, 2)
+    consumer.join(one, "a")
+    commit(5, 9)
+    commit(6, 9)
+    commit(6, 2, NO_TOPIC)
+    commit(6, 2)
+
+
+def expected_node(one: GroupBroker) -> None:
+    """a client that expects another cluster or node is told to bootstrap again"""
+    own = one.ask("metadata", 12, {"Topics": []}, silent=True)["ClusterId"]
+    for cluster in (None, own, "other"):
+        for node in (-1, 1, 2):
+            answer = one.connection.ask("api_versions", 5, {
+                "ClientSoftwareName": "a", "ClientSoftwareVersion": "1", "ClusterId": cluster, "NodeId": node})
+            one.said.append(("api_versions 5", answer["ErrorCode"]))
+
+
 STORIES: list[Story] = [
     *consumer.STORIES, *share.STORIES, *streams.STORIES,
-    *(meeting(first, second) for first in TYPES for second in TYPES if first != second), settings, bad_settings, tokens]
+    *(meeting(first, second) for first in TYPES for second in TYPES if first != second), settings, bad_settings, tokens,
+    offsets_by_id, expected_node]
 
 
 def tell(story: Story, address: str, prefix: str) -> dict[str, Any]:

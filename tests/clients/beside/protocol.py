@@ -211,7 +211,8 @@ class Connection:
         for number in range(self.number + 1 - len(bodies), self.number + 1):
             raw = self.receive(struct.unpack(">i", self.receive(4))[0])
             assert struct.unpack(">i", raw[:4])[0] == number
-            answers.append(Decoder(api.response, version, raw[5 if version >= api.response.flexible else 4:]).decode())
+            has_tags = version >= api.response.flexible and name != "api_versions"
+            answers.append(Decoder(api.response, version, raw[5 if has_tags else 4:]).decode())
         return answers
 
     def receive(self, size: int) -> bytes:

@@ -25,7 +25,7 @@ def owning(**lists: list[Answer]) -> Answer:
 
 def join(one: GroupBroker, member: str, **fields: Any) -> Answer:
     """A heartbeat at epoch 0."""
-    return one.heartbeat(API, 0, member, 0, NO_TASKS | {
+    return one.heartbeat(API, 1, member, 0, NO_TASKS | {
         "RebalanceTimeoutMs": 60000, "ProcessId": "process of " + member,
         "Topology": topology({"SourceTopics": [one.topic]})} | fields)
 
@@ -33,7 +33,7 @@ def join(one: GroupBroker, member: str, **fields: Any) -> Answer:
 def beat(one: GroupBroker, member: str, epoch: int | None = None, holds: Callable[[Answer], Any] | None = None,
          **fields: Any) -> Answer:
     """A later heartbeat."""
-    return one.heartbeat(API, 0, member, epoch, fields, holds)
+    return one.heartbeat(API, 1, member, epoch, fields, holds)
 
 
 def streams_walk(one: GroupBroker) -> None:
@@ -61,12 +61,11 @@ def streams_walk(one: GroupBroker) -> None:
 def streams_bad_joins(one: GroupBroker) -> None:
     """malformed heartbeats and topologies of Kafka Streams are refused"""
     source = {"SourceTopics": [one.topic]}
-    offsets = [{"SubtopologyId": "0", "Partition": 0, "Offset": 1}]
     wrong: list[Answer] = [
-        {"GroupId": ""}, {"MemberId": ""}, {"InstanceId": ""}, {"InstanceId": "i"}, {"RackId": ""},
+        {"GroupId": ""}, {"MemberId": ""}, {"InstanceId": ""}, {"RackId": ""},
         {"RebalanceTimeoutMs": -1}, {"Topology": None}, {"ActiveTasks": None}, {"StandbyTasks": None},
         {"WarmupTasks": None}, {"ActiveTasks": tasks(0)}, {"StandbyTasks": tasks(0)}, {"WarmupTasks": tasks(0)},
-        {"TaskOffsets": offsets}, {"TaskEndOffsets": offsets}, {"MemberEpoch": -3, "Topology": None},
+        {"MemberEpoch": -3, "Topology": None},
         {"MemberEpoch": -2, "Topology": None}, {"MemberEpoch": -1, "Topology": None},
         {"MemberEpoch": 4, "Topology": None}]
     parts: list[Answer] = [
@@ -157,5 +156,37 @@ def streams_offsets(one: GroupBroker) -> None:
     one.delete_group()
 
 
+def streams_static(one: GroupBroker) -> None:
+    """a static member of a streams group keeps its tasks while it restarts"""
+    pod = {"InstanceId": "pod", "ProcessId": "disk"}
+    join(one, "a", **pod)
+    join(one, "b", **pod)
+    beat(one, "a", InstanceId="unknown")
+    beat(one, "a", epoch=-2, InstanceId="pod")
+    one.described("streams")
+    join(one, "b", RebalanceTimeoutMs=70000, **pod)
+    beat(one, "a", epoch=2, InstanceId="pod")
+    one.commit("b", 2, 0)
+    beat(one, "b", epoch=-2, InstanceId="pod")
+    join(one, "c", RackId="north", **pod)
+    one.described("streams")
+    beat(one, "c", epoch=-1, InstanceId="pod")
+    one.described("streams")
+
+
+def streams_reports(one: GroupBroker) -> None:
+    """a streams member reports offsets, is told of missing tags, and cannot store a description"""
+    offsets = [{"SubtopologyId": "0", "Partition": 0, "Offset": 7}]
+    one.configure({"streams.rack.aware.assignment.tags": "zone,row"})
+    join(one, "a", TaskOffsets=offsets, ClientTags=[{"Key": "row", "Value": "1"}])
+    one.heartbeat(API, 0, "a", None, {})
+    beat(one, "a", TaskEndOffsets=offsets, ClientTags=[{"Key": key, "Value": "1"} for key in ("row", "zone")])
+    one.ask("streams_group_topology_description_update", 0,
+            {"GroupId": one.group, "MemberId": "a", "TopologyDescription": {}})
+    for wanted in (False, True):
+        one.ask("streams_group_describe", 1, {"GroupIds": [one.group, "none"], "IncludeTopologyDescription": wanted})
+    one.ask("delete_groups", 3, {"GroupsNames": [one.group, "none"]})
+
+
 STORIES = [streams_walk, streams_bad_joins, streams_bad_beats, streams_topics, streams_statuses, streams_delayed,
-           streams_offsets]
+           streams_offsets, streams_static, streams_reports]

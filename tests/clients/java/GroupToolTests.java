@@ -13,7 +13,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 final class GroupToolTests {
     private static final String GROUPS = ToolTests.GROUPS;
     private static final String SHARE_GROUPS = "consumer.group.ShareGroupCommand";
-    private static final String CONFIGS = "kafka.admin.ConfigCommand";
+    private static final String CONFIGS = "org.apache.kafka.tools.ConfigCommand";
 
     private GroupToolTests() {
     }
@@ -92,8 +92,9 @@ final class GroupToolTests {
     static void features(Admin admin) throws Exception {
         Tool said = ToolTests.tool("FeatureCommand", "describe");
         for (String feature : List.of("group.version", "share.version", "streams.version")) {
-            checkRow(said, feature + " SupportedMinVersion: 0 SupportedMaxVersion: 1 FinalizedVersionLevel: 1",
-                "kafka-features shows " + feature + " at level 1");
+            int level = feature.equals("share.version") ? 2 : 1;
+            checkRow(said, feature + " SupportedMinVersion: 0 SupportedMaxVersion: " + level + " FinalizedVersionLevel: " + level,
+                "kafka-features shows " + feature + " at level " + level);
         }
     }
 }

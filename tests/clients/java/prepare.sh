@@ -14,3 +14,14 @@ prepare_java() {
     jars=$(cache_for java "$suite_dir/java/pom.xml")
     prepare "$jars" fetch_jars
 }
+
+fetch_older_jars() {
+    mvn -q -B -f "$suite_dir/java/older.xml" dependency:copy-dependencies -DoutputDirectory="$1"
+}
+
+# Exports $OLDER_JARS, which has the client and Kafka Streams of an older release.
+prepare_older_java() {
+    OLDER_JARS=$(cache_for java-older "$suite_dir/java/older.xml")
+    export OLDER_JARS
+    prepare "$OLDER_JARS" fetch_older_jars
+}

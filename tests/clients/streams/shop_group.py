@@ -3,6 +3,7 @@
 
 shop_group.py ADDRESSES PREFIX DIRECTORY JAVA... The last arguments start a JVM that finds Shop and Kafka's tools.
 With $KILL_COORDINATOR that command runs too when the instance is killed. Without it Kafka's tool is tried.
+The first instance has static members. The second one runs the older release in $OLDER_JARS.
 """
 import os
 import pathlib
@@ -25,12 +26,12 @@ GROUP = f"{PREFIX}.shop"
 class Instance:
     """One process of the application. Nothing listens at its endpoint."""
 
-    def __init__(self, port: int, threads: int) -> None:
+    def __init__(self, port: int, threads: int, java: list[str], *settings: str) -> None:
         self.directory = pathlib.Path(DIRECTORY) / f"{PREFIX}-{port}"
         self.directory.mkdir()
         with open(f"{self.directory}.log", "ab") as said:
             self.program = subprocess.Popen(
-                [*JAVA, "Shop", ADDRESSES, PREFIX, str(self.directory), "group.protocol=streams",
+                [*java, "Shop", ADDRESSES, PREFIX, str(self.directory), "group.protocol=streams", *settings,
                  f"num.stream.threads={threads}", f"application.server=localhost:{port}"], stdout=said, stderr=said)
 
     def has(self, kind: str) -> list[str]:
@@ -120,7 +121,8 @@ def main() -> None:
     for user in range(USERS):
         shop.send("users", f"user{user}", f"name of user{user}", 0)
     shop.write(0, LINES // 3)
-    first, second = Instance(1, threads=2), Instance(2, threads=1)
+    first = Instance(1, 2, JAVA, "group.instance.id=first")
+    second = Instance(2, 1, [*JAVA, "-cp", f"{DIRECTORY}/classes:{os.environ['OLDER_JARS']}/*"])
     try:
         outcomes = run(shop, first, second)
         if all(outcomes) and "KILL_COORDINATOR" not in os.environ:
