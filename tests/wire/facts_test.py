@@ -105,10 +105,6 @@ def all_facts() -> dict[str, dict]:
                 if re.fullmatch(r'common/(message|metadata)/\w+\.json', name):
                     fact = json.loads(string_or_comment.sub(r'\1', jar.read(name).decode()))
                     facts[fact['name']] = fact
-    # Our schema has the name that later releases of Kafka give this field. Names are not on the wire.
-    for field in facts['TxnOffsetCommitRequest']['fields']:
-        if field['name'] == 'GenerationId':
-            field['name'] = 'GenerationIdOrMemberEpoch'
     return facts
 
 

@@ -52,10 +52,10 @@ public class Kafka {
     }
 
     private static boolean controllerTakes(AclBinding binding) throws Exception {
-        Method validate = AclControlManager.class.getDeclaredMethod("validateNewAcl", AclBinding.class);
+        Method validate = AclControlManager.class.getDeclaredMethod("validateNewAcl", AclBinding.class, boolean.class);
         validate.setAccessible(true);
         try {
-            validate.invoke(null, binding);
+            validate.invoke(null, binding, true);
             return true;
         } catch (InvocationTargetException failure) {
             if (failure.getCause() instanceof ApiException)
