@@ -66,7 +66,7 @@ static enum error run(void)
         if (*number == 0)
             *number = ++world.input.process_count;
         units_free(&world.members[i].target);
-        world.members[i] = (struct sticky_member){*number - 1, &world.held[i], {0}};
+        world.members[i] = (struct sticky_member){*number - 1, &world.held[i], {0}, {0}};
     }
     enum error error = sticky_assign(&world.input);
     for (uint32_t i = 0; i < world.input.member_count; i++)
