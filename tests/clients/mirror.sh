@@ -13,6 +13,7 @@ watch_mirror() {
 }
 
 prepare_java
+prepare_older_java
 prepare_python
 connect
 start_apache_kafka
@@ -35,7 +36,7 @@ offset.storage.replication.factor=1
 status.storage.replication.factor=1
 config.storage.replication.factor=1
 PROPERTIES
-java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xmx512M -cp "$jars/*" org.apache.kafka.connect.mirror.MirrorMaker \
+java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Xmx512M -cp "$OLDER_JARS/*" org.apache.kafka.connect.mirror.MirrorMaker \
     "$TEST_DIR/mirror.properties" > "$TEST_DIR/mirror.log" 2>&1 &
 beside_pids=$!
 watch_mirror run || fail_quietly $?

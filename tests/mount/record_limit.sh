@@ -35,7 +35,7 @@ for root in "$old" "$TEST_DIR/far"; do
     check 'the limit is for a record, not for a write' \
         dd if="$TEST_DIR/lines" of="$root/packed/0" bs=1M oflag=append conv=notrunc,fsync status=none
     check_error 'a longer line is refused where the mount compresses' 'Message too long' write_to "$root/packed/0" "$long"
-    check 'and the key is named' last_error_has "$root" "$key"
+    check 'and the key is named' grep -qF "$key" <(tail -n 1 "$root/.errors")
     check_error 'so is a line of JSON' 'Message too long' write_to "$root/packed/.json/0" "{\"payload\":\"$long\"}"
     check_error 'and a blob' 'Message too long' write_to "$root/packed/.blob/0" "$long"
 done

@@ -2,7 +2,11 @@
 # The jars of Apache Kafka in java/pom.xml, fetched once. Sets $jars.
 
 fetch_jars() {
-    mvn -q -B -f "$suite_dir/java/pom.xml" dependency:copy-dependencies -DoutputDirectory="$1"
+    mvn -q -B -f "$suite_dir/java/pom.xml" dependency:copy-dependencies -DoutputDirectory="$1" || return
+    # The file connector is the one of 4.3. It asks for its version by a class that 4.4 has moved.
+    echo 'package org.apache.kafka.common.utils;
+        public class AppInfoParser { public static String getVersion() { return "4.3.1"; } }' > "$TEST_DIR/AppInfoParser.java"
+    javac -d "$TEST_DIR/moved" "$TEST_DIR/AppInfoParser.java" && jar cf "$1/moved.jar" -C "$TEST_DIR/moved" .
 }
 
 prepare_java() {
@@ -10,7 +14,7 @@ prepare_java() {
     needs java javac mvn
     version=$(sed -n 's/.*kafka-tools.*<version>\(.*\)<.version>.*/\1/p' "$suite_dir/java/pom.xml")
     jars=$HOME/.cache/kafka-$version # Where others on this machine keep the same jars.
-    [ ! -e "$jars/.complete" ] || ! ls "$jars"/connect-mirror-*.jar "$jars"/{connect-file,kafka-streams}-*.jar > /dev/null 2>&1 || return 0
+    [ ! -e "$jars/.complete" ] || ! ls "$jars"/{connect-file,kafka-streams}-*.jar > /dev/null 2>&1 || return 0
     jars=$(cache_for java "$suite_dir/java/pom.xml")
     prepare "$jars" fetch_jars
 }
@@ -19,7 +23,7 @@ fetch_older_jars() {
     mvn -q -B -f "$suite_dir/java/older.xml" dependency:copy-dependencies -DoutputDirectory="$1"
 }
 
-# Exports $OLDER_JARS, which has the client and Kafka Streams of an older release.
+# Exports $OLDER_JARS, which has the client, Kafka Streams and MirrorMaker of an older release.
 prepare_older_java() {
     OLDER_JARS=$(cache_for java-older "$suite_dir/java/older.xml")
     export OLDER_JARS
