@@ -407,7 +407,7 @@ def check_config_keys(tidy):
                 "config_check.c", "config_rows.c", "config_set.c"):
             named.update(re.findall(r'"([a-z][a-z0-9.]+)"', text))
     # A group's key is read with its node key and its bounds.
-    for key, bounds in re.findall(r'^GROUP_NUMBER\("([a-z.]+)"(.*?)\),$', tidy.texts[
+    for key, bounds in re.findall(r'^GROUP_(?:NUMBER|LIST)\("([a-z.]+)"(.*?)\),$', tidy.texts[
             pathlib.Path("broker/config/config_rows_group_types.inc")], re.DOTALL | re.MULTILINE):
         if key in named:
             named.update(["group." + key, *re.findall(r'"(group\.[a-z.]+)"', bounds)])

@@ -44,6 +44,11 @@
         .minimum = minimum_, .maximum = INT32_MAX, .synonym = "group." key_, .least_key = least_,  \
         .most_key = most_, .help = help_                                                           \
     }
+#define GROUP_LIST(key_, help_)                                                                    \
+    {                                                                                              \
+        .scope = CONFIG_GROUP, .type = CONFIG_LIST, .key = key_, .default_text = "",               \
+        .synonym = "group." key_, .help = help_                                                    \
+    }
 #define GROUP_TEXT(type_, key_, default_, choices_, help_)                                         \
     {                                                                                              \
         .scope = CONFIG_GROUP, .type = CONFIG_##type_, .key = key_, .default_text = default_,      \
@@ -100,7 +105,7 @@ enum { LIVE, FIXED };
 /* Of rows accepted so that a server.properties written for Kafka works as it is. */
 #define NO_EFFECT ACCEPTED("it tunes Apache Kafka's own machinery: no effect here.")
 #define ACCEPTED(why_) "Accepted for compatibility; " why_, .no_effect = true
-#define NO_COPY_LAG ACCEPTED("uploads never wait, because they are also the backup.")
+#define NO_COPY_LAG "uploads never wait, because they are also the backup."
 /* Of rows whose feature is not here yet: what it will do, and why it does not. Setting one is
  * reported when the node starts. */
 #define NOT_YET(help_, why_) help_ " No effect yet: " why_ ".", .no_effect = true

@@ -64,10 +64,9 @@ GROUP_NUMBER("streams.initial.rebalance.delay.ms", "3000", 0, NULL, NULL,
              "assignment."),
 GROUP_TEXT(STRING, "streams.assignor.name", "sticky", "sticky",
            "The assignor of a streams group's tasks. There is only one."),
-{.scope = CONFIG_GROUP, .type = CONFIG_LIST, .key = "streams.rack.aware.assignment.tags",
- .default_text = "", .synonym = "group.streams.rack.aware.assignment.tags",
- .help = "A member of a streams group is warned if it lacks one of these client tags. As in Kafka, "
-         "the sticky assignor does not use them."},
+GROUP_LIST("streams.rack.aware.assignment.tags",
+           "A member of a streams group is warned if it lacks one of these client tags. As in "
+           "Kafka, the sticky assignor does not use them."),
 NODE_NUMBER(INT, "group.consumer.session.timeout.ms", "45000", 1, INT32_MAX, FIXED,
             "Milliseconds without a heartbeat after which a member of a consumer group is "
             "removed."),

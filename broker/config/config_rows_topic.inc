@@ -78,8 +78,9 @@ TOPIC_NUMBER(INT, "min.insync.replicas", "1", 1, INT32_MAX, "min.insync.replicas
 TOPIC_TEXT(BOOLEAN, "preallocate", "false", BOOLEANS, "log.preallocate",
            ACCEPTED("segments grow as they are written here.")),
 TOPIC_NUMBER(LONG, "remote.copy.lag.bytes", "-1", -1, INT64_MAX, "log.remote.copy.lag.bytes",
-             NO_COPY_LAG),
-TOPIC_NUMBER(LONG, "remote.copy.lag.ms", "0", -1, INT64_MAX, "log.remote.copy.lag.ms", NO_COPY_LAG),
+             ACCEPTED(NO_COPY_LAG)),
+TOPIC_NUMBER(LONG, "remote.copy.lag.ms", "0", -1, INT64_MAX, "log.remote.copy.lag.ms",
+             ACCEPTED(NO_COPY_LAG)),
 TOPIC_TEXT(BOOLEAN, "remote.log.copy.disable", "false", BOOLEANS, NULL,
            "No more records of a tiered topic leave the disk. Those in the bucket stay readable, "
            "and the backup goes on."),

@@ -21,7 +21,6 @@
 #include "partition/prefetch.h"
 #include "record/build.h"
 #include "record/record_limit.h"
-#include "record/validate.h"
 #include "wire/api_produce.h"
 
 /* Kafka's own tools may write to internal topics under this name. */

@@ -22,11 +22,8 @@ EXPECTED = {
     r"members of a share group.* \.06 .*\.Assignment: \{.* instead of None": "lost_answer",
     r"(patterns are those|a full consumer group|start offsets of a share).*Epoch: (2 instead of 1|3 instead of 2)$":
         "first_epoch",
-    r"patterns are those.*Epoch: 4 instead of 3$": "first_epoch",
     r".*join_group 9\.ProtocolName: '' instead of None": "refused_join",
     r"offsets are committed and read.*ErrorCode: 25 instead of -1": "unexpected_error",
-    r"a classic member joins.*ErrorCode: 23 instead of -1": "unexpected_error",
-    r"share fetches that name no.* \.19 share_fetch": "unexpected_error",
     r"start offsets of a share.* \.14 describe_share_group_offsets": "unexpected_error",
     r"share fetches that name no.* \.08 share_acknowledge 2\.Responses: .* instead of \[\]": "empty_group_id",
     r"the share coordinator stores.*Results: .*'ErrorCode': 42.* instead of \[\]": "empty_group_id",
@@ -37,7 +34,10 @@ EXPECTED = {
     r"start offsets of a share.* \.07 .*Topics\[0\]\.Partitions: ": "whole_topic",
     r"a task has one active.*EndpointInformationEpoch": "endpoints",
     r"a task has one active.* \.03 .*PartitionsByUserEndpoint: .* instead of None": "endpoints",
-    r"a task has one active.* \.1[12] .*(Tasks|ActivePartitions|GroupState)": "promotion",
+    r"a task has one active.* \.1[012] .*(Tasks|ActivePartitions|GroupState|MemberEpoch)": "promotion",
+    r"(a partition moves.* \.22|a static consumer.* \.21|a consumer is removed.* \.08|members of a share.* \.19"
+    r"|a task has one.* \.14|the first assignment.* \.06|a static member.* \.13) .*AssignmentEpoch": "empty_group",
+    r"the settings of a group.*streams\.assignor\.name\.Synonyms": "one_assignor",
 }
 TYPES = ("classic", "consumer", "share", "streams")
 Story = Callable[[GroupBroker], None]

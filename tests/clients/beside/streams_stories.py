@@ -91,7 +91,7 @@ def streams_bad_beats(one: GroupBroker) -> None:
     beat(one, "a", ActiveTasks=tasks(0))
     beat(one, "a", **owning(ActiveTasks=tasks(3)))
     beat(one, "a", **owning(StandbyTasks=[{"SubtopologyId": "odd", "Partitions": [0]}]))
-    beat(one, "a", **owning(WarmupTasks=tasks(0)))
+    beat(one, "a", **owning(WarmupTasks=tasks(3)))
     join(one, "b", Topology=topology(source, epoch=2))
     join(one, "b", Topology=topology({"SourceTopics": ["other"]}, epoch=1))
     join(one, "a", Topology=topology(source, epoch=1))
@@ -178,8 +178,8 @@ def streams_reports(one: GroupBroker) -> None:
     """a streams member reports offsets, is told of missing tags, and cannot store a description"""
     offsets = [{"SubtopologyId": "0", "Partition": 0, "Offset": 7}]
     one.configure({"streams.rack.aware.assignment.tags": "zone,row"})
-    join(one, "a", TaskOffsets=offsets, ClientTags=[{"Key": "row", "Value": "1"}])
-    one.heartbeat(API, 0, "a", None, {})
+    join(one, "a", ClientTags=[{"Key": "row", "Value": "1"}])
+    one.heartbeat(API, 0, "a", None, {"TaskOffsets": offsets})
     beat(one, "a", TaskEndOffsets=offsets, ClientTags=[{"Key": key, "Value": "1"} for key in ("row", "zone")])
     one.ask("streams_group_topology_description_update", 0,
             {"GroupId": one.group, "MemberId": "a", "TopologyDescription": {}})

@@ -13,7 +13,7 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 final class GroupToolTests {
     private static final String GROUPS = ToolTests.GROUPS;
     private static final String SHARE_GROUPS = "consumer.group.ShareGroupCommand";
-    private static final String CONFIGS = "org.apache.kafka.tools.ConfigCommand";
+    private static final String CONFIGS = "ConfigCommand";
 
     private GroupToolTests() {
     }

@@ -145,7 +145,7 @@ final class ToolTests {
 
     static void configs(Admin admin) throws Exception {
         String topic = Suite.create(admin, "tool-config", 1);
-        String configs = "org.apache.kafka.tools.ConfigCommand";
+        String configs = "ConfigCommand";
         Tool said = tool(configs, "--alter", "--topic", topic, "--add-config",
             "retention.ms=777000,cleanup.policy=[compact,delete]");
         check(said, said.tells("Completed updating config for topic " + topic), "kafka-configs alters");
@@ -165,7 +165,7 @@ final class ToolTests {
 
     /** Client quotas of every kind of entity, as kafka-configs sets and shows them. */
     static void quotas(Admin admin) throws Exception {
-        String configs = "org.apache.kafka.tools.ConfigCommand";
+        String configs = "ConfigCommand";
         String[][] entities = {
             {"--entity-type", "users", "--entity-name", "tool-user"},
             {"--entity-type", "clients", "--entity-default"},
@@ -194,7 +194,7 @@ final class ToolTests {
 
     private static boolean configTells(String topic, String text) {
         try {
-            return tool("org.apache.kafka.tools.ConfigCommand", "--describe", "--topic", topic).tells(text);
+            return tool("ConfigCommand", "--describe", "--topic", topic).tells(text);
         } catch (Exception error) {
             return false;
         }
