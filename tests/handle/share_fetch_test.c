@@ -68,7 +68,11 @@ static void limits_of_records_and_bytes_hold_over_partitions_in_turn(void **stat
     struct share_rig *rig = *state;
     struct member ann = member_of(rig, "ann", 1);
     ann.partition_count = 3;
-    expect(member_fetch(&ann), "");
+    member_start(&ann, API_SHARE_FETCH);
+    rig_run_for(rig, 50);
+    const struct share_fetch_response *first = exchange_answer(&ann.exchange);
+    assert_int_equal(first->responses->partitions_count, 3); /* It names the empty ones too. */
+    exchange_done(&ann.exchange);
     for (int32_t i = 0; i < 3; i++)
         append(rig, i, 3, 10);
     ann.asked.share_acquire_mode = 1;
@@ -133,6 +137,11 @@ static void waiting_members_are_served_in_order(void **state)
     expect(member_answer(&members[0]), "0:1-1x2");
     request_cancel(&members[1].exchange.request);
     expect(member_answer(&members[1]), "");
+    /* A fetch that needs no bytes does not wait. */
+    int64_t began_ms = now_ms(rig);
+    members[1].asked.min_bytes = 0;
+    expect(member_fetch(&members[1]), "");
+    assert_in_range(now_ms(rig) - began_ms, 0, 500);
 }
 
 static void a_full_window_opens_when_its_start_moves(void **state)

@@ -207,11 +207,12 @@ void rig_run_for(struct share_rig *rig, int64_t ms)
 
 struct member member_of(struct share_rig *rig, const char *id, uint64_t connection_id)
 {
-    return (struct member){.rig = rig,
-                           .id = id,
-                           .connection_id = connection_id,
-                           .partition_count = 1,
-                           .asked = {.max_bytes = 1 << 20, .max_records = 500, .batch_size = 500}};
+    return (struct member){
+        .rig = rig,
+        .id = id,
+        .connection_id = connection_id,
+        .partition_count = 1,
+        .asked = {.min_bytes = 1, .max_bytes = 1 << 20, .max_records = 500, .batch_size = 500}};
 }
 
 void member_note(struct member *member, int32_t partition, int64_t first, int64_t last, int8_t type)

@@ -330,6 +330,8 @@ static void fetch_begin(struct share_exchange *exchange)
     };
     fetch->min_bytes =
         body->min_bytes < fetch->ask.max_bytes ? body->min_bytes : fetch->ask.max_bytes;
+    if (body->min_bytes <= 0)
+        fetch->until_ms = now_ms(fetch);
     fetch->has_answer = fetch->has_answer || fetch->live_count == 0 || body->max_records <= 0;
     fetch->is_fetching = true;
     fetch->timer.fire = round_due;

@@ -111,6 +111,7 @@ static bool response_fill(struct share_exchange *exchange, struct share_part *fe
 {
     struct request *request = exchange->request;
     struct share_fetch_response *response = request->response;
+    const struct share_fetch_request *body = request->body;
     uint32_t used = 0;
     const struct share_part **parts = arena_allocate_array(
         &request->arena, exchange->acknowledged_count + count, sizeof(struct share_part *));
@@ -119,7 +120,7 @@ static bool response_fill(struct share_exchange *exchange, struct share_part *fe
     for (uint32_t i = 0; i < exchange->acknowledged_count; i++)
         parts[used++] = &exchange->acknowledged[i];
     for (; fetched != NULL; fetched = fetched->next) {
-        if (has_news(fetched))
+        if (body->share_session_epoch == SHARE_EPOCH_OPEN || has_news(fetched))
             parts[used++] = fetched;
     }
     qsort((void *)parts, used, sizeof(struct share_part *), by_place);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The response of a ShareFetch. It names only partitions with records, an error or
- * acknowledgements. */
+/* The response of a ShareFetch. The first of a session names all partitions. Later ones name only
+ * partitions with records, an error or acknowledgements. */
 #ifndef BROKER_HANDLE_SHARE_FETCH_RESPONSE_H
 #define BROKER_HANDLE_SHARE_FETCH_RESPONSE_H
 

@@ -28,7 +28,6 @@ EXPECTED = {
     r"share fetches that name no.* \.08 share_acknowledge 2\.Responses: .* instead of \[\]": "empty_group_id",
     r"the share coordinator stores.*Results: .*'ErrorCode': 42.* instead of \[\]": "empty_group_id",
     r"the share coordinator stores.*(read|write)_share.*ErrorCode: 3 instead of 42": "missing_partition",
-    r"records are accepted.* \.07 share_fetch 2\.Responses: \[\] instead": "quiet_partition",
     r"under read_committed.* \.(13 .*(FirstOffset: 3 instead of 2|Records: \['3 )|15 .*Lag: 1 instead of 2)":
         "abort_marker",
     r"start offsets of a share.* \.07 .*Topics\[0\]\.Partitions: ": "whole_topic",
