@@ -453,7 +453,8 @@ void group_member_each(struct group_coordinator *coordinator, struct slice group
             .instance_id = slice_of(member->instance_id),
             .client_id = slice_of(member->client_id),
             .client_host = slice_of(member->client_host),
-            .metadata = protocol != NULL ? protocol->metadata : SLICE_EMPTY,
+            .metadata =
+                group->state == GROUP_STABLE && protocol != NULL ? protocol->metadata : SLICE_EMPTY,
             .assignment = group->state == GROUP_STABLE && member->assignment != NULL
                               ? slice_from(member->assignment, member->assignment_size)
                               : SLICE_EMPTY,
@@ -493,15 +494,7 @@ enum error group_check_member(struct group_coordinator *coordinator, struct slic
     if (error != ERROR_NONE)
         return error;
     struct group *group = group_find(coordinator, group_id);
-    struct group_member *member;
-    if (group != NULL && group->epochs != NULL)
-        return epoch_group_check_fetch(group->epochs, member_id, generation_id);
-    if (member_id.size == 0 || generation_id < 0)
+    if (group == NULL || group->epochs == NULL)
         return ERROR_NONE;
-    if (group == NULL)
-        return ERROR_UNKNOWN_MEMBER_ID;
-    error = member_check(group, member_id, SLICE_NULL, &member);
-    if (error == ERROR_NONE && generation_id != group->generation_id)
-        error = ERROR_ILLEGAL_GENERATION;
-    return error;
+    return epoch_group_check_fetch(group->epochs, member_id, generation_id);
 }

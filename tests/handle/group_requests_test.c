@@ -244,6 +244,31 @@ static void offsets_of_one_group_are_fetched(void **state)
     }
 }
 
+static void version_1_tells_a_refusal_for_each_partition(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct exchange exchange;
+    coordinator(f);
+    assert_kafka_error(commit_one(f, 8, "orders", UUID_ZERO, 1, SLICE_NULL), ERROR_NONE);
+    fixture_raise_level(f);
+    fixture_set(f, "authorizer.class.name",
+                "org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+    struct offset_fetch_request *body = exchange_begin(f, &exchange, API_OFFSET_FETCH, 1);
+    int32_t partition = 1;
+    struct offset_fetch_request_topic topic = {slice_of("orders"), &partition, 1};
+    body->group_id = slice_of("g");
+    body->topics = &topic;
+    body->topics_count = 1;
+    exchange.request.requester.principal = slice_of("User:stranger");
+    exchange.request.requester.listener_name = "OUTSIDE";
+    exchange.request.requester.peer_node_id = PEER_CLIENT;
+    const struct offset_fetch_response *answer = answer_of(f, &exchange);
+    assert_int_equal(answer->topics_count, 1);
+    assert_kafka_error(answer->topics->partitions->error_code, ERROR_GROUP_AUTHORIZATION_FAILED);
+    assert_int_equal(answer->topics->partitions->committed_offset, -1);
+    exchange_done(&exchange);
+}
+
 /* From version 8 several groups, from 10 topics by id. */
 static void offsets_of_several_groups_are_fetched(void **state)
 {
@@ -262,6 +287,9 @@ static void offsets_of_several_groups_are_fetched(void **state)
         for (int i = 0; i < 2; i++) {
             offset_fetch_request_group_init(&groups[i]);
             groups[i].group_id = slice_of(i == 0 ? "g" : "other");
+            /* A classic or unknown group does not check the member. */
+            groups[i].member_id = slice_of("nobody");
+            groups[i].member_epoch = 5;
             groups[i].topics = topics;
             groups[i].topics_count = 2;
         }
@@ -354,6 +382,26 @@ static void groups_are_described(void **state)
         bool told = version >= 3 && version < 6; /* With an error Kafka tells no operations. */
         assert_int_equal(answer->groups[1].authorized_operations, told ? 3400 : INT32_MIN);
         exchange_done(&exchange);
+    }
+}
+
+/* A client cannot read the metadata without the protocol, which only a stable group names. */
+static void only_a_stable_group_shows_its_members_metadata(void **state)
+{
+    struct broker_fixture *f = *state;
+    char member[MEMBER_ID_BYTES];
+    struct slice name = slice_of("g");
+    coordinator(f);
+    assert_kafka_error(join(f, 3, "", member), ERROR_NONE);
+    for (int syncs = 0; syncs < 2; syncs++) {
+        struct exchange exchange;
+        struct describe_groups_request *body = exchange_begin(f, &exchange, API_DESCRIBE_GROUPS, 6);
+        body->groups = &name;
+        body->groups_count = 1;
+        const struct describe_groups_response *answer = answer_of(f, &exchange);
+        assert_int_equal(answer->groups->members->member_metadata.size > 0, syncs > 0);
+        exchange_done(&exchange);
+        assert_kafka_error(sync_alone(f, member, 1), ERROR_NONE);
     }
 }
 
@@ -455,9 +503,11 @@ int main(void)
         WITH_BROKER(members_leave_each_with_an_answer),
         WITH_BROKER(offsets_are_committed_in_every_version),
         WITH_BROKER(offsets_of_one_group_are_fetched),
+        WITH_BROKER(version_1_tells_a_refusal_for_each_partition),
         WITH_BROKER(offsets_of_several_groups_are_fetched),
         WITH_BROKER(offsets_are_deleted_unless_they_are_needed),
         WITH_BROKER(groups_are_described),
+        WITH_BROKER(only_a_stable_group_shows_its_members_metadata),
         WITH_BROKER(groups_are_listed_by_state_and_type),
         WITH_BROKER(only_empty_groups_are_deleted),
         WITH_BROKER(coordinators_are_found),

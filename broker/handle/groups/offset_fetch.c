@@ -131,6 +131,8 @@ static bool fetch_topic(struct request *request, struct slice group_id,
         error = topic == NULL ? ERROR_UNKNOWN_TOPIC_ID : ERROR_NONE;
         name = slice_of(topic == NULL ? "" : topic->name);
     }
+    if (group->error_code == error_to_kafka(ERROR_GROUP_AUTHORIZATION_FAILED))
+        error = ERROR_GROUP_AUTHORIZATION_FAILED;
     if (error == ERROR_NONE && !access_allowed(request, ACL_TOPIC, name))
         error = ERROR_TOPIC_AUTHORIZATION_FAILED;
     struct slice kept = offsets_kept_name(catalog, topic, name);
@@ -164,7 +166,9 @@ static bool fetch_asked(struct request *request, struct slice group_id,
     answer->topics = arena_allocate_array(&request->arena, count, sizeof *answer->topics);
     if (answer->topics == NULL)
         return false;
-    answer->error_code = error_to_kafka(group_coordinator_check(request->broker->groups, group_id));
+    if (answer->error_code == 0)
+        answer->error_code =
+            error_to_kafka(group_coordinator_check(request->broker->groups, group_id));
     for (uint32_t i = 0; i < count; i++) {
         if (!fetch_topic(request, group_id, &asked[i], answer))
             return false;
@@ -246,7 +250,9 @@ static bool fetch_one_group(struct request *request, struct offset_fetch_respons
     bool everything = body->topics == NULL && request->version >= 2;
     if (!access_allowed(request, ACL_GROUP, body->group_id)) {
         group.error_code = error_to_kafka(ERROR_GROUP_AUTHORIZATION_FAILED);
-        return copy_old_shape(request, &group, response);
+        /* Version 1 has no error for the group, so each partition carries it. */
+        if (request->version >= 2)
+            return copy_old_shape(request, &group, response);
     }
     struct asked_topic *asked =
         arena_allocate_array(&request->arena, body->topics_count, sizeof *asked);
