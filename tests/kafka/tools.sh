@@ -15,12 +15,12 @@ coproc JAVA { exec java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dlog4j2.level=
 package=org.apache.kafka.tools
 declare -A classes=([topics]=$package.TopicCommand [broker-api-versions]=$package.BrokerApiVersionsCommand
     [console-producer]=$package.ConsoleProducer [console-consumer]=$package.consumer.ConsoleConsumer
-    [consumer-groups]=$package.consumer.group.ConsumerGroupCommand [configs]=org.apache.kafka.tools.ConfigCommand
+    [consumer-groups]=$package.consumer.group.ConsumerGroupCommand [configs]=$package.ConfigCommand
     [cluster]=$package.ClusterTool [metadata-quorum]=$package.MetadataQuorumCommand [get-offsets]=$package.GetOffsetShell
     [acls]=$package.AclCommand [transactions]=$package.TransactionsCommand)
 
 # run TOOL ARGUMENT...: runs the tool of $side on $input, and prints its output and its status. Ids and times are
-# masked. Kafka 4.3 also prints warnings about the older names of options there.
+# masked. Kafka also prints warnings about the older names of options there.
 run() {
     local status IFS=$'\t'
     printf '%b' "${input:-}" > in

@@ -8,7 +8,7 @@ limit_seconds=420
 . "$suite_dir/java/prepare.sh"
 . "$(dirname "$0")/mirror.bash"
 
-old=$TEST_DIR/old/mount new=$TEST_DIR/new/mount
+mount=yes old=$TEST_DIR/old/mount new=$TEST_DIR/new/mount
 producer() {
     java -XX:+UseSerialGC -XX:TieredStopAtLevel=1 -Dlog4j2.level=OFF -cp "$jars/*" org.apache.kafka.tools.ConsoleProducer \
         --bootstrap-server "$address" --topic orders --sync "$@"

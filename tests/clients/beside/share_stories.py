@@ -214,6 +214,7 @@ def share_sessions(one: GroupBroker) -> None:
     b = Session(one, "b")
     b.fetch()
     b.connection.socket.close()
+    one.varying.add("DeliveryCount")  # Kafka does not always count the delivery to a connection that broke.
     c = Session(one, "c")
     c.fetch()
     write(one, 1)

@@ -28,7 +28,7 @@ final class ToolTests {
     private static Tool toolWith(String input, String name, String... arguments) throws Exception {
         List<String> all = new ArrayList<>(List.of("--bootstrap-server", Suite.bootstrap));
         all.addAll(List.of(arguments));
-        return Tool.runWith(input, name.contains("admin") ? name : TOOLS + name, all.toArray(new String[0]));
+        return Tool.runWith(input, TOOLS + name, all.toArray(new String[0]));
     }
 
     static void check(Tool tool, boolean passed, String words) {
