@@ -230,7 +230,7 @@ static bool group_plan(struct reset *reset, struct slice name)
                 plan_add(reset->tool, &scope, reset->file.rows[i]);
         }
         if (scope.count == 0) {
-            (void)fprintf(reset->notes, "\nError: No reset plan for group %.*s found\n",
+            (void)fprintf(reset->notes, "\nError: No reset plan for group %.*s found.\n",
                           SLICE_PRINT(name));
             return tool_has(reset->tool,
                             "all-groups"); /* An export omits groups without offsets. */

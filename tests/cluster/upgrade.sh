@@ -40,7 +40,7 @@ level_is_newest() {
     awk '$1 == "topicfs.version" { newest = $2 == $NF } END { exit !newest }' "$(mount_of "$1")/.cluster/features"
 }
 group_features() {
-    grep -cE '^(group|share|streams)\.version\s+1\s' "$(mount_of "$1")/.cluster/features"
+    grep -cE '^(group|share|streams)\.version\s+[12]\s' "$(mount_of "$1")/.cluster/features"
 }
 check_schemas() {
     /bin/echo "$1" > "$(mount_of 2)/port/.config/confluent.key.schema.validation"
