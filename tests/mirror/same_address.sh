@@ -5,6 +5,7 @@
 # shellcheck disable=SC2317 # The checks call the functions.
 limit_seconds=420
 . "$(dirname "$0")/../clients/connect.sh"
+# shellcheck source=../clients/java/prepare.sh
 . "$suite_dir/java/prepare.sh"
 . "$(dirname "$0")/mirror.bash"
 
