@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* DeleteRecords: how far, and of what. */
-#include "handle/broker_fixture.h"
+#include "handle/replica_fetch_fixture.h"
+#include "partition/replica.h"
 #include "wire/api_delete_records.h"
 
 #include <cmocka.h>
@@ -48,11 +49,52 @@ static void other_partitions_are_refused(void **state)
     delete_before(f, "table", 0, 0, ERROR_POLICY_VIOLATION, -1);
 }
 
+static int32_t live_node;
+
+static bool is_live(struct partition_quorum *quorum, int32_t node_id)
+{
+    (void)quorum;
+    return node_id == live_node;
+}
+
+static void a_silent_replica_is_awaited_until_it_reports_or_is_fenced(void **state)
+{
+    enum { STAYS_SILENT, IS_FENCED, REPORTS };
+    static struct partition_quorum quorum = {.may_join_isr = is_live};
+    struct broker_fixture *f = *state;
+    fixture_replicated_topic(f, "orders");
+    f->broker.partitions->options.quorum = &quorum;
+    for (int fate = STAYS_SILENT; fate <= REPORTS; fate++) {
+        struct exchange exchange;
+        struct delete_records_request *body = exchange_begin(f, &exchange, API_DELETE_RECORDS, 2);
+        struct delete_records_request_delete_records_partition asked = {0, -1};
+        struct delete_records_request_delete_records_topic topic = {slice_of("orders"), &asked, 1};
+        body->topics = &topic;
+        body->topics_count = 1;
+        body->timeout_ms = fate == STAYS_SILENT ? 700 : 30000;
+        live_node = FOLLOWER;
+        exchange_start(f, &exchange);
+        simulated_executor_run_for(f->executor, 500);
+        assert_int_equal(exchange.done, 0);
+        if (fate == IS_FENCED)
+            live_node = -1;
+        else if (fate == REPORTS)
+            (void)follower_session_begin(f, 0, -1);
+        simulated_executor_run_for(f->executor, 500);
+        const struct delete_records_response *answer = exchange_answer(&exchange);
+        assert_kafka_error(answer->topics->partitions->error_code,
+                           fate == STAYS_SILENT ? ERROR_REQUEST_TIMED_OUT : ERROR_NONE);
+        exchange_done(&exchange);
+    }
+    f->broker.partitions->options.quorum = NULL;
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(the_start_of_a_log_moves),
         WITH_BROKER(other_partitions_are_refused),
+        WITH_BROKER(a_silent_replica_is_awaited_until_it_reports_or_is_fenced),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -14,7 +14,7 @@
 
 #include <stdio.h>
 
-enum { LOW_WATERMARK_UNKNOWN = -1 };
+enum { LOW_WATERMARK_UNKNOWN = -1, RECHECK_MS = 200 };
 
 /* One partition of the request. */
 struct deletion {
@@ -33,6 +33,7 @@ struct deletions {
     uint32_t capacity;
     uint32_t pending;
     bool is_late; /* Other replicas are not waited for any more. */
+    int64_t until_ms;
     struct timer timer;
 };
 
@@ -128,26 +129,29 @@ static void deletion_stored(struct partition_deletion *own)
     deletion_woken(&deletion->wait.task);
 }
 
-/* This node's own disk is still waited for. */
-static void deletions_give_up(struct deletions *deletions)
+/* No wait is woken when a replica reports for the first time, or when its node is fenced. So a
+ * timer repeats the check. This node's own disk is waited for even after the timeout. */
+static void deletions_check(struct timer *timer)
 {
-    deletions->is_late = true;
+    struct deletions *deletions = container_of(timer, struct deletions, timer);
+    struct executor *executor = deletions->request->broker->executor;
+    int64_t left_ms = deletions->until_ms - executor_monotonic_ms(executor);
+    deletions->is_late = deletions->is_late || left_ms <= 0;
     for (uint32_t i = 0; i < deletions->count; i++) {
         if (deletions->parts[i].partition != NULL && deletions->parts[i].is_stored)
             (void)deletion_settled(&deletions->parts[i]);
     }
     if (deletions->pending == 0)
         deletions_end(deletions);
-}
-
-static void deletions_timed_out(struct timer *timer)
-{
-    deletions_give_up(container_of(timer, struct deletions, timer));
+    else if (!deletions->is_late)
+        executor_timer_start(executor, timer, left_ms < RECHECK_MS ? left_ms : RECHECK_MS);
 }
 
 static void deletions_cancelled(struct request *request)
 {
-    deletions_give_up(request->handler_state);
+    struct deletions *deletions = request->handler_state;
+    deletions->is_late = true;
+    deletions_check(&deletions->timer);
 }
 
 static void deletion_begin(struct deletions *deletions, struct slice topic,
@@ -223,13 +227,8 @@ void handle_delete_records(struct request *request)
                            &response->topics[i].partitions[k]);
     }
     request->handler_state = deletions;
-    deletions->timer.fire = deletions_timed_out;
-    if (deletions->pending == 0) {
-        deletions_end(deletions);
-    } else if (body->timeout_ms <= 0) {
-        deletions_give_up(deletions);
-    } else {
-        request->cancel = deletions_cancelled;
-        executor_timer_start(request->broker->executor, &deletions->timer, body->timeout_ms);
-    }
+    request->cancel = deletions_cancelled;
+    deletions->until_ms = executor_monotonic_ms(request->broker->executor) + body->timeout_ms;
+    deletions->timer.fire = deletions_check;
+    deletions_check(&deletions->timer);
 }
