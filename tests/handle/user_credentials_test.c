@@ -75,11 +75,10 @@ static void users_come_and_go(void **state)
         ERROR_UNSUPPORTED_SASL_MECHANISM,
         ERROR_UNACCEPTABLE_CREDENTIAL,
         ERROR_DUPLICATE_RESOURCE,
-        ERROR_DUPLICATE_RESOURCE,
     };
     const struct alter_user_scram_credentials_response *answer = exchange_run(f, &exchange);
-    assert_int_equal(answer->results_count, 8);
-    for (uint32_t i = 0; i < 8; i++)
+    assert_int_equal(answer->results_count, 7);
+    for (uint32_t i = 0; i < 7; i++)
         assert_kafka_error(answer->results[i].error_code, expected[i]);
     exchange_done(&exchange);
     assert_int_equal(mechanisms_of(f, "ann"), 1);

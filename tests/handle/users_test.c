@@ -30,17 +30,17 @@ static void nobody_has_a_password(void **state)
     fill_users(f, &exchange.arena,
                exchange_begin(f, &exchange, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0));
     answer = exchange_run(f, &exchange);
-    assert_int_equal(answer->results_count, 3);
+    assert_int_equal(answer->results_count, 2);
     assert_kafka_error(answer->results[0].error_code, ERROR_RESOURCE_NOT_FOUND);
     assert_slice(answer->results[0].error_message,
                  "Attempt to describe a user credential that does not exist: ann");
-    assert_kafka_error(answer->results[2].error_code, ERROR_DUPLICATE_RESOURCE);
+    assert_kafka_error(answer->results[1].error_code, ERROR_DUPLICATE_RESOURCE);
     exchange_done(&exchange);
 }
 
 static int16_t error_of(const void *answer)
 {
-    return ((const struct describe_user_scram_credentials_response *)answer)->results_count != 3;
+    return ((const struct describe_user_scram_credentials_response *)answer)->results_count != 2;
 }
 
 /* Any allocation refused: no answer, or all of it. */

@@ -10,5 +10,9 @@
  * Sorts: count * log(count) comparisons. */
 bool *duplicates_mark(struct arena *arena, const void *elements, uint32_t count, size_t size,
                       size_t name_at);
+/* Works the same way, but gives the first element of each name the number of elements with that
+ * name. The later ones get 0. */
+uint32_t *duplicates_count(struct arena *arena, const void *elements, uint32_t count, size_t size,
+                           size_t name_at);
 
 #endif

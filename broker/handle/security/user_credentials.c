@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* AlterUserScramCredentials: gives users passwords for SCRAM and takes them away. Kafka's
- * ScramControlManager, but that a user who is named twice is refused twice. */
+ * ScramControlManager. Each user gets one result. */
 #include "handle/handlers.h"
 #include "handle/proposal.h"
 #include "handle/records/duplicates.h"
@@ -108,11 +108,16 @@ static enum error credential_text(const struct user_change *change,
     return error;
 }
 
-static void change_start(struct user_change *change)
+static void change_start(struct user_change *change, bool is_repeated)
 {
     const char *mechanism = sasl_mechanism_name((enum sasl_mechanism)change->mechanism);
     if (!change_check(change, mechanism))
         return;
+    if (is_repeated) {
+        refuse(change, ERROR_DUPLICATE_RESOURCE,
+               "A user credential cannot be altered twice in the same request");
+        return;
+    }
     char text[CREDENTIAL_TEXT_BYTES];
     struct catalog_pair pair = {slice_of(mechanism), SLICE_NULL};
     if (change->upsertion != NULL) {
@@ -135,7 +140,7 @@ static void change_start(struct user_change *change)
     secret_wipe(text, sizeof text);
 }
 
-static struct user_change *changes_make(struct request *request, user_result *results)
+static struct user_change *changes_make(struct request *request)
 {
     const struct alter_user_scram_credentials_request *body = request->body;
     struct user_change *changes = arena_allocate_array(
@@ -150,11 +155,6 @@ static struct user_change *changes_make(struct request *request, user_result *re
         changes[count++] = (struct user_change){.user = body->upsertions[i].name,
                                                 .upsertion = &body->upsertions[i],
                                                 .mechanism = body->upsertions[i].mechanism};
-    for (uint32_t i = 0; i < count; i++) {
-        changes[i].request = request;
-        changes[i].result = &results[i];
-        results[i] = (user_result){.user = changes[i].user, .error_message = SLICE_NULL};
-    }
     return changes;
 }
 
@@ -165,28 +165,28 @@ void handle_alter_user_scram_credentials(struct request *request)
     uint32_t count = body->deletions_count + body->upsertions_count;
     if (response != NULL)
         response->results = arena_allocate_array(&request->arena, count, sizeof *response->results);
-    struct user_change *changes = response == NULL || response->results == NULL
-                                      ? NULL
-                                      : changes_make(request, response->results);
-    const bool *duplicates = changes == NULL
-                                 ? NULL
-                                 : duplicates_mark(&request->arena, changes, count, sizeof *changes,
-                                                   offsetof(struct user_change, user));
-    if (duplicates == NULL) {
+    struct user_change *changes =
+        response == NULL || response->results == NULL ? NULL : changes_make(request);
+    const uint32_t *counts =
+        changes == NULL ? NULL
+                        : duplicates_count(&request->arena, changes, count, sizeof *changes,
+                                           offsetof(struct user_change, user));
+    if (counts == NULL) {
         request_fail(request);
         return;
     }
-    response->results_count = count;
     request_hold(request);
     for (uint32_t i = 0; i < count; i++) {
+        if (counts[i] == 0)
+            continue;
+        changes[i].request = request;
+        changes[i].result = &response->results[response->results_count++];
+        *changes[i].result = (user_result){.user = changes[i].user, .error_message = SLICE_NULL};
         if (!access_allowed(request, ACL_CLUSTER, SLICE_NULL))
             refuse(&changes[i], ERROR_CLUSTER_AUTHORIZATION_FAILED,
                    error_text(ERROR_CLUSTER_AUTHORIZATION_FAILED));
-        else if (duplicates[i])
-            refuse(&changes[i], ERROR_DUPLICATE_RESOURCE,
-                   "A user credential cannot be altered twice in the same request");
         else
-            change_start(&changes[i]);
+            change_start(&changes[i], counts[i] > 1);
     }
     request_release(request);
 }

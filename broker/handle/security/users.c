@@ -60,15 +60,15 @@ static bool fill_named(struct request *request,
                        struct describe_user_scram_credentials_response *response)
 {
     const struct describe_user_scram_credentials_request *body = request->body;
-    const bool *duplicates =
-        duplicates_mark(&request->arena, body->users, body->users_count, sizeof *body->users,
-                        offsetof(struct describe_user_scram_credentials_request_user_name, name));
+    const uint32_t *counts =
+        duplicates_count(&request->arena, body->users, body->users_count, sizeof *body->users,
+                         offsetof(struct describe_user_scram_credentials_request_user_name, name));
     response->results =
         arena_allocate_array(&request->arena, body->users_count, sizeof *response->results);
-    bool filled = response->results != NULL && duplicates != NULL;
+    bool filled = response->results != NULL && counts != NULL;
     for (uint32_t i = 0; filled && i < body->users_count; i++)
-        filled = fill_user(request, body->users[i].name, duplicates[i],
-                           &response->results[response->results_count++]);
+        filled = counts[i] == 0 || fill_user(request, body->users[i].name, counts[i] > 1,
+                                             &response->results[response->results_count++]);
     return filled;
 }
 
