@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # The jars of Apache Kafka in java/pom.xml, fetched once. Sets $jars.
+# shellcheck disable=SC2154 # The test sets suite_dir.
 
 fetch_jars() {
     mvn -q -B -f "$suite_dir/java/pom.xml" dependency:copy-dependencies -DoutputDirectory="$1" || return
