@@ -9,7 +9,7 @@
 
 enum {
     HTTP_SERVICES_MAX = 4,
-    HTTP_HEAD_BYTES_MAX = 16 << 10,
+    HTTP_HEAD_BYTES_MAX = 64 << 10, /* A token may have 32,000 bytes of groups, in base64. */
     HTTP_BODY_BYTES_MAX = 64 << 10,
     HTTP_CONNECTIONS_MAX = 128,       /* One more closes the oldest that has sent no request. */
     HTTP_WAITING_MAX = 32,            /* Requests for the worker thread; more get 503. */

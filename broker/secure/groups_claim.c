@@ -70,6 +70,10 @@ static struct slice string_of(const json_t *value)
 static const char *commas_read(struct slice text, struct user_groups_draft *draft)
 {
     const char *problem = NULL;
+    /* No DENY would match the pieces of "CN=Guests,OU=Sales", or of a list in quotes. */
+    if (text.size > 0 && (text.data[0] == '[' || (memchr(text.data, '=', text.size) != NULL &&
+                                                  memchr(text.data, ',', text.size) != NULL)))
+        return "its text looks like an LDAP name or a list: have the provider send a JSON list";
     for (size_t start = 0, end = 0; problem == NULL && end <= text.size; end++) {
         if (end < text.size && text.data[end] != ',')
             continue;

@@ -19,7 +19,8 @@ static const char *name_problem(const struct user_groups_draft *draft, struct sl
     if (size > ACL_NAME_BYTES_MAX)
         return "a group's principal has more than 500 bytes";
     if (draft->count == USER_GROUPS_MAX || draft->lines.size + size >= USER_GROUPS_BYTES_MAX)
-        return "there are too many groups: the limits are 1000 groups and 32000 bytes";
+        return "there are too many groups: the limits are 1000 groups and 32000 bytes, with 7 "
+               "extra for each";
     for (size_t i = 0; i < name.size; i++)
         if (name.data[i] < ' ')
             return "a group's name has a control character";

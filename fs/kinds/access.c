@@ -167,6 +167,8 @@ static void verdicts_render(struct node_op *op)
     enum error error = user_read(op, &question) ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
     if (!slice_is_null(question.user.principal))
         user_write(&question.user, &op->text);
+    if (question.groups != NULL && access_reads_groups(broker))
+        text_add(&op->text, "# Only the groups in this path count, not those that the user has.\n");
     for (int i = ACL_READ; error == ERROR_NONE && i <= ACL_TWO_PHASE_COMMIT; i++)
         if (acl_operation_is_asked(question.resource, (enum acl_operation)i))
             error = verdict_write(broker, &question, (enum acl_operation)i, &op->text);

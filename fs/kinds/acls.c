@@ -73,27 +73,56 @@ static bool input_refused(struct node_op *op)
     return problem != NULL;
 }
 
-/* ---- storing: one request for each run of lines that all add or all remove ---- */
+/* ---- storing: one request for each run of lines that all add or all remove ----
+ *
+ * A DENY may limit an earlier line, and the node may die between two requests. So a first pass adds
+ * such rules, and a second one takes all lines in their order. */
 
-/* op->value bytes and op->number lines of the input are done. */
+/* op->number lines are done, and op->value bytes. In the first pass it is below 0, and counts from
+ * one byte behind the end. */
 static struct typed_text reader_resume(const struct node_op *op)
 {
-    size_t done = (size_t)op->value;
+    size_t done = (size_t)(op->value < 0 ? op->value + (int64_t)op->input.size + 1 : op->value);
     return (struct typed_text){.rest = slice_from(op->input.data + done, op->input.size - done),
                                .kind = TYPED_SETTINGS,
                                .line = (uint32_t)op->number};
+}
+
+static void reader_save(struct node_op *op, struct typed_text reader, bool is_first_pass)
+{
+    op->value = (is_first_pass ? -1 : (int64_t)op->input.size) - (int64_t)reader.rest.size;
+    op->number = reader.line;
+}
+
+/* A rule for the cluster keeps its place, because it may take the writer's own right away. */
+static bool comes_first(const struct acl_line *line)
+{
+    return !line->removes && line->rule.permission == ACL_DENY &&
+           line->pattern.resource != ACL_CLUSTER;
+}
+
+/* False at the end of the pass. The lines were checked before. */
+static bool line_next(const struct node_op *op, struct typed_text *reader,
+                      struct acl_line *ret_line)
+{
+    for (struct slice text; typed_text_next(reader, &text);) {
+        const char *problem = acl_line_parse(text, ret_line);
+        ASSERT(problem == NULL);
+        if (op->value >= 0 || comes_first(ret_line))
+            return true;
+    }
+    return false;
 }
 
 /* Moves on by one rule. False: it was refused, and the op is complete. */
 static bool rule_answered(struct node_op *op, int16_t error_code, struct slice message)
 {
     char reason[sizeof op->reason];
-    struct slice text;
+    struct acl_line line;
     struct typed_text reader = reader_resume(op);
-    bool has_line = typed_text_next(&reader, &text);
+    bool has_line = line_next(op, &reader, &line);
     ASSERT(has_line);
-    op->value = (int64_t)(op->input.size - reader.rest.size);
-    op->number = reader.line;
+    reader_save(op, reader, op->value < 0);
     if (error_code == 0)
         return true;
     (void)snprintf(reason, sizeof reason, "line %u: %.*s; cat .acls shows which rules are in force",
@@ -171,23 +200,17 @@ static bool rules_remove(struct node_op *op, const struct acl_line *lines, uint3
     return true;
 }
 
-/* False at the end. The lines were checked before. */
-static bool line_next(struct typed_text *reader, struct acl_line *ret_line)
-{
-    struct slice text;
-    if (!typed_text_next(reader, &text))
-        return false;
-    const char *problem = acl_line_parse(text, ret_line);
-    ASSERT(problem == NULL);
-    return true;
-}
-
 static void store_next(struct node_op *op)
 {
     struct acl_line first;
     struct typed_text reader = reader_resume(op);
-    if (!line_next(&reader, &first)) {
-        node_op_done(op, ERROR_NONE);
+    if (!line_next(op, &reader, &first)) {
+        bool was_first_pass = op->value < 0;
+        op->value = op->number = 0;
+        if (was_first_pass)
+            store_next(op);
+        else
+            node_op_done(op, ERROR_NONE);
         return;
     }
     if (first.removes ? !node_op_request(op, API_DELETE_ACLS, DELETE_ACLS_VERSION)
@@ -197,11 +220,22 @@ static void store_next(struct node_op *op)
         arena_allocate_array(&op->request.arena, REQUEST_RULES_MAX, sizeof *lines);
     uint32_t count = 0;
     reader = reader_resume(op);
-    while (lines != NULL && count < REQUEST_RULES_MAX && line_next(&reader, &lines[count]) &&
+    while (lines != NULL && count < REQUEST_RULES_MAX && line_next(op, &reader, &lines[count]) &&
            lines[count].removes == first.removes)
         count++;
     if (lines == NULL || !(first.removes ? rules_remove : rules_make)(op, lines, count))
         node_op_done(op, ERROR_OUT_OF_MEMORY);
+}
+
+/* DENY rules at the top need no first pass. */
+static void store_begin(struct node_op *op)
+{
+    struct acl_line line;
+    struct typed_text reader = reader_resume(op);
+    for (bool is_at_top = true; is_at_top;)
+        is_at_top = line_next(op, &reader, &line) && comes_first(&line);
+    reader_save(op, reader, true);
+    store_next(op);
 }
 
 static void acls_store(struct node_op *op)
@@ -211,7 +245,7 @@ static void acls_store(struct node_op *op)
     if (op->only_checks || op->input.size == 0)
         node_op_done(op, ERROR_NONE);
     else
-        store_next(op);
+        store_begin(op);
 }
 
 const struct inode_class acls_class = {

@@ -109,6 +109,11 @@ check 'the saved listing is taken' cp "$saved" "$acls"
 check_same 'and gives the same rules' "$saved" "$acls"
 rule 'remove GROUP LITERAL night\\x20shift ALLOW READ * User:CN=Zoë \\x231,O=Doe\\, Jo\nGROUP LITERAL day ALLOW READ * User:ann'
 check_equal 'one file removes and adds' 'GROUP LITERAL day' "$(grep -o '^GROUP LITERAL \(day\|night\)' "$acls")"
+rule 'TOPIC LITERAL ordered ALLOW READ * User:*\nTOPIC LITERAL ordered DENY READ * User:tom'
+check 'both rules of a write are audited' wait_for 20 grep -q 'ordered.*ALLOW' "$MOUNT/__audit/0"
+check_equal 'a DENY is stored before the ALLOW that it limits' DENY "$(grep -m 1 ordered "$MOUNT/__audit/0" | grep -ow 'ALLOW\|DENY')"
+rule 'remove TOPIC LITERAL ordered DENY READ * User:tom\nTOPIC LITERAL ordered DENY READ * User:tom'
+check 'the last line still decides' grep -q 'ordered.DENY' "$acls"
 check 'no good rule was reported' dead_are 5
 stop_node
 finish

@@ -21,9 +21,10 @@ key=sasl.oauthbearer
 settings=("listeners=SASL_PLAINTEXT://$BOOTSTRAP" topicfs.insecure=true sasl.enabled.mechanisms=OAUTHBEARER
     "$key.jwks.endpoint.url=file://$PWD/keys.json")
 
-logs_in() {
-    "$TOPICFS" files ls -b "$BOOTSTRAP" -X security.protocol=sasl_plaintext -X sasl.mechanism=OAUTHBEARER -X "$key.token.location=user.token" > /dev/null
+files() {
+    "$TOPICFS" files -b "$BOOTSTRAP" -X security.protocol=sasl_plaintext -X sasl.mechanism=OAUTHBEARER -X "$key.token.location=user.token" "$@"
 }
+logs_in() { files ls > /dev/null; }
 reported() { wait_for 20 grep -q "$1" "$NODE_LOG"; }
 
 start_node "${settings[@]}" $key.allow.unverified.{issuer,audience}=true
@@ -41,6 +42,12 @@ start_node "${settings[@]}"
 check 'without an issuer the node warns' reported "token_issuer_unchecked.*$key.expected.issuer"
 check 'and without an audience' reported "token_audience_missing.*$key.expected.audience"
 check_error 'a token for some audience is refused then' invalid_token logs_in
+stop_node
+
+start_node "${settings[@]}" $key.allow.unverified.{issuer,audience}=true topicfs.mount.groups.enable=true \
+    authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer allow.everyone.if.no.acl.found=true
+check 'a DENY for a group is stored' files write .acls <<< 'TOPIC LITERAL t DENY READ * Group:guests'
+check 'and a node that reads no groups from its tokens says so' reported 'access_rule_dead.*no groups from tokens'
 stop_node
 
 check 'the provider serves' wait_for 20 test -s port

@@ -63,6 +63,8 @@ static void no_group_is_dropped_in_silence(void **state)
     (void)state;
     assert_non_null(strstr(read_at("g.h", "{\"g\":[]}"), "lacks the claim"));
     assert_non_null(strstr(read_at("g", "{\"g\":[\"a\",1]}"), "neither a list"));
+    assert_non_null(strstr(read_at("g", "{\"g\":\"CN=Guests,OU=Sales\"}"), "LDAP name"));
+    assert_non_null(strstr(read_at("g", "{\"g\":\"[guests]\"}"), "LDAP name"));
     assert_non_null(strstr(read_at("g", "{\"g\":{}}"), "neither a list"));
     assert_non_null(strstr(read_at("g", "{\"g\":[\"a\\nGroup:b\"]}"), "control character"));
     assert_non_null(strstr(read_at("g", "{\"g\":[\"a\\u0000b\"]}"), "control character"));
