@@ -161,7 +161,9 @@ def offsets_by_id(one: GroupBroker) -> None:
 
     def commit(version: int, epoch: int, topic_id: bytes = one.id) -> None:
         partition = {"PartitionIndex": 0, "CommittedOffset": epoch, "CommittedMetadata": ""}
-        ask: Callable[..., Any] = one.ask if topic_id == one.id else one.refuse
+        ask: Callable[..., Any] = one.ask
+        if topic_id != one.id:
+            ask = one.refuse
         ask("txn_offset_commit", version, head | {
             "GroupId": one.group, "MemberId": "a", "GenerationIdOrMemberEpoch": epoch,
             "Topics": [{"Name": one.topic, "TopicId": topic_id, "Partitions": [partition]}]})
