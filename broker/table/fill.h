@@ -50,6 +50,14 @@ static inline void fill_partly(struct filling *filling)
         filling->fit = FIT_PARTLY;
 }
 
+static inline void fill_reset(struct filling *filling, bool is_plain)
+{
+    filling->fit = is_plain ? FIT_PARTLY : FIT_WHOLE; /* A plain row keeps its text in any case. */
+    filling->is_plain = is_plain;
+    filling->error = ERROR_NONE;
+    filling->root = NULL;
+}
+
 /* Leaves a value out. `shape` is NULL for the whole datum. */
 void fill_missing(struct filling *filling, const struct shape *shape, const char *why);
 
@@ -100,7 +108,8 @@ static inline void fill_integer(struct filling *filling, const struct shape *sha
 
 /* A float or a double by its bits. */
 void fill_real_bits(struct filling *filling, const struct shape *shape, uint64_t bits);
-/* A number in decimal text, which a NUL follows. It may be null, or no number at all. */
+/* A number in decimal text, which a NUL or a mark of JSON follows. It may be null, or no number at
+ * all; a double then needs the NUL. */
 void fill_numeral(struct filling *filling, const struct shape *shape, struct slice text);
 /* A decimal by its count, in big-endian two's complement. */
 void fill_unscaled(struct filling *filling, const struct shape *shape, struct slice bytes,

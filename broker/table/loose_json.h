@@ -8,7 +8,7 @@
 
 struct loose_json {
     struct slice text;          /* It is valid JSON, and lies in the record or in `mended`. */
-    const struct jvalue *value; /* It may be NULL if no tree was wanted. */
+    const struct jvalue *value; /* NULL: no tree was wanted, and the text has no backslash. */
     bool is_mended;
     struct text mended; /* The owner frees it. */
 };

@@ -5,6 +5,7 @@ table_sources = files(
     'from_json.c',
     'from_protobuf.c',
     'json_cells.c',
+    'json_quick.c',
     'layout.c',
     'logical.c',
     'loose_json.c',

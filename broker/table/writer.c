@@ -15,6 +15,7 @@
 enum {
     GROUP_ROWS_MAX = 122880, /* As in DuckDB, which reads each group on one thread. */
     GROUP_BYTES_MAX = 16 << 20,
+    UNTRIED_AFTER_FAILURE = 15, /* An unusual record is mostly followed by others of its kind. */
     BINDINGS_BYTES_MAX = 16 << 20,
 };
 
@@ -38,6 +39,7 @@ struct table_writer {
     struct filling filling;
     struct text reasons; /* For the row that is being added. */
     struct loose_json plain;
+    uint32_t untried_count; /* So many values get a tree at once. */
     struct parquet_file file;
 };
 
@@ -110,10 +112,7 @@ static enum error datum_add(struct filling *filling, const struct layout_side *c
 {
     struct cells *cells = &filling->cells;
     struct text *json = &filling->scratch;
-    filling->fit = FIT_WHOLE;
-    filling->is_plain = false;
-    filling->error = ERROR_NONE;
-    filling->root = NULL;
+    fill_reset(filling, false);
     bool is_filled = table_format_of(shapes->schema)->fill(filling, shapes, datum);
     enum error error = filling->error;
     /* The decoder has the words for a damaged datum, and the JSON for one that did not fit. */
@@ -141,12 +140,23 @@ static bool plain_fill(struct filling *filling, const struct layout_side *column
     bool has_fields =
         columns->plain_fields.shape.column != NULL &&
         (jvalue_is(value, JVALUE_OBJECT) || columns->plain_whole.shape.column == NULL);
-    filling->fit = FIT_PARTLY; /* The row keeps the text in any case. */
-    filling->is_plain = true;
-    filling->error = ERROR_NONE;
+    fill_reset(filling, true);
     if (json_cells_add(filling, has_fields ? &columns->plain_fields : &columns->plain_whole, value))
         return filling->fit != FIT_MISSING;
     fill_roll_back(filling);
+    return false;
+}
+
+/* Tries to fill the value's fields without a tree. `error` is that of reading the text. */
+static bool plain_try(struct table_writer *writer, enum error error)
+{
+    writer->untried_count = 0;
+    if (error != ERROR_NONE || writer->plain.value != NULL)
+        return false;
+    fill_reset(&writer->filling, true);
+    if (json_cells_try(&writer->filling, &writer->layout->value.plain_fields, writer->plain.text))
+        return true;
+    writer->untried_count = UNTRIED_AFTER_FAILURE;
     return false;
 }
 
@@ -162,8 +172,15 @@ static const char *plain_add(struct table_writer *writer, const struct side *sid
         columns->plain_fields.shape.column != NULL || columns->plain_whole.shape.column != NULL;
     bool may_be_json = is_value && loose_json_has_bracket(bytes);
     enum error error = ERROR_MALFORMED;
-    if (has_columns || may_be_json)
-        error = loose_json_read(json, bytes, has_columns, &filling->arena, &filling->problem);
+    bool is_filled = false;
+    if (has_columns || may_be_json) {
+        bool tries = is_value && has_columns && writer->untried_count-- == 0;
+        error =
+            loose_json_read(json, bytes, has_columns && !tries, &filling->arena, &filling->problem);
+        is_filled = tries && plain_try(writer, error);
+    }
+    if (has_columns && error == ERROR_NONE && !is_filled && json->value == NULL)
+        error = loose_json_read(json, bytes, true, &filling->arena, &filling->problem);
     filling->cells.failed |= error == ERROR_OUT_OF_MEMORY;
     bool is_json = may_be_json && error == ERROR_NONE;
     if (is_json)
@@ -171,7 +188,7 @@ static const char *plain_add(struct table_writer *writer, const struct side *sid
     if (!is_json || json->is_mended)
         cells_add_bytes(&filling->cells, is_text(bytes) ? columns->text : columns->bytes, bytes);
     if (has_columns)
-        return error == ERROR_NONE && plain_fill(filling, columns, json->value)
+        return error == ERROR_NONE && (is_filled || plain_fill(filling, columns, json->value))
                    ? NULL
                    : filling->problem.reason;
     if (columns->has_schemas && columns->text != columns->whole)
