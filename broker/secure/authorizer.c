@@ -45,7 +45,7 @@ struct group {
     struct slice name; /* The pattern's. */
     uint32_t first, count;
     uint32_t shorter; /* Of PREFIXED ones: the longest other prefix of this one, or NONE. */
-    uint32_t first_for_groups, count_for_groups; /* Its entries for `Group:`. */
+    uint32_t first_for_groups, count_for_groups; /* The entries for `Group:`. */
 };
 
 /* Where a resource's groups are. */

@@ -97,7 +97,7 @@ static void describe_fields(struct shapes *shapes, struct shape *shape, enum col
 static bool has_fields(const struct protobuf_message *message, const enum protobuf_type *types)
 {
     for (uint32_t i = 0; i < message->field_count; i++) {
-        if (message->fields[i].type != types[i] || message->fields[i].is_repeated)
+        if (types[i] == 0 || message->fields[i].type != types[i] || message->fields[i].is_repeated)
             return false;
     }
     return types[message->field_count] == 0;

@@ -33,7 +33,7 @@ static const struct fixed_entry entries[] = {
 /* ---- the question ---- */
 
 struct question {
-    struct requester user; /* Its principal is null for the owner of the mount. */
+    struct requester user; /* The principal is null for the owner of the mount. */
     enum acl_resource resource;
     struct slice name;
     bool shows_rules;
