@@ -77,6 +77,7 @@ static void input_changed(struct evbuffer *input, const struct evbuffer_cb_info 
                           void *argument)
 {
     struct http_connection *connection = argument;
+    enum { SMALL_REQUEST_BYTES = 16 << 10 };
     struct http_server *server = connection->server;
     const struct http_limits *limits = &server->options.limits;
     if (info->n_added == 0)
@@ -86,7 +87,7 @@ static void input_changed(struct evbuffer *input, const struct evbuffer_cb_info 
     if (connection->phase == HTTP_IDLE)
         enter(connection, HTTP_RECEIVING, limits->request_seconds * 1000);
     bool is_over = server->received_bytes > limits->bodies_bytes &&
-                   connection->received_bytes > HTTP_HEAD_BYTES_MAX;
+                   connection->received_bytes > SMALL_REQUEST_BYTES;
     if (is_over && connection->phase == HTTP_RECEIVING)
         refuse_body(connection);
     else if (is_over || evbuffer_get_length(input) > 2 * (HTTP_HEAD_BYTES_MAX + limits->body_bytes))

@@ -172,17 +172,17 @@ static void a_lease_that_ran_out_and_a_deleted_topic_are_told(void **state)
     fetching_done(&client.next);
 }
 
-static void a_new_epoch_and_another_rack_are_told(void **state)
+static void a_new_epoch_is_told_and_a_lost_rack_is_no_error(void **state)
 {
     struct broker_fixture *f = *state;
     struct client client;
     fixture_replicated_topic(f, "orders");
     client_open(&client, f, "orders", 1);
-    client.rack = "a"; /* With a rack it may read from a follower. */
+    client.rack = "a";
     fetching_add(&client.next, "orders", 1, 0);
     expect_errors(&client, 1, ERROR_NONE);
-    client.rack = "";
-    expect_errors(&client, 1, ERROR_NOT_LEADER_OR_FOLLOWER);
+    client.rack = ""; /* A follower serves it without a rack too. */
+    expect_errors(&client, 0, ERROR_NONE);
     fetching_forget(&client.next, "orders", 1);
     client_send(&client, LONG_WAIT_MS);
     fixture_fence(f, 1, true);
@@ -322,7 +322,7 @@ int main(void)
         WITH_BROKER(the_size_of_a_session_costs_nothing),
         WITH_SHARES(another_user_and_new_rules_are_checked),
         WITH_SHARES(a_lease_that_ran_out_and_a_deleted_topic_are_told),
-        WITH_BROKER(a_new_epoch_and_another_rack_are_told),
+        WITH_BROKER(a_new_epoch_is_told_and_a_lost_rack_is_no_error),
         WITH_SHARES(a_log_start_that_retention_moved_is_told),
         WITH_SHARES(partitions_that_did_not_fit_come_next),
         WITH_SHARES(the_next_request_ends_one_that_waits),

@@ -182,7 +182,8 @@ static int16_t commit_txn(struct broker_fixture *f, int16_t version, struct prod
 {
     struct exchange exchange;
     struct txn_offset_commit_request_partition asked = {partition, 7, -1, SLICE_NULL};
-    struct txn_offset_commit_request_topic topic = {slice_of("orders"), &asked, 1};
+    struct txn_offset_commit_request_topic topic = {
+        .name = slice_of("orders"), .partitions = &asked, .partitions_count = 1};
     struct txn_offset_commit_request *body =
         exchange_begin(f, &exchange, API_TXN_OFFSET_COMMIT, version);
     body->transactional_id = slice_of("copier");

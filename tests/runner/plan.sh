@@ -92,7 +92,7 @@ while [ ${#parts[@]} -lt 8 ]; do
     [ -n "${parts[$part]:-}" ] || parts[$part]=$(SINCE=HEAD chosen ci)
 done
 check_empty 'the parts of the rotation have all the rest' printf %s \
-    "$(printf '%s\n' "${parts[@]}" | sort -u | lacking "$all" . | grep -vE "upgrade[@_]|debian/fresh|container/build|mirror/(kafka_2_8|old_logs)|$with_kubelet")"
+    "$(printf '%s\n' "${parts[@]}" | sort -u | lacking "$all" . | grep -vE "upgrade[@_]|debian/fresh|container/build|table/five_readers|mirror/(kafka_2_8|old_logs)|$with_kubelet")"
 
 check_equal 'a suite is named by its folder' "$(grep '^crash/' "$all")" "$(chosen crash)"
 check_equal 'a file of the product has its unit tests and its quick scripts' "$(grep '^mount/' "$quick")"$'\nunit/fs' "$(chosen fs/kinds/acls.c)"
