@@ -4,7 +4,7 @@
 
 #include "base/memory.h"
 #include "client/aborted.h"
-#include "client/backend.h"
+#include "handle/ask/backend.h"
 #include "handle/broker.h"
 #include "record/codec.h"
 #include "record/walk.h"

@@ -7,7 +7,7 @@
 #ifndef BROKER_CLIENT_GATHER_H
 #define BROKER_CLIENT_GATHER_H
 
-#include "client/request.h"
+#include "handle/ask/request.h"
 
 struct client_gather {
     struct broker *broker;

@@ -3,7 +3,7 @@
 #include "client/group_list.h"
 
 #include "base/memory.h"
-#include "client/backend.h"
+#include "handle/ask/backend.h"
 #include "wire/api_list_groups.h"
 
 #include <stdlib.h>

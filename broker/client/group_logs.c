@@ -9,8 +9,8 @@
 #include "catalog/mirroring.h"
 #include "catalog/restoring.h"
 #include "catalog/setback.h"
-#include "client/request.h"
 #include "group/logs.h"
+#include "handle/ask/request.h"
 #include "wire/api_offset_for_leader_epoch.h"
 
 enum {

@@ -10,7 +10,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "client/request.h"
+#include "handle/ask/request.h"
 #include "handle/groups/group_moves.h"
 #include "wire/api_group_takeover.h"
 

@@ -4,8 +4,8 @@
 #ifndef BROKER_CLIENT_GROUP_TYPES_H
 #define BROKER_CLIENT_GROUP_TYPES_H
 
-#include "client/request.h"
 #include "group/types.h"
+#include "handle/ask/request.h"
 #include "wire/api_describe_groups.h"
 
 typedef struct describe_groups_response_described_group group_description;

@@ -3,7 +3,7 @@
 #include "client/groups.h"
 
 #include "base/arena.h"
-#include "client/backend.h"
+#include "handle/ask/backend.h"
 #include "handle/groups/group_catalog.h"
 #include "wire/api_describe_share_group_offsets.h"
 

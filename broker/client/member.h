@@ -10,8 +10,8 @@
 #ifndef BROKER_CLIENT_MEMBER_H
 #define BROKER_CLIENT_MEMBER_H
 
-#include "client/backend.h"
-#include "client/request.h"
+#include "handle/ask/backend.h"
+#include "handle/ask/request.h"
 
 enum {
     MEMBER_ID_BYTES_MAX = 512,

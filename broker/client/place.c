@@ -2,7 +2,7 @@
 /* OffsetForLeaderEpoch for one partition. */
 #include "client/place.h"
 
-#include "client/backend.h"
+#include "handle/ask/backend.h"
 #include "wire/api_offset_for_leader_epoch.h"
 
 enum { CHECK_VERSION = 4, CHECK_WAIT_MS = 3000 };

@@ -8,7 +8,7 @@
 #ifndef BROKER_CLIENT_PLACE_H
 #define BROKER_CLIENT_PLACE_H
 
-#include "client/request.h"
+#include "handle/ask/request.h"
 
 /* A zeroed place has nothing to lose. */
 struct client_place {

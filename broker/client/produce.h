@@ -4,7 +4,7 @@
 #define BROKER_CLIENT_PRODUCE_H
 
 #include "base/text.h"
-#include "client/request.h"
+#include "handle/ask/request.h"
 #include "wire/api_produce.h"
 
 struct client_produce {

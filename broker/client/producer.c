@@ -4,10 +4,10 @@
 
 #include "base/assertion.h"
 #include "base/table.h"
-#include "client/backend.h"
 #include "client/producer_attempt.h"
 #include "client/producer_epochs.h"
-#include "client/request.h"
+#include "handle/ask/backend.h"
+#include "handle/ask/request.h"
 
 /* A leader forgets a silent producer, by default after a day. */
 enum { ESTABLISHED_MS = 10000, THROTTLE_MS_MAX = 600000 };

@@ -4,8 +4,8 @@
 #include "client/producer_epochs.h"
 
 #include "base/memory.h"
-#include "client/backend.h"
-#include "client/request.h"
+#include "handle/ask/backend.h"
+#include "handle/ask/request.h"
 #include "handle/records/producer_ids.h"
 #include "wire/api_init_producer_id.h"
 

@@ -12,7 +12,7 @@
 #define BROKER_CLIENT_SHARE_MEMBER_H
 
 #include "client/damage.h"
-#include "client/request.h"
+#include "handle/ask/request.h"
 #include "record/record.h"
 
 /* The numbers are Kafka's types of acknowledgement. */

@@ -6,8 +6,8 @@
 #ifndef BROKER_CLIENT_SHARE_STATE_H
 #define BROKER_CLIENT_SHARE_STATE_H
 
-#include "client/backend.h"
 #include "client/share_member.h"
+#include "handle/ask/backend.h"
 #include "handle/broker.h"
 #include "share/settings.h"
 #include "wire/api_share_fetch.h"

@@ -3,7 +3,7 @@
 #include "client/stats.h"
 
 #include "base/memory.h"
-#include "client/backend.h"
+#include "handle/ask/backend.h"
 
 enum { BATCH_PARTITIONS_MAX = 512, ATTEMPT_MS = 3000, SETTLING_WAIT_MS = 2000 };
 enum { TURN_PARTITIONS = 3 * BATCH_PARTITIONS_MAX };

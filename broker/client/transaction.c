@@ -4,11 +4,11 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "client/backend.h"
 #include "client/halves.h"
 #include "client/member.h"
 #include "client/produce.h"
 #include "client/transaction_adds.h"
+#include "handle/ask/backend.h"
 #include "handle/broker.h"
 #include "wire/api_end_txn.h"
 #include "wire/api_init_producer_id.h"

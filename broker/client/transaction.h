@@ -16,7 +16,7 @@
 
 #include "base/text.h"
 #include "client/own_replica.h"
-#include "client/request.h"
+#include "handle/ask/request.h"
 
 enum {
     TRANSACTION_PREFIX_BYTES_MAX = 255, /* The user's part of the id. */

@@ -2,7 +2,7 @@
 /* AddPartitionsToTxn and AddOffsetsToTxn. */
 #include "client/transaction_adds.h"
 
-#include "client/backend.h"
+#include "handle/ask/backend.h"
 #include "handle/broker.h"
 #include "wire/api_add_offsets_to_txn.h"
 #include "wire/api_add_partitions_to_txn.h"

@@ -2,8 +2,8 @@
 /* Finds the coordinators of groups and transactional ids, and remembers the newest ones. */
 #include "base/assertion.h"
 #include "catalog/mirror.h"
-#include "client/request.h"
 #include "foreign/cluster.h"
+#include "handle/ask/request.h"
 #include "wire/api_find_coordinator.h"
 
 enum {

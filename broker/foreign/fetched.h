@@ -5,8 +5,8 @@
 #define BROKER_FOREIGN_FETCHED_H
 
 #include "client/aborted.h"
-#include "client/request.h"
 #include "foreign/exchange.h"
+#include "handle/ask/request.h"
 #include "record/batch.h"
 #include "wire/api_fetch.h"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A Kafka cluster as a client sees it, behind client/foreign.h. Inside the monitor.
+/* A Kafka cluster as a client sees it, behind handle/ask/foreign.h. Inside the monitor.
  *
  *   client_request -> broker->caller: translations (exchange.h) -> options.link -> brokers
  *                     broker->catalog <- Metadata, DescribeConfigs
@@ -8,7 +8,7 @@
 #ifndef BROKER_FOREIGN_FOREIGN_H
 #define BROKER_FOREIGN_FOREIGN_H
 
-#include "client/foreign.h"
+#include "handle/ask/foreign.h"
 #include "wire/call.h"
 
 enum { FOREIGN_HOST_BYTES = 256 /* With the NUL. */ };

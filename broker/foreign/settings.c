@@ -3,8 +3,8 @@
  * force. Each DescribeConfigs names one resource, and is sent only when a caller needs it. */
 #include "base/assertion.h"
 #include "catalog/mirror.h"
-#include "client/request.h"
 #include "foreign/cluster.h"
+#include "handle/ask/request.h"
 #include "wire/api_describe_configs.h"
 
 enum {

@@ -5,7 +5,7 @@
 #ifndef BROKER_FOREIGN_WATCH_H
 #define BROKER_FOREIGN_WATCH_H
 
-#include "client/foreign.h"
+#include "handle/ask/foreign.h"
 
 struct watches;
 

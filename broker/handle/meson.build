@@ -1,5 +1,8 @@
 handle_library = static_library('handle', files(
     'api_versions.c',
+    'ask/backend.c',
+    'ask/request.c',
+    'ask/target.c',
     'broker.c',
     'cluster/alter_partition_reassignments.c',
     'cluster/alter_replica_log_dirs.c',

@@ -7,7 +7,7 @@
 #include "mirror/mirrors.h"
 
 struct mirror_source {
-    /* For broker/client, as in client/foreign.h. Its `registry` is that of dialer.h. */
+    /* For broker/client, as in handle/ask/foreign.h. Its `registry` is that of dialer.h. */
     struct broker *broker;
     char cluster_id[MIRROR_CLUSTER_ID_BYTES]; /* No request reaches another cluster. */
     char address[272];                        /* The first bootstrap server, for messages. */

@@ -6,7 +6,7 @@
 #include "base/memory.h"
 #include "base/monitor.h"
 #include "base/thread.h"
-#include "client/target.h"
+#include "handle/ask/target.h"
 #include "handle/broker.h"
 #include "page/copies.h"
 

@@ -3,10 +3,10 @@
 #include "fs/sources/remote.h"
 
 #include "base/memory.h"
-#include "client/backend.h"
-#include "client/request.h"
 #include "fs/sources/rows.h"
 #include "fs/sources/text_position.h"
+#include "handle/ask/backend.h"
+#include "handle/ask/request.h"
 #include "handle/broker.h"
 #include "wire/api_text_stat.h"
 

@@ -13,12 +13,12 @@
 #ifndef FS_SOURCE_H
 #define FS_SOURCE_H
 
-#include "client/backend.h"
 #include "client/damage.h"
 #include "client/place.h"
 #include "fs/sources/batch_window.h"
 #include "fs/sources/remote.h"
 #include "fs/tree/tree.h"
+#include "handle/ask/backend.h"
 #include "log/lookup.h"
 #include "partition/partition.h"
 

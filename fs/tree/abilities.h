@@ -4,8 +4,8 @@
 #ifndef FS_ABILITIES_H
 #define FS_ABILITIES_H
 
-#include "client/backend.h"
 #include "fs/tree/op.h"
+#include "handle/ask/backend.h"
 
 enum { REASON_BYTES = 1000 };
 

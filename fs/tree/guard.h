@@ -9,8 +9,8 @@
  * an open file is checked again as soon as a rule has changed.
  *
  * What an operation asks of handlers, here or on another node, they check too: it goes there in the
- * user's name (client/request.h). They alone decide what has no inode yet: a topic or a group that
- * is made or removed.
+ * user's name (handle/ask/request.h). They alone decide what has no inode yet: a topic or a group
+ * that is made or removed.
  *
  * Without an authorizer, and for the mount's owner (but with -o root_squash), the caller is NULL
  * and may do everything. The audit names him all the same: guard_user. A visitor (visitors.h) is

@@ -13,13 +13,13 @@
 #ifndef FS_OP_H
 #define FS_OP_H
 
-#include "client/request.h"
 #include "fs/formats/listing.h"
 #include "fs/process/writer.h"
 #include "fs/tree/guard.h"
 #include "fs/tree/inode.h"
 #include "fs/tree/open_file.h"
 #include "fs/tree/restore.h"
+#include "handle/ask/request.h"
 
 #include <fcntl.h>
 #include <stdatomic.h>

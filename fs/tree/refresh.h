@@ -4,8 +4,8 @@
 #ifndef FS_REFRESH_H
 #define FS_REFRESH_H
 
-#include "client/backend.h"
 #include "fs/tree/tree.h"
+#include "handle/ask/backend.h"
 
 enum {
     REFRESH_ALWAYS = 0,

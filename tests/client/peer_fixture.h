@@ -3,7 +3,7 @@
 #ifndef TESTS_CLIENT_PEER_FIXTURE_H
 #define TESTS_CLIENT_PEER_FIXTURE_H
 
-#include "client/request.h"
+#include "handle/ask/request.h"
 #include "handle/broker_fixture.h"
 
 struct peers {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A request is retried, follows its target, and tells the truth about how it ended. */
-#include "client/request.h"
+#include "handle/ask/request.h"
 
 #include "client/peer_fixture.h"
 #include "client/produce.h"

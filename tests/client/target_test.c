@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A look-up changes nothing; the topic of a coordinator is created on demand. */
-#include "client/target.h"
+#include "handle/ask/target.h"
 
 #include "handle/broker_fixture.h"
 

@@ -6,8 +6,8 @@
 #ifndef TESTS_FOREIGN_CLUSTER_FIXTURE_H
 #define TESTS_FOREIGN_CLUSTER_FIXTURE_H
 
-#include "client/request.h"
 #include "foreign/foreign.h"
+#include "handle/ask/request.h"
 #include "handle/broker.h"
 #include "sim/simulated_executor.h"
 

@@ -3,7 +3,7 @@
 #ifndef BROKER_BACKUP_RESTORE_STARTS_H
 #define BROKER_BACKUP_RESTORE_STARTS_H
 
-#include "client/request.h"
+#include "handle/ask/request.h"
 
 /* Has room for `count` partitions. The group id is borrowed. OUT_OF_MEMORY; call
  * client_request_done in any case. */

@@ -7,8 +7,8 @@
 #define BROKER_MIRROR_CONTROL_DISCOVERY_H
 
 #include "catalog/mirroring.h"
-#include "client/backend.h"
 #include "client/gather.h"
+#include "handle/ask/backend.h"
 
 struct mirror_job;
 struct mirror_response;

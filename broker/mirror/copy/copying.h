@@ -8,7 +8,7 @@
 #define BROKER_MIRROR_COPY_COPYING_H
 
 #include "base/table.h"
-#include "client/backend.h"
+#include "handle/ask/backend.h"
 #include "handle/proposal.h"
 #include "mirror/copy/copier.h"
 #include "mirror/definition.h"

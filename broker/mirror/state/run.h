@@ -5,8 +5,8 @@
 #ifndef BROKER_MIRROR_STATE_RUN_H
 #define BROKER_MIRROR_STATE_RUN_H
 
-#include "client/backend.h"
 #include "client/stats.h"
+#include "handle/ask/backend.h"
 #include "mirror/state/pass.h"
 
 enum { PASS_WAIT_MS = 10000 };

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests to a group's coordinator on behalf of an op. */
-#include "client/backend.h"
 #include "fs/kinds/groups/group_files.h"
 #include "fs/process/inspector.h"
 #include "fs/tree/own_inode.h"
+#include "handle/ask/backend.h"
 
 enum { ATTEMPT_MIN_MS = 50, CUT_OFF_WAIT_MS = 2000 };
 

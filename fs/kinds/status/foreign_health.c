@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .health of a mount without a node. Every broker is asked, because one that no file has needed yet
  * may be out of reach too. */
-#include "client/backend.h"
 #include "client/gather.h"
 #include "fs/kinds/status/status.h"
 #include "fs/tree/refresh.h"
+#include "handle/ask/backend.h"
 #include "handle/broker.h"
 #include "wire/api_metadata.h"
 

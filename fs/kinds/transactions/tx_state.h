@@ -4,11 +4,11 @@
 #ifndef FS_TX_STATE_H
 #define FS_TX_STATE_H
 
-#include "client/backend.h"
 #include "client/transaction.h"
 #include "fs/kinds/transactions/steps.h"
 #include "fs/tree/tree.h"
 #include "fs/tree/values.h"
+#include "handle/ask/backend.h"
 
 #include <pthread.h>
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The attempts of a request, and the back-off between them. */
-#include "client/request.h"
+#include "handle/ask/request.h"
 
 #include "base/assertion.h"
 #include "base/backoff.h"
-#include "client/backend.h"
+#include "handle/ask/backend.h"
 #include "handle/security/user_origin.h"
 
 enum {

@@ -2,12 +2,12 @@
 /* How the client reaches its cluster. One table holds all that differs between a node's own cluster
  * (backend.c) and a cluster that this process is no node of (broker/foreign). Inside the monitor.
  */
-#ifndef BROKER_CLIENT_BACKEND_H
-#define BROKER_CLIENT_BACKEND_H
+#ifndef BROKER_HANDLE_ASK_BACKEND_H
+#define BROKER_HANDLE_ASK_BACKEND_H
 
 #include "base/executor.h"
 #include "base/text.h"
-#include "client/target.h"
+#include "handle/ask/target.h"
 
 enum foreign_subject {
     FOREIGN_BROKERS,

@@ -8,10 +8,10 @@
  *
  * After `done` the request may be started again, or is freed with client_request_done. The struct
  * must not move after client_request_init. Inside the monitor. */
-#ifndef BROKER_CLIENT_REQUEST_H
-#define BROKER_CLIENT_REQUEST_H
+#ifndef BROKER_HANDLE_ASK_REQUEST_H
+#define BROKER_HANDLE_ASK_REQUEST_H
 
-#include "client/target.h"
+#include "handle/ask/target.h"
 #include "handle/request.h"
 #include "wire/call.h"
 

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The back end of a node, the choice of the back end, the list of lanes, and repeated refreshes. */
-#include "client/backend.h"
+#include "handle/ask/backend.h"
 
 #include "base/assertion.h"
-#include "client/foreign.h"
-#include "client/request.h"
+#include "handle/ask/foreign.h"
+#include "handle/ask/request.h"
 #include "handle/broker.h"
 #include "handle/groups/group_moves.h"
 #include "handle/share/share_state.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Where a request goes, and which node that is now. Inside the monitor. */
-#ifndef BROKER_CLIENT_TARGET_H
-#define BROKER_CLIENT_TARGET_H
+#ifndef BROKER_HANDLE_ASK_TARGET_H
+#define BROKER_HANDLE_ASK_TARGET_H
 
 #include "base/error.h"
 #include "base/slice.h"

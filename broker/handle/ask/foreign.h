@@ -6,10 +6,10 @@
  * cluster, an empty partition table, a default configuration, a caller and a registry. Every
  * request goes through that caller, which translates it to what the cluster's brokers understand. A
  * request that changes topics or settings is answered only when the catalog shows the change. */
-#ifndef BROKER_CLIENT_FOREIGN_H
-#define BROKER_CLIENT_FOREIGN_H
+#ifndef BROKER_HANDLE_ASK_FOREIGN_H
+#define BROKER_HANDLE_ASK_FOREIGN_H
 
-#include "client/backend.h"
+#include "handle/ask/backend.h"
 
 /* broker->node_id there. No broker has it, and it is not the -1 of a partition without a leader. */
 enum { FOREIGN_OWN_NODE_ID = -2 };

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds leaders and coordinators in the catalog. */
-#include "client/target.h"
+#include "handle/ask/target.h"
 
-#include "client/backend.h"
+#include "handle/ask/backend.h"
 #include "handle/broker.h"
 
 bool client_groups_exist(const struct broker *broker)
