@@ -11,11 +11,11 @@
 #include "backup/rounds.h"
 #include "base/calendar.h"
 #include "base/memory.h"
+#include "handle/ask/forward.h"
 #include "handle/cluster/backup_request.h"
 #include "handle/handlers.h"
 #include "handle/security/audit_request.h"
 #include "wire/api_backup.h"
-#include "wire/call.h"
 
 enum { SAVES_MAX = 64, PASS_ON_MS = 5000, NAMES_BYTES = 4000, LOSSES_SHOWN = 100 };
 
@@ -35,7 +35,7 @@ struct commands {
 struct waiting {
     struct backup *backup;
     struct request *request;
-    struct call call;
+    struct forward forward;
     struct restore_order order;
     struct losses_order losses;
     const char *removed; /* A cancel's sentence about its topics. NULL: there is none. */
@@ -241,17 +241,17 @@ static void save_here(struct backup *backup, struct request *request)
     *saving = (struct saving){0};
 }
 
-static void controller_answered(struct call *call)
+static void controller_answered(struct forward *forward, enum error error, const void *received)
 {
-    struct waiting *waiting = container_of(call, struct waiting, call);
+    struct waiting *waiting = container_of(forward, struct waiting, forward);
     struct request *request = waiting->request;
     struct backup_response *response = request->response;
-    const struct backup_response *theirs = call->response;
+    const struct backup_response *theirs = received;
     char text[sizeof(struct failure)];
-    if (call->error != ERROR_NONE) {
+    if (error != ERROR_NONE) {
         backup_request_refuse(request, ERROR_NOT_CONTROLLER, "the controller does not answer");
     } else if (theirs->error_code != 0) {
-        (void)snprintf(text, sizeof text, "controller %d: %.*s", call->node_id,
+        (void)snprintf(text, sizeof text, "controller %d: %.*s", forward->controller_id,
                        SLICE_PRINT(theirs->error_message));
         backup_request_refuse(request, error_from_kafka(theirs->error_code), text);
     } else {
@@ -265,26 +265,19 @@ static void controller_answered(struct call *call)
         (void)snprintf(text, sizeof text, "%.*s", SLICE_PRINT(theirs->checkpoint));
         answer(waiting->backup, request, text);
     }
-    call_done(call);
 }
 
 static void save(struct waiting *waiting)
 {
     struct request *request = waiting->request;
-    struct broker *broker = request->broker;
-    int32_t controller = broker_controller_id(broker);
-    if (controller == broker->node_id) {
+    waiting->forward = (struct forward){.body = request->body,
+                                        .channel = CALL_CONTROL,
+                                        .timeout_ms = PASS_ON_MS,
+                                        .answered = controller_answered};
+    if (broker_controller_id(request->broker) == request->broker->node_id)
         save_here(waiting->backup, request);
-    } else if (controller < 0 || request->requester.peer_node_id != PEER_CLIENT) {
-        /* Passing on another node's request could go round. */
+    else if (!forward_to_controller(request, &waiting->forward))
         backup_request_refuse(request, ERROR_NOT_CONTROLLER, "the cluster has no controller");
-    } else {
-        call_init(&waiting->call, broker->caller, request->api, controller, CALL_CONTROL,
-                  PASS_ON_MS);
-        waiting->call.body = request->body;
-        waiting->call.done = controller_answered;
-        call_start(broker->executor, &waiting->call);
-    }
 }
 
 /* ---- restoring ---- */

@@ -1,6 +1,7 @@
 handle_library = static_library('handle', files(
     'api_versions.c',
     'ask/backend.c',
+    'ask/forward.c',
     'ask/request.c',
     'ask/target.c',
     'broker.c',

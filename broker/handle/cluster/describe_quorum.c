@@ -2,11 +2,11 @@
 /* DescribeQuorum (KIP-595, KIP-853): who votes, who follows, how far they are. The leader knows;
  * every other node asks it. Kafka's ControllerApis.handleDescribeQuorum and KafkaRaftClient. */
 #include "base/memory.h"
+#include "handle/ask/forward.h"
 #include "handle/cluster/node_address.h"
 #include "handle/cluster/quorum_describe.h"
 #include "handle/handlers.h"
 #include "wire/api_describe_quorum.h"
-#include "wire/call.h"
 
 enum { ASK_TIMEOUT_MS = 10000 };
 
@@ -16,8 +16,8 @@ static const char metadata_topic[] = "__cluster_metadata";
 struct described {
     struct request *request;
     struct describe_quorum_response_partition_data answer;
-    bool filling;     /* Else only counting. */
-    struct call call; /* To the leader, with this body. */
+    bool filling;           /* Else only counting. */
+    struct forward forward; /* To the leader, with this body. */
     struct describe_quorum_request body;
     struct describe_quorum_request_topic_data topic;
     struct describe_quorum_request_partition_data partition;
@@ -204,11 +204,9 @@ static bool copy_states(struct arena *arena, struct describe_quorum_response_rep
     return true;
 }
 
-static enum error take_answer(struct described *described)
+static enum error take_answer(struct described *described,
+                              const struct describe_quorum_response *response)
 {
-    const struct describe_quorum_response *response = described->call.response;
-    if (described->call.error != ERROR_NONE)
-        return described->call.error;
     if (response->error_code != 0 || response->topics_count != 1 ||
         response->topics[0].partitions_count != 1 ||
         response->topics[0].partitions[0].error_code != 0)
@@ -223,25 +221,23 @@ static enum error take_answer(struct described *described)
                : ERROR_OUT_OF_MEMORY;
 }
 
-static void leader_answered(struct call *call)
+static void leader_answered(struct forward *forward, enum error error, const void *response)
 {
-    struct described *described = container_of(call, struct described, call);
-    enum error error = take_answer(described);
-    call_done(call);
-    conclude(described, error);
+    struct described *described = container_of(forward, struct described, forward);
+    conclude(described, error == ERROR_NONE ? take_answer(described, response) : error);
 }
 
-static void ask_leader(struct described *described, int32_t leader)
+static void ask_leader(struct described *described)
 {
     described->topic = (struct describe_quorum_request_topic_data){slice_of(metadata_topic),
                                                                    &described->partition, 1};
     described->body = (struct describe_quorum_request){&described->topic, 1};
-    struct broker *broker = described->request->broker;
-    call_init(&described->call, broker->caller, api_find(API_DESCRIBE_QUORUM), leader, CALL_CONTROL,
-              ASK_TIMEOUT_MS);
-    described->call.body = &described->body;
-    described->call.done = leader_answered;
-    call_start(broker->executor, &described->call);
+    described->forward = (struct forward){.body = &described->body,
+                                          .channel = CALL_CONTROL,
+                                          .timeout_ms = ASK_TIMEOUT_MS,
+                                          .answered = leader_answered};
+    if (!forward_to_controller(described->request, &described->forward))
+        conclude(described, ERROR_NOT_LEADER_OR_FOLLOWER);
 }
 
 void handle_describe_quorum(struct request *request)
@@ -254,15 +250,8 @@ void handle_describe_quorum(struct request *request)
     memset(described, 0, sizeof *described);
     described->request = request;
     enum error error = describe_here(described);
-    if (error == ERROR_NOT_CONTROLLER) {
-        int32_t leader = broker_controller_id(request->broker);
-        /* Another node asks whom it takes for the leader: passing it on could go round. */
-        if (leader >= 0 && leader != request->broker->node_id &&
-            request->requester.peer_node_id < 0) {
-            ask_leader(described, leader);
-            return;
-        }
-        error = ERROR_NOT_LEADER_OR_FOLLOWER;
-    }
-    conclude(described, error);
+    if (error == ERROR_NOT_CONTROLLER)
+        ask_leader(described);
+    else
+        conclude(described, error);
 }

@@ -2,6 +2,7 @@
 /* The Mirror request. Each node answers from its own catalog where it can, and passes the rest on
  * to the controller. There a request waits a short time for its order or for fresh figures. */
 #include "base/crc32c.h"
+#include "handle/ask/forward.h"
 #include "handle/cluster/mirror_request.h"
 #include "handle/security/audit_request.h"
 #include "mirror/control/order.h"
@@ -20,11 +21,11 @@ struct waiter {
     struct mirror_control *control;
     struct request *request;
     char name[MIRROR_NAME_BYTES];
-    struct mirror_order *order; /* NULL: it waits for `round`, or for `call`. */
+    struct mirror_order *order; /* NULL: it waits for `round`, or for `forward`. */
     uint64_t round;
     int64_t until_ms;
     bool is_passed_on, is_cancelled;
-    struct call call;
+    struct forward forward;
 };
 
 static bool has_verb(const struct request *request, const char *verb)
@@ -148,7 +149,7 @@ static void waiter_cancel(struct request *request)
         return;
     waiter->is_cancelled = true;
     if (waiter->is_passed_on)
-        call_cancel(&waiter->call);
+        forward_cancel(&waiter->forward);
     if (waiter->order != NULL)
         waiter->order->was_left = waiter->order->waiters == 1;
     mirror_control_wake(waiter->control);
@@ -193,39 +194,34 @@ static void serve(struct waiter *waiter)
 
 /* ---- on any node ---- */
 
-static void controller_answered(struct call *call)
+static void controller_answered(struct forward *forward, enum error error, const void *received)
 {
-    struct waiter *waiter = container_of(call, struct waiter, call);
+    struct waiter *waiter = container_of(forward, struct waiter, forward);
     struct mirror_response *response = waiter->request->response;
-    const struct mirror_response *theirs = call->response;
+    const struct mirror_response *theirs = received;
     list_remove(&waiter->link);
-    if (call->error != ERROR_NONE) {
+    if (error != ERROR_NONE) {
         refuse(waiter->request, ERROR_NOT_CONTROLLER, "the controller does not answer\n");
     } else {
         response->is_pending = theirs->is_pending;
         response->has_trouble = theirs->has_trouble;
         mirror_request_answer(waiter->request, error_from_kafka(theirs->error_code), theirs->text);
     }
-    call_done(call);
 }
 
 static void pass_on(struct waiter *waiter)
 {
     struct request *request = waiter->request;
-    struct broker *broker = request->broker;
-    int32_t controller = broker_controller_id(broker);
-    /* Passing on another node's request could go round. */
-    if (controller < 0 || controller == broker->node_id || !waiter->control->is_started ||
-        broker->stopping || request->requester.peer_node_id != PEER_CLIENT) {
-        refuse(request, ERROR_NOT_CONTROLLER, "the cluster has no controller\n");
-    } else {
-        waiter->is_passed_on = true;
+    waiter->forward = (struct forward){.body = request->body,
+                                       .channel = CALL_READ,
+                                       .timeout_ms = PASS_ON_MS,
+                                       .answered = controller_answered};
+    waiter->is_passed_on = waiter->control->is_started && !request->broker->stopping &&
+                           forward_to_controller(request, &waiter->forward);
+    if (waiter->is_passed_on)
         waiter_park(waiter, PASS_ON_MS);
-        call_init(&waiter->call, broker->caller, request->api, controller, CALL_READ, PASS_ON_MS);
-        waiter->call.body = request->body;
-        waiter->call.done = controller_answered;
-        call_start(broker->executor, &waiter->call);
-    }
+    else
+        refuse(request, ERROR_NOT_CONTROLLER, "the cluster has no controller\n");
 }
 
 /* An order is audited when it comes in, because it may take effect after its client has gone. */
