@@ -107,6 +107,7 @@ OUTSIDE_WORLD = re.compile(
 # Files that keep state of their own outside any struct, and why.
 MUTABLE_GLOBALS = {
     "broker/base/memory.c": "the refusals that tests arm reach every allocation",
+    "broker/base/coroutine.c": "stacks are the whole process's, like the heap",
     "broker/base/json_document.c": "jansson passes no context to its allocator",
     "broker/base/shortage.c": "descriptors and memory are the whole process's",
     "broker/base/report.c": "anyone may report, before anything else is set up",
@@ -256,6 +257,51 @@ def check_functions(tidy, path, lines):
         if last - first + 1 > FUNCTION_LINES_MAX:
             tidy.say(path, first, f"{name} has {last - first + 1} lines; "
                                   f"{FUNCTION_LINES_MAX} is the most")
+
+
+def closing_bracket(text: str, opening: int) -> int:
+    depth = 0
+    for position in range(opening, len(text)):
+        depth += (text[position] in "({") - (text[position] in ")}")
+        if depth == 0:
+            return position
+    return len(text)
+
+
+def catalog_pointers_across_awaits(code: str) -> set[str]:
+    """Follows the text of a function, and a loop once more from its head."""
+    names = re.findall(r"struct catalog_(?:topic|partition|node) \*(\w+)\b(?!\()", code)
+    loops = [(loop.start(), loop.end(), closing_bracket(code, head_end + 2))
+             for loop in re.finditer(r"\b(?:while (?=\()|for \([^;]*;)", code)
+             if code.startswith(" {", (head_end := closing_bracket(code, code.index("(", loop.start()))) + 1)]
+    stale = set()
+    for call in re.finditer(r"(?<!return )\b\w+_await\(", code):
+        if call.start() < code.index("{"):
+            continue
+        end = closing_bracket(code, call.end() - 1)
+        ways = [code[end:]] + [code[end:last] + code[head:end] for first, head, last in loops if first < end < last]
+        for name in names:
+            word = rf"(?<![\w.>]){name}\b"
+            for way in ways:
+                use = re.search(word, way)
+                if use and not re.match(rf" =\s((?!{word})[^;{{])*[;{{]", way[use.end():]) and \
+                        way[use.start() - 1] not in "&*":
+                    stale.add(name)
+    return stale
+
+
+def check_awaits(tidy: Tidy, path: pathlib.Path, lines: list[str]) -> None:
+    """The first two rules of broker/base/procedure.h."""
+    for first, last, name in functions_of(lines):
+        code = re.sub(r"""/\*.*?\*/|"(\\.|[^"\\])*"|'(\\.|[^'\\])'""", "", "\n".join(lines[first - 1:last]), flags=re.DOTALL)
+        if "_await(" not in code.partition("{")[2]:
+            continue
+        if not name.endswith(("_await", "_run")):
+            tidy.say(path, first, f"{name} waits, so its name ends in _await, or in _run for a procedure's body")
+        if re.search(r"\berrno\b", code):
+            tidy.say(path, first, f"{name} may change its thread, and errno would be the former thread's")
+        for pointer in catalog_pointers_across_awaits(code):
+            tidy.say(path, first, f"{name} uses {pointer} after an await: look it up again")
 
 
 def check_includes(tidy, path, lines):
@@ -477,6 +523,8 @@ def main():
             check_globals(tidy, path, lines)
         if path.suffix in (".c", ".cc", ".hh"):
             check_functions(tidy, path, lines)
+            if room_of(path) is not None and "_await(" in text:
+                check_awaits(tidy, path, lines)
         check_words(tidy, path, lines)
         check_sleeps(tidy, path, lines)
         check_settings(tidy, path, lines)

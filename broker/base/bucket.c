@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "base/procedure.h"
 
 #include <string.h>
 
@@ -62,14 +63,19 @@ static void tell(struct task *task)
     request->done(request);
 }
 
-void bucket_complete(struct bucket_request *request, enum error error)
+static void error_set(struct bucket_request *request, enum error error)
 {
     static const char *const verbs[] = {"put", "get", "list", "remove"};
-    ASSERT(request->is_running);
-    request->is_running = false;
     request->error = error;
     if (error != ERROR_NONE && request->failure.code == ERROR_NONE)
         (void)failure_at(&request->failure, error, "%s %s", verbs[request->verb], request->key);
+}
+
+void bucket_complete(struct bucket_request *request, enum error error)
+{
+    ASSERT(request->is_running);
+    request->is_running = false;
+    error_set(request, error);
     struct bucket *bucket = request->bucket;
     bucket->requests++;
     if (error != ERROR_NONE)
@@ -80,4 +86,28 @@ void bucket_complete(struct bucket_request *request, enum error error)
         bucket->bytes_received += request->body->size;
     request->task.run = tell;
     executor_post(bucket->executor, &request->task);
+}
+
+static void awaited_ended(struct bucket_request *request)
+{
+    procedure_resume(request->context);
+}
+
+static void awaited_cancel(void *request)
+{
+    bucket_cancel(request);
+}
+
+enum error bucket_await(struct procedure *self, struct bucket_request *request)
+{
+    if (procedure_error(self) == ERROR_NONE) {
+        request->done = awaited_ended;
+        request->context = self;
+        bucket_start(request);
+        if (operation_await(self, awaited_cancel, request) == ERROR_NONE)
+            return request->error;
+    }
+    request->failure = (struct failure){0};
+    error_set(request, procedure_error(self));
+    return request->error;
 }

@@ -28,6 +28,7 @@ struct bucket_entry {
 };
 
 struct bucket;
+struct procedure;
 
 struct bucket_request {
     struct list link; /* These three are the implementation's own until done. */
@@ -91,6 +92,9 @@ void bucket_start(struct bucket_request *request);
 /* Inside the monitor. `done` still comes, soon. Accepts a request that has ended, and a zeroed one.
  */
 void bucket_cancel(struct bucket_request *request);
+
+/* The same for a procedure. Returns request->error, and uses the request's `done` and `context`. */
+enum error bucket_await(struct procedure *self, struct bucket_request *request);
 
 /* Frees the body and the entries; not while it runs. Accepts a zeroed request and a freed one. */
 void bucket_request_done(struct bucket_request *request);

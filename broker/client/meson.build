@@ -2,6 +2,7 @@ client_library = static_library('client', files(
     'aborted.c',
     'assignor.c',
     'audit_log.c',
+    'await.c',
     'consumer.c',
     'gather.c',
     'group_list.c',

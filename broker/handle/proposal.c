@@ -3,6 +3,7 @@
 #include "handle/proposal.h"
 
 #include "base/memory.h"
+#include "base/procedure.h"
 #include "handle/security/audit_request.h"
 
 struct proposal_flight {
@@ -83,4 +84,30 @@ void proposals_drop(struct broker *broker)
 {
     while (broker->proposals.next != NULL && !list_empty(&broker->proposals))
         flight_free(container_of(broker->proposals.next, struct proposal_flight, link));
+}
+
+struct awaited_proposal {
+    struct proposal proposal;
+    struct procedure *waiter;
+};
+
+static void awaited_ended(struct proposal *proposal)
+{
+    procedure_resume(container_of(proposal, struct awaited_proposal, proposal)->waiter);
+}
+
+enum error proposal_await(struct procedure *self, struct broker *broker,
+                          const struct catalog_command *command, int64_t timeout_ms,
+                          struct catalog_outcome *ret_outcome)
+{
+    struct awaited_proposal awaited = {
+        {.outcome.error = procedure_error(self), .done = awaited_ended}, self};
+    enum error error = procedure_error(self);
+    if (error == ERROR_NONE) {
+        proposal_start(broker, command, timeout_ms, &awaited.proposal);
+        error = operation_await(self, NULL, NULL);
+    }
+    if (ret_outcome != NULL)
+        *ret_outcome = awaited.proposal.outcome;
+    return error != ERROR_NONE ? error : awaited.proposal.outcome.error;
 }

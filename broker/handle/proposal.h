@@ -10,6 +10,8 @@
 
 #include "handle/broker.h"
 
+struct procedure;
+
 /* Owned by the caller until done. */
 struct proposal {
     struct catalog_outcome outcome; /* Result; its error may be REQUEST_TIMED_OUT, OUT_OF_MEMORY. */
@@ -22,6 +24,12 @@ enum { PROPOSAL_WITHOUT_DEADLINE = -1 };
 /* Encodes the command and proposes it; `done` (set first) comes exactly once, never from inside. */
 void proposal_start(struct broker *broker, const struct catalog_command *command,
                     int64_t timeout_ms, struct proposal *proposal);
+
+/* The same for a procedure. A cancel waits for the outcome or the timeout, so that the next job
+ * does not overtake the command. `ret_outcome` may be NULL, and has the real outcome even then. */
+enum error proposal_await(struct procedure *self, struct broker *broker,
+                          const struct catalog_command *command, int64_t timeout_ms,
+                          struct catalog_outcome *ret_outcome);
 
 /* Frees those whose done never comes (the node crashed in a simulation). */
 void proposals_drop(struct broker *broker);

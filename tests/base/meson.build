@@ -19,6 +19,7 @@ foreach name : [
     'partition_map_test',
     'pattern_test',
     'polite_test',
+    'procedure_test',
     'rate_limit_test',
     'report_output_test',
     'report_test',

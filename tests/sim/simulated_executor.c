@@ -3,6 +3,7 @@
 #include "sim/simulated_executor.h"
 
 #include "base/assertion.h"
+#include "base/coroutine.h"
 #include "sim/simulated_file.h"
 
 #include <stdlib.h>
@@ -201,6 +202,7 @@ void simulated_executor_free(struct simulated_executor *simulated)
     if (simulated == NULL)
         return;
     works_forget(simulated);
+    coroutines_drop(&simulated->base);
     free(simulated);
 }
 
@@ -406,6 +408,9 @@ void simulated_executor_drop_all(struct simulated_executor *simulated)
 
 void simulated_executor_restart(struct simulated_executor *simulated)
 {
+    /* The teardown of a crashed node may have needed requests on these stacks. */
+    if (simulated->dropped)
+        coroutines_drop(&simulated->base);
     simulated->dropped = false;
 }
 
