@@ -420,3 +420,36 @@ void checkpoint_load_cancel(struct checkpoint_load *load)
 {
     bucket_cancel(&load->request);
 }
+
+static void awaited_ended(struct checkpoint_load *load)
+{
+    procedure_resume(load->waiter);
+}
+
+static void awaited_cancel(void *load)
+{
+    checkpoint_load_cancel(load);
+}
+
+enum error checkpoint_load_await(struct procedure *self, struct bucket *bucket,
+                                 const struct checkpoint_name *name,
+                                 struct checkpoint **ret_checkpoint, struct failure *ret_failure)
+{
+    struct checkpoint_load *load = &(struct checkpoint_load){.bucket = bucket, .name = *name};
+    *ret_failure = (struct failure){0};
+    load->done = awaited_ended;
+    load->waiter = self;
+    if (procedure_error(self) == ERROR_NONE) {
+        checkpoint_load_start(load);
+        (void)operation_await(self, awaited_cancel, load);
+    }
+    if (procedure_error(self) != ERROR_NONE) {
+        checkpoint_free(load->checkpoint);
+        load->checkpoint = NULL;
+        load->error = failure_at(ret_failure, procedure_error(self), "use the bucket");
+    } else if (load->error != ERROR_NONE) {
+        *ret_failure = load->failure;
+    }
+    *ret_checkpoint = load->checkpoint;
+    return load->error;
+}

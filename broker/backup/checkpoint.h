@@ -120,11 +120,15 @@ struct checkpoint_load {
     struct bucket *bucket;
     struct checkpoint_name name;
     void (*done)(struct checkpoint_load *load);
+    struct procedure *waiter;
     enum error error;
     struct failure failure;
     struct checkpoint *checkpoint; /* The caller's; NULL after an error. */
     struct bucket_request request; /* The implementation's own. */
 };
+enum error checkpoint_load_await(struct procedure *self, struct bucket *bucket,
+                                 const struct checkpoint_name *name,
+                                 struct checkpoint **ret_checkpoint, struct failure *ret_failure);
 void checkpoint_load_start(struct checkpoint_load *load);
 /* Accepts one that does not run. */
 void checkpoint_load_cancel(struct checkpoint_load *load);
@@ -146,12 +150,15 @@ struct checkpoint_extents {
     struct bucket *bucket;
     const struct checkpoint *checkpoint; /* Borrowed until checkpoint_extents_done. */
     void (*done)(struct checkpoint_extents *extents);
+    struct procedure *waiter;
     /* Passing errors, or TOO_LARGE. A damaged or missing tail fails only the rows that it had. */
     enum error error;
     struct failure failure;
     struct task task; /* These two are the implementation's own. */
     void *implementation;
 };
+enum error checkpoint_extents_await(struct procedure *self, struct checkpoint_extents *extents,
+                                    struct failure *ret_failure);
 void checkpoint_extents_start(struct checkpoint_extents *extents);
 void checkpoint_extents_cancel(struct checkpoint_extents *extents);
 /* Not while it runs. Accepts a zeroed one. */

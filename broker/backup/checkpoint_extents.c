@@ -279,3 +279,31 @@ enum error checkpoint_extents_of(const struct checkpoint_extents *extents,
                            "no tail of checkpoint %s has the records before offset %" PRId64,
                            checkpoint->name.text, chain->missing_below);
 }
+
+static void awaited_ended(struct checkpoint_extents *extents)
+{
+    procedure_resume(extents->waiter);
+}
+
+static void awaited_cancel(void *extents)
+{
+    checkpoint_extents_cancel(extents);
+}
+
+enum error checkpoint_extents_await(struct procedure *self, struct checkpoint_extents *extents,
+                                    struct failure *ret_failure)
+{
+    *ret_failure = (struct failure){0};
+    extents->done = awaited_ended;
+    extents->waiter = self;
+    if (procedure_error(self) == ERROR_NONE) {
+        checkpoint_extents_start(extents);
+        (void)operation_await(self, awaited_cancel, extents);
+    }
+    if (procedure_error(self) != ERROR_NONE) {
+        extents->error = failure_at(ret_failure, procedure_error(self), "use the bucket");
+    } else if (extents->error != ERROR_NONE) {
+        *ret_failure = extents->failure;
+    }
+    return extents->error;
+}

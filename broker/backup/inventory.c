@@ -337,3 +337,31 @@ void inventory_done(struct inventory *inventory)
     id_set_done(&inventory->present);
     *inventory = (struct inventory){0};
 }
+
+static void awaited_ended(struct inventory *inventory)
+{
+    procedure_resume(inventory->waiter);
+}
+
+static void awaited_cancel(void *inventory)
+{
+    inventory_cancel(inventory);
+}
+
+enum error inventory_await(struct procedure *self, struct inventory *inventory,
+                           const struct checkpoint *checkpoint, struct failure *ret_failure)
+{
+    *ret_failure = (struct failure){0};
+    inventory->done = awaited_ended;
+    inventory->waiter = self;
+    if (procedure_error(self) == ERROR_NONE) {
+        inventory_start(inventory, checkpoint);
+        (void)operation_await(self, awaited_cancel, inventory);
+    }
+    if (procedure_error(self) != ERROR_NONE) {
+        inventory->error = failure_at(ret_failure, procedure_error(self), "use the bucket");
+    } else if (inventory->error != ERROR_NONE) {
+        *ret_failure = inventory->failure;
+    }
+    return inventory->error;
+}

@@ -36,6 +36,7 @@ struct inventory {
     bool reads_all;
     const struct id_set *doubted_tails; /* Borrowed for inventory_start. */
     void (*done)(struct inventory *inventory);
+    struct procedure *waiter;
     enum error error; /* After an error there is no verdict. */
     struct failure failure;
     struct checkpoint_name checkpoint;
@@ -62,6 +63,8 @@ struct inventory {
 };
 
 /* The checkpoint is borrowed only for the call. */
+enum error inventory_await(struct procedure *self, struct inventory *inventory,
+                           const struct checkpoint *checkpoint, struct failure *ret_failure);
 void inventory_start(struct inventory *inventory, const struct checkpoint *checkpoint);
 /* It ends with INTERRUPTED. Accepts one that does not run. */
 void inventory_cancel(struct inventory *inventory);

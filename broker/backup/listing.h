@@ -20,7 +20,17 @@ struct bucket_listing {
     struct failure failure;
     struct bucket_request request; /* These two are the implementation's own. */
     bool is_cancelled;
+    uint32_t next_entry;
 };
+
+/* Returns each entry once, in byte order. It is valid until the next call. NULL: the folder has
+ * ended, or the listing has failed. */
+const struct bucket_entry *bucket_listing_next_await(struct procedure *self,
+                                                     struct bucket_listing *listing);
+
+/* Frees the listing, at any entry. After an error the entries were only a part of the folder. */
+enum error bucket_listing_end(struct bucket_listing *listing, struct failure *ret_failure);
+
 void bucket_listing_start(struct bucket_listing *listing);
 /* It ends with INTERRUPTED. Accepts one that does not run. */
 void bucket_listing_cancel(struct bucket_listing *listing);

@@ -61,6 +61,7 @@ struct manifest_load {
      * has all pages, and can be `known` in the next load. For a walk over many roots. */
     bool omits_known;
     void (*done)(struct manifest_load *load);
+    struct procedure *waiter;
     enum error error; /* As of the bucket and of object_open. */
     bool has_root;    /* The error is that of a page. */
     struct failure failure;
@@ -68,6 +69,8 @@ struct manifest_load {
     void *implementation;
     struct task task; /* The implementation's own. */
 };
+enum error manifest_load_await(struct procedure *self, struct manifest_load *load,
+                               struct failure *ret_failure);
 void manifest_load_start(struct manifest_load *load);
 /* Accepts one that does not run. */
 void manifest_load_cancel(struct manifest_load *load);
@@ -88,12 +91,15 @@ struct manifest_store {
     uint32_t added_count;
     int64_t deadline_ms; /* Monotonic. Nothing is proposed after it: REQUEST_TIMED_OUT. 0: none. */
     void (*done)(struct manifest_store *store);
+    struct procedure *waiter;
     enum error error; /* As of the bucket and of catalog_note_command. It may be stored anyway. */
     struct failure failure;
     struct manifest *manifest; /* The caller's; NULL after an error. */
     void *implementation;
     struct task task; /* The implementation's own. */
 };
+enum error manifest_store_await(struct procedure *self, struct manifest_store *store,
+                                struct failure *ret_failure);
 void manifest_store_start(struct manifest_store *store);
 /* Accepts one that does not run. */
 void manifest_store_cancel(struct manifest_store *store);

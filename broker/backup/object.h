@@ -15,6 +15,7 @@
 #define BROKER_BACKUP_OBJECT_H
 
 #include "base/bucket.h"
+#include "base/procedure.h"
 #include "base/slice.h"
 #include "base/uuid.h"
 

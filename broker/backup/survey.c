@@ -495,3 +495,32 @@ enum error backup_survey_choose(const struct backup_survey *survey, const char *
                ? error
                : whole_find(survey, found, until_ms, ret_name, failure);
 }
+
+static void awaited_ended(struct backup_survey *survey)
+{
+    procedure_resume(survey->waiter);
+}
+
+static void awaited_cancel(void *survey)
+{
+    backup_survey_cancel(survey);
+}
+
+enum error backup_survey_await(struct procedure *self, struct backup_survey *survey,
+                               struct failure *ret_failure)
+{
+    *ret_failure = (struct failure){0};
+    survey->done = awaited_ended;
+    survey->waiter = self;
+    if (procedure_error(self) == ERROR_NONE) {
+        backup_survey_start(survey);
+        (void)operation_await(self, awaited_cancel, survey);
+    }
+    if (procedure_error(self) != ERROR_NONE) {
+        backup_survey_done(survey);
+        survey->error = failure_at(ret_failure, procedure_error(self), "use the bucket");
+    } else if (survey->error != ERROR_NONE) {
+        *ret_failure = survey->failure;
+    }
+    return survey->error;
+}

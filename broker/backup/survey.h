@@ -31,6 +31,7 @@ struct backup_survey {
     struct bucket *bucket;
     bool is_hurried; /* A user waits, so the first request is given up after 10 seconds. */
     void (*done)(struct backup_survey *survey);
+    struct procedure *waiter;
     enum error error; /* After an error it knows nothing. */
     struct failure failure;
     struct surveyed_generation *generations; /* Oldest first. */
@@ -38,6 +39,8 @@ struct backup_survey {
     void *implementation; /* These two are the implementation's own. */
     struct task task;
 };
+enum error backup_survey_await(struct procedure *self, struct backup_survey *survey,
+                               struct failure *ret_failure);
 void backup_survey_start(struct backup_survey *survey);
 /* Accepts one that does not run. */
 void backup_survey_cancel(struct backup_survey *survey);

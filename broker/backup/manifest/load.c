@@ -138,3 +138,34 @@ void manifest_load_cancel(struct manifest_load *load)
     if (load->implementation != NULL)
         fail(load, &failure);
 }
+
+static void awaited_ended(struct manifest_load *load)
+{
+    procedure_resume(load->waiter);
+}
+
+static void awaited_cancel(void *load)
+{
+    manifest_load_cancel(load);
+}
+
+enum error manifest_load_await(struct procedure *self, struct manifest_load *load,
+                               struct failure *ret_failure)
+{
+    load->manifest = NULL;
+    *ret_failure = (struct failure){0};
+    load->done = awaited_ended;
+    load->waiter = self;
+    if (procedure_error(self) == ERROR_NONE) {
+        manifest_load_start(load);
+        (void)operation_await(self, awaited_cancel, load);
+    }
+    if (procedure_error(self) != ERROR_NONE) {
+        manifest_free(load->manifest);
+        load->manifest = NULL;
+        load->error = failure_at(ret_failure, procedure_error(self), "use the bucket");
+    } else if (load->error != ERROR_NONE) {
+        *ret_failure = load->failure;
+    }
+    return load->error;
+}

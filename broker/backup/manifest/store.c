@@ -278,3 +278,34 @@ void manifest_store_cancel(struct manifest_store *store)
     for (size_t i = 0; i < PUTS_MAX; i++)
         bucket_cancel(&writing->puts[i]);
 }
+
+static void awaited_ended(struct manifest_store *store)
+{
+    procedure_resume(store->waiter);
+}
+
+static void awaited_cancel(void *store)
+{
+    manifest_store_cancel(store);
+}
+
+enum error manifest_store_await(struct procedure *self, struct manifest_store *store,
+                                struct failure *ret_failure)
+{
+    store->manifest = NULL;
+    *ret_failure = (struct failure){0};
+    store->done = awaited_ended;
+    store->waiter = self;
+    if (procedure_error(self) == ERROR_NONE) {
+        manifest_store_start(store);
+        (void)operation_await(self, awaited_cancel, store);
+    }
+    if (procedure_error(self) != ERROR_NONE) {
+        manifest_free(store->manifest);
+        store->manifest = NULL;
+        store->error = failure_at(ret_failure, procedure_error(self), "use the bucket");
+    } else if (store->error != ERROR_NONE) {
+        *ret_failure = store->failure;
+    }
+    return store->error;
+}
