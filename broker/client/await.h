@@ -5,10 +5,30 @@
 
 #include "base/procedure.h"
 
+struct broker;
+struct client_gather;
+struct client_group_list;
 struct client_request;
+struct client_stats;
 
 /* Returns request->error. It uses the request's `done` and `context`. */
 enum error client_request_await(struct procedure *self, struct client_request *request,
                                 int64_t timeout_ms);
+
+/* Waits for the requests that were sent, and cancels them after a cancel. Each has its own error.
+ * Call it before any other await. The gather may then send more. */
+enum error client_gather_await(struct procedure *self, struct client_gather *gather);
+
+/* Each stat has its own error. It uses `done` and `context`. */
+enum error client_stats_await(struct procedure *self, struct client_stats *stats,
+                              int64_t timeout_ms);
+
+/* Lists with the node's own rights, and returns list->error. It uses `done` and `context`. */
+enum error client_group_list_await(struct procedure *self, struct client_group_list *list,
+                                   struct broker *broker, int64_t timeout_ms);
+
+/* Brings all topics in the catalog of a foreign cluster up to date. */
+enum error client_topics_refresh_await(struct procedure *self, struct broker *broker,
+                                       int64_t timeout_ms);
 
 #endif

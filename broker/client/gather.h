@@ -17,6 +17,7 @@ struct client_gather {
      * May be NULL. */
     void (*answered)(struct client_gather *gather, struct client_request *request);
     void (*done)(struct client_gather *gather);
+    struct procedure *waiter; /* It is in client_gather_await. */
     uint32_t running;
     bool is_cancelled;
     struct task task;
