@@ -488,12 +488,12 @@ enum error mount_open(const struct mount_settings *settings, struct mount **ret_
     return error;
 }
 
-static bool waits_left(struct tree *tree)
+static bool waits_left(struct tree *tree, int64_t waited_ms)
 {
     monitor_enter(tree->monitor);
     bool left = atomic_load(&tree->replies_deferred) > 0;
     list_for_each(link, &tree->parked) /* No next record is worth a long wait. */
-        left = left || tree_can(tree)->has_fast_link ||
+        left = left || waited_ms < tree_can(tree)->follower_grace_ms ||
                !container_of(link, struct op, link)->is_interruptible;
     monitor_leave(tree->monitor);
     return left;
@@ -526,7 +526,8 @@ static void mount_end(struct mount *mount, bool leaves)
     if (!leaves)
         kinds_finish(tree);
     int64_t most_ms = tree_answer_wait_ms(tree, leaves ? ANSWERS_WAIT_MS : TAILS_WAIT_MS);
-    for (int64_t waited = 0; waited < most_ms && waits_left(tree); waited += WAKE_INTERVAL_MS) {
+    for (int64_t waited = 0; waited < most_ms && waits_left(tree, waited);
+         waited += WAKE_INTERVAL_MS) {
         struct timespec pause = {0, WAKE_INTERVAL_MS * 1000000L};
         (void)nanosleep(&pause, NULL);
     }

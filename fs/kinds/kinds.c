@@ -38,8 +38,7 @@ static void state_free(struct kinds_state *state)
 enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker *broker,
                       const struct mount_options *options, const struct kernel_ops *kernel)
 {
-    const struct tree_setup setup = {kernel,    &root_class,  guard_rows,
-                                     reason_of, client_names, cluster_abilities};
+    const struct tree_setup setup = {kernel, &root_class, guard_rows, reason_of, cluster_abilities};
     enum error error = tree_init(tree, monitor, broker, options, &setup);
     if (error != ERROR_NONE)
         return error;
@@ -95,8 +94,7 @@ void kinds_settle(struct tree *tree)
 enum error kinds_start(struct tree *tree, struct notifier *notifier)
 {
     monitor_enter(tree->monitor);
-    if (tree->kept != NULL || (!tree_can(tree)->has_fast_link && !tree->options.read_only))
-        client_producer_prepare(tree->appending->producer); /* Before the first write wants it. */
+    tree_can(tree)->writes_prepare(tree);
     notifier_start(notifier, tree);
     monitor_leave(tree->monitor);
     return growth_start(tree);

@@ -17,7 +17,6 @@ extern const struct file_ops *const file_kinds[];
 
 extern const struct guard_row guard_rows[];                 /* fs/kinds/guard_rows.c */
 extern const struct guard_row visitor_rows[], login_rows[]; /* The same file. */
-extern const struct client_name client_names[];             /* fs/kinds/client_names.c */
 
 /* tree_init, with the root directory and the kinds' shared state. Inside the monitor. */
 enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker *broker,

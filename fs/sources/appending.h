@@ -84,7 +84,7 @@ void topic_check_soon(struct tree *tree, const struct catalog_topic *topic);
 /* Asks at once, for a writer that chooses partitions: no answer to an append names new ones. */
 void topic_check_now(struct tree *tree, const struct catalog_topic *topic);
 
-/* For the rows of cluster.c. */
+/* For the rows of own_cluster.c and other_cluster.c. */
 struct append_settings topic_settings_as_node(struct tree *tree, const struct catalog_topic *topic,
                                               int32_t index);
 struct append_settings topic_settings_as_client(struct tree *tree,

@@ -10,7 +10,7 @@
 const char *reason_of_damage(struct tree *tree, const struct uuid *topic_id,
                              const struct client_damage *damage, char out[REASON_BYTES]);
 
-/* For the rows of cluster.c. */
+/* For the rows of own_cluster.c and other_cluster.c. */
 const char *failure_explain_as_node(struct tree *tree, const struct inode *inode, int32_t index,
                                     enum error error, char out[REASON_BYTES]);
 void request_fail_as_node(struct node_op *op, const struct client_target *target, enum error error,
@@ -21,5 +21,9 @@ void request_fail_as_client(struct node_op *op, const struct client_target *targ
                             enum error error, bool maybe_applied);
 void failure_report_as_client(const char *verb, const char *path, enum error error,
                               const char *reason);
+void tx_explain_as_node(const struct client_transaction *producer, enum error error,
+                        struct text *reason);
+void tx_explain_as_client(const struct client_transaction *producer, enum error error,
+                          struct text *reason);
 
 #endif

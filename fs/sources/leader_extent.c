@@ -33,10 +33,9 @@ struct source_extent leader_extent(const struct source *source)
 int64_t leader_figure(const struct source *source, enum source_figure figure)
 {
     const struct remote_partition *known = known_of(source);
-    if (known == NULL || figure == FIGURE_DISK_START_OFFSET || figure == FIGURE_CLEANED_OFFSET)
+    if (known == NULL || figure == FIGURE_END_OFFSET || figure == FIGURE_DISK_START_OFFSET ||
+        figure == FIGURE_CLEANED_OFFSET)
         return -1;
-    if (figure == FIGURE_END_OFFSET)
-        return known->anchor_offset;
     return figure == FIGURE_DISK_BYTES ? known->log_size_bytes : known->max_timestamp;
 }
 

@@ -153,6 +153,11 @@ static void local_find(struct source_find *find)
         source_find_finish(find, error);
 }
 
+static void local_refresh(struct source_find *find)
+{
+    source_find_finish(find, ERROR_NONE);
+}
+
 /* ---- reading ---- */
 
 /* Where in the text a reader is that compaction may have moved. */
@@ -285,6 +290,12 @@ static void local_suspect(struct source_cursor *cursor, uint64_t text)
 
 /* ---- waiting ---- */
 
+static bool local_has_grown(const struct source *source, const struct source_batches *batches)
+{
+    struct source_extent extent = local_extent(source);
+    return extent.state == EXTENT_KNOWN && text_is_before(batches->end_text, extent.text_end);
+}
+
 static void has_grown(struct task *task)
 {
     struct source_wait *wait = container_of(task, struct source_wait, growth.task);
@@ -315,8 +326,11 @@ const struct source_ops local_source = {
     .figure = local_figure,
     .is_settled = local_is_settled,
     .find = local_find,
+    .refresh = local_refresh,
     .read = local_read,
     .wait = local_wait,
+    .is_current = local_is_settled,
+    .has_grown = local_has_grown,
     .read_direct = local_read_direct,
     .suspect = local_suspect,
     .log = local_log,

@@ -45,6 +45,12 @@ void source_find_finish(struct source_find *find, enum error error);
 void source_read_finish(struct source_read *read, enum error error);
 void source_wait_finish(struct source_wait *wait, int64_t end_offset);
 
+/* ---- the parts of the clusters' rows ---- */
+
+extern const struct abilities own_cluster_abilities;
+extern const struct cluster_help own_cluster_help, other_topicfs_help, any_kafka_help;
+extern const struct client_name client_names[];
+
 /* ---- replica.c ---- */
 
 /* Brings source.replica up to date. */

@@ -180,11 +180,17 @@ void source_cursor_rely(struct source_cursor *cursor, int64_t offset, int32_t ep
     place->epoch = epoch;
 }
 
+bool source_cursor_is_set_back(const struct source_cursor *cursor)
+{
+    return cursor->place->offset > 0 &&
+           source_setback_epoch(cursor->source) > cursor->place->leader_epoch;
+}
+
 bool source_cursor_is_due(const struct source_cursor *cursor)
 {
     const struct client_place *place = cursor->place;
     if (tree_can(cursor->source->tree)->tells_setbacks)
-        return place->offset > 0 && source_setback_epoch(cursor->source) > place->leader_epoch;
+        return source_cursor_is_set_back(cursor);
     return client_place_is_due(place, source_extent(cursor->source).offsets.leader_epoch);
 }
 

@@ -62,7 +62,9 @@ struct source_extent {
 
 /* Numbers that cost more than the extent, or that a source may lack. */
 enum source_figure {
-    FIGURE_END_OFFSET, /* Unlike the extent, it does not make a follower ask for a newer one. */
+    /* Only a replica knows it. Unlike the extent, it does not make a follower ask for a newer one.
+     */
+    FIGURE_END_OFFSET,
     FIGURE_DISK_BYTES,
     FIGURE_DISK_START_OFFSET,
     FIGURE_LARGEST_TIME,
@@ -185,9 +187,12 @@ struct source_ops {
     int64_t (*figure)(const struct source *, enum source_figure);
     bool (*is_settled)(const struct source *);
     void (*find)(struct source_find *);
+    void (*refresh)(struct source_find *);
     void (*read)(struct source_read *);
     void (*wait)(struct source_wait *, struct source *, int64_t offset);
     /* The rest may be NULL. */
+    bool (*is_current)(const struct source *);
+    bool (*has_grown)(const struct source *, const struct source_batches *);
     enum error (*read_direct)(struct source_cursor *, const struct source_point *,
                               struct source_batches *, bool *ret_is_cold);
     void (*suspect)(struct source_cursor *, uint64_t text);
@@ -227,6 +232,19 @@ static inline bool source_is_settled(const struct source *source)
     return source->ops->is_settled(source);
 }
 
+/* Whether the extent is right without a find. */
+static inline bool source_is_current(const struct source *source)
+{
+    return source->ops->is_current != NULL && source->ops->is_current(source);
+}
+
+/* Whether records have come since the read of these batches, for which no wait would be woken. */
+static inline bool source_has_grown(const struct source *source,
+                                    const struct source_batches *batches)
+{
+    return source->ops->has_grown != NULL && source->ops->has_grown(source, batches);
+}
+
 /* The log beside which a cache may be saved. NULL: there is none. */
 static inline struct log *source_log(const struct source *source)
 {
@@ -242,6 +260,12 @@ int32_t source_setback_epoch(const struct source *source);
 /* `done` comes once, perhaps from inside. All stops accept what is not under way. */
 void source_find_start(struct source_find *find);
 void source_find_stop(struct source_find *find);
+
+/* A find after a wait. It only brings the extent up to date, and waits for no disk. */
+static inline void source_refresh_start(struct source_find *find)
+{
+    find->source->ops->refresh(find);
+}
 
 /* No record before `offset` is left to read. A live extent wakes the wait at its next change, so
  * the caller looks at it first. */
@@ -260,6 +284,8 @@ void source_cursor_rely(struct source_cursor *cursor, int64_t offset, int32_t ep
 
 /* Whether the reader's place has to be checked with the leader before it reads on. */
 bool source_cursor_is_due(const struct source_cursor *cursor);
+/* Whether the catalog has told of a setback since that check. */
+bool source_cursor_is_set_back(const struct source_cursor *cursor);
 
 /* The memory that is fetched ahead for the reader, and the call that frees it. With `asks_less` the
  * reader's fetches begin small again. */
@@ -309,7 +335,7 @@ static inline void source_suspect(struct source_cursor *cursor, uint64_t text)
 
 /* ---- the whole mount ---- */
 
-/* Chooses the row of cluster.c, for tree_setup. Any thread. */
+/* Chooses the cluster's row, for tree_setup. Any thread. */
 const struct abilities *cluster_abilities(const struct broker *broker);
 
 enum error sources_init(struct tree *tree);

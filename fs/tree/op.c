@@ -161,8 +161,8 @@ void op_complete(struct op *op, enum error error, const char *reason)
     op->error = error;
     if (op->caller != NULL)
         op_judge(op, &reason, text);
-    else if (is_refusal(error) && !tree_can(op->tree)->checks_rights)
-        reason = guard_explain_refusal(op, reason, text);
+    else if (is_refusal(error))
+        reason = tree_can(op->tree)->refusal_explain(op, reason, text);
     /* The kernel has repeated the request, and the program before has removed the name. */
     if (op->removes_name && op->is_again && error_to_errno(op->error) == ENOENT)
         op->error = ERROR_NONE;

@@ -102,6 +102,6 @@ bool node_op_refused(struct node_op *op, int16_t error_code, struct slice messag
 bool node_op_creation_refused(struct node_op *op, int16_t error_code, struct slice message)
 {
     enum error error = error_answered(error_code, message);
-    bool is_quota = error == ERROR_POLICY_VIOLATION && tree_can(op->op.tree)->has_partition_quota;
-    return refused_as(op, is_quota ? ERROR_QUOTA_EXCEEDED : error, message);
+    return refused_as(
+        op, error == ERROR_POLICY_VIOLATION ? tree_can(op->op.tree)->policy_error : error, message);
 }

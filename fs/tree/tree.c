@@ -36,7 +36,6 @@ enum error tree_init(struct tree *tree, struct monitor *monitor, struct broker *
     *tree = (struct tree){
         .kernel = setup->kernel,
         .explain = setup->explain,
-        .client_names = setup->client_names,
         .abilities = setup->abilities,
         .guard = {.rows = setup->rules},
         .monitor = monitor,
@@ -167,7 +166,7 @@ static const struct client_name *row_find(const struct tree *tree, const struct 
                                           const char *name, bool *ret_is_ruled)
 {
     *ret_is_ruled = false;
-    for (const struct client_name *row = tree->client_names; row->name != NULL; row++) {
+    for (const struct client_name *row = tree_can(tree)->names; row->name != NULL; row++) {
         if (strcmp(row->directory, directory->class->name) != 0)
             continue;
         *ret_is_ruled = true;
@@ -182,8 +181,6 @@ static enum presence presence_of(const struct tree *tree, const struct inode *di
 {
     enum presence on_node = entry->unlisted ? PRESENCE_BY_NAME : PRESENCE_LISTED;
     bool is_ruled;
-    if (tree_can(tree)->has_all_names)
-        return on_node;
     const struct client_name *row = row_find(tree, directory, entry->name, &is_ruled);
     if (row == NULL)
         return is_ruled ? PRESENCE_ABSENT : on_node;

@@ -21,7 +21,7 @@ enum { READ_BYTES_WANTED = 1 << 20 /* The most that the kernel asks for at once.
 
 enum presence { PRESENCE_ABSENT, PRESENCE_BY_NAME, PRESENCE_LISTED };
 
-/* Without has_all_names, a directory that has such rows has only these fixed entries. */
+/* A directory that has such rows in abilities.names has only these fixed entries. */
 struct client_name {
     const char *directory; /* inode_class.name. */
     const char *name;
@@ -37,7 +37,6 @@ struct tree_setup {
     /* Why an operation failed, for `.errors`. NULL: the error's own text says it all. */
     const char *(*explain)(struct tree *tree, const struct inode *inode, enum error error,
                            char out[REASON_BYTES]);
-    const struct client_name *client_names;
     const struct abilities *(*abilities)(const struct broker *);
 };
 
@@ -46,7 +45,6 @@ struct tree {
     struct fuse_session *session;
     struct receivers *receivers; /* Private to fs/kernel/. NULL: no thread reads requests. */
     const char *(*explain)(struct tree *, const struct inode *, enum error, char[REASON_BYTES]);
-    const struct client_name *client_names;
     const struct abilities *(*abilities)(const struct broker *);
     struct kinds_state *kinds;   /* Private to fs/kinds/. */
     struct appending *appending; /* fs/sources/appending.h */
@@ -100,7 +98,7 @@ static inline const struct abilities *tree_can(const struct tree *tree)
 /* How long to wait for an answer. Over a slow link, where a login may come first, that is timeo. */
 static inline int64_t tree_answer_wait_ms(const struct tree *tree, int64_t fast_link_ms)
 {
-    return tree_can(tree)->has_fast_link ? fast_link_ms : tree->options.answer_timeout_ms;
+    return tree_can(tree)->answer_wait_ms(tree, fast_link_ms);
 }
 
 /* ---- answers to the kernel: false when it no longer wanted them ---- */

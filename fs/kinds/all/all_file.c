@@ -116,8 +116,7 @@ static void stat_end(struct node_op *op, uint64_t size, int64_t newest_ms)
         size = all_inode_of(inode)->reached;
     guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
     op->found_stat.st_size = (off_t)size;
-    if (!tree_can(op->op.tree)->has_replicas)
-        stat_set_size(&op->found_stat, size);
+    tree_can(op->op.tree)->all_blocks_set(&op->found_stat);
     if (newest_ms >= 0)
         stat_set_time(&op->found_stat, newest_ms);
     node_op_done(op, ERROR_NONE);
@@ -301,12 +300,10 @@ static void all_inode_done(struct inode *inode)
     inode_records_done(inode);
 }
 
-/* cat(1) writes blocks of this size, and each write waits for a round trip. */
 static void all_stat(struct tree *tree, struct inode *inode, struct stat *stat)
 {
     (void)inode;
-    if (!tree_can(tree)->has_fast_link)
-        stat->st_blksize = READ_BYTES_WANTED;
+    tree_can(tree)->all_blocks_set(stat);
 }
 
 const struct inode_ops all_attributes = {

@@ -12,8 +12,7 @@ static const char *value_of(const struct tree *tree, const struct inode *inode, 
         catalog_resource_config(broker->catalog, CATALOG_RESOURCE_GROUP, group_id_of(inode));
     if (config_find(CONFIG_GROUP, key) == NULL)
         return NULL;
-    return !client_backend(broker)->knows_config ? config_set_get(own, key)
-                                                 : config_group_value(broker->config, own, key);
+    return tree_can(tree)->group_value(broker->config, own, key);
 }
 
 static const char *key_value(const struct tree *tree, const struct inode *inode)

@@ -31,7 +31,7 @@ static bool note_missing(struct tree *tree, const struct client_group_list *list
         const struct client_request *request = container_of(link, struct client_request, link);
         if (request->error == ERROR_NONE)
             continue;
-        if (tree_can(tree)->knows_health && broker_controller_id(tree->broker) < 0)
+        if (tree_can(tree)->is_cut_off(tree->broker))
             return false;
         struct text why = {0};
         group_trouble_add(request, &why);

@@ -57,8 +57,8 @@ static int64_t cut_off_left_ms(struct client_request *request)
     struct node_op *op = container_of(request, struct node_op, request);
     struct coordinator_wait *wait = request->context;
     int64_t now_ms = executor_monotonic_ms(request->broker->executor);
-    if (!tree_can(op->op.tree)->knows_health || broker_controller_id(request->broker) >= 0 ||
-        op->op.complete || wait->may_write || !only_reads(op)) {
+    if (!tree_can(op->op.tree)->is_cut_off(request->broker) || op->op.complete || wait->may_write ||
+        !only_reads(op)) {
         wait->cut_off_ms = 0;
         return INT64_MAX;
     }

@@ -181,7 +181,7 @@ static enum error probe_error(struct client_request *request)
 static void topics_known(struct node_op *op)
 {
     const struct broker *broker = op->op.tree->broker;
-    if (!tree_can(op->op.tree)->makes_empty_queues && catalog_topic_count(broker->catalog) == 0)
+    if (catalog_topic_count(broker->catalog) < tree_can(op->op.tree)->queue_topics_min)
         node_op_fail(op, ERROR_TOPIC_AUTHORIZATION_FAILED,
                      "the mount's user needs DESCRIBE on some topic to make a queue");
     else

@@ -53,14 +53,10 @@ bool appender_refuses(struct node_op *op, const struct inode *inode)
     if (inode->class->is_selection || !node_op_opens_to_change(op))
         return open_file_refuses_writing(op);
     const struct catalog_topic *topic = inode_topic(op->op.tree, inode);
-    /* Leaders must know the request that takes stored batches. */
-    if (format_is_stored(inode->class->format) && !tree_can(op->op.tree)->stores_batches)
-        node_op_fail(op, ERROR_NOT_PERMITTED,
-                     "only the mount of a node writes .raw: a client cannot choose offsets");
-    else if (format_is_stored(inode->class->format) && catalog_node_count(catalog) > 1 &&
-             catalog_level(catalog) < CATALOG_LEVEL_SECURITY)
-        node_op_fail(op, ERROR_NOT_PERMITTED,
-                     ".raw can be written only after every node of the cluster has been upgraded");
+    const char *refusal =
+        format_is_stored(inode->class->format) ? tree_can(op->op.tree)->raw_refusal(catalog) : NULL;
+    if (refusal != NULL)
+        node_op_fail(op, ERROR_NOT_PERMITTED, "%s", refusal);
     else if (topic == NULL)
         node_op_done(op, ERROR_STALE);
     else if (topic->deleted_ms != 0)

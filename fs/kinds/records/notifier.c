@@ -93,7 +93,7 @@ static int64_t end_of(struct tree *tree, const struct catalog_topic *topic, uint
 {
     struct source source;
     source_glance(&source, tree, &topic->id, (int32_t)index);
-    return source.ops->has_live_extent ? source_figure(&source, FIGURE_END_OFFSET) : -1;
+    return source_figure(&source, FIGURE_END_OFFSET);
 }
 
 /* What was told of a topic's partitions. False: out of memory. */

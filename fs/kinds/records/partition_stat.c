@@ -39,8 +39,8 @@ static bool partition_must_wait(struct tree *tree, struct inode *inode)
     if (records_of(inode)->has_pages)
         return true;
     const struct source *source = source_of(tree, inode);
-    return !class->follows && (class->format != NULL || class->is_selection ||
-                               !source->ops->has_live_extent || !source_is_settled(source));
+    return !class->follows &&
+           (class->format != NULL || class->is_selection || !source_is_current(source));
 }
 
 /* A file is counted only for a stat(2) that asks again. */

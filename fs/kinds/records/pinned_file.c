@@ -221,14 +221,14 @@ void pinned_file_renew(struct node_op *op, void (*looked)(struct node_op *op))
 static void place_extend(struct tree *tree, struct inode *inode, struct client_place *place)
 {
     struct source_extent extent = inode_extent(tree, inode);
-    if (tree_can(tree)->tells_setbacks || extent.state == EXTENT_UNKNOWN)
+    if (extent.state == EXTENT_UNKNOWN)
         return;
     int64_t offset = inode->class->is_selection ? records_of(inode)->view_from.offset : 0;
     if (!inode_is_counted(tree, inode) && !inode->class->follows)
         offset = extent.end_offset;
     if (inode->class->is_selection && offset > records_of(inode)->view_to.offset)
         offset = records_of(inode)->view_to.offset;
-    client_place_note(place, offset, -1, extent.offsets.leader_epoch);
+    tree_can(tree)->place_extend(place, offset, extent.offsets.leader_epoch);
 }
 
 void pinned_file_pin(struct tree *tree, struct open_file *file)

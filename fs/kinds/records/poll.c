@@ -37,9 +37,7 @@ static bool is_ready(struct tree *tree, struct open_file *file)
     struct source_extent extent = inode_extent(tree, inode);
     if (is_within_a_record)
         return true;
-    if (!tree_can(tree)->tells_setbacks &&
-        client_place_is_due(place, extent.offsets.leader_epoch) &&
-        extent.offsets.high_watermark < place->offset)
+    if (source_cursor_is_due(&state->cursor) && extent.offsets.high_watermark < place->offset)
         return true; /* The log was cut. */
     /* Markers and aborted records at the end take up offsets, and are no text. */
     return extent.state != EXTENT_UNKNOWN && text_is_before(text, extent.text_end) &&
@@ -61,8 +59,7 @@ static void tell_or_wait(struct source_find *find)
 {
     struct polled *polled = container_of(find, struct polled, find);
     polled->is_waiting = false;
-    polled->is_refused = tree_can(polled->tree)->has_watches && find->error != ERROR_NONE &&
-                         !error_is_retriable(find->error);
+    polled->is_refused = find->error != ERROR_NONE && !error_is_retriable(find->error);
     if (polled->is_refused || is_ready(polled->tree, polled->file))
         open_file_wake(polled->tree, polled->file);
     else
@@ -76,10 +73,7 @@ static void woken(struct source_wait *wait)
     polled->find = (struct source_find){.source = source_of(tree, polled->file->inode),
                                         .timeout_ms = tree_answer_wait_ms(tree, LOOK_WAIT_MS),
                                         .done = tell_or_wait};
-    if (polled->find.source->ops->has_live_extent)
-        tell_or_wait(&polled->find);
-    else
-        source_find_start(&polled->find);
+    source_refresh_start(&polled->find);
 }
 
 static struct polled *polled_new(struct tree *tree, struct open_file *file)

@@ -152,7 +152,7 @@ static void block_give(struct read_op *read)
 static void read_ask(struct read_op *read)
 {
     bool follows = open_file_follows(read->file);
-    if (follows && read->used > 0 && !tree_can(read->op.tree)->has_fast_link) {
+    if (follows && read->used > 0) {
         read_end(read, ERROR_NONE); /* Records in hand do not wait for a round trip. */
         return;
     }
@@ -181,12 +181,10 @@ static void follower_woken(struct source_wait *wait)
 static void read_wait(struct read_op *read)
 {
     struct source *source = source_of(read->op.tree, read->op.inode);
-    struct source_extent extent = source_extent(source);
     read->has_asked = false;
     if (!read->waits) {
         read_end(read, ERROR_NONE);
-    } else if (source->ops->has_live_extent && extent.state == EXTENT_KNOWN &&
-               text_is_before(read->feed.batches.end_text, extent.text_end)) {
+    } else if (source_has_grown(source, &read->feed.batches)) {
         read_walk(read); /* It has grown since the walk. */
     } else {
         block_give(read);

@@ -275,7 +275,7 @@ static void read_start(struct scan *scan)
     }
     (void)source_bind(source, source->tree, source->inode, source->index);
     /* A mirror that was rewound may have other records under the same offsets and epochs. */
-    if (tree_can(source->tree)->tells_setbacks && source_cursor_is_due(&scan->cursor)) {
+    if (source_cursor_is_set_back(&scan->cursor)) {
         scan_lose(scan, true, scan->offset);
         return;
     }

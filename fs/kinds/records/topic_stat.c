@@ -25,21 +25,11 @@ static int64_t topic_modified_ms(struct tree *tree, const struct catalog_topic *
     return newest_ms;
 }
 
-static bool is_live(struct tree *tree, const struct catalog_topic *topic, int32_t index)
-{
-    struct source source;
-    source_glance(&source, tree, &topic->id, index);
-    return source.ops->has_live_extent;
-}
-
-/* Over a slow link no leader is asked: `ls -l` would make requests for every topic. */
 static uint32_t topic_partitions_to_ask(struct tree *tree, const struct catalog_topic *topic)
 {
     uint32_t count = 0;
-    if (!tree_can(tree)->has_fast_link)
-        return 0;
-    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++)
-        count += !is_live(tree, topic, i);
+    for (int32_t i = 0; topic != NULL && i < (int32_t)topic->partition_count; i++)
+        count += tree_can(tree)->asks_for_time(tree->broker, &topic->id, i);
     return count;
 }
 
@@ -87,7 +77,7 @@ static void topic_getattr(struct node_op *op)
     if (!leader_stats_make(op, wanted))
         return;
     for (int32_t i = 0; count < wanted; i++) {
-        if (is_live(tree, topic, i))
+        if (!tree_can(tree)->asks_for_time(tree->broker, &topic->id, i))
             continue;
         leader_stats_of(op)->each[count].topic_id = topic->id;
         leader_stats_of(op)->each[count++].index = i;

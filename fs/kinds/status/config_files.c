@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Configuration as files: topic/.config/KEY (read, write; `default` puts the default back) and the
  * node's .config. */
-#include "base/memory.h"
 #include "config/config.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/status/status.h"
@@ -21,18 +20,9 @@ enum {
 
 /* ---- topic/.config/KEY ---- */
 
-/* A foreign cluster tells all keys that it has, with their values in force. The catalog holds these
- * in place of the topic's own values. */
-static bool is_told_all_keys(const struct tree *tree)
-{
-    return !client_backend(tree->broker)->knows_config;
-}
-
 static bool key_exists(struct tree *tree, const struct inode *inode, const char *key)
 {
-    const struct catalog_topic *topic = inode_topic(tree, inode);
-    return is_told_all_keys(tree) ? topic != NULL && config_set_get(topic->config, key) != NULL
-                                  : config_find(CONFIG_TOPIC, key) != NULL;
+    return tree_can(tree)->has_topic_key(inode_topic(tree, inode), key);
 }
 
 /* `then` runs only while the topic exists. */
@@ -239,31 +229,6 @@ static uint32_t replica_count(struct node_op *op)
     return least;
 }
 
-/* A change that an interrupted writer leaves behind goes on. */
-struct factor_op {
-    struct factor_change change;
-    struct node_op *op; /* One reference. */
-};
-
-static void replicas_checked(struct node_op *op, enum error error)
-{
-    if (error == ERROR_INVALID_REPLICATION_FACTOR)
-        node_op_fail(op, error, "there are not that many nodes to put replicas on");
-    else
-        node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
-}
-
-static void factor_changed(struct factor_change *change)
-{
-    struct factor_op *factor = container_of(change, struct factor_op, change);
-    struct node_op *op = factor->op;
-    enum error error = change->error;
-    memory_free(factor);
-    if (!op->op.complete)
-        replicas_checked(op, error);
-    op_unref(&op->op);
-}
-
 static void replicas_show(struct node_op *op)
 {
     text_add(&op->text, "%u\n", replica_count(op));
@@ -273,17 +238,6 @@ static void replicas_show(struct node_op *op)
 static void replicas_render(struct node_op *op)
 {
     topic_refresh(op, FOREIGN_TOPIC, replicas_show);
-}
-
-/* A client does not know which brokers of a foreign cluster may take replicas. */
-static void replicas_keep(struct node_op *op, uint32_t count)
-{
-    if (count == replica_count(op))
-        node_op_done(op, ERROR_NONE);
-    else
-        node_op_fail(
-            op, ERROR_NOT_PERMITTED,
-            "this mount moves no replicas: use kafka-reassign-partitions, or a node's mount");
 }
 
 static void replicas_store(struct node_op *op)
@@ -298,25 +252,8 @@ static void replicas_store(struct node_op *op)
         node_op_fail(op, ERROR_INVALID_REPLICATION_FACTOR, "not a number of replicas");
         return;
     }
-    if (!tree_can(op->op.tree)->moves_replicas) {
-        replicas_keep(op, (uint32_t)count);
-        return;
-    }
-    if (op->only_checks) {
-        replicas_checked(op, replication_factor_check(op->op.tree->broker, slice_of(topic->name),
-                                                      (uint32_t)count));
-        return;
-    }
-    struct factor_op *factor = memory_allocate(sizeof *factor);
-    if (factor == NULL) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    factor->op = op;
-    factor->change.done = factor_changed;
-    atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
-    replication_factor_change(op->op.tree->broker, slice_of(topic->name), (uint32_t)count,
-                              &factor->change);
+    tree_can(op->op.tree)
+        ->replicas_change(op, slice_of(topic->name), replica_count(op), (uint32_t)count);
 }
 
 static const struct inode_class replicas_class = {
@@ -368,13 +305,7 @@ static void key_list(void *context, const char *key, const char *value)
 
 static void keys_list(struct node_op *op)
 {
-    if (is_told_all_keys(op->op.tree)) {
-        config_set_each(inode_topic(op->op.tree, op->op.inode)->config, key_list, op);
-    } else {
-        for (uint32_t i = 0; i < config_row_count; i++)
-            if (config_rows[i].scope & CONFIG_TOPIC)
-                listing_add(&op->listing, false, config_rows[i].key);
-    }
+    tree_can(op->op.tree)->topic_keys_each(inode_topic(op->op.tree, op->op.inode), key_list, op);
     fixed_list(op, counts);
     node_op_done(op, ERROR_NONE);
 }

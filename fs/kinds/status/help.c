@@ -78,59 +78,18 @@ static const char others_part[] =
     "                                      shows each failure as it happens\n"
     "  getfattr -d -m user.kafka orders/0  offsets, leader and replicas of a file\n";
 
-static const char mirrors_part[] =
-    "  mkdir .mirrors/old                  a paused mirror of another Kafka, whose client file is\n"
-    "                                      /etc/topicfs/mirrors/old.properties; rmdir removes it\n"
-    "  echo start > .mirrors/old/.ctl      copy it with its offsets; also pause, switch "
-    "[PATTERNS]\n"
-    "  cat .mirrors/old/status             its lag and troubles; the settings lie beside it\n";
-
-static const char node_part[] =
-    "\n"
-    "Every node's mount shows the same, wherever leaders and replicas are. A node without a\n"
-    "majority of the cluster says so in .health; it still reads the committed records it has.\n"
-    "Without a mount: topicfs files cat PATH, write PATH TEXT for >, append PATH TEXT for >>.\n";
-
 static const char notes_part[] =
     "A write(2) that returns has been acknowledged as the mount's option acks says (default all).\n"
     "A line that was not ended by a newline becomes a record at close or fsync. Files are append\n"
     "only: write with >>; > is refused. Topics whose names begin with '.' are shown as %2E...\n";
 
-/* A mount without a node leaves out the entries that begin so. */
-static const char *const node_entries[] = {"  mv .trash",
-                                           "  cp -r orders",
-                                           "  cp orders/.raw",
-                                           "  cat FILE > .users",
-                                           "  cat .access",
-                                           "  cat .health",
-                                           "  cat .metrics",
-                                           "  cat .brokers",
-                                           "  echo drain",
-                                           "  cat .cluster",
-                                           "  echo 3 > orders/.config/replication.factor",
-                                           NULL};
-
-static const char foreign_part[] =
-    "  cat .health                         ok, or which broker is not reached, and why\n"
-    "  cat .brokers/2/host                 a broker's address; also port\n"
-    "  cat .cluster/id                     the cluster's id; also controller\n"
-    "\n"
-    "This machine is a client of the cluster: see topicfs-mount(1). rmdir deletes a topic with\n"
-    "records only with -o rmdir=any. .decoded and .schemas need -o registry=URL.\n";
-
-static const char read_only_part[] =
-    "This mount is read-only: changes, next, take, claim and .tx need -o write.\n";
-
-static const char sizes_part[] =
-    "tail reads all of a partition here: use orders/0@-100 and orders/.follow/0 instead.\n";
-
-static void foreign_entries_add(struct text *text, const char *part)
+static void entries_add(struct text *text, const char *part, const char *const *left_out)
 {
     bool is_left_out = false;
     for (size_t size; *part != '\0'; part += size) {
         size = strcspn(part, "\n") + 1;
         is_left_out = is_left_out && strspn(part, " ") > 2; /* The entry goes on. */
-        for (const char *const *entry = node_entries; *entry != NULL; entry++)
+        for (const char *const *entry = left_out; *entry != NULL; entry++)
             is_left_out = is_left_out || strncmp(part, *entry, strlen(*entry)) == 0;
         if (!is_left_out)
             text_add_bytes(text, part, size);
@@ -140,17 +99,11 @@ static void foreign_entries_add(struct text *text, const char *part)
 static void help_render(struct node_op *op)
 {
     const struct tree *tree = op->op.tree;
-    if (tree_can(tree)->has_all_names) {
-        text_add(&op->text, "%s%s%s%s", topics_part, others_part, mirrors_part, node_part);
-    } else {
-        foreign_entries_add(&op->text, topics_part);
-        foreign_entries_add(&op->text, others_part);
-        if (tree_can(tree)->has_mirrors)
-            text_add(&op->text, "%s", mirrors_part);
-        text_add(&op->text, "%s%s%s", foreign_part, tree->options.read_only ? read_only_part : "",
-                 tree_can(tree)->has_text_positions ? "" : sizes_part);
-    }
-    text_add(&op->text, "%s", notes_part);
+    const struct cluster_help *help = tree_can(tree)->help;
+    entries_add(&op->text, topics_part, help->left_out);
+    entries_add(&op->text, others_part, help->left_out);
+    text_add(&op->text, "%s%s%s%s%s", help->mirrors, help->cluster,
+             tree->options.read_only ? help->read_only : "", help->sizes, notes_part);
     node_op_done(op, ERROR_NONE);
 }
 

@@ -190,9 +190,7 @@ static void settings_known(struct settings_wait *wait)
         census_end(census, topic == NULL ? ERROR_STALE : ERROR_OUT_OF_MEMORY, NULL);
         return;
     }
-    census->may_compact = tree_can(tree)->has_replicas
-                              ? tree_can(tree)->append_settings(tree, topic, 0).compacted
-                              : topic_settings_may_compact(tree, &topic->id);
+    census->may_compact = tree_can(tree)->may_compact(tree, &topic->id);
     census->step = CENSUS_SURVEYING;
     census->begun = 0;
     surveys_go_on(census);

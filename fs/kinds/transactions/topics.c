@@ -5,9 +5,6 @@
 #include "fs/sources/appending.h"
 #include "handle/broker.h"
 
-/* A leader on this node checks a batch inside the monitor. */
-enum { NODE_BATCH_BYTES = 64 << 10 };
-
 struct finder {
     struct step_topics topics;
     struct tree *tree;
@@ -18,14 +15,12 @@ struct finder {
 
 static struct step_topic step_topic_of(struct tree *tree, const struct catalog_topic *topic)
 {
-    const struct append_settings settings = tree_can(tree)->append_settings(tree, topic, 0);
-    bool may_lead = tree_can(tree)->has_replicas;
+    const struct append_settings settings = tree_can(tree)->tx_settings(tree, topic, 0);
     return (struct step_topic){.id = topic->id,
                                .partition_count = topic->partition_count,
                                .batch_bytes_max = settings.batch_bytes_max,
-                               .batch_bytes_wanted =
-                                   may_lead ? NODE_BATCH_BYTES : settings.batch_bytes_wanted,
-                               .codec = may_lead ? CODEC_NONE : settings.codec};
+                               .batch_bytes_wanted = settings.batch_bytes_wanted,
+                               .codec = settings.codec};
 }
 
 static bool topic_find(struct step_topics *topics, struct slice name, struct step_topic *ret_topic)

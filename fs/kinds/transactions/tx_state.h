@@ -107,12 +107,6 @@ bool write_op_cut_again(struct write_op *write);
 /* Calls write_op_continue at once if the write waits for the catalog. */
 void write_op_cut_cancel(struct write_op *write);
 
-/* ---- reasons.c ---- */
-
-/* Says why the producer's last call has failed, unless the error's own text has to do. */
-void tx_reason_add(const struct client_transaction *producer, enum error error,
-                   struct text *reason);
-
 /* ---- handover.c ---- */
 
 /* Puts the state into the hand-over store: before each answer, and before a commit is sent. */

@@ -111,7 +111,7 @@ static void repeat(struct tx *tx)
 static void call_failed(struct tx *tx, enum error error)
 {
     struct text reason = {0};
-    tx_reason_add(&tx->producer, error, &reason);
+    tree_can(tx->tree)->tx_explain(&tx->producer, error, &reason);
     fail(tx, error, reason.bytes);
     text_done(&reason);
 }

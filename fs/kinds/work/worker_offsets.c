@@ -187,18 +187,6 @@ static enum error seek_error(struct client_request *request)
     return ERROR_NONE;
 }
 
-/* Our own coordinators give only offsets that are right for the present log. -1: it is unknown. */
-static int32_t compared_epoch(const struct client_consumer *consumer)
-{
-    const struct catalog *catalog = consumer->broker->catalog;
-    const struct catalog_topic *topic = catalog_topic_find_id(catalog, &consumer->topic_id);
-    struct catalog_partition found;
-    return partition_table_is_leased(consumer->broker->partitions) && topic != NULL &&
-                   catalog_partition_find(catalog, topic, consumer->partition, &found)
-               ? found.leader_epoch
-               : -1;
-}
-
 /* After a restart the reader may be ahead of the group's offset. */
 void worker_position_set(struct assigned *partition, int64_t committed_offset, int32_t epoch)
 {
@@ -211,8 +199,9 @@ void worker_position_set(struct assigned *partition, int64_t committed_offset, i
     if (partition->consumer.place.offset > 0 && partition->given_to > committed_offset)
         return; /* The previous program has left the place. */
     const struct worker *worker = partition->consumer.owner;
-    if (epoch <= 0 && tree_can(worker->tree)->tells_setbacks) /* Some clients always send 0. */
-        epoch = compared_epoch(&partition->consumer);
+    epoch = tree_can(worker->tree)
+                ->committed_epoch(worker->tree->broker, &worker->topic_id,
+                                  partition->consumer.partition, epoch);
     if (committed_offset > 0 && epoch >= 0)
         partition->consumer.place = (struct client_place){committed_offset, epoch, -1};
 }

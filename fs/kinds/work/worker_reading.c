@@ -259,22 +259,12 @@ static void line_apply(struct worker *worker, struct worker_op *line)
 static const char *failure_reason(const struct worker *worker, char out[REASON_BYTES])
 {
     bool is_refused = worker->error == ERROR_INCONSISTENT_GROUP_PROTOCOL;
-    _Static_assert(MEMBERS_AFAR_MAX == 100, "the reason names it");
     if (client_error_is_damage(worker->error))
         return reason_of_damage(worker->tree, &worker->topic_id, &worker->damage, out);
     if (is_refused && worker->mode == WORKER_TX)
         return "a queue cannot be used in a transaction, nor can another group that is not one of "
                "consumers";
-    if (tree_can(worker->tree)->knows_coordinators)
-        return NULL;
-    if (is_refused)
-        return "the group's members do not offer the assignor range, or it is no group of "
-               "consumers";
-    if (worker->error == ERROR_UNSUPPORTED_VERSION && worker->shared.queue != NULL)
-        return "reading a queue needs topicfs, or Kafka 4.2 or newer";
-    if (worker->error == ERROR_TOO_MANY_OPEN_FILES)
-        return "one mount has at most 100 readers in a consumer group: a queue takes any number";
-    return NULL;
+    return tree_can(worker->tree)->group_explain(worker->error, worker->shared.queue != NULL);
 }
 
 void worker_serve(struct worker *worker)

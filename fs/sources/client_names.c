@@ -3,7 +3,7 @@
  * until it has a row, so it may use any part of a node.
  *
  * A read-only mount lists what release 0.1 listed: scripts copy and search such mounts. */
-#include "fs/kinds/kinds.h"
+#include "fs/sources/rows.h"
 
 #include "fs/formats/format.h"
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The reason in `.errors` for a request of a transaction that has failed. */
-#include "fs/kinds/transactions/tx_state.h"
+#include "client/transaction.h"
+#include "fs/sources/failures.h"
 #include "handle/broker.h"
 
 static bool is_aborted(enum error error)
@@ -52,12 +53,9 @@ static void refusal_add(const struct client_transaction *producer, enum error er
         right_add(producer, error, reason);
 }
 
-void tx_reason_add(const struct client_transaction *producer, enum error error, struct text *reason)
+void tx_explain_as_node(const struct client_transaction *producer, enum error error,
+                        struct text *reason)
 {
-    if (!client_backend(producer->broker)->knows_config)
-        refusal_add(producer, error, reason);
-    if (reason->size > 0)
-        return;
     if (producer->refusal.size > 0)
         text_add(reason, "%s", producer->refusal.bytes);
     else if (is_aborted(error))
@@ -67,4 +65,12 @@ void tx_reason_add(const struct client_transaction *producer, enum error error, 
         text_add(reason, "a partition's leader or a coordinator does not answer: see .health");
     else if (error == ERROR_TOO_LARGE)
         text_add(reason, "a transaction has at most 1000 partitions");
+}
+
+void tx_explain_as_client(const struct client_transaction *producer, enum error error,
+                          struct text *reason)
+{
+    refusal_add(producer, error, reason);
+    if (reason->size == 0)
+        tx_explain_as_node(producer, error, reason);
 }

@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The abilities of a node's own cluster. */
+#include "base/memory.h"
+#include "config/config_group.h"
+#include "fs/sources/appending.h"
+#include "fs/sources/failures.h"
+#include "fs/sources/rows.h"
+#include "handle/cluster/reassignment.h"
+
+enum { TX_BATCH_BYTES = 64 << 10 };
+
+static const struct client_name no_rows[] = {{0}};
+
+static int64_t answer_wait_ms(const struct tree *tree, int64_t fast_link_ms)
+{
+    (void)tree;
+    return fast_link_ms;
+}
+
+/* The partitions' files account for the space on the disk. */
+static void all_blocks_set(struct stat *stat)
+{
+    (void)stat;
+}
+
+static bool asks_for_time(const struct broker *broker, const struct uuid *topic_id, int32_t index)
+{
+    return partition_table_find_id(broker->partitions, topic_id, index) == NULL;
+}
+
+/* On a node only reads move a place: see source_cursor_rely. */
+static void place_extend(struct client_place *place, int64_t offset, int32_t leader_epoch)
+{
+    (void)place, (void)offset, (void)leader_epoch;
+}
+
+/* Our own coordinators give only offsets that are right for the present log. */
+static int32_t committed_epoch(const struct broker *broker, const struct uuid *topic_id,
+                               int32_t index, int32_t stored)
+{
+    if (stored > 0) /* Some clients always send 0. */
+        return stored;
+    const struct catalog_topic *topic = catalog_topic_find_id(broker->catalog, topic_id);
+    struct catalog_partition found;
+    return partition_table_is_leased(broker->partitions) && topic != NULL &&
+                   catalog_partition_find(broker->catalog, topic, index, &found)
+               ? found.leader_epoch
+               : -1;
+}
+
+static void writes_prepare(struct tree *tree)
+{
+    if (tree->kept != NULL)
+        client_producer_prepare(tree->appending->producer);
+}
+
+/* Leaders must know the request that takes stored batches. */
+static const char *raw_refusal(const struct catalog *catalog)
+{
+    if (catalog_node_count(catalog) > 1 && catalog_level(catalog) < CATALOG_LEVEL_SECURITY)
+        return ".raw can be written only after every node of the cluster has been upgraded";
+    return NULL;
+}
+
+/* A leader on this node checks such a batch inside the monitor. */
+static struct append_settings tx_settings(struct tree *tree, const struct catalog_topic *topic,
+                                          int32_t index)
+{
+    struct append_settings settings = topic_settings_as_node(tree, topic, index);
+    settings.batch_bytes_wanted = TX_BATCH_BYTES;
+    settings.codec = CODEC_NONE;
+    return settings;
+}
+
+static bool may_compact(struct tree *tree, const struct uuid *topic_id)
+{
+    const struct catalog_topic *topic = catalog_held_find_id(tree->broker->catalog, topic_id);
+    return topic_settings_as_node(tree, topic, 0).compacted;
+}
+
+static bool has_topic_key(const struct catalog_topic *topic, const char *key)
+{
+    (void)topic;
+    return config_find(CONFIG_TOPIC, key) != NULL;
+}
+
+static void topic_keys_each(const struct catalog_topic *topic,
+                            void (*each)(void *context, const char *key, const char *value),
+                            void *context)
+{
+    for (uint32_t i = 0; i < config_row_count; i++)
+        if (config_rows[i].scope & CONFIG_TOPIC)
+            each(context, config_rows[i].key, config_set_get(topic->config, config_rows[i].key));
+}
+
+/* A change that an interrupted writer leaves behind goes on. */
+struct factor_op {
+    struct factor_change change;
+    struct node_op *op; /* One reference. */
+};
+
+static void replicas_checked(struct node_op *op, enum error error)
+{
+    if (error == ERROR_INVALID_REPLICATION_FACTOR)
+        node_op_fail(op, error, "there are not that many nodes to put replicas on");
+    else
+        node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
+}
+
+static void factor_changed(struct factor_change *change)
+{
+    struct factor_op *factor = container_of(change, struct factor_op, change);
+    struct node_op *op = factor->op;
+    enum error error = change->error;
+    memory_free(factor);
+    if (!op->op.complete)
+        replicas_checked(op, error);
+    op_unref(&op->op);
+}
+
+static void replicas_change(struct node_op *op, struct slice topic, uint32_t before, uint32_t count)
+{
+    (void)before;
+    if (op->only_checks) {
+        replicas_checked(op, replication_factor_check(op->op.tree->broker, topic, count));
+        return;
+    }
+    struct factor_op *factor = memory_allocate(sizeof *factor);
+    if (factor == NULL) {
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    factor->op = op;
+    factor->change.done = factor_changed;
+    atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
+    replication_factor_change(op->op.tree->broker, topic, count, &factor->change);
+}
+
+static bool is_cut_off(const struct broker *broker)
+{
+    return broker_controller_id(broker) < 0;
+}
+
+static const char *refusal_explain(const struct op *op, const char *reason, char *out)
+{
+    (void)op, (void)out;
+    return reason;
+}
+
+/* The coordinators have the assignors and the limits of this program. */
+static const char *group_explain(enum error error, bool is_queue)
+{
+    (void)error, (void)is_queue;
+    return NULL;
+}
+
+const struct abilities own_cluster_abilities = {
+    .has_replicas = true,
+    .has_text_positions = true,
+    .has_exact_sizes = true,
+    .tells_setbacks = true,
+    .syncs = true,
+    .has_fast_link = true,
+    .checks_rights = true,
+    .knows_health = true,
+    .knows_coordinators = true,
+    .keeps_empty_groups = true,
+    .follower_grace_ms = INT64_MAX,
+    .names = no_rows,
+    .policy_error = ERROR_QUOTA_EXCEEDED,
+    .help = &own_cluster_help,
+    .server_word = "node",
+    .damage_advice = ", or missing in the bucket: see its .health",
+    .deletion_advice = "kafka-topics --delete deletes them",
+    .answer_wait_ms = answer_wait_ms,
+    .all_blocks_set = all_blocks_set,
+    .asks_for_time = asks_for_time,
+    .place_extend = place_extend,
+    .committed_epoch = committed_epoch,
+    .writes_prepare = writes_prepare,
+    .raw_refusal = raw_refusal,
+    .append_settings = topic_settings_as_node,
+    .tx_settings = tx_settings,
+    .may_compact = may_compact,
+    .has_topic_key = has_topic_key,
+    .topic_keys_each = topic_keys_each,
+    .group_value = config_group_value,
+    .replicas_change = replicas_change,
+    .is_cut_off = is_cut_off,
+    .refusal_explain = refusal_explain,
+    .group_explain = group_explain,
+    .tx_explain = tx_explain_as_node,
+    .explain = failure_explain_as_node,
+    .request_fail = request_fail_as_node,
+};
