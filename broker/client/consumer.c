@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Fetch and ListOffsets for one partition, and the decoding of its batches. */
+/* A consumer's steps, and the decoding of its batches. */
 #include "client/consumer.h"
 
 #include "base/memory.h"
@@ -9,14 +9,12 @@
 #include "record/codec.h"
 #include "record/walk.h"
 #include "wire/api_fetch.h"
-#include "wire/api_list_offsets.h"
 
 enum {
-    FETCH_VERSION = 17,
-    LIST_OFFSETS_VERSION = 9,
     FETCH_WAIT_MS = 5000,
     FETCH_BYTES = 256 << 10,
     ANSWER_WAIT_MS = 3000,
+    REFUSALS_MAX = 100, /* Then a new request follows, with an empty arena. */
     /* Decoded in one go: a small compressed batch may hold millions of records. */
     DECODED_MAX = 10000,
     DECODED_BYTES_MAX = 4 << 20,
@@ -30,7 +28,6 @@ void client_consumer_init(struct client_consumer *consumer, struct broker *broke
     *consumer = (struct client_consumer){.broker = broker,
                                          .user = user,
                                          .next = -1,
-                                         .lost = -1,
                                          .cut_offset = -1,
                                          .end = INT64_MAX,
                                          .fetch_bytes = FETCH_BYTES};
@@ -211,10 +208,9 @@ enum error client_records_gather(const struct records *records, struct buffer **
 static void decode_run(struct work *work)
 {
     struct client_consumer *consumer = container_of(work, struct client_consumer, work);
-    const struct fetch_response *response = consumer->request.response;
     struct decoder decoder = {
         .consumer = consumer,
-        .data = &response->responses[0].partitions[0],
+        .data = client_fetch_data(&consumer->request),
         .at = {.topic = (const char *)consumer->topic.data, .partition = consumer->partition},
     };
     struct buffer *buffer = NULL;
@@ -237,8 +233,7 @@ static void decode_run(struct work *work)
 static void decode_try(struct work *work)
 {
     struct client_consumer *consumer = container_of(work, struct client_consumer, work);
-    const struct fetch_response *response = consumer->request.response;
-    consumer->is_cold = !client_records_are_cached(&response->responses[0].partitions[0].records);
+    consumer->is_cold = !client_records_are_cached(&client_fetch_data(&consumer->request)->records);
     if (!consumer->is_cold)
         decode_run(work);
 }
@@ -249,7 +244,7 @@ static void decode_try(struct work *work)
 static bool should_retry(struct client_request *request, enum error error)
 {
     if (error == ERROR_PENDING)
-        return false; /* The place has to be checked first. */
+        return false; /* Another request follows, such as the check of the place. */
     if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION)
         return catalog_topic_find_id(request->broker->catalog, &request->target.topic_id) != NULL;
     return client_retry_patiently(request, error);
@@ -268,49 +263,11 @@ static enum error leader_request_init(struct client_request *request,
     return error;
 }
 
-enum error client_offset_error(struct client_request *request)
-{
-    const struct list_offsets_response *response = request->response;
-    if (response->topics_count != 1 || response->topics[0].partitions_count != 1)
-        return ERROR_NETWORK;
-    return error_from_kafka(response->topics[0].partitions[0].error_code);
-}
-
-int64_t client_offset_found(const struct client_request *request)
-{
-    const struct list_offsets_response *response = request->response;
-    return response->topics[0].partitions[0].offset;
-}
-
-enum error client_offset_request_fill(struct client_request *request, struct slice topic,
-                                      int32_t partition, int64_t which)
-{
-    struct list_offsets_request *body = request->body;
-    struct {
-        struct list_offsets_request_list_offsets_topic topic;
-        struct list_offsets_request_list_offsets_partition partition;
-    } *parts = arena_allocate(&request->arena, sizeof *parts);
-    if (parts == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    list_offsets_request_list_offsets_topic_init(&parts->topic);
-    list_offsets_request_list_offsets_partition_init(&parts->partition);
-    parts->partition.partition_index = partition;
-    parts->partition.timestamp = which;
-    parts->topic.name = topic;
-    parts->topic.partitions = &parts->partition;
-    parts->topic.partitions_count = 1;
-    body->replica_id = -1;
-    body->isolation_level = 1;
-    body->topics = &parts->topic;
-    body->topics_count = 1;
-    return ERROR_NONE;
-}
-
 enum error client_offset_request_init(struct client_request *request,
                                       const struct client_consumer *consumer, int64_t which)
 {
     enum error error =
-        leader_request_init(request, consumer, API_LIST_OFFSETS, LIST_OFFSETS_VERSION);
+        leader_request_init(request, consumer, API_LIST_OFFSETS, CLIENT_LIST_OFFSETS_VERSION);
     if (error != ERROR_NONE)
         return error;
     request->error_of = client_offset_error;
@@ -320,30 +277,17 @@ enum error client_offset_request_init(struct client_request *request,
 
 static enum error fetch_error(struct client_request *request)
 {
-    const struct fetch_response *response = request->response;
-    if (response->error_code != 0)
-        return error_from_kafka(response->error_code);
-    if (response->responses_count != 1 || response->responses[0].partitions_count != 1)
-        return ERROR_NETWORK;
-    return error_from_kafka(response->responses[0].partitions[0].error_code);
-}
-
-static struct fetch_request_fetch_partition *fetched_of(const struct client_request *request)
-{
-    const struct fetch_request *body = request->body;
-    return body->topics->partitions;
+    return client_fetch_answered(&container_of(request, struct client_consumer, request)->fetch,
+                                 request);
 }
 
 /* The Fetch names the leader epoch, so that no later leader answers it unchecked. */
 static enum error fetch_fence(struct client_consumer *consumer)
 {
-    struct client_request *request = &consumer->request;
-    struct fetch_request *body = request->body;
-    int32_t epoch = request->route.leader_epoch;
-    fetched_of(request)->current_leader_epoch = epoch;
+    int32_t epoch = consumer->fetch.leader_epoch = consumer->request.route.leader_epoch;
     /* The first answer gives the place its epoch. The log might be cut during a wait for it. */
     if (epoch >= 0 && consumer->place.offset < consumer->next)
-        body->max_wait_ms = 0;
+        consumer->fetch.wait_ms = 0;
     return client_place_is_due(&consumer->place, epoch) ? ERROR_PENDING : ERROR_NONE;
 }
 
@@ -352,38 +296,26 @@ static enum error fetch_fence(struct client_consumer *consumer)
 static enum error fetch_prepare(struct client_request *request, int32_t wait_ms)
 {
     struct client_consumer *consumer = container_of(request, struct client_consumer, request);
-    struct fetch_request *body = request->body;
     enum error error = consumer->decode_error;
     consumer->decode_error = ERROR_NONE;
-    body->max_wait_ms = wait_ms;
-    return error == ERROR_NONE && consumer->checks_place ? fetch_fence(consumer) : error;
+    consumer->fetch.wait_ms = wait_ms;
+    if (consumer->fetch.refusals > REFUSALS_MAX)
+        return ERROR_PENDING;
+    if (error == ERROR_NONE && consumer->checks_place)
+        error = fetch_fence(consumer);
+    return error != ERROR_NONE ? error : client_fetch_prepare(&consumer->fetch, request);
 }
 
 static enum error fetch_request_make(struct client_consumer *consumer)
 {
     struct client_request *request = &consumer->request;
-    enum error error = leader_request_init(request, consumer, API_FETCH, FETCH_VERSION);
+    enum error error = leader_request_init(request, consumer, API_FETCH, CLIENT_FETCH_VERSION);
     if (error != ERROR_NONE)
         return error;
-    struct fetch_request *body = request->body;
-    struct {
-        struct fetch_request_fetch_topic topic;
-        struct fetch_request_fetch_partition partition;
-    } *parts = arena_allocate(&request->arena, sizeof *parts);
-    if (parts == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    fetch_request_fetch_topic_init(&parts->topic);
-    fetch_request_fetch_partition_init(&parts->partition);
-    parts->partition.partition = consumer->partition;
-    parts->partition.fetch_offset = consumer->next;
-    parts->partition.partition_max_bytes = consumer->fetch_bytes;
-    parts->topic.topic_id = consumer->topic_id;
-    parts->topic.partitions = &parts->partition;
-    parts->topic.partitions_count = 1;
-    body->min_bytes = 1;
-    body->isolation_level = !consumer->read_uncommitted;
-    body->topics = &parts->topic;
-    body->topics_count = 1;
+    consumer->fetch = (struct client_fetch){.offset = consumer->next,
+                                            .max_bytes = consumer->fetch_bytes,
+                                            .leader_epoch = -1,
+                                            .read_uncommitted = consumer->read_uncommitted};
     request->attempt_ms = FETCH_WAIT_MS;
     request->grace_ms = client_backend(consumer->broker)->fetch_grace_ms;
     request->prepare = fetch_prepare;
@@ -454,7 +386,7 @@ static void decode_done(struct work *work)
     consumer->is_decoding = false;
     consumer->next = consumer->decoded_to;
     client_place_note(&consumer->place, consumer->next, consumer->decoded_epoch,
-                      fetched_of(&consumer->request)->current_leader_epoch);
+                      consumer->fetch.leader_epoch);
     list_move(&consumer->decoded, &consumer->records);
     consumer->is_held = consumer->decode_error == ERROR_PENDING;
     /* After records, the next Fetch meets the error again. */
@@ -465,14 +397,16 @@ static void decode_done(struct work *work)
     go_on(consumer);
 }
 
-static void start_found(struct client_consumer *consumer, int64_t start)
+/* The offset `next` is out of range. False: the consumer has failed. */
+static bool move_to_start(struct client_consumer *consumer)
 {
-    if (consumer->lost >= start && consumer->fails_behind_end)
+    if (consumer->next >= consumer->fetch.log_start && consumer->fails_behind_end)
         consumer->error = ERROR_STALE;
-    else if (consumer->lost > 0 && consumer->fails_below_start)
+    else if (consumer->next > 0 && consumer->fails_below_start)
         consumer->error = ERROR_STORAGE;
     else
-        consumer->next = start;
+        consumer->next = consumer->fetch.log_start;
+    return consumer->error == ERROR_NONE;
 }
 
 static void answered(struct client_request *request)
@@ -484,16 +418,16 @@ static void answered(struct client_request *request)
         enum error error = client_place_check_end(request, &consumer->place, &consumer->cut_offset);
         consumer->error = error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error;
     } else if (request->error == ERROR_PENDING) {
-        /* The check is the next request. */
+        /* request_make chooses the next request. */
     } else if (request->error == ERROR_OFFSET_OUT_OF_RANGE) {
-        consumer->lost = consumer->next;
-        consumer->next = -1; /* Retention was faster: go on at the log's start. */
+        (void)move_to_start(consumer);
     } else if (request->error != ERROR_NONE) {
         consumer->error =
             request->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : request->error;
     } else if (request->api->key == API_LIST_OFFSETS) {
-        start_found(consumer, client_offset_found(request));
-    } else if (!consumer->is_ending) {
+        consumer->next = client_offset_found(request);
+    } else if (!consumer->is_ending &&
+               (consumer->next >= consumer->fetch.log_start || move_to_start(consumer))) {
         consumer->is_decoding = true;
         consumer->decoded_to = consumer->next;
         consumer->decoded_epoch = -1;

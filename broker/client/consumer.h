@@ -11,6 +11,7 @@
 
 #include "base/text.h"
 #include "client/damage.h"
+#include "client/fetch.h"
 #include "client/place.h"
 #include "record/record.h"
 #include "wire/records.h"
@@ -80,6 +81,7 @@ struct client_consumer {
 
     /* The implementation's own. */
     struct client_request request;
+    struct client_fetch fetch;
     struct timer timer; /* Runs while there is no memory for a request. */
     bool is_cold;       /* The fetched records are not in the page cache. */
     struct work work;
@@ -89,7 +91,6 @@ struct client_consumer {
     size_t decoded_bytes;
     int64_t decoded_to;
     int32_t decoded_epoch; /* Of the last batch that was decoded; -1: none was. */
-    int64_t lost;          /* The offset that was out of range; -1: none was. */
     enum error decode_error;
 };
 
@@ -124,20 +125,9 @@ struct client_record *client_consumer_take(struct client_consumer *consumer);
 /* Drops its records; `ended` comes at once or later. */
 void client_consumer_end(struct client_consumer *consumer);
 
-/* ---- where a partition begins or ends ---- */
-
-#define CLIENT_OFFSET_LATEST ((int64_t)-1) /* Where its committed records end. */
-#define CLIENT_OFFSET_EARLIEST ((int64_t)-2)
-
 /* Initialises a ListOffsets for the consumer's partition; the caller sets `done`. OUT_OF_MEMORY.
  * Call client_request_done in any case. */
 enum error client_offset_request_init(struct client_request *request,
                                       const struct client_consumer *consumer, int64_t which);
-/* Its body and its error_of, for a ListOffsets that the caller has made. `topic` is borrowed. */
-enum error client_offset_request_fill(struct client_request *request, struct slice topic,
-                                      int32_t partition, int64_t which);
-enum error client_offset_error(struct client_request *request);
-/* After a success. */
-int64_t client_offset_found(const struct client_request *request);
 
 #endif

@@ -4,6 +4,7 @@ client_library = static_library('client', files(
     'audit_log.c',
     'await.c',
     'consumer.c',
+    'fetch.c',
     'gather.c',
     'group_list.c',
     'group_logs.c',

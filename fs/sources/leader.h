@@ -8,6 +8,7 @@
 #ifndef FS_LEADER_H
 #define FS_LEADER_H
 
+#include "client/fetch.h"
 #include "fs/sources/rows.h"
 
 /* A request for a reader. It outlives a read that is stopped. */
@@ -30,7 +31,7 @@ struct fetch {
     bool has_anchor_text;
     uint64_t anchor_text; /* Where the leader has found the anchor's record. */
     struct failure miss;
-    struct client_route refused_by; /* This leader has just called the offset out of range. */
+    struct client_fetch kafka; /* For kafka.c. */
 };
 
 static inline struct fetch *fetch_of(struct client_request *request)

@@ -7,6 +7,7 @@ more than 5 % worse.
   mount        default settings: `echo >>`; `cat >>`, `cat` and `tail` of 256 MiB in lines of 1 KiB;
                `ls -l` of 100 partitions
   remote       three nodes: `cat` through a node that has no replica
+  readers      `all` and `next` of 1,000 partitions, on a node's mount and with the requests for any Kafka
   port         durability `replicated`: rate and CPU of produce and fetch
   floor        fetches of 1 MiB beside `bare_node` instead of the other program
   client       `topicfs mount` of a node, also with the requests for any Kafka: its start, `echo >>`
@@ -113,6 +114,37 @@ def measure_remote(bench: Bench) -> None:
     print_row("`cat` through a node without a replica", results, mib_rate, table.MIB_PER_SECOND)
 
 
+def measure_readers(bench: Bench) -> None:
+    nodes = single_nodes(bench)
+    clients = [contenders.Contender(bench, f"mount-{name}") for name, _, _ in programs(bench)]
+    partitions = max(2, int(1000 * bench.scale))
+    lines = b"".join(b"%0*d\n" % (LINE_BYTES - 1, number) for number in range(256))
+    roots: dict[Contender, pathlib.Path] = {}
+
+    def read_all(side: Contender) -> Result:
+        return read_whole(roots[side] / "wide/all", partitions * len(lines))
+
+    def read_next(side: Contender) -> Result:
+        group = roots[side] / f".groups/{time.monotonic_ns()}"
+        group.mkdir()
+        script = '[ "$(head -n "$1" "$0" | wc -l)" = "$1" ]'
+        return {"ms": shell(script, group / "wide/next", 5 * partitions) * 1e3}
+
+    with table.stopped_afterwards(*nodes, *clients):
+        for node, client, (_, program, _) in zip(nodes, clients, programs(bench)):
+            node.start(durability=None, mount=True)
+            node.create("wide", partitions)
+            for index in range(partitions):
+                with open(node.mount / f"wide/{index}", "ab") as file:
+                    file.write(lines)
+            client.launch([program, "mount", "-f", "-o", "write,compat", f"127.0.0.1:{node.port}", client.folder])
+            contenders.wait_for("the client's mount", (client.folder / ".help").exists)
+            roots.update({node: node.mount, client: client.folder})
+        for title, sides in ("a node's mount", nodes), ("`topicfs mount -o compat`", clients):
+            print_row(f"{title}: `cat all`", bench.take_turns(sides, read_all), mib_rate, table.MIB_PER_SECOND)
+            print_row(f"{title}: `head next`", bench.take_turns(sides, read_next), latency("ms"), table.MILLISECONDS)
+
+
 def measure_client(bench: Bench) -> None:
     """Both programs mount the same node, as topicfs and as any Kafka."""
     node, lines = single_nodes(bench)[0], make_lines(bench)
@@ -207,7 +239,7 @@ def measure_start(bench: Bench) -> None:
 
 
 FIGURES = {"start": measure_start, "mount": measure_mount, "remote": measure_remote,
-           "client": measure_client, "port": measure_port, "floor": measure_floor}
+           "readers": measure_readers, "client": measure_client, "port": measure_port, "floor": measure_floor}
 
 
 def measure_all(bench: Bench) -> None:

@@ -518,6 +518,11 @@ static void a_consumer_skips_and_repeats_nothing_in_silence(void **state)
     assert_consumes(s, 3, false, "7 8 11 ", ERROR_NONE);
     assert_consumes(s, 3, true, "", ERROR_STORAGE);
     assert_consumes(s, 99, true, "", ERROR_STALE);
+    assert_consumes(s, 99, false, "7 8 11 ", ERROR_NONE);
+    /* The broker that lacked the offset was no longer the leader. */
+    s->next_errors =
+        (const enum error[]){ERROR_OFFSET_OUT_OF_RANGE, ERROR_NOT_LEADER_OR_FOLLOWER, ERROR_NONE};
+    assert_consumes(s, 11, false, "11 ", ERROR_NONE);
     script_free(s);
 }
 
