@@ -268,15 +268,15 @@ def closing_bracket(text: str, opening: int) -> int:
     return len(text)
 
 
-def catalog_pointers_across_awaits(code: str) -> set[str]:
+def catalog_pointers_across_awaits(code: str, awaits: set[str]) -> set[str]:
     """Follows the text of a function, and a loop once more from its head."""
     names = re.findall(r"struct catalog_(?:topic|partition|node) \*(\w+)\b(?!\()", code)
     loops = [(loop.start(), loop.end(), closing_bracket(code, head_end + 2))
              for loop in re.finditer(r"\b(?:while (?=\()|for \([^;]*;)", code)
              if code.startswith(" {", (head_end := closing_bracket(code, code.index("(", loop.start()))) + 1)]
     stale = set()
-    for call in re.finditer(r"(?<!return )\b\w+_await\(", code):
-        if call.start() < code.index("{"):
+    for call in re.finditer(r"(?<!return )\b(\w+_await)\(", code):
+        if call.start() < code.index("{") or call.group(1) not in awaits:
             continue
         end = closing_bracket(code, call.end() - 1)
         ways = [code[end:]] + [code[end:last] + code[head:end] for first, head, last in loops if first < end < last]
@@ -290,17 +290,33 @@ def catalog_pointers_across_awaits(code: str) -> set[str]:
     return stale
 
 
-def check_awaits(tidy: Tidy, path: pathlib.Path, lines: list[str]) -> None:
-    """The first two rules of broker/base/procedure.h."""
-    for first, last, name in functions_of(lines):
-        code = re.sub(r"""/\*.*?\*/|"(\\.|[^"\\])*"|'(\\.|[^'\\])'""", "", "\n".join(lines[first - 1:last]), flags=re.DOTALL)
-        if "_await(" not in code.partition("{")[2]:
+def check_awaits(tidy: Tidy) -> None:
+    """The first two rules of broker/base/procedure.h. An await is a function that reaches one of that file's."""
+    comment_or_literal = re.compile(r"""/\*.*?\*/|"(\\.|[^"\\])*"|'(\\.|[^'\\])'""", re.DOTALL)
+    functions = []
+    for path, text in tidy.texts.items():
+        lines = text.splitlines() if room_of(path) is not None and is_c(path) and "_await(" in text else []
+        for first, last, name in functions_of(lines):
+            code = comment_or_literal.sub("", "\n".join(lines[first - 1:last]))
+            functions.append((path, first, name, code, set(re.findall(r"(\w+_await)\(", code.partition("{")[2]))))
+    statics = {(path, name) for path, _, name, code, _ in functions if code.startswith("static") and path.suffix == ".c"}
+
+    def symbol(path: pathlib.Path, name: str) -> str:
+        return f"{path}:{name}" if (path, name) in statics else name
+
+    awaits = {"operation_await", "pause_await", "signal_await", "children_await", "each_await"}
+    while more := {symbol(path, name) for path, _, name, _, calls in functions
+                   if any(symbol(path, call) in awaits for call in calls)} - awaits:
+        awaits |= more
+    for path, first, name, code, calls in functions:
+        waits = {call for call in calls if symbol(path, call) in awaits}
+        if not waits:
             continue
         if not name.endswith(("_await", "_run")):
             tidy.say(path, first, f"{name} waits, so its name ends in _await, or in _run for a procedure's body")
         if re.search(r"\berrno\b", code):
             tidy.say(path, first, f"{name} may change its thread, and errno would be the former thread's")
-        for pointer in catalog_pointers_across_awaits(code):
+        for pointer in catalog_pointers_across_awaits(code, waits):
             tidy.say(path, first, f"{name} uses {pointer} after an await: look it up again")
 
 
@@ -523,11 +539,10 @@ def main():
             check_globals(tidy, path, lines)
         if path.suffix in (".c", ".cc", ".hh"):
             check_functions(tidy, path, lines)
-            if room_of(path) is not None and "_await(" in text:
-                check_awaits(tidy, path, lines)
         check_words(tidy, path, lines)
         check_sleeps(tidy, path, lines)
         check_settings(tidy, path, lines)
+    check_awaits(tidy)
     check_config_keys(tidy)
     check_planted(tidy)
     check_format(tidy)
