@@ -228,6 +228,26 @@ enum error work_await(struct procedure *self, enum work_class class,
     return operation_await(self, NULL, NULL);
 }
 
+struct work_result {
+    enum error (*function)(void *context);
+    void *context;
+    enum error error;
+};
+
+static void work_result_take(void *context)
+{
+    struct work_result *result = context;
+    result->error = result->function(result->context);
+}
+
+enum error work_result_await(struct procedure *self, enum work_class class,
+                             enum error (*function)(void *context), void *context)
+{
+    struct work_result result = {.function = function, .context = context};
+    enum error error = work_await(self, class, work_result_take, &result);
+    return error != ERROR_NONE ? error : result.error;
+}
+
 struct item_worker {
     struct procedure procedure;
     struct items *items;

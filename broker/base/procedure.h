@@ -111,6 +111,10 @@ enum error signal_await(struct procedure *self, int64_t timeout_ms);
 enum error work_await(struct procedure *self, enum work_class class,
                       void (*function)(void *context), void *context);
 
+/* The same for a function that can fail. */
+enum error work_result_await(struct procedure *self, enum work_class class,
+                             enum error (*function)(void *context), void *context);
+
 /* Waits until all children have ended, also after a cancel. */
 enum error children_await(struct procedure *self);
 

@@ -25,6 +25,7 @@ enum error client_request_await(struct procedure *self, struct client_request *r
         client_request_start(request, timeout_ms);
         if (operation_await(self, awaited_cancel, request) == ERROR_NONE)
             return request->error;
+        request->maybe_applied |= request->error == ERROR_NONE;
     }
     return request->error = procedure_error(self);
 }

@@ -243,7 +243,7 @@ static void catalog_known(struct client_request *request)
 
 /* Another node may just have made the topic. A Metadata request for an unknown topic waits until
  * this node's catalog is as new as the controller's. */
-static void catalog_await(struct registry *registry)
+static void catalog_catch_up(struct registry *registry)
 {
     struct registry_reader *reader = &registry->reader;
     struct client_request *request = &reader->request;
@@ -275,7 +275,7 @@ static void round_begin(struct task *task)
     list_move(&registry->reader.waiting, &registry->reader.serving);
     if (broker->catch_up != NULL && !registry->is_stopping &&
         catalog_topic_find(broker->catalog, slice_of(REGISTRY_TOPIC)) == NULL)
-        catalog_await(registry);
+        catalog_catch_up(registry);
     else
         round_read(registry);
 }
@@ -291,6 +291,29 @@ void registry_refresh(struct registry *registry, struct registry_wait *wait)
 {
     list_push(&registry->reader.waiting, &wait->link);
     round_want(registry);
+}
+
+struct awaited_refresh {
+    struct registry_wait wait;
+    struct procedure *waiter;
+    enum error error;
+};
+
+static void awaited_ended(struct registry_wait *wait, enum error error)
+{
+    struct awaited_refresh *awaited = container_of(wait, struct awaited_refresh, wait);
+    awaited->error = error;
+    procedure_resume(awaited->waiter);
+}
+
+enum error registry_refresh_await(struct procedure *self, struct registry *registry)
+{
+    struct awaited_refresh awaited = {.wait.done = awaited_ended, .waiter = self};
+    if (procedure_error(self) != ERROR_NONE)
+        return procedure_error(self);
+    registry_refresh(registry, &awaited.wait);
+    enum error error = operation_await(self, NULL, NULL);
+    return error != ERROR_NONE ? error : awaited.error;
 }
 
 bool registry_refresh_if_old(struct registry *registry, struct registry_wait *wait)

@@ -15,6 +15,7 @@
 #include <stdatomic.h>
 
 struct broker;
+struct procedure;
 struct registry; /* broker->registry. It reads nothing until it is asked. */
 
 #define REGISTRY_TOPIC "_schemas"
@@ -95,6 +96,8 @@ struct registry_wait {
 
 /* NONE: the state is at least as new as this call. Callers of one turn share one round. */
 void registry_refresh(struct registry *registry, struct registry_wait *wait);
+/* The same for a procedure. A cancel waits for the round. */
+enum error registry_refresh_await(struct procedure *self, struct registry *registry);
 /* For an answer from memory: another node may have deleted the id, and imported another schema
  * under it. False: the state is recent, and nothing is started. Otherwise `done` comes with NONE,
  * after a refresh or a moment's wait for it. */
