@@ -17,6 +17,7 @@ backup_sources = files(
     'manifest/store.c',
     'object.c',
     'origin.c',
+    'transfers.c',
     'uploader/cutting.c',
     'uploader/entries.c',
     'uploader/job.c',

@@ -38,6 +38,7 @@ log_sources = files(
     'log_verify.c',
     'log_visible.c',
     'lookup.c',
+    'lookup_await.c',
     'partition_name.c',
     'piece.c',
     'piece_cut.c',
