@@ -5,18 +5,16 @@
  *   setback --> compare --> questions --> the leaders answer --> compare */
 #include "client/group_logs.h"
 
+#include "base/assertion.h"
 #include "base/table.h"
 #include "catalog/mirroring.h"
 #include "catalog/restoring.h"
 #include "catalog/setback.h"
 #include "group/logs.h"
-#include "handle/ask/request.h"
+#include "handle/ask/batcher.h"
 #include "wire/api_offset_for_leader_epoch.h"
 
 enum {
-    ASK_VERSION = 4,
-    ASK_WAIT_MS = 10000,
-    ASK_QUESTIONS_MAX = 1000,
     PAUSE_MS = 50, /* Between two rounds: a comparison walks through all offsets. */
     AGAIN_MS = 1000,
 };
@@ -32,14 +30,18 @@ struct question {
     } key;
     struct setback_end answer; /* The offset is -1 until it has come. */
     bool is_wanted;            /* By the last comparison. */
+    bool is_being_asked;
 };
 
-/* One request. Each question has a topic entry of its own. */
+/* The questions of one round. A question may be dropped meanwhile, so its key is copied. */
 struct asking {
-    struct client_request request;
-    struct question_key keys[ASK_QUESTIONS_MAX];
-    asked_topic topics[ASK_QUESTIONS_MAX];
-    asked_partition partitions[ASK_QUESTIONS_MAX];
+    struct list link;
+    struct node_logs *node;
+    struct batcher batcher;
+    struct asked {
+        struct batcher_item item;
+        struct question_key key;
+    } each[];
 };
 
 struct node_logs {
@@ -47,7 +49,7 @@ struct node_logs {
     struct broker *broker;
     struct setback_listener listener;
     struct question *questions;
-    struct list askings; /* At most one for each node. */
+    struct list askings;
     struct timer round_timer, again_timer;
     int64_t next_round_ms;
     bool must_compare, is_comparing, is_stopped;
@@ -162,90 +164,146 @@ static void questions_drop_unwanted(struct node_logs *node)
 
 /* ---- the leaders' side ---- */
 
-static void asking_free(struct asking *asking)
+static const struct question_key *key_of(const struct batcher_item *item)
 {
-    list_remove(&asking->request.link);
-    client_request_done(&asking->request);
+    return &container_of(item, struct asked, item)->key;
+}
+
+static struct node_logs *asker_of(const struct batcher_item *item)
+{
+    return container_of(item->batcher, struct asking, batcher)->node;
+}
+
+/* NULL: the partition is deleted, or its leader does not serve clients yet. */
+static const struct catalog_topic *open_partition_find(const struct catalog *catalog,
+                                                       const struct question_key *key,
+                                                       struct catalog_partition *ret_partition)
+{
+    const struct catalog_topic *topic = catalog_topic_find_id(catalog, &key->topic_id);
+    bool is_found =
+        topic != NULL && catalog_partition_find(catalog, topic, key->partition, ret_partition);
+    return is_found && is_open(catalog, topic, ret_partition) ? topic : NULL;
+}
+
+static enum error question_target(const struct batcher_item *item, struct client_target *ret_target)
+{
+    struct catalog_partition found;
+    if (open_partition_find(item->batcher->broker->catalog, key_of(item), &found) == NULL)
+        return ERROR_LEADER_NOT_AVAILABLE;
+    *ret_target = client_to_node(found.leader);
+    return ERROR_NONE;
+}
+
+/* Each question has a topic entry of its own. */
+static bool questions_fill(struct client_request *request, struct batcher_item **items,
+                           uint32_t count)
+{
+    struct offset_for_leader_epoch_request *body = request->body;
+    asked_partition *partitions = arena_allocate_array(&request->arena, count, sizeof *partitions);
+    body->topics = arena_allocate_array(&request->arena, count, sizeof *body->topics);
+    if (partitions == NULL || body->topics == NULL)
+        return false;
+    request->waits_for_handler = false;
+    body->replica_id = -1;
+    body->topics_count = count;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct question_key *key = key_of(items[i]);
+        struct catalog_partition found;
+        const struct catalog_topic *topic =
+            open_partition_find(request->broker->catalog, key, &found);
+        ASSERT(topic != NULL);
+        partitions[i] = (asked_partition){.partition = key->partition,
+                                          .current_leader_epoch = found.leader_epoch,
+                                          .leader_epoch = key->epoch};
+        body->topics[i] = (asked_topic){.topic = arena_copy(&request->arena, slice_of(topic->name)),
+                                        .partitions = &partitions[i],
+                                        .partitions_count = 1};
+        if (slice_is_null(body->topics[i].topic))
+            return false;
+    }
+    return true;
+}
+
+static enum error question_read_answer(struct batcher_item *item,
+                                       const struct client_request *request, uint32_t position)
+{
+    struct node_logs *node = asker_of(item);
+    const struct offset_for_leader_epoch_request *body = request->body;
+    const struct offset_for_leader_epoch_response *response = request->response;
+    if (request->error != ERROR_NONE || response->topics_count != body->topics_count ||
+        response->topics[position].partitions_count != 1)
+        return ERROR_NETWORK;
+    const struct offset_for_leader_epoch_response_epoch_end_offset *end =
+        response->topics[position].partitions;
+    struct question *question = question_find(node, key_of(item));
+    if (question != NULL && end->error_code == 0 && end->end_offset >= 0) {
+        question->answer = (struct setback_end){end->leader_epoch, end->end_offset};
+        node->must_compare = true;
+        /* Consumers wait for the result. */
+        executor_timer_start(node->broker->executor, &node->round_timer, 0);
+    }
+    return error_from_kafka(end->error_code);
+}
+
+/* A later round asks again if the question is still wanted. */
+static enum batcher_verdict question_conclude(struct batcher_item *item, enum error error)
+{
+    struct question *question = question_find(asker_of(item), key_of(item));
+    (void)error;
+    if (question != NULL)
+        question->is_being_asked = false;
+    return BATCHER_FINAL;
+}
+
+static const struct batcher_kind question_kind = {
+    .api_key = API_OFFSET_FOR_LEADER_EPOCH,
+    .version = 4,
+    .items_max = 1000,
+    .attempt_ms = 10000,
+    .target_of = question_target,
+    .fill = questions_fill,
+    .read_answer = question_read_answer,
+    .conclude = question_conclude,
+};
+
+static void asking_free(struct batcher *batcher)
+{
+    struct asking *asking = container_of(batcher, struct asking, batcher);
+    list_remove(&asking->link);
     memory_free(asking);
 }
 
-static void answered(struct client_request *request)
+static bool is_to_be_asked(const struct question *question)
 {
-    struct asking *asking = container_of(request, struct asking, request);
-    struct node_logs *node = request->context;
-    const struct offset_for_leader_epoch_request *body = request->body;
-    const struct offset_for_leader_epoch_response *response = request->response;
-    bool is_whole = request->error == ERROR_NONE && response->topics_count == body->topics_count;
-    for (uint32_t i = 0; is_whole && i < body->topics_count; i++) {
-        const struct offset_for_leader_epoch_response_epoch_end_offset *end =
-            response->topics[i].partitions;
-        struct question *question = question_find(node, &asking->keys[i]);
-        if (question == NULL || response->topics[i].partitions_count != 1 || end->error_code != 0 ||
-            end->end_offset < 0)
-            continue;
-        question->answer = (struct setback_end){end->leader_epoch, end->end_offset};
-        node->must_compare = true;
-    }
-    asking_free(asking);
-    if (node->must_compare && !node->is_stopped) /* Consumers wait for the result. */
-        executor_timer_start(node->broker->executor, &node->round_timer, 0);
+    return question->answer.offset < 0 && !question->is_being_asked;
 }
 
-/* NULL: out of memory. */
-static struct asking *asking_for(struct node_logs *node, int32_t leader)
+/* Rounds go on while a question has no answer, so a lack of memory only delays it. */
+static void questions_ask(struct node_logs *node)
 {
-    list_for_each(link, &node->askings)
-    {
-        struct asking *asking = container_of(link, struct asking, request.link);
-        if (asking->request.target.node_id == leader)
-            return asking;
+    size_t count = 0;
+    for (struct question *each = node->questions; each != NULL; each = each->hh.next) {
+        count += is_to_be_asked(each);
+        if (each->answer.offset < 0)
+            round_schedule(node);
     }
-    struct asking *asking = memory_allocate(sizeof *asking);
+    struct asking *asking =
+        count == 0 ? NULL : memory_allocate(sizeof *asking + count * sizeof asking->each[0]);
     if (asking == NULL)
-        return NULL;
-    struct client_request *request = &asking->request;
-    enum error error = client_request_init(request, node->broker, SLICE_NULL,
-                                           API_OFFSET_FOR_LEADER_EPOCH, ASK_VERSION);
-    list_push(&node->askings, &request->link);
-    if (error != ERROR_NONE) {
-        asking_free(asking);
-        return NULL;
+        return;
+    asking->node = node;
+    list_push(&node->askings, &asking->link);
+    batcher_init(&asking->batcher, node->broker, &question_kind, asking_free);
+    struct asked *asked = asking->each;
+    for (struct question *each = node->questions; each != NULL; each = each->hh.next) {
+        if (!is_to_be_asked(each))
+            continue;
+        each->is_being_asked = true;
+        asked->key = each->key;
+        batcher_add(&asking->batcher, &asked->item);
+        asked++;
     }
-    struct offset_for_leader_epoch_request *body = request->body;
-    body->replica_id = -1;
-    body->topics = asking->topics;
-    request->context = node;
-    request->target = client_to_node(leader);
-    request->should_retry = client_never_retry;
-    request->done = answered;
-    return asking;
-}
-
-/* A question that is left out has its turn in a later round. */
-static void question_put(struct node_logs *node, const struct question_key *key)
-{
-    const struct catalog *catalog = node->broker->catalog;
-    const struct catalog_topic *topic = catalog_topic_find_id(catalog, &key->topic_id);
-    struct catalog_partition found;
-    if (topic == NULL || !catalog_partition_find(catalog, topic, key->partition, &found) ||
-        !is_open(catalog, topic, &found))
-        return;
-    struct asking *asking = asking_for(node, found.leader);
-    if (asking == NULL || asking->request.is_running)
-        return;
-    struct offset_for_leader_epoch_request *body = asking->request.body;
-    uint32_t at = body->topics_count;
-    if (at == ASK_QUESTIONS_MAX)
-        return;
-    asking->keys[at] = *key;
-    asking->partitions[at] = (asked_partition){.partition = key->partition,
-                                               .current_leader_epoch = found.leader_epoch,
-                                               .leader_epoch = key->epoch};
-    asking->topics[at] =
-        (asked_topic){.topic = arena_copy(&asking->request.arena, slice_of(topic->name)),
-                      .partitions = &asking->partitions[at],
-                      .partitions_count = 1};
-    body->topics_count += !slice_is_null(asking->topics[at].topic);
+    batcher_start(&asking->batcher, CLIENT_NO_DEADLINE);
 }
 
 static void round_run(struct timer *timer)
@@ -268,18 +326,7 @@ static void round_run(struct timer *timer)
             executor_timer_start(executor, &node->again_timer, AGAIN_MS);
         questions_drop_unwanted(node);
     }
-    for (struct question *each = node->questions; each != NULL; each = each->hh.next) {
-        if (each->answer.offset >= 0)
-            continue;
-        question_put(node, &each->key);
-        round_schedule(node);
-    }
-    list_for_each(link, &node->askings)
-    {
-        struct client_request *request = container_of(link, struct client_request, link);
-        if (!request->is_running)
-            client_request_start(request, ASK_WAIT_MS);
-    }
+    questions_ask(node);
 }
 
 /* ---- life ---- */
@@ -326,7 +373,7 @@ void group_logs_stop(struct group_logs *logs)
     executor_timer_stop(node->broker->executor, &node->round_timer);
     executor_timer_stop(node->broker->executor, &node->again_timer);
     list_for_each(link, &node->askings)
-        client_request_cancel(container_of(link, struct client_request, link));
+        batcher_cancel(&container_of(link, struct asking, link)->batcher);
 }
 
 bool group_logs_idle(struct group_logs *logs)

@@ -1,28 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Groups partitions by leader. A request is retried while its partitions keep that leader. */
+/* Writes TextStat requests for the batcher, and decides which answers are good enough. */
 #include "client/stats.h"
 
+#include "base/assertion.h"
 #include "base/memory.h"
 #include "handle/ask/backend.h"
 
-enum { BATCH_PARTITIONS_MAX = 512, ATTEMPT_MS = 3000, SETTLING_WAIT_MS = 2000 };
-enum { TURN_PARTITIONS = 3 * BATCH_PARTITIONS_MAX };
+enum { ATTEMPT_MIN_MS = 50, SETTLING_WAIT_MS = 2000 };
 
 typedef struct text_stat_response_partition_answer partition_answer;
 
-/* The partitions of one request that have no final result yet, in the order of its body. */
-struct batch {
-    struct client_stats *stats;
-    int32_t leader;
-    uint32_t count;
-    struct client_stat **each;
-    struct text_stat_request_partition *partitions;
-    struct text_stat_request_place (*places)[CLIENT_PLACES_MAX]; /* The handler changes them. */
-};
+static struct client_stat *stat_of(const struct batcher_item *item)
+{
+    return container_of(item, struct client_stat, item);
+}
+
+static struct client_stats *stats_of(const struct batcher *batcher)
+{
+    return container_of(batcher, struct client_stats, batcher);
+}
 
 static int64_t elapsed_ms(const struct client_stats *stats)
 {
-    return executor_monotonic_ms(stats->gather.broker->executor) - stats->started_ms;
+    return executor_monotonic_ms(stats->batcher.broker->executor) - stats->started_ms;
 }
 
 static struct client_target target_of(const struct client_stat *stat)
@@ -30,15 +30,6 @@ static struct client_target target_of(const struct client_stat *stat)
     struct client_target target = client_to_leader(stat->topic_id, stat->index);
     target.includes_trash = true;
     return target;
-}
-
-static enum error leader_find(const struct client_stats *stats, struct client_stat *stat)
-{
-    struct client_route route;
-    struct client_target target = target_of(stat);
-    enum error error = client_target_find(stats->gather.broker, &target, &route);
-    stat->leader = route.node_id;
-    return error;
 }
 
 /* ---- answers ---- */
@@ -83,7 +74,7 @@ static enum error answer_take(struct client_stats *stats, struct client_stat *st
     /* A single node settles as soon as its disk has synced. In a cluster it may take replicas that
      * are down. */
     if (answer->unsettled &&
-        (stats->must_be_exact || catalog_node_count(stats->gather.broker->catalog) == 1))
+        (stats->must_be_exact || catalog_node_count(stats->batcher.broker->catalog) == 1))
         return ERROR_OFFSET_NOT_AVAILABLE;
     error = answer_keep(stats, stat, answer);
     if (error == ERROR_NONE && answer->unsettled && elapsed_ms(stats) < SETTLING_WAIT_MS)
@@ -91,196 +82,128 @@ static enum error answer_take(struct client_stats *stats, struct client_stat *st
     return error;
 }
 
-/* Takes the answers, and leaves in the batch those partitions that are worth a retry. */
-static enum error batch_error(struct client_request *request)
+static enum error stat_read_answer(struct batcher_item *item, const struct client_request *request,
+                                   uint32_t position)
 {
-    struct batch *batch = request->context;
     const struct text_stat_request *body = request->body;
     const struct text_stat_response *response = request->response;
-    uint32_t at = 0;
-    if (response->error_code != 0)
-        return error_from_kafka(response->error_code);
-    batch->count = 0;
-    for (uint32_t i = 0; i < body->topics_count; i++) {
-        uint32_t count = body->topics[i].partitions_count;
-        bool has_topic = response->topics_count == body->topics_count &&
-                         response->topics[i].partitions_count == count;
-        for (uint32_t k = 0; k < count; k++) {
-            struct client_stat *stat = batch->each[at++];
-            stat->error = answer_take(batch->stats, stat,
-                                      has_topic ? &response->topics[i].partitions[k] : NULL);
-            if (error_is_retriable(stat->error))
-                batch->each[batch->count++] = stat;
-            else
-                stat->state = CLIENT_STAT_FINAL;
-        }
-    }
-    return batch->count == 0 ? ERROR_NONE : batch->each[0]->error;
+    struct client_stat *stat = stat_of(item);
+    uint32_t at = stat->topic_at;
+    (void)position;
+    /* The topic of the request's first partition is deleted. The others may still exist. */
+    if (request->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION)
+        return ERROR_LEADER_NOT_AVAILABLE;
+    if (request->error != ERROR_NONE)
+        return request->error;
+    bool has_topic = response->topics_count == body->topics_count &&
+                     response->topics[at].partitions_count == body->topics[at].partitions_count;
+    enum error error =
+        answer_take(stats_of(item->batcher), stat,
+                    has_topic ? &response->topics[at].partitions[stat->partition_at] : NULL);
+    struct client_target target = target_of(stat);
+    if (error_is_retriable(error))
+        client_target_doubt(request->broker, &target, error);
+    return error;
 }
 
-/* ---- requests ---- */
-
-static bool batch_has_moved(struct batch *batch)
+static enum batcher_verdict stat_conclude(struct batcher_item *item, enum error error)
 {
-    for (uint32_t i = 0; i < batch->count; i++) {
-        if (leader_find(batch->stats, batch->each[i]) == ERROR_UNKNOWN_TOPIC_OR_PARTITION ||
-            batch->each[i]->leader != batch->leader)
-            return true;
-    }
-    return false;
+    const struct client_stats *stats = stats_of(item->batcher);
+    struct client_stat *stat = stat_of(item);
+    bool may_wait = item->node_id >= 0 || stats->must_be_exact || stats->waits_for_leaders;
+    stat->error = error;
+    stat->is_final = !may_wait || !error_is_retriable(error);
+    return stat->is_final ? BATCHER_FINAL : BATCHER_RETRY;
 }
 
-static bool batch_should_retry(struct client_request *request, enum error error)
+static void all_ended(struct batcher *batcher)
 {
-    struct batch *batch = request->context;
-    request->target = target_of(batch->each[0]);
-    return error_is_retriable(error) && !batch_has_moved(batch);
-}
-
-static enum error batch_prepare(struct client_request *request, int32_t wait_ms)
-{
-    struct batch *batch = request->context;
-    struct text_stat_request *body = request->body;
-    struct text_stat_request_topic *topic = NULL;
-    (void)wait_ms;
-    if (request->route.node_id != batch->leader)
-        return ERROR_NOT_LEADER_OR_FOLLOWER;
-    body->topics_count = 0;
-    for (uint32_t i = 0; i < batch->count; i++) {
-        struct client_stat *stat = batch->each[i];
-        if (topic == NULL || !uuid_equals(&topic->topic_id, &stat->topic_id)) {
-            topic = &body->topics[body->topics_count++];
-            text_stat_request_topic_init(topic);
-            topic->topic_id = stat->topic_id;
-            topic->partitions = &batch->partitions[i];
-        }
-        topic->partitions_count++;
-        text_stat_request_partition_init(&batch->partitions[i]);
-        batch->partitions[i].partition_index = stat->index;
-        memcpy(batch->places[i], stat->places, sizeof stat->places);
-        batch->partitions[i].places = batch->places[i];
-        batch->partitions[i].places_count = batch->stats->place_count;
-    }
-    return ERROR_NONE;
-}
-
-/* NULL: out of memory. */
-static struct client_request *batch_new(struct client_stats *stats, uint32_t room)
-{
-    struct client_request *request = client_gather_add(&stats->gather, API_TEXT_STAT, 0);
-    struct batch *batch = request == NULL ? NULL : arena_allocate(&request->arena, sizeof *batch);
-    if (batch == NULL)
-        return NULL;
-    struct text_stat_request *body = request->body;
-    batch->stats = stats;
-    batch->each = arena_allocate_array(&request->arena, room, sizeof(struct client_stat *));
-    batch->partitions = arena_allocate_array(&request->arena, room, sizeof *batch->partitions);
-    batch->places = arena_allocate_array(&request->arena, room, sizeof *batch->places);
-    body->topics = arena_allocate_array(&request->arena, room, sizeof *body->topics);
-    body->with_replicas = stats->with_replicas;
-    body->with_log_end = stats->with_log_end;
-    body->read_uncommitted = stats->read_uncommitted;
-    request->context = batch;
-    request->channel = CALL_READ;
-    request->attempt_ms = ATTEMPT_MS;
-    client_request_spare(request);
-    request->waits_for_handler = !stats->limits_own_disk;
-    request->prepare = batch_prepare;
-    request->error_of = batch_error;
-    request->should_retry = batch_should_retry;
-    bool is_whole = batch->each != NULL && batch->partitions != NULL && batch->places != NULL &&
-                    body->topics != NULL;
-    return is_whole ? request : NULL;
-}
-
-/* Sends the open partitions from `first` to `end` that have the same leader. */
-static void batch_send(struct client_stats *stats, uint32_t first, uint32_t end)
-{
-    struct client_stat *head = &stats->each[first];
-    uint32_t room = end - first;
-    if (room > BATCH_PARTITIONS_MAX)
-        room = BATCH_PARTITIONS_MAX;
-    struct client_request *request = batch_new(stats, room);
-    if (request == NULL) {
-        head->error = ERROR_OUT_OF_MEMORY;
-        head->state = CLIENT_STAT_FINAL;
-        return;
-    }
-    struct batch *batch = request->context;
-    batch->leader = head->leader;
-    for (uint32_t i = first; i < end && batch->count < room; i++) {
-        if (stats->each[i].state != CLIENT_STAT_OPEN || stats->each[i].leader != batch->leader)
-            continue;
-        stats->each[i].state = CLIENT_STAT_SENT;
-        batch->each[batch->count++] = &stats->each[i];
-    }
-    request->target = target_of(head);
-    client_gather_send(request, stats->timeout_ms - elapsed_ms(stats));
-}
-
-/* In turns, because this node answers for its own partitions in the same stay. */
-static void open_ones_send(struct client_stats *stats)
-{
-    struct executor *executor = stats->gather.broker->executor;
-    uint32_t first = stats->next;
-    for (uint32_t left = executor_turn_size(executor, TURN_PARTITIONS);
-         left > 0 && stats->next < stats->count;) {
-        struct client_stat *stat = &stats->each[stats->next++];
-        if (stat->state != CLIENT_STAT_OPEN)
-            continue;
-        left--;
-        stat->error = leader_find(stats, stat);
-        bool waits = stats->must_be_exact || stats->waits_for_leaders;
-        if (stat->error != ERROR_NONE && !(waits && error_is_retriable(stat->error)))
-            stat->state = CLIENT_STAT_FINAL;
-    }
-    for (uint32_t i = first; i < stats->next; i++) {
-        if (stats->each[i].state == CLIENT_STAT_OPEN)
-            batch_send(stats, i, stats->next);
-    }
-    if (stats->next < stats->count) {
-        stats->gather.running++;
-        executor_next_turn(executor, &stats->turn_timer);
-    }
-}
-
-static void turn_due(struct timer *timer)
-{
-    struct client_stats *stats = container_of(timer, struct client_stats, turn_timer);
-    if (!stats->gather.is_cancelled && !stats->gather.broker->stopping)
-        open_ones_send(stats);
-    if (--stats->gather.running == 0)
-        stats->gather.done(&stats->gather);
-}
-
-static void batch_ended(struct client_gather *gather, struct client_request *request)
-{
-    struct client_stats *stats = container_of(gather, struct client_stats, gather);
-    struct batch *batch = request->context;
-    bool regroups = elapsed_ms(stats) < stats->timeout_ms && batch_has_moved(batch);
-    for (uint32_t i = 0; i < batch->count; i++) {
-        batch->each[i]->error = request->error;
-        batch->each[i]->state = regroups ? CLIENT_STAT_OPEN : CLIENT_STAT_FINAL;
-    }
-    if (regroups)
-        stats->next = 0;
-    if (regroups && !timer_running(&stats->turn_timer))
-        open_ones_send(stats);
-}
-
-static void all_ended(struct client_gather *gather)
-{
-    struct client_stats *stats = container_of(gather, struct client_stats, gather);
+    struct client_stats *stats = stats_of(batcher);
     for (uint32_t i = 0; i < stats->count; i++) {
         struct client_stat *stat = &stats->each[i];
         if (stat->answer != NULL)
             stat->error = ERROR_NONE;
-        else if (stat->state != CLIENT_STAT_FINAL)
+        else if (batcher->is_cancelled && !stat->is_final)
             stat->error = ERROR_INTERRUPTED;
     }
-    client_gather_done(gather);
     stats->done(stats->context);
 }
+
+/* ---- requests ---- */
+
+static enum error stat_target(const struct batcher_item *item, struct client_target *ret_target)
+{
+    *ret_target = target_of(stat_of(item));
+    return ERROR_NONE;
+}
+
+static enum error response_error(struct client_request *request)
+{
+    return error_from_kafka(((const struct text_stat_response *)request->response)->error_code);
+}
+
+static void options_set(struct client_request *request, const struct client_stat *first)
+{
+    const struct client_stats *stats = stats_of(first->item.batcher);
+    /* With a leader as its target, the request leaves a node that hangs and has lost that role. */
+    request->target = target_of(first);
+    request->channel = CALL_READ;
+    request->waits_for_handler = !stats->limits_own_disk;
+    request->error_of = response_error;
+    client_request_spare(request);
+    int64_t left_ms = stats->batcher.deadline_ms - executor_monotonic_ms(request->broker->executor);
+    if (left_ms < request->attempt_ms)
+        request->attempt_ms = left_ms < ATTEMPT_MIN_MS ? ATTEMPT_MIN_MS : left_ms;
+}
+
+static bool stats_fill(struct client_request *request, struct batcher_item **items, uint32_t count)
+{
+    const struct client_stats *stats = stats_of(items[0]->batcher);
+    struct arena *arena = &request->arena;
+    struct text_stat_request *body = request->body;
+    struct text_stat_request_topic *topic = NULL;
+    struct text_stat_request_partition *partitions =
+        arena_allocate_array(arena, count, sizeof *partitions);
+    body->topics = arena_allocate_array(arena, count, sizeof *body->topics);
+    if (partitions == NULL || body->topics == NULL)
+        return false;
+    options_set(request, stat_of(items[0]));
+    body->with_replicas = stats->with_replicas;
+    body->with_log_end = stats->with_log_end;
+    body->read_uncommitted = stats->read_uncommitted;
+    for (uint32_t i = 0; i < count; i++) {
+        struct client_stat *stat = stat_of(items[i]);
+        if (topic == NULL || !uuid_equals(&topic->topic_id, &stat->topic_id)) {
+            topic = &body->topics[body->topics_count++];
+            text_stat_request_topic_init(topic);
+            topic->topic_id = stat->topic_id;
+            topic->partitions = &partitions[i];
+        }
+        stat->topic_at = body->topics_count - 1;
+        stat->partition_at = topic->partitions_count++;
+        text_stat_request_partition_init(&partitions[i]);
+        partitions[i].partition_index = stat->index;
+        /* The handler changes the places. */
+        partitions[i].places =
+            copy_of(arena, stat->places, stats->place_count, sizeof *stat->places);
+        partitions[i].places_count = stats->place_count;
+        if (partitions[i].places == NULL)
+            return false;
+    }
+    return true;
+}
+
+static const struct batcher_kind stat_kind = {
+    .api_key = API_TEXT_STAT,
+    .items_max = 512,
+    .attempt_ms = 3000,
+    .backoff_first_ms = CLIENT_BACKOFF_FIRST_MS,
+    .backoff_max_ms = 200,
+    .target_of = stat_target,
+    .fill = stats_fill,
+    .read_answer = stat_read_answer,
+    .conclude = stat_conclude,
+};
 
 /* ---- the owner's calls ---- */
 
@@ -288,7 +211,8 @@ enum error client_stats_init(struct client_stats *stats, struct broker *broker, 
                              uint32_t count)
 {
     *stats = (struct client_stats){.each = memory_allocate_array(count, sizeof *stats->each)};
-    client_gather_init(&stats->gather, broker, user);
+    batcher_init(&stats->batcher, broker, &stat_kind, all_ended);
+    stats->batcher.user = user;
     arena_init(&stats->arena, SIZE_MAX);
     if (stats->each == NULL)
         return ERROR_OUT_OF_MEMORY;
@@ -298,23 +222,20 @@ enum error client_stats_init(struct client_stats *stats, struct broker *broker, 
 
 void client_stats_start(struct client_stats *stats, int64_t timeout_ms)
 {
-    stats->started_ms = executor_monotonic_ms(stats->gather.broker->executor);
-    stats->timeout_ms = timeout_ms;
-    stats->gather.answered = batch_ended;
-    stats->next = 0;
-    stats->turn_timer.fire = turn_due;
-    open_ones_send(stats);
-    client_gather_wait(&stats->gather, all_ended);
+    stats->started_ms = executor_monotonic_ms(stats->batcher.broker->executor);
+    for (uint32_t i = 0; i < stats->count; i++)
+        batcher_add(&stats->batcher, &stats->each[i].item);
+    batcher_start(&stats->batcher, timeout_ms);
 }
 
 void client_stats_cancel(struct client_stats *stats)
 {
-    client_gather_cancel(&stats->gather);
+    batcher_cancel(&stats->batcher);
 }
 
 void client_stats_done(struct client_stats *stats)
 {
-    client_gather_done(&stats->gather);
+    ASSERT(!stats->batcher.is_running);
     arena_done(&stats->arena);
     memory_free(stats->each);
     stats->each = NULL;

@@ -8,7 +8,7 @@
 #ifndef BROKER_CLIENT_STATS_H
 #define BROKER_CLIENT_STATS_H
 
-#include "client/gather.h"
+#include "handle/ask/batcher.h"
 #include "wire/api_text_stat.h"
 
 enum { CLIENT_PLACES_MAX = 2 };
@@ -22,8 +22,9 @@ struct client_stat {
     const struct text_stat_response_partition_answer *answer;
     enum error error;
     /* The implementation's own. */
-    int32_t leader;
-    enum { CLIENT_STAT_OPEN, CLIENT_STAT_SENT, CLIENT_STAT_FINAL } state;
+    struct batcher_item item;
+    uint32_t topic_at, partition_at; /* In the request that is under way. */
+    bool is_final;
 };
 
 struct client_stats {
@@ -42,12 +43,9 @@ struct client_stats {
     void (*done)(void *context);
     void *context;
 
-    struct client_gather gather; /* From here on the implementation's own. */
+    struct batcher batcher; /* From here on the implementation's own. */
     struct arena arena;
     int64_t started_ms;
-    int64_t timeout_ms;
-    uint32_t next;           /* The open partitions before it are sent. */
-    struct timer turn_timer; /* Counts as a running request of the gather. */
 };
 
 /* Makes room for `count` partitions. OUT_OF_MEMORY. Call client_stats_done in any case. */

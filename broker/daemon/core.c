@@ -11,6 +11,7 @@
 #include "client/settling.h"
 #include "client/share_link.h"
 #include "group/group.h"
+#include "handle/ask/batcher.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/groups/group_catalog.h"
 #include "handle/groups/group_moves.h"
@@ -22,8 +23,6 @@
 #include "handle/topics/topic_creation.h"
 #include "handle/topics/trash.h"
 #include "handle/transactions/coordination.h"
-#include "handle/transactions/enrolment.h"
-#include "handle/transactions/marker_delivery.h"
 #include "mirror/mirrors.h"
 #include "registry/checks/checks.h"
 #include "registry/registry.h"
@@ -304,8 +303,7 @@ void core_stop_requests(struct core *core)
     if (core->broker.transactions != NULL && !core->stopping)
         transaction_coordinator_stop(core->broker.transactions);
     share_state_stop(&core->broker);
-    enrolments_stop(&core->broker);
-    marker_deliveries_stop(&core->broker);
+    batchers_stop(&core->broker);
     replica_sessions_stop(core->broker.replica_sessions);
     audit_log_stop(core->broker.audit);
     share_link_stop(&core->broker);
@@ -345,14 +343,13 @@ bool core_quiet(const struct core *core)
     return (core->heartbeat == NULL || heartbeat_idle(core->heartbeat)) &&
            (core->controller == NULL || controller_idle(core->controller)) &&
            (core->fetchers == NULL || fetchers_idle(core->fetchers)) && !core->disk.transferring &&
-           enrolments_idle(&core->broker) && marker_deliveries_idle(&core->broker) &&
-           (core->route == NULL || route_idle(core->route)) && handovers_idle(core->handovers) &&
-           catch_up_idle(core->broker.catch_up) && audit_log_idle(core->broker.audit) &&
-           share_state_quiet(&core->broker) && share_link_idle(&core->broker) &&
-           registry_idle(core->broker.registry) && schema_checks_idle(core->broker.write_checks) &&
-           backup_idle(core->backup) && mirrors_idle(core->mirrors) &&
-           group_logs_idle(core->group_logs) && settling_idle(core->settling) &&
-           core->broker.page_waiters == 0;
+           batchers_idle(&core->broker) && (core->route == NULL || route_idle(core->route)) &&
+           handovers_idle(core->handovers) && catch_up_idle(core->broker.catch_up) &&
+           audit_log_idle(core->broker.audit) && share_state_quiet(&core->broker) &&
+           share_link_idle(&core->broker) && registry_idle(core->broker.registry) &&
+           schema_checks_idle(core->broker.write_checks) && backup_idle(core->backup) &&
+           mirrors_idle(core->mirrors) && group_logs_idle(core->group_logs) &&
+           settling_idle(core->settling) && core->broker.page_waiters == 0;
 }
 
 static void cluster_parts_free(struct core *core)

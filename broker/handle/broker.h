@@ -21,7 +21,6 @@ struct backup_service;
 struct caller;
 struct catch_up;
 struct cluster_view;
-struct enrolment_lane;
 struct fetch_sessions;
 struct files_service;
 struct foreign;
@@ -71,7 +70,7 @@ struct broker {
     struct replica_sessions *replica_sessions;    /* handle/replica_session.h; NULL: no replicas. */
     struct registry *registry;                    /* registry/registry.h */
     struct share_leader *share_leader;            /* share/leader.h; NULL: no share groups. */
-    struct foreign *foreign;                      /* client/foreign.h; NULL: this is a node. */
+    struct foreign *foreign;                      /* handle/ask/foreign.h; NULL: a node. */
     struct backup_service *backup;  /* handle/cluster/backup_service.h; NULL: no bucket. */
     struct mirror_service *mirrors; /* handle/cluster/mirror_service.h; NULL: none. */
     struct files_service *files;    /* handle/cluster/files_request.h; NULL: not served now. */
@@ -114,12 +113,10 @@ struct broker {
     /* Copies series into the arena. A null slice: out of memory. */
     struct slice (*history_copy)(struct page_history *history, const int64_t *keys, uint32_t count,
                                  struct arena *arena);
-    bool only_reads;          /* It started without a majority: daemon/core_reading.c. */
-    struct produce *produces; /* With more to append than is done in one go: produce.c. */
-    struct list proposals;    /* On their way for requests: handle/proposal.h. */
-    struct enrolment_lane *enrolment_lanes; /* handle/transactions/enrolment.h */
-    struct list marker_lanes; /* These two are those of handle/transactions/marker_delivery.h. */
-    struct list marker_calls;
+    bool only_reads;            /* It started without a majority: daemon/core_reading.c. */
+    struct produce *produces;   /* With more to append than is done in one go: produce.c. */
+    struct list proposals;      /* On their way for requests: handle/proposal.h. */
+    struct list batcher_queues; /* The shared ones of handle/ask/batcher.h. */
     bool offsets_topic_pending; /* __consumer_offsets is being made. */
     bool transactions_topic_pending;
     bool share_topic_pending;

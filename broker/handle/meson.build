@@ -1,6 +1,7 @@
 handle_library = static_library('handle', files(
     'api_versions.c',
     'ask/backend.c',
+    'ask/batcher.c',
     'ask/forward.c',
     'ask/request.c',
     'ask/target.c',

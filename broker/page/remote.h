@@ -5,6 +5,7 @@
 #ifndef BROKER_PAGE_REMOTE_H
 #define BROKER_PAGE_REMOTE_H
 
+#include "client/gather.h"
 #include "client/stats.h"
 #include "group/group.h"
 #include "page/picture.h"

@@ -174,7 +174,7 @@ static void requests_are_sent_in_turns_until_the_cancel(void **state)
     scene_begin(&s, state, 1, 2);
     s.f->broker.executor->turn_size_max = 1;
     client_stats_start(&s.stats, 60000);
-    assert_int_equal(s.stats.each[1].state, CLIENT_STAT_OPEN);
+    assert_int_equal(s.peers.started, 1);
     client_stats_cancel(&s.stats);
     simulated_executor_run_for(s.f->executor, 10);
     assert_int_equal(s.stats.each[1].error, ERROR_INTERRUPTED);

@@ -374,7 +374,7 @@ static void a_delivery_survives_each_refused_allocation(void **state)
         marker_delivery_cancel(&f->broker, &delivery);
         simulated_executor_run_for(f->executor, 10000);
         assert_int_equal(delivery.producer_id, -1);
-        assert_true(marker_deliveries_idle(&f->broker));
+        assert_true(batchers_idle(&f->broker));
     }
 }
 

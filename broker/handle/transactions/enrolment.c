@@ -7,16 +7,8 @@
 #include "base/memory.h"
 #include "handle/transactions/coordination.h"
 #include "wire/api_add_partitions_to_txn.h"
-#include "wire/call.h"
 
-enum {
-    ARENA_BYTES_MAX = 16 << 20,
-    BATCH_MAX = 500,
-    CALL_TIMEOUT_MS = 4000, /* A coordinator that fell silent is replaced sooner. */
-    /* While the producer's last transaction is being completed. */
-    REST_MS = 5,
-    RESTS_MAX = 100
-};
+enum { ARENA_BYTES_MAX = 16 << 20, RETRIES_MAX = 100 };
 
 #define TOPIC struct add_partitions_to_txn_request_add_partitions_to_txn_topic
 #define TRANSACTION struct add_partitions_to_txn_request_add_partitions_to_txn_transaction
@@ -35,11 +27,15 @@ static void conclude(struct broker *broker, struct enrolment *enrolment)
     executor_post(broker->executor, &enrolment->task);
 }
 
-/* The same for every partition. */
-static void conclude_all(struct broker *broker, struct enrolment *enrolment, enum error error)
+static void errors_set(struct enrolment *enrolment, enum error error)
 {
     for (uint32_t i = 0; i < enrolment->partition_count; i++)
         enrolment->errors[i] = error;
+}
+
+static void conclude_all(struct broker *broker, struct enrolment *enrolment, enum error error)
+{
+    errors_set(enrolment, error);
     conclude(broker, enrolment);
 }
 
@@ -117,26 +113,21 @@ static void ask_here(struct broker *broker, struct enrolment *enrolment)
 
 /* ---- at another node ---- */
 
-/* One request at a time to one coordinator. It is freed when nobody waits any more. */
-struct enrolment_lane {
-    struct enrolment_lane *next;
-    struct broker *broker;
-    int32_t node_id;
-    struct list waiting;
-    struct list resting; /* To be asked again after rest_timer. */
-    struct timer rest_timer;
-    bool calling;
-    struct arena arena; /* Of the request that is under way. */
-    struct enrolment **sent;
-    uint32_t sent_count;
-    struct add_partitions_to_txn_request body;
-    struct call call;
-};
-
-static bool fill(struct enrolment_lane *lane, const struct enrolment *enrolment,
-                 TRANSACTION *transaction)
+static struct enrolment *enrolment_of(const struct batcher_item *item)
 {
-    struct arena *arena = &lane->arena;
+    return container_of(item, struct enrolment, item);
+}
+
+static enum error enrolment_target(const struct batcher_item *item,
+                                   struct client_target *ret_target)
+{
+    *ret_target = client_to_node(enrolment_of(item)->node_id);
+    return ERROR_NONE;
+}
+
+static bool transaction_fill(struct arena *arena, const struct enrolment *enrolment,
+                             TRANSACTION *transaction)
+{
     uint32_t count = enrolment->partition_count;
     TOPIC *topics = arena_allocate_array(arena, count, sizeof *topics);
     int32_t *numbers = arena_allocate_array(arena, count, sizeof *numbers);
@@ -157,6 +148,19 @@ static bool fill(struct enrolment_lane *lane, const struct enrolment *enrolment,
             return false;
     }
     return true;
+}
+
+static bool enrolments_fill(struct client_request *request, struct batcher_item **items,
+                            uint32_t count)
+{
+    struct add_partitions_to_txn_request *body = request->body;
+    body->transactions = arena_allocate_array(&request->arena, count, sizeof *body->transactions);
+    body->transactions_count = count;
+    bool is_filled = body->transactions != NULL;
+    for (uint32_t i = 0; is_filled && i < count; i++)
+        is_filled =
+            transaction_fill(&request->arena, enrolment_of(items[i]), &body->transactions[i]);
+    return is_filled;
 }
 
 /* The coordinator may not have heard of a partition that this node leads: it will. */
@@ -182,162 +186,74 @@ static bool take(struct enrolment *enrolment, const RESULT *result)
     return true;
 }
 
-static void lane_go_on(struct enrolment_lane *lane);
-
-static void rested(struct timer *timer)
+static enum error enrolment_read_answer(struct batcher_item *item,
+                                        const struct client_request *request, uint32_t position)
 {
-    struct enrolment_lane *lane = container_of(timer, struct enrolment_lane, rest_timer);
-    for (struct list *link; (link = list_take(&lane->resting)) != NULL;)
-        list_push(&lane->waiting, link);
-    lane_go_on(lane);
+    const struct add_partitions_to_txn_request *body = request->body;
+    const struct add_partitions_to_txn_response *response = request->response;
+    bool fits = request->error == ERROR_NONE &&
+                response->results_by_transaction_count == body->transactions_count &&
+                take(enrolment_of(item), &response->results_by_transaction[position]);
+    return fits ? ERROR_NONE : ERROR_NETWORK;
 }
 
-/* The coordinator answers many at once, so it lets none of them wait: that is done here. */
-static bool rests(struct enrolment_lane *lane, struct enrolment *enrolment)
+/* The coordinator answers many producers at once, so it lets none wait for the end of its last
+ * transaction. That wait is done here. The producer retries after any other error. */
+static enum batcher_verdict enrolment_conclude(struct batcher_item *item, enum error error)
 {
+    struct enrolment *enrolment = enrolment_of(item);
+    if (error != ERROR_NONE)
+        errors_set(enrolment, error == ERROR_NETWORK ? error : ERROR_COORDINATOR_NOT_AVAILABLE);
     if (enrolment->verify_only || enrolment->partition_count == 0 ||
-        enrolment->errors[0] != ERROR_CONCURRENT_TRANSACTIONS || enrolment->rests++ == RESTS_MAX ||
-        lane->broker->stopping)
-        return false;
-    enrolment->held_at = NULL;
-    list_push(&lane->resting, &enrolment->link);
-    lane->rest_timer.fire = rested;
-    if (!timer_running(&lane->rest_timer))
-        executor_timer_start(lane->broker->executor, &lane->rest_timer, REST_MS);
-    return true;
+        enrolment->errors[0] != ERROR_CONCURRENT_TRANSACTIONS || item->batcher->broker->stopping)
+        return BATCHER_FINAL;
+    return enrolment->retries++ < RETRIES_MAX ? BATCHER_RETRY : BATCHER_FINAL;
 }
 
-static void lane_answered(struct call *call)
-{
-    struct enrolment_lane *lane = container_of(call, struct enrolment_lane, call);
-    const struct add_partitions_to_txn_response *response = call->response;
-    bool fits =
-        call->error == ERROR_NONE && response->results_by_transaction_count == lane->sent_count;
-    for (uint32_t i = 0; i < lane->sent_count; i++) {
-        struct enrolment *enrolment = lane->sent[i];
-        if (enrolment == NULL)
-            continue;
-        if (!fits || !take(enrolment, &response->results_by_transaction[i]))
-            conclude_all(lane->broker, enrolment, ERROR_NETWORK);
-        else if (!rests(lane, enrolment))
-            conclude(lane->broker, enrolment);
-    }
-    call_done(call);
-    arena_done(&lane->arena);
-    lane->sent = NULL;
-    lane->sent_count = 0;
-    lane->calling = false;
-    lane_go_on(lane);
-}
+static const struct batcher_kind enrolment_kind = {
+    .api_key = API_ADD_PARTITIONS_TO_TXN,
+    .version = 5,
+    .items_max = 500,
+    .shared_requests_max = 1,
+    .attempt_ms = 4000, /* A coordinator that fell silent is replaced sooner. */
+    .backoff_first_ms = 3,
+    .backoff_max_ms = 5,
+    .target_of = enrolment_target,
+    .fill = enrolments_fill,
+    .read_answer = enrolment_read_answer,
+    .conclude = enrolment_conclude,
+};
 
-static void lane_free(struct enrolment_lane *lane)
+static void node_answered(struct batcher *batcher)
 {
-    struct enrolment_lane **at = &lane->broker->enrolment_lanes;
-    while (*at != lane)
-        at = &(*at)->next;
-    *at = lane->next;
-    executor_timer_stop(lane->broker->executor, &lane->rest_timer);
-    memory_free(lane);
-}
-
-static void lane_go_on(struct enrolment_lane *lane)
-{
-    struct broker *broker = lane->broker;
-    if (lane->calling)
-        return;
-    if (list_empty(&lane->waiting)) {
-        if (list_empty(&lane->resting))
-            lane_free(lane);
-        return;
-    }
-    arena_init(&lane->arena, ARENA_BYTES_MAX);
-    lane->sent = arena_allocate_array(&lane->arena, BATCH_MAX, sizeof *lane->sent);
-    TRANSACTION *transactions = arena_allocate_array(&lane->arena, BATCH_MAX, sizeof *transactions);
-    bool ready = lane->sent != NULL && transactions != NULL && !broker->stopping;
-    while (lane->sent_count < BATCH_MAX && !list_empty(&lane->waiting)) {
-        struct enrolment *enrolment =
-            container_of(list_take(&lane->waiting), struct enrolment, link);
-        if (!ready || !fill(lane, enrolment, &transactions[lane->sent_count])) {
-            conclude_all(broker, enrolment, ERROR_COORDINATOR_NOT_AVAILABLE);
-            continue;
-        }
-        lane->sent[lane->sent_count] = enrolment;
-        enrolment->held_at = &lane->sent[lane->sent_count++];
-    }
-    if (lane->sent_count == 0) {
-        arena_done(&lane->arena);
-        lane_go_on(lane);
-        return;
-    }
-    lane->body = (struct add_partitions_to_txn_request){.transactions = transactions,
-                                                        .transactions_count = lane->sent_count};
-    call_init(&lane->call, broker->caller, api_find(API_ADD_PARTITIONS_TO_TXN), lane->node_id,
-              CALL_CONTROL, CALL_TIMEOUT_MS);
-    lane->call.body = &lane->body;
-    lane->call.done = lane_answered;
-    lane->calling = true;
-    call_start(broker->executor, &lane->call);
-}
-
-static void ask_node(struct broker *broker, struct enrolment *enrolment, int32_t node_id)
-{
-    struct enrolment_lane *lane = broker->enrolment_lanes;
-    while (lane != NULL && lane->node_id != node_id)
-        lane = lane->next;
-    bool is_new = lane == NULL;
-    if (is_new)
-        lane = memory_allocate(sizeof *lane);
-    if (lane == NULL) {
-        conclude_all(broker, enrolment, ERROR_COORDINATOR_NOT_AVAILABLE);
-        return;
-    }
-    if (is_new) {
-        lane->broker = broker;
-        lane->node_id = node_id;
-        list_init(&lane->waiting);
-        list_init(&lane->resting);
-        lane->next = broker->enrolment_lanes;
-        broker->enrolment_lanes = lane;
-    }
-    list_push(&lane->waiting, &enrolment->link);
-    lane_go_on(lane);
+    struct enrolment *enrolment = container_of(batcher, struct enrolment, batcher);
+    if (batcher->is_cancelled)
+        errors_set(enrolment, ERROR_INTERRUPTED);
+    enrolment->done(enrolment);
 }
 
 void enrolment_start(struct broker *broker, struct enrolment *enrolment)
 {
-    list_init(&enrolment->link);
     list_init(&enrolment->task.link);
+    batcher_init(&enrolment->batcher, broker, &enrolment_kind, node_answered);
     enrolment->held_at = NULL;
-    enrolment->rests = 0;
-    int32_t node_id = transaction_coordinator_node(broker, enrolment->transactional_id);
-    if (node_id < 0 || broker->stopping)
+    enrolment->retries = 0;
+    enrolment->node_id = transaction_coordinator_node(broker, enrolment->transactional_id);
+    if (enrolment->node_id < 0 || broker->stopping) {
         conclude_all(broker, enrolment, ERROR_COORDINATOR_NOT_AVAILABLE);
-    else if (node_id == broker->node_id)
+    } else if (enrolment->node_id == broker->node_id) {
         ask_here(broker, enrolment);
-    else
-        ask_node(broker, enrolment, node_id);
+    } else {
+        batcher_add(&enrolment->batcher, &enrolment->item);
+        batcher_start(&enrolment->batcher, CLIENT_NO_DEADLINE);
+    }
 }
 
 void enrolment_cancel(struct broker *broker, struct enrolment *enrolment)
 {
-    if (!list_empty(&enrolment->task.link))
-        return; /* It has ended. */
-    if (enrolment->held_at != NULL)
-        *enrolment->held_at = NULL;
-    else
-        list_remove(&enrolment->link);
+    batcher_cancel(&enrolment->batcher);
+    if (enrolment->held_at == NULL)
+        return;
+    *enrolment->held_at = NULL;
     conclude_all(broker, enrolment, ERROR_INTERRUPTED);
-}
-
-void enrolments_stop(struct broker *broker)
-{
-    for (struct enrolment_lane *lane = broker->enrolment_lanes; lane != NULL; lane = lane->next) {
-        if (lane->calling)
-            call_cancel(&lane->call);
-    }
-}
-
-bool enrolments_idle(const struct broker *broker)
-{
-    return broker->enrolment_lanes == NULL;
 }

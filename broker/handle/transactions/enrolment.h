@@ -7,7 +7,7 @@
 #ifndef BROKER_HANDLE_ENROLMENT_H
 #define BROKER_HANDLE_ENROLMENT_H
 
-#include "handle/broker.h"
+#include "handle/ask/batcher.h"
 #include "transaction/transaction.h"
 
 /* Owned by the caller until `done`, which comes exactly once and never from inside
@@ -28,19 +28,16 @@ struct enrolment {
     enum error *errors;
     void (*done)(struct enrolment *enrolment);
     /* The inside. */
-    struct list link;
     struct task task;
-    struct enrolment **held_at;
-    int rests;
+    struct enrolment **held_at; /* While the coordinator on this node has it. */
+    struct batcher batcher;     /* These four are for a coordinator on another node. */
+    struct batcher_item item;
+    int32_t node_id;
+    int retries;
 };
 
 void enrolment_start(struct broker *broker, struct enrolment *enrolment);
 /* Ends it early with INTERRUPTED, unless it has ended; `done` still comes. */
 void enrolment_cancel(struct broker *broker, struct enrolment *enrolment);
-
-/* Ends questions to other nodes early; with broker->stopping set none begins any more. */
-void enrolments_stop(struct broker *broker);
-/* No question to another node is under way, not even for somebody who has left. */
-bool enrolments_idle(const struct broker *broker);
 
 #endif

@@ -1,267 +1,70 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Deliveries in progress: each partition's marker goes to its leader, with those of other
- * transactions for the same node in one request. What fails is tried again after a pause, and its
- * leader looked up anew.
- *
- *   delivery ── item a partition ──► written here
- *                                └─► lane a node ──► WriteTxnMarkers, a few under way at a time */
+/* Each partition's marker is written here, or goes to its leader in a WriteTxnMarkers that it
+ * shares with other transactions. It is retried until the delivery is cancelled. */
 #include "handle/transactions/marker_delivery.h"
 
-#include "base/assertion.h"
-#include "base/backoff.h"
 #include "base/memory.h"
+#include "handle/ask/batcher.h"
 #include "handle/transactions/marker_write.h"
 #include "wire/api_write_txn_markers.h"
-#include "wire/call.h"
 
-enum {
-    PAUSE_MIN_MS = 20,
-    PAUSE_MAX_MS = 5000,
-    CALLS_MAX = 4, /* To one node: a partition that is slow to commit holds up few others. */
-    ITEMS_MAX = 2000,
-    ARENA_BYTES_MAX = 16 << 20,
-    CALL_TIMEOUT_MS = 4000, /* A node that fell silent is replaced sooner. */
-};
+enum { BACKOFF_MAX_MS = 5000 };
 
 #define MARKER struct write_txn_markers_request_writable_txn_marker
 #define TOPIC struct write_txn_markers_request_writable_txn_marker_topic
 
 struct marker_item {
-    struct list link; /* In a lane's `waiting`, or a work's `failed`. */
-    struct marker_work *work;
-    uint32_t index; /* Of the delivery's partitions. */
+    struct batcher_item item;
+    const struct transaction_partition *partition;
     struct marker_write write;
 };
 
-/* Lives until the last item is back, also of a delivery that ended before. */
+/* A write on this node cannot be cancelled, so this may outlive its delivery. */
 struct marker_work {
-    struct broker *broker;
-    struct transaction_delivery *delivery; /* NULL: it has ended. */
-    struct timer timer;
-    struct list failed; /* Tried again when the timer fires. */
-    int64_t pause_ms;
-    uint32_t left;      /* Partitions without their marker. */
-    uint32_t under_way; /* Items that somebody else has. */
+    struct batcher batcher;
+    struct transaction_delivery *delivery;
+    uint32_t holds; /* One for the batcher, and one for each such write. */
     struct marker_item items[];
 };
 
-struct marker_lane {
-    struct list link;
-    struct broker *broker;
-    int32_t node_id;
-    uint32_t calls;
-    struct list waiting;
-};
-
-struct marker_call {
-    struct list link;
-    struct marker_lane *lane;
-    struct arena arena;
-    struct marker_item **items;
-    uint32_t count;
-    struct write_txn_markers_request body;
-    struct call call;
-};
-
-/* ---- the end of a delivery ---- */
-
-static void run_done(struct task *task)
+static struct marker_work *work_of(const struct batcher_item *item)
 {
-    struct transaction_delivery *delivery = container_of(task, struct transaction_delivery, task);
-    delivery->done(delivery);
+    return container_of(item->batcher, struct marker_work, batcher);
 }
 
-static void conclude(struct broker *broker, struct transaction_delivery *delivery, enum error error)
+static const struct transaction_partition *partition_of(const struct batcher_item *item)
 {
-    delivery->state = NULL;
-    delivery->error = error;
-    delivery->task.run = run_done;
-    executor_post(broker->executor, &delivery->task);
+    return container_of(item, struct marker_item, item)->partition;
 }
 
-/* Ends the delivery once it is complete, and the work once nobody has a part of it. */
-static void work_settle(struct marker_work *work)
+static void work_release(struct marker_work *work)
 {
-    if (work->delivery != NULL && work->left == 0) {
-        conclude(work->broker, work->delivery, ERROR_NONE);
-        work->delivery = NULL;
-    }
-    if (work->delivery != NULL)
-        return;
-    executor_timer_stop(work->broker->executor, &work->timer); /* What failed is not tried again. */
-    if (work->under_way == 0)
+    if (--work->holds == 0)
         memory_free(work);
 }
 
-static void work_end(struct marker_work *work, enum error error)
-{
-    if (work->delivery != NULL)
-        conclude(work->broker, work->delivery, error);
-    work->delivery = NULL;
-    executor_timer_stop(work->broker->executor, &work->timer); /* What failed rests for good. */
-    work_settle(work);
-}
-
-/* ---- items ---- */
-
-static void item_again(struct marker_item *item)
-{
-    struct marker_work *work = item->work;
-    bool is_first = list_empty(&work->failed);
-    list_push(&work->failed, &item->link);
-    if (is_first)
-        executor_timer_start(work->broker->executor, &work->timer, work->pause_ms);
-}
-
-/* A mirror takes no marker, and needs none: its source or its switch ends its transactions. */
-static bool is_settled(enum error error)
-{
-    return error == ERROR_NONE || error == ERROR_INVALID_PRODUCER_EPOCH ||
-           error_to_kafka(error) == error_to_kafka(ERROR_MIRRORED);
-}
-
-/* INVALID_PRODUCER_EPOCH: the producer has gone on since, which it can only once this transaction
- * was over here. */
-static void item_back(struct marker_item *item, enum error error)
-{
-    struct marker_work *work = item->work;
-    work->under_way--;
-    if (work->delivery == NULL)
-        work_settle(work);
-    else if (error == ERROR_TRANSACTION_COORDINATOR_FENCED)
-        work_end(work, error);
-    else if (!is_settled(error))
-        item_again(item);
-    else {
-        work->left--;
-        work_settle(work);
-    }
-}
+/* ---- this node ---- */
 
 static void written_here(struct marker_write *write)
 {
-    struct marker_item *item = container_of(write, struct marker_item, write);
-    item_back(item, write->marker.error);
+    struct batcher_item *item = &container_of(write, struct marker_item, write)->item;
+    batcher_attempt_end(item, write->marker.error);
+    work_release(work_of(item));
 }
 
-/* ---- another node ---- */
-
-static void lane_go_on(struct marker_lane *lane);
-
-static void call_answered(struct call *call)
+static void write_here(struct batcher_item *item)
 {
-    struct marker_call *sent = container_of(call, struct marker_call, call);
-    struct marker_lane *lane = sent->lane;
-    const struct write_txn_markers_response *response = call->response;
-    bool fits = call->error == ERROR_NONE && response->markers_count == sent->count;
-    for (uint32_t i = 0; i < sent->count; i++) { /* Answers come as they were asked for. */
-        enum error error = ERROR_NETWORK;
-        if (fits && response->markers[i].topics_count == 1 &&
-            response->markers[i].topics[0].partitions_count == 1)
-            error = error_from_kafka(response->markers[i].topics[0].partitions[0].error_code);
-        item_back(sent->items[i], error);
-    }
-    call_done(call);
-    arena_done(&sent->arena);
-    list_remove(&sent->link);
-    memory_free(sent);
-    lane->calls--;
-    lane_go_on(lane);
-}
-
-/* The request borrows nothing of the delivery, which may end before it. */
-static bool marker_fill(struct marker_call *sent, const struct marker_item *item, MARKER *marker)
-{
-    const struct transaction_delivery *delivery = item->work->delivery;
-    const struct transaction_partition *partition = &delivery->partitions[item->index];
-    TOPIC *topic = arena_allocate(&sent->arena, sizeof *topic);
-    int32_t *index = arena_allocate(&sent->arena, sizeof *index);
-    if (topic == NULL || index == NULL)
-        return false;
-    *index = partition->partition;
-    *topic = (TOPIC){arena_copy(&sent->arena, partition->topic), index, 1};
-    *marker = (MARKER){.producer_id = delivery->producer_id,
-                       .producer_epoch = delivery->producer_epoch,
-                       .transaction_result = delivery->commits,
-                       .topics = topic,
-                       .topics_count = 1,
-                       .coordinator_epoch = delivery->coordinator_epoch,
-                       .transaction_version = delivery->transaction_version};
-    return topic->name.data != NULL;
-}
-
-static void call_send(struct marker_lane *lane)
-{
-    struct broker *broker = lane->broker;
-    struct marker_call *sent = memory_allocate(sizeof *sent);
-    MARKER *markers = NULL;
-    if (sent != NULL) {
-        arena_init(&sent->arena, ARENA_BYTES_MAX);
-        sent->items = arena_allocate_array(&sent->arena, ITEMS_MAX, sizeof(struct marker_item *));
-        markers = arena_allocate_array(&sent->arena, ITEMS_MAX, sizeof *markers);
-    }
-    bool ready = markers != NULL && sent->items != NULL && !broker->stopping;
-    for (uint32_t taken = 0; taken < ITEMS_MAX && !list_empty(&lane->waiting); taken++) {
-        struct marker_item *item =
-            container_of(list_take(&lane->waiting), struct marker_item, link);
-        if (ready && item->work->delivery != NULL && marker_fill(sent, item, &markers[sent->count]))
-            sent->items[sent->count++] = item;
-        else
-            item_back(item, ERROR_OUT_OF_MEMORY);
-    }
-    if (sent == NULL)
-        return;
-    if (sent->count == 0) {
-        arena_done(&sent->arena);
-        memory_free(sent);
+    struct broker *broker = item->batcher->broker;
+    const struct transaction_delivery *delivery = work_of(item)->delivery;
+    struct marker_write *write = &container_of(item, struct marker_item, item)->write;
+    const struct catalog_topic *topic = marker_topic(broker, partition_of(item)->topic);
+    struct partition *partition =
+        partition_table_find_id(broker->partitions, &topic->id, partition_of(item)->partition);
+    if (partition == NULL) {
+        batcher_attempt_end(item, ERROR_NOT_LEADER_OR_FOLLOWER);
         return;
     }
-    lane->calls++;
-    sent->lane = lane;
-    list_init(&sent->link);
-    list_push(&broker->marker_calls, &sent->link);
-    sent->body = (struct write_txn_markers_request){markers, sent->count};
-    call_init(&sent->call, broker->caller, api_find(API_WRITE_TXN_MARKERS), lane->node_id,
-              CALL_CONTROL, CALL_TIMEOUT_MS);
-    sent->call.body = &sent->body;
-    sent->call.done = call_answered;
-    call_start(broker->executor, &sent->call);
-}
-
-static void lane_go_on(struct marker_lane *lane)
-{
-    while (lane->calls < CALLS_MAX && !list_empty(&lane->waiting))
-        call_send(lane);
-    if (lane->calls > 0)
-        return;
-    list_remove(&lane->link);
-    memory_free(lane);
-}
-
-static struct marker_lane *lane_find(struct broker *broker, int32_t node_id)
-{
-    list_for_each(link, &broker->marker_lanes)
-    {
-        struct marker_lane *lane = container_of(link, struct marker_lane, link);
-        if (lane->node_id == node_id)
-            return lane;
-    }
-    struct marker_lane *lane = memory_allocate(sizeof *lane);
-    if (lane == NULL)
-        return NULL;
-    *lane = (struct marker_lane){.broker = broker, .node_id = node_id};
-    list_init(&lane->waiting);
-    list_init(&lane->link);
-    list_push(&broker->marker_lanes, &lane->link);
-    return lane;
-}
-
-/* ---- where each goes ---- */
-
-static void item_write(struct marker_item *item, struct partition *partition)
-{
-    const struct transaction_delivery *delivery = item->work->delivery;
-    item->write = (struct marker_write){
+    *write = (struct marker_write){
         .marker = {.producer_id = delivery->producer_id,
                    .producer_epoch = delivery->producer_epoch,
                    .coordinator_epoch = delivery->coordinator_epoch,
@@ -269,123 +72,146 @@ static void item_write(struct marker_item *item, struct partition *partition)
                    .transaction_version = delivery->transaction_version},
         .done = written_here,
     };
-    item->work->under_way++;
-    marker_write_start(item->work->broker, partition, &item->write);
+    work_of(item)->holds++;
+    marker_write_start(broker, partition, write);
 }
 
-/* Its lane sends it when all items of the round are there. */
-static void item_start(struct marker_item *item)
+/* ---- another node ---- */
+
+static bool markers_fill(struct client_request *request, struct batcher_item **items,
+                         uint32_t count)
 {
-    struct marker_work *work = item->work;
-    struct broker *broker = work->broker;
-    const struct transaction_partition *asked = &work->delivery->partitions[item->index];
-    const struct catalog_topic *topic = marker_topic(broker, asked->topic);
+    struct arena *arena = &request->arena;
+    MARKER *markers = arena_allocate_array(arena, count, sizeof *markers);
+    TOPIC *topics = arena_allocate_array(arena, count, sizeof *topics);
+    int32_t *indexes = arena_allocate_array(arena, count, sizeof *indexes);
+    if (markers == NULL || topics == NULL || indexes == NULL)
+        return false;
+    for (uint32_t i = 0; i < count; i++) {
+        const struct transaction_delivery *delivery = work_of(items[i])->delivery;
+        indexes[i] = partition_of(items[i])->partition;
+        topics[i] = (TOPIC){arena_copy(arena, partition_of(items[i])->topic), &indexes[i], 1};
+        if (slice_is_null(topics[i].name))
+            return false;
+        markers[i] = (MARKER){.producer_id = delivery->producer_id,
+                              .producer_epoch = delivery->producer_epoch,
+                              .transaction_result = delivery->commits,
+                              .topics = &topics[i],
+                              .topics_count = 1,
+                              .coordinator_epoch = delivery->coordinator_epoch,
+                              .transaction_version = delivery->transaction_version};
+    }
+    struct write_txn_markers_request *body = request->body;
+    *body = (struct write_txn_markers_request){markers, count};
+    return true;
+}
+
+static enum error marker_read_answer(struct batcher_item *item,
+                                     const struct client_request *request, uint32_t position)
+{
+    const struct write_txn_markers_request *body = request->body;
+    const struct write_txn_markers_response *response = request->response;
+    (void)item;
+    if (request->error != ERROR_NONE || response->markers_count != body->markers_count ||
+        response->markers[position].topics_count != 1 ||
+        response->markers[position].topics->partitions_count != 1)
+        return ERROR_NETWORK;
+    return error_from_kafka(response->markers[position].topics->partitions->error_code);
+}
+
+/* ---- deliveries ---- */
+
+static enum error marker_target(const struct batcher_item *item, struct client_target *ret_target)
+{
+    const struct broker *broker = item->batcher->broker;
+    const struct catalog_topic *topic = marker_topic(broker, partition_of(item)->topic);
     struct catalog_partition known;
     if (topic == NULL ||
-        !catalog_partition_find(broker->catalog, topic, asked->partition, &known)) {
-        work->left--; /* Deleted: no record of the transaction is left there. */
-        return;
-    }
-    struct partition *partition =
-        partition_table_find_id(broker->partitions, &topic->id, asked->partition);
-    struct marker_lane *lane = NULL;
-    if (known.leader == broker->node_id && partition != NULL) {
-        item_write(item, partition);
-        return;
-    }
-    if (known.leader >= 0 && known.leader != broker->node_id)
-        lane = lane_find(broker, known.leader);
+        !catalog_partition_find(broker->catalog, topic, partition_of(item)->partition, &known))
+        return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     /* In the trash nobody looks for a leader: the producer would wait until it is emptied. */
-    if (topic->deleted_ms != 0 && known.leader < 0 && work->pause_ms >= PAUSE_MAX_MS) {
-        work->left--;
-        return;
-    }
-    if (lane == NULL) {
-        item_again(item);
-        return;
-    }
-    work->under_way++;
-    list_push(&lane->waiting, &item->link);
+    if (topic->deleted_ms != 0 && known.leader < 0 && item->batcher->backoff_ms >= BACKOFF_MAX_MS)
+        return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    *ret_target = client_to_node(known.leader);
+    return ERROR_NONE;
 }
 
-static void lanes_go_on(struct broker *broker)
+static enum batcher_verdict marker_conclude(struct batcher_item *item, enum error error)
 {
-    struct list *next;
-    for (struct list *link = broker->marker_lanes.next; link != &broker->marker_lanes;
-         link = next) {
-        next = link->next;
-        lane_go_on(container_of(link, struct marker_lane, link));
+    if (error == ERROR_TRANSACTION_COORDINATOR_FENCED) {
+        work_of(item)->delivery->error = error;
+        batcher_cancel(item->batcher);
+        return BATCHER_FINAL;
     }
+    /* Only our catalog can say that the partition is deleted. The leader's may be behind. */
+    bool is_deleted = error == ERROR_UNKNOWN_TOPIC_OR_PARTITION && item->node_id < 0;
+    /* A producer gets a newer epoch into the partition only after this transaction has ended. */
+    bool is_over = error == ERROR_NONE || error == ERROR_INVALID_PRODUCER_EPOCH;
+    /* A mirror takes no marker, and needs none: its source or its switch ends its transactions. */
+    bool is_mirrored = error_to_kafka(error) == error_to_kafka(ERROR_MIRRORED);
+    return is_deleted || is_over || is_mirrored ? BATCHER_FINAL : BATCHER_RETRY;
 }
 
-static void pause_over(struct timer *timer)
+static const struct batcher_kind marker_kind = {
+    .api_key = API_WRITE_TXN_MARKERS,
+    .version = 2,
+    .items_max = 2000,
+    .shared_requests_max = 4, /* A partition that is slow to commit holds up few others. */
+    .attempt_ms = 4000,       /* A node that fell silent is replaced sooner. */
+    .backoff_first_ms = 20,
+    .backoff_max_ms = BACKOFF_MAX_MS,
+    .target_of = marker_target,
+    .fill = markers_fill,
+    .read_answer = marker_read_answer,
+    .conclude = marker_conclude,
+    .start_here = write_here,
+};
+
+static void delivery_ended(struct batcher *batcher)
 {
-    struct marker_work *work = container_of(timer, struct marker_work, timer);
-    struct broker *broker = work->broker;
-    struct list again;
-    list_init(&again);
-    for (struct list *link; (link = list_take(&work->failed)) != NULL;)
-        list_push(&again, link);
-    work->pause_ms = backoff_next(work->pause_ms, PAUSE_MIN_MS, PAUSE_MAX_MS);
-    for (struct list *link; (link = list_take(&again)) != NULL;)
-        item_start(container_of(link, struct marker_item, link));
-    work_settle(work);
-    lanes_go_on(broker);
+    struct marker_work *work = container_of(batcher, struct marker_work, batcher);
+    struct transaction_delivery *delivery = work->delivery;
+    if (batcher->is_cancelled && delivery->error == ERROR_NONE)
+        delivery->error = ERROR_INTERRUPTED;
+    delivery->state = NULL;
+    work_release(work);
+    delivery->done(delivery);
+}
+
+static void delivery_refused(struct task *task)
+{
+    struct transaction_delivery *delivery = container_of(task, struct transaction_delivery, task);
+    delivery->done(delivery);
 }
 
 void marker_delivery_start(void *context, struct transaction_delivery *delivery)
 {
     struct broker *broker = context;
     uint32_t count = delivery->partition_count;
-    if (broker->marker_lanes.next == NULL) {
-        list_init(&broker->marker_lanes);
-        list_init(&broker->marker_calls);
-    }
     struct marker_work *work =
-        memory_allocate(sizeof *work + (size_t)count * sizeof work->items[0]);
-    if (work == NULL || broker->stopping) {
-        memory_free(work);
-        conclude(broker, delivery, work == NULL ? ERROR_OUT_OF_MEMORY : ERROR_INTERRUPTED);
+        broker->stopping ? NULL : memory_allocate(sizeof *work + count * sizeof work->items[0]);
+    delivery->state = work;
+    if (work == NULL) {
+        delivery->error = broker->stopping ? ERROR_INTERRUPTED : ERROR_OUT_OF_MEMORY;
+        delivery->task.run = delivery_refused;
+        executor_post(broker->executor, &delivery->task);
         return;
     }
-    work->broker = broker;
+    delivery->error = ERROR_NONE;
     work->delivery = delivery;
-    work->timer.fire = pause_over;
-    work->pause_ms = PAUSE_MIN_MS;
-    work->left = count;
-    list_init(&work->failed);
-    delivery->state = work;
+    work->holds = 1;
+    batcher_init(&work->batcher, broker, &marker_kind, delivery_ended);
     for (uint32_t i = 0; i < count; i++) {
-        struct marker_item *item = &work->items[i];
-        list_init(&item->link);
-        item->work = work;
-        item->index = i;
-        item_start(item);
+        work->items[i].partition = &delivery->partitions[i];
+        batcher_add(&work->batcher, &work->items[i].item);
     }
-    work_settle(work);
-    lanes_go_on(broker);
+    batcher_start(&work->batcher, CLIENT_NO_DEADLINE);
 }
 
 void marker_delivery_cancel(void *context, struct transaction_delivery *delivery)
 {
+    struct marker_work *work = delivery->state;
     (void)context;
-    if (delivery->state != NULL)
-        work_end(delivery->state, ERROR_INTERRUPTED);
-}
-
-/* ---- the node's end ---- */
-
-void marker_deliveries_stop(struct broker *broker)
-{
-    if (broker->marker_lanes.next == NULL)
-        return;
-    list_for_each(link, &broker->marker_calls)
-    {
-        call_cancel(&container_of(link, struct marker_call, link)->call);
-    }
-}
-
-bool marker_deliveries_idle(const struct broker *broker)
-{
-    return broker->marker_lanes.next == NULL || list_empty(&broker->marker_lanes);
+    if (work != NULL)
+        batcher_cancel(&work->batcher);
 }

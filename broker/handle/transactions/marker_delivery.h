@@ -10,12 +10,7 @@
 #include "handle/broker.h"
 #include "transaction/transaction.h"
 
-void marker_delivery_start(void *broker, struct transaction_delivery *delivery);
-void marker_delivery_cancel(void *broker, struct transaction_delivery *delivery);
-
-/* Ends the requests to other nodes; idle once their answers are in. Markers that are written here
- * end with their partitions. */
-void marker_deliveries_stop(struct broker *broker);
-bool marker_deliveries_idle(const struct broker *broker);
+void marker_delivery_start(void *context, struct transaction_delivery *delivery);
+void marker_delivery_cancel(void *context, struct transaction_delivery *delivery);
 
 #endif
