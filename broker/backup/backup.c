@@ -24,7 +24,7 @@ static void write_losses(struct backup_service *service, struct text *text)
 {
     enum { PARTITIONS_SHOWN = 20 };
     losses_write(container_of(service, struct backup, service)->broker->catalog,
-                 "backup fails: check: ", PARTITIONS_SHOWN, text);
+                 "check: ", PARTITIONS_SHOWN, text);
 }
 
 enum error backup_new(struct broker *broker, struct bucket *bucket,

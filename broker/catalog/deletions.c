@@ -6,12 +6,12 @@
 #include <stdlib.h>
 
 const struct state_topic state_topics[] = {
-    {"_schemas", "records that name its schemas cannot be decoded. Move it back from .trash, or "
-                 "restore it from a backup"},
-    {"__consumer_offsets", "groups have lost their offsets. Set those again"},
-    {"__transaction_state", "open transactions may hang. Restart the transactional producers"},
-    {"__share_group_state", "share groups deliver finished records again. Set their start offsets"},
-    {NULL, NULL},
+    {"_schemas", "records that name its schemas cannot be decoded", NULL},
+    {"__consumer_offsets", "groups have lost their offsets", "Set those again"},
+    {"__transaction_state", "open transactions may hang", "Restart the transactional producers"},
+    {"__share_group_state", "share groups deliver finished records again",
+     "Set their start offsets"},
+    {0},
 };
 
 static bool holds_state(const char *name)

@@ -10,8 +10,9 @@
 #define DELETIONS_ACCEPTED_KEY "topicfs.deletions.accepted.ms"
 
 struct state_topic {
-    const char *name; /* It is also the kind of the cluster's note. */
-    const char *loss; /* What its deletion means, for the operator. */
+    const char *name;   /* It is also the kind of the cluster's note. */
+    const char *loss;   /* What its deletion means, for the operator. */
+    const char *remedy; /* NULL: the topic itself has to come back. */
 };
 
 /* The last entry has no name. */

@@ -59,8 +59,7 @@ static void absence_publish(struct node *node, const char *reason, const char *r
     struct broker *broker = &node->core.broker;
     monitor_enter(node->control.monitor);
     if (reason != NULL)
-        (void)snprintf(node->no_mount, sizeof node->no_mount, "not mounted: %s: %s", reason,
-                       remedy);
+        (void)snprintf(node->no_mount, sizeof node->no_mount, "%s: %s", reason, remedy);
     broker->no_mount = reason == NULL ? NULL : node->no_mount;
     broker->no_mount_is_fault = is_fault;
     monitor_leave(node->control.monitor);

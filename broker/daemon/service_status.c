@@ -40,7 +40,7 @@ static void tell(uv_timer_t *timer)
     if (!stopping && broker->cluster_view != NULL)
         cluster_view_partitions(broker->cluster_view, &offline, &under_replicated);
     if (broker->no_mount != NULL)
-        (void)snprintf(no_mount, sizeof no_mount, "; %s", broker->no_mount);
+        (void)snprintf(no_mount, sizeof no_mount, "; not mounted: %s", broker->no_mount);
     monitor_leave(status->monitor);
     if (stopping)
         return;

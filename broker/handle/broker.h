@@ -127,7 +127,7 @@ struct broker {
     int64_t retiring_since_ms; /* Wall clock; only with tokens.retiring. */
     struct shortage_watch shortages[SHORTAGE_KINDS];
     struct disk_dated own_disk;
-    const char *no_mount;   /* A line that says why a wanted mount is missing; NULL: it is not. */
+    const char *no_mount;   /* Why a wanted mount is missing, and what helps; NULL: it is not. */
     bool no_mount_is_fault; /* False in a container that was given no device: health stays "ok". */
     bool has_set_aside;     /* The directory set-aside holds something: log/set_aside.h. */
     /* For the answers to users who do not exist, where there is no token; made by the first. */

@@ -46,30 +46,32 @@ static void add_cause(struct text *text, const struct failure *failure)
         text_add_bytes(text, (unsigned char)*at < ' ' || *at == 0x7f ? " " : at, 1);
 }
 
-static void add_age(struct text *text, const struct broker *broker)
+static void add_age(struct health_lines *lines, const struct broker *broker)
 {
     const struct backup_status *status = &broker->backup->status;
     struct backup_figures figures = backup_figures_take(broker);
     char when[TIME_TEXT_BYTES];
     if (!figures.is_written || figures.whole_age_ms <= figures.age_max_ms)
         return;
+    struct text *text = health_add(lines, HEALTH_BACKUP_BEHIND);
     if (!figures.has_checkpoint)
-        text_add(text, "backup behind: it has not been complete for %lld s or longer",
+        text_add(text, "it has not been complete for %lld s or longer",
                  (long long)(figures.age_ms / 1000));
     else if (figures.age_ms > figures.age_max_ms)
-        text_add(text, "backup behind: by %lld s, since %s", (long long)(figures.age_ms / 1000),
+        text_add(text, "by %lld s, since %s", (long long)(figures.age_ms / 1000),
                  text_time(status->current_ms, when));
     else
-        text_add(text, "backup behind: no checkpoint has had whole transactions for %lld s",
+        text_add(text, "no checkpoint has had whole transactions for %lld s",
                  (long long)(figures.whole_age_ms / 1000));
     if (status->round.code != ERROR_NONE) {
         text_add(text, ": ");
         add_cause(text, &status->round);
     }
-    text_add(text, "; it catches up by itself, see MONITORING in topicfs-backup(7)\n");
+    text_add(health_remedy(lines, "; "),
+             "it catches up by itself, see MONITORING in topicfs-backup(7)");
 }
 
-static void add_damages(struct text *text, const struct broker *broker)
+static void add_damages(struct health_lines *lines, const struct broker *broker)
 {
     uint32_t count = 0;
     for (const struct backup_damage *damage = broker->backup->status.damages; damage != NULL;
@@ -78,19 +80,21 @@ static void add_damages(struct text *text, const struct broker *broker)
             catalog_topic_find_id(broker->catalog, &damage->topic_id);
         if (topic == NULL || ++count > DAMAGES_SHOWN)
             continue;
-        text_add(text, "backup fails: reads, on node %d: %s/%d: ", broker->node_id, topic->name,
+        struct text *text = health_add_about(lines, HEALTH_BACKUP_FAILS, topic->name);
+        text_add(text, "reads, on node %d: %s/%d: ", broker->node_id, topic->name,
                  damage->partition);
         add_cause(text, &damage->failure);
-        text_add(text, "; put the object back, and read its records again\n");
+        text_add(health_remedy(lines, "; "), "put the object back, and read its records again");
     }
-    if (count > DAMAGES_SHOWN)
-        text_add(text,
-                 "backup fails: reads, on node %d: %u more pieces; run topicfs backup verify\n",
+    if (count > DAMAGES_SHOWN) {
+        text_add(health_add(lines, HEALTH_BACKUP_FAILS), "reads, on node %d: %u more pieces",
                  broker->node_id, count - DAMAGES_SHOWN);
+        text_add(health_remedy(lines, "; "), "run topicfs backup verify");
+    }
 }
 
 struct bucket_need {
-    struct text *text;
+    struct health_lines *lines;
     const struct broker *broker;
 };
 
@@ -104,11 +108,11 @@ static bool add_bucket_need(void *context, const struct catalog_topic *topic)
         struct catalog_note note = {NOTE_MANIFEST, topic->id, i};
         if (catalog_note_find(need->broker->catalog, note) == NULL)
             continue;
-        text_add(need->text,
-                 "backup fails: reads, on node %d: it was started without topicfs.backup.url, and "
-                 "cannot read the old records of tiered topics such as %s; set it and restart the "
-                 "node\n",
+        text_add(health_add(need->lines, HEALTH_BACKUP_FAILS),
+                 "reads, on node %d: it was started without topicfs.backup.url, and cannot read "
+                 "the old records of tiered topics such as %s",
                  need->broker->node_id, topic->name);
+        text_add(health_remedy(need->lines, "; "), "set it and restart the node");
         return false;
     }
     return true;
@@ -145,43 +149,54 @@ static bool closed_count(void *context, const struct catalog_topic *topic)
     return true;
 }
 
-static void add_closed(struct text *text, const struct broker *broker)
+static void add_closed(struct health_lines *lines, const struct broker *broker)
 {
     struct closed_count closed = {.catalog = broker->catalog};
     const char *advice = broker->backup == NULL ? "set topicfs.backup.url and restart this node"
                                                 : "see topicfs backup status";
     if (catalog_awaits_refill(broker->catalog)) {
-        text_add(text,
-                 "restoring: all partitions are closed until the recovered cluster has read "
-                 "its backup; %s\n",
-                 advice);
+        text_add(health_add(lines, HEALTH_RESTORING),
+                 "all partitions are closed until the recovered cluster has read its backup");
+        text_add(health_remedy(lines, "; "), "%s", advice);
         return;
     }
     if (catalog_note_find(broker->catalog, catalog_cluster_note(NOTE_RESTORE)) != NULL)
         catalog_topic_each(broker->catalog, closed_count, &closed);
-    if (closed.count > 0)
-        text_add(text,
-                 "restoring: %u partition%s closed until the backup's records are copied; %s\n",
-                 closed.count, closed.count == 1 ? " is" : "s are", advice);
+    if (closed.count > 0) {
+        text_add(health_add(lines, HEALTH_RESTORING),
+                 "%u partition%s closed until the backup's records are copied", closed.count,
+                 closed.count == 1 ? " is" : "s are");
+        text_add(health_remedy(lines, "; "), "%s", advice);
+    }
 }
 
-static void add_ahead(struct text *text, const struct broker *broker)
+static void add_ahead(struct health_lines *lines, const struct broker *broker)
 {
     const char *ahead = catalog_note_find(broker->catalog, catalog_cluster_note(NOTE_AHEAD));
-    if (ahead != NULL)
-        text_add(
-            text,
-            "backup ahead: %s; topicfs backup list names all such partitions. Restore "
-            "them, with topicfs set-aside restore if a node has set them aside, and end this "
-            "with topicfs backup repair --give-up: see AFTER A DISASTER in topicfs-cluster(7)\n",
-            ahead);
+    if (ahead != NULL) {
+        text_add(health_add(lines, HEALTH_BACKUP_AHEAD), "%s", ahead);
+        text_add(health_remedy(lines, "; "),
+                 "topicfs backup list names all such partitions. Restore them, with topicfs "
+                 "set-aside restore if a node has set them aside, and end this with topicfs backup "
+                 "repair --give-up: see AFTER A DISASTER in topicfs-cluster(7)");
+    }
 }
 
-void backup_write_health(struct text *text, const struct broker *broker)
+static void add_losses(struct health_lines *lines, const struct broker *broker)
 {
-    add_closed(text, broker);
+    struct text losses = {0};
+    broker->backup->write_losses(broker->backup, &losses);
+    lines->refused.failed = lines->refused.failed || losses.failed;
+    for (char *rest = losses.bytes; rest != NULL && *rest != '\0';)
+        text_add(health_add(lines, HEALTH_BACKUP_FAILS), "%s", strsep(&rest, "\n"));
+    text_done(&losses);
+}
+
+void backup_write_health(struct health_lines *lines, const struct broker *broker)
+{
+    add_closed(lines, broker);
     if (broker->backup == NULL) {
-        catalog_topic_each(broker->catalog, add_bucket_need, &(struct bucket_need){text, broker});
+        catalog_topic_each(broker->catalog, add_bucket_need, &(struct bucket_need){lines, broker});
         return;
     }
     bool waits = false;
@@ -189,21 +204,23 @@ void backup_write_health(struct text *text, const struct broker *broker)
         const struct failure *trouble = &broker->backup->status.troubles[job];
         if (trouble->code == ERROR_NONE)
             continue;
+        struct text *text;
         if (awaits_restore(broker, trouble)) {
             waits = true;
-            text_add(text, "backup waits: this cluster is empty, and ");
+            text = health_add(lines, HEALTH_BACKUP_WAITS);
+            text_add(text, "this cluster is empty, and ");
         } else {
-            text_add(text, "backup fails: %s, on node %d: ", backup_job_name(job), broker->node_id);
+            text = health_add(lines, HEALTH_BACKUP_FAILS);
+            text_add(text, "%s, on node %d: ", backup_job_name(job), broker->node_id);
         }
         add_cause(text, trouble);
-        text_add(text, "\n");
     }
     if (broker->backup->status.troubles[BACKUP_JOB_CHECK].code != ERROR_NONE)
-        broker->backup->write_losses(broker->backup, text);
-    add_damages(text, broker);
-    add_ahead(text, broker);
+        add_losses(lines, broker);
+    add_damages(lines, broker);
+    add_ahead(lines, broker);
     if (!waits)
-        add_age(text, broker);
+        add_age(lines, broker);
 }
 
 void backup_write_file(struct text *text, const struct broker *broker)

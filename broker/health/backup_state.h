@@ -3,7 +3,7 @@
 #ifndef BROKER_HEALTH_BACKUP_STATE_H
 #define BROKER_HEALTH_BACKUP_STATE_H
 
-#include "base/text.h"
+#include "health/lines.h"
 
 struct broker;
 
@@ -18,7 +18,7 @@ struct backup_figures {
 
 /* These three run inside the monitor. */
 struct backup_figures backup_figures_take(const struct broker *broker);
-void backup_write_health(struct text *text, const struct broker *broker);
+void backup_write_health(struct health_lines *lines, const struct broker *broker);
 void backup_write_file(struct text *text, const struct broker *broker);
 
 void backup_write_metrics(struct text *text, const struct backup_figures *figures);

@@ -17,36 +17,37 @@ void hanging_find(struct hanging *hanging, struct partition *partition)
         return;
     struct hanging_producer *noted = &hanging->producers[at];
     if (at == hanging->count) {
-        char when[TIME_TEXT_BYTES];
         hanging->count++;
         noted->id = producer.producer_id;
-        text_add(&noted->line,
-                 "transaction hangs: producer %lld since %s: end it with kafka-transactions.sh "
+        noted->since_ms = producer.last_timestamp;
+        text_add(&noted->remedy,
+                 "end it with kafka-transactions.sh "
                  "--bootstrap-server HOST:PORT abort --topic %s --partition %d --start-offset "
                  "%lld; readers of committed records wait in",
-                 (long long)producer.producer_id, text_time(producer.last_timestamp, when),
                  partition_topic(partition), partition_index(partition),
                  (long long)producer.current_transaction_start_offset);
     }
     if (noted->count++ < HANGING_PARTITIONS_MAX)
-        text_add(&noted->line, " %s/%d", partition_topic(partition), partition_index(partition));
+        text_add(&noted->remedy, " %s/%d", partition_topic(partition), partition_index(partition));
 }
 
-void hanging_write_health(struct text *text, const struct hanging *hanging)
+void hanging_write_health(struct health_lines *lines, const struct hanging *hanging)
 {
     for (uint32_t i = 0; i < hanging->count; i++) {
         const struct hanging_producer *noted = &hanging->producers[i];
-        text->failed = text->failed || noted->line.failed;
-        if (!text->failed)
-            text_add_bytes(text, noted->line.bytes, noted->line.size);
+        char when[TIME_TEXT_BYTES];
+        text_add(health_add(lines, HEALTH_TRANSACTION_HANGS), "producer %lld since %s",
+                 (long long)noted->id, text_time(noted->since_ms, when));
+        struct text *remedy = health_remedy(lines, ": ");
+        remedy->failed = remedy->failed || noted->remedy.failed;
+        text_add_bytes(remedy, noted->remedy.bytes, noted->remedy.size);
         if (noted->count > HANGING_PARTITIONS_MAX)
-            text_add(text, " and %u more", noted->count - HANGING_PARTITIONS_MAX);
-        text_add(text, "\n");
+            text_add(remedy, " and %u more", noted->count - HANGING_PARTITIONS_MAX);
     }
 }
 
 void hanging_done(struct hanging *hanging)
 {
     while (hanging->count > 0)
-        text_done(&hanging->producers[--hanging->count].line);
+        text_done(&hanging->producers[--hanging->count].remedy);
 }

@@ -4,7 +4,7 @@
 #ifndef BROKER_HEALTH_HANGING_H
 #define BROKER_HEALTH_HANGING_H
 
-#include "base/text.h"
+#include "health/lines.h"
 
 struct partition;
 
@@ -12,8 +12,9 @@ enum { HANGING_PRODUCERS_MAX = 20, HANGING_PARTITIONS_MAX = 20 };
 
 struct hanging_producer {
     int64_t id;
-    struct text line; /* Without its end. */
-    uint32_t count;   /* Its partitions; the line names the first ones. */
+    int64_t since_ms;
+    struct text remedy; /* Without its end. */
+    uint32_t count;     /* Its partitions; the line names the first ones. */
 };
 
 struct hanging {
@@ -26,7 +27,7 @@ struct hanging {
 void hanging_find(struct hanging *hanging, struct partition *partition);
 
 /* Writes a line for each noted producer. */
-void hanging_write_health(struct text *text, const struct hanging *hanging);
+void hanging_write_health(struct health_lines *lines, const struct hanging *hanging);
 void hanging_done(struct hanging *hanging);
 
 #endif

@@ -3,21 +3,22 @@
  * partitions. Each line names the node, since when, and what to do. */
 #include "health/health.h"
 
-#include "catalog/deletions.h"
 #include "catalog/ids.h"
 #include "catalog/lost_nodes.h"
-#include "catalog/placement.h"
-#include "catalog/survivors.h"
 #include "handle/broker.h"
 #include "handle/cluster/cluster_cause.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/quorum_describe.h"
+#include "health/aftermath.h"
 #include "health/backup_state.h"
 #include "health/hanging.h"
 #include "health/mirror_state.h"
 #include "health/rack_loss.h"
+#include "health/standing.h"
 #include "health/token_change.h"
 #include "share/leader.h"
+
+#include <stdio.h>
 
 /* ---- this node ---- */
 
@@ -25,16 +26,19 @@ static void add_replica_health(struct health_survey *health, struct partition *p
                                uint32_t partitions_max)
 {
     int64_t offset = partition_damage(partition);
-    if (offset >= 0 && health->damaged++ < partitions_max)
-        text_add(&health->text,
-                 "damaged: %s/%d on this node, from offset %lld on: it is copied from another "
-                 "replica when one is up; otherwise restore it from a copy\n",
-                 partition_topic(partition), partition_index(partition), (long long)offset);
-    else if (offset < 0 && partition_role(partition) == PARTITION_OFFLINE)
+    if (offset >= 0 && health->damaged++ < partitions_max) {
+        text_add(health_add_about(&health->lines, HEALTH_DAMAGED, partition_topic(partition)),
+                 "%s/%d on this node, from offset %lld on", partition_topic(partition),
+                 partition_index(partition), (long long)offset);
+        text_add(
+            health_remedy(&health->lines, ": "),
+            "it is copied from another replica when one is up; otherwise restore it from a copy");
+    } else if (offset < 0 && partition_role(partition) == PARTITION_OFFLINE) {
         health->offline++;
+    }
 }
 
-static void add_disk(struct text *text, struct broker *broker, int32_t node_id,
+static void add_disk(struct health_lines *lines, struct broker *broker, int32_t node_id,
                      struct disk_dated disk, uint64_t total, uint64_t free)
 {
     enum disk_level level = disk.level;
@@ -47,16 +51,19 @@ static void add_disk(struct text *text, struct broker *broker, int32_t node_id,
     if (node_id != broker->node_id)
         (void)cluster_node_name(broker->catalog, node_id, node);
 
-    text_add(text, "%s: %s has %s of %s free, since %s: %s\n",
-             level == DISK_FULL ? "disk full" : "disk almost full", node,
-             cluster_bytes_text(free, free_text), cluster_bytes_text(total, total_text),
-             text_time(disk.since_ms, when),
-             level == DISK_FULL ? "free space; writes resume automatically"
-                                : "delete topics, also in .trash, lower retention.ms or "
-                                  "retention.bytes, or enlarge the disk before it is full");
+    text_add(health_add(lines, level == DISK_FULL ? HEALTH_DISK_FULL : HEALTH_DISK_ALMOST_FULL),
+             "%s has %s of %s free, since %s", node, cluster_bytes_text(free, free_text),
+             cluster_bytes_text(total, total_text), text_time(disk.since_ms, when));
+    if (level == DISK_FULL)
+        text_add(health_remedy(lines, ": "), "free space; writes resume automatically");
+    else
+        text_add(health_remedy(lines, ": "),
+                 "delete topics, also in %s, lower retention.ms or retention.bytes, or enlarge the "
+                 "disk before it is full",
+                 HEALTH_FILE(lines, "ls", ".trash"));
 }
 
-static void add_stall(struct text *text, const struct broker *broker)
+static void add_stall(struct health_lines *lines, const struct broker *broker)
 {
     enum { STALL_MS = 2000 };
     char when[TIME_TEXT_BYTES];
@@ -64,98 +71,109 @@ static void add_stall(struct text *text, const struct broker *broker)
     int64_t stall_ms = executor_write_stall_ms(broker->executor);
     if (since_ms < 0 && stall_ms >= STALL_MS)
         since_ms = executor_wall_clock_ms(broker->executor) - stall_ms;
-    if (since_ms >= 0)
-        text_add(text,
-                 "disk hangs: node %d since %s: check its disk (dmesg, iostat); writing goes on by "
-                 "itself when the disk answers\n",
-                 broker->node_id, text_time(since_ms, when));
+    if (since_ms >= 0) {
+        text_add(health_add(lines, HEALTH_DISK_HANGS), "node %d since %s", broker->node_id,
+                 text_time(since_ms, when));
+        text_add(health_remedy(lines, ": "),
+                 "check its disk (dmesg, iostat); writing goes on by itself when the disk answers");
+    }
 }
 
-static void add_shortages(struct text *text, struct broker *broker)
+static void add_shortages(struct health_lines *lines, struct broker *broker)
 {
     char when[TIME_TEXT_BYTES];
     /* A node alone looks only every few seconds by itself. */
     shortage_look(broker->shortages, executor_monotonic_ms(broker->executor),
                   executor_wall_clock_ms(broker->executor));
     for (enum shortage_kind kind = 0; kind < SHORTAGE_KINDS; kind++) {
-        if (broker->shortages[kind].lasts)
-            text_add(text, "out of %s: node %d since %s: %s\n", shortage_name(kind),
-                     broker->node_id, text_time(broker->shortages[kind].since_ms, when),
-                     shortage_remedy(kind));
+        if (broker->shortages[kind].lasts) {
+            text_add(health_add(lines, kind == SHORTAGE_MEMORY ? HEALTH_OUT_OF_MEMORY
+                                                               : HEALTH_OUT_OF_DESCRIPTORS),
+                     "node %d since %s", broker->node_id,
+                     text_time(broker->shortages[kind].since_ms, when));
+            text_add(health_remedy(lines, ": "), "%s", shortage_remedy(kind));
+        }
     }
 }
 
 /* Clients trust nobody whose certificate has ended. */
-static void add_certificate(struct text *text, const struct broker *broker)
+static void add_certificate(struct health_lines *lines, const struct broker *broker)
 {
     enum { WARN_MS = 14 * 24 * 3600 * 1000 };
     int64_t left_ms = broker->certificate_ends_ms - executor_wall_clock_ms(broker->executor);
     char when[TIME_TEXT_BYTES];
     if (broker->certificate_listener == NULL || left_ms > WARN_MS)
         return;
-    text_add(text,
-             "certificate %s: that of listener %s, %s: put a new one into its keystore; it is read "
-             "without a restart\n",
-             left_ms > 0 ? "expires" : "expired", broker->certificate_listener,
-             text_time(broker->certificate_ends_ms, when));
+    text_add(
+        health_add(lines, left_ms > 0 ? HEALTH_CERTIFICATE_EXPIRES : HEALTH_CERTIFICATE_EXPIRED),
+        "that of listener %s, %s", broker->certificate_listener,
+        text_time(broker->certificate_ends_ms, when));
+    text_add(health_remedy(lines, ": "),
+             "put a new one into its keystore; it is read without a restart");
 }
 
-static void add_set_aside(struct text *text, const struct broker *broker, int32_t node_id)
+static void add_set_aside(struct health_lines *lines, const struct broker *broker, int32_t node_id)
 {
     char node[CLUSTER_NODE_NAME_BYTES];
-    text_add(text,
-             "set aside: %s had records or metadata that the cluster has lost, or a damaged "
-             "journal. See them with topicfs set-aside list, then restore or discard them: see "
-             "AFTER A DISASTER in topicfs-cluster(7)\n",
+    text_add(health_add(lines, HEALTH_SET_ASIDE),
+             "%s had records or metadata that the cluster has lost, or a damaged journal",
              cluster_node_name(broker->catalog, node_id, node));
+    text_add(health_remedy(lines, ". "),
+             "See them with topicfs set-aside list, then restore or discard them: see AFTER A "
+             "DISASTER in topicfs-cluster(7)");
 }
 
-static void add_dead_letters(struct text *text, const struct broker *broker)
+static void add_dead_letters(struct health_lines *lines, const struct broker *broker)
 {
     int64_t count = share_leader_figures(broker->share_leader).letters_stuck;
-    if (count > 0)
-        text_add(text,
-                 "dead letters: %lld record%s of share groups cannot be copied: .errors says why\n",
-                 (long long)count, count == 1 ? "" : "s");
+    if (count > 0) {
+        text_add(health_add(lines, HEALTH_DEAD_LETTERS),
+                 "%lld record%s of share groups cannot be copied", (long long)count,
+                 count == 1 ? "" : "s");
+        text_add(health_remedy(lines, ": "), "%s says why", HEALTH_ERRORS_FILE(lines));
+    }
 }
 
-static void add_own_state(struct text *text, struct broker *broker)
+static void add_own_state(struct health_lines *lines, struct broker *broker)
 {
     if (broker->stopping)
-        text_add(text, "stopping\n");
-    if (broker->only_reads)
-        text_add(text,
-                 "writes refused: this node started without a majority, and only serves reads; "
-                 "start the other nodes, or, if they are gone for good, run topicfs recover "
-                 "(man topicfs-cluster)\n");
+        (void)health_add(lines, HEALTH_STOPPING);
+    if (broker->only_reads) {
+        text_add(health_add(lines, HEALTH_WRITES_REFUSED),
+                 "this node started without a majority, and only serves reads");
+        text_add(health_remedy(lines, "; "), "start the other nodes, or, if they are gone for "
+                                             "good, run topicfs recover (man topicfs-cluster)");
+    }
     if (broker->no_mount != NULL && broker->no_mount_is_fault)
-        text_add(text, "%s\n", broker->no_mount);
-    add_stall(text, broker);
-    add_shortages(text, broker);
+        text_add(health_add(lines, HEALTH_NOT_MOUNTED), "%s", broker->no_mount);
+    add_stall(lines, broker);
+    add_shortages(lines, broker);
 }
 
-static void add_own_health(struct text *text, struct broker *broker, uint32_t offline)
+static void add_own_health(struct health_lines *lines, struct broker *broker, uint32_t offline)
 {
     struct storage_space space;
-    if (offline > 0)
-        text_add(text, "degraded: %u partition%s on this node cannot be opened: .errors says why\n",
+    if (offline > 0) {
+        text_add(health_add(lines, HEALTH_DEGRADED), "%u partition%s on this node cannot be opened",
                  offline, offline == 1 ? "" : "s");
-    add_certificate(text, broker);
-    add_dead_letters(text, broker);
+        text_add(health_remedy(lines, ": "), "%s says why", HEALTH_ERRORS_FILE(lines));
+    }
+    add_certificate(lines, broker);
+    add_dead_letters(lines, broker);
     if (broker->has_set_aside)
-        add_set_aside(text, broker, broker->node_id);
-    token_change_health(text, broker);
+        add_set_aside(lines, broker, broker->node_id);
+    token_change_health(lines, broker);
     if (storage_space(broker->storage, &space) != ERROR_NONE)
         return;
     disk_date(&broker->own_disk, space.total_bytes, space.free_bytes,
               executor_wall_clock_ms(broker->executor));
-    add_disk(text, broker, broker->node_id, broker->own_disk, space.total_bytes, space.free_bytes);
+    add_disk(lines, broker, broker->node_id, broker->own_disk, space.total_bytes, space.free_bytes);
 }
 
 /* ---- other nodes ---- */
 
 struct health {
-    struct text *text;
+    struct health_lines *lines;
     struct broker *broker;
     uint32_t left;
     bool lists_internal, lists_offline; /* These choose the partitions of one pass. */
@@ -177,45 +195,47 @@ static void add_node_health(void *context, const struct catalog_node *node)
         return;
     (void)cluster_node_name(broker->catalog, node->id, name);
     if (view.report.has_set_aside)
-        add_set_aside(health->text, broker, node->id);
+        add_set_aside(health->lines, broker, node->id);
     int32_t successor = lost_node_successor(broker->catalog, node->id);
-    if (successor >= 0)
-        text_add(health->text,
-                 "node down: %s since %s: its disk is gone, and node %d runs at its address. It is "
-                 "removed by itself when other nodes have its replicas\n",
-                 name, text_time(view.fenced_since_ms, when), successor);
-    else if (node->fenced)
-        text_add(
-            health->text,
-            "node down: %s since %s: start it, or check its machine and network; if it is gone "
-            "for good: echo drain > .brokers/%d/.ctl, then echo remove > .brokers/%d/.ctl\n",
-            name, text_time(view.fenced_since_ms, when), node->id, node->id);
-    else
-        add_disk(health->text, broker, node->id, (struct disk_dated){view.disk, view.disk_since_ms},
+    if (successor >= 0) {
+        text_add(health_add(health->lines, HEALTH_NODE_DOWN),
+                 "%s since %s: its disk is gone, and node %d runs at its address", name,
+                 text_time(view.fenced_since_ms, when), successor);
+        text_add(health_remedy(health->lines, ". "),
+                 "It is removed by itself when other nodes have its replicas");
+    } else if (node->fenced) {
+        text_add(health_add(health->lines, HEALTH_NODE_DOWN), "%s since %s", name,
+                 text_time(view.fenced_since_ms, when));
+        struct text *remedy = health_remedy(health->lines, ": ");
+        text_add(remedy, "start it, or check its machine and network; if it is gone for good: ");
+        char path[32];
+        (void)snprintf(path, sizeof path, ".brokers/%d/.ctl", node->id);
+        health_command_add(health->lines, remedy, "drain", path);
+        text_add(remedy, ", then ");
+        health_command_add(health->lines, remedy, "remove", path);
+    } else {
+        add_disk(health->lines, broker, node->id,
+                 (struct disk_dated){view.disk, view.disk_since_ms},
                  (uint64_t)view.report.disk_total_bytes, (uint64_t)view.report.disk_free_bytes);
+    }
 }
 
 /* ---- leaders that cannot write ---- */
 
-static const char *obstacle_text(enum write_obstacle obstacle)
-{
-    switch (obstacle) {
-    case OBSTACLE_NOT_COMMITTED:
-        return "their records are not committed; check the disks of the replicas and the network "
-               "between them";
-    case OBSTACLE_NO_LEASE:
-        return "it has no lease; check the network between it and the controller";
-    case OBSTACLE_DISK_FULL:
-        return "its disk is full; free space there";
-    case OBSTACLE_STORAGE:
-        return "it cannot open, write or sync their logs; its report says why";
-    case OBSTACLE_NOT_FENCED:
-        return "it does not answer, and no other node can take over because the metadata log takes "
-               "no commands; start it, and check the disks of the voters";
-    default:
-        return "its own .health says why";
-    }
-}
+static const struct {
+    enum write_obstacle obstacle;
+    const char *finding, *remedy;
+} obstacles[] = {
+    {OBSTACLE_NOT_COMMITTED, "their records are not committed",
+     "check the disks of the replicas and the network between them"},
+    {OBSTACLE_NO_LEASE, "it has no lease", "check the network between it and the controller"},
+    {OBSTACLE_DISK_FULL, "its disk is full", "free space there"},
+    {OBSTACLE_STORAGE, "it cannot open, write or sync their logs", "its report says why"},
+    {OBSTACLE_NOT_FENCED,
+     "it does not answer, and no other node can take over because the metadata log takes no "
+     "commands",
+     "start it, and check the disks of the voters"},
+};
 
 static void add_obstacle(void *context, const struct catalog_node *node)
 {
@@ -227,9 +247,20 @@ static void add_obstacle(void *context, const struct catalog_node *node)
         obstacle = cluster_own_obstacle(broker);
     else if (broker->cluster_view != NULL)
         obstacle = cluster_view_obstacle(broker->cluster_view, node->id);
-    if (obstacle != OBSTACLE_NONE)
-        text_add(health->text, "writes refused: by partitions that %s leads: %s\n",
-                 cluster_node_name(broker->catalog, node->id, name), obstacle_text(obstacle));
+    if (obstacle == OBSTACLE_NONE)
+        return;
+    struct text *finding = health_add(health->lines, HEALTH_WRITES_REFUSED);
+    text_add(finding, "by partitions that %s leads",
+             cluster_node_name(broker->catalog, node->id, name));
+    for (size_t i = 0; i < sizeof obstacles / sizeof *obstacles; i++) {
+        if (obstacles[i].obstacle != obstacle)
+            continue;
+        text_add(finding, ": %s", obstacles[i].finding);
+        text_add(health_remedy(health->lines, "; "), "%s", obstacles[i].remedy);
+        return;
+    }
+    text_add(health_remedy(health->lines, ": "), "its own %s says why",
+             HEALTH_FILE(health->lines, "cat", ".health"));
 }
 
 /* ---- partitions ---- */
@@ -283,15 +314,18 @@ static void add_awaited(void *context, const struct catalog_node *node)
     char name[CLUSTER_NODE_NAME_BYTES];
     if (node->fenced && !lost_node_is_gone(awaited.catalog, node->id))
         catalog_topic_each(awaited.catalog, count_awaited, &awaited);
-    if (awaited.partitions > 0)
-        text_add(health->text,
-                 "waiting: for %s, which has all acknowledged records of %u partition%s without a "
-                 "leader: start it; if it is gone, see AFTER A DISASTER in topicfs-cluster(7)\n",
+    if (awaited.partitions > 0) {
+        text_add(health_add(health->lines, HEALTH_WAITING),
+                 "for %s, which has all acknowledged records of %u partition%s without a leader",
                  cluster_node_name(awaited.catalog, node->id, name), awaited.partitions,
                  awaited.partitions == 1 ? "" : "s");
+        text_add(health_remedy(health->lines, ": "),
+                 "start it; if it is gone, see AFTER A DISASTER in topicfs-cluster(7)");
+    }
 }
 
-static void add_since(const struct health *health, const struct catalog_topic *topic, int32_t index)
+static void add_since(struct text *text, const struct health *health,
+                      const struct catalog_topic *topic, int32_t index)
 {
     char when[TIME_TEXT_BYTES];
     int64_t since_ms =
@@ -299,8 +333,7 @@ static void add_since(const struct health *health, const struct catalog_topic *t
             ? -1
             : cluster_view_unwell_since(health->broker->cluster_view, &topic->id, index);
     if (since_ms >= 0)
-        text_add(health->text, " since %s", text_time(since_ms, when));
-    text_add(health->text, "\n");
+        text_add(text, " since %s", text_time(since_ms, when));
 }
 
 /* "offline: orders/0 has no leader since 2026-08-23T10:00:00Z", "under-replicated: orders/0 has 2
@@ -308,17 +341,19 @@ static void add_since(const struct health *health, const struct catalog_topic *t
 static bool add_partition_health(const struct health *health, const struct catalog_topic *topic,
                                  const struct catalog_partition *partition)
 {
-    struct text *text = health->text;
+    struct text *text;
     uint32_t wanted = partition->replica_count - partition->adding_count;
     if (partition->leader < 0) {
-        text_add(text, "offline: %s/%d has no leader", topic->name, partition->index);
+        text = health_add_about(health->lines, HEALTH_OFFLINE, topic->name);
+        text_add(text, "%s/%d has no leader", topic->name, partition->index);
     } else if (cluster_partition_under_replicated(partition)) {
         /* Replicas that a reassignment adds count in neither number. */
         uint32_t added = 0;
         for (uint32_t i = 0; i < partition->isr_count; i++)
             added += ids_contain(partition->adding, partition->adding_count, partition->isr[i]);
-        text_add(text, "under-replicated: %s/%d has %u of %u replicas in sync", topic->name,
-                 partition->index, partition->isr_count - added, wanted);
+        text = health_add_about(health->lines, HEALTH_UNDER_REPLICATED, topic->name);
+        text_add(text, "%s/%d has %u of %u replicas in sync", topic->name, partition->index,
+                 partition->isr_count - added, wanted);
         if (added > 0)
             text_add(text, ", and %u being added", added);
         for (uint32_t i = 0; i < partition->isr_count; i++)
@@ -326,7 +361,7 @@ static bool add_partition_health(const struct health *health, const struct catal
     } else {
         return false;
     }
-    add_since(health, topic, partition->index);
+    add_since(text, health, topic, partition->index);
     return true;
 }
 
@@ -366,107 +401,53 @@ static void add_partitions(struct health *health)
     if (offline == 0 && under_replicated == 0 && !cluster_view_has_eligible(broker->cluster_view))
         return;
     catalog_topic_each(broker->catalog, count_topic_health, health);
-    if (health->too_few > 0)
-        text_add(health->text,
-                 "writes refused: by %u partition%s with fewer replicas in sync than "
-                 "min.insync.replicas; start the nodes that have the other replicas\n",
+    if (health->too_few > 0) {
+        text_add(health_add(health->lines, HEALTH_WRITES_REFUSED),
+                 "by %u partition%s with fewer replicas in sync than min.insync.replicas",
                  health->too_few, health->too_few == 1 ? "" : "s");
-    if (health->comparing > 0)
-        text_add(health->text,
-                 "writes refused: by %u partition%s whose new leader compares its log with the "
-                 "other replicas; this ends within ten seconds\n",
+        text_add(health_remedy(health->lines, "; "),
+                 "start the nodes that have the other replicas");
+    }
+    if (health->comparing > 0) {
+        text_add(health_add(health->lines, HEALTH_WRITES_REFUSED),
+                 "by %u partition%s whose new leader compares its log with the other replicas",
                  health->comparing, health->comparing == 1 ? "" : "s");
+        text_add(health_remedy(health->lines, "; "), "this ends within ten seconds");
+    }
     if (health->offline > 0)
         catalog_node_each(broker->catalog, add_awaited, health);
-    if (health->lost > 0)
-        text_add(
-            health->text,
-            "disk lost: the last current copy of %u offline partition%s was on a node that was "
-            "replaced or removed. Run topicfs backup restore --offline, or give the lost records "
-            "up: "
-            "echo true > TOPIC/.config/unclean.leader.election.enable\n",
-            health->lost, health->lost == 1 ? "" : "s");
+    if (health->lost > 0) {
+        text_add(health_add(health->lines, HEALTH_DISK_LOST),
+                 "the last current copy of %u offline partition%s was on a node that was replaced "
+                 "or removed",
+                 health->lost, health->lost == 1 ? "" : "s");
+        struct text *remedy = health_remedy(health->lines, ". ");
+        text_add(remedy, "Run topicfs backup restore --offline, or give the lost records up: ");
+        health_command_add(health->lines, remedy, "true",
+                           "TOPIC/.config/unclean.leader.election.enable");
+    }
     if (health->offline == 0 && health->under_replicated == 0)
         return;
-    text_add(health->text, "degraded: %u partition%s without a leader, %u under-replicated\n",
-             health->offline, health->offline == 1 ? "" : "s", health->under_replicated);
+    text_add(health_add(health->lines, HEALTH_DEGRADED),
+             "%u partition%s without a leader, %u under-replicated", health->offline,
+             health->offline == 1 ? "" : "s", health->under_replicated);
     add_each_partition(health);
 }
 
 /* ---- after a recovery ---- */
 
-enum { SHORT_TOPICS_MAX = 10 };
-
-struct short_topics {
-    struct text *text;
-    const struct catalog *catalog;
-    bool lists_internal;
-    uint32_t count;
-};
-
-static bool add_short_topic(void *context, const struct catalog_topic *topic)
-{
-    struct short_topics *topics = context;
-    struct catalog_partition partition;
-    if (topic->internal != topics->lists_internal)
-        return true;
-    uint32_t wanted = survivors_replicas_owed(topics->catalog, topic);
-    if (wanted == 0)
-        return true;
-    /* As in any small cluster, an internal topic has no more replicas than there are nodes. */
-    uint32_t nodes = catalog_placeable_count(topics->catalog);
-    if (topic->internal && wanted > nodes)
-        wanted = nodes;
-    uint32_t least = wanted;
-    for (int32_t i = 0; catalog_partition_find(topics->catalog, topic, i, &partition); i++)
-        if (partition.replica_count - partition.adding_count < least)
-            least = partition.replica_count - partition.adding_count;
-    if (least < wanted && topics->count++ < SHORT_TOPICS_MAX)
-        text_add(topics->text, "%s %s has %u of %u", topics->count == 1 ? "replicas missing:" : ",",
-                 topic->name, least, wanted);
-    return true;
-}
-
-static void add_missing_replicas(struct text *text, const struct catalog *catalog)
-{
-    struct short_topics topics = {.text = text, .catalog = catalog};
-    catalog_topic_each(catalog, add_short_topic, &topics);
-    topics.lists_internal = true;
-    catalog_topic_each(catalog, add_short_topic, &topics);
-    if (topics.count > SHORT_TOPICS_MAX)
-        text_add(text, ", and %u more topics lack some", topics.count - SHORT_TOPICS_MAX);
-    if (topics.count > 0)
-        text_add(text,
-                 " since a recovery. They are copied as soon as there are enough nodes: add "
-                 "nodes, or lower their number: echo NUMBER > TOPIC/.config/replication.factor\n");
-}
-
-static void add_apart(struct text *text, const struct broker *broker)
+static void add_apart(struct health_lines *lines, const struct broker *broker)
 {
     struct quorum_describe *quorum = broker->quorum_describe;
     const char *host;
     int32_t port;
-    if (quorum != NULL && quorum->ops->apart != NULL && quorum->ops->apart(quorum, &host, &port))
-        text_add(text,
-                 "recovered apart: this node and the node at %s:%d were recovered separately. They "
-                 "are two clusters, and both take writes. Keep one; stop the nodes of the other, "
-                 "and start them with an empty log.dirs\n",
+    if (quorum != NULL && quorum->ops->apart != NULL && quorum->ops->apart(quorum, &host, &port)) {
+        text_add(health_add(lines, HEALTH_RECOVERED_APART),
+                 "this node and the node at %s:%d were recovered separately. They are two "
+                 "clusters, and both take writes",
                  host, (int)port);
-}
-
-/* ---- the cluster's own topics ---- */
-
-static void add_deletions(struct text *text, const struct broker *broker)
-{
-    char when[TIME_TEXT_BYTES];
-    for (const struct state_topic *each = state_topics; each->name != NULL; each++) {
-        int64_t time_ms = deletion_time_ms(broker->catalog, each->name);
-        if (deletion_is_open(broker->catalog, broker->config, each->name))
-            text_add(text,
-                     "topic deleted: %s at %s: %s. To accept the loss: kafka-configs "
-                     "--bootstrap-server HOST:PORT --alter --entity-type brokers --entity-default "
-                     "--add-config " DELETIONS_ACCEPTED_KEY "=%lld\n",
-                     each->name, text_time(time_ms, when), each->loss, (long long)time_ms);
+        text_add(health_remedy(lines, ". "),
+                 "Keep one; stop the nodes of the other, and start them with an empty log.dirs");
     }
 }
 
@@ -502,19 +483,12 @@ static bool replicas_look(struct health_survey *survey, struct broker *broker,
 
 static void add_nodes(struct health_survey *survey, struct broker *broker)
 {
-    struct text *text = &survey->text;
-    struct health health = {.text = text, .broker = broker};
-    char cause[CLUSTER_CAUSE_BYTES];
-    add_own_health(text, broker, survey->offline);
-    add_apart(text, broker);
-    hanging_write_health(text, &survey->hanging);
-    if (cluster_cause_no_controller(broker, cause))
-        text_add(text,
-                 "%s. Until then writes wait, and this node serves the committed records that it "
-                 "has. If a majority is gone for good, run topicfs recover (man topicfs-cluster)\n",
-                 cause);
-    else if (cluster_cause_no_lease(broker, cause))
-        text_add(text, "%s\n", cause);
+    struct health_lines *lines = &survey->lines;
+    struct health health = {.lines = lines, .broker = broker};
+    add_own_health(lines, broker, survey->offline);
+    add_apart(lines, broker);
+    hanging_write_health(lines, &survey->hanging);
+    standing_write_health(lines, broker);
     if (broker_controller_id(broker) >= 0) { /* Else the state of other nodes is unknown. */
         catalog_node_each(broker->catalog, add_node_health, &health);
         catalog_node_each(broker->catalog, add_obstacle, &health);
@@ -524,13 +498,13 @@ static void add_nodes(struct health_survey *survey, struct broker *broker)
 /* False: the stage has not ended. */
 static bool stage_run(struct health_survey *survey, struct broker *broker, uint32_t partitions_max)
 {
-    struct text *text = &survey->text;
+    struct health_lines *lines = &survey->lines;
     switch (survey->stage) {
     case STAGE_START:
         survey->hanging.before_ms =
             executor_wall_clock_ms(broker->executor) -
             config_node_number(broker->config, "transaction.max.timeout.ms");
-        add_own_state(text, broker);
+        add_own_state(lines, broker);
         break;
     case STAGE_REPLICAS:
         return replicas_look(survey, broker, partitions_max);
@@ -538,20 +512,17 @@ static bool stage_run(struct health_survey *survey, struct broker *broker, uint3
         add_nodes(survey, broker);
         break;
     case STAGE_PARTITIONS:
-        add_partitions(&(struct health){.text = text, .broker = broker, .left = partitions_max});
+        add_partitions(&(struct health){.lines = lines, .broker = broker, .left = partitions_max});
         break;
     case STAGE_TOPICS:
-        add_missing_replicas(text, broker->catalog);
-        add_deletions(text, broker);
+        aftermath_write_health(lines, broker);
         break;
     case STAGE_RACKS:
-        rack_loss_write_health(text, broker);
+        rack_loss_write_health(lines, broker);
         break;
     default:
-        backup_write_health(text, broker);
-        mirror_write_health(text, broker);
-        if (text->size == 0)
-            text_add(text, "ok\n");
+        backup_write_health(lines, broker);
+        mirror_write_health(lines, broker);
     }
     return true;
 }
@@ -571,7 +542,7 @@ bool health_survey_turn(struct health_survey *survey, struct broker *broker,
 
 void health_survey_done(struct health_survey *survey)
 {
-    text_done(&survey->text);
+    health_lines_done(&survey->lines);
     hanging_done(&survey->hanging);
 }
 
@@ -580,8 +551,6 @@ void health_write(struct text *text, struct broker *broker, uint32_t partitions_
     struct health_survey survey = {0};
     while (!health_survey_turn(&survey, broker, partitions_max))
         ;
-    text->failed = text->failed || survey.text.failed;
-    if (!text->failed)
-        text_add(text, "%s", survey.text.bytes);
+    health_lines_write(&survey.lines, text);
     health_survey_done(&survey);
 }

@@ -4,8 +4,8 @@
 #ifndef BROKER_HEALTH_HEALTH_H
 #define BROKER_HEALTH_HEALTH_H
 
-#include "base/text.h"
 #include "health/hanging.h"
+#include "health/lines.h"
 #include "partition/walk.h"
 
 struct broker;
@@ -14,20 +14,19 @@ struct broker;
 enum { HEALTH_PARTITIONS_MAX = 1000 };
 
 /* "ok\n", or a line for each thing that is wrong, with at most `partitions_max` partitions one by
- * one. A line is "KIND: DETAILS", and KIND names no topic: fs/kinds/status/health_filter.h depends
- * on that. Inside the monitor. */
+ * one. Inside the monitor. */
 void health_write(struct text *text, struct broker *broker, uint32_t partitions_max);
 
-/* The same in turns. Zero-initialised is the start. */
+/* The same as data, and in turns. Zero-initialised is the start. */
 struct health_survey {
-    struct text text;
+    struct health_lines lines;
     uint32_t stage;
     struct partition_cursor cursor;
     uint32_t offline, damaged; /* Replicas on this node. */
     struct hanging hanging;
 };
 
-/* True: survey->text is complete. Otherwise call it again in a later stay. */
+/* True: survey->lines are complete. Otherwise call it again in a later stay. */
 bool health_survey_turn(struct health_survey *survey, struct broker *broker,
                         uint32_t partitions_max);
 void health_survey_done(struct health_survey *survey); /* Any thread. */

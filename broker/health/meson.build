@@ -1,10 +1,13 @@
 health_library = static_library('health', files(
+    'aftermath.c',
     'backup_state.c',
     'hanging.c',
     'health.c',
+    'lines.c',
     'mirror_state.c',
     'rack_loss.c',
     'reference.c',
+    'standing.c',
     'token_change.c',
 ), dependencies: handle_dep)
 health_dep = declare_dependency(link_with: health_library, dependencies: handle_dep)

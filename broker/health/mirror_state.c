@@ -6,49 +6,54 @@
 #include "handle/broker.h"
 #include "handle/cluster/mirror_service.h"
 
-static void add_lag(struct text *text, const struct mirror_summary *mirror)
+static void add_lag(struct health_lines *lines, const struct mirror_summary *mirror)
 {
-    text_add(text, "mirror behind: %s lags by %lld s", mirror->name,
-             (long long)(mirror->lag_ms / 1000));
+    struct text *text = health_add_about(lines, HEALTH_MIRROR_BEHIND, mirror->name);
+    text_add(text, "%s lags by %lld s", mirror->name, (long long)(mirror->lag_ms / 1000));
     if (mirror->lag_records > 0) /* Otherwise the source has not told its ends for that long. */
         text_add(text, " and at least %lld record%s", (long long)mirror->lag_records,
                  mirror->lag_records == 1 ? "" : "s");
     if (strcmp(mirror->state, "paused") == 0)
-        text_add(text, ": it is paused. To go on: topicfs mirror start %s\n", mirror->name);
+        text_add(health_remedy(lines, ": "), "it is paused. To go on: topicfs mirror start %s",
+                 mirror->name);
     else
-        text_add(
-            text,
-            ": if the lag does not fall, check the source, the network and the mirror's rate\n");
+        text_add(health_remedy(lines, ": "),
+                 "if the lag does not fall, check the source, the network and the mirror's rate");
 }
 
-static void add_health(struct text *text, const struct mirror_summary *mirror)
+static void add_health(struct health_lines *lines, const struct mirror_summary *mirror)
 {
     const char *name = mirror->name;
     for (const char *line = mirror->troubles; *line != '\0';) {
         int size = (int)strcspn(line, "\n");
-        text_add(text, "mirror trouble: %s: %.*s\n", name, size, line);
+        text_add(health_add_about(lines, HEALTH_MIRROR_TROUBLE, name), "%s: %.*s", name, size,
+                 line);
         line += size + (line[size] == '\n');
     }
-    if (mirror->stopped_partitions > 0)
-        text_add(text,
-                 "mirror stopped: %s no longer copies %u partition%s, and has deleted nothing. For "
-                 "the reason and the way on: topicfs mirror status %s\n",
-                 name, mirror->stopped_partitions, mirror->stopped_partitions == 1 ? "" : "s",
-                 name);
+    if (mirror->stopped_partitions > 0) {
+        text_add(health_add_about(lines, HEALTH_MIRROR_STOPPED, name),
+                 "%s no longer copies %u partition%s, and has deleted nothing", name,
+                 mirror->stopped_partitions, mirror->stopped_partitions == 1 ? "" : "s");
+        text_add(health_remedy(lines, ". "),
+                 "For the reason and the way on: topicfs mirror status %s", name);
+    }
     if (mirror->is_behind)
-        add_lag(text, mirror);
-    if (mirror->late_records > 0)
-        text_add(text,
-                 "late writes: the source of mirror %s got %lld record%s that the switch did not "
-                 "copy. Move any producers that are left, or end the drill if this is one. For the "
-                 "partitions: topicfs mirror status %s\n",
-                 name, (long long)mirror->late_records, mirror->late_records == 1 ? "" : "s", name);
+        add_lag(lines, mirror);
+    if (mirror->late_records > 0) {
+        text_add(health_add_about(lines, HEALTH_LATE_WRITES, name),
+                 "the source of mirror %s got %lld record%s that the switch did not copy", name,
+                 (long long)mirror->late_records, mirror->late_records == 1 ? "" : "s");
+        text_add(health_remedy(lines, ". "),
+                 "Move any producers that are left, or end the drill if this is one. For the "
+                 "partitions: topicfs mirror status %s",
+                 name);
+    }
 }
 
-void mirror_write_health(struct text *text, const struct broker *broker)
+void mirror_write_health(struct health_lines *lines, const struct broker *broker)
 {
     for (uint32_t i = 0; broker->mirrors != NULL && i < broker->mirrors->summary_count; i++)
-        add_health(text, &broker->mirrors->summaries[i]);
+        add_health(lines, &broker->mirrors->summaries[i]);
 }
 
 enum error mirror_figures_take(const struct broker *broker, struct arena *arena,

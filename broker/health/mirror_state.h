@@ -5,7 +5,7 @@
 
 #include "base/arena.h"
 #include "base/error.h"
-#include "base/text.h"
+#include "health/lines.h"
 
 struct broker;
 struct mirror_summary;
@@ -18,7 +18,7 @@ struct mirror_figures {
 };
 
 /* These two run inside the monitor. OUT_OF_MEMORY. */
-void mirror_write_health(struct text *text, const struct broker *broker);
+void mirror_write_health(struct health_lines *lines, const struct broker *broker);
 enum error mirror_figures_take(const struct broker *broker, struct arena *arena,
                                struct mirror_figures *ret_figures);
 

@@ -100,7 +100,7 @@ static bool takes_majority(const struct survey *survey, const struct loss *loss)
     return loss->voters > 0 && 2 * loss->voters >= survey->voters;
 }
 
-void rack_loss_write_health(struct text *text, const struct broker *broker)
+void rack_loss_write_health(struct health_lines *lines, const struct broker *broker)
 {
     struct survey survey;
     /* A controller of an older release makes no such moves, and an upgrade waits for "ok". */
@@ -116,14 +116,16 @@ void rack_loss_write_health(struct text *text, const struct broker *broker)
         bool by_replicas = replicas_move && loss->to_move > 0;
         if (!by_voters && !by_replicas)
             continue;
-        text_add(text, "rack %s cannot be lost yet: it has ", survey.racks.each[i].name);
+        struct text *text = health_add_about(lines, HEALTH_RACK_NEEDED, survey.racks.each[i].name);
+        text_add(text, "it has ");
         if (by_voters)
             text_add(text, "%u of %u voters%s", loss->voters, survey.voters,
                      by_replicas ? " and " : "");
         if (by_replicas)
             text_add(text, "too many replicas of %u partition%s", loss->to_move,
                      loss->to_move == 1 ? "" : "s");
-        text_add(text, "; they move to other racks automatically, see .cluster/racks\n");
+        text_add(health_remedy(lines, "; "), "they move to other racks automatically, see %s",
+                 HEALTH_FILE(lines, "cat", ".cluster/racks"));
     }
 }
 

@@ -112,24 +112,30 @@ void token_change_write(struct text *text, const struct broker *broker)
     catalog_node_each(broker->catalog, add_row, &survey);
 }
 
-void token_change_health(struct text *text, const struct broker *broker)
+void token_change_health(struct health_lines *lines, const struct broker *broker)
 {
     char when[TIME_TEXT_BYTES];
-    struct survey survey = survey_make(text, broker);
-    if (survey.node_at[STAGE_DIFFERENT] >= 0)
-        text_add(text,
-                 "token change: nodes %d and %d have different tokens: give all nodes the same "
-                 "token files, and restart those that get other files\n",
+    struct survey survey = survey_make(NULL, broker);
+    if (survey.node_at[STAGE_DIFFERENT] >= 0) {
+        text_add(health_add(lines, HEALTH_TOKEN_CHANGE), "nodes %d and %d have different tokens",
                  survey.model_node_id, survey.node_at[STAGE_DIFFERENT]);
-    if (survey.node_at[STAGE_NEW] >= 0 && survey.node_at[STAGE_OLD] >= 0)
-        text_add(text,
-                 "token change: node %d retired the old token too early, and node %d cannot reach "
-                 "it: give node %d the new token and restart it\n",
-                 survey.node_at[STAGE_NEW], survey.node_at[STAGE_OLD], survey.node_at[STAGE_OLD]);
+        text_add(health_remedy(lines, ": "),
+                 "give all nodes the same token files, and restart those that get other files");
+    }
+    if (survey.node_at[STAGE_NEW] >= 0 && survey.node_at[STAGE_OLD] >= 0) {
+        text_add(health_add(lines, HEALTH_TOKEN_CHANGE),
+                 "node %d retired the old token too early, and node %d cannot reach it",
+                 survey.node_at[STAGE_NEW], survey.node_at[STAGE_OLD]);
+        text_add(health_remedy(lines, ": "), "give node %d the new token and restart it",
+                 survey.node_at[STAGE_OLD]);
+    }
     if (broker->tokens.retiring != 0 &&
-        executor_wall_clock_ms(broker->executor) - broker->retiring_since_ms >= UNFINISHED_AFTER_MS)
-        text_add(text,
-                 "token change: node %d accepts the retiring token since %s: finish the change; "
-                 ".cluster/token has the next step\n",
-                 broker->node_id, text_time(broker->retiring_since_ms, when));
+        executor_wall_clock_ms(broker->executor) - broker->retiring_since_ms >=
+            UNFINISHED_AFTER_MS) {
+        text_add(health_add(lines, HEALTH_TOKEN_CHANGE),
+                 "node %d accepts the retiring token since %s", broker->node_id,
+                 text_time(broker->retiring_since_ms, when));
+        text_add(health_remedy(lines, ": "), "finish the change; %s has the next step",
+                 HEALTH_FILE(lines, "cat", ".cluster/token"));
+    }
 }

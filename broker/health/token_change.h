@@ -3,7 +3,7 @@
 #ifndef BROKER_HEALTH_TOKEN_CHANGE_H
 #define BROKER_HEALTH_TOKEN_CHANGE_H
 
-#include "base/text.h"
+#include "health/lines.h"
 
 struct broker;
 
@@ -12,6 +12,6 @@ void token_change_write(struct text *text, const struct broker *broker);
 
 /* Lines for `.health` when the change went wrong or was left unfinished. An orderly change adds
  * none, because a rolling restart waits for "ok". */
-void token_change_health(struct text *text, const struct broker *broker);
+void token_change_health(struct health_lines *lines, const struct broker *broker);
 
 #endif

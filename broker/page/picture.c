@@ -465,7 +465,7 @@ static enum error take_settings(struct picture *picture, struct broker *broker)
 
 bool picture_is_healthy(const struct picture *picture)
 {
-    return picture->health.size == 3 && memcmp(picture->health.bytes, "ok\n", 3) == 0;
+    return picture->health.count == 0;
 }
 
 static int compare_topic(const void *name, const void *topic)
@@ -518,14 +518,14 @@ bool picture_node_disk(const struct picture *picture, const struct picture_node 
 static enum error take_health(struct picture *picture, struct monitor *monitor,
                               struct broker *broker)
 {
-    struct health_survey survey = {0};
+    struct health_survey survey = {.lines.without_mount = true};
     bool is_complete = false;
     while (!is_complete && enter(monitor, broker)) {
         is_complete = health_survey_turn(&survey, broker, HEALTH_LINES);
         leave(monitor);
     }
-    picture->health = survey.text;
-    survey.text = (struct text){0};
+    picture->health = survey.lines;
+    survey.lines = (struct health_lines){0};
     health_survey_done(&survey);
     return is_complete ? ERROR_NONE : ERROR_CLOSING;
 }
@@ -535,7 +535,7 @@ static enum error take_notes(struct picture *picture, struct broker *broker)
     if (picture->scope.without_health)
         return ERROR_NONE;
     if (broker->no_mount != NULL && !broker->no_mount_is_fault)
-        text_add(&picture->notes, "%s\n", broker->no_mount);
+        text_add(&picture->notes, "not mounted: %s\n", broker->no_mount);
     return picture->notes.failed ? ERROR_OUT_OF_MEMORY
                                  : mirror_figures_take(broker, &picture->arena, &picture->mirrors);
 }
@@ -572,7 +572,8 @@ enum error picture_take(struct monitor *monitor, struct broker *broker, struct p
         return error;
     sort_groups(picture);
     error = lag_take(picture, monitor, broker);
-    return picture->health.failed || picture->events.failed ? ERROR_OUT_OF_MEMORY : error;
+    bool is_whole = health_lines_are_whole(&picture->health) && !picture->events.failed;
+    return is_whole ? error : ERROR_OUT_OF_MEMORY;
 }
 
 void picture_done(struct picture *picture)
@@ -582,7 +583,7 @@ void picture_done(struct picture *picture)
     memory_free(picture->groups);
     memory_free(picture->topics);
     memory_free(picture->partitions);
-    text_done(&picture->health);
+    health_lines_done(&picture->health);
     text_done(&picture->notes);
     text_done(&picture->events);
     arena_done(&picture->arena);

@@ -151,7 +151,7 @@ struct picture {
     struct mirror_figures mirrors;
     struct sync_figures syncs;
     uint64_t schema_refused_records, schema_unavailable_batches;
-    struct text health; /* See health.h. */
+    struct health_lines health;
     struct text notes;  /* Lines shown with the health that are no faults. */
     struct text events; /* The last ones, a line each, newest first. */
     struct picture_node *nodes;

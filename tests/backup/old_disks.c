@@ -4,6 +4,7 @@
 
 #include "catalog/survivors.h"
 #include "health/backup_state.h"
+#include "health/lines_text.h"
 #include "replicate/engine/stored_metadata.h"
 #include "sim/simulated_disk.h"
 
@@ -49,7 +50,7 @@ void recover(struct backup_node *node, struct simulated_storage *copy, bool refi
 bool health_has(struct backup_node *node, const char *words)
 {
     struct text text = {0};
-    backup_write_health(&text, backup_node_enter(node)->broker);
+    lines_text(backup_write_health, &text, backup_node_enter(node)->broker);
     bool has = text.size > 0 && strstr(text.bytes, words) != NULL;
     text_done(&text);
     return has;

@@ -3,6 +3,7 @@
 #include "backup/fixture.h"
 #include "backup/restore.h"
 #include "health/backup_state.h"
+#include "health/lines_text.h"
 #include "log/tier.h"
 
 #include <cmocka.h>
@@ -29,7 +30,7 @@ static void load(struct backup_node *node, int minutes)
 static bool health_has(struct backup_node *node, const char *words)
 {
     struct text text = {0};
-    backup_write_health(&text, backup_node_enter(node)->broker);
+    lines_text(backup_write_health, &text, backup_node_enter(node)->broker);
     bool has = text.bytes != NULL && strstr(text.bytes, words) != NULL;
     text_done(&text);
     return has;

@@ -15,40 +15,46 @@ static bool sees_open(void *context, struct slice topic)
     return slice_equals_text(topic, "open");
 }
 
-static void expect(const char *health, const char *expected)
+static void expect(struct health_lines *lines, const char *expected)
 {
     struct text out = {0};
-    health_filter(slice_of(health), sees_open, NULL, &out);
+    health_filter(lines, sees_open, NULL, &out);
     assert_false(out.failed);
     assert_string_equal(out.bytes, expected);
     text_done(&out);
+    health_lines_done(lines);
 }
 
 static void lines_without_topics_stay_whole(void **state)
 {
-    static const char trouble[] = "stopping\nnode down: node 3: echo drain > .brokers/3/.ctl\n";
+    struct health_lines lines = {0};
     (void)state;
-    expect("ok\n", "ok\n");
-    expect(trouble, trouble);
+    expect(&lines, "ok\n");
+    (void)health_add(&lines, HEALTH_STOPPING);
+    text_add(health_add(&lines, HEALTH_NODE_DOWN), "node 3");
+    health_command_add(&lines, health_remedy(&lines, ": "), "drain", ".brokers/3/.ctl");
+    expect(&lines, "stopping\nnode down: node 3: echo drain > .brokers/3/.ctl\n");
 }
 
 static void partitions_are_named_by_the_rules(void **state)
 {
+    struct health_lines lines = {0};
     (void)state;
-    expect("offline: secret/0 has no leader\n"
-           "under-replicated: open/1 has 2 of 3\n"
-           "offline: opener/0 has no leader\n"
-           "damaged: secret/2 on this node\n",
-           "offline" CUT "under-replicated: open/1 has 2 of 3\ndamaged" CUT);
+    text_add(health_add_about(&lines, HEALTH_OFFLINE, "secret"), "secret/0 has no leader");
+    text_add(health_add_about(&lines, HEALTH_UNDER_REPLICATED, "open"), "open/1 has 2 of 3");
+    text_add(health_add_about(&lines, HEALTH_OFFLINE, "opener"), "opener/0 has no leader");
+    text_add(health_add_about(&lines, HEALTH_DAMAGED, "secret"), "secret/2 on this node");
+    expect(&lines, "offline" CUT "under-replicated: open/1 has 2 of 3\ndamaged" CUT);
 }
 
-static void an_unknown_line_shows_only_its_kind(void **state)
+static void any_other_line_shows_only_its_kind(void **state)
 {
+    struct health_lines lines = {0};
     (void)state;
-    expect("transaction hangs: wait in open/0 secret/0\n", "transaction hangs" CUT);
-    expect("okay: secret\n", "okay" CUT);
-    expect("offline: secret\n", "offline" CUT);
-    expect("secret is unwell\nsecret has no newline", "problem" CUT);
+    text_add(health_add(&lines, HEALTH_TRANSACTION_HANGS), "wait in open/0 secret/0");
+    text_add(health_add(&lines, HEALTH_OFFLINE), "open/0");
+    text_add(health_add_about(&lines, HEALTH_MIRROR_TROUBLE, "open"), "two\ndegraded: secret");
+    expect(&lines, "transaction hangs" CUT "offline" CUT "mirror trouble" CUT);
 }
 
 int main(void)
@@ -56,7 +62,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(lines_without_topics_stay_whole),
         cmocka_unit_test(partitions_are_named_by_the_rules),
-        cmocka_unit_test(an_unknown_line_shows_only_its_kind),
+        cmocka_unit_test(any_other_line_shows_only_its_kind),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,7 +18,6 @@ struct fixture {
     struct quorum_describe quorum;
     struct quorum_voter voters[3];
     int32_t controller_id;
-    struct cluster_standing standing;
     int64_t index;
 };
 
@@ -102,30 +101,6 @@ static void a_missing_majority_names_the_nodes(void **state)
     assert_false(cluster_cause_no_controller(&f->broker, cause));
 }
 
-static struct cluster_standing standing(const struct broker *broker)
-{
-    return container_of(broker, struct fixture, broker)->standing;
-}
-
-static void a_lost_lease_is_told_by_its_cause(void **state)
-{
-    struct fixture *f = *state;
-    char cause[CLUSTER_CAUSE_BYTES];
-    f->broker.standing = standing;
-    f->standing.controller_index = f->index + 5; /* Behind with a lease is no trouble. */
-    assert_false(cluster_cause_no_lease(&f->broker, cause));
-    f->standing.lease_is_lost = true;
-    assert_true(cluster_cause_no_lease(&f->broker, cause));
-    assert_non_null(
-        strstr(cause, "stale metadata: this node has applied the metadata log up to 4 of 9"));
-    f->standing.controller_index = f->index;
-    assert_true(cluster_cause_no_lease(&f->broker, cause));
-    assert_non_null(strstr(cause, "no lease: "));
-    f->standing.fenced = true; /* Its own metadata does not show it. */
-    assert_true(cluster_cause_no_lease(&f->broker, cause));
-    assert_non_null(strstr(cause, "fenced: "));
-}
-
 /* Which nodes keep a partition from having its replicas. */
 static void missing_replicas_name_their_nodes(void **state)
 {
@@ -156,7 +131,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_missing_majority_names_the_nodes, setup, teardown),
         cmocka_unit_test_setup_teardown(missing_replicas_name_their_nodes, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_lost_lease_is_told_by_its_cause, setup, teardown),
         cmocka_unit_test(bytes_are_readable),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

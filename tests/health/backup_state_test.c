@@ -4,10 +4,16 @@
 
 #include "handle/broker_fixture.h"
 #include "handle/cluster/backup_service.h"
+#include "health/lines_text.h"
 
 #include <cmocka.h>
 
 enum { MINUTE_MS = 60000 };
+
+static void write_health(struct text *text, const struct broker *broker)
+{
+    lines_text(backup_write_health, text, broker);
+}
 
 static void write_metrics(struct text *text, const struct broker *broker)
 {
@@ -31,7 +37,7 @@ static void expect(struct broker_fixture *f, void (*write)(struct text *, const 
 
 static void without_a_bucket_there_is_nothing_to_tell(void **state)
 {
-    expect(*state, backup_write_health, "");
+    expect(*state, write_health, "");
     expect(*state, write_metrics, "");
     expect(*state, backup_write_file, "url none\n");
 }
@@ -45,28 +51,28 @@ static void an_old_backup_is_a_fault(void **state)
     int64_t now_ms = executor_wall_clock_ms(f->broker.executor);
     f->broker.backup = &service;
     status->started_ms = now_ms - MINUTE_MS;
-    expect(f, backup_write_health, "");
+    expect(f, write_health, "");
     expect(f, backup_write_file, "url s3://b/p\nmode write\ncheckpoint -\nage_seconds -\n");
     status->started_ms = now_ms - 10 * MINUTE_MS;
-    expect(f, backup_write_health, "not been complete for 600 s or longer");
+    expect(f, write_health, "not been complete for 600 s or longer");
 
     status->current_ms = status->whole_ms = now_ms - 4000;
-    expect(f, backup_write_health, "");
+    expect(f, write_health, "");
     expect(f, backup_write_file, "age_seconds 4\n");
     expect(f, write_metrics, "\ntopicfs_backup_age_seconds 4\n");
     expect(f, write_metrics, "\ntopicfs_backup_requests_total 7\n");
     status->whole_ms = now_ms - 6 * MINUTE_MS;
-    expect(f, backup_write_health, "no checkpoint has had whole transactions for 360 s");
+    expect(f, write_health, "no checkpoint has had whole transactions for 360 s");
     status->current_ms = status->whole_ms;
     (void)failure_because(&status->round, ERROR_NETWORK, "the bucket is away");
-    expect(f, backup_write_health, "backup behind: by 360 s, since 20");
-    expect(f, backup_write_health, "Z: the bucket is away; ");
+    expect(f, write_health, "backup behind: by 360 s, since 20");
+    expect(f, write_health, "Z: the bucket is away; ");
 
     bucket.is_read_only = true;
-    expect(f, backup_write_health, "");
+    expect(f, write_health, "");
     (void)failure_because(&status->troubles[BACKUP_JOB_READS], ERROR_STORAGE, "two\nlines");
-    expect(f, backup_write_health, "backup fails: reads, on node ");
-    expect(f, backup_write_health, ": two lines\n");
+    expect(f, write_health, "backup fails: reads, on node ");
+    expect(f, write_health, ": two lines\n");
     f->broker.backup = NULL;
 }
 
@@ -80,15 +86,15 @@ static void the_backup_of_another_cluster_is_no_fault_of_an_empty_one(void **sta
     (void)failure_because(&service.status.troubles[BACKUP_JOB_ACCESS], ERROR_INVALID_CONFIG,
                           BACKUP_OF_STRANGER "x");
     f->broker.backup = &service;
-    backup_write_health(&text, &f->broker);
+    write_health(&text, &f->broker);
     assert_string_equal(text.bytes,
                         "backup waits: this cluster is empty, and " BACKUP_OF_STRANGER "x\n");
     text_done(&text);
     f->broker.backup = NULL;
     (void)fixture_topic(f, "orders", 1);
     f->broker.backup = &service;
-    expect(f, backup_write_health, "backup fails: access, on node 1: the prefix");
-    expect(f, backup_write_health, "backup behind");
+    expect(f, write_health, "backup fails: access, on node 1: the prefix");
+    expect(f, write_health, "backup behind");
     f->broker.backup = NULL;
 }
 

@@ -3,10 +3,13 @@
  * of what health says is looked at by tests/mount and tests/cluster. */
 #include "health/health.h"
 
+#include "base/advice.h"
+#include "base/memory.h"
 #include "handle/produce_fixture.h"
 #include "sim/settled.h"
 
 #include <cmocka.h>
+#include <stdio.h>
 
 /* Straight into the log: no coordinator knows of it. */
 static void transaction_begin(struct broker_fixture *f, int32_t partition, int64_t producer_id)
@@ -57,7 +60,10 @@ static void a_hanging_transaction_is_named(void **state)
     while (!health_survey_turn(&survey, &f->broker, HEALTH_PARTITIONS_MAX))
         turns++;
     assert_true(turns > 4);
-    assert_string_equal(survey.text.bytes, text.bytes);
+    struct text in_turns = {0};
+    health_lines_write(&survey.lines, &in_turns);
+    assert_string_equal(in_turns.bytes, text.bytes);
+    text_done(&in_turns);
     health_survey_done(&survey);
     text_done(&text);
 }
@@ -133,6 +139,84 @@ static void a_short_list_has_the_partitions_that_matter_most(void **state)
     text_done(&text);
 }
 
+static struct cluster_standing standing;
+
+static struct cluster_standing standing_get(const struct broker *broker)
+{
+    (void)broker;
+    return standing;
+}
+
+static void expect_part(struct broker_fixture *f, const char *part)
+{
+    struct text text = {0};
+    health_write(&text, &f->broker, HEALTH_PARTITIONS_MAX);
+    assert_non_null(strstr(text.bytes, part));
+    text_done(&text);
+}
+
+static void a_lost_lease_is_told_by_its_cause(void **state)
+{
+    struct broker_fixture *f = *state;
+    long long index = catalog_applied_index(f->broker.catalog);
+    char stale[128];
+    f->broker.standing = standing_get;
+    standing = (struct cluster_standing){.controller_index = index + 5};
+    expect(f, "ok\n"); /* Behind with a lease is no trouble. */
+    standing.lease_is_lost = true;
+    (void)snprintf(stale, sizeof stale,
+                   "stale metadata: this node has applied the metadata log up to %lld of %lld",
+                   index, index + 5);
+    expect_part(f, stale);
+    standing.controller_index = index;
+    expect_part(f, "no lease: ");
+    standing.fenced = true; /* Its own metadata does not show it. */
+    expect_part(f, "fenced: ");
+}
+
+static void troubles_make(struct broker_fixture *f)
+{
+    (void)fixture_replicated_topic(f, "orders");
+    fixture_fence(f, 3, true);
+    f->broker.standing = standing_get;
+    standing = (struct cluster_standing){.lease_is_lost = true};
+}
+
+static void remedies_without_a_mount_read_as_in_the_log(void **state)
+{
+    struct broker_fixture *f = *state;
+    struct health_survey survey = {.lines.without_mount = true};
+    struct text mounted = {0}, expected = {0}, unmounted = {0};
+    troubles_make(f);
+    health_write(&mounted, &f->broker, HEALTH_PARTITIONS_MAX);
+    advice_add_without_mount(&expected, slice_of(mounted.bytes));
+    assert_true(health_survey_turn(&survey, &f->broker, HEALTH_PARTITIONS_MAX));
+    health_lines_write(&survey.lines, &unmounted);
+    assert_string_not_equal(unmounted.bytes, mounted.bytes);
+    assert_string_equal(unmounted.bytes, expected.bytes);
+    assert_int_equal(survey.lines.last->kind, HEALTH_UNDER_REPLICATED);
+    assert_string_equal(survey.lines.last->subject, "orders");
+    health_survey_done(&survey);
+    text_done(&mounted);
+    text_done(&expected);
+    text_done(&unmounted);
+}
+
+static void a_lack_of_memory_never_shortens_the_text(void **state)
+{
+    struct broker_fixture *f = *state;
+    troubles_make(f);
+    for (long granted = 0, was_refused = 1; was_refused; granted++) {
+        struct text text = {0};
+        memory_fault_arm(granted);
+        health_write(&text, &f->broker, HEALTH_PARTITIONS_MAX);
+        was_refused = memory_fault_fired();
+        memory_fault_arm(-1);
+        assert_int_equal(text.failed, was_refused);
+        text_done(&text);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -140,6 +224,9 @@ int main(void)
         WITH_BROKER(a_short_list_has_the_partitions_that_matter_most),
         WITH_BROKER(a_certificate_that_ends_soon_is_named),
         WITH_BROKER(a_replica_that_is_being_added_is_counted_apart),
+        WITH_BROKER(a_lost_lease_is_told_by_its_cause),
+        WITH_BROKER(remedies_without_a_mount_read_as_in_the_log),
+        WITH_BROKER(a_lack_of_memory_never_shortens_the_text),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

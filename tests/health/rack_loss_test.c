@@ -4,6 +4,7 @@
 
 #include "handle/broker_fixture.h"
 #include "handle/cluster/quorum_describe.h"
+#include "health/lines_text.h"
 
 #include <cmocka.h>
 
@@ -50,6 +51,11 @@ static void add_topic(struct broker_fixture *f, const char *name, uint32_t repli
     assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
 }
 
+static void write_health(struct text *text, const struct broker *broker)
+{
+    lines_text(rack_loss_write_health, text, broker);
+}
+
 static void expect(struct broker_fixture *f, void (*writer)(struct text *, const struct broker *),
                    const char *expected)
 {
@@ -67,15 +73,15 @@ static void a_rack_is_named_while_moves_will_help(void **state)
     f->broker.quorum_describe = &quorum;
     add_in_racks(f, "aaabc");
     add_topic(f, "orders", 3, false);
-    expect(f, rack_loss_write_health, ""); /* The controller may be of an older release. */
+    expect(f, write_health, ""); /* The controller may be of an older release. */
     fixture_raise_level(f);
-    expect(f, rack_loss_write_health,
+    expect(f, write_health,
            "rack a cannot be lost yet: it has 3 of 3 voters and too many replicas of 1 "
            "partition" MOVING);
     expect(f, rack_loss_write_table,
            HEADER "a\t3\t3\tlost\t0\t1\nb\t1\t0\tkept\t0\t0\nc\t1\t0\tkept\t0\t0\n");
     add_in_racks(f, "abcbc");
-    expect(f, rack_loss_write_health, "");
+    expect(f, write_health, "");
 }
 
 static void with_two_racks_a_copy_in_each_is_enough(void **state)
@@ -84,12 +90,12 @@ static void with_two_racks_a_copy_in_each_is_enough(void **state)
     fixture_raise_level(f);
     add_in_racks(f, "aaaa");
     add_topic(f, "orders", 3, false);
-    expect(f, rack_loss_write_health, "");
+    expect(f, write_health, "");
     add_in_racks(f, "aaab");
-    expect(f, rack_loss_write_health,
+    expect(f, write_health,
            "rack a cannot be lost yet: it has too many replicas of 1 partition" MOVING);
     add_in_racks(f, "aabb");
-    expect(f, rack_loss_write_health, "");
+    expect(f, write_health, "");
     expect(f, rack_loss_write_table, HEADER "a\t2\t0\tkept\t1\t0\nb\t2\t0\tkept\t0\t0\n");
 }
 
@@ -100,7 +106,7 @@ static void what_will_not_move_is_in_the_table_only(void **state)
     add_in_racks(f, "aaabc");
     add_topic(f, "placed", 3, true);
     add_topic(f, "single", 1, false);
-    expect(f, rack_loss_write_health, "");
+    expect(f, write_health, "");
     struct catalog_pair pair = {slice_of("topicfs.balance.enable"), slice_of("false")};
     struct catalog_command command = {.kind = CATALOG_CONFIG_SET,
                                       .resource = CATALOG_RESOURCE_NODE,
@@ -109,7 +115,7 @@ static void what_will_not_move_is_in_the_table_only(void **state)
                                       .pair_count = 1};
     assert_int_equal(fixture_propose(f, &command).error, ERROR_NONE);
     add_topic(f, "orders", 3, false);
-    expect(f, rack_loss_write_health, "");
+    expect(f, write_health, "");
     expect(f, rack_loss_write_table,
            HEADER "a\t3\t0\tkept\t0\t3\nb\t1\t0\tkept\t0\t0\nc\t1\t0\tkept\t0\t0\n");
 }

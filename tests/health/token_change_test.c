@@ -4,6 +4,7 @@
 
 #include "handle/broker_fixture.h"
 #include "handle/cluster/cluster_view.h"
+#include "health/lines_text.h"
 
 #include <cmocka.h>
 
@@ -26,7 +27,7 @@ static void expect(struct broker_fixture *f, const char *rows, const char *healt
     token_change_write(&table, &f->broker);
     assert_memory_equal(table.bytes, header, sizeof header - 1);
     assert_string_equal(table.bytes + sizeof header - 1, rows);
-    token_change_health(&lines, &f->broker);
+    lines_text(token_change_health, &lines, &f->broker);
     if (health == NULL)
         assert_int_equal(lines.size, 0);
     else

@@ -13,7 +13,8 @@ lines, events = ({name for names in re.findall(r"^[a-z].*", part, re.MULTILINE) 
 sources = {path: path.read_text(encoding="utf-8") for top in ("broker", "fs", "replicate")
            for path in (root / top).rglob("*.c") if path != root / "broker/health/reference.c"}
 code = "".join(sources.values())
-health = "".join(text for path, text in sources.items() if re.search("health|cluster_cause", str(path.relative_to(root))))
+kinds = {words: name for name, words in
+         re.findall(r'X\((\w+), "(.+)",', (root / "broker/health/lines.h").read_text(encoding="utf-8"))}
 
 # The event is the first name after the level, or one of two in a conditional.
 NAME = r'"([a-z]+(?:_[a-z]+)+)"'
@@ -21,13 +22,13 @@ warned = {name for names in re.findall(rf"REPORT_(?:WARNING|ERROR)(?: : \w+)?,[^
           for name in names if name}
 for name in sorted(warned - events):
     print(f"not explained: {name}")
-for name in sorted(set(re.findall(r'[,?:]\s+"([a-z][a-z -]+):[ "]', health)) - lines):
+for name in sorted(set(kinds) - lines):
     print(f"not explained: {name}")
 for name in sorted(events):
     if f'"{name}"' not in code:
         print(f"never reported: {name}")
 for name in sorted(lines):
-    if not any(f'"{form}' in code for form in (name.replace("NAME", "%s"), re.sub(r" \w+$", " %s:", name))):
+    if name not in kinds or f"HEALTH_{kinds[name]}" not in code:
         print(f"never reported: {name}")
 for heading, page, number in sorted(set(re.findall(r'("[^"\n]+"|[A-Z][A-Z ]+) in (topicfs[a-z-]*)\((\d)\)', reference))):
     title = heading.strip('"')

@@ -67,7 +67,7 @@ struct backup_service {
     /* Handlers: BackupRound between nodes, and Backup for `topicfs backup`. */
     void (*round)(struct backup_service *service, struct request *request);
     void (*command)(struct backup_service *service, struct request *request);
-    /* Adds the lines of `.health` that name the offsets which the bucket lacks. */
+    /* Adds findings for `.health`, one a line, that name the offsets which the bucket lacks. */
     void (*write_losses)(struct backup_service *service, struct text *text);
 };
 

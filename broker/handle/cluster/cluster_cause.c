@@ -2,7 +2,6 @@
 /* Sentences put together from the catalog, the quorum and what nodes last said of themselves. */
 #include "handle/cluster/cluster_cause.h"
 
-#include "base/text.h"
 #include "handle/broker.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/quorum_describe.h"
@@ -79,11 +78,12 @@ static void add_old_voters(struct sentence *sentence, const struct broker *broke
                 cluster_node_name(broker->catalog, voters[i].node_id, name));
 }
 
-bool cluster_cause_no_controller(const struct broker *broker, char out[CLUSTER_CAUSE_BYTES])
+bool cluster_controller_absence(const struct broker *broker, struct controller_absence *ret_absence)
 {
     struct quorum_describe *quorum = broker->quorum_describe;
     struct quorum_voter voters[VOTERS_MAX];
-    struct sentence sentence = {.text = out};
+    struct sentence sentence = {.text = ret_absence->finding},
+                    remedy = {.text = ret_absence->remedy};
     if (broker_controller_id(broker) >= 0)
         return false;
     uint32_t count = quorum == NULL ? 0 : quorum->ops->voters(quorum, voters, VOTERS_MAX);
@@ -94,60 +94,44 @@ bool cluster_cause_no_controller(const struct broker *broker, char out[CLUSTER_C
         old += voters[i].is_old && !voters[i].silent;
         votes = votes || voters[i].node_id == broker->node_id;
     }
-    if (2 * (count - silent - old) > count || silent == 0) {
-        add(&sentence,
-            "no controller: the voters are electing one, half of them or more are down, or this "
-            "node is cut off from them. If this lasts, check its network and start the voters%s",
+    ret_absence->lacks_majority = silent > 0 && 2 * (count - silent - old) <= count;
+    if (!ret_absence->lacks_majority) {
+        add(&sentence, "the voters are electing one, half of them or more are down, or this node "
+                       "is cut off from them");
+        add(&remedy, "If this lasts, check its network and start the voters%s",
             count > 0 ? ": " : "");
-        add_voters(&sentence, broker, voters, count, false);
+        add_voters(&remedy, broker, voters, count, false);
         return true;
     }
-    add(&sentence,
-        "no majority: this node reaches %u of %u voters of the metadata quorum%s; "
-        "%u are needed. ",
+    add(&sentence, "this node reaches %u of %u voters of the metadata quorum%s; %u are needed. ",
         count - silent, count, votes ? ", itself included" : "", count / 2 + 1);
     add_old_voters(&sentence, broker, voters, count);
     add(&sentence, "Not reached: ");
     add_voters(&sentence, broker, voters, count, true);
-    add(&sentence, ". Start them, or check the network between");
+    add(&remedy, "Start them, or check the network between");
+    return true;
+}
+
+bool cluster_cause_no_controller(const struct broker *broker, char out[CLUSTER_CAUSE_BYTES])
+{
+    struct controller_absence absence;
+    if (!cluster_controller_absence(broker, &absence))
+        return false;
+    add(&(struct sentence){.text = out}, "%s: %s. %s",
+        absence.lacks_majority ? "no majority" : "no controller", absence.finding, absence.remedy);
     return true;
 }
 
 /* ---- no lease ---- */
 
-static struct cluster_standing standing_of(const struct broker *broker)
+struct cluster_standing cluster_standing_of(const struct broker *broker)
 {
     return broker->standing != NULL ? broker->standing(broker) : (struct cluster_standing){0};
 }
 
-bool cluster_cause_no_lease(const struct broker *broker, char out[CLUSTER_CAUSE_BYTES])
-{
-    const struct catalog_node *self = catalog_node_find(broker->catalog, broker->node_id);
-    struct cluster_standing standing = standing_of(broker);
-    struct sentence sentence = {.text = out};
-    int64_t applied_index = catalog_applied_index(broker->catalog);
-    char since[TIME_TEXT_BYTES];
-    (void)text_time(executor_wall_clock_ms(broker->executor) - standing.unleased_ms, since);
-    out[0] = '\0';
-    if (standing.lease_is_lost && applied_index < standing.controller_index)
-        add(&sentence,
-            "stale metadata: this node has applied the metadata log up to %lld of %lld, and takes "
-            "no writes since %s; check its disk and its network if this lasts",
-            (long long)applied_index, (long long)standing.controller_index, since);
-    else if (standing.fenced || (self != NULL && self->fenced))
-        add(&sentence, "fenced: the controller gets no heartbeats from this node, so it leads no "
-                       "partition; check its network and its disk");
-    else if (standing.lease_is_lost)
-        add(&sentence,
-            "no lease: this node takes no writes since %s, because no controller with a majority "
-            "of the voters answers it; check the network and the voters in .cluster/quorum",
-            since);
-    return sentence.used > 0;
-}
-
 enum write_obstacle cluster_own_obstacle(const struct broker *broker)
 {
-    struct cluster_standing standing = standing_of(broker);
+    struct cluster_standing standing = cluster_standing_of(broker);
     int64_t session_ms = config_node_number(broker->config, "broker.session.timeout.ms");
     return partition_table_obstacle(broker->partitions, 2 * session_ms, standing.lease_is_lost);
 }

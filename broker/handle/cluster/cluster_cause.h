@@ -27,13 +27,18 @@ struct cluster_standing {
 const char *cluster_node_name(const struct catalog *catalog, int32_t node_id,
                               char out[CLUSTER_NODE_NAME_BYTES]);
 
-/* Why there is no controller: the voters that do not answer, and how many are needed. False when
- * there is one. */
-bool cluster_cause_no_controller(const struct broker *broker, char out[CLUSTER_CAUSE_BYTES]);
+struct cluster_standing cluster_standing_of(const struct broker *broker);
 
-/* Why this node may not lead, although it knows a controller: it is fenced, its metadata is stale,
- * or it has no lease. False when it may. */
-bool cluster_cause_no_lease(const struct broker *broker, char out[CLUSTER_CAUSE_BYTES]);
+/* Why there is no controller: the voters that do not answer, and how many are needed. */
+struct controller_absence {
+    bool lacks_majority; /* False: the voters may only be electing one. */
+    char finding[CLUSTER_CAUSE_BYTES], remedy[CLUSTER_CAUSE_BYTES];
+};
+
+/* Both return false when there is a controller. The second joins the parts for `.errors`. */
+bool cluster_controller_absence(const struct broker *broker,
+                                struct controller_absence *ret_absence);
+bool cluster_cause_no_controller(const struct broker *broker, char out[CLUSTER_CAUSE_BYTES]);
 
 /* What has kept this node from writing partitions that it leads for longer than a failover. */
 enum write_obstacle cluster_own_obstacle(const struct broker *broker);

@@ -113,23 +113,24 @@ static void add_head(struct view *view, bool refreshes)
 static void add_health(struct view *view)
 {
     enum { LINES_SHOWN = 6 };
-    const struct text *health = &view->picture.health;
-    size_t shown = 0;
-    uint32_t lines = 0;
+    const struct health_line *line = view->picture.health.first;
     if (picture_is_healthy(&view->picture))
         return;
-    for (size_t i = 0; i < health->size; i++) {
-        lines += i == 0 || health->bytes[i - 1] == '\n';
-        shown += lines <= LINES_SHOWN;
-    }
     view_add(view, "<div id=\"health\" class=\"notice bad\"><b>Needs attention</b><ul>\n");
     /* The choice is in the address, so that a reload keeps it. */
-    if (!slice_is_null(http_request_parameter(view->request, "faults")))
-        shown = health->size;
-    view_lines(view, slice_from(health->bytes, shown), false);
-    if (shown < health->size)
+    bool shows_all = !slice_is_null(http_request_parameter(view->request, "faults"));
+    for (uint32_t i = 0; line != NULL && (shows_all || i < LINES_SHOWN); i++, line = line->next) {
+        struct text text = {0};
+        health_line_write(line, &text);
+        if (text.failed)
+            view->body.failed = true;
+        else
+            view_line(view, slice_from(text.bytes, text.size), 0);
+        text_done(&text);
+    }
+    if (line != NULL)
         view_add(view, "<li><a href=\"./?faults=all\">Show %u more</a></li>\n",
-                 lines - LINES_SHOWN);
+                 view->picture.health.count - LINES_SHOWN);
     view_add(view, "</ul></div>\n");
 }
 

@@ -84,6 +84,15 @@ void view_node_link(struct view *view, int32_t node_id)
     view_add(view, "<a href=\"node?id=%d\">node&nbsp;%d</a>", node_id, node_id);
 }
 
+void view_line(struct view *view, struct slice line, size_t dim_size)
+{
+    view_add(view, "<li><span class=\"dim\">");
+    name_add_html(&view->body, slice_from(line.data, dim_size));
+    view_add(view, "</span><span>");
+    name_add_html(&view->body, slice_from(line.data + dim_size, line.size - dim_size));
+    view_add(view, "</span></li>\n");
+}
+
 void view_lines(struct view *view, struct slice lines, bool have_times)
 {
     struct text advised = {0};
@@ -95,11 +104,7 @@ void view_lines(struct view *view, struct slice lines, bool have_times)
         size_t size = newline == NULL ? left.size : (size_t)(newline - left.data);
         const uint8_t *blank = have_times ? memchr(left.data, ' ', size) : NULL;
         size_t begin = blank == NULL ? 0 : (size_t)(blank - left.data);
-        view_add(view, "<li><span class=\"dim\">");
-        name_add_html(&view->body, slice_from(left.data, begin));
-        view_add(view, "</span><span>");
-        name_add_html(&view->body, slice_from(left.data + begin, size - begin));
-        view_add(view, "</span></li>\n");
+        view_line(view, slice_from(left.data, size), begin);
         size += newline != NULL;
         left = slice_from(left.data + size, left.size - size);
     }

@@ -44,6 +44,8 @@ void view_node_link(struct view *view, int32_t node_id);
 
 /* Each line as an item of a list. `have_times`: the first word of each is its time. */
 void view_lines(struct view *view, struct slice lines, bool have_times);
+/* One such item, as it is. Its first `dim_size` bytes are dim. */
+void view_line(struct view *view, struct slice line, size_t dim_size);
 
 /* "group?name=...", or "group?key=..." for a name that is too long for a request. */
 void group_address_add(struct text *text, struct slice name);

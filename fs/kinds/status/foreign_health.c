@@ -6,6 +6,7 @@
 #include "fs/tree/refresh.h"
 #include "handle/ask/backend.h"
 #include "handle/broker.h"
+#include "health/lines.h"
 #include "wire/api_metadata.h"
 
 enum { METADATA_VERSION = 12 };
@@ -29,30 +30,32 @@ static void probes_done(void *state)
 static const struct op_state_class probes_class = {
     .size = sizeof(struct probes), .cancel = probes_cancel, .done = probes_done};
 
-static void silence_add(struct node_op *op, const struct client_request *request)
+static void silence_add(struct health_lines *lines, struct node_op *op,
+                        const struct client_request *request)
 {
     struct broker *broker = op->op.tree->broker;
     const struct catalog_node *node = catalog_node_find(broker->catalog, request->target.node_id);
     bool is_any = request->target.kind == CLIENT_TO_ANY_NODE;
     if (request->error == ERROR_NONE || (node == NULL && !is_any)) /* It has left the cluster. */
         return;
-    text_add(&op->text, "not reached: ");
-    if (client_trouble_add(broker, &request->target, &op->text))
-        text_add(&op->text, "\n");
-    else if (is_any)
-        text_add(&op->text, "%s: no answer in time\n", op->op.tree->source);
+    struct text *finding = health_add(lines, HEALTH_NOT_REACHED);
+    if (client_trouble_add(broker, &request->target, finding))
+        return;
+    if (is_any)
+        text_add(finding, "%s: no answer in time", op->op.tree->source);
     else
-        text_add(&op->text, "broker %d at %s:%d: no answer in time\n", node->id, node->host,
+        text_add(finding, "broker %d at %s:%d: no answer in time", node->id, node->host,
                  node->port);
 }
 
 static void probes_ended(struct node_op *op)
 {
     struct probes *probes = node_op_state(op, &probes_class);
+    struct health_lines lines = {0};
     list_for_each(link, &probes->gather.requests)
-        silence_add(op, container_of(link, struct client_request, link));
-    if (op->text.size == 0)
-        text_add(&op->text, "ok\n");
+        silence_add(&lines, op, container_of(link, struct client_request, link));
+    health_lines_write(&lines, &op->text);
+    health_lines_done(&lines);
     node_op_done(op, probes->lacks_memory ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
 }
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .errors, .health, and .brokers/: what is known of each node. */
 #include "fs/kinds/status/status.h"
-#include "base/advice.h"
 #include "base/memory.h"
 #include "fs/formats/name.h"
 #include "fs/kinds/status/health_filter.h"
@@ -100,23 +99,15 @@ static void health_render(struct node_op *op)
     struct health_survey *survey = node_op_state(op, &survey_class);
     if (survey == NULL)
         return;
+    survey->lines.without_mount = op->op.tree->guard.visitors != NULL; /* `topicfs files` */
     if (!health_survey_turn(survey, op->op.tree->broker, HEALTH_PARTITIONS_MAX)) {
         node_op_again(op, 0, health_render);
         return;
     }
-    struct slice all = slice_from(survey->text.bytes, survey->text.size);
-    if (survey->text.failed)
-        op->text.failed = true;
-    else if (guard_sees_cluster(op->op.tree, op->op.caller))
-        text_add(&op->text, "%s", survey->text.bytes);
+    if (guard_sees_cluster(op->op.tree, op->op.caller))
+        health_lines_write(&survey->lines, &op->text);
     else
-        health_filter(all, caller_sees_topic, &op->op, &op->text);
-    if (op->op.tree->guard.visitors != NULL) { /* The reader is `topicfs files`. */
-        struct text lines = op->text;
-        op->text = (struct text){.failed = lines.failed};
-        advice_add_without_mount(&op->text, slice_from(lines.bytes, lines.size));
-        text_done(&lines);
-    }
+        health_filter(&survey->lines, caller_sees_topic, &op->op, &op->text);
     node_op_done(op, ERROR_NONE);
 }
 
