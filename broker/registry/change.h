@@ -1,14 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A request under way. change_step decides on the state as it is at that moment, and is run again
- * after each wait: a refresh, a job of the pool, the turn to write, a lost race.
- *
- *   refresh --> change_step --> judge (pool) ------------------------.
- *                 ^  |  '-----> change_write --> append, if the log  |
- *                 |  '--> change_finish            ends where we read|
- *                 '------------------ it does not ---'---------------' */
+/* A request under way is a procedure: change_run in request.c. The rules of its action never wait.
+ * They decide on the state as it is at that moment, and name what the change needs next. After
+ * that wait they decide again, because the state may have changed. */
 #ifndef BROKER_REGISTRY_CHANGE_H
 #define BROKER_REGISTRY_CHANGE_H
 
+#include "base/procedure.h"
 #include "record/build.h"
 #include "registry/parsed.h"
 
@@ -61,12 +58,23 @@ struct candidate {
     int32_t first_misfit; /* The version that gave the first of the reasons. */
 };
 
+enum change_need {
+    CHANGE_NEEDS_DECISION,
+    CHANGE_NEEDS_NOTHING, /* The request has its result. */
+    CHANGE_NEEDS_SHARE,
+    CHANGE_NEEDS_JOB,
+    CHANGE_NEEDS_BACKUP,
+    CHANGE_NEEDS_WRITE
+};
+
 struct change {
+    struct procedure procedure;
+    enum change_need need;
+    struct job *job; /* See judge.c. */
     struct registry *registry;
     struct registry_request *request;
     struct registry_import *import; /* Not NULL: it holds the request. */
     struct list link;               /* In the writer's queue, or in that of the candidates. */
-    struct registry_wait wait;
     int64_t begun_ms, deadline_ms;
     uint64_t first_generation;
     int32_t id, version; /* As they were asked for. */
@@ -75,8 +83,6 @@ struct change {
     bool is_written;
     bool is_queued; /* It has waited for its share, and has not parsed since. */
     size_t share;   /* The bytes of the budget for candidates that this change holds. */
-    struct task admission;
-    struct timer pause; /* It waits for the backup. */
     struct candidate candidate;
     struct batch_builder records;
     enum error records_error;
@@ -85,7 +91,6 @@ struct change {
 /* request.c */
 enum error error_of_code(int32_t code);                /* UNKNOWN_SERVER: it is none of ours. */
 void request_answer(struct registry_request *request); /* Posts its `done`. */
-void change_step(struct change *change);
 void change_finish(struct change *change);
 void change_refuse(struct change *change, int32_t code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -111,19 +116,20 @@ bool change_refuse_if_mirrored(struct change *change);
 int32_t registry_forced_epoch(const struct registry *registry);
 
 /* ids.c */
-/* True: the change needs a new id, and goes on later with change_step. */
-bool ids_await_backup(struct change *change);
+/* Sets CHANGE_NEEDS_BACKUP and returns true, if no new id can be given yet. */
+bool ids_defer_to_backup(struct change *change);
 /* The next id. It adds the record of a gap to the change, if ids must be skipped. */
 int32_t ids_take(struct change *change);
 
-/* judge.c. Each starts a job of the pool, which ends with change_step or ends the change. */
+/* judge.c. Each prepares a job for judge_job_await, or sets another need. */
 const struct level *level_find(struct slice name); /* NULL: there is no such level. */
 void judge_parse(struct change *change);
-/* These two return false, and start nothing, if nothing is left to do. `other` may be NULL. */
+/* These two return false, and prepare nothing, if nothing is left to do. `other` may be NULL. */
 bool judge_identify(struct change *change, const struct registry_subject *subject,
                     const struct registry_schema *other);
 bool judge_compare(struct change *change, const struct registry_subject *subject,
                    const struct registry_version *only, const struct level *level);
+enum error judge_job_await(struct change *change);
 void candidate_forget(struct candidate *candidate);
 /* Passes the share of an ending change on. */
 void judge_leave(struct change *change);
@@ -132,6 +138,8 @@ void judge_leave(struct change *change);
 void change_add(struct change *change, const struct schema_record *record,
                 const struct heritage *heritage);
 void change_write(struct change *change);
+/* Makes one attempt, and reads the topic again. The change has its result, or decides again. */
+enum error change_write_await(struct change *change);
 void registry_writer_init(struct registry *registry);
 /* Passes the turn on, if the change has it. */
 void registry_writer_leave(struct change *change);

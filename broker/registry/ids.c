@@ -6,7 +6,7 @@
 #include "handle/cluster/backup_service.h"
 #include "registry/change.h"
 
-enum { BACKUP_WAIT_MS = 5000, BACKUP_POLL_MS = 20 };
+enum { BACKUP_WAIT_MS = 5000 };
 
 /* After a start of all nodes, only the backup can tell that their disks are old copies. Until it
  * has, ids count as given unless a gap has passed them. */
@@ -23,21 +23,15 @@ static bool is_doubted(struct registry *registry)
     return registry->highest_id < registry->doubted_id;
 }
 
-static void pause_ended(struct timer *timer)
-{
-    change_step(container_of(timer, struct change, pause));
-}
-
 /* The first round takes a moment, and an ordinary restart should not skip ids. */
-bool ids_await_backup(struct change *change)
+bool ids_defer_to_backup(struct change *change)
 {
     const struct broker *broker = change->registry->broker;
     if (!is_doubted(change->registry) ||
         broker->backup->status.troubles[BACKUP_JOB_ACCESS].code != ERROR_NONE ||
         executor_monotonic_ms(broker->executor) - change->begun_ms >= BACKUP_WAIT_MS)
         return false;
-    change->pause.fire = pause_ended;
-    executor_timer_start(broker->executor, &change->pause, BACKUP_POLL_MS);
+    change->need = CHANGE_NEEDS_BACKUP;
     return true;
 }
 

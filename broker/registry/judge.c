@@ -43,7 +43,8 @@ struct job_item {
 };
 
 struct job {
-    struct work work;
+    void (*work)(void *job);       /* It runs on the pool. */
+    void (*keep)(struct job *job); /* It caches the results, and may be NULL. */
     struct change *change;
     const struct level *level;
     unsigned flags;
@@ -81,25 +82,27 @@ static struct job_item *job_add(struct registry *registry, struct job *job,
     return item;
 }
 
-static void job_start(struct registry *registry, struct job *job, void (*run)(struct work *),
-                      void (*done)(struct work *))
+static void job_submit(struct job *job, void (*work)(void *job), void (*keep)(struct job *job))
 {
-    job->work = (struct work){.run = run, .done = done};
-    executor_work(registry->broker->executor, &job->work);
+    job->work = work;
+    job->keep = keep;
+    job->change->job = job;
+    job->change->need = CHANGE_NEEDS_JOB;
 }
 
-static void job_end(struct work *work)
+enum error judge_job_await(struct change *change)
 {
-    struct job *job = container_of(work, struct job, work);
-    struct change *change = job->change;
-    enum error error = job->error;
+    struct job *job = change->job;
+    enum error error = work_await(&change->procedure, WORK_REQUEST, job->work, job);
+    if (error == ERROR_NONE && job->keep != NULL)
+        job->keep(job);
+    if (error == ERROR_NONE)
+        error = job->error;
     for (uint32_t i = 0; i < job->count; i++)
         parsing_done(&job->items[i].parsing);
     memory_free(job);
-    if (error == ERROR_NONE)
-        change_step(change);
-    else
-        change_fail(change, error);
+    change->job = NULL;
+    return error;
 }
 
 /* ---- identities ---- */
@@ -144,9 +147,9 @@ static enum error identity_of(const struct schema *schema, struct slice referenc
     return error;
 }
 
-static void identify_run(struct work *work)
+static void identities_find(void *context)
 {
-    struct job *job = container_of(work, struct job, work);
+    struct job *job = context;
     for (uint32_t i = 0; i < job->count && job->error == ERROR_NONE; i++) {
         struct parsing *parsing = &job->items[i].parsing;
         parsing_run(parsing);
@@ -158,9 +161,8 @@ static void identify_run(struct work *work)
     }
 }
 
-static void identify_done(struct work *work)
+static void identities_keep(struct job *job)
 {
-    struct job *job = container_of(work, struct job, work);
     struct registry *registry = job->change->registry;
     for (uint32_t i = 0; i < job->count && job->error == ERROR_NONE; i++) {
         struct job_item *item = &job->items[i];
@@ -171,7 +173,6 @@ static void identify_done(struct work *work)
         if (item->is_latest || !stored->has_identity) /* It is needed again soon. */
             parsing_keep(&item->parsing, registry);
     }
-    job_end(work);
 }
 
 /* A schema that cannot be parsed is tried once for each request: a reference may have come. */
@@ -202,7 +203,7 @@ bool judge_identify(struct change *change, const struct registry_subject *subjec
             job_add(change->registry, job, subject->versions[i]->schema)->is_latest =
                 i == count - 1;
     }
-    job_start(change->registry, job, identify_run, identify_done);
+    job_submit(job, identities_find, identities_keep);
     return true;
 }
 
@@ -212,11 +213,6 @@ static bool share_fits(const struct registry *registry, size_t share)
 {
     return registry->candidate_bytes == 0 ||
            registry->candidate_bytes + share <= CANDIDATE_BYTES_MAX;
-}
-
-static void admitted(struct task *task)
-{
-    change_step(container_of(task, struct change, admission));
 }
 
 /* False: the change waits in the queue. One that has a share never waits again, because it may have
@@ -246,8 +242,7 @@ void judge_leave(struct change *change)
             return;
         list_remove(&next->link);
         registry->candidate_bytes += next->share;
-        next->admission.run = admitted;
-        executor_post(registry->broker->executor, &next->admission);
+        procedure_resume(&next->procedure);
     }
 }
 
@@ -279,9 +274,9 @@ static enum error normal_identify(struct candidate *candidate)
     return error;
 }
 
-static void parse_run(struct work *work)
+static void candidate_parse(void *context)
 {
-    struct job *job = container_of(work, struct job, work);
+    struct job *job = context;
     struct candidate *candidate = &job->change->candidate;
     struct parsing *parsing = &candidate->parsing;
     struct slice references = text_slice(&candidate->references);
@@ -312,11 +307,12 @@ void judge_parse(struct change *change)
                  candidate->text, text_slice(&candidate->references));
     if (!share_take(change, candidate->parsing.bytes)) {
         candidate_forget(candidate);
+        change->need = CHANGE_NEEDS_SHARE;
         return;
     }
     struct job *job = job_new(change, 0);
     if (job != NULL)
-        job_start(change->registry, job, parse_run, job_end);
+        job_submit(job, candidate_parse, NULL);
 }
 
 /* ---- comparing ---- */
@@ -352,9 +348,9 @@ static enum error direction_compare(struct job *job, const struct job_item *item
     return error;
 }
 
-static void compare_run(struct work *work)
+static void versions_compare(void *context)
 {
-    struct job *job = container_of(work, struct job, work);
+    struct job *job = context;
     struct text *reasons = &job->change->candidate.reasons;
     for (uint32_t i = 0;
          i < job->count && job->error == ERROR_NONE && reasons->size < REASONS_BYTES_MAX; i++) {
@@ -379,12 +375,10 @@ static void compare_run(struct work *work)
         job->error = ERROR_OUT_OF_MEMORY;
 }
 
-static void compare_done(struct work *work)
+static void parsings_keep(struct job *job)
 {
-    struct job *job = container_of(work, struct job, work);
     for (uint32_t i = 0; i < job->count; i++)
         parsing_keep(&job->items[i].parsing, job->change->registry);
-    job_end(work);
 }
 
 /* The versions that a candidate has to fit. */
@@ -441,6 +435,6 @@ bool judge_compare(struct change *change, const struct registry_subject *subject
         item->is_latest = version == latest;
         candidate->compared_from = version->number;
     }
-    job_start(change->registry, job, compare_run, compare_done);
+    job_submit(job, versions_compare, parsings_keep);
     return true;
 }

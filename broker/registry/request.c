@@ -8,7 +8,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-enum { CHANGE_MS_MAX = 20000, MESSAGE_BYTES = 1000 };
+enum { CHANGE_MS_MAX = 20000, BACKUP_POLL_MS = 20, MESSAGE_BYTES = 1000 };
 
 static const char *const operations[] = {
     [REGISTRY_REGISTER] = "RegisterSchema",
@@ -67,6 +67,12 @@ void request_answer(struct registry_request *request)
 
 void change_finish(struct change *change)
 {
+    change->need = CHANGE_NEEDS_NOTHING;
+}
+
+static void change_end(struct procedure *procedure)
+{
+    struct change *change = container_of(procedure, struct change, procedure);
     if (change->only_fences) {
         change->registry->under_way--;
     } else {
@@ -176,27 +182,11 @@ bool change_refuse_if_mixed(struct change *change, const char *feature)
     return true;
 }
 
-/* ---- steps ---- */
+/* ---- the procedure ---- */
 
-static void refreshed(struct registry_wait *wait, enum error error)
+static void change_decide(struct change *change)
 {
-    struct change *change = container_of(wait, struct change, wait);
-    if (error == ERROR_NONE)
-        change_step(change);
-    else
-        change_fail(change, error);
-}
-
-void change_step(struct change *change)
-{
-    struct registry *registry = change->registry;
-    if (registry->is_stopping)
-        change_fail(change, ERROR_CLOSING);
-    else if (executor_monotonic_ms(registry->broker->executor) >= change->deadline_ms)
-        change_fail(change, ERROR_REQUEST_TIMED_OUT);
-    else if (!registry->is_whole)
-        registry_refresh(registry, &change->wait);
-    else if (change->only_fences)
+    if (change->only_fences)
         change_write(change);
     else if (change->import != NULL)
         step_import_subjects(change);
@@ -212,13 +202,49 @@ void change_step(struct change *change)
         step_settings(change);
 }
 
+static enum error need_await(struct change *change)
+{
+    enum change_need need = change->need;
+    ASSERT(need != CHANGE_NEEDS_DECISION);
+    if (need == CHANGE_NEEDS_NOTHING)
+        return ERROR_NONE;
+    change->need = CHANGE_NEEDS_DECISION;
+    if (need == CHANGE_NEEDS_SHARE)
+        return operation_await(&change->procedure, NULL, NULL); /* judge_leave resumes it. */
+    if (need == CHANGE_NEEDS_BACKUP)
+        return pause_await(&change->procedure, BACKUP_POLL_MS);
+    return need == CHANGE_NEEDS_JOB ? judge_job_await(change) : change_write_await(change);
+}
+
+static void change_run(struct procedure *self)
+{
+    struct change *change = container_of(self, struct change, procedure);
+    struct registry *registry = change->registry;
+    if (change->need == CHANGE_NEEDS_NOTHING)
+        return;
+    enum error error = registry_refresh_await(self, registry);
+    while (error == ERROR_NONE && change->need != CHANGE_NEEDS_NOTHING) {
+        if (registry->is_stopping) {
+            error = ERROR_CLOSING;
+        } else if (executor_monotonic_ms(self->executor) >= change->deadline_ms) {
+            error = ERROR_REQUEST_TIMED_OUT;
+        } else if (!registry->is_whole) {
+            error = registry_refresh_await(self, registry);
+        } else {
+            change_decide(change);
+            error = need_await(change);
+        }
+    }
+    if (error != ERROR_NONE)
+        change_fail(change, error);
+}
+
 static struct change *change_new(struct registry *registry)
 {
     struct change *change = memory_allocate(sizeof *change);
     if (change == NULL)
         return NULL;
     change->registry = registry;
-    change->wait.done = refreshed;
     change->begun_ms = executor_monotonic_ms(registry->broker->executor);
     change->deadline_ms = change->begun_ms + CHANGE_MS_MAX;
     change->first_generation = registry->generation;
@@ -252,7 +278,7 @@ static bool has_sound_references(const struct registry_request *request)
     return true;
 }
 
-static void change_begin(struct change *change)
+static void change_refuse_if_malformed(struct change *change)
 {
     const struct registry_request *request = change->request;
     bool adds = request->action == REGISTRY_REGISTER || request->action == REGISTRY_SET_CONFIG ||
@@ -279,8 +305,6 @@ static void change_begin(struct change *change)
         change_refuse(change, CODE_BAD_SCHEMA,
                       "a reference needs a name and a subject of 1 to %d bytes of UTF-8",
                       REGISTRY_NAME_BYTES_MAX);
-    else
-        registry_refresh(change->registry, &change->wait);
 }
 
 static void request_start(struct registry *registry, struct registry_request *request,
@@ -303,10 +327,9 @@ static void request_start(struct registry *registry, struct registry_request *re
     change->id = request->id;
     change->version = request->version;
     change->import = import;
-    if (import != NULL)
-        registry_refresh(registry, &change->wait);
-    else
-        change_begin(change);
+    if (import == NULL)
+        change_refuse_if_malformed(change);
+    procedure_start(&change->procedure, registry->broker->executor, change_run, change_end);
 }
 
 void registry_request_start(struct registry *registry, struct registry_request *request)
@@ -334,5 +357,5 @@ void registry_end_transaction(struct registry *registry)
         return; /* The coordinator aborts it when its time is up. */
     registry->under_way++;
     change->only_fences = true;
-    registry_refresh(registry, &change->wait);
+    procedure_start(&change->procedure, registry->broker->executor, change_run, change_end);
 }

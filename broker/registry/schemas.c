@@ -464,7 +464,7 @@ static void step_add(struct change *change, const struct registry_subject *subje
     } else if (change->version > 0 && change->version != number) {
         change_refuse(change, CODE_BAD_SCHEMA, "the next version is %d, not %d", number,
                       change->version);
-    } else if (known != NULL || !ids_await_backup(change)) {
+    } else if (known != NULL || !ids_defer_to_backup(change)) {
         version_write(change, known, known != NULL ? known->id : ids_take(change), number);
     }
 }

@@ -89,16 +89,9 @@ struct registry_reader {
 struct registry_writer {
     struct list queue;     /* struct change: they wait for their turn. */
     struct change *change; /* It has the turn. */
-    struct registry_wait wait;
-    struct task task;
-    struct timer pause;
-    struct uuid topic_id;
-    struct client_request request;
     struct client_transaction transaction;
-    struct buffer *batch, *noop;
-    enum error outcome; /* The append's result, while the transaction is ended. */
-    bool is_fenced;     /* No older producer of the transactional id can write any more. */
-    int64_t fenced_end;
+    enum error transaction_error;
+    bool is_fenced; /* No older producer of the transactional id can write any more. */
     uint32_t conflicts;
     int64_t conflict_end,
         conflict_ms; /* The end at the last conflict, and since when it is that. */

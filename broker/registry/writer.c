@@ -7,6 +7,7 @@
  */
 #include "base/assertion.h"
 #include "base/byteorder.h"
+#include "client/await.h"
 #include "client/produce.h"
 #include "handle/broker.h"
 #include "handle/security/access.h"
@@ -29,16 +30,11 @@ static struct executor *executor_of(const struct registry *registry)
     return registry->broker->executor;
 }
 
-static struct registry *registry_of_request(struct client_request *request)
-{
-    return container_of(request, struct registry, writer.request);
-}
-
 static int64_t time_left_ms(const struct registry *registry)
 {
     int64_t left_ms =
         registry->writer.change->deadline_ms - executor_monotonic_ms(executor_of(registry));
-    return registry->is_stopping || left_ms < 0 ? 0 : left_ms;
+    return left_ms < 0 ? 0 : left_ms;
 }
 
 /* ---- records ---- */
@@ -84,7 +80,6 @@ void change_add(struct change *change, const struct schema_record *record,
 static enum error records_take(struct change *change, struct buffer **batch)
 {
     enum error error = change->records_error;
-    buffer_unref(*batch);
     *batch = NULL;
     if (error == ERROR_NONE && change->records.record_count > 0)
         error = batch_builder_finish(&change->records, NULL, batch);
@@ -94,169 +89,35 @@ static enum error records_take(struct change *change, struct buffer **batch)
     return error;
 }
 
-static enum error noop_make(struct registry *registry, enum schema_record_kind kind,
-                            bool is_transactional)
+static enum error noop_make(struct change *change, enum schema_record_kind kind,
+                            bool is_transactional, struct buffer **ret_noop)
 {
-    struct change *change = registry->writer.change;
-    const struct schema_record record = {.kind = kind, .id = registry->broker->node_id};
+    const struct schema_record record = {.kind = kind, .id = change->registry->broker->node_id};
     record_add(change, &record);
     change->records.options.is_transactional = is_transactional;
-    enum error error = records_take(change, &registry->writer.noop);
-    ASSERT(error != ERROR_NONE || registry->writer.noop != NULL);
+    enum error error = records_take(change, ret_noop);
+    ASSERT(error != ERROR_NONE || *ret_noop != NULL);
     return error;
 }
 
-/* ---- reading again ---- */
-
-static void read_again(struct registry *registry)
+/* No change depends on it. A claim that fails only means another race, and the NOOP behind a marker
+ * is for Karapace's start. */
+static void noop_send_await(struct change *change, enum schema_record_kind kind)
 {
-    registry_refresh(registry, &registry->writer.change->wait);
-}
-
-static void pause_over(struct timer *timer)
-{
-    read_again(container_of(timer, struct registry, writer.pause));
-}
-
-static void pause_and_read(struct registry *registry, int64_t pause_ms)
-{
-    executor_timer_start(executor_of(registry), &registry->writer.pause,
-                         registry->is_stopping ? 0 : pause_ms);
-}
-
-/* The change is stored, even if this node cannot read it yet. */
-static void settled(struct registry_wait *wait, enum error error)
-{
-    (void)error;
-    change_finish(container_of(wait, struct registry, writer.wait)->writer.change);
-}
-
-/* ---- a NOOP outside a transaction ---- */
-
-static void noop_send(struct registry *registry, enum schema_record_kind kind,
-                      void (*done)(struct client_request *request))
-{
-    struct registry_writer *writer = &registry->writer;
-    client_request_done(&writer->request);
-    enum error error = noop_make(registry, kind, false);
-    if (error == ERROR_NONE) {
-        const struct client_produce produce = {
-            .topic_id = registry->topic_id,
-            .batch = slice_from(writer->noop->data, writer->noop->size),
-            .acks = -1};
-        error = client_produce_init(&writer->request, registry->broker, SLICE_NULL, &produce);
-    }
-    writer->request.done = done;
-    if (error == ERROR_NONE && !registry->is_stopping)
-        client_request_start(&writer->request, time_left_ms(registry));
-    else
-        done(&writer->request);
-}
-
-/* A claim that failed only means another race. */
-static void claimed(struct client_request *request)
-{
-    read_again(registry_of_request(request));
-}
-
-/* ---- the outcome ---- */
-
-static bool is_fenced(enum error error)
-{
-    return error == ERROR_PRODUCER_FENCED || error == ERROR_INVALID_PRODUCER_EPOCH ||
-           error == ERROR_INVALID_TXN_STATE || error == ERROR_TRANSACTION_ABORTABLE ||
-           error == ERROR_INVALID_PRODUCER_ID_MAPPING;
-}
-
-static void race_lost(struct registry *registry, bool was_fenced)
-{
-    struct registry_writer *writer = &registry->writer;
-    bool has_moved = writer->conflict_end != registry->next;
-    if (has_moved) {
-        writer->conflict_end = registry->next;
-        writer->conflict_ms = executor_monotonic_ms(executor_of(registry));
-        writer->conflicts++;
-    }
-    if (was_fenced) { /* Nodes that fence each other at once would never finish. */
-        uint64_t limit_ms = (uint64_t)FENCED_PAUSE_MS * (writer->conflicts + 1);
-        if (limit_ms > FENCED_PAUSE_MS_MAX)
-            limit_ms = FENCED_PAUSE_MS_MAX;
-        pause_and_read(registry, (int64_t)(executor_random(executor_of(registry)) % limit_ms));
-    } else if (!has_moved) { /* The winner's records are not committed yet. */
-        pause_and_read(registry, PAUSE_MS);
-    } else if (writer->conflicts >= CONFLICTS_BEFORE_CLAIM) {
-        writer->conflicts = 0; /* Or two nodes would answer each other's claims with claims. */
-        noop_send(registry, SCHEMA_RECORD_CLAIM, claimed);
-    } else {
-        read_again(registry);
-    }
-}
-
-static void outcome_take(struct registry *registry)
-{
-    struct registry_writer *writer = &registry->writer;
-    enum error error = writer->outcome;
-    bool was_fenced = writer->is_fenced;
-    writer->is_fenced = false;
-    writer->change->is_written = error == ERROR_NONE;
-    if (error == ERROR_NONE)
-        registry_refresh(registry, &writer->wait);
-    else if (error == ERROR_DUPLICATE_RESOURCE || is_fenced(error))
-        race_lost(registry, was_fenced);
-    else if (error == ERROR_MESSAGE_TOO_LARGE || error == ERROR_RECORD_LIST_TOO_LARGE)
-        change_refuse(
-            writer->change, CODE_TOO_LARGE,
-            "the change has %zu bytes: raise max.message.bytes of the topic " REGISTRY_TOPIC,
-            writer->batch->size);
-    else
-        change_fail(writer->change, error);
-}
-
-/* The NOOP is for Karapace's start. The change counts without it. */
-static void marker_covered(struct client_request *request)
-{
-    outcome_take(registry_of_request(request));
-}
-
-/* The transaction holds only a NOOP, so it may end either way. It must end, though: readers stop
- * at an open one. */
-static void transaction_ended(struct client_transaction *transaction, enum error error)
-{
-    struct registry *registry = container_of(transaction, struct registry, writer.transaction);
-    struct registry_writer *writer = &registry->writer;
-    if (error == ERROR_NONE) {
-        noop_send(registry, SCHEMA_RECORD_NOOP, marker_covered);
-    } else if (transaction->call != TRANSACTION_ABORT && time_left_ms(registry) > 0 &&
-               writer->outcome == ERROR_NONE) {
-        client_transaction_abort(transaction, time_left_ms(registry));
-    } else {
-        if (writer->outcome == ERROR_NONE) {
-            writer->change->is_in_doubt = true;
-            writer->outcome = error;
-        }
-        outcome_take(registry);
-    }
-}
-
-static void append_end(struct registry *registry, enum error error)
-{
-    struct registry_writer *writer = &registry->writer;
-    writer->outcome = error;
-    writer->transaction.done = transaction_ended;
-    if (writer->is_fenced)
-        client_transaction_commit(&writer->transaction, time_left_ms(registry));
-    else
-        outcome_take(registry);
+    struct registry *registry = change->registry;
+    struct client_request request;
+    struct buffer *noop;
+    if (noop_make(change, kind, false, &noop) != ERROR_NONE)
+        return;
+    const struct client_produce produce = {
+        .topic_id = registry->topic_id, .batch = slice_from(noop->data, noop->size), .acks = -1};
+    if (client_produce_init(&request, registry->broker, SLICE_NULL, &produce) == ERROR_NONE)
+        (void)client_request_await(&change->procedure, &request, time_left_ms(registry));
+    client_request_done(&request);
+    buffer_unref(noop);
 }
 
 /* ---- appending ---- */
-
-static void appended(struct client_request *request)
-{
-    struct registry *registry = registry_of_request(request);
-    registry->writer.change->is_in_doubt |= request->maybe_applied;
-    append_end(registry, request->error);
-}
 
 static enum error store_prepare(struct client_request *request, int32_t wait_ms)
 {
@@ -272,78 +133,39 @@ static enum error store_error(struct client_request *request)
 }
 
 /* A repeated attempt cannot store the batch twice, because the first has moved the end. */
-static void append(struct registry *registry, int64_t end)
+static enum error append_await(struct change *change, struct buffer *batch, struct uuid topic_id,
+                               int64_t end)
 {
-    struct registry_writer *writer = &registry->writer;
-    struct client_request *request = &writer->request;
-    client_request_done(request);
-    enum error error = registry->is_stopping ? ERROR_CLOSING
-                                             : client_request_init(request, registry->broker,
-                                                                   SLICE_NULL, API_STORE_BATCH, 0);
-    if (error != ERROR_NONE) {
-        append_end(registry, error);
-        return;
+    struct client_request request;
+    enum error error =
+        client_request_init(&request, change->registry->broker, SLICE_NULL, API_STORE_BATCH, 0);
+    if (error == ERROR_NONE) {
+        struct store_batch_request *body = request.body;
+        store_be64(batch->data, (uint64_t)end); /* The base offset, which no CRC covers. */
+        body->topic_id = topic_id;
+        body->acks = -1;
+        body->keeps_offsets = true;
+        body->end_expected = end;
+        body->records.data = slice_from(batch->data, batch->size);
+        request.target = client_to_leader(topic_id, 0);
+        request.channel = CALL_PRODUCE;
+        request.grace_ms = CLIENT_GRACE_MS;
+        request.prepare = store_prepare;
+        request.error_of = store_error;
+        error = client_request_await(&change->procedure, &request, time_left_ms(change->registry));
+        change->is_in_doubt |= request.maybe_applied;
     }
-    struct store_batch_request *body = request->body;
-    store_be64(writer->batch->data, (uint64_t)end); /* The base offset, which no CRC covers. */
-    body->topic_id = writer->topic_id;
-    body->acks = -1;
-    body->keeps_offsets = true;
-    body->end_expected = end;
-    body->records.data = slice_from(writer->batch->data, writer->batch->size);
-    request->target = client_to_leader(writer->topic_id, 0);
-    request->channel = CALL_PRODUCE;
-    request->grace_ms = CLIENT_GRACE_MS;
-    request->prepare = store_prepare;
-    request->error_of = store_error;
-    request->done = appended;
-    client_request_start(request, time_left_ms(registry));
+    client_request_done(&request);
+    return error;
 }
 
 /* ---- the fence ---- */
 
-static void transaction_opened(struct client_transaction *transaction, enum error error)
+static bool is_fenced(enum error error)
 {
-    struct registry *registry = container_of(transaction, struct registry, writer.transaction);
-    registry->writer.outcome = error;
-    transaction->done = transaction_ended;
-    if (error == ERROR_NONE)
-        append(registry, registry->writer.fenced_end + 1);
-    else if (is_fenced(error))
-        outcome_take(registry);
-    else
-        client_transaction_abort(transaction, time_left_ms(registry));
-}
-
-static void transaction_open(struct registry *registry)
-{
-    struct registry_writer *writer = &registry->writer;
-    enum error error = noop_make(registry, SCHEMA_RECORD_NOOP, true);
-    if (error != ERROR_NONE) {
-        change_fail(writer->change, error);
-        return;
-    }
-    const struct transaction_batch batch = {.topic_id = writer->topic_id, .batch = writer->noop};
-    writer->fenced_end = registry->next;
-    writer->transaction.done = transaction_opened;
-    client_transaction_send(&writer->transaction, &batch, time_left_ms(registry));
-}
-
-static void fence_covered(struct client_request *request)
-{
-    change_finish(registry_of_request(request)->writer.change);
-}
-
-static void fenced(struct client_transaction *transaction, enum error error)
-{
-    struct registry *registry = container_of(transaction, struct registry, writer.transaction);
-    registry->writer.is_fenced = error == ERROR_NONE;
-    if (error != ERROR_NONE)
-        change_fail(registry->writer.change, error);
-    else if (registry->writer.change->only_fences)
-        noop_send(registry, SCHEMA_RECORD_NOOP, fence_covered);
-    else
-        read_again(registry);
+    return error == ERROR_PRODUCER_FENCED || error == ERROR_INVALID_PRODUCER_EPOCH ||
+           error == ERROR_INVALID_TXN_STATE || error == ERROR_TRANSACTION_ABORTABLE ||
+           error == ERROR_INVALID_PRODUCER_ID_MAPPING;
 }
 
 static bool needs_fence(const struct registry *registry)
@@ -355,6 +177,135 @@ static bool needs_fence(const struct registry *registry)
             executor_monotonic_ms(executor_of(registry)) - writer->conflict_ms >= STALL_MS);
 }
 
+static void transaction_answered(struct client_transaction *transaction, enum error error)
+{
+    struct registry_writer *writer = container_of(transaction, struct registry_writer, transaction);
+    writer->transaction_error = error;
+    procedure_resume(&writer->change->procedure);
+}
+
+static void transaction_cancel(void *transaction)
+{
+    client_transaction_cancel(transaction);
+}
+
+/* Only TRANSACTION_SEND has a batch. */
+static enum error transaction_await(struct change *change, enum transaction_call call,
+                                    const struct transaction_batch *batch)
+{
+    struct registry_writer *writer = &change->registry->writer;
+    int64_t timeout_ms = time_left_ms(change->registry);
+    if (procedure_error(&change->procedure) != ERROR_NONE)
+        return procedure_error(&change->procedure);
+    if (call == TRANSACTION_SEND)
+        client_transaction_send(&writer->transaction, batch, timeout_ms);
+    else if (call == TRANSACTION_COMMIT)
+        client_transaction_commit(&writer->transaction, timeout_ms);
+    else
+        client_transaction_abort(&writer->transaction, timeout_ms);
+    enum error error =
+        operation_await(&change->procedure, transaction_cancel, &writer->transaction);
+    return error != ERROR_NONE ? error : writer->transaction_error;
+}
+
+static enum error fence_await(struct change *change)
+{
+    enum error error = transaction_await(change, TRANSACTION_ABORT, NULL);
+    change->registry->writer.is_fenced = error == ERROR_NONE;
+    if (error == ERROR_NONE && change->only_fences) {
+        noop_send_await(change, SCHEMA_RECORD_NOOP);
+        change_finish(change);
+    }
+    return error;
+}
+
+/* The transaction holds only a NOOP, so it may end either way. It must end, though: readers stop
+ * at an open one. */
+static enum error fenced_append_await(struct change *change, struct buffer *batch)
+{
+    struct transaction_batch noop = {.topic_id = change->registry->topic_id};
+    int64_t end = change->registry->next + 1;
+    enum error error = noop_make(change, SCHEMA_RECORD_NOOP, true, &noop.batch);
+    if (error != ERROR_NONE)
+        return error;
+    error = transaction_await(change, TRANSACTION_SEND, &noop);
+    buffer_unref(noop.batch);
+    if (is_fenced(error))
+        return error;
+    bool is_open = error == ERROR_NONE;
+    if (is_open)
+        error = append_await(change, batch, noop.topic_id, end);
+    enum error ending =
+        transaction_await(change, is_open ? TRANSACTION_COMMIT : TRANSACTION_ABORT, NULL);
+    if (error == ERROR_NONE && ending != ERROR_NONE && time_left_ms(change->registry) > 0)
+        ending = transaction_await(change, TRANSACTION_ABORT, NULL);
+    if (ending == ERROR_NONE)
+        noop_send_await(change, SCHEMA_RECORD_NOOP);
+    change->is_in_doubt |= error == ERROR_NONE && ending != ERROR_NONE;
+    return error != ERROR_NONE ? error : ending;
+}
+
+/* ---- races ---- */
+
+static bool is_claimed_by_another(const struct registry *registry)
+{
+    return registry->claimant != registry->broker->node_id &&
+           executor_monotonic_ms(executor_of(registry)) < registry->claim_until_ms;
+}
+
+static enum error back_off_await(struct change *change, bool was_fenced)
+{
+    struct registry *registry = change->registry;
+    struct registry_writer *writer = &registry->writer;
+    bool has_moved = writer->conflict_end != registry->next;
+    if (has_moved) {
+        writer->conflict_end = registry->next;
+        writer->conflict_ms = executor_monotonic_ms(executor_of(registry));
+        writer->conflicts++;
+    }
+    if (was_fenced) { /* Nodes that fence each other at once would never finish. */
+        uint64_t limit_ms = (uint64_t)FENCED_PAUSE_MS * (writer->conflicts + 1);
+        if (limit_ms > FENCED_PAUSE_MS_MAX)
+            limit_ms = FENCED_PAUSE_MS_MAX;
+        return pause_await(&change->procedure,
+                           (int64_t)(executor_random(executor_of(registry)) % limit_ms));
+    }
+    if (!has_moved) /* The winner's records are not committed yet. */
+        return pause_await(&change->procedure, PAUSE_MS);
+    if (writer->conflicts >= CONFLICTS_BEFORE_CLAIM) {
+        writer->conflicts = 0; /* Or two nodes would answer each other's claims with claims. */
+        noop_send_await(change, SCHEMA_RECORD_CLAIM);
+    }
+    return ERROR_NONE;
+}
+
+/* A lost race is no error. */
+static enum error store_await(struct change *change, struct buffer *batch)
+{
+    struct registry *registry = change->registry;
+    bool was_fenced = registry->writer.is_fenced;
+    ASSERT(batch != NULL);
+    enum error error = was_fenced ? fenced_append_await(change, batch)
+                                  : append_await(change, batch, registry->topic_id, registry->next);
+    registry->writer.is_fenced = false;
+    if (error == ERROR_DUPLICATE_RESOURCE || is_fenced(error))
+        return back_off_await(change, was_fenced);
+    if (error == ERROR_MESSAGE_TOO_LARGE || error == ERROR_RECORD_LIST_TOO_LARGE) {
+        change_refuse(
+            change, CODE_TOO_LARGE,
+            "the change has %zu bytes: raise max.message.bytes of the topic " REGISTRY_TOPIC,
+            batch->size);
+        return ERROR_NONE;
+    }
+    if (error == ERROR_NONE) {
+        change->is_written = true;
+        /* The change is stored, even if this node cannot read it yet. */
+        (void)registry_refresh_await(&change->procedure, registry);
+        change_finish(change);
+    }
+    return error;
+}
+
 /* ---- the topic ---- */
 
 static enum error creation_error(struct client_request *request)
@@ -362,15 +313,6 @@ static enum error creation_error(struct client_request *request)
     const struct create_topics_response *response = request->response;
     return response->topics_count == 1 ? error_from_kafka(response->topics[0].error_code)
                                        : ERROR_UNKNOWN_SERVER;
-}
-
-static void topic_made(struct client_request *request)
-{
-    struct registry *registry = registry_of_request(request);
-    if (request->error == ERROR_NONE || request->error == ERROR_TOPIC_ALREADY_EXISTS)
-        pause_and_read(registry, PAUSE_MS);
-    else
-        change_fail(registry->writer.change, request->error);
 }
 
 static bool topic_fill(struct create_topics_request *body, struct arena *arena)
@@ -401,22 +343,21 @@ static bool topic_fill(struct create_topics_request *body, struct arena *arena)
     return true;
 }
 
-static void topic_make(struct registry *registry)
+static enum error topic_make_await(struct change *change)
 {
-    struct client_request *request = &registry->writer.request;
-    client_request_done(request);
-    enum error error = client_request_init(request, registry->broker, SLICE_NULL, API_CREATE_TOPICS,
-                                           CREATE_TOPICS_VERSION);
-    if (error == ERROR_NONE && !topic_fill(request->body, &request->arena))
+    struct client_request request;
+    enum error error = client_request_init(&request, change->registry->broker, SLICE_NULL,
+                                           API_CREATE_TOPICS, CREATE_TOPICS_VERSION);
+    if (error == ERROR_NONE && !topic_fill(request.body, &request.arena))
         error = ERROR_OUT_OF_MEMORY;
-    if (error != ERROR_NONE) {
-        change_fail(registry->writer.change, error);
-        return;
-    }
-    request->waits_for_handler = true;
-    request->error_of = creation_error;
-    request->done = topic_made;
-    client_request_start(request, 0);
+    request.waits_for_handler = true;
+    request.error_of = creation_error;
+    if (error == ERROR_NONE)
+        error = client_request_await(&change->procedure, &request, 0);
+    client_request_done(&request);
+    if (error != ERROR_NONE && error != ERROR_TOPIC_ALREADY_EXISTS)
+        return error;
+    return pause_await(&change->procedure, PAUSE_MS);
 }
 
 /* ---- turns ---- */
@@ -429,50 +370,41 @@ static void turn_give(struct registry_writer *writer, struct change *change)
     writer->conflict_end = INT64_MIN;
 }
 
-static bool is_claimed_by_another(const struct registry *registry)
+void change_write(struct change *change)
 {
-    return registry->claimant != registry->broker->node_id &&
-           executor_monotonic_ms(executor_of(registry)) < registry->claim_until_ms;
+    if (change->only_fences && uuid_is_zero(&change->registry->topic_id))
+        change_finish(change);
+    else if (!change_refuse_if_mirrored(change))
+        change->need = CHANGE_NEEDS_WRITE;
 }
 
-void change_write(struct change *change)
+enum error change_write_await(struct change *change)
 {
     struct registry *registry = change->registry;
     struct registry_writer *writer = &registry->writer;
-    struct buffer *batch = NULL;
-    if (change_refuse_if_mirrored(change))
-        return;
+    struct buffer *batch;
     enum error error = records_take(change, &batch);
+    if (error != ERROR_NONE)
+        return error;
     if (writer->change == NULL)
         turn_give(writer, change);
-    if (error != ERROR_NONE || (change->only_fences && uuid_is_zero(&registry->topic_id))) {
-        change_fail(change, error);
-        return;
-    }
     if (writer->change != change) { /* It decides again when it has the turn. */
         buffer_unref(batch);
         list_push(&writer->queue, &change->link);
-        return;
+        return operation_await(&change->procedure, NULL, NULL);
     }
-    buffer_unref(writer->batch);
-    writer->batch = batch;
-    writer->topic_id = registry->topic_id;
-    writer->transaction.done = fenced;
     if (uuid_is_zero(&registry->topic_id))
-        topic_make(registry);
-    else if (writer->is_fenced)
-        transaction_open(registry);
-    else if (needs_fence(registry))
-        client_transaction_abort(&writer->transaction, time_left_ms(registry));
-    else if (is_claimed_by_another(registry))
-        pause_and_read(registry, PAUSE_MS);
+        error = topic_make_await(change);
+    else if (!writer->is_fenced && needs_fence(registry))
+        error = fence_await(change);
+    else if (!writer->is_fenced && is_claimed_by_another(registry))
+        error = pause_await(&change->procedure, PAUSE_MS);
     else
-        append(registry, registry->next);
-}
-
-static void turn_begin(struct task *task)
-{
-    change_step(container_of(task, struct registry, writer.task)->writer.change);
+        error = store_await(change, batch);
+    buffer_unref(batch);
+    if (error != ERROR_NONE || change->need == CHANGE_NEEDS_NOTHING)
+        return error;
+    return registry_refresh_await(&change->procedure, registry);
 }
 
 void registry_writer_leave(struct change *change)
@@ -480,32 +412,25 @@ void registry_writer_leave(struct change *change)
     struct registry_writer *writer = &change->registry->writer;
     if (writer->change != change)
         return;
-    client_request_done(&writer->request);
-    buffer_unref(writer->batch);
-    buffer_unref(writer->noop);
-    writer->batch = writer->noop = NULL;
     struct list *next = list_take(&writer->queue);
     turn_give(writer, next == NULL ? NULL : container_of(next, struct change, link));
     if (next != NULL)
-        executor_post(executor_of(change->registry), &writer->task);
+        procedure_resume(&writer->change->procedure);
 }
 
 void registry_writer_init(struct registry *registry)
 {
-    struct registry_writer *writer = &registry->writer;
-    list_init(&writer->queue);
-    writer->task.run = turn_begin;
-    writer->wait.done = settled;
-    writer->pause.fire = pause_over;
-    writer->transaction = (struct client_transaction){
-        .broker = registry->broker, .id = ACCESS_SCHEMAS_ID, .is_stopping = &registry->is_stopping};
+    list_init(&registry->writer.queue);
+    registry->writer.transaction =
+        (struct client_transaction){.broker = registry->broker,
+                                    .id = ACCESS_SCHEMAS_ID,
+                                    .is_stopping = &registry->is_stopping,
+                                    .done = transaction_answered};
 }
 
+/* The other changes wait for this one, for a round or for the pool, and then see the stop. */
 void registry_writer_stop(struct registry *registry)
 {
-    struct registry_writer *writer = &registry->writer;
-    client_request_cancel(&writer->request);
-    client_transaction_cancel(&writer->transaction);
-    if (timer_running(&writer->pause))
-        pause_and_read(registry, 0);
+    if (registry->writer.change != NULL)
+        procedure_cancel(&registry->writer.change->procedure);
 }
