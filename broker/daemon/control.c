@@ -70,6 +70,45 @@ void control_post(struct control *control, struct control_call *call)
     (void)uv_async_send(&control->wake);
 }
 
+void control_event_set(void *event)
+{
+    struct control_event *ended = event;
+    struct control *control = ended->control; /* The waiter may drop the event once it is set. */
+    atomic_store(&ended->is_set, true);
+    (void)uv_async_send(&control->wake);
+}
+
+void control_event_end(void *event, enum error error)
+{
+    ((struct control_event *)event)->error = error;
+    control_event_set(event);
+}
+
+static bool is_set(const struct control_event *event)
+{
+    return event != NULL && atomic_load(&event->is_set);
+}
+
+static void wait_limit_passed(uv_timer_t *timer)
+{
+    control_event_set(timer->data);
+}
+
+bool control_wait(struct control *control, const struct control_event *event,
+                  const struct control_event *unless, int64_t timeout_ms)
+{
+    struct control_event limit = {.control = control};
+    control->wait_limit.data = &limit;
+    uv_update_time(&control->loop);
+    if (timeout_ms != CONTROL_FOREVER)
+        (void)uv_timer_start(&control->wait_limit, wait_limit_passed, (uint64_t)timeout_ms, 0);
+    while (!is_set(event) && !is_set(unless) && !is_set(&limit))
+        (void)uv_run(&control->loop, UV_RUN_ONCE);
+    (void)uv_timer_stop(&control->wait_limit);
+    control->wait_limit.data = NULL;
+    return is_set(event) && !is_set(unless);
+}
+
 enum error control_open(struct control *control, int work_threads, const struct control_signals *on,
                         struct failure *failure)
 {
@@ -89,6 +128,7 @@ enum error control_open(struct control *control, int work_threads, const struct 
     if (refused != 0)
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "make the control loop: %s",
                           uv_strerror(refused));
+    (void)uv_timer_init(&control->loop, &control->wait_limit);
     control->wake.data = control;
     control->timer_poll.data = control;
     (void)uv_poll_start(&control->timer_poll, UV_READABLE, timer_fired);
@@ -110,6 +150,7 @@ void control_close(struct control *control)
     if (control->closed)
         return;
     control->closed = true;
+    uv_close((uv_handle_t *)&control->wait_limit, NULL);
     uv_close((uv_handle_t *)&control->timer_poll, NULL);
     for (size_t i = 0; i < sizeof control->signals / sizeof control->signals[0]; i++)
         uv_close((uv_handle_t *)&control->signals[i], NULL);

@@ -24,6 +24,7 @@ struct control {
     int timer;       /* timerfd: the monitor's earliest timer. Whoever starts an earlier one
                         sets it, and wakes nobody with that. */
     uv_poll_t timer_poll;
+    uv_timer_t wait_limit;
     uv_signal_t signals[4]; /* SIGTERM, SIGINT, SIGHUP, SIGUSR2. */
     struct monitor *monitor;
     pthread_mutex_t mutex; /* Guards calls. */
@@ -38,6 +39,15 @@ struct control_call {
     void (*run)(struct control_call *call);
 };
 
+/* The end of an operation that the loop's thread waits for. */
+struct control_event {
+    struct control *control;
+    enum error error;
+    atomic_bool is_set;
+};
+
+enum { CONTROL_FOREVER = -1 };
+
 /* Makes loop and monitor. */
 enum error control_open(struct control *control, int work_threads, const struct control_signals *on,
                         struct failure *failure);
@@ -47,6 +57,18 @@ void control_run(struct control *control);
 
 /* Any thread. */
 void control_post(struct control *control, struct control_call *call);
+
+/* Runs the loop until one of the events is set, or the time is up. Either may be NULL. Returns true
+ * if `event` is set and `unless` is not. No callback of the loop may call it.
+ *
+ * The node's start and stop wait with this. They block and use the loop, so they run outside the
+ * monitor, on the stack of the main thread. */
+bool control_wait(struct control *control, const struct control_event *event,
+                  const struct control_event *unless, int64_t timeout_ms);
+
+/* Any thread. They have the forms of the usual callbacks. */
+void control_event_set(void *event);
+void control_event_end(void *event, enum error error);
 
 /* Closes its own handles; on the loop's thread. Timers no longer fire. */
 void control_close(struct control *control);

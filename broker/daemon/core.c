@@ -319,10 +319,7 @@ void core_stop_cluster(struct core *core)
     core->cluster_stopped = true;
     isr_changes_stop(&core->isr);
     core_disk_stop(core);
-    if (core->broker.executor != NULL) {
-        executor_timer_stop(core->broker.executor, &core->register_timer);
-        executor_timer_stop(core->broker.executor, &core->recovery_timer);
-    }
+    procedure_cancel(&core->start);
     listeners_stop(&core->listeners);
     if (core->heartbeat != NULL)
         heartbeat_stop(core->heartbeat);
@@ -408,7 +405,7 @@ bool core_idle(struct core *core)
 {
     struct broker *broker = &core->broker;
     ASSERT(core->stopping);
-    if (core->proposing || core->disk.proposing || core->disk.is_listing ||
+    if (procedure_is_running(&core->start) || core->disk.proposing || core->disk.is_listing ||
         !listeners_idle(&core->listeners) || !group_moves_idle(core->group_moves) ||
         !trash_keeper_idle(core->trash_keeper) || !registry_idle(broker->registry) ||
         !schema_checks_idle(broker->write_checks) || !isr_changes_idle(&core->isr))
@@ -420,7 +417,6 @@ bool core_idle(struct core *core)
 
 enum error core_close(struct core *core, bool clean)
 {
-    core_conflict_done(core);
     struct broker *broker = &core->broker;
     ASSERT(broker->groups == NULL);
     schema_checks_free(broker->write_checks);

@@ -11,6 +11,7 @@
 #ifndef BROKER_DAEMON_CORE_H
 #define BROKER_DAEMON_CORE_H
 
+#include "base/procedure.h"
 #include "handle/broker.h"
 #include "handle/cluster/disk_level.h"
 #include "log/directory.h"
@@ -90,15 +91,11 @@ struct core_disk {
 
 /* See core_conflict.c. */
 struct core_conflict {
-    bool is_looked_for;
     bool is_found;
     char path[CONFLICT_PATH_BYTES];
-    struct conflict_log *logs;
+    struct conflict_log *logs; /* They lie in the arena of the start. */
     uint32_t count;
     struct log_checkpoint checkpoint;
-    struct work work;
-    enum error error;
-    void (*next)(struct core *core, enum error error);
 };
 
 /* Zero-initialised is closed. */
@@ -106,22 +103,15 @@ struct core {
     struct broker broker;
     struct core_options options;
     struct broker_follower *follower;
-    struct backup *backup;            /* NULL without a bucket. */
-    struct mirrors *mirrors;          /* NULL without a dialer. */
-    struct catalog_proposal proposal; /* Of the start and of registering again: one at a time. */
-    const char *step;                 /* What the proposal is for. */
-    void (*next)(struct core *core);
-    struct work store; /* Writes the registration to the disk; counts as `proposing`. */
-    enum error store_error;
-    struct timer register_timer; /* Runs before another try to register. */
-    struct timer recovery_timer; /* Runs between the turns of opening logs. */
-    int64_t register_until_ms;   /* Then it is refused. */
-    int64_t node_epoch;          /* Of the registration; -1: none yet. */
-    bool opened;                 /* The partitions are taken up: requests may come. */
-    bool is_started;             /* `started` was told. */
-    bool proposing;
-    bool stopping;        /* Coordinators take nothing new. */
-    bool cluster_stopped; /* No start, heartbeat or controller any more. */
+    struct backup *backup;   /* NULL without a bucket. */
+    struct mirrors *mirrors; /* NULL without a dialer. */
+    struct procedure start;  /* It also registers the node again later. */
+    const char *step;        /* It names the part of the start that failed. */
+    int64_t node_epoch;      /* Of the registration; -1: none yet. */
+    bool opened;             /* The partitions are taken up: requests may come. */
+    bool is_started;         /* `started` was told. */
+    bool stopping;           /* Coordinators take nothing new. */
+    bool cluster_stopped;    /* No start, heartbeat or controller any more. */
 
     /* In a cluster only, else NULL: */
     struct route *route;
@@ -193,18 +183,16 @@ enum error core_close(struct core *core, bool clean);
 /* ---- between core.c, core_start.c, core_conflict.c and core_disk.c ---- */
 
 /* Before the first registration: sets the logs aside if the metadata log was set aside. If
- * conflict.is_found then, core_conflict_end follows the registration. `next` comes as a task, and
- * not after core_stop_cluster. */
-void core_conflict_begin(struct core *core, void (*next)(struct core *core, enum error error));
-void core_conflict_end(struct core *core, void (*next)(struct core *core, enum error error));
-void core_conflict_done(struct core *core);
+ * conflict.is_found then, the second call follows the registration. Both wait in core->start. */
+enum error core_conflict_begin_await(struct core *core);
+enum error core_conflict_end_await(struct core *core);
 
 /* Looks after the disk's free space from now on. */
 void core_disk_start(struct core *core);
 void core_disk_stop(struct core *core);
 
-/* The same process under a new registration: it has lost nothing. Not while a proposal of the start
- * is under way. */
+/* The same process under a new registration: it has lost nothing. Nothing happens while the
+ * node is registering. */
 void core_register_again(struct core *core);
 
 /* Partition table, coordinators, sessions, the catalog's follower. */

@@ -12,8 +12,8 @@
  * After a crash the next start goes through all steps again. */
 #include "daemon/core.h"
 
-#include "base/memory.h"
 #include "base/report.h"
+#include "handle/proposal.h"
 
 #include <stdio.h>
 
@@ -27,33 +27,6 @@ struct conflict_log {
     struct log_open_options open; /* Of one that stays. */
 };
 
-static struct core *core_of(struct work *work)
-{
-    return container_of(work, struct core, conflict.work);
-}
-
-static void work_start(struct core *core, void (*run)(struct work *), void (*done)(struct work *))
-{
-    core->proposing = true; /* A stop waits for it. */
-    core->conflict.work = (struct work){.run = run, .done = done};
-    executor_work_as(core->options.executor, WORK_LOG, &core->conflict.work);
-}
-
-/* False: the start does not go on. */
-static bool step_ended(struct core *core)
-{
-    core->proposing = false;
-    if (!core->cluster_stopped && core->conflict.error != ERROR_NONE)
-        core->conflict.next(core, core->conflict.error);
-    return !core->cluster_stopped && core->conflict.error == ERROR_NONE;
-}
-
-void core_conflict_done(struct core *core)
-{
-    memory_free(core->conflict.logs);
-    core->conflict = (struct core_conflict){.is_looked_for = true};
-}
-
 /* ---- before the registration ---- */
 
 /* A damaged log is reported when its partition opens it, and takes no batch. */
@@ -63,10 +36,11 @@ static enum error producers_forget(const struct conflict_log *log)
     return error == ERROR_MALFORMED || error == ERROR_CORRUPT_MESSAGE ? ERROR_NONE : error;
 }
 
-static void move_run(struct work *work)
+static enum error logs_move(void *context)
 {
-    struct core_conflict *conflict = &core_of(work)->conflict;
-    struct storage *storage = core_of(work)->options.storage;
+    const struct core *core = context;
+    const struct core_conflict *conflict = &core->conflict;
+    struct storage *storage = core->options.storage;
     enum error error = conflict_directory_make(storage, conflict->path);
     for (uint32_t i = 0; i < conflict->count && error == ERROR_NONE; i++) {
         char to[CONFLICT_PATH_BYTES + LOG_DIRECTORY_NAME_BYTES];
@@ -76,7 +50,7 @@ static void move_run(struct work *work)
     }
     if (error == ERROR_NONE)
         error = storage_sync_directory(storage, conflict->path);
-    conflict->error = error == ERROR_NONE ? storage_sync_directory(storage, "") : error;
+    return error == ERROR_NONE ? storage_sync_directory(storage, "") : error;
 }
 
 static bool is_present(void *context, const char *topic, int32_t partition)
@@ -84,13 +58,10 @@ static bool is_present(void *context, const char *topic, int32_t partition)
     return log_directory_is_present(context, topic, partition);
 }
 
-static void move_done(struct work *work)
+static void moves_note(struct core *core)
 {
-    struct core *core = core_of(work);
     struct core_conflict *conflict = &core->conflict;
     struct log_directory *directory = core->options.directory;
-    if (!step_ended(core))
-        return;
     uint32_t moved = 0;
     for (uint32_t i = 0; i < conflict->count; i++) {
         if (conflict->logs[i].stays)
@@ -103,7 +74,6 @@ static void move_done(struct work *work)
            "path=%s moved=%u kept=%u reason=\"they were written under other metadata\" do=\"see "
            "AFTER A DISASTER in topicfs-cluster(7)\"",
            conflict->path, moved, conflict->count - moved);
-    conflict->next(core, ERROR_NONE);
 }
 
 /* False: the cluster has no such partition. */
@@ -116,17 +86,18 @@ static bool partition_of(const struct core *core, const struct conflict_log *log
            catalog_partition_find(catalog, topic, log->index, ret_partition);
 }
 
-static void origins_run(struct work *work)
+static enum error origins_read(void *context)
 {
-    struct core *core = core_of(work);
+    struct core *core = context;
     for (uint32_t i = 0; i < core->conflict.count; i++) {
         struct conflict_log *log = &core->conflict.logs[i];
         enum error error = log_origin_read(core->options.storage, log->name, &log->origin);
         if (error == ERROR_NOT_FOUND || error == ERROR_MALFORMED)
             log->origin.topic_id = UUID_ZERO;
         else if (error != ERROR_NONE)
-            core->conflict.error = error;
+            return error;
     }
+    return ERROR_NONE;
 }
 
 static struct log_open_options open_options_of(const struct core *core,
@@ -148,11 +119,8 @@ static struct log_open_options open_options_of(const struct core *core,
     };
 }
 
-static void origins_done(struct work *work)
+static void staying_logs_choose(struct core *core)
 {
-    struct core *core = core_of(work);
-    if (!step_ended(core))
-        return;
     bool can_raise = catalog_level(core->options.catalog) >= CATALOG_LEVEL_RECOVERY;
     for (uint32_t i = 0; i < core->conflict.count; i++) {
         struct conflict_log *log = &core->conflict.logs[i];
@@ -163,7 +131,6 @@ static void origins_done(struct work *work)
         if (log->stays)
             log->open = open_options_of(core, log);
     }
-    work_start(core, move_run, move_done);
 }
 
 /* Only counts while there is no room. */
@@ -179,106 +146,80 @@ static void log_note(void *context, const char *topic, int32_t partition)
     conflict->count++;
 }
 
-static void find_run(struct work *work)
+static enum error conflict_file_read(void *context)
 {
-    struct core_conflict *conflict = &core_of(work)->conflict;
-    enum error error = conflict_find(core_of(work)->options.storage, conflict->path);
-    conflict->is_found = error == ERROR_NONE;
-    conflict->error = error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    struct core *core = context;
+    return conflict_find(core->options.storage, core->conflict.path);
 }
 
-static void find_done(struct work *work)
+enum error core_conflict_begin_await(struct core *core)
 {
-    struct core *core = core_of(work);
     struct core_conflict *conflict = &core->conflict;
-    if (!step_ended(core))
-        return;
-    if (!conflict->is_found) {
-        conflict->next(core, ERROR_NONE);
-        return;
-    }
+    enum error error = work_result_await(&core->start, WORK_LOG, conflict_file_read, core);
+    if (error != ERROR_NONE)
+        return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    conflict->is_found = true;
     log_directory_each_present(core->options.directory, log_note, conflict);
-    conflict->logs = memory_allocate_array(conflict->count + 1, sizeof *conflict->logs);
+    conflict->logs =
+        arena_allocate_array(&core->start.arena, conflict->count + 1, sizeof *conflict->logs);
     conflict->count = 0;
-    if (conflict->logs == NULL) {
-        conflict->next(core, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    if (conflict->logs == NULL)
+        return ERROR_OUT_OF_MEMORY;
     log_directory_each_present(core->options.directory, log_note, conflict);
-    work_start(core, origins_run, origins_done);
-}
-
-void core_conflict_begin(struct core *core, void (*next)(struct core *core, enum error error))
-{
-    core->conflict = (struct core_conflict){.is_looked_for = true, .next = next};
-    work_start(core, find_run, find_done);
+    error = work_result_await(&core->start, WORK_LOG, origins_read, core);
+    if (error != ERROR_NONE)
+        return error;
+    staying_logs_choose(core);
+    error = work_result_await(&core->start, WORK_LOG, logs_move, core);
+    if (error == ERROR_NONE)
+        moves_note(core);
+    return error;
 }
 
 /* ---- after it ---- */
 
-/* The checkpoints must not outlive the file: they name logs that are gone. */
-static void remove_run(struct work *work)
+/* A log takes no batch of a lower epoch than its last one. */
+static enum error epoch_raise_await(struct core *core, const struct conflict_log *log)
 {
-    struct core *core = core_of(work);
+    struct catalog_partition partition;
+    if (!log->stays || !partition_of(core, log, &partition) ||
+        log->origin.leader_epoch <= partition.leader_epoch)
+        return ERROR_NONE;
+    struct catalog_command command = {
+        .kind = CATALOG_EPOCH_RAISE,
+        .topic_id = log->origin.topic_id,
+        .partition = {.index = log->index, .leader_epoch = log->origin.leader_epoch},
+        .node_id = core->options.node_id,
+        .node_epoch = core->node_epoch};
+    enum error error =
+        proposal_await(&core->start, &core->broker, &command, PROPOSAL_WITHOUT_DEADLINE, NULL);
+    /* The topic may have been deleted meanwhile. */
+    return partition_of(core, log, &partition) ? error : procedure_error(&core->start);
+}
+
+/* The checkpoints must not outlive the file: they name logs that are gone. */
+static enum error conflict_file_remove(void *context)
+{
+    struct core *core = context;
     struct storage *storage = core->options.storage;
     log_checkpoint_run(core->options.directory, &core->conflict.checkpoint);
     enum error error = core->conflict.checkpoint.error;
     if (error == ERROR_NONE)
         error = storage_remove(storage, CONFLICT_FILE);
-    core->conflict.error = error == ERROR_NONE ? storage_sync_directory(storage, "") : error;
+    return error == ERROR_NONE ? storage_sync_directory(storage, "") : error;
 }
 
-static void remove_done(struct work *work)
-{
-    struct core *core = core_of(work);
-    void (*next)(struct core *, enum error) = core->conflict.next;
-    log_checkpoint_end(core->options.directory, &core->conflict.checkpoint);
-    if (!step_ended(core))
-        return;
-    core_conflict_done(core);
-    next(core, ERROR_NONE);
-}
-
-static void epochs_raise(struct core *core);
-
-/* Its topic may have been deleted meanwhile. */
-static void epoch_raised(struct catalog_proposal *proposal)
-{
-    struct core *core = container_of(proposal, struct core, proposal);
-    struct catalog_partition partition;
-    if (partition_of(core, &core->conflict.logs[core->conflict.count], &partition))
-        core->conflict.error = proposal->outcome.error;
-    if (step_ended(core))
-        epochs_raise(core);
-}
-
-/* A log takes no batch of a lower epoch than its last one. */
-static void epochs_raise(struct core *core)
+enum error core_conflict_end_await(struct core *core)
 {
     struct core_conflict *conflict = &core->conflict;
-    while (conflict->count > 0) {
-        const struct conflict_log *log = &conflict->logs[--conflict->count];
-        struct catalog_partition partition;
-        if (!log->stays || !partition_of(core, log, &partition) ||
-            log->origin.leader_epoch <= partition.leader_epoch)
-            continue;
-        struct catalog_command command = {
-            .kind = CATALOG_EPOCH_RAISE,
-            .topic_id = log->origin.topic_id,
-            .partition = {.index = log->index, .leader_epoch = log->origin.leader_epoch},
-            .node_id = core->options.node_id,
-            .node_epoch = core->node_epoch};
-        core->proposing = true;
-        core->proposal.done = epoch_raised;
-        catalog_propose(core->options.catalog, &command, &core->proposal);
-        return;
-    }
+    enum error error = ERROR_NONE;
+    for (uint32_t i = 0; i < conflict->count && error == ERROR_NONE; i++)
+        error = epoch_raise_await(core, &conflict->logs[i]);
+    if (error != ERROR_NONE)
+        return error;
     (void)log_checkpoint_begin(core->options.directory, &conflict->checkpoint);
-    work_start(core, remove_run, remove_done);
-}
-
-void core_conflict_end(struct core *core, void (*next)(struct core *core, enum error error))
-{
-    core->conflict.next = next;
-    epochs_raise(core);
+    error = work_result_await(&core->start, WORK_LOG, conflict_file_remove, core);
+    log_checkpoint_end(core->options.directory, &conflict->checkpoint);
+    *conflict = (struct core_conflict){0};
+    return error;
 }

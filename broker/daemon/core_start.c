@@ -1,17 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A core's start, step by step; each step that waits names the next.
- *
- *   core_start -> cluster_named -> defaults_set -> registered -> recovered -> heartbeat -> started
- *                                                    ^
- *                     the controller lost sight of us: stale epoch
- */
+/* A core's start is the procedure start_run. It ends with the first heartbeat, and the node has
+ * started once the controller has unfenced it. core_stop_cluster cancels the procedure. */
 #include "backup/backup.h"
-#include "base/assertion.h"
 #include "catalog/roles.h"
 #include "catalog/unclean.h"
 #include "daemon/core.h"
 #include "daemon/takeover/takeover.h"
 #include "handle/cluster/cluster_view.h"
+#include "handle/proposal.h"
 #include "handle/security/access.h"
 #include "handle/topics/catch_up.h"
 #include "mirror/mirrors.h"
@@ -32,33 +28,12 @@ static void tell_started(struct core *core, enum error error, const char *step)
     core->options.started(core->options.context, error, step);
 }
 
-/* ---- proposing, one at a time ---- */
-
-static void proposal_done(struct catalog_proposal *proposal)
+/* `step` names the proposal in the message of a failed start. */
+static enum error propose_await(struct core *core, const struct catalog_command *command,
+                                const char *step)
 {
-    struct core *core = container_of(proposal, struct core, proposal);
-    core->proposing = false;
-    if (!core->cluster_stopped)
-        core->next(core);
-}
-
-static void propose(struct core *core, struct catalog_command *command, const char *step,
-                    void (*next)(struct core *core))
-{
-    ASSERT(!core->proposing);
-    core->proposing = true;
     core->step = step;
-    core->next = next;
-    core->proposal.done = proposal_done;
-    catalog_propose(core->options.catalog, command, &core->proposal);
-}
-
-static bool proposal_failed(struct core *core)
-{
-    if (core->proposal.outcome.error == ERROR_NONE)
-        return false;
-    tell_started(core, core->proposal.outcome.error, core->step);
-    return true;
+    return proposal_await(&core->start, &core->broker, command, PROPOSAL_WITHOUT_DEADLINE, NULL);
 }
 
 /* ---- heartbeat ---- */
@@ -92,19 +67,11 @@ static void unregistered(struct heartbeat_events *events)
         core->options.removed(core->options.context);
 }
 
-static void register_node(struct core *core, bool clean);
-
 /* Another registration of this id came between, or ours is not known any more as it was: this
  * process has lost nothing. */
 static void stale_epoch(struct heartbeat_events *events)
 {
     core_register_again(core_of(events));
-}
-
-void core_register_again(struct core *core)
-{
-    if (!core->proposing && !core->cluster_stopped)
-        register_node(core, true);
 }
 
 static void disk_look(void *context, int64_t *ret_total_bytes, int64_t *ret_free_bytes)
@@ -153,188 +120,7 @@ static enum error heartbeat_make(struct core *core)
 
 /* ---- registering ---- */
 
-static void register_first(struct core *core);
-
-static void register_again(struct timer *timer)
-{
-    register_first(container_of(timer, struct core, register_timer));
-}
-
-/* The session of this node's last life, at another address, may not be over yet. */
-static bool registration_waits(struct core *core)
-{
-    struct executor *executor = core->options.executor;
-    if (core->proposal.outcome.error != ERROR_DUPLICATE_BROKER_REGISTRATION ||
-        executor_monotonic_ms(executor) >= core->register_until_ms)
-        return false;
-    core->register_timer.fire = register_again;
-    executor_timer_start(executor, &core->register_timer, REGISTER_RETRY_MS);
-    return true;
-}
-
-/* The partitions are there as the last life left them. */
-static void recovered(struct core *core, enum error error)
-{
-    if (error == ERROR_NONE && core->options.caller != NULL)
-        error = core_join_replication(core);
-    if (error == ERROR_NONE && core->options.caller != NULL)
-        error = heartbeat_make(core);
-    if (error != ERROR_NONE) {
-        tell_started(core, error, "take up the partitions");
-        return;
-    }
-    core->opened = true;
-    core_disk_start(core);
-    if (core->heartbeat != NULL)
-        heartbeat_start(core->heartbeat, core->node_epoch);
-    else
-        tell_started(core, ERROR_NONE, NULL);
-}
-
-static void recovery_go_on(struct timer *timer)
-{
-    struct core *core = container_of(timer, struct core, recovery_timer);
-    if (partition_table_recover_on(core->broker.partitions))
-        recovered(core, ERROR_NONE);
-    else
-        executor_timer_start(core->options.executor, timer, RECOVERY_PAUSE_MS);
-}
-
-static void beat_again(struct timer *timer)
-{
-    const struct core *core = container_of(timer, struct core, register_timer);
-    heartbeat_start(core->heartbeat, core->node_epoch);
-}
-
-/* An outcome not known is asked for by the next heartbeat. Not at once: where this node is the
- * controller and its disk is full, both would be refused again without end. */
-static void registered_again(struct core *core)
-{
-    if (core->proposal.outcome.error == ERROR_NONE) {
-        core->node_epoch = core->proposal.outcome.index;
-        listeners_registered(&core->listeners, core->node_epoch);
-        heartbeat_start(core->heartbeat, core->node_epoch);
-        return;
-    }
-    core->register_timer.fire = beat_again;
-    executor_timer_start(core->options.executor, &core->register_timer, REGISTER_RETRY_MS);
-}
-
-static void take_up(struct core *core)
-{
-    enum error error = core_open(core);
-    bool recovers = !core->options.fresh && !log_directory_was_clean(core->options.directory);
-    if (error != ERROR_NONE || !recovers || partition_table_recover(core->broker.partitions)) {
-        recovered(core, error);
-        return;
-    }
-    core->recovery_timer.fire = recovery_go_on;
-    executor_timer_start(core->options.executor, &core->recovery_timer, RECOVERY_PAUSE_MS);
-}
-
-/* ---- Apache Kafka's metadata: no partition is opened before its settings are in ---- */
-
-static void taken_over(void *context, enum error error)
-{
-    struct core *core = context;
-    core->proposing = false;
-    if (error != ERROR_NONE)
-        tell_started(core, error, "take over Apache Kafka's metadata");
-    else if (!core->cluster_stopped)
-        take_up(core);
-}
-
-static void take_over(struct core *core)
-{
-    const struct core_options *options = &core->options;
-    if (options->takeover == NULL) {
-        take_up(core);
-        return;
-    }
-    core->proposing = true;
-    takeover_run(options->takeover, options->catalog, options->directory, taken_over, core);
-}
-
-static void levelled(struct core *core)
-{
-    if (!proposal_failed(core))
-        take_over(core);
-}
-
-/* ---- the registration on the disk: an old copy of the disk lacks it ---- */
-
-static void store_run(struct work *work)
-{
-    struct core *core = container_of(work, struct core, store);
-    core->store_error = log_registration_store(core->options.storage, core->node_epoch);
-}
-
-/* The node starts whatever comes of it: a full disk can be cleared only by a node that runs. The
- * cluster then expects the registration that the disk held before. */
-static void store_done(struct work *work)
-{
-    struct core *core = container_of(work, struct core, store);
-    core->proposing = false;
-    if (core->cluster_stopped)
-        return;
-    if (core->store_error == ERROR_NONE)
-        log_directory_note_registration(core->options.directory, core->node_epoch);
-    if (core->store_error != ERROR_NONE ||
-        catalog_level(core->options.catalog) < CATALOG_LEVEL_RECOVERY) {
-        take_over(core);
-        return;
-    }
-    struct catalog_command command = {.kind = CATALOG_NODE_STORED,
-                                      .node_id = core->options.node_id,
-                                      .node_epoch = core->node_epoch};
-    propose(core, &command, "confirm the registration", take_over);
-}
-
-static void store_registration(struct core *core)
-{
-    core->proposing = true;
-    core->store = (struct work){.run = store_run, .done = store_done};
-    executor_work_as(core->options.executor, WORK_LOG, &core->store);
-}
-
-static void conflict_ended(struct core *core, enum error error)
-{
-    if (error != ERROR_NONE)
-        tell_started(core, error, "finish setting the logs aside");
-    else
-        store_registration(core);
-}
-
-/* In a cluster the controller sees to the metadata level (replicate/core/level.c). */
-static void registered(struct core *core)
-{
-    if (core->opened) {
-        registered_again(core);
-        return;
-    }
-    if (registration_waits(core) || proposal_failed(core))
-        return;
-    core->node_epoch = core->proposal.outcome.index;
-    listeners_registered(&core->listeners, core->node_epoch);
-    if (core->conflict.is_found) {
-        core_conflict_end(core, conflict_ended);
-        return;
-    }
-    if (core->options.caller != NULL) {
-        store_registration(core);
-        return;
-    }
-    if (catalog_level(core->options.catalog) >= CATALOG_LEVEL_NEWEST) {
-        take_over(core);
-        return;
-    }
-    struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
-                                      .feature = slice_of(catalog_level_feature),
-                                      .feature_level = CATALOG_LEVEL_NEWEST};
-    propose(core, &command, "raise the metadata level", levelled);
-}
-
-static void register_node(struct core *core, bool clean)
+static enum error register_await(struct core *core, bool clean)
 {
     const struct core_options *options = &core->options;
     const struct log_identity *identity = log_directory_identity(options->directory);
@@ -359,38 +145,99 @@ static void register_node(struct core *core, bool clean)
     (void)snprintf(command.node.host, sizeof command.node.host, "%s", options->host);
     (void)snprintf(command.node.rack, sizeof command.node.rack, "%s",
                    options->rack == NULL ? "" : options->rack);
-    propose(core, &command, "register the node", registered);
+    struct catalog_outcome outcome;
+    enum error error =
+        proposal_await(&core->start, &core->broker, &command, PROPOSAL_WITHOUT_DEADLINE, &outcome);
+    if (error == ERROR_NONE) {
+        core->node_epoch = outcome.index;
+        listeners_registered(&core->listeners, core->node_epoch);
+    }
+    return error;
 }
 
-static void conflict_looked_for(struct core *core, enum error error)
+/* The next heartbeat asks for an outcome that is not known. It comes after a pause: where this node
+ * is the controller and its disk is full, both would be refused again without end. */
+static void register_again_run(struct procedure *self)
 {
-    if (error != ERROR_NONE)
-        tell_started(core, error, "set the logs aside, as " CONFLICT_FILE " asks");
-    else
-        register_first(core);
+    struct core *core = container_of(self, struct core, start);
+    if (register_await(core, true) == ERROR_NONE ||
+        pause_await(self, REGISTER_RETRY_MS) == ERROR_NONE)
+        heartbeat_start(core->heartbeat, core->node_epoch);
+}
+
+void core_register_again(struct core *core)
+{
+    if (!procedure_is_running(&core->start) && !core->cluster_stopped)
+        procedure_start(&core->start, core->options.executor, register_again_run, NULL);
 }
 
 /* Only the clean mark says that nothing is missing. A directory without partitions may have had
  * some whose names a power cut took away, and was in sync with them. */
-static void register_first(struct core *core)
+static enum error register_first_await(struct core *core, int64_t until_ms)
 {
-    if (core->options.caller != NULL && !core->conflict.is_looked_for)
-        core_conflict_begin(core, conflict_looked_for);
-    else
-        register_node(core,
-                      log_directory_was_clean(core->options.directory) && !core->conflict.is_found);
+    bool clean = log_directory_was_clean(core->options.directory) && !core->conflict.is_found;
+    enum error error;
+    core->step = "register the node";
+    /* The session of this node's last life, at another address, may not be over yet. */
+    while ((error = register_await(core, clean)) == ERROR_DUPLICATE_BROKER_REGISTRATION &&
+           executor_monotonic_ms(core->options.executor) < until_ms)
+        (void)pause_await(&core->start, REGISTER_RETRY_MS);
+    return error;
+}
+
+static enum error registration_store(void *context)
+{
+    const struct core *core = context;
+    return log_registration_store(core->options.storage, core->node_epoch);
+}
+
+/* An old copy of the disk lacks the registration. The node starts even if it cannot be stored,
+ * because only a running node can clear a full disk. The cluster then expects the registration that
+ * the disk held before. */
+static void registration_confirm_await(struct core *core)
+{
+    struct catalog_command command = {.kind = CATALOG_NODE_STORED,
+                                      .node_id = core->options.node_id,
+                                      .node_epoch = core->node_epoch};
+    if (work_result_await(&core->start, WORK_LOG, registration_store, core) != ERROR_NONE)
+        return;
+    log_directory_note_registration(core->options.directory, core->node_epoch);
+    if (catalog_level(core->options.catalog) >= CATALOG_LEVEL_RECOVERY)
+        (void)propose_await(core, &command, "confirm the registration");
+}
+
+static enum error register_in_cluster_await(struct core *core, int64_t until_ms)
+{
+    core->step = "set the logs aside, as " CONFLICT_FILE " asks";
+    enum error error = core_conflict_begin_await(core);
+    if (error == ERROR_NONE)
+        error = register_first_await(core, until_ms);
+    if (error == ERROR_NONE && core->conflict.is_found) {
+        core->step = "finish setting the logs aside";
+        error = core_conflict_end_await(core);
+    }
+    if (error != ERROR_NONE)
+        return error;
+    registration_confirm_await(core);
+    return procedure_error(&core->start);
+}
+
+/* In a cluster the controller sees to the metadata level (replicate/core/level.c). */
+static enum error register_alone_await(struct core *core, int64_t until_ms)
+{
+    struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
+                                      .feature = slice_of(catalog_level_feature),
+                                      .feature_level = CATALOG_LEVEL_NEWEST};
+    enum error error = register_first_await(core, until_ms);
+    if (error != ERROR_NONE || catalog_level(core->options.catalog) >= CATALOG_LEVEL_NEWEST)
+        return error;
+    return propose_await(core, &command, "raise the metadata level");
 }
 
 /* ---- the cluster ---- */
 
-static void roles_told(struct core *core)
-{
-    if (!proposal_failed(core))
-        register_first(core);
-}
-
 /* Before the registration, so that a controller is never taken for a broker. */
-static void tell_roles(struct core *core)
+static enum error roles_store_await(struct core *core)
 {
     const struct core_options *options = &core->options;
     char name[ROLES_NOTE_BYTES];
@@ -400,39 +247,24 @@ static void tell_roles(struct core *core)
         .feature = roles_note(options->node_id, name),
         .feature_level = (int16_t)(options->roles | (allows_unclean ? ROLES_ALLOWS_UNCLEAN : 0))};
     if (roles_of(options->catalog, options->node_id) == command.feature_level)
-        register_first(core);
-    else
-        propose(core, &command, "store the node's roles", roles_told);
-}
-
-static void denial_set(struct core *core)
-{
-    if (!proposal_failed(core))
-        tell_roles(core);
+        return ERROR_NONE;
+    return propose_await(core, &command, "store the node's roles");
 }
 
 /* A cluster is new until its first node registers. So a crash cannot lose the mark, and founders
  * that are configured alike all see it before they serve. */
-static void set_denial(struct core *core)
+static enum error denial_set_await(struct core *core)
 {
-    if (!core->options.founds_denying || catalog_node_count(core->options.catalog) > 0) {
-        tell_roles(core);
-        return;
-    }
+    if (!core->options.founds_denying || catalog_node_count(core->options.catalog) > 0)
+        return ERROR_NONE;
     struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
                                       .feature = slice_of(ACCESS_DEFAULT_FEATURE),
                                       .feature_level = 1};
-    propose(core, &command, "deny by default", denial_set);
-}
-
-static void defaults_set(struct core *core)
-{
-    if (!proposal_failed(core))
-        set_denial(core);
+    return propose_await(core, &command, "deny by default");
 }
 
 /* Three brokers that found together want three replicas from the first topic on. */
-static void set_defaults(struct core *core)
+static enum error defaults_set_await(struct core *core)
 {
     static const char *const values[][2] = {{"default.replication.factor", "3"},
                                             {"min.insync.replicas", "2"}};
@@ -448,42 +280,85 @@ static void set_defaults(struct core *core)
     const struct founding *founding = core->options.founding;
     if (founding == NULL || founding->member_count < FOUNDERS_FOR_REPLICAS || count == 0 ||
         (core->options.roles & ROLES_CONTROLLER_ONLY) != 0 ||
-        catalog_node_config(core->options.catalog, -1) != NULL) {
-        set_denial(core);
-        return;
-    }
+        catalog_node_config(core->options.catalog, -1) != NULL)
+        return ERROR_NONE;
     struct catalog_command command = {.kind = CATALOG_CONFIG_SET,
                                       .resource = CATALOG_RESOURCE_NODE,
                                       .resource_name = SLICE_EMPTY,
                                       .pairs = pairs,
                                       .pair_count = count};
-    propose(core, &command, "set the cluster's defaults", defaults_set);
+    return propose_await(core, &command, "set the cluster's defaults");
 }
 
-static void cluster_named(struct core *core)
-{
-    if (!proposal_failed(core))
-        set_defaults(core);
-}
-
-static void name_cluster(struct core *core)
+static enum error cluster_name_await(struct core *core)
 {
     const struct log_identity *identity = log_directory_identity(core->options.directory);
     struct uuid cluster_id = catalog_cluster_id(core->options.catalog);
     if (uuid_is_zero(&cluster_id)) {
         struct catalog_command command = {.kind = CATALOG_CLUSTER_INIT,
                                           .cluster_id = identity->cluster_id};
-        propose(core, &command, "found the cluster", cluster_named);
-    } else if (!uuid_equals(&cluster_id, &identity->cluster_id)) {
-        tell_started(core, ERROR_INCONSISTENT_CLUSTER_ID, "compare raft and meta.properties");
-    } else if (catalog_node_count(core->options.catalog) == 0) {
-        set_defaults(core); /* The founder that named the cluster may be slow to set them. */
-    } else {
-        set_denial(core);
+        enum error error = propose_await(core, &command, "found the cluster");
+        return error == ERROR_NONE ? defaults_set_await(core) : error;
     }
+    core->step = "compare raft and meta.properties";
+    if (!uuid_equals(&cluster_id, &identity->cluster_id))
+        return ERROR_INCONSISTENT_CLUSTER_ID;
+    /* The founder that named the cluster may be slow to set the defaults. */
+    return catalog_node_count(core->options.catalog) == 0 ? defaults_set_await(core) : ERROR_NONE;
 }
 
-/* ---- beginning ---- */
+/* ---- the start ---- */
+
+static enum error partitions_open_await(struct core *core)
+{
+    const struct core_options *options = &core->options;
+    core->step = "take up the partitions";
+    enum error error = core_open(core);
+    bool recovers = !options->fresh && !log_directory_was_clean(options->directory);
+    if (error == ERROR_NONE && recovers && !partition_table_recover(core->broker.partitions)) {
+        do
+            error = pause_await(&core->start, RECOVERY_PAUSE_MS);
+        while (error == ERROR_NONE && !partition_table_recover_on(core->broker.partitions));
+    }
+    if (error == ERROR_NONE && options->caller != NULL)
+        error = core_join_replication(core);
+    if (error == ERROR_NONE && options->caller != NULL)
+        error = heartbeat_make(core);
+    return error;
+}
+
+static void start_run(struct procedure *self)
+{
+    struct core *core = container_of(self, struct core, start);
+    const struct core_options *options = &core->options;
+    int64_t until_ms = executor_monotonic_ms(options->executor) +
+                       2 * config_node_number(options->config, "broker.session.timeout.ms");
+    enum error error = cluster_name_await(core);
+    if (error == ERROR_NONE)
+        error = denial_set_await(core);
+    if (error == ERROR_NONE)
+        error = roles_store_await(core);
+    if (error == ERROR_NONE)
+        error = options->caller != NULL ? register_in_cluster_await(core, until_ms)
+                                        : register_alone_await(core, until_ms);
+    /* No partition of Apache Kafka's is opened before its settings are in the catalog. */
+    if (error == ERROR_NONE && options->takeover != NULL) {
+        core->step = "take over Apache Kafka's metadata";
+        error = takeover_await(self, options->takeover, &core->broker, options->directory);
+    }
+    if (error == ERROR_NONE)
+        error = partitions_open_await(core);
+    if (error != ERROR_NONE) {
+        tell_started(core, error, core->step);
+        return;
+    }
+    core->opened = true;
+    core_disk_start(core);
+    if (core->heartbeat != NULL)
+        heartbeat_start(core->heartbeat, core->node_epoch);
+    else
+        tell_started(core, ERROR_NONE, NULL);
+}
 
 static int32_t controller_id(const struct broker *broker)
 {
@@ -555,8 +430,6 @@ enum error core_start(struct core *core, const struct core_options *options)
 {
     struct broker *broker = &core->broker;
     core->options = *options;
-    core->register_until_ms = executor_monotonic_ms(options->executor) +
-                              2 * config_node_number(options->config, "broker.session.timeout.ms");
     broker->storage = options->storage;
     broker->data_directory = options->data_directory;
     broker->node_id = options->node_id;
@@ -566,6 +439,6 @@ enum error core_start(struct core *core, const struct core_options *options)
     if (error == ERROR_NONE && options->caller != NULL)
         error = cluster_parts_make(core);
     if (error == ERROR_NONE)
-        name_cluster(core);
+        procedure_start(&core->start, options->executor, start_run, NULL);
     return error;
 }

@@ -52,13 +52,13 @@ static enum error run_once(struct node *node)
                      &node->failure);
     if (error == ERROR_NONE) {
         node->control_opened = true;
+        node->stopping.control = &node->control;
         node_readiness_watch(node);
-        error = node_start(node);
-        if (error != ERROR_NONE)
-            node_start_failed(node, error, "start");
-        else if (node->settings->cluster.node_count > 0)
-            http_port_announce(node->http); /* The node may wait for the others for long. */
-        control_run(&node->control);
+        node_start(node);
+        if (node->minority.catalog != NULL)
+            node_minority_wait_for_majority(node);
+        (void)node_wait(node, NULL, CONTROL_FOREVER);
+        node_shut_down(node);
         error = node->failure.code;
     }
     node_done(node);

@@ -45,9 +45,6 @@ enum node_state { NODE_STARTING, NODE_RUNNING, NODE_STOPPING, NODE_STOPPED };
 
 /* See node_minority.c. */
 struct node_minority {
-    uv_timer_t timer;
-    bool timer_opened;
-    int64_t waited_ms;       /* Without a leader. */
     struct catalog *catalog; /* Of the core that only reads; NULL: there is none. */
     struct control_call verdict_call;
     enum lineage_verdict verdict;
@@ -95,29 +92,20 @@ struct node {
     struct registry_port registry_port;
     bool registry_refusal_is_reported;
     struct node_readiness readiness;
-    enum error core_error; /* The result of the core's start, and its step. */
-    const char *core_step;
+    /* These operations may end after a stop has cut the start short. */
+    struct control_event cluster_found, engine_ready, core_started;
+    const char *core_step; /* It names the step in which the core's start failed. */
 
     bool is_hasty; /* It founds without listening first: see node_haste.c. */
     struct control_call haste_undone;
-    struct control_call cluster_found;
-    struct control_call core_started;
     struct control_call conflict_found;
     struct control_call removed;
     atomic_bool is_removed;
-    bool is_new_instance; /* It has not been a member with this $TOPICFS_INSTANCE. */
-    struct control_call handed_over;
-    struct control_call peers_closed;
-    struct control_call port_closed;
-    bool port_is_closed;
-    bool core_quietening;
-    bool engine_stopping;
-    bool engine_is_closed;
+    bool is_new_instance;           /* It has not been a member with this $TOPICFS_INSTANCE. */
     struct control_call stop_asked; /* By the mount. */
-    uv_timer_t stop_timer;          /* Waits for partitions, and the deadline of stopping. */
+    struct control_event stopping;
     int64_t stop_started_ms;
-    int64_t quiet_asked_ms;
-    bool stop_timer_opened;
+    bool has_run;             /* The stop came after the start had ended. */
     struct work reserve_work; /* Its run is NULL unless it is under way. */
     uv_timer_t reserve_timer; /* While running: looks after the reserve. */
     bool reserve_timer_opened;
@@ -140,8 +128,15 @@ int node_run(const struct options *options, const struct settings *settings,
 
 /* ---- for the steps, in node_start.c and node_stop.c ---- */
 
-/* Binds the port, opens data and engine; the rest follows on the loop. */
-enum error node_start(struct node *node);
+/* Returns when the node runs, or is to stop. */
+void node_start(struct node *node);
+
+/* Runs the control loop until the event is set. False: the node is to stop, or the time is up. */
+static inline bool node_wait(struct node *node, const struct control_event *event,
+                             int64_t timeout_ms)
+{
+    return control_wait(&node->control, event, &node->stopping, timeout_ms);
+}
 
 /* Something refused after the loop began: remembers why and stops. */
 void node_start_failed(struct node *node, enum error error, const char *step);
@@ -149,14 +144,14 @@ void node_start_failed(struct node *node, enum error error, const char *step);
 /* What other nodes and clients reach the first listener by. */
 int32_t node_advertised_port(const struct node *node);
 
-/* The node knows which cluster it is in: opens the engine. */
-enum error node_cluster_agreed(struct node *node);
-
-/* Begins to stop; again is harmless. */
+/* Ends every node_wait, so that node_shut_down follows. Again is harmless. */
 void node_stop(struct node *node);
 
 /* Stops the node and starts it again. Programs that use the mount wait meanwhile. */
 void node_restart(struct node *node);
+
+/* Returns when the control loop has ended. */
+void node_shut_down(struct node *node);
 
 /* After the loop: frees whatever node_start made. */
 void node_done(struct node *node);
@@ -200,10 +195,12 @@ void node_stop_removed(struct node *node);
 
 /* ---- node_minority.c ---- */
 
-/* The engine runs: if it finds no leader in time, the node serves reads (node_serve_reads). */
-void node_minority_watch(struct node *node);
-void node_minority_unwatch(struct node *node);
-void node_serve_reads(struct node *node);
+/* Waits for the engine. If that finds no leader in time, it sets minority.catalog and returns
+ * true: the node then serves reads. */
+bool node_minority_wait_for_leader(struct node *node);
+
+/* Restarts such a node when the quorum is back. */
+void node_minority_wait_for_majority(struct node *node);
 
 /* For sightings_options.lineage_met. Inside the monitor. */
 void node_minority_lineage_met(void *context, enum lineage_verdict verdict,

@@ -270,59 +270,12 @@ enum error node_cluster_open(struct node *node)
 
 /* ---- finding ---- */
 
-static enum error bootstrap_begin(struct node *node);
-
-/* The node keeps its id and data. Its new registration has no in-sync or eligible place. */
-static void rejoin(struct node *node)
-{
-    report(REPORT_NOTICE, "node_rejoins", "",
-           "node=%d reason=\"it was removed, and has another TOPICFS_INSTANCE now\"",
-           node->cluster.founding.node_id);
-    monitor_enter(node->control.monitor);
-    node_cluster_stop_finding(node);
-    enum error error = bootstrap_begin(node);
-    monitor_leave(node->control.monitor);
-    if (error != ERROR_NONE)
-        node_start_failed(node, error, "join the cluster again");
-}
-
-static void found_run(struct control_call *call)
-{
-    struct node *node = container_of(call, struct node, cluster_found);
-    struct node_cluster *cluster = &node->cluster;
-    if (node->state != NODE_STARTING)
-        return;
-    if (cluster->bootstrap_error == ERROR_BROKER_ID_NOT_REGISTERED) {
-        if (node->is_new_instance)
-            rejoin(node);
-        else
-            node_stop_removed(node);
-        return;
-    }
-    if (cluster->bootstrap_error != ERROR_NONE) {
-        node->failure = cluster->bootstrap_failure;
-        node_start_failed(node, cluster->bootstrap_error, "find the cluster");
-        return;
-    }
-    enum error error = node_cluster_agreed(node);
-    if (error != ERROR_NONE) {
-        node_start_failed(node, error, "start");
-        return;
-    }
-    monitor_enter(node->control.monitor);
-    sightings_attend(cluster->sightings, &cluster->quorum.quorum);
-    monitor_leave(node->control.monitor);
-    node_minority_watch(node);
-}
-
 /* Inside the monitor. */
-static void find_ended(struct node *node, enum error error, const struct failure *failure)
+static void search_ended(void *context, enum error error, const struct failure *failure)
 {
-    struct node_cluster *cluster = &node->cluster;
-    cluster->bootstrap_error = error;
-    cluster->bootstrap_failure = *failure;
-    node->cluster_found.run = found_run;
-    control_post(&node->control, &node->cluster_found);
+    struct node *node = context;
+    node->cluster.bootstrap_failure = *failure;
+    control_event_end(&node->cluster_found, error);
 }
 
 static struct bootstrap_address advertised_of(struct node *node)
@@ -334,11 +287,6 @@ static struct bootstrap_address advertised_of(struct node *node)
 }
 
 /* ---- of a node that is in a cluster ---- */
-
-static void looked_around(void *context, enum error error, const struct failure *failure)
-{
-    find_ended(context, error, failure);
-}
 
 static void removed(void *context)
 {
@@ -369,7 +317,7 @@ static enum error sightings_make(struct node *node)
         .cluster_id = cluster->founding.cluster_id,
         .node_uuid = cluster->founding.node_uuid,
         .incarnation_id = cluster->incarnation_id,
-        .looked = looked_around,
+        .looked = search_ended,
         .removed = removed,
         .lacks_lease = lacks_lease,
         .plausible = may_have_moved,
@@ -393,7 +341,7 @@ static void bootstrap_done(void *context, enum error error, const struct failure
     cluster->bootstrap = NULL;
     if (error == ERROR_NONE)
         error = sightings_make(node);
-    find_ended(node, error, &reason);
+    search_ended(node, error, &reason);
 }
 
 static void bootstrap_waits(void *context, const char *text)
@@ -436,17 +384,40 @@ static enum error bootstrap_begin(struct node *node)
     return error;
 }
 
-enum error node_cluster_find(struct node *node)
+/* CLOSING: the node is to stop. */
+static enum error search(struct node *node, bool is_member)
 {
     struct node_cluster *cluster = &node->cluster;
     monitor_enter(node->control.monitor);
-    enum error error = cluster->founding.agreed ? sightings_make(node) : bootstrap_begin(node);
-    if (error == ERROR_NONE && cluster->sightings != NULL)
+    node_cluster_stop_finding(node);
+    node->cluster_found = (struct control_event){.control = &node->control};
+    enum error error = is_member ? sightings_make(node) : bootstrap_begin(node);
+    if (error == ERROR_NONE && is_member)
         sightings_start(cluster->sightings);
     monitor_leave(node->control.monitor);
     if (error != ERROR_NONE)
-        return failure_at(&node->failure, error, "look for the cluster");
-    return ERROR_NONE;
+        return error;
+    return node_wait(node, &node->cluster_found, CONTROL_FOREVER) ? node->cluster_found.error
+                                                                  : ERROR_CLOSING;
+}
+
+bool node_cluster_find(struct node *node)
+{
+    enum error error = search(node, node->cluster.founding.agreed);
+    /* The node keeps its id and data. Its new registration has no in-sync or eligible place. */
+    while (error == ERROR_BROKER_ID_NOT_REGISTERED && node->is_new_instance) {
+        report(REPORT_NOTICE, "node_rejoins", "",
+               "node=%d reason=\"it was removed, and has another TOPICFS_INSTANCE now\"",
+               node->cluster.founding.node_id);
+        error = search(node, false);
+    }
+    if (error == ERROR_BROKER_ID_NOT_REGISTERED) {
+        node_stop_removed(node);
+    } else if (error != ERROR_NONE && node->state == NODE_STARTING) {
+        node->failure = node->cluster.bootstrap_failure;
+        node_start_failed(node, error, "find the cluster");
+    }
+    return error == ERROR_NONE;
 }
 
 void node_cluster_stop_finding(struct node *node)
@@ -499,25 +470,6 @@ enum error node_cluster_identify(struct node *node)
 }
 
 /* ---- ending ---- */
-
-/* On the peers' thread. */
-static void peers_closed(void *context)
-{
-    struct node *node = context;
-    control_post(&node->control, &node->peers_closed);
-}
-
-void node_cluster_close_peers(struct node *node)
-{
-    struct node_cluster *cluster = &node->cluster;
-    if (cluster->peers_closing)
-        return;
-    cluster->peers_closing = true;
-    if (cluster->links.peers[0] != NULL)
-        lane_threads_close(&cluster->links, peers_closed, node);
-    else
-        control_post(&node->control, &node->peers_closed);
-}
 
 void node_cluster_free_transport(struct node *node)
 {

@@ -2,7 +2,7 @@
 /* What a node of a cluster has beside a node alone: the shared token, the way to the other nodes,
  * and how it came to its cluster.
  *
- *   node_cluster_open -> bootstrap: asks the others ----> node_cluster_agreed -> engine
+ *   node_cluster_open -> bootstrap: asks the others ----> engine
  *                    '-> in one already: sightings look -'
  *
  * On the control loop's thread, except where said. */
@@ -40,12 +40,9 @@ struct node_cluster {
     char copy_address[PEER_HOST_BYTES + 8];   /* Where a copy of our data was seen last. */
     struct node_prover prover;
     struct lane_threads links;
-    bool peers_closing;
-    bool peers_are_closed;
     struct engine_transport *transport;
     struct engine_quorum quorum;
     struct quorum_description description;
-    enum error bootstrap_error;
     struct failure bootstrap_failure;
 };
 
@@ -65,8 +62,8 @@ enum error node_cluster_tokens(const struct settings *settings, struct peer_toke
 enum error node_cluster_open(struct node *node);
 
 /* The port is served: looks for the cluster; or looks around, and goes on with the one that was
- * agreed before. */
-enum error node_cluster_find(struct node *node);
+ * agreed before. It waits for the result. False: the node is to stop. */
+bool node_cluster_find(struct node *node);
 
 /* Raft's beginning as it was agreed: members, bootstrap or join. `ret_members` has
  * FOUNDING_MEMBERS_MAX. */
@@ -78,9 +75,6 @@ enum error node_cluster_identify(struct node *node);
 
 /* Ends what is still on its way to a cluster. Inside the monitor. */
 void node_cluster_stop_finding(struct node *node);
-
-/* Calls end, then `closed` is posted to the control loop. */
-void node_cluster_close_peers(struct node *node);
 
 /* After the loop has no engine any more; frees the transport, then, in node_done, the rest. */
 void node_cluster_free_transport(struct node *node);

@@ -19,7 +19,8 @@ enum {
 
 /* ---- serving reads ---- */
 
-static bool has_waited_enough(struct node *node)
+/* -1: the quorum has a leader. */
+static int64_t patience_ms(struct node *node)
 {
     const struct cluster_settings *settings = &node->settings->cluster;
     uint32_t silent = 0;
@@ -29,9 +30,9 @@ static bool has_waited_enough(struct node *node)
         silent += sightings_silent(node->cluster.sightings, settings->nodes[i].host,
                                    settings->nodes[i].port);
     monitor_leave(node->control.monitor);
-    node->minority.waited_ms = has_leader ? 0 : node->minority.waited_ms + LOOK_MS;
-    return node->minority.waited_ms >=
-           (2 * silent >= settings->node_count ? SILENCE_MS : ELECTION_MS);
+    if (has_leader)
+        return -1;
+    return 2 * silent >= settings->node_count ? SILENCE_MS : ELECTION_MS;
 }
 
 static enum error image_read(struct node *node, const char *directory, struct failure *failure)
@@ -53,14 +54,11 @@ static enum error image_read(struct node *node, const char *directory, struct fa
     return error;
 }
 
-static void look(uv_timer_t *timer)
+static bool catalog_load(struct node *node)
 {
-    struct node *node = timer->data;
     const struct founding *founding = &node->cluster.founding;
     struct failure failure = {0};
     char kept[CHANGEOVER_NAME_BYTES];
-    if (node->state != NODE_STARTING || !has_waited_enough(node))
-        return;
     enum error error = image_read(node, CHANGEOVER_LOG, &failure);
     /* It follows a recovery, and the new controller went away before it had sent the log. */
     if (error == ERROR_NOT_FOUND && founding->step == FOUNDING_JOINING)
@@ -68,32 +66,37 @@ static void look(uv_timer_t *timer)
     if (error != ERROR_NONE) {
         report(REPORT_INFO, "cluster_waiting", "", "for=\"a majority\" reason=\"%s\" lost=nothing",
                failure.where);
-        node->minority.waited_ms = 0;
-        return;
+        return false;
     }
-    (void)uv_timer_stop(timer);
     report(REPORT_WARNING, "started_without_majority", "",
            "reason=\"no controller was elected: writes are refused\" lost=nothing do=\"start the "
            "other nodes; if they are gone for good, see topicfs recover in topicfs-cluster(7)\"");
-    node_serve_reads(node);
+    return true;
 }
 
-void node_minority_watch(struct node *node)
+bool node_minority_wait_for_leader(struct node *node)
 {
-    struct node_minority *minority = &node->minority;
-    if (!data_is_identified(&node->data)) /* A new node has nothing to read. */
-        return;
-    minority->timer_opened = uv_timer_init(&node->control.loop, &minority->timer) == 0;
-    minority->timer.data = node;
-    if (minority->timer_opened)
-        (void)uv_timer_start(&minority->timer, look, LOOK_MS, LOOK_MS);
+    int64_t waited_ms = 0;
+    while (!node_wait(node, &node->engine_ready, LOOK_MS) && node->state == NODE_STARTING) {
+        int64_t limit_ms = patience_ms(node);
+        waited_ms = limit_ms < 0 ? 0 : waited_ms + LOOK_MS;
+        /* A new node has nothing to read. */
+        if (limit_ms < 0 || waited_ms < limit_ms || !data_is_identified(&node->data))
+            continue;
+        if (catalog_load(node))
+            return true;
+        waited_ms = 0;
+    }
+    return false;
 }
 
-void node_minority_unwatch(struct node *node)
+void node_minority_wait_for_majority(struct node *node)
 {
-    if (node->minority.timer_opened)
-        uv_close((uv_handle_t *)&node->minority.timer, NULL);
-    node->minority.timer_opened = false;
+    if (node_wait(node, &node->engine_ready, CONTROL_FOREVER) &&
+        node->engine_ready.error == ERROR_NONE) {
+        report(REPORT_NOTICE, "majority_back", "", "lost=nothing");
+        node_restart(node);
+    }
 }
 
 /* ---- recoveries on other nodes ---- */

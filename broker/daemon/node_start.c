@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Starting, step by step; each step that waits names the next.
- *
- *   node_start -> [node_cluster_find] -> node_cluster_agreed -> engine_ready -> core_start -> serve
- */
+/* The start of a node. node_start at the end of this file has the order of the steps. */
 #include "daemon/node.h"
 
 #include "base/assertion.h"
@@ -215,7 +212,10 @@ int32_t node_advertised_port(const struct node *node)
 
 /* ---- the engine ---- */
 
-static void engine_ready(void *context, enum error error);
+static void engine_ready(void *node, enum error error)
+{
+    control_event_end(&((struct node *)node)->engine_ready, error);
+}
 
 /* The next start sets the metadata log and the replicas aside. */
 static void conflict_run(struct control_call *call)
@@ -237,7 +237,7 @@ static void engine_changed(void *context, const struct engine_state *state)
     }
 }
 
-enum error node_cluster_agreed(struct node *node)
+static enum error engine_begin(struct node *node)
 {
     const struct settings *settings = node->settings;
     char address[ENDPOINT_HOST_BYTES + 16];
@@ -265,6 +265,8 @@ enum error node_cluster_agreed(struct node *node)
     monitor_enter(node->control.monitor);
     node->cluster.quorum.engine = node->engine;
     catalog_set_proposer(node->catalog, engine_proposer(node->engine));
+    if (in_cluster(node))
+        sightings_attend(node->cluster.sightings, &node->cluster.quorum.quorum);
     monitor_leave(node->control.monitor);
     return ERROR_NONE;
 }
@@ -308,7 +310,7 @@ static struct mirror_dialer *mirror_dialer_of(struct node *node)
                              config_node_value(node->settings->config, "topicfs.mirror.dir", NULL));
 }
 
-enum error node_start(struct node *node)
+static enum error parts_open(struct node *node)
 {
     struct executor *executor = monitor_executor(node->control.monitor);
     node->started_ns = executor_monotonic_ns(executor);
@@ -337,11 +339,13 @@ enum error node_start(struct node *node)
     certificates_watch(&node->certificates, &node->control.loop, node->control.monitor,
                        &node->core.broker);
     if (!in_cluster(node))
-        return node_cluster_agreed(node);
+        return ERROR_NONE;
     error = node_cluster_open(node);
     if (error == ERROR_NONE)
         error = port_serve(node); /* The other nodes ask before there is a cluster. */
-    return error == ERROR_NONE ? node_cluster_find(node) : error;
+    if (error == ERROR_NONE)
+        http_port_announce(node->http); /* The node may wait for the others for long. */
+    return error;
 }
 
 /* ---- serving ---- */
@@ -456,27 +460,12 @@ static void serve(struct node *node)
 
 /* ---- the core ---- */
 
-static void core_started_run(struct control_call *call)
-{
-    struct node *node = container_of(call, struct node, core_started);
-    if (node->state != NODE_STARTING)
-        return;
-    if (node->core_error != ERROR_NONE)
-        node_start_failed(node, node->core_error, node->core_step);
-    else if (node->settings->backup_files != NULL)
-        node->settings->backup_files_restore(node, serve);
-    else
-        serve(node);
-}
-
-/* Inside the monitor, on any thread: the next steps run on the control loop. */
+/* Inside the monitor, on any thread. */
 static void core_started(void *context, enum error error, const char *step)
 {
     struct node *node = context;
-    node->core_error = error;
     node->core_step = step;
-    node->core_started.run = core_started_run;
-    control_post(&node->control, &node->core_started);
+    control_event_end(&node->core_started, error);
 }
 
 static void core_removed(void *context)
@@ -504,7 +493,7 @@ static uint32_t tell_listeners(struct node *node)
     return self.listener_count;
 }
 
-static void core_begin(struct node *node)
+static enum error core_begin(struct node *node)
 {
     const struct settings *settings = node->settings;
     const struct log_identity *identity = log_directory_identity(node->data.directory);
@@ -550,37 +539,43 @@ static void core_begin(struct node *node)
     enum error error =
         only_reads ? core_start_reading(&node->core, &options) : core_start(&node->core, &options);
     monitor_leave(node->control.monitor);
-    if (error != ERROR_NONE)
-        node_start_failed(node, error, "put the node together");
+    return error;
 }
 
-void node_serve_reads(struct node *node)
+/* An error stops the node. Returns whether the start goes on. */
+static bool step_take(struct node *node, enum error error, const char *step)
 {
-    core_begin(node);
-    if (node->state == NODE_STARTING)
+    if (error != ERROR_NONE)
+        node_start_failed(node, error, step);
+    return node->state == NODE_STARTING;
+}
+
+void node_start(struct node *node)
+{
+    node->engine_ready.control = node->core_started.control = &node->control;
+    if (!step_take(node, parts_open(node), "start"))
+        return;
+    if (in_cluster(node) && !node_cluster_find(node))
+        return;
+    if (!step_take(node, engine_begin(node), "start"))
+        return;
+    if (in_cluster(node) && node_minority_wait_for_leader(node)) {
+        if (step_take(node, core_begin(node), "put the node together"))
+            serve(node);
+        return;
+    }
+    if (!node_wait(node, &node->engine_ready, CONTROL_FOREVER) ||
+        !step_take(node, node->engine_ready.error, "start the metadata quorum"))
+        return;
+    /* The node is a member of the quorum, and its catalog holds all that was committed before. */
+    node_instance_store(node);
+    if (in_cluster(node) && !step_take(node, node_cluster_identify(node), "say whose data this is"))
+        return;
+    if (!step_take(node, core_begin(node), "put the node together") ||
+        !node_wait(node, &node->core_started, CONTROL_FOREVER) ||
+        !step_take(node, node->core_started.error, node->core_step))
+        return;
+    if (node->settings->backup_files == NULL ||
+        step_take(node, node->settings->backup_files_restore(node), "read the backup"))
         serve(node);
-}
-
-/* The catalog holds everything that was committed before; a fresh one learns its cluster's id. */
-static void engine_ready(void *context, enum error error)
-{
-    struct node *node = context;
-    node_minority_unwatch(node);
-    if (node->state == NODE_RUNNING && error == ERROR_NONE) {
-        report(REPORT_NOTICE, "majority_back", "", "lost=nothing");
-        node_restart(node);
-    }
-    if (node->state != NODE_STARTING)
-        return;
-    if (error != ERROR_NONE) {
-        node_start_failed(node, error, "start the metadata quorum");
-        return;
-    }
-    node_instance_store(node); /* Only a member of the quorum gets this far. */
-    if (in_cluster(node))
-        error = node_cluster_identify(node);
-    if (error != ERROR_NONE)
-        node_start_failed(node, error, "say whose data this is");
-    else
-        core_begin(node);
 }

@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Stopping, step by step; also what a failed start goes through, so every part may be missing.
- *
- *   node_stop -> [handed over] -> port closed -> core quiet -> engine closed -> [peers closed]
- *             -> partitions idle -> loop ends -> node_done
- */
+/* The stop of a node. A failed start goes through it too, so every part may be missing. */
 #include "daemon/node.h"
 
 #include "base/assertion.h"
@@ -38,70 +34,129 @@ void node_start_failed(struct node *node, enum error error, const char *step)
     node_stop(node);
 }
 
-/* ---- last steps ---- */
-
-static void loop_end(struct node *node)
+static void stop_ask(struct node *node)
 {
-    if (node->stop_timer_opened)
-        uv_close((uv_handle_t *)&node->stop_timer, NULL);
-    if (node->reserve_timer_opened)
-        uv_close((uv_handle_t *)&node->reserve_timer, NULL);
-    node_minority_unwatch(node);
-    node_readiness_unwatch(node);
-    service_status_end(&node->service_status);
-    certificates_unwatch(&node->certificates);
-    if (node->mount_timer_opened)
-        uv_close((uv_handle_t *)&node->mount_timer, NULL);
-    node->state = NODE_STOPPED;
-    control_close(&node->control);
-}
-
-static void partitions_wait(uv_timer_t *timer)
-{
-    struct node *node = timer->data;
-    monitor_enter(node->control.monitor);
-    bool idle = core_idle(&node->core);
-    monitor_leave(node->control.monitor); /* What was abandoned ends here. */
-    enum error error = ERROR_NONE;
-    if (idle) {
-        mount_free(node->mount); /* Its inodes hold partitions. */
-        node->mount = NULL;
-        files_door_free(node->files);
-        node->files = NULL;
-        monitor_enter(node->control.monitor);
-        /* A start that failed on the way has perhaps not recovered everything. */
-        error = core_close(&node->core, node->net_started);
-        monitor_leave(node->control.monitor);
-    }
-    if (error != ERROR_NONE)
-        report(REPORT_ERROR, "stop_unclean", "",
-               "reason=\"%s\" lost=nothing do=\"nothing: the next start recovers the logs\"",
-               error_text(error));
-    if (idle) {
-        loop_end(node);
+    if (node->state == NODE_STOPPING || node->state == NODE_STOPPED)
         return;
-    }
-    if (now_ms(node) - node->stop_started_ms >= STOP_DEADLINE_MS) {
+    node->has_run = node->state == NODE_RUNNING;
+    node->state = NODE_STOPPING;
+    node->stop_started_ms = now_ms(node);
+    control_event_set(&node->stopping);
+}
+
+void node_stop(struct node *node)
+{
+    node->restarts = false;
+    stop_ask(node);
+}
+
+void node_restart(struct node *node)
+{
+    ASSERT(node->state == NODE_STARTING || node->state == NODE_RUNNING);
+    node->restarts = true;
+    stop_ask(node);
+}
+
+/* ---- the steps ---- */
+
+static void event_wait(const struct control_event *event)
+{
+    (void)control_wait(event->control, event, NULL, CONTROL_FOREVER);
+}
+
+static void files_close(struct node *node)
+{
+    files_door_close(node->files);
+    node->mount_is_left = node->mount_is_left || (node->restarts && node->mount != NULL);
+    if (node->gives_way || node->restarts)
+        mount_leave(node->mount);
+    else
+        mount_close(node->mount);
+}
+
+/* Other nodes become the leaders of this node's partitions. It stops even if none can. A node that
+ * was removed leads nothing, and nobody would answer it. */
+static void leaderships_hand_over(struct node *node)
+{
+    struct control_event handed_over = {.control = &node->control};
+    if (!node->has_run || atomic_load(&node->is_removed) || node->restarts ||
+        !config_node_boolean(node->settings->config, "controlled.shutdown.enable"))
+        return;
+    monitor_enter(node->control.monitor);
+    bool has_begun = core_hand_over(&node->core, HAND_OVER_MS, control_event_end, &handed_over);
+    monitor_leave(node->control.monitor);
+    if (has_begun)
+        event_wait(&handed_over);
+    if (handed_over.error != ERROR_NONE)
         report(
-            REPORT_ERROR, "stop_unclean", "",
-            "reason=\"the disk did not finish in time\" lost=nothing do=\"check the disk; the next "
-            "start recovers the logs\"");
-        report_output_flush();
-        _exit(EXIT_FAILURE);
+            REPORT_WARNING, "handover_incomplete", "",
+            "reason=\"%s\" lost=nothing do=\"nothing: other nodes take this node's partitions over "
+            "when they see that it is gone\"",
+            error_text(handed_over.error));
+}
+
+static void port_close(struct node *node, struct control_event *closed)
+{
+    monitor_enter(node->control.monitor);
+    node_cluster_stop_finding(node);
+    rest_stop(node->registry_port.rest);
+    core_stop_requests(&node->core);
+    monitor_leave(node->control.monitor);
+    if (node->net_started)
+        net_close(node->net, PORT_GRACE_MS, control_event_set, closed);
+    else
+        control_event_set(closed);
+}
+
+static bool is_quiet(struct core *core)
+{
+    return core_quiet(core);
+}
+
+/* False: the time is up. */
+static bool core_wait(struct node *node, bool (*condition)(struct core *core), int64_t until_ms)
+{
+    for (;;) {
+        monitor_enter(node->control.monitor);
+        bool holds = condition(&node->core);
+        monitor_leave(node->control.monitor);
+        if (holds || now_ms(node) >= until_ms)
+            return holds;
+        (void)control_wait(&node->control, NULL, NULL, CHECK_INTERVAL_MS);
     }
 }
 
-static bool core_is_quiet(struct node *node)
+/* A proposal may wait for a leader that never comes. The engine's end ends it. */
+static void quorum_leave(struct node *node)
 {
+    struct control_event closed = {.control = &node->control};
     monitor_enter(node->control.monitor);
-    bool quiet = core_quiet(&node->core);
+    core_stop_cluster(&node->core);
     monitor_leave(node->control.monitor);
-    return quiet;
+    (void)core_wait(node, is_quiet, now_ms(node) + QUIET_MS);
+    monitor_enter(node->control.monitor);
+    node->cluster.quorum.engine = NULL; /* Changes of its members end as CLOSING from now on. */
+    monitor_leave(node->control.monitor);
+    if (node->engine != NULL) {
+        engine_close(node->engine, control_event_set, &closed);
+        event_wait(&closed);
+    }
+}
+
+/* Every call to another node ends, also at a node that does not answer. */
+static void links_close(struct node *node)
+{
+    struct control_event closed = {.control = &node->control};
+    if (node->cluster.links.peers[0] != NULL) {
+        lane_threads_close(&node->cluster.links, control_event_set, &closed);
+        event_wait(&closed);
+    }
+    (void)core_wait(node, is_quiet, INT64_MAX);
+    node_cluster_free_transport(node);
 }
 
 static void partitions_stop(struct node *node)
 {
-    node_cluster_free_transport(node);
     if (node->data.storage != NULL) /* Port, mount and quorum are closed: nobody waits any more. */
         storage_directory_guard(node->data.disk, NULL);
     monitor_enter(node->control.monitor);
@@ -110,201 +165,73 @@ static void partitions_stop(struct node *node)
     dead_rules_unwatch(&node->dead_rules);
     core_stop(&node->core);
     monitor_leave(node->control.monitor);
-    if (!node->stop_timer_opened) {
-        loop_end(node);
+    if (core_wait(node, core_idle, node->stop_started_ms + STOP_DEADLINE_MS))
         return;
-    }
-    (void)uv_timer_start(&node->stop_timer, partitions_wait, 0, CHECK_INTERVAL_MS);
+    report(REPORT_ERROR, "stop_unclean", "",
+           "reason=\"the disk did not finish in time\" lost=nothing do=\"check the disk; the next "
+           "start recovers the logs\"");
+    report_output_flush();
+    _exit(EXIT_FAILURE);
 }
 
-/* Engine and links have ended whatever was asked of them: only the word has to get around. */
-static void word_wait(uv_timer_t *timer)
+static void unclean_report(enum error error)
 {
-    struct node *node = timer->data;
-    if (!core_is_quiet(node))
-        return;
-    (void)uv_timer_stop(timer);
-    partitions_stop(node);
-}
-
-/* ---- links to other nodes ---- */
-
-static void peers_closed_run(struct control_call *call)
-{
-    struct node *node = container_of(call, struct node, peers_closed);
-    node->cluster.peers_are_closed = true;
-    if (core_is_quiet(node))
-        partitions_stop(node);
-    else
-        (void)uv_timer_start(&node->stop_timer, word_wait, 0, CHECK_INTERVAL_MS);
-}
-
-/* ---- engine ---- */
-
-static void engine_closed(void *context)
-{
-    struct node *node = context;
-    node->engine_is_closed = true;
-    if (!node->port_is_closed)
-        return;
-    node->peers_closed.run = peers_closed_run;
-    node_cluster_close_peers(node);
-}
-
-static void engine_stop(struct node *node)
-{
-    if (node->engine_stopping)
-        return;
-    node->engine_stopping = true;
-    monitor_enter(node->control.monitor);
-    node->cluster.quorum.engine = NULL; /* Changes of its members end as CLOSING from now on. */
-    monitor_leave(node->control.monitor);
-    if (node->engine != NULL)
-        engine_close(node->engine, engine_closed, node);
-    else
-        engine_closed(node);
-}
-
-/* ---- heartbeat, controller, fetchers ---- */
-
-/* What the quorum was asked may wait for a leader there never is again: the engine's end ends it.
- */
-static void quiet_wait(uv_timer_t *timer)
-{
-    struct node *node = timer->data;
-    if (!core_is_quiet(node) && now_ms(node) - node->quiet_asked_ms < QUIET_MS)
-        return;
-    (void)uv_timer_stop(timer);
-    engine_stop(node);
-}
-
-/* Every call under way ends, also those that wait at a node that does not answer. */
-static void core_quieten(struct node *node)
-{
-    if (node->core_quietening)
-        return;
-    node->core_quietening = true;
-    monitor_enter(node->control.monitor);
-    core_stop_cluster(&node->core);
-    monitor_leave(node->control.monitor);
-    node->quiet_asked_ms = now_ms(node);
-    if (!node->stop_timer_opened || core_is_quiet(node))
-        engine_stop(node);
-    else
-        (void)uv_timer_start(&node->stop_timer, quiet_wait, 0, CHECK_INTERVAL_MS);
-}
-
-/* ---- port ---- */
-
-static void port_closed_run(struct control_call *call)
-{
-    struct node *node = container_of(call, struct node, port_closed);
-    node->port_is_closed = true;
-    if (node->engine_is_closed)
-        engine_closed(node);
-    else
-        core_quieten(node);
-}
-
-/* On a loop's thread. */
-static void port_closed(void *context)
-{
-    struct node *node = context;
-    control_post(&node->control, &node->port_closed);
-}
-
-/* A request that waits for the quorum ends when the engine does. */
-static void port_waited(uv_timer_t *timer)
-{
-    core_quieten(timer->data);
-}
-
-static void port_stop(struct node *node)
-{
-    monitor_enter(node->control.monitor);
-    node_cluster_stop_finding(node);
-    rest_stop(node->registry_port.rest);
-    core_stop_requests(&node->core);
-    monitor_leave(node->control.monitor);
-    node->port_closed.run = port_closed_run;
-    if (node->net_started) {
-        (void)uv_timer_start(&node->stop_timer, port_waited, PORT_DEADLINE_MS, 0);
-        net_close(node->net, PORT_GRACE_MS, port_closed, node);
-    } else {
-        port_closed_run(&node->port_closed);
-    }
-}
-
-/* ---- leadership ---- */
-
-static void handed_over_run(struct control_call *call)
-{
-    port_stop(container_of(call, struct node, handed_over));
-}
-
-/* Inside the monitor. Also when nobody could take over: the node stops all the same. */
-static void handed_over(void *context, enum error error)
-{
-    struct node *node = context;
     if (error != ERROR_NONE)
-        report(
-            REPORT_WARNING, "handover_incomplete", "",
-            "reason=\"%s\" lost=nothing do=\"nothing: other nodes take this node's partitions over "
-            "when they see that it is gone\"",
-            error_text(error));
-    control_post(&node->control, &node->handed_over);
+        report(REPORT_ERROR, "stop_unclean", "",
+               "reason=\"%s\" lost=nothing do=\"nothing: the next start recovers the logs\"",
+               error_text(error));
 }
 
-/* Others lead what this node leads before it goes (controlled.shutdown.enable). A node that was
- * removed leads nothing, and nobody would answer it. */
-static bool hand_over(struct node *node)
+static void partitions_close(struct node *node)
 {
-    if (atomic_load(&node->is_removed) || node->restarts ||
-        !config_node_boolean(node->settings->config, "controlled.shutdown.enable"))
-        return false;
-    node->handed_over.run = handed_over_run;
+    mount_free(node->mount); /* Its inodes hold partitions. */
+    node->mount = NULL;
+    files_door_free(node->files);
+    node->files = NULL;
     monitor_enter(node->control.monitor);
-    bool begun = core_hand_over(&node->core, HAND_OVER_MS, handed_over, node);
+    /* A start that failed on the way has perhaps not recovered everything. */
+    enum error error = core_close(&node->core, node->net_started);
     monitor_leave(node->control.monitor);
-    return begun;
+    unclean_report(error);
 }
 
-static void stop_begin(struct node *node)
+static void loop_end(struct node *node)
 {
-    if (node->state == NODE_STOPPING || node->state == NODE_STOPPED)
-        return;
-    bool ran = node->state == NODE_RUNNING;
-    node->state = NODE_STOPPING;
-    node->stop_started_ms = now_ms(node);
+    if (node->reserve_timer_opened)
+        uv_close((uv_handle_t *)&node->reserve_timer, NULL);
+    node_readiness_unwatch(node);
+    service_status_end(&node->service_status);
+    certificates_unwatch(&node->certificates);
+    if (node->mount_timer_opened)
+        uv_close((uv_handle_t *)&node->mount_timer, NULL);
+    node->state = NODE_STOPPED;
+    control_close(&node->control);
+    control_run(&node->control);
+}
+
+void node_shut_down(struct node *node)
+{
+    struct control_event port_closed = {.control = &node->control};
+    ASSERT(node->state == NODE_STOPPING);
     node_readiness_update(node);
-    if (ran && !node->restarts) {
+    if (node->has_run && !node->restarts) {
         notify_service_manager("STOPPING=1");
         report(REPORT_INFO, "node_stopping", "", "node=%d", node->core.broker.node_id);
     }
-    files_door_close(node->files);
-    node->mount_is_left = node->mount_is_left || (node->restarts && node->mount != NULL);
-    if (node->gives_way || node->restarts)
-        mount_leave(node->mount);
-    else
-        mount_close(node->mount);
-    node->stop_timer_opened = uv_timer_init(&node->control.loop, &node->stop_timer) == 0;
-    node->stop_timer.data = node;
-    if (!ran || !hand_over(node))
-        port_stop(node);
+    files_close(node);
+    leaderships_hand_over(node);
+    port_close(node, &port_closed);
+    /* A request that waits for the quorum keeps the port open until the engine has ended. */
+    (void)control_wait(&node->control, &port_closed, NULL, PORT_DEADLINE_MS);
+    quorum_leave(node);
+    event_wait(&port_closed);
+    links_close(node);
+    partitions_stop(node);
+    partitions_close(node);
+    loop_end(node);
 }
 
-void node_stop(struct node *node)
-{
-    node->restarts = false;
-    stop_begin(node);
-}
-
-void node_restart(struct node *node)
-{
-    ASSERT(node->state == NODE_STARTING || node->state == NODE_RUNNING);
-    node->restarts = true;
-    stop_begin(node);
-}
+/* ---- after the loop ---- */
 
 /* The start has removed the mark of a clean stop, and has touched no log. */
 static void clean_mark_keep(struct node *node)
@@ -313,11 +240,7 @@ static void clean_mark_keep(struct node *node)
     if (!node->restarts || node->core.options.catalog != NULL ||
         !log_directory_was_clean(directory))
         return;
-    enum error error = log_directory_mark_clean(directory);
-    if (error != ERROR_NONE)
-        report(REPORT_ERROR, "stop_unclean", "",
-               "reason=\"%s\" lost=nothing do=\"nothing: the next start recovers the logs\"",
-               error_text(error));
+    unclean_report(log_directory_mark_clean(directory));
 }
 
 void node_done(struct node *node)

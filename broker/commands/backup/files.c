@@ -45,91 +45,67 @@ struct backup_files {
     struct options given; /* -F and -X. */
     struct options options;
     struct restore_order order;
-    /* While it restores. */
-    struct node *node;
-    void (*serve)(struct node *node);
-    struct timer timer;
-    struct control_call ended;
-    struct progress progress;
-    int64_t noted_ms;
     bool is_ordered;
-    struct failure failure; /* Why the mount is given up. */
 };
 
 /* ---- the restore ---- */
-
-static void ended_run(struct control_call *call)
-{
-    struct backup_files *files = container_of(call, struct backup_files, ended);
-    struct node *node = files->node;
-    char time[TIME_TEXT_BYTES], line[PROGRESS_BYTES];
-    if (node->state != NODE_STARTING)
-        return;
-    if (files->failure.code != ERROR_NONE) {
-        node->failure = files->failure;
-        node_start_failed(node, files->failure.code, "read the backup");
-        return;
-    }
-    (void)snprintf(line, sizeof line, "showing checkpoint %s of %s", files->order.name.text,
-                   text_time(files->order.name.time_ms, time));
-    background_note(node->background, line);
-    files->serve(node);
-}
-
-/* Inside the monitor. */
-static void progress_look(struct timer *timer)
-{
-    struct backup_files *files = container_of(timer, struct backup_files, timer);
-    struct core *core = &files->node->core;
-    struct restore_progress job;
-    char line[PROGRESS_BYTES];
-    if (core->broker.stopping)
-        return;
-    restore_progress(core->backup, &job);
-    if (files->is_ordered && files->order.error != ERROR_NONE)
-        (void)failure_because(&files->failure, files->order.error, "%s",
-                              files->order.failure.where);
-    else if (job.state == RESTORE_STUCK || job.state == RESTORE_CANCELLED)
-        (void)failure_because(&files->failure, ERROR_CORRUPT_MESSAGE, "%s%s", job.failure.where,
-                              job.state == RESTORE_STUCK ? "; -o skip_damaged shows the rest" : "");
-    /* The command that waits for the mount was interrupted. */
-    if (poll(&(struct pollfd){.fd = files->node->background->descriptor}, 1, 0) > 0)
-        (void)failure_at(&files->failure, ERROR_INTERRUPTED, "mount");
-    if ((files->is_ordered && job.state == RESTORE_DONE) || files->failure.code != ERROR_NONE) {
-        control_post(&files->node->control, &files->ended);
-        return;
-    }
-    int64_t now_ms = clock_now_ms();
-    progress_text(&files->progress, now_ms, "reading the backup", job.bytes_done, job.bytes_all,
-                  line);
-    if (now_ms - files->noted_ms >= NOTE_MS) {
-        files->noted_ms = now_ms;
-        background_note(files->node->background,
-                        job.failure.code == ERROR_NONE ? line : job.failure.where);
-    }
-    /* A look costs time for each partition. */
-    executor_timer_start(core->broker.executor, timer, LOOK_MS + job.partitions_all / 100);
-}
 
 static void ordered(struct restore_order *order)
 {
     container_of(order, struct backup_files, order)->is_ordered = true;
 }
 
-static void backup_files_restore(struct node *node, void (*serve)(struct node *node))
+/* Returns whether the restore is complete. Sets the node's failure if the mount is given up. */
+static bool progress_take(struct node *node, struct restore_progress *job)
+{
+    const struct backup_files *files = node->settings->backup_files;
+    monitor_enter(node->control.monitor);
+    restore_progress(node->core.backup, job);
+    bool is_ordered = files->is_ordered;
+    monitor_leave(node->control.monitor);
+    if (is_ordered && files->order.error != ERROR_NONE)
+        (void)failure_because(&node->failure, files->order.error, "%s", files->order.failure.where);
+    else if (job->state == RESTORE_STUCK || job->state == RESTORE_CANCELLED)
+        (void)failure_because(&node->failure, ERROR_CORRUPT_MESSAGE, "%s%s", job->failure.where,
+                              job->state == RESTORE_STUCK ? "; -o skip_damaged shows the rest"
+                                                          : "");
+    /* The command that waits for the mount was interrupted. */
+    if (poll(&(struct pollfd){.fd = node->background->descriptor}, 1, 0) > 0)
+        (void)failure_at(&node->failure, ERROR_INTERRUPTED, "mount");
+    return is_ordered && job->state == RESTORE_DONE;
+}
+
+static enum error backup_files_restore(struct node *node)
 {
     struct backup_files *files = node->settings->backup_files;
-    files->node = node;
-    files->serve = serve;
-    files->noted_ms = clock_now_ms();
-    files->timer.fire = progress_look;
-    files->ended.run = ended_run;
+    struct restore_progress job;
+    struct progress progress = {0};
+    char time[TIME_TEXT_BYTES], line[PROGRESS_BYTES];
+    int64_t noted_ms = clock_now_ms();
     files->order.is_by_reference = true;
     files->order.done = ordered;
     monitor_enter(node->control.monitor);
     restore_begin(node->core.backup, &files->order);
-    progress_look(&files->timer);
     monitor_leave(node->control.monitor);
+    while (!progress_take(node, &job) && node->failure.code == ERROR_NONE) {
+        int64_t now_ms = clock_now_ms();
+        progress_text(&progress, now_ms, "reading the backup", job.bytes_done, job.bytes_all, line);
+        if (now_ms - noted_ms >= NOTE_MS) {
+            noted_ms = now_ms;
+            background_note(node->background,
+                            job.failure.code == ERROR_NONE ? line : job.failure.where);
+        }
+        /* A look costs time for each partition. */
+        (void)node_wait(node, NULL, LOOK_MS + job.partitions_all / 100);
+        if (node->state != NODE_STARTING)
+            return ERROR_NONE;
+    }
+    if (node->failure.code != ERROR_NONE)
+        return node->failure.code;
+    (void)snprintf(line, sizeof line, "showing checkpoint %s of %s", files->order.name.text,
+                   text_time(files->order.name.time_ms, time));
+    background_note(node->background, line);
+    return ERROR_NONE;
 }
 
 /* ---- the command line ---- */

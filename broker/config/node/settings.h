@@ -34,7 +34,7 @@ struct settings {
     struct backup_files *backup_files; /* commands/backup/files.h; NULL: an ordinary node. */
     /* With backup_files, once the core has started: restores, and then calls `serve` or
      * node_start_failed. On the control loop. */
-    void (*backup_files_restore)(struct node *node, void (*serve)(struct node *node));
+    enum error (*backup_files_restore)(struct node *node);
     bool insecure;
     bool kept_to_machine;  /* A listener without a host is on loopback only. */
     bool tells_neighbours; /* See net_listener_options. */

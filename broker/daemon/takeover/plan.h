@@ -17,8 +17,6 @@
 #define TAKEOVER_QUOTAS "quotas"
 #define TAKEOVER_TOKENS "tokens"
 
-enum { TAKEOVER_PROPOSALS_MAX = 256 }; /* Under way at once, so that they share their syncs. */
-
 /* Makes a topic, or sets the pairs of another resource. */
 struct takeover_step {
     struct takeover_step *next;
@@ -29,11 +27,6 @@ struct takeover_step {
     struct uuid topic_id; /* Zero: Kafka had none. */
     uint32_t partition_count;
     int32_t leader_epoch;
-};
-
-struct takeover_proposal {
-    struct catalog_proposal proposal;
-    struct takeover *takeover;
 };
 
 struct takeover {
@@ -55,13 +48,7 @@ struct takeover {
     /* run.c */
     struct storage *storage;
     struct executor *executor;
-    struct catalog *catalog;
-    struct log_directory *directory;
-    struct takeover_proposal proposals[TAKEOVER_PROPOSALS_MAX];
-    uint32_t proposing_count;
-    struct work work;
-    void (*done)(void *context, enum error error);
-    void *context;
+    struct broker *broker;
 };
 
 /* ---- plan.c ---- */

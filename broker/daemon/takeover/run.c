@@ -1,16 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The part of a takeover that changes the directory and the catalog. */
+#include "base/procedure.h"
 #include "base/report.h"
 #include "base/reserve_file.h"
 #include "catalog/restoring.h"
 #include "config/node/data_origin.h"
 #include "daemon/takeover/plan.h"
+#include "handle/proposal.h"
 #include "log/properties.h"
 
 #include <stdio.h>
 
 #define KRAFT_ADOPTED KRAFT_TOPIC ".adopted"
 #define KAFKAS_PROPERTIES_NAME PROPERTIES_NAME ".kafka"
+
+enum { PROPOSALS_MAX = 256 }; /* They are under way at once, so that they share their syncs. */
 
 /* ---- the beginning ---- */
 
@@ -120,14 +124,12 @@ static void remarks_report(const struct takeover *takeover)
     text_done(&text);
 }
 
-static void end_run(struct work *work)
+static enum error end_mark(void *storage)
 {
-    struct takeover *takeover = container_of(work, struct takeover, work);
-    struct storage *storage = takeover->storage;
-    if (plan_holds(takeover,
-                   storage_rename(storage, DATA_TAKING_OVER_NAME, DATA_TAKEN_OVER_NAME)) &&
-        plan_holds(takeover, storage_sync_directory(storage, "")))
-        (void)plan_holds(takeover, log_rename(storage));
+    enum error error = storage_rename(storage, DATA_TAKING_OVER_NAME, DATA_TAKEN_OVER_NAME);
+    if (error == ERROR_NONE)
+        error = storage_sync_directory(storage, "");
+    return error == ERROR_NONE ? log_rename(storage) : error;
 }
 
 static void end_report(const struct takeover *takeover)
@@ -144,29 +146,12 @@ static void end_report(const struct takeover *takeover)
                takeover->rule_count, takeover->credential_count, takeover->quota_count);
 }
 
-static void end_done(struct work *work)
-{
-    struct takeover *takeover = container_of(work, struct takeover, work);
-    log_directory_note_absent(takeover->directory, KRAFT_TOPIC, 0);
-    if (takeover->error == ERROR_NONE)
-        end_report(takeover);
-    takeover->done(takeover->context, takeover->error);
-}
-
 /* ---- the commands ---- */
 
-static void proposal_done(struct catalog_proposal *proposal);
-
-static void propose(struct takeover_proposal *slot, const struct catalog_command *command)
+static enum error next_step_await(struct procedure *self, void *context, size_t index)
 {
-    slot->takeover->proposing_count++;
-    slot->proposal = (struct catalog_proposal){.done = proposal_done};
-    catalog_propose(slot->takeover->catalog, command, &slot->proposal);
-}
-
-static void step_propose(struct takeover_proposal *slot)
-{
-    struct takeover *takeover = slot->takeover;
+    struct takeover *takeover = context;
+    (void)index;
     const struct takeover_step *step = takeover->steps;
     struct catalog_command command = {.pairs = step->pairs, .pair_count = step->pair_count};
     takeover->steps = step->next;
@@ -183,39 +168,30 @@ static void step_propose(struct takeover_proposal *slot)
         command.resource = step->resource;
         command.resource_name = step->name;
     }
-    propose(slot, &command);
+    return proposal_await(self, takeover->broker, &command, PROPOSAL_WITHOUT_DEADLINE, NULL);
 }
 
-static void proposal_done(struct catalog_proposal *proposal)
+enum error takeover_await(struct procedure *self, struct takeover *takeover, struct broker *broker,
+                          struct log_directory *directory)
 {
-    struct takeover_proposal *slot = container_of(proposal, struct takeover_proposal, proposal);
-    struct takeover *takeover = slot->takeover;
-    takeover->proposing_count--;
-    if (plan_holds(takeover, proposal->outcome.error) && takeover->steps != NULL)
-        step_propose(slot);
-    if (takeover->proposing_count > 0)
-        return;
-    if (takeover->error != ERROR_NONE) {
-        takeover->done(takeover->context, takeover->error);
-        return;
-    }
-    takeover->work = (struct work){.run = end_run, .done = end_done};
-    executor_work_as(takeover->executor, WORK_LOG, &takeover->work);
-}
-
-void takeover_run(struct takeover *takeover, struct catalog *catalog,
-                  struct log_directory *directory, void (*done)(void *context, enum error error),
-                  void *context)
-{
-    takeover->catalog = catalog;
-    takeover->directory = directory;
-    takeover->done = done;
-    takeover->context = context;
-    for (size_t i = 0; i < TAKEOVER_PROPOSALS_MAX; i++)
-        takeover->proposals[i].takeover = takeover;
     struct catalog_command ids =
         catalog_producer_ids_command(takeover->source.identity.node_id, takeover->producer_id_next);
-    propose(&takeover->proposals[0], &ids);
-    for (size_t i = 1; i < TAKEOVER_PROPOSALS_MAX && takeover->steps != NULL; i++)
-        step_propose(&takeover->proposals[i]);
+    size_t count = 0;
+    for (const struct takeover_step *step = takeover->steps; step != NULL; step = step->next)
+        count++;
+    takeover->broker = broker;
+    enum error error = proposal_await(self, broker, &ids, PROPOSAL_WITHOUT_DEADLINE, NULL);
+    if (error == ERROR_NONE)
+        error = each_await(self, count, PROPOSALS_MAX, next_step_await, takeover);
+    if (error != ERROR_NONE)
+        return error;
+    /* Once the end is marked, no later start would report the differences. */
+    procedure_shield(self, true);
+    error = work_result_await(self, WORK_LOG, end_mark, takeover->storage);
+    procedure_shield(self, false);
+    log_directory_note_absent(directory, KRAFT_TOPIC, 0);
+    if (error != ERROR_NONE)
+        return error;
+    end_report(takeover);
+    return procedure_error(self);
 }

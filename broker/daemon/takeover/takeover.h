@@ -4,7 +4,7 @@
  *
  *   takeover_survey   only reads: makes the plan, and collects the doubts
  *   takeover_begin    marks the directory, before the node opens it
- *   takeover_run      proposes the plan before any partition is opened, and marks the end
+ *   takeover_await    proposes the plan before any partition is opened, and marks the end
  *
  * The node serves nothing before the end. So a takeover that was cut off begins again with an empty
  * catalog. config/node/data_origin.h tells the states of a directory apart. */
@@ -17,6 +17,8 @@
 
 #define TAKEOVER_ACCEPT_KEY "topicfs.takeover.accept"
 
+struct broker;
+struct procedure;
 struct takeover;
 
 struct takeover_source {
@@ -41,10 +43,9 @@ const struct doubts *takeover_doubts(const struct takeover *takeover);
 enum error takeover_begin(struct takeover *takeover, struct storage *storage,
                           struct executor *executor);
 
-/* Inside the monitor, where `done` comes too. The node is registered in the catalog. */
-void takeover_run(struct takeover *takeover, struct catalog *catalog,
-                  struct log_directory *directory, void (*done)(void *context, enum error error),
-                  void *context);
+/* The node is registered in the catalog. */
+enum error takeover_await(struct procedure *self, struct takeover *takeover, struct broker *broker,
+                          struct log_directory *directory);
 
 /* For every other start of a node that has run. Blocks. It finishes the end of a takeover. With
  * `is_earlier` it warns that an earlier release took the directory over, and notes that it did. */
