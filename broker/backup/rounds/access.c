@@ -72,51 +72,54 @@ void access_review(struct rounds *rounds)
 
 /* ---- the generation ---- */
 
-void generation_get(struct rounds *rounds, struct bucket_request *request, const struct uuid *id,
-                    void (*done)(struct bucket_request *request))
+enum format_verdict format_check_await(struct procedure *self, const struct rounds *rounds,
+                                       const struct uuid *id, struct failure *ret_failure)
 {
     char key[BUCKET_KEY_BYTES];
+    struct bucket_request get;
     object_folder(OBJECT_FORMAT, id, key);
-    object_get_init(request, rounds->backup->bucket, key);
-    request->size = FORMAT_BYTES_MAX;
-    request->timeout_ms = CHECK_TIMEOUT_MS;
-    request->done = done;
-    bucket_start(request);
-}
+    object_get_init(&get, rounds->backup->bucket, key);
+    get.size = FORMAT_BYTES_MAX;
+    get.timeout_ms = CHECK_TIMEOUT_MS;
+    enum error error = bucket_await(self, &get);
 
-enum error generation_is_ours(const struct rounds *rounds, const struct bucket_request *request,
-                              const struct uuid *id, struct failure *failure)
-{
     struct generation generation;
     struct uuid cluster_id = catalog_cluster_id(rounds->broker->catalog);
-    *failure = request->error == ERROR_NONE ? (struct failure){0} : request->failure;
-    if (request->error != ERROR_NONE)
-        return request->error;
-    if (!generation_decode(id, slice_from(request->body->data, request->body->size), &generation) ||
-        !uuid_equals(&generation.cluster_id, &cluster_id))
-        return failure_because(failure, ERROR_CORRUPT_MESSAGE, "%s does not name this cluster",
-                               request->key);
-    return ERROR_NONE;
+    enum format_verdict verdict = FORMAT_OURS;
+    *ret_failure = (struct failure){0};
+    if (error != ERROR_NONE) {
+        *ret_failure = get.failure;
+        verdict = error == ERROR_NOT_FOUND         ? FORMAT_MISSING
+                  : error == ERROR_CORRUPT_MESSAGE ? FORMAT_DAMAGED
+                                                   : FORMAT_UNKNOWN;
+    } else if (!generation_decode(id, slice_from(get.body->data, get.body->size), &generation) ||
+               !uuid_equals(&generation.cluster_id, &cluster_id)) {
+        (void)failure_because(ret_failure, ERROR_CORRUPT_MESSAGE, "%s does not name this cluster",
+                              key);
+        verdict = FORMAT_FOREIGN;
+    }
+    bucket_request_done(&get);
+    return verdict;
 }
 
-static void format_ended(struct bucket_request *request)
+static void generation_check_run(struct procedure *self)
 {
-    struct rounds *rounds = container_of(request, struct rounds, check.format);
+    struct rounds *rounds = container_of(self, struct rounds, check.procedure);
     struct generation_check *check = &rounds->check;
-    enum error error = generation_is_ours(rounds, request, &check->wanted, &check->failure);
-    bucket_request_done(request);
-    if (error == ERROR_NOT_FOUND) {
+    enum format_verdict verdict = format_check_await(self, rounds, &check->wanted, &check->failure);
+    if (verdict == FORMAT_MISSING) {
+        char key[BUCKET_KEY_BYTES];
+        object_folder(OBJECT_FORMAT, &check->wanted, key);
         check->failure = (struct failure){0};
-        (void)failure_because(&check->failure, error,
+        (void)failure_because(&check->failure, ERROR_NOT_FOUND,
                               "%s is missing here, but the controller has it: all nodes need the "
                               "same topicfs.backup.url, and a directory must be shared",
-                              request->key);
+                              key);
     }
-    if (error == ERROR_NONE)
+    if (verdict == FORMAT_OURS)
         check->found = check->wanted;
     else
         retry_later(rounds, &check->retry, rounds_pause_max_ms(rounds));
-    check->is_running = false;
     rounds_review_soon(rounds);
 }
 
@@ -134,9 +137,8 @@ void generation_review(struct rounds *rounds)
         check->failure = (struct failure){0};
         return;
     }
-    if (check->is_running || check->retry.due_ms > rounds_now_ms(rounds))
+    if (procedure_is_running(&check->procedure) || check->retry.due_ms > rounds_now_ms(rounds))
         return;
-    check->is_running = true;
     check->wanted = noted;
-    generation_get(rounds, &check->format, &noted, format_ended);
+    procedure_start(&check->procedure, rounds->executor, generation_check_run, NULL);
 }

@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The controller finds the cluster's generation and its newest checkpoint, or makes a generation.
- *
- *   format object --> list checkpoints --> load the newest --> is it ours? --> open
- *     | missing, or none is noted                                 '--> halted
- *     '--> survey of the prefix --> put a format object --> note --> open */
+ * The procedure is opening_run. A refusal is INVALID_CONFIG: only the operator can help. */
 #include "backup/rounds/state.h"
 
 #include "backup/restore.h"
@@ -16,95 +13,36 @@
 
 enum { PROPOSAL_MS = 10000, FINAL_PAUSE_MS = 60000, LEAVE_DIGITS = 8 };
 
-static void base_drop(struct opening *opening)
-{
-    checkpoint_free(opening->base);
-    opening->base = NULL;
-    opening->last_key[0] = '\0';
-    opening->damaged_key[0] = '\0';
-    opening->last_ms = 0;
-    opening->is_open = false;
-}
-
-/* NULL: the generation is open. */
-static void finish(struct rounds *rounds, const struct failure *failure)
-{
-    struct opening *opening = &rounds->opening;
-    opening->is_running = false;
-    rounds_review_soon(rounds);
-    if (opening->is_cancelled) {
-        base_drop(opening);
-        return;
-    }
-    opening->failure = failure == NULL ? (struct failure){0} : *failure;
-    if (failure != NULL) {
-        base_drop(opening);
-        /* A refused prefix costs a survey at each attempt. */
-        retry_later(rounds, &opening->retry,
-                    opening->is_final ? FINAL_PAUSE_MS : rounds_pause_max_ms(rounds));
-        status_settle(rounds, failure, opening->is_final || failure->code == ERROR_NOT_PERMITTED);
-        return;
-    }
-    opening->is_open = true;
-    opening->retry = (struct retry){0};
-    rounds->check.told = rounds->check.found = opening->generation;
-    rounds->round_begun_ms = INT64_MIN / 2;
-    rounds->telling.is_due = true;
-    witness_begin(rounds);
-    watch_begin(rounds);
-    generation_review(rounds);
-}
-
-/* True: the attempt has ended. */
-static bool has_ended(struct rounds *rounds, enum error error, const struct failure *failure)
-{
-    if (error == ERROR_NONE && !rounds->opening.is_cancelled)
-        return false;
-    finish(rounds, failure);
-    return true;
-}
-
-/* Ends with the way out of a generation that the cluster cannot go on with. */
-static void refuse_generation(struct rounds *rounds, const struct uuid *generation, const char *why)
+/* The failure ends with the way out of a generation that the cluster cannot go on with. */
+static enum error refuse_generation(const struct uuid *generation, const char *why,
+                                    struct failure *failure)
 {
     char hex[OBJECT_HEX_BYTES];
-    struct failure failure = {0};
     object_hex(generation, hex);
-    (void)failure_because(&failure, ERROR_INVALID_CONFIG,
-                          "%.160s; to begin a new generation, set "
-                          "topicfs.backup.leave.generation=%.8s",
-                          why, hex);
-    rounds->opening.is_final = true;
-    finish(rounds, &failure);
+    return failure_because(
+        failure, ERROR_INVALID_CONFIG,
+        "%.160s; to begin a new generation, set topicfs.backup.leave.generation=%.8s", why, hex);
 }
 
-static void refuse_halted(struct rounds *rounds)
+static enum error refuse_halted(const struct uuid *generation, struct failure *failure)
 {
-    refuse_generation(rounds, &rounds->opening.noted,
-                      "the backup has a checkpoint that this cluster did not write: a copy "
-                      "of the cluster writes there, or its disks went back in time");
+    const char *why = "the backup has a checkpoint that this cluster did not write: a copy "
+                      "of the cluster writes there, or its disks went back in time";
+    return refuse_generation(generation, why, failure);
 }
 
-/* A zero `expected` stands for no note. */
-static void note_propose(struct rounds *rounds, const char *kind, const struct uuid *expected,
-                         const struct uuid *value, void (*done)(struct proposal *proposal))
+/* Writes opening.generation into a note. A zero `expected` stands for no note. */
+static enum error note_await(struct procedure *self, struct rounds *rounds, const char *kind,
+                             struct uuid expected, struct catalog_outcome *ret_outcome,
+                             struct failure *failure)
 {
     char before[OBJECT_HEX_BYTES], after[OBJECT_HEX_BYTES];
-    object_hex(expected, before);
-    object_hex(value, after);
+    object_hex(&expected, before);
+    object_hex(&rounds->opening.generation, after);
     struct catalog_command command = catalog_note_command(
-        catalog_cluster_note(kind), -1, uuid_is_zero(expected) ? NULL : before, after);
-    rounds->opening.proposal.done = done;
-    proposal_start(rounds->broker, &command, PROPOSAL_MS, &rounds->opening.proposal);
-}
-
-static bool proposal_has_failed(struct rounds *rounds)
-{
-    struct failure failure = {0};
-    enum error error = rounds->opening.proposal.outcome.error;
-    if (error != ERROR_NONE)
-        (void)failure_at(&failure, error, "note the backup's generation");
-    return has_ended(rounds, error, &failure);
+        catalog_cluster_note(kind), -1, uuid_is_zero(&expected) ? NULL : before, after);
+    enum error error = proposal_await(self, rounds->broker, &command, PROPOSAL_MS, ret_outcome);
+    return error == ERROR_NONE ? error : failure_at(failure, error, "note the backup's generation");
 }
 
 /* ---- tiered topics ---- */
@@ -143,8 +81,9 @@ static bool tier_look(void *context, const struct catalog_topic *topic)
     return search->found == NULL;
 }
 
-static void refuse_tiers(struct rounds *rounds, const struct uuid *generation, const char *whose,
-                         const struct catalog_topic *topic)
+static enum error refuse_tiers(struct rounds *rounds, const struct uuid *generation,
+                               const char *whose, const struct catalog_topic *topic,
+                               struct failure *failure)
 {
     char why[160];
     rounds->check.told = UUID_ZERO;
@@ -152,45 +91,24 @@ static void refuse_tiers(struct rounds *rounds, const struct uuid *generation, c
                    "%s generation is missing, and with it old records of the tiered "
                    "topic %.28s: bring it back, or run `topicfs backup repair`",
                    whose, topic->name);
-    refuse_generation(rounds, generation, why);
+    return refuse_generation(generation, why, failure);
 }
 
 /* ---- a new generation ---- */
 
-static void generation_was_noted(struct proposal *proposal)
-{
-    struct rounds *rounds = container_of(proposal, struct rounds, opening.proposal);
-    bool *has_compared = &rounds->backup->service.status.has_compared;
-    if (proposal_has_failed(rounds))
-        return;
-    /* Only the generation that is gone could have shown that the disks are old. */
-    if (uuid_is_zero(&rounds->opening.noted))
-        *has_compared = true;
-    else if (!*has_compared)
-        ahead_skip_schema_ids(rounds);
-    finish(rounds, NULL);
-}
-
-static void format_was_put(struct bucket_request *request)
-{
-    struct rounds *rounds = container_of(request, struct rounds, opening.request);
-    bucket_request_done(request);
-    if (!has_ended(rounds, request->error, &request->failure))
-        note_propose(rounds, NOTE_GENERATION, &rounds->opening.noted, &rounds->opening.generation,
-                     generation_was_noted);
-}
-
 /* Own generations do not count, nor does any beside the one that the cluster was restored from or
  * is leaving. *ret_unused: an own one without checkpoints, which a failed attempt has left. */
-static const struct surveyed_generation *
-stranger_find(const struct rounds *rounds, const struct uuid *parent, struct uuid *ret_unused)
+static const struct surveyed_generation *stranger_find(const struct rounds *rounds,
+                                                       const struct backup_survey *survey,
+                                                       const struct uuid *parent,
+                                                       struct uuid *ret_unused)
 {
     const struct opening *opening = &rounds->opening;
     const struct surveyed_generation *stranger = NULL;
     struct uuid cluster_id = catalog_cluster_id(rounds->broker->catalog);
     bool is_at_home = false;
-    for (uint32_t i = 0; i < opening->survey.generation_count; i++) {
-        const struct surveyed_generation *found = &opening->survey.generations[i];
+    for (uint32_t i = 0; i < survey->generation_count; i++) {
+        const struct surveyed_generation *found = &survey->generations[i];
         const struct uuid *id = &found->generation.id;
         bool is_own = !found->is_damaged && uuid_equals(&found->generation.cluster_id, &cluster_id);
         bool is_noted = uuid_equals(id, &opening->noted);
@@ -206,25 +124,20 @@ stranger_find(const struct rounds *rounds, const struct uuid *parent, struct uui
     return is_at_home ? NULL : stranger;
 }
 
-static void refuse_prefix(struct rounds *rounds, const struct surveyed_generation *stranger)
+static enum error refuse_prefix(const struct surveyed_generation *stranger, struct failure *failure)
 {
-    const struct generation *generation = &stranger->generation;
     struct cluster_name name =
-        cluster_name_shown(&generation->cluster_name, &generation->cluster_id);
-    struct failure failure = {0};
-    (void)failure_because(&failure, ERROR_INVALID_CONFIG,
-                          BACKUP_OF_STRANGER
-                          "%s: restore it with `topicfs backup restore`, or use another prefix",
-                          stranger->is_damaged ? "(unknown)" : name.text);
-    backup_survey_done(&rounds->opening.survey);
-    rounds->opening.is_final = true;
-    finish(rounds, &failure);
+        cluster_name_shown(&stranger->generation.cluster_name, &stranger->generation.cluster_id);
+    return failure_because(failure, ERROR_INVALID_CONFIG,
+                           BACKUP_OF_STRANGER
+                           "%s: restore it with `topicfs backup restore`, or use another prefix",
+                           stranger->is_damaged ? "(unknown)" : name.text);
 }
 
 /* Metadata from before the cluster's first generation cannot be compared with it. */
-static void forgotten_report(const struct rounds *rounds, const struct generation *next)
+static void forgotten_report(const struct rounds *rounds, const struct backup_survey *survey,
+                             const struct generation *next)
 {
-    const struct backup_survey *survey = &rounds->opening.survey;
     struct partition_reporter *reporter = rounds->backup->reporter;
     for (uint32_t i = 0; reporter != NULL && i < survey->generation_count; i++) {
         const struct generation *found = &survey->generations[i].generation;
@@ -242,70 +155,117 @@ static void forgotten_report(const struct rounds *rounds, const struct generatio
     }
 }
 
-static void surveyed(struct backup_survey *survey)
+/* Describes the next generation, or refuses the prefix. The id is zero unless a failed attempt has
+ * left a format object that can be used. */
+static enum error generation_plan(struct rounds *rounds, const struct backup_survey *survey,
+                                  struct generation *ret_next, struct failure *failure)
 {
-    struct rounds *rounds = container_of(survey, struct rounds, opening.survey);
-    struct opening *opening = &rounds->opening;
-    /* A restore that has begun meanwhile does not know yet whether it will leave something out. */
-    opening->is_cancelled |= restore_has_cluster(rounds->broker->catalog);
-    struct generation generation = {
-        .cluster_id = catalog_cluster_id(rounds->broker->catalog),
-        .cluster_name = rounds->broker->cluster_name,
-        .created_ms = executor_wall_clock_ms(rounds->executor),
-        .parent = generation_noted(rounds->broker->catalog, NOTE_PARENT),
-        .parent_ms = generation_noted_parent_ms(rounds->broker->catalog),
-        .is_partial = generation_noted_partial(rounds->broker->catalog)};
+    const struct catalog *catalog = rounds->broker->catalog;
+    bool is_first = uuid_is_zero(&rounds->opening.noted);
+    *ret_next = (struct generation){.cluster_id = catalog_cluster_id(catalog),
+                                    .cluster_name = rounds->broker->cluster_name,
+                                    .created_ms = executor_wall_clock_ms(rounds->executor),
+                                    .parent = generation_noted(catalog, NOTE_PARENT),
+                                    .parent_ms = generation_noted_parent_ms(catalog),
+                                    .is_partial = generation_noted_partial(catalog)};
     const struct surveyed_generation *stranger =
-        stranger_find(rounds, &generation.parent, &generation.id);
+        stranger_find(rounds, survey, &ret_next->parent, &ret_next->id);
     /* A restore leaves the old records of a tiered topic where they are. A cluster that has them
      * belongs in that prefix, even if it has never written there. */
     struct tier_search search = {.rounds = rounds, .survey = survey};
-    if (uuid_is_zero(&opening->noted))
-        catalog_held_each(rounds->broker->catalog, tier_look, &search);
-    if (stranger != NULL && !search.borrows) {
-        refuse_prefix(rounds, stranger);
-        return;
-    }
-    if (uuid_is_zero(&opening->noted))
-        forgotten_report(rounds, &generation);
-    backup_survey_done(survey);
-    if (has_ended(rounds, survey->error, &survey->failure))
-        return;
+    if (is_first)
+        catalog_held_each(catalog, tier_look, &search);
+    if (stranger != NULL && !search.borrows)
+        return refuse_prefix(stranger, failure);
+    if (is_first)
+        forgotten_report(rounds, survey, ret_next);
     if (search.found != NULL && !opening_is_left(rounds, &search.generation) &&
-        !saves_want_reading(rounds)) {
-        refuse_tiers(rounds, &search.generation, "a restored", search.found);
-        return;
-    }
-    if (!uuid_is_zero(&generation.id)) {
-        note_propose(rounds, NOTE_GENERATION, &opening->noted, &generation.id,
-                     generation_was_noted);
-        return;
-    }
-    char key[BUCKET_KEY_BYTES];
-    generation.id = opening->generation = uuid_random(rounds->executor);
-    object_folder(OBJECT_FORMAT, &generation.id, key);
-    bucket_request_init(&opening->request, rounds->backup->bucket, BUCKET_PUT, key);
-    opening->request.body = generation_encode(&generation);
-    opening->request.done = format_was_put;
-    if (opening->request.body != NULL) {
-        bucket_start(&opening->request);
-        return;
-    }
-    (void)failure_at(&opening->request.failure, ERROR_OUT_OF_MEMORY, "make a generation");
-    finish(rounds, &opening->request.failure);
+        !saves_want_reading(rounds))
+        return refuse_tiers(rounds, &search.generation, "a restored", search.found, failure);
+    return ERROR_NONE;
 }
 
-static void generation_make(struct rounds *rounds)
+static enum error format_put_await(struct procedure *self, struct bucket *bucket,
+                                   const struct generation *generation, struct failure *failure)
 {
-    rounds->check.found = UUID_ZERO;
-    rounds->check.told = UUID_ZERO;
-    generation_review(rounds);
-    rounds->opening.survey =
-        (struct backup_survey){.bucket = rounds->backup->bucket, .done = surveyed};
-    backup_survey_start(&rounds->opening.survey);
+    char key[BUCKET_KEY_BYTES];
+    struct bucket_request put;
+    object_folder(OBJECT_FORMAT, &generation->id, key);
+    bucket_request_init(&put, bucket, BUCKET_PUT, key);
+    put.body = generation_encode(generation);
+    if (put.body == NULL)
+        return failure_at(failure, ERROR_OUT_OF_MEMORY, "make a generation");
+    if (bucket_await(self, &put) != ERROR_NONE)
+        *failure = put.failure;
+    bucket_request_done(&put);
+    return put.error;
 }
 
-/* ---- the newest checkpoint ---- */
+static enum error generation_make_await(struct procedure *self, struct rounds *rounds,
+                                        struct failure *failure)
+{
+    struct opening *opening = &rounds->opening;
+    /* This node stops its uploads to the old generation. */
+    rounds->check.found = rounds->check.told = UUID_ZERO;
+    generation_review(rounds);
+
+    struct generation next = {0};
+    struct backup_survey survey = {.bucket = rounds->backup->bucket};
+    enum error error = backup_survey_await(self, &survey, failure);
+    /* A restore that has begun meanwhile does not know yet whether it will leave something out. */
+    if (restore_has_cluster(rounds->broker->catalog)) {
+        procedure_cancel(self);
+        error = ERROR_INTERRUPTED;
+    }
+    if (error == ERROR_NONE)
+        error = generation_plan(rounds, &survey, &next, failure);
+    backup_survey_done(&survey);
+
+    if (error == ERROR_NONE && uuid_is_zero(&next.id)) {
+        next.id = opening->generation = uuid_random(rounds->executor);
+        error = format_put_await(self, rounds->backup->bucket, &next, failure);
+    }
+    if (error == ERROR_NONE)
+        error = note_await(self, rounds, NOTE_GENERATION, opening->noted, NULL, failure);
+    if (error != ERROR_NONE)
+        return error;
+    /* Only the generation that is gone could have shown that the disks are old. */
+    if (uuid_is_zero(&opening->noted))
+        rounds->backup->service.status.has_compared = true;
+    else if (!rounds->backup->service.status.has_compared)
+        ahead_skip_schema_ids(rounds);
+    return ERROR_NONE;
+}
+
+/* ---- the generation that the catalog names ---- */
+
+/* Loads the newest checkpoint that is not damaged into opening->base, if there is one. */
+static enum error base_load_await(struct procedure *self, struct bucket *bucket,
+                                  struct opening *opening, struct failure *failure)
+{
+    char damaged_key[BUCKET_KEY_BYTES] = "";
+    for (;;) {
+        struct checkpoint_name name, newest = {0};
+        struct bucket_listing listing = {.bucket = bucket};
+        const struct bucket_entry *entry;
+        object_folder(OBJECT_CHECKPOINT, &opening->generation, listing.folder);
+        while ((entry = bucket_listing_next_await(self, &listing)) != NULL) {
+            if (!checkpoint_key_read(entry->key, &name))
+                continue;
+            memcpy(opening->last_key, entry->key, sizeof opening->last_key);
+            opening->last_ms = name.time_ms;
+            if (damaged_key[0] == '\0' || strcmp(entry->key, damaged_key) < 0)
+                newest = name;
+        }
+        enum error error = bucket_listing_end(&listing, failure);
+        if (error != ERROR_NONE || newest.text[0] == '\0')
+            return error;
+        error = checkpoint_load_await(self, bucket, &newest, &opening->base, failure);
+        if (error != ERROR_CORRUPT_MESSAGE && error != ERROR_TOO_LARGE)
+            return error;
+        checkpoint_key(&newest, damaged_key);
+    }
+}
 
 /* Whether the checkpoint comes from a history of the catalog that is not ours. */
 static bool is_foreign(const struct catalog *catalog, const struct checkpoint *checkpoint,
@@ -317,120 +277,25 @@ static bool is_foreign(const struct catalog *catalog, const struct checkpoint *c
             !uuid_equals(&writer->incarnation_id, &checkpoint->writer_incarnation));
 }
 
-static void halt_was_noted(struct proposal *proposal)
+static enum error halt_if_foreign_await(struct procedure *self, struct rounds *rounds,
+                                        struct failure *failure)
 {
-    struct rounds *rounds = container_of(proposal, struct rounds, opening.proposal);
-    if (proposal_has_failed(rounds))
-        return;
-    ahead_skip_schema_ids(rounds);
-    refuse_halted(rounds);
-}
-
-static void caught_up(struct proposal *proposal)
-{
-    struct rounds *rounds = container_of(proposal, struct rounds, opening.proposal);
+    const struct opening *opening = &rounds->opening;
     const struct catalog *catalog = rounds->broker->catalog;
-    if (proposal_has_failed(rounds))
-        return;
-    struct uuid halted = generation_noted(catalog, NOTE_HALTED);
-    /* The note outlasts the evidence: our index grows, and the node registers again. */
-    if (is_foreign(catalog, rounds->opening.base, proposal->outcome.index - 1))
-        note_propose(rounds, NOTE_HALTED, &halted, &rounds->opening.noted, halt_was_noted);
-    else
-        finish(rounds, NULL);
-}
-
-static void checkpoints_list(struct rounds *rounds);
-
-static void loaded(struct checkpoint_load *load)
-{
-    struct rounds *rounds = container_of(load, struct rounds, opening.load);
-    struct opening *opening = &rounds->opening;
-    const struct catalog *catalog = rounds->broker->catalog;
-    opening->base = load->checkpoint;
-    if ((load->error == ERROR_CORRUPT_MESSAGE || load->error == ERROR_TOO_LARGE) &&
-        !opening->is_cancelled) {
-        checkpoint_key(&load->name, opening->damaged_key);
-        checkpoints_list(rounds);
-        return;
-    }
-    if (has_ended(rounds, load->error, &load->failure))
-        return;
-    /* A new controller may not have applied all commands yet. One more shows where they end. */
-    if (is_foreign(catalog, opening->base, catalog_applied_index(catalog)))
-        note_propose(rounds, NOTE_GENERATION, &opening->noted, &opening->noted, caught_up);
-    else
-        finish(rounds, NULL);
-}
-
-static enum error checkpoint_found(struct bucket_listing *listing, const struct bucket_entry *entry)
-{
-    struct opening *opening = container_of(listing, struct opening, listing);
-    struct checkpoint_name name;
-    if (!checkpoint_key_read(entry->key, &name))
+    if (!is_foreign(catalog, opening->base, catalog_applied_index(catalog)))
         return ERROR_NONE;
-    memcpy(opening->last_key, entry->key, sizeof opening->last_key);
-    opening->last_ms = name.time_ms;
-    if (opening->damaged_key[0] == '\0' || strcmp(entry->key, opening->damaged_key) < 0)
-        opening->newest = name;
-    return ERROR_NONE;
-}
-
-static void listed(struct bucket_listing *listing)
-{
-    struct rounds *rounds = container_of(listing, struct rounds, opening.listing);
-    struct opening *opening = &rounds->opening;
-    if (has_ended(rounds, listing->error, &listing->failure))
-        return;
-    if (opening->newest.text[0] == '\0') {
-        finish(rounds, NULL);
-        return;
-    }
-    opening->load = (struct checkpoint_load){
-        .bucket = listing->bucket, .name = opening->newest, .done = loaded};
-    checkpoint_load_start(&opening->load);
-}
-
-static void checkpoints_list(struct rounds *rounds)
-{
-    struct opening *opening = &rounds->opening;
-    opening->newest = (struct checkpoint_name){0};
-    opening->listing = (struct bucket_listing){
-        .bucket = rounds->backup->bucket, .each = checkpoint_found, .done = listed};
-    object_folder(OBJECT_CHECKPOINT, &opening->noted, opening->listing.folder);
-    bucket_listing_start(&opening->listing);
-}
-
-/* ---- the format object ---- */
-
-static void generation_is_missing(struct rounds *rounds)
-{
-    struct tier_search search = {.rounds = rounds};
-    catalog_held_each(rounds->broker->catalog, tier_look, &search);
-    if (search.found == NULL || saves_want_reading(rounds))
-        generation_make(rounds);
-    else
-        refuse_tiers(rounds, &rounds->opening.noted, "the cluster's", search.found);
-}
-
-static void format_was_read(struct bucket_request *request)
-{
-    struct rounds *rounds = container_of(request, struct rounds, opening.request);
-    struct opening *opening = &rounds->opening;
-    struct failure failure;
-    enum error error = generation_is_ours(rounds, request, &opening->noted, &failure);
-    bucket_request_done(request);
-    if (error == ERROR_NOT_FOUND && !opening->is_cancelled) {
-        generation_is_missing(rounds);
-    } else if (request->error == ERROR_CORRUPT_MESSAGE && !opening->is_cancelled &&
-               saves_want_reading(rounds)) {
-        generation_make(rounds);
-    } else if (error == ERROR_CORRUPT_MESSAGE) {
-        refuse_generation(rounds, &opening->noted, failure.where);
-    } else if (!has_ended(rounds, error, &failure)) {
-        opening->generation = opening->noted;
-        checkpoints_list(rounds);
-    }
+    /* A new controller may not have applied all commands yet. One more shows where they end. */
+    struct catalog_outcome outcome;
+    enum error error = note_await(self, rounds, NOTE_GENERATION, opening->noted, &outcome, failure);
+    if (error != ERROR_NONE || !is_foreign(catalog, opening->base, outcome.index - 1))
+        return error;
+    /* The note outlasts the evidence: our index grows, and the node registers again. */
+    struct uuid halted = generation_noted(catalog, NOTE_HALTED);
+    error = note_await(self, rounds, NOTE_HALTED, halted, NULL, failure);
+    if (error != ERROR_NONE)
+        return error;
+    ahead_skip_schema_ids(rounds);
+    return refuse_halted(&opening->noted, failure);
 }
 
 bool opening_is_left(const struct rounds *rounds, const struct uuid *generation)
@@ -441,35 +306,88 @@ bool opening_is_left(const struct rounds *rounds, const struct uuid *generation)
     return left != NULL && strlen(left) >= LEAVE_DIGITS && strncmp(hex, left, strlen(left)) == 0;
 }
 
-void opening_start(struct rounds *rounds)
+static enum error generation_open_await(struct procedure *self, struct rounds *rounds,
+                                        struct failure *failure)
 {
     struct opening *opening = &rounds->opening;
     struct uuid halted = generation_noted(rounds->broker->catalog, NOTE_HALTED);
-    opening->is_running = true;
-    opening->is_cancelled = false;
-    opening->is_final = false;
     opening->noted = generation_noted(rounds->broker->catalog, NOTE_GENERATION);
     if (uuid_is_zero(&opening->noted) || opening_is_left(rounds, &opening->noted))
-        generation_make(rounds);
-    else if (uuid_equals(&halted, &opening->noted))
-        refuse_halted(rounds);
-    else
-        generation_get(rounds, &opening->request, &opening->noted, format_was_read);
+        return generation_make_await(self, rounds, failure);
+    if (uuid_equals(&halted, &opening->noted))
+        return refuse_halted(&opening->noted, failure);
+
+    struct failure why;
+    struct tier_search search = {.rounds = rounds};
+    switch (format_check_await(self, rounds, &opening->noted, &why)) {
+    case FORMAT_UNKNOWN:
+        *failure = why;
+        return why.code;
+    case FORMAT_MISSING:
+        catalog_held_each(rounds->broker->catalog, tier_look, &search);
+        if (search.found == NULL || saves_want_reading(rounds))
+            return generation_make_await(self, rounds, failure);
+        return refuse_tiers(rounds, &opening->noted, "the cluster's", search.found, failure);
+    case FORMAT_DAMAGED:
+        if (saves_want_reading(rounds))
+            return generation_make_await(self, rounds, failure);
+        return refuse_generation(&opening->noted, why.where, failure);
+    case FORMAT_FOREIGN:
+        return refuse_generation(&opening->noted, why.where, failure);
+    case FORMAT_OURS:
+        opening->generation = opening->noted;
+    }
+    enum error error = base_load_await(self, rounds->backup->bucket, opening, failure);
+    return opening->base == NULL ? error : halt_if_foreign_await(self, rounds, failure);
+}
+
+static void base_drop(struct opening *opening)
+{
+    checkpoint_free(opening->base);
+    opening->base = NULL;
+    opening->last_key[0] = '\0';
+    opening->last_ms = 0;
+    opening->is_open = false;
+}
+
+void opening_run(struct procedure *self)
+{
+    struct rounds *rounds = container_of(self, struct rounds, opening.procedure);
+    struct opening *opening = &rounds->opening;
+    struct failure failure = {0};
+    enum error error = generation_open_await(self, rounds, &failure);
+    rounds_review_soon(rounds);
+    if (procedure_error(self) != ERROR_NONE) {
+        base_drop(opening);
+        return;
+    }
+    opening->failure = failure;
+    if (error != ERROR_NONE) {
+        bool is_refused = error == ERROR_INVALID_CONFIG;
+        base_drop(opening);
+        /* A refused prefix costs a survey at each attempt. */
+        retry_later(rounds, &opening->retry,
+                    is_refused ? FINAL_PAUSE_MS : rounds_pause_max_ms(rounds));
+        status_settle(rounds, &failure, is_refused || error == ERROR_NOT_PERMITTED);
+        return;
+    }
+    opening->is_open = true;
+    opening->retry = (struct retry){0};
+    rounds->check.told = rounds->check.found = opening->generation;
+    rounds->round_begun_ms = INT64_MIN / 2;
+    rounds->telling.is_due = true;
+    witness_begin(rounds);
+    watch_begin(rounds);
+    generation_review(rounds);
 }
 
 void opening_close(struct rounds *rounds)
 {
-    struct opening *opening = &rounds->opening;
     ASSERT(!rounds->round.is_running);
     watch_cancel(rounds);
     witness_close(rounds);
-    if (!opening->is_running) {
-        base_drop(opening);
-        return;
-    }
-    opening->is_cancelled = true;
-    bucket_cancel(&opening->request);
-    bucket_listing_cancel(&opening->listing);
-    checkpoint_load_cancel(&opening->load);
-    backup_survey_cancel(&opening->survey);
+    if (procedure_is_running(&rounds->opening.procedure))
+        procedure_cancel(&rounds->opening.procedure);
+    else
+        base_drop(&rounds->opening);
 }

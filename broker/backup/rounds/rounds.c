@@ -64,7 +64,7 @@ static int64_t controller_review(struct rounds *rounds)
     }
     if (rounds->round.is_running)
         round_review(rounds);
-    if (rounds->round.is_running || opening->is_running || rounds->is_paused)
+    if (rounds->round.is_running || procedure_is_running(&opening->procedure) || rounds->is_paused)
         return INT64_MAX;
     if (catalog_level(catalog) < CATALOG_LEVEL_BACKUP || restore_has_cluster(catalog)) {
         (void)failure_because(&failure, ERROR_INVALID_REQUEST, "%s",
@@ -93,7 +93,7 @@ static int64_t controller_review(struct rounds *rounds)
     if (opening->is_open)
         round_start(rounds);
     else
-        opening_start(rounds);
+        procedure_start(&opening->procedure, rounds->executor, opening_run, NULL);
     return INT64_MAX;
 }
 
@@ -245,7 +245,7 @@ static void rounds_stop(struct backup *backup)
     (void)failure_because(&failure, ERROR_CLOSING, "the node is stopping");
     saves_refuse(rounds, &failure);
     bucket_cancel(&rounds->access.probe);
-    bucket_cancel(&rounds->check.format);
+    procedure_cancel(&rounds->check.procedure);
     watch_cancel(rounds);
     witness_cancel(rounds);
     client_gather_cancel(&rounds->telling.gather);
@@ -264,12 +264,13 @@ static void rounds_stop(struct backup *backup)
 static bool rounds_idle(const struct backup *backup)
 {
     const struct rounds *rounds = backup->rounds;
-    return rounds == NULL || (rounds->last_chance_ms == 0 && !rounds->access.is_running &&
-                              !rounds->check.is_running && rounds->marking.request == NULL &&
-                              !rounds->opening.is_running && !rounds->round.is_running &&
-                              !rounds->age.is_running && rounds->ahead_proposals == 0 &&
-                              !rounds->witness.is_running && !rounds->watch.is_running &&
-                              !rounds->telling.is_running && !rounds->telling.question.is_running);
+    return rounds == NULL ||
+           (rounds->last_chance_ms == 0 && !rounds->access.is_running &&
+            !procedure_is_running(&rounds->check.procedure) && rounds->marking.request == NULL &&
+            !procedure_is_running(&rounds->opening.procedure) && !rounds->round.is_running &&
+            !rounds->age.is_running && rounds->ahead_proposals == 0 &&
+            !rounds->witness.is_running && !rounds->watch.is_running &&
+            !rounds->telling.is_running && !rounds->telling.question.is_running);
 }
 
 static void rounds_free(struct backup *backup)

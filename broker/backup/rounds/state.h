@@ -40,8 +40,7 @@ struct generation_check {
     struct uuid told;  /* The controller runs rounds in it. */
     struct uuid found; /* This node has read its format object. */
     struct uuid wanted;
-    struct bucket_request format;
-    bool is_running;
+    struct procedure procedure;
     struct retry retry;
     struct failure failure;
 };
@@ -86,23 +85,15 @@ struct marking {
 /* ---- opening.c: on the controller ---- */
 
 struct opening {
-    bool is_running, is_open;
+    struct procedure procedure;
+    bool is_open;
     struct uuid generation;
     struct uuid noted;               /* The catalog's, when the attempt began. */
     struct checkpoint *base;         /* NULL: there is none yet. */
     char last_key[BUCKET_KEY_BYTES]; /* Of the newest checkpoint, even a damaged one; or "". */
-    struct checkpoint_name newest;   /* These two while it runs. */
-    char damaged_key[BUCKET_KEY_BYTES];
     int64_t last_ms;
-    struct bucket_request request;
-    struct bucket_listing listing;
-    struct checkpoint_load load;
-    struct backup_survey survey;
-    struct proposal proposal;
-    bool is_cancelled;
     struct retry retry;
     struct failure failure;
-    bool is_final; /* Only the operator can help. */
 };
 
 /* ---- witness.c: on the controller ---- */
@@ -253,11 +244,17 @@ int64_t rounds_pause_max_ms(const struct rounds *rounds);
 void access_review(struct rounds *rounds);
 /* Sets backup->generation from what is known. */
 void generation_review(struct rounds *rounds);
-/* Reads a format object; generation_is_ours then judges the ended request. */
-void generation_get(struct rounds *rounds, struct bucket_request *request, const struct uuid *id,
-                    void (*done)(struct bucket_request *request));
-enum error generation_is_ours(const struct rounds *rounds, const struct bucket_request *request,
-                              const struct uuid *id, struct failure *failure);
+
+enum format_verdict {
+    FORMAT_OURS,
+    FORMAT_MISSING,
+    FORMAT_DAMAGED,
+    FORMAT_FOREIGN, /* It does not name this cluster. */
+    FORMAT_UNKNOWN  /* The request has failed. */
+};
+/* Reads a generation's format object. The failure explains each verdict but FORMAT_OURS. */
+enum format_verdict format_check_await(struct procedure *self, const struct rounds *rounds,
+                                       const struct uuid *id, struct failure *ret_failure);
 
 /* ---- marks.c ---- */
 
@@ -278,7 +275,8 @@ void tails_cancel(struct tails *tails);
 
 /* ---- opening.c ---- */
 
-void opening_start(struct rounds *rounds);
+/* One attempt to open the generation. The controller's review starts it. */
+void opening_run(struct procedure *self);
 /* Forgets the generation's checkpoints, and cancels an attempt. Not while a round runs. */
 void opening_close(struct rounds *rounds);
 /* Whether the operator has told the cluster to leave that generation. */
