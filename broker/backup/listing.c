@@ -115,6 +115,11 @@ const struct bucket_entry *bucket_listing_next_await(struct procedure *self,
     return entry;
 }
 
+void bucket_listing_fail(struct bucket_listing *listing, enum error error)
+{
+    (void)failure_at(&listing->failure, error, "list %s", listing->folder);
+}
+
 enum error bucket_listing_end(struct bucket_listing *listing, struct failure *ret_failure)
 {
     bucket_request_done(&listing->request);

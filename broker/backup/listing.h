@@ -28,6 +28,9 @@ struct bucket_listing {
 const struct bucket_entry *bucket_listing_next_await(struct procedure *self,
                                                      struct bucket_listing *listing);
 
+/* The caller could not take an entry. The listing returns no more, and ends with this error. */
+void bucket_listing_fail(struct bucket_listing *listing, enum error error);
+
 /* Frees the listing, at any entry. After an error the entries were only a part of the folder. */
 enum error bucket_listing_end(struct bucket_listing *listing, struct failure *ret_failure);
 

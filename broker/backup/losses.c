@@ -39,6 +39,25 @@ bool losses_of(const struct catalog *catalog, const struct uuid *topic_id, int32
     return true;
 }
 
+enum error losses_note_await(struct procedure *self, struct broker *broker,
+                             const struct uuid *topic_id, int32_t partition,
+                             const struct loss *loss)
+{
+    struct catalog_note note = {NOTE_LOST, *topic_id, partition};
+    char text[NUMBERS_MAX * NUMBER_BYTES];
+    size_t size = (size_t)snprintf(text, sizeof text, "%u %u %u", loss->flags, loss->checksum,
+                                   loss->range_count);
+    for (uint32_t i = 0; i < loss->range_count; i++)
+        size += (size_t)snprintf(text + size, sizeof text - size, " %lld %lld",
+                                 (long long)loss->ranges[i].from_offset,
+                                 (long long)loss->ranges[i].to_offset);
+    for (uint32_t i = 0; i < loss->tried_count; i++)
+        size += (size_t)snprintf(text + size, sizeof text - size, " %d", loss->tried[i]);
+    struct catalog_command command = catalog_note_command(
+        note, -1, catalog_note_find(broker->catalog, note), loss->range_count > 0 ? text : NULL);
+    return proposal_await(self, broker, &command, PROPOSAL_MS, NULL);
+}
+
 void losses_propose(struct broker *broker, const struct uuid *topic_id, int32_t partition,
                     const struct loss *loss, struct proposal *proposal)
 {
@@ -233,39 +252,22 @@ static bool was_named(struct losses_order *order, const struct catalog_topic *to
     return is_found;
 }
 
-static bool meant_propose(void *context, const struct catalog_topic *topic, int32_t partition,
-                          const struct loss *loss)
+struct meant_search {
+    struct losses_order *order;
+    struct uuid topic_id;
+    int32_t partition;
+    struct loss loss;
+};
+
+static bool meant_find(void *context, const struct catalog_topic *topic, int32_t partition,
+                       const struct loss *loss)
 {
-    struct losses_order *order = context;
-    struct loss given_up = *loss;
-    if ((loss->flags & LOSS_GIVEN_UP) != 0 || !is_meant(order, topic, partition) ||
-        !was_named(order, topic, partition, loss))
+    struct meant_search *search = context;
+    if ((loss->flags & LOSS_GIVEN_UP) != 0 || !is_meant(search->order, topic, partition) ||
+        !was_named(search->order, topic, partition, loss))
         return true;
-    given_up.flags |= LOSS_GIVEN_UP;
-    given_up.tried_count = 0;
-    losses_propose(order->broker, &topic->id, partition, &given_up, &order->proposal);
+    *search = (struct meant_search){search->order, topic->id, partition, *loss};
     return false;
-}
-
-static void order_go_on(struct task *task)
-{
-    struct losses_order *order = container_of(task, struct losses_order, task);
-    if (order->failure.code == ERROR_NONE &&
-        !losses_each(order->broker->catalog, meant_propose, order))
-        return;
-    order->error = order->failure.code;
-    order->done(order);
-}
-
-static void order_noted(struct proposal *proposal)
-{
-    struct losses_order *order = container_of(proposal, struct losses_order, proposal);
-    enum error error = proposal->outcome.error;
-    if (error != ERROR_NONE && error != ERROR_INVALID_UPDATE_VERSION &&
-        order->failure.code == ERROR_NONE)
-        (void)failure_because(&order->failure, ERROR_NOT_CONTROLLER,
-                              "the order could not be stored: %s", error_text(error));
-    order_go_on(&order->task);
 }
 
 bool losses_ahead_names(const struct catalog *catalog, const char *checkpoint)
@@ -276,23 +278,31 @@ bool losses_ahead_names(const struct catalog *catalog, const char *checkpoint)
 }
 
 /* A later loss names another checkpoint, so its note stays. */
-static void ahead_give_up(struct losses_order *order)
+static enum error ahead_give_up_await(struct procedure *self, struct broker *broker)
 {
     struct catalog_note note = catalog_cluster_note(NOTE_AHEAD);
     struct catalog_command command =
-        catalog_note_command(note, -1, catalog_note_find(order->broker->catalog, note), NULL);
-    proposal_start(order->broker, &command, PROPOSAL_MS, &order->proposal);
+        catalog_note_command(note, -1, catalog_note_find(broker->catalog, note), NULL);
+    return proposal_await(self, broker, &command, PROPOSAL_MS, NULL);
 }
 
-void losses_give_up(struct backup *backup, struct losses_order *order)
+/* A note that has changed meanwhile is no error: the search looks at it again. */
+static void outcome_take(struct losses_order *order, enum error error)
 {
-    order->broker = backup->broker;
-    order->proposal.done = order_noted;
-    order->task.run = order_go_on;
-    bool is_ahead = losses_ahead_names(backup->broker->catalog, order->topic);
+    if (error != ERROR_NONE && error != ERROR_INVALID_UPDATE_VERSION &&
+        order->failure.code == ERROR_NONE)
+        (void)failure_because(&order->failure, ERROR_NOT_CONTROLLER,
+                              "the order could not be stored: %s", error_text(error));
+}
+
+static void give_up_run(struct procedure *self)
+{
+    struct losses_order *order = container_of(self, struct losses_order, procedure);
+    struct broker *broker = order->broker;
+    bool is_ahead = losses_ahead_names(broker->catalog, order->topic);
     if (is_ahead)
         text_add(&order->named, "checkpoint %s and earlier ones\n", order->topic);
-    (void)losses_each(backup->broker->catalog, meant_name, order);
+    (void)losses_each(broker->catalog, meant_name, order);
     if (order->named.failed)
         (void)failure_at(&order->failure, ERROR_OUT_OF_MEMORY, "give up records");
     else if (order->named.size == 0)
@@ -301,7 +311,25 @@ void losses_give_up(struct backup *backup, struct losses_order *order)
                               "partition is not open",
                               order->topic);
     if (is_ahead && order->failure.code == ERROR_NONE)
-        ahead_give_up(order);
-    else
-        executor_post(backup->broker->executor, &order->task);
+        outcome_take(order, ahead_give_up_await(self, broker));
+    struct meant_search next = {.order = order};
+    while (order->failure.code == ERROR_NONE && !losses_each(broker->catalog, meant_find, &next)) {
+        next.loss.flags |= LOSS_GIVEN_UP;
+        next.loss.tried_count = 0;
+        outcome_take(order,
+                     losses_note_await(self, broker, &next.topic_id, next.partition, &next.loss));
+    }
+    order->error = order->failure.code;
+}
+
+static void give_up_ended(struct procedure *procedure)
+{
+    struct losses_order *order = container_of(procedure, struct losses_order, procedure);
+    order->done(order);
+}
+
+void losses_give_up(struct backup *backup, struct losses_order *order)
+{
+    order->broker = backup->broker;
+    procedure_start(&order->procedure, backup->broker->executor, give_up_run, give_up_ended);
 }

@@ -6,6 +6,7 @@
 #define BROKER_BACKUP_LOSSES_H
 
 #include "backup/backup.h"
+#include "base/procedure.h"
 #include "base/text.h"
 #include "catalog/notes.h"
 #include "handle/proposal.h"
@@ -36,6 +37,9 @@ struct loss {
 bool losses_of(const struct catalog *catalog, const struct uuid *topic_id, int32_t partition,
                struct loss *ret_loss);
 /* Replaces the note that the catalog has now. A loss without a range removes it. */
+enum error losses_note_await(struct procedure *self, struct broker *broker,
+                             const struct uuid *topic_id, int32_t partition,
+                             const struct loss *loss);
 void losses_propose(struct broker *broker, const struct uuid *topic_id, int32_t partition,
                     const struct loss *loss, struct proposal *proposal);
 /* Calls `each` for the noted losses until it returns false. Returns whether it never did. */
@@ -72,8 +76,7 @@ struct losses_order {
     struct text named; /* The caller's: a line for each partition. */
     /* The implementation's own. */
     struct broker *broker;
-    struct proposal proposal;
-    struct task task;
+    struct procedure procedure;
 };
 void losses_give_up(struct backup *backup, struct losses_order *order);
 

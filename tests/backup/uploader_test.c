@@ -530,9 +530,10 @@ static void test_each_request_may_fail(void **state)
 static bool is_storing_or_fired(void *context)
 {
     const struct uploader *uploader = context;
-    return memory_fault_fired() ||
-           (uploader->job_count > 0 &&
-            container_of(uploader->jobs.next, struct upload_job, link)->phase == UPLOAD_STORE);
+    if (memory_fault_fired() || uploader->job_count == 0)
+        return memory_fault_fired();
+    const struct upload_job *job = container_of(uploader->jobs.next, struct upload_job, link);
+    return job->added_count > 0 && job->next_offset == job->end_offset && job->put_count == 0;
 }
 
 static void test_each_allocation_may_fail(void **state)

@@ -8,66 +8,54 @@ enum { PROBE_BYTES = 16, FORMAT_BYTES_MAX = 1 << 16, CHECK_TIMEOUT_MS = 10000 };
 
 /* ---- rights: put, get, list and remove, in the order of enum bucket_verb ---- */
 
-static void probe_end(struct rounds *rounds, const struct failure *failure)
+static enum error probe_await(struct procedure *self, struct rounds *rounds, enum bucket_verb verb,
+                              struct failure *failure)
 {
-    struct access_check *check = &rounds->access;
-    check->failure = failure == NULL ? (struct failure){0} : *failure;
-    check->has_passed = failure == NULL;
-    check->is_running = false;
-    retry_later(rounds, &check->retry, rounds_pause_max_ms(rounds));
-    rounds_review_soon(rounds);
-}
-
-static void probe_ended(struct bucket_request *request);
-
-static void probe_start(struct rounds *rounds, enum bucket_verb verb)
-{
-    struct bucket_request *request = &rounds->access.probe;
-    bucket_request_init(request, rounds->backup->bucket, verb,
+    struct bucket *bucket = rounds->backup->bucket;
+    struct bucket_request request;
+    bucket_request_init(&request, bucket, verb,
                         verb == BUCKET_LIST ? "probes/" : rounds->access.key);
-    request->size = PROBE_BYTES;
-    request->timeout_ms = CHECK_TIMEOUT_MS;
-    request->done = probe_ended;
+    request.size = PROBE_BYTES;
+    request.timeout_ms = CHECK_TIMEOUT_MS;
     if (verb == BUCKET_PUT) {
-        request->body = buffer_new(PROBE_BYTES);
-        if (request->body == NULL) {
-            (void)failure_at(&request->failure, ERROR_OUT_OF_MEMORY, "check the bucket");
-            probe_end(rounds, &request->failure);
-            return;
-        }
-        memset(request->body->data, 'p', PROBE_BYTES);
-        request->body->size = PROBE_BYTES;
+        request.body = buffer_new(PROBE_BYTES);
+        if (request.body == NULL)
+            return failure_at(failure, ERROR_OUT_OF_MEMORY, "check the bucket");
+        memset(request.body->data, 'p', PROBE_BYTES);
+        request.body->size = PROBE_BYTES;
     }
-    bucket_start(request);
+    enum error error = transfer_await(self, &request, failure);
+    if (error == ERROR_NOT_FOUND && bucket->is_read_only && verb == BUCKET_GET)
+        *failure = (struct failure){0};
+    return failure->code;
 }
 
-static void probe_ended(struct bucket_request *request)
+static void access_check_run(struct procedure *self)
 {
-    struct rounds *rounds = container_of(request, struct rounds, access.probe);
-    bool only_reads = request->bucket->is_read_only;
-    bool is_sound = request->error == ERROR_NONE || (request->error == ERROR_NOT_FOUND &&
-                                                     only_reads && request->verb == BUCKET_GET);
-    bucket_request_done(request);
-    if (!is_sound)
-        probe_end(rounds, &request->failure);
-    else if (request->verb == (only_reads ? BUCKET_LIST : BUCKET_REMOVE) ||
-             rounds->backup->is_stopped)
-        probe_end(rounds, NULL);
-    else
-        probe_start(rounds, request->verb + 1);
+    struct rounds *rounds = container_of(self, struct rounds, access.procedure);
+    bool only_reads = rounds->backup->bucket->is_read_only;
+    enum bucket_verb verb = only_reads ? BUCKET_GET : BUCKET_PUT;
+    enum bucket_verb last = only_reads ? BUCKET_LIST : BUCKET_REMOVE;
+    struct failure failure = {0};
+    while (probe_await(self, rounds, verb, &failure) == ERROR_NONE && verb != last)
+        verb++;
+    rounds->access.failure = failure;
+    rounds->access.has_passed = failure.code == ERROR_NONE;
+    retry_later(rounds, &rounds->access.retry, rounds_pause_max_ms(rounds));
+    rounds_review_soon(rounds);
 }
 
 void access_review(struct rounds *rounds)
 {
     struct access_check *check = &rounds->access;
-    if (check->has_passed || check->is_running || check->retry.due_ms > rounds_now_ms(rounds))
+    if (check->has_passed || procedure_is_running(&check->procedure) ||
+        check->retry.due_ms > rounds_now_ms(rounds))
         return;
     /* One key for all attempts, so a node without the right to remove leaves one object. */
     if (check->key[0] == '\0')
         (void)snprintf(check->key, sizeof check->key, "probes/%016llx",
                        (unsigned long long)executor_random(rounds->executor));
-    check->is_running = true;
-    probe_start(rounds, rounds->backup->bucket->is_read_only ? BUCKET_GET : BUCKET_PUT);
+    procedure_start(&check->procedure, rounds->executor, access_check_run, NULL);
 }
 
 /* ---- the generation ---- */

@@ -288,7 +288,7 @@ static enum error head_fill(struct assembly *assembly)
     return error != ERROR_NONE ? error : ahead_fill(rounds, assembly->base, next);
 }
 
-enum error assembly_run(struct rounds *rounds)
+enum error assembly_make(struct rounds *rounds)
 {
     static const struct checkpoint no_base;
     struct round *round = &rounds->round;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A node's steps in a round: it holds back commits, and marks the partitions that it leads. */
+/* A node's steps in a round: it holds back commits, and marks the partitions that it leads.
+ * These two steps are no procedures. Commits wait for them, so they answer inside the request if
+ * they can, and give way to a new round at once. */
 #include "backup/rounds/state.h"
 
 #include "backup/uploader.h"
@@ -254,7 +256,7 @@ static void marks_poll(struct timer *timer)
     else if (!has_generation || !marks_try(rounds, is_late))
         executor_timer_start(rounds->executor, timer, MARK_POLL_MS);
     else if (body->step == STEP_SAVE)
-        tails_start(rounds);
+        procedure_start(&marking->upload, rounds->executor, tails_run, NULL);
     else
         marking_answer(rounds, NULL);
 }
@@ -277,8 +279,8 @@ static bool marks_add(struct marking *marking, uint32_t count)
 
 static void step_cancel(struct rounds *rounds)
 {
-    if (rounds->marking.tails != NULL)
-        tails_cancel(rounds->marking.tails);
+    if (procedure_is_running(&rounds->marking.upload))
+        procedure_cancel(&rounds->marking.upload);
     else if (rounds->marking.request != NULL)
         refuse(rounds, ERROR_REQUEST_TIMED_OUT, "the round has ended");
 }

@@ -52,7 +52,7 @@ struct tier_search {
     const struct backup_survey *survey; /* Its generations are not missing. May be NULL. */
     const struct catalog_topic *found;  /* Its old records are in a missing generation. */
     struct uuid generation;             /* That one. */
-    bool borrows;                       /* Some topic's old records are in a surveyed one. */
+    bool has_records_here;              /* Some topic's old records are in a surveyed one. */
 };
 
 static bool is_surveyed(const struct backup_survey *survey, const struct uuid *generation)
@@ -72,7 +72,7 @@ static bool tier_look(void *context, const struct catalog_topic *topic)
         if (uuid_is_zero(&head.id))
             continue;
         if (is_surveyed(search->survey, &head.generation)) {
-            search->borrows = true;
+            search->has_records_here = true;
         } else {
             search->found = topic;
             search->generation = head.generation;
@@ -97,11 +97,11 @@ static enum error refuse_tiers(struct rounds *rounds, const struct uuid *generat
 /* ---- a new generation ---- */
 
 /* Own generations do not count, nor does any beside the one that the cluster was restored from or
- * is leaving. *ret_unused: an own one without checkpoints, which a failed attempt has left. */
+ * is leaving. *ret_reusable: an own one without checkpoints, which a failed attempt has left. */
 static const struct surveyed_generation *stranger_find(const struct rounds *rounds,
                                                        const struct backup_survey *survey,
                                                        const struct uuid *parent,
-                                                       struct uuid *ret_unused)
+                                                       struct uuid *ret_reusable)
 {
     const struct opening *opening = &rounds->opening;
     const struct surveyed_generation *stranger = NULL;
@@ -117,7 +117,7 @@ static const struct surveyed_generation *stranger_find(const struct rounds *roun
                       (is_noted && (!found->is_damaged || found->checkpoint_count > 0));
         if (is_own && !is_noted && found->checkpoint_count == 0 &&
             uuid_equals(id, &opening->generation))
-            *ret_unused = *id;
+            *ret_reusable = *id;
         else if (!is_own && (!found->is_damaged || found->checkpoint_count > 0))
             stranger = found;
     }
@@ -175,7 +175,7 @@ static enum error generation_plan(struct rounds *rounds, const struct backup_sur
     struct tier_search search = {.rounds = rounds, .survey = survey};
     if (is_first)
         catalog_held_each(catalog, tier_look, &search);
-    if (stranger != NULL && !search.borrows)
+    if (stranger != NULL && !search.has_records_here)
         return refuse_prefix(stranger, failure);
     if (is_first)
         forgotten_report(rounds, survey, ret_next);
@@ -195,10 +195,7 @@ static enum error format_put_await(struct procedure *self, struct bucket *bucket
     put.body = generation_encode(generation);
     if (put.body == NULL)
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "make a generation");
-    if (bucket_await(self, &put) != ERROR_NONE)
-        *failure = put.failure;
-    bucket_request_done(&put);
-    return put.error;
+    return transfer_await(self, &put, failure);
 }
 
 static enum error generation_make_await(struct procedure *self, struct rounds *rounds,
@@ -263,7 +260,7 @@ static enum error base_load_await(struct procedure *self, struct bucket *bucket,
         error = checkpoint_load_await(self, bucket, &newest, &opening->base, failure);
         if (error != ERROR_CORRUPT_MESSAGE && error != ERROR_TOO_LARGE)
             return error;
-        checkpoint_key(&newest, damaged_key);
+        checkpoint_key(&newest, damaged_key); /* The next listing clears the failure. */
     }
 }
 
@@ -383,7 +380,7 @@ void opening_run(struct procedure *self)
 
 void opening_close(struct rounds *rounds)
 {
-    ASSERT(!rounds->round.is_running);
+    ASSERT(!round_is_running(rounds));
     watch_cancel(rounds);
     witness_close(rounds);
     if (procedure_is_running(&rounds->opening.procedure))

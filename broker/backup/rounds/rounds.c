@@ -43,8 +43,8 @@ static int64_t round_due_ms(struct rounds *rounds)
 static void controller_resign(struct rounds *rounds)
 {
     watch_cancel(rounds);
-    round_cancel(rounds);
-    if (!rounds->round.is_running)
+    procedure_cancel(&rounds->round.procedure);
+    if (!round_is_running(rounds))
         opening_close(rounds);
 }
 
@@ -62,9 +62,9 @@ static int64_t controller_review(struct rounds *rounds)
         opening->failure = (struct failure){0};
         return INT64_MAX;
     }
-    if (rounds->round.is_running)
+    if (round_is_running(rounds))
         round_review(rounds);
-    if (rounds->round.is_running || procedure_is_running(&opening->procedure) || rounds->is_paused)
+    if (round_is_running(rounds) || procedure_is_running(&opening->procedure) || rounds->is_paused)
         return INT64_MAX;
     if (catalog_level(catalog) < CATALOG_LEVEL_BACKUP || restore_has_cluster(catalog)) {
         (void)failure_because(&failure, ERROR_INVALID_REQUEST, "%s",
@@ -117,14 +117,14 @@ static void last_chance_end(struct rounds *rounds)
 
 static void last_chance_review(struct rounds *rounds)
 {
-    bool is_over = rounds->rounds_begun >= rounds->last_round && !rounds->round.is_running;
+    bool is_over = rounds->rounds_begun >= rounds->last_round && !round_is_running(rounds);
     int64_t left_ms = rounds->last_chance_ms - rounds_now_ms(rounds);
     if (is_over || left_ms <= 0 || !rounds->opening.is_open || !rounds->witness.has_looked) {
         last_chance_end(rounds);
         return;
     }
     executor_timer_start(rounds->executor, &rounds->timer, left_ms);
-    if (!rounds->round.is_running)
+    if (!round_is_running(rounds))
         round_start(rounds);
 }
 
@@ -165,7 +165,7 @@ void rounds_review_soon(struct rounds *rounds)
 static void topic_changed(struct catalog_watcher *watcher, const struct catalog_topic *topic)
 {
     struct rounds *rounds = container_of(watcher, struct rounds, watcher);
-    if (rounds->round.is_running && restore_has_topic(rounds->broker->catalog, topic))
+    if (round_is_running(rounds) && restore_has_topic(rounds->broker->catalog, topic))
         rounds->round.has_new_restore = true;
 }
 
@@ -244,12 +244,12 @@ static void rounds_stop(struct backup *backup)
         catalog_unwatch(rounds->broker->catalog, &rounds->watcher);
     (void)failure_because(&failure, ERROR_CLOSING, "the node is stopping");
     saves_refuse(rounds, &failure);
-    bucket_cancel(&rounds->access.probe);
+    procedure_cancel(&rounds->access.procedure);
     procedure_cancel(&rounds->check.procedure);
     watch_cancel(rounds);
-    witness_cancel(rounds);
-    client_gather_cancel(&rounds->telling.gather);
-    client_request_cancel(&rounds->telling.question);
+    procedure_cancel(&rounds->witness.procedure);
+    procedure_cancel(&rounds->telling.procedure);
+    procedure_cancel(&rounds->telling.question);
     /* No other node would save the newest records of a single node. */
     if (catalog_node_count(rounds->broker->catalog) != 1 || !rounds->opening.is_open ||
         restore_has_cluster(rounds->broker->catalog)) {
@@ -264,13 +264,17 @@ static void rounds_stop(struct backup *backup)
 static bool rounds_idle(const struct backup *backup)
 {
     const struct rounds *rounds = backup->rounds;
-    return rounds == NULL ||
-           (rounds->last_chance_ms == 0 && !rounds->access.is_running &&
-            !procedure_is_running(&rounds->check.procedure) && rounds->marking.request == NULL &&
-            !procedure_is_running(&rounds->opening.procedure) && !rounds->round.is_running &&
-            !rounds->age.is_running && rounds->ahead_proposals == 0 &&
-            !rounds->witness.is_running && !rounds->watch.is_running &&
-            !rounds->telling.is_running && !rounds->telling.question.is_running);
+    if (rounds == NULL)
+        return true;
+    const struct procedure *all[] = {&rounds->access.procedure,  &rounds->check.procedure,
+                                     &rounds->opening.procedure, &rounds->witness.procedure,
+                                     &rounds->round.procedure,   &rounds->watch.procedure,
+                                     &rounds->telling.procedure, &rounds->telling.question};
+    for (size_t i = 0; i < sizeof all / sizeof all[0]; i++)
+        if (procedure_is_running(all[i]))
+            return false;
+    return rounds->last_chance_ms == 0 && rounds->marking.request == NULL &&
+           !rounds->age.is_running && rounds->ahead_proposals == 0;
 }
 
 static void rounds_free(struct backup *backup)
@@ -297,12 +301,12 @@ bool rounds_pause(struct backup *backup, bool is_paused)
     struct rounds *rounds = backup->rounds;
     rounds->is_paused = is_paused;
     if (is_paused)
-        round_cancel(rounds);
+        procedure_cancel(&rounds->round.procedure);
     else /* A checkpoint whose upload was given up may have landed, without its tails. */
         rounds->watch.reopens = true;
     rounds->round_retry = rounds->access.retry = (struct retry){0};
     rounds_review_soon(rounds);
-    return !rounds->round.is_running;
+    return !round_is_running(rounds);
 }
 
 const struct checkpoint *rounds_newest(const struct backup *backup)

@@ -7,6 +7,7 @@
 #include "backup/listing.h"
 #include "backup/rounds.h"
 #include "backup/survey.h"
+#include "backup/transfers.h"
 #include "client/gather.h"
 #include "handle/proposal.h"
 #include "wire/api_backup_round.h"
@@ -29,9 +30,9 @@ struct retry {
 /* ---- access.c: on every node ---- */
 
 struct access_check {
-    struct bucket_request probe;
+    struct procedure procedure;
     char key[BUCKET_KEY_BYTES];
-    bool is_running, has_passed;
+    bool has_passed;
     struct retry retry;
     struct failure failure;
 };
@@ -61,8 +62,6 @@ struct mark {
     uint32_t first_tail, tail_count;
 };
 
-struct tails;
-
 struct marking {
     int64_t round_id;
     struct uuid generation;
@@ -76,9 +75,9 @@ struct marking {
     int64_t deadline_ms;
     struct timer timer;
     struct failure behind; /* Why the first mark is not made, or not saved to its end. */
-    struct tails *tails;   /* NULL: no upload is under way. */
-    uint64_t tail_number;  /* The last one used. */
-    int64_t base_ms;       /* The time of the checkpoint that the round builds on; 0: none. */
+    struct procedure upload;
+    uint64_t tail_number; /* The last one used. */
+    int64_t base_ms;      /* The time of the checkpoint that the round builds on; 0: none. */
     int64_t sent_bytes, left_bytes;
 };
 
@@ -99,15 +98,13 @@ struct opening {
 /* ---- witness.c: on the controller ---- */
 
 struct witness {
-    bool is_due, is_running, is_cancelled;
+    struct procedure procedure;
+    bool is_due;
     bool has_looked; /* Since the generation was opened. */
     bool is_origin, is_compared;
     int64_t gap_after_ms, gap_before_ms; /* To be noted, unless the second is 0. */
     struct checkpoint_name name;
     struct checkpoint *checkpoint; /* NULL: there is none, or it cannot be read. */
-    struct bucket_listing listing;
-    struct checkpoint_load load;
-    struct proposal proposal;
     struct retry retry;
 };
 
@@ -129,7 +126,7 @@ struct round_node {
 enum round_stage { ROUND_HOLD, ROUND_GROUPS, ROUND_RECORDS, ROUND_SAVE };
 
 struct round {
-    bool is_running, is_cancelled;
+    struct procedure procedure;
     int64_t id, started_ms, deadline_ms;
     enum round_stage stage;
     struct client_gather gather;
@@ -145,20 +142,17 @@ struct round {
     bool is_final;                    /* Only the operator can help. */
     struct failure failure;           /* The first reason. */
     struct checkpoint *next;
-    bool has_found_last; /* The bucket still has the last checkpoint. */
-    struct work work;
-    struct buffer *object;
-    enum error encoded;
-    struct bucket_request request;
+    bool has_stale_base; /* The last checkpoint is not the newest one in the bucket. */
 };
 
 /* ---- status.c ---- */
 
 struct telling {
+    struct procedure procedure;
     struct client_gather gather;
-    bool is_running, is_due;
+    bool is_due;
     int64_t told_ms;
-    struct client_request question;
+    struct procedure question;
     int64_t heard_ms; /* The controller's last status, or the last question for it. */
     bool has_asked;
     int32_t asked_id;   /* A new controller is asked at once. */
@@ -179,19 +173,15 @@ struct age_note {
 /* ---- watch.c: on the controller ---- */
 
 struct watch {
-    bool is_running, is_cancelled;
+    struct procedure procedure;
     bool is_checked; /* A check has had a verdict since the generation was opened. */
-    int64_t begun_ms, ended_ms;
+    int64_t ended_ms;
     uint64_t checks_begun, progress;
     uint64_t read_check; /* The last one that has read every object. */
     /* rounds_begun when the last check ended, and when a repair was last under way. */
     uint64_t ended_round, repair_round;
     bool has_turned; /* Replicas have had turns since the last check began. */
-    bool is_saved;   /* The checked checkpoint is whole, and younger than all repairs. */
-    bool has_losses, is_lasting; /* Of the running check. Lasting: no disk can help. */
     struct inventory inventory;
-    struct proposal proposal;
-    size_t next_repair;
     struct id_set lost_tails;
     bool reopens; /* The format object or the newest checkpoint is missing. */
     struct retry retry;
@@ -270,8 +260,7 @@ void marking_free(struct marking *marking);
 /* ---- tails.c ---- */
 
 /* Uploads the records of the marks, and answers the step. */
-void tails_start(struct rounds *rounds);
-void tails_cancel(struct tails *tails);
+void tails_run(struct procedure *self);
 
 /* ---- opening.c ---- */
 
@@ -288,8 +277,7 @@ bool opening_is_left(const struct rounds *rounds, const struct uuid *generation)
 void witness_begin(struct rounds *rounds);
 /* Looks for a witness if that is due. Not while a round runs. False: the next round must wait. */
 bool witness_review(struct rounds *rounds);
-void witness_cancel(struct rounds *rounds);
-/* Also forgets the witness. Not while a round runs. */
+/* Cancels the search, and forgets the witness. Not while a round runs. */
 void witness_close(struct rounds *rounds);
 /* The row that the running round compares with the partition's log. NULL: none. */
 const struct checkpoint_row *witness_row(const struct rounds *rounds, const struct uuid *topic_id,
@@ -300,7 +288,10 @@ void witness_was_compared(struct rounds *rounds);
 /* ---- round.c ---- */
 
 void round_start(struct rounds *rounds);
-void round_cancel(struct rounds *rounds);
+static inline bool round_is_running(const struct rounds *rounds)
+{
+    return procedure_is_running(&rounds->round.procedure);
+}
 /* Gives up on nodes that were fenced meanwhile, and on a round that takes too long. */
 void round_review(struct rounds *rounds);
 /* Notes why the round is not the best, unless it has a reason. */
@@ -324,7 +315,7 @@ int64_t plan_coordinators(const struct catalog *catalog);
 
 /* Makes round.next from the last checkpoint and the nodes' answers; NULL if nothing has changed.
  * The round's failure says why it could not. */
-enum error assembly_run(struct rounds *rounds);
+enum error assembly_make(struct rounds *rounds);
 
 /* ---- gone.c ---- */
 

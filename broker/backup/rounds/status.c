@@ -3,6 +3,7 @@
 #include "backup/rounds/state.h"
 
 #include "backup/uploader.h"
+#include "client/await.h"
 
 #include <stdio.h>
 
@@ -189,7 +190,7 @@ static void node_tell(void *context, const struct catalog_node *node)
         return;
     struct backup_round_request *body = request->body;
     body->step = STEP_STATUS;
-    body->round_id = rounds->round.is_running ? 0 : rounds->round.id;
+    body->round_id = round_is_running(rounds) ? 0 : rounds->round.id;
     body->generation = rounds->opening.is_open ? rounds->opening.generation : UUID_ZERO;
     body->current_ms = status->current_ms;
     body->whole_ms = status->whole_ms;
@@ -226,12 +227,11 @@ static void settings_judge(struct rounds *rounds, bool is_all)
         backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, &found);
 }
 
-static void told(struct client_gather *gather)
+static void answers_take(struct rounds *rounds)
 {
-    struct rounds *rounds = container_of(gather, struct rounds, telling.gather);
     int64_t sent_bytes = 0, left_bytes = 0;
     bool is_all = true;
-    list_for_each(link, &gather->requests)
+    list_for_each(link, &rounds->telling.gather.requests)
     {
         const struct backup_round_response *response =
             container_of(link, struct client_request, link)->response;
@@ -243,9 +243,22 @@ static void told(struct client_gather *gather)
         saves_progress(rounds, sent_bytes, left_bytes);
     if (rounds_is_controller(rounds))
         settings_judge(rounds, is_all);
-    client_gather_done(gather);
-    rounds->telling.is_running = false;
-    if (rounds->telling.is_due)
+}
+
+static void telling_run(struct procedure *self)
+{
+    struct rounds *rounds = container_of(self, struct rounds, telling.procedure);
+    struct telling *telling = &rounds->telling;
+    if (procedure_error(self) != ERROR_NONE)
+        return;
+    telling->is_due = false;
+    telling->told_ms = rounds_now_ms(rounds);
+    client_gather_init(&telling->gather, rounds->broker, SLICE_NULL);
+    catalog_node_each(rounds->broker->catalog, node_tell, rounds);
+    if (client_gather_await(self, &telling->gather) == ERROR_NONE)
+        answers_take(rounds);
+    client_gather_done(&telling->gather);
+    if (telling->is_due)
         rounds_review_soon(rounds);
 }
 
@@ -254,59 +267,52 @@ static void tell(struct rounds *rounds)
     struct telling *telling = &rounds->telling;
     bool is_awaited =
         !list_empty(&telling->saves) && rounds_now_ms(rounds) - telling->told_ms >= PROGRESS_MS;
-    if (telling->is_running || (!telling->is_due && !is_awaited))
-        return;
-    telling->is_running = true;
-    telling->is_due = false;
-    telling->told_ms = rounds_now_ms(rounds);
-    client_gather_init(&telling->gather, rounds->broker, SLICE_NULL);
-    catalog_node_each(rounds->broker->catalog, node_tell, rounds);
-    client_gather_wait(&telling->gather, told);
+    if ((telling->is_due || is_awaited) && !procedure_is_running(&telling->procedure))
+        procedure_start(&telling->procedure, rounds->executor, telling_run, NULL);
 }
 
 /* ---- the other nodes ---- */
 
 /* A controller without a backup runs no round, so only this question finds it. */
-static void asked(struct client_request *request)
+static void question_run(struct procedure *self)
 {
-    struct rounds *rounds = container_of(request, struct rounds, telling.question);
-    const struct backup_round_response *response = request->response;
+    struct rounds *rounds = container_of(self, struct rounds, telling.question);
+    struct telling *telling = &rounds->telling;
     struct failure *round = &rounds->backup->service.status.round;
-    if (request->error == ERROR_NONE && response->is_final) {
+    struct client_request request;
+    enum error error =
+        client_request_init(&request, rounds->broker, SLICE_NULL, API_BACKUP_ROUND, 0);
+    telling->has_asked = error == ERROR_NONE;
+    if (error == ERROR_NONE) {
+        ((struct backup_round_request *)request.body)->step = STEP_ASK;
+        request.target = client_to_node(telling->asked_id);
+        request.should_retry = client_never_retry;
+        error = client_request_await(self, &request, TELL_MS);
+    }
+    const struct backup_round_response *response = request.response;
+    if (error == ERROR_NONE && response->is_final) {
         *round = (struct failure){0};
         (void)failure_because(round, ERROR_INVALID_CONFIG,
                               "the controller, node %d, writes no checkpoints: %.*s",
-                              request->target.node_id, (int)response->error_message.size,
-                              (const char *)response->error_message.data);
-        rounds->telling.setting = *round;
+                              telling->asked_id, SLICE_PRINT(response->error_message));
+        telling->setting = *round;
         backup_trouble(rounds->backup, BACKUP_JOB_CHECKPOINTS, round);
     }
-    client_request_done(request);
+    client_request_done(&request);
 }
 
 static void ask(struct rounds *rounds)
 {
     struct telling *telling = &rounds->telling;
-    struct client_request *request = &telling->question;
     int32_t controller_id = broker_controller_id(rounds->broker);
     int64_t silence_ms = 2 * rounds_pause_max_ms(rounds);
-    if (request->is_running || controller_id < 0 ||
+    if (procedure_is_running(&telling->question) || controller_id < 0 ||
         (telling->has_asked && telling->asked_id == controller_id &&
          rounds_now_ms(rounds) - telling->heard_ms < silence_ms))
         return;
-    if (client_request_init(request, rounds->broker, SLICE_NULL, API_BACKUP_ROUND, 0) !=
-        ERROR_NONE) {
-        client_request_done(request);
-        return;
-    }
-    telling->has_asked = true;
     telling->asked_id = controller_id;
     telling->heard_ms = rounds_now_ms(rounds);
-    ((struct backup_round_request *)request->body)->step = STEP_ASK;
-    request->target = client_to_node(controller_id);
-    request->should_retry = client_never_retry;
-    request->done = asked;
-    client_request_start(request, TELL_MS);
+    procedure_start(&telling->question, rounds->executor, question_run, NULL);
 }
 
 static void status_take(struct rounds *rounds, const struct backup_round_request *body)

@@ -43,39 +43,6 @@ uint32_t watch_doubted_tails(const struct rounds *rounds)
     return count;
 }
 
-/* ---- the end of a check ---- */
-
-static void check_end(struct rounds *rounds)
-{
-    struct watch *watch = &rounds->watch;
-    struct failure losses = watch_losses(rounds);
-    if (!watch->is_cancelled && watch->failure.code == ERROR_NONE && !watch->reopens) {
-        watch->is_checked = true;
-        if (watch->inventory.reads_all)
-            watch->read_check = watch->checks_begun;
-        if (watch->is_lasting && !watch->has_turned && losses.code != ERROR_NONE)
-            saves_refuse_checked(rounds, &losses);
-    } else if (watch->failure.code == ERROR_NOT_PERMITTED) {
-        saves_refuse_checked(rounds, &watch->failure);
-    }
-    if (watch->has_losses)
-        watch->repair_round = rounds->rounds_begun;
-    inventory_done(&watch->inventory);
-    watch->is_running = false;
-    watch->ended_ms = rounds_now_ms(rounds);
-    watch->ended_round = rounds->rounds_begun;
-    if (watch->failure.code == ERROR_NONE && noted_text(rounds) == NULL) {
-        watch->retry = (struct retry){0};
-    } else {
-        if (watch->retry.pause_ms == 0)
-            watch->retry.pause_ms = PAUSE_FIRST_MS / 2;
-        retry_later(rounds, &watch->retry, rounds_setting(rounds, "topicfs.backup.check.ms"));
-    }
-    if (noted_text(rounds) != NULL) /* The repair does not wait for the interval. */
-        rounds->round_begun_ms = INT64_MIN / 2;
-    rounds_review_soon(rounds);
-}
-
 /* ---- repairs ---- */
 
 /* NULL: the partition has left the object behind since the check began. */
@@ -102,11 +69,18 @@ static bool may_drop_manifest(const struct catalog *catalog, const struct invent
            partition.leader >= 0 && !partition.recovering && !partition.comparing;
 }
 
-static void propose(struct rounds *rounds, struct catalog_note note, const char *value)
+/* A note that has changed meanwhile leaves its object missing, and the next check finds that. */
+static enum error unless_overtaken(enum error error)
+{
+    return error == ERROR_INVALID_UPDATE_VERSION ? ERROR_NONE : error;
+}
+
+static enum error note_await(struct procedure *self, struct broker *broker,
+                             struct catalog_note note, const char *value)
 {
     struct catalog_command command =
-        catalog_note_command(note, -1, catalog_note_find(rounds->broker->catalog, note), value);
-    proposal_start(rounds->broker, &command, PROPOSAL_MS, &rounds->watch.proposal);
+        catalog_note_command(note, -1, catalog_note_find(broker->catalog, note), value);
+    return unless_overtaken(proposal_await(self, broker, &command, PROPOSAL_MS, NULL));
 }
 
 static int partition_compare(const void *left, const void *right)
@@ -116,14 +90,13 @@ static int partition_compare(const void *left, const void *right)
     return order != 0 ? order : (a->partition > b->partition) - (a->partition < b->partition);
 }
 
-/* Takes the objects of the next partition. */
-static struct loss loss_take(struct watch *watch)
+/* Takes the objects of one partition, and moves *next behind them. */
+static struct loss loss_take(const struct inventory *inventory, size_t *next)
 {
-    const struct inventory *inventory = &watch->inventory;
-    const struct inventory_object *first = &inventory->objects[watch->next_repair];
+    const struct inventory_object *first = &inventory->objects[*next];
     struct loss loss = {0};
-    for (; watch->next_repair < inventory->count; watch->next_repair++) {
-        const struct inventory_object *object = &inventory->objects[watch->next_repair];
+    for (; *next < inventory->count; (*next)++) {
+        const struct inventory_object *object = &inventory->objects[*next];
         if (partition_compare(first, object) != 0)
             break;
         loss_add(&loss, object->from_offset, object->to_offset);
@@ -142,75 +115,59 @@ static bool is_being_given_up(const struct catalog *catalog, const struct uuid *
            loss_turn(noted, catalog, topic_id, partition) >= 0;
 }
 
-/* True: a proposal has begun. */
-static bool partition_repair(struct rounds *rounds)
+static enum error partition_repair_await(struct procedure *self, struct rounds *rounds,
+                                         size_t *next)
 {
     struct watch *watch = &rounds->watch;
     const struct catalog *catalog = rounds->broker->catalog;
-    struct loss noted, loss = loss_take(watch);
-    const struct inventory_object *last = &watch->inventory.objects[watch->next_repair - 1];
+    struct loss noted, loss = loss_take(&watch->inventory, next);
+    const struct inventory_object *last = &watch->inventory.objects[*next - 1];
     if (last->kind == OBJECT_TAIL || user_of(catalog, last) == NULL)
-        return false;
-    if (may_drop_manifest(catalog, last)) {
-        propose(rounds, (struct catalog_note){NOTE_MANIFEST, last->topic_id, last->partition},
-                NULL);
-        return true;
-    }
+        return ERROR_NONE;
+    if (may_drop_manifest(catalog, last))
+        return note_await(self, rounds->broker,
+                          (struct catalog_note){NOTE_MANIFEST, last->topic_id, last->partition},
+                          NULL);
     bool is_same = losses_of(catalog, &last->topic_id, last->partition, &noted) &&
                    noted.checksum == loss.checksum && noted.flags == loss.flags;
     /* The operator's repair gives the replicas another turn. */
     if ((is_same && !watch->inventory.reads_all) ||
         is_being_given_up(catalog, &last->topic_id, last->partition, &noted))
-        return false;
+        return ERROR_NONE;
     /* An old loss has made the pauses long, and must not delay the repair of a new one. */
     if (watch->retry.pause_ms > PAUSE_LONG_MS)
         watch->retry.pause_ms = 0;
-    losses_propose(rounds->broker, &last->topic_id, last->partition, &loss, &watch->proposal);
-    return true;
+    return unless_overtaken(
+        losses_note_await(self, rounds->broker, &last->topic_id, last->partition, &loss));
 }
 
-static bool mended_forget(void *context, const struct catalog_topic *topic, int32_t partition,
-                          const struct loss *noted)
+struct mended_search {
+    const struct inventory *inventory;
+    struct inventory_object key; /* It names the partition that was found. */
+};
+
+/* Stops at a noted loss that the inventory no longer has. */
+static bool mended_find(void *context, const struct catalog_topic *topic, int32_t partition,
+                        const struct loss *noted)
 {
-    struct rounds *rounds = context;
-    const struct inventory *inventory = &rounds->watch.inventory;
-    struct inventory_object key = {.topic_id = topic->id, .partition = partition};
-    if (is_being_given_up(rounds->broker->catalog, &topic->id, partition, noted) ||
-        (inventory->count > 0 && bsearch(&key, inventory->objects, inventory->count, sizeof key,
-                                         partition_compare) != NULL))
-        return true;
-    losses_propose(rounds->broker, &topic->id, partition, &(struct loss){0},
-                   &rounds->watch.proposal);
-    return false;
+    struct mended_search *search = context;
+    const struct inventory *inventory = search->inventory;
+    search->key = (struct inventory_object){.topic_id = topic->id, .partition = partition};
+    return is_being_given_up(inventory->catalog, &topic->id, partition, noted) ||
+           (inventory->count > 0 && bsearch(&search->key, inventory->objects, inventory->count,
+                                            sizeof search->key, partition_compare) != NULL);
 }
 
-static bool is_all_well(const struct watch *watch)
+static enum error repairs_await(struct procedure *self, struct rounds *rounds)
 {
-    return !watch->has_losses && !watch->has_turned && watch->is_saved;
-}
-
-/* A command that has failed leaves its object missing, and the next check finds that. */
-static void repair_next(struct proposal *proposal)
-{
-    struct rounds *rounds = container_of(proposal, struct rounds, watch.proposal);
-    struct watch *watch = &rounds->watch;
-    if (proposal->outcome.error != ERROR_NONE &&
-        proposal->outcome.error != ERROR_INVALID_UPDATE_VERSION)
-        (void)failure_at(&watch->failure, proposal->outcome.error, "note the result of a check");
-    /* Without its format object the whole generation may be away for a while. */
-    if (!watch->inventory.has_format || watch->is_cancelled || watch->failure.code != ERROR_NONE) {
-        check_end(rounds);
-        return;
-    }
-    while (watch->next_repair < watch->inventory.count)
-        if (partition_repair(rounds))
-            return;
-    if (!losses_each(rounds->broker->catalog, mended_forget, rounds))
-        return;
-    if (is_all_well(watch) && noted_text(rounds) != NULL)
-        propose(rounds, catalog_cluster_note(NOTE_MISSING), NULL);
-    else
-        check_end(rounds);
+    struct mended_search mended = {.inventory = &rounds->watch.inventory};
+    enum error error = ERROR_NONE;
+    for (size_t next = 0; error == ERROR_NONE && next < rounds->watch.inventory.count;)
+        error = partition_repair_await(self, rounds, &next);
+    while (error == ERROR_NONE && !losses_each(rounds->broker->catalog, mended_find, &mended))
+        error = unless_overtaken(losses_note_await(self, rounds->broker, &mended.key.topic_id,
+                                                   mended.key.partition, &(struct loss){0}));
+    return error;
 }
 
 /* ---- the verdict ---- */
@@ -218,6 +175,7 @@ static void repair_next(struct proposal *proposal)
 struct verdict {
     size_t count, lasting_count; /* Lasting: it may be the only copy. */
     char example[140];
+    bool is_saved; /* The checked checkpoint is whole, and younger than all repairs. */
 };
 
 static void object_judge(struct rounds *rounds, const struct inventory_object *object,
@@ -242,11 +200,11 @@ static void object_judge(struct rounds *rounds, const struct inventory_object *o
                        topic->name, object->partition);
 }
 
-static void verdict_write(struct rounds *rounds, char *ret_text, size_t capacity)
+static void verdict_write(struct rounds *rounds, struct verdict *verdict, char *ret_text,
+                          size_t capacity)
 {
     struct watch *watch = &rounds->watch;
     const struct inventory *inventory = &watch->inventory;
-    struct verdict verdict = {.count = 0};
     char key[BUCKET_KEY_BYTES];
     id_set_done(&watch->lost_tails);
     watch->reopens = !inventory->has_format || !inventory->has_checkpoint;
@@ -254,49 +212,140 @@ static void verdict_write(struct rounds *rounds, char *ret_text, size_t capacity
         checkpoint_key(&inventory->checkpoint, key);
         if (!inventory->has_format)
             object_folder(OBJECT_FORMAT, &inventory->checkpoint.generation, key);
-        (void)snprintf(verdict.example, sizeof verdict.example, "%.80s", key);
-        verdict.count = (size_t)!inventory->has_format + (size_t)!inventory->has_checkpoint;
+        (void)snprintf(verdict->example, sizeof verdict->example, "%.80s", key);
+        verdict->count = (size_t)!inventory->has_format + (size_t)!inventory->has_checkpoint;
     }
     for (size_t i = 0; i < inventory->count; i++)
-        object_judge(rounds, &inventory->objects[i], &verdict);
-    watch->has_losses = verdict.count > 0;
-    watch->is_lasting = watch->has_losses && verdict.lasting_count == verdict.count;
-    if (watch->has_losses)
+        object_judge(rounds, &inventory->objects[i], verdict);
+    if (verdict->count > 0)
         (void)snprintf(ret_text, capacity,
                        "the bucket lacks %u object%s%s: it is damaged, old or half copied%s",
-                       (unsigned)verdict.count, verdict.count == 1 ? ", " : "s, such as ",
-                       verdict.example, verdict.lasting_count > 0 ? "" : ", and is being repaired");
+                       (unsigned)verdict->count, verdict->count == 1 ? ", " : "s, such as ",
+                       verdict->example,
+                       verdict->lasting_count > 0 ? "" : ", and is being repaired");
     else
         (void)snprintf(
             ret_text, capacity,
             "the bucket has lacked objects, and no checkpoint has saved everything since");
 }
 
-static void inventory_ended(struct inventory *inventory)
+static bool is_all_well(const struct watch *watch, const struct verdict *verdict)
 {
-    struct rounds *rounds = container_of(inventory, struct rounds, watch.inventory);
+    return verdict->count == 0 && !watch->has_turned && verdict->is_saved;
+}
+
+/* ---- one check ---- */
+
+/* Judges the inventory, notes the verdict, and orders the repairs. */
+static enum error verdict_apply_await(struct procedure *self, struct rounds *rounds,
+                                      struct verdict *verdict)
+{
     struct watch *watch = &rounds->watch;
-    char text[sizeof watch->failure.where];
-    watch->failure = watch->is_cancelled ? (struct failure){0} : inventory->failure;
-    /* After so long the collector may have removed what the check began with. */
-    if (!watch->is_cancelled && inventory->error == ERROR_NONE && inventory->count > 0 &&
-        inventory->listed_ms - watch->begun_ms >
-            rounds_setting(rounds, "topicfs.backup.grace.ms") / 4)
-        (void)failure_because(&watch->failure, ERROR_REQUEST_TIMED_OUT,
-                              "it took more than a quarter of topicfs.backup.grace.ms");
-    if (watch->is_cancelled || watch->failure.code != ERROR_NONE) {
-        check_end(rounds);
-        return;
-    }
-    verdict_write(rounds, text, sizeof text);
+    struct catalog_note note = catalog_cluster_note(NOTE_MISSING);
     const char *noted = noted_text(rounds);
-    watch->next_repair = 0;
-    watch->proposal.done = repair_next;
-    watch->proposal.outcome.error = ERROR_NONE;
-    if (noted == NULL ? watch->has_losses : !is_all_well(watch) && strcmp(text, noted) != 0)
-        propose(rounds, catalog_cluster_note(NOTE_MISSING), text);
-    else
-        repair_next(&watch->proposal);
+    char text[sizeof watch->failure.where];
+    enum error error = ERROR_NONE;
+    verdict_write(rounds, verdict, text, sizeof text);
+    if (noted == NULL ? verdict->count > 0
+                      : !is_all_well(watch, verdict) && strcmp(text, noted) != 0)
+        error = note_await(self, rounds->broker, note, text);
+    /* Without its format object the whole generation may be away for a while. */
+    if (error != ERROR_NONE || !watch->inventory.has_format || watch->failure.code != ERROR_NONE)
+        return error;
+    error = repairs_await(self, rounds);
+    while (error == ERROR_NONE && is_all_well(watch, verdict) && noted_text(rounds) != NULL)
+        error = note_await(self, rounds->broker, note, NULL);
+    return error;
+}
+
+/* The last check's failure is shown until this inventory has ended. */
+static enum error inventory_take_await(struct procedure *self, struct rounds *rounds,
+                                       const struct checkpoint *base)
+{
+    struct watch *watch = &rounds->watch;
+    int64_t begun_ms = rounds_now_ms(rounds);
+    struct failure failure;
+    watch->inventory = (struct inventory){.bucket = rounds->backup->bucket,
+                                          .catalog = rounds->broker->catalog,
+                                          .reads_all = saves_want_reading(rounds),
+                                          .doubted_tails = &watch->lost_tails};
+    enum error error = inventory_await(self, &watch->inventory, base, &failure);
+    /* After so long the collector may have removed what the check began with. */
+    if (error == ERROR_NONE && watch->inventory.count > 0 &&
+        watch->inventory.listed_ms - begun_ms >
+            rounds_setting(rounds, "topicfs.backup.grace.ms") / 4)
+        error = failure_because(&failure, ERROR_REQUEST_TIMED_OUT,
+                                "it took more than a quarter of topicfs.backup.grace.ms");
+    watch->failure = failure;
+    return error;
+}
+
+/* Answers the saves that waited for the check, and sets the time of the next one. */
+static void check_conclude(struct rounds *rounds, const struct verdict *verdict)
+{
+    struct watch *watch = &rounds->watch;
+    struct failure losses = watch_losses(rounds);
+    bool is_lasting = verdict->count > 0 && verdict->lasting_count == verdict->count;
+    if (procedure_error(&watch->procedure) == ERROR_NONE && watch->failure.code == ERROR_NONE &&
+        !watch->reopens) {
+        watch->is_checked = true;
+        if (watch->inventory.reads_all)
+            watch->read_check = watch->checks_begun;
+        if (is_lasting && !watch->has_turned && losses.code != ERROR_NONE)
+            saves_refuse_checked(rounds, &losses);
+    } else if (watch->failure.code == ERROR_NOT_PERMITTED) {
+        saves_refuse_checked(rounds, &watch->failure);
+    }
+    if (verdict->count > 0)
+        watch->repair_round = rounds->rounds_begun;
+    watch->ended_ms = rounds_now_ms(rounds);
+    watch->ended_round = rounds->rounds_begun;
+    if (watch->failure.code == ERROR_NONE && noted_text(rounds) == NULL) {
+        watch->retry = (struct retry){0};
+    } else {
+        if (watch->retry.pause_ms == 0)
+            watch->retry.pause_ms = PAUSE_FIRST_MS / 2;
+        retry_later(rounds, &watch->retry, rounds_setting(rounds, "topicfs.backup.check.ms"));
+    }
+    if (noted_text(rounds) != NULL) /* The repair does not wait for the interval. */
+        rounds->round_begun_ms = INT64_MIN / 2;
+    rounds_review_soon(rounds);
+}
+
+static bool has_no_turn(void *context, const struct catalog_topic *topic, int32_t partition,
+                        const struct loss *loss)
+{
+    return loss_turn(loss, context, &topic->id, partition) < 0;
+}
+
+static bool turns_are_over(const struct rounds *rounds)
+{
+    return noted_text(rounds) == NULL ||
+           losses_each(rounds->broker->catalog, has_no_turn, rounds->broker->catalog);
+}
+
+static void check_run(struct procedure *self)
+{
+    struct rounds *rounds = container_of(self, struct rounds, watch.procedure);
+    struct watch *watch = &rounds->watch;
+    const struct checkpoint *base = rounds_newest(rounds->backup);
+    if (base == NULL || procedure_error(self) != ERROR_NONE)
+        return;
+    struct verdict verdict = {.is_saved = base->name.is_whole &&
+                                          rounds->complete_round > watch->repair_round};
+    watch->checks_begun++;
+    watch->has_turned = !turns_are_over(rounds);
+    /* A checkpoint may have been copied into a gap. */
+    rounds->witness.is_due |= rounds->witness.checkpoint == NULL;
+    if (inventory_take_await(self, rounds, base) == ERROR_NONE) {
+        enum error error = verdict_apply_await(self, rounds, &verdict);
+        if (error != ERROR_NONE)
+            (void)failure_at(&watch->failure, error, "note the result of a check");
+    }
+    if (procedure_error(self) != ERROR_NONE)
+        watch->failure = (struct failure){0};
+    check_conclude(rounds, &verdict);
+    inventory_done(&watch->inventory);
 }
 
 /* ---- when ---- */
@@ -325,23 +374,11 @@ void watch_noted(struct rounds *rounds, const struct catalog_note *note)
     saves_prolong(rounds);
 }
 
-static bool has_no_turn(void *context, const struct catalog_topic *topic, int32_t partition,
-                        const struct loss *loss)
-{
-    return loss_turn(loss, context, &topic->id, partition) < 0;
-}
-
-static bool turns_are_over(const struct rounds *rounds)
-{
-    return noted_text(rounds) == NULL ||
-           losses_each(rounds->broker->catalog, has_no_turn, rounds->broker->catalog);
-}
-
 static bool is_due(struct rounds *rounds)
 {
     const struct watch *watch = &rounds->watch;
     int64_t now_ms = rounds_now_ms(rounds);
-    uint64_t rounds_ended = rounds->rounds_begun - rounds->round.is_running;
+    uint64_t rounds_ended = rounds->rounds_begun - round_is_running(rounds);
     if (now_ms - watch->ended_ms >= rounds_setting(rounds, "topicfs.backup.check.ms"))
         return true;
     if (watch->retry.due_ms > now_ms)
@@ -361,9 +398,7 @@ static bool is_due(struct rounds *rounds)
 void watch_cancel(struct rounds *rounds)
 {
     rounds->watch.failure = (struct failure){0};
-    rounds->watch.is_cancelled = true;
-    if (rounds->watch.is_running)
-        inventory_cancel(&rounds->watch.inventory);
+    procedure_cancel(&rounds->watch.procedure);
 }
 
 void watch_review(struct rounds *rounds)
@@ -379,20 +414,7 @@ void watch_review(struct rounds *rounds)
         (!saves_want_round(rounds) || watch->inventory.reads_all || losses.code != ERROR_NONE))
         saves_prolong(rounds);
     watch->progress = watch->inventory.progress;
-    if (watch->is_running || watch->reopens || base == NULL || !is_due(rounds))
-        return;
-    watch->is_running = true;
-    watch->is_cancelled = watch->has_losses = false;
-    watch->checks_begun++;
-    /* A checkpoint may have been copied into a gap. */
-    rounds->witness.is_due |= rounds->witness.checkpoint == NULL;
-    watch->begun_ms = rounds_now_ms(rounds);
-    watch->has_turned = !turns_are_over(rounds);
-    watch->is_saved = base->name.is_whole && rounds->complete_round > watch->repair_round;
-    watch->inventory = (struct inventory){.bucket = rounds->backup->bucket,
-                                          .catalog = rounds->broker->catalog,
-                                          .reads_all = saves_want_reading(rounds),
-                                          .doubted_tails = &watch->lost_tails,
-                                          .done = inventory_ended};
-    inventory_start(&watch->inventory, base);
+    if (!procedure_is_running(&watch->procedure) && !watch->reopens && base != NULL &&
+        is_due(rounds))
+        procedure_start(&watch->procedure, rounds->executor, check_run, NULL);
 }

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A round compares the logs with the last checkpoint. A witness is another checkpoint that may have
  * records which the logs lack: the cluster's origin, or one that has appeared in a gap. The
- * controller finds it between rounds, and ahead.c reports its records.
- *
- *   note a new gap --> note that the last witness is compared --> origin, or list --> load */
+ * controller finds it between rounds, and ahead.c reports its records. */
 #include "backup/rounds/state.h"
 
 #include "backup/gaps.h"
@@ -13,18 +11,94 @@
 
 enum { PROPOSAL_MS = 10000 };
 
-static void step(struct rounds *rounds);
+/* ---- finding it ---- */
 
-static void finish(struct rounds *rounds, const struct failure *failure)
+/* Proposes nothing if the note has that value already. */
+static enum error note_await(struct procedure *self, struct broker *broker, const char *kind,
+                             const char *value)
+{
+    struct catalog_note note = catalog_cluster_note(kind);
+    const char *present = catalog_note_find(broker->catalog, note);
+    if (slice_equals(slice_of(present), slice_of(value)))
+        return ERROR_NONE;
+    struct catalog_command command = catalog_note_command(note, -1, present, value);
+    return proposal_await(self, broker, &command, PROPOSAL_MS, NULL);
+}
+
+/* Notes that the last witness is compared, and notes a new gap. */
+static enum error notes_update_await(struct procedure *self, struct rounds *rounds)
+{
+    const struct witness *witness = &rounds->witness;
+    enum error error = procedure_error(self);
+    if (error == ERROR_NONE && witness->is_compared && witness->is_origin)
+        error = note_await(self, rounds->broker, NOTE_ORIGIN, NULL);
+    if (error != ERROR_NONE)
+        return error;
+    struct gaps gaps = gaps_of(rounds->broker->catalog);
+    char text[GAPS_NOTE_BYTES];
+    if (witness->is_compared && !witness->is_origin)
+        gaps_pass(&gaps, witness->name.time_ms);
+    if (witness->gap_before_ms > 0)
+        gaps_add(&gaps, (struct gap){witness->gap_after_ms, witness->gap_before_ms});
+    gaps_write(&gaps, text);
+    return gaps.count == 0 ? ERROR_NONE : note_await(self, rounds->broker, NOTE_GAPS, text);
+}
+
+/* Sets the witness's name to the newest checkpoint that lies in a gap, if there is one. */
+static enum error gaps_search_await(struct procedure *self, struct rounds *rounds,
+                                    struct failure *failure)
+{
+    struct bucket_listing listing = {.bucket = rounds->backup->bucket};
+    const struct bucket_entry *entry;
+    object_folder(OBJECT_CHECKPOINT, &rounds->opening.generation, listing.folder);
+    while ((entry = bucket_listing_next_await(self, &listing)) != NULL) {
+        struct gaps gaps = gaps_of(rounds->broker->catalog);
+        struct checkpoint_name name;
+        if (checkpoint_key_read(entry->key, &name) && name.time_ms < rounds->opening.last_ms &&
+            gaps_have(&gaps, name.time_ms))
+            rounds->witness.name = name;
+    }
+    return bucket_listing_end(&listing, failure);
+}
+
+static enum error witness_replace_await(struct procedure *self, struct rounds *rounds,
+                                        struct failure *failure)
 {
     struct witness *witness = &rounds->witness;
-    witness->is_running = false;
+    enum error error = notes_update_await(self, rounds);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, "note which checkpoints are compared");
+    checkpoint_free(witness->checkpoint);
+    witness->checkpoint = NULL;
+    witness->is_compared = false;
+    witness->gap_before_ms = 0;
+
+    struct origin origin;
+    witness->is_origin = origin_of(rounds->broker->catalog, &origin);
+    witness->name = origin.name;
+    if (!witness->is_origin && gaps_of(rounds->broker->catalog).count > 0)
+        error = gaps_search_await(self, rounds, failure);
+    if (error != ERROR_NONE || witness->name.text[0] == '\0')
+        return error;
+    error = checkpoint_load_await(self, rounds->backup->bucket, &witness->name,
+                                  &witness->checkpoint, failure);
+    bool is_lost =
+        error == ERROR_NOT_FOUND || error == ERROR_CORRUPT_MESSAGE || error == ERROR_TOO_LARGE;
+    return is_lost ? ERROR_NONE : error;
+}
+
+static void witness_run(struct procedure *self)
+{
+    struct rounds *rounds = container_of(self, struct rounds, witness.procedure);
+    struct witness *witness = &rounds->witness;
+    struct failure failure = {0};
+    enum error error = witness_replace_await(self, rounds, &failure);
     rounds_review_soon(rounds);
-    if (witness->is_cancelled)
+    if (procedure_error(self) != ERROR_NONE)
         return;
-    if (failure != NULL) {
+    if (error != ERROR_NONE) {
         retry_later(rounds, &witness->retry, rounds_pause_max_ms(rounds));
-        status_settle(rounds, failure, failure->code == ERROR_NOT_PERMITTED);
+        status_settle(rounds, &failure, error == ERROR_NOT_PERMITTED);
         return;
     }
     witness->retry = (struct retry){0};
@@ -32,128 +106,14 @@ static void finish(struct rounds *rounds, const struct failure *failure)
     witness->has_looked = true;
 }
 
-/* ---- notes ---- */
-
-static void was_noted(struct proposal *proposal)
-{
-    struct rounds *rounds = container_of(proposal, struct rounds, witness.proposal);
-    struct failure failure = {0};
-    enum error error = rounds->witness.is_cancelled ? ERROR_INTERRUPTED : proposal->outcome.error;
-    if (error == ERROR_NONE) {
-        step(rounds);
-        return;
-    }
-    (void)failure_at(&failure, error, "note which checkpoints are compared");
-    finish(rounds, &failure);
-}
-
-/* False: the note has that value already. */
-static bool note_change(struct rounds *rounds, const char *kind, const char *value)
-{
-    struct catalog_note note = catalog_cluster_note(kind);
-    const char *present = catalog_note_find(rounds->broker->catalog, note);
-    if (slice_equals(slice_of(present), slice_of(value)))
-        return false;
-    struct catalog_command command = catalog_note_command(note, -1, present, value);
-    rounds->witness.proposal.done = was_noted;
-    proposal_start(rounds->broker, &command, PROPOSAL_MS, &rounds->witness.proposal);
-    return true;
-}
-
-/* False: no proposal was needed. */
-static bool notes_change(struct rounds *rounds)
-{
-    struct witness *witness = &rounds->witness;
-    struct gaps gaps = gaps_of(rounds->broker->catalog);
-    char text[GAPS_NOTE_BYTES];
-    if (witness->is_compared && witness->is_origin && note_change(rounds, NOTE_ORIGIN, NULL))
-        return true;
-    if (witness->is_compared && !witness->is_origin)
-        gaps_pass(&gaps, witness->name.time_ms);
-    if (witness->gap_before_ms > 0)
-        gaps_add(&gaps, (struct gap){witness->gap_after_ms, witness->gap_before_ms});
-    gaps_write(&gaps, text);
-    return gaps.count > 0 && note_change(rounds, NOTE_GAPS, text);
-}
-
-/* ---- finding it ---- */
-
-static void loaded(struct checkpoint_load *load)
-{
-    struct rounds *rounds = container_of(load, struct rounds, witness.load);
-    struct witness *witness = &rounds->witness;
-    bool is_lost = load->error == ERROR_NOT_FOUND || load->error == ERROR_CORRUPT_MESSAGE ||
-                   load->error == ERROR_TOO_LARGE;
-    if (witness->is_cancelled)
-        checkpoint_free(load->checkpoint);
-    else
-        witness->checkpoint = load->checkpoint;
-    finish(rounds, load->error == ERROR_NONE || is_lost ? NULL : &load->failure);
-}
-
-static void load_start(struct rounds *rounds)
-{
-    struct witness *witness = &rounds->witness;
-    witness->load = (struct checkpoint_load){
-        .bucket = rounds->backup->bucket, .name = witness->name, .done = loaded};
-    checkpoint_load_start(&witness->load);
-}
-
-static enum error checkpoint_found(struct bucket_listing *listing, const struct bucket_entry *entry)
-{
-    struct rounds *rounds = container_of(listing, struct rounds, witness.listing);
-    struct gaps gaps = gaps_of(rounds->broker->catalog);
-    struct checkpoint_name name;
-    if (checkpoint_key_read(entry->key, &name) && name.time_ms < rounds->opening.last_ms &&
-        gaps_have(&gaps, name.time_ms))
-        rounds->witness.name = name;
-    return ERROR_NONE;
-}
-
-static void listed(struct bucket_listing *listing)
-{
-    struct rounds *rounds = container_of(listing, struct rounds, witness.listing);
-    if (listing->error != ERROR_NONE)
-        finish(rounds, &listing->failure);
-    else if (rounds->witness.name.text[0] == '\0' || rounds->witness.is_cancelled)
-        finish(rounds, NULL);
-    else
-        load_start(rounds);
-}
-
-static void step(struct rounds *rounds)
-{
-    struct witness *witness = &rounds->witness;
-    struct origin origin;
-    if (notes_change(rounds))
-        return;
-    checkpoint_free(witness->checkpoint);
-    witness->checkpoint = NULL;
-    witness->is_compared = false;
-    witness->gap_before_ms = 0;
-    witness->is_origin = origin_of(rounds->broker->catalog, &origin);
-    witness->name = origin.name;
-    if (witness->is_origin) {
-        load_start(rounds);
-    } else if (gaps_of(rounds->broker->catalog).count > 0) {
-        witness->listing = (struct bucket_listing){
-            .bucket = rounds->backup->bucket, .each = checkpoint_found, .done = listed};
-        object_folder(OBJECT_CHECKPOINT, &rounds->opening.generation, witness->listing.folder);
-        bucket_listing_start(&witness->listing);
-    } else {
-        finish(rounds, NULL);
-    }
-}
-
 bool witness_review(struct rounds *rounds)
 {
     struct witness *witness = &rounds->witness;
-    if (witness->is_due && !witness->is_running && witness->retry.due_ms <= rounds_now_ms(rounds)) {
-        witness->is_running = true;
-        witness->is_cancelled = false;
-        step(rounds);
-    }
-    return !witness->is_due && !witness->is_running;
+    if (procedure_is_running(&witness->procedure))
+        return false;
+    if (witness->is_due && witness->retry.due_ms <= rounds_now_ms(rounds))
+        procedure_start(&witness->procedure, rounds->executor, witness_run, NULL);
+    return !witness->is_due;
 }
 
 /* ---- the generation opens and closes ---- */
@@ -207,18 +167,10 @@ void witness_begin(struct rounds *rounds)
     witness->gap_before_ms = leaves_gap(rounds) ? executor_wall_clock_ms(rounds->executor) : 0;
 }
 
-void witness_cancel(struct rounds *rounds)
-{
-    struct witness *witness = &rounds->witness;
-    witness->is_cancelled = true;
-    bucket_listing_cancel(&witness->listing);
-    checkpoint_load_cancel(&witness->load);
-}
-
 void witness_close(struct rounds *rounds)
 {
     struct witness *witness = &rounds->witness;
-    witness_cancel(rounds);
+    procedure_cancel(&witness->procedure);
     checkpoint_free(witness->checkpoint);
     witness->checkpoint = NULL;
     witness->has_looked = witness->is_compared = witness->is_origin = false;

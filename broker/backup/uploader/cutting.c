@@ -3,6 +3,7 @@
  * the last has ended, and put in parallel. The limits hold for all jobs of the node together. */
 #include "backup/uploader/state.h"
 
+#include "log/lookup_await.h"
 #include "record/batch.h"
 
 enum {
@@ -17,13 +18,11 @@ enum {
 };
 
 struct upload_put {
-    struct list link;
+    struct procedure procedure;
     struct upload_job *job;
     int64_t held_bytes;
-    bool is_running; /* The cut, or the request until its `done`. */
     struct bucket_request request;
     /* The pool thread owns the rest, and the request's key and body, while it cuts. */
-    struct work work;
     struct log_cut *cut;
     struct log_piece piece;
     bool looks_for_gaps;
@@ -31,43 +30,29 @@ struct upload_put {
     enum error error;
 };
 
-static void put_free(struct upload_put *put)
+static void put_free(struct procedure *procedure)
 {
+    struct upload_put *put = container_of(procedure, struct upload_put, procedure);
     struct uploader *uploader = put->job->entry->uploader;
     uploader->puts--;
     uploader->held_bytes -= put->held_bytes;
-    list_remove(&put->link);
+    put->job->put_count--;
     bucket_request_done(&put->request);
     memory_free(put);
     executor_timer_start(uploader->executor, &uploader->turn_timer, 0);
 }
 
-void upload_cutting_cancel(struct upload_job *job)
+static void put_run(struct procedure *self)
 {
-    list_for_each_safe(link, &job->puts)
-    {
-        struct upload_put *put = container_of(link, struct upload_put, link);
-        if (put->is_running)
-            bucket_cancel(&put->request);
-        else
-            put_free(put);
+    struct upload_put *put = container_of(self, struct upload_put, procedure);
+    while (upload_job_ready_await(self, put->job)) {
+        if (bucket_await(self, &put->request) == ERROR_NONE) {
+            put->job->entry->uploader->uploaded_bytes += put->piece.batch_bytes;
+            return;
+        }
+        put->request.failure.code = put->request.error;
+        upload_job_stumble(put->job, &put->request.failure);
     }
-}
-
-static void put_done(struct bucket_request *request)
-{
-    struct upload_put *put = container_of(request, struct upload_put, request);
-    struct upload_job *job = put->job;
-    struct failure failure = request->failure;
-    failure.code = request->error;
-    put->is_running = false;
-    if (failure.code == ERROR_NONE)
-        job->entry->uploader->uploaded_bytes += put->piece.batch_bytes;
-    if (failure.code == ERROR_NONE || job->failure.code != ERROR_NONE)
-        put_free(put);
-    else
-        upload_job_stumble(job, &failure);
-    upload_job_advance(job);
 }
 
 /* ---- one cut ---- */
@@ -84,9 +69,9 @@ static bool lacks_records(const struct log_piece *piece, const uint8_t *batches)
     return records < piece->end_offset - piece->base_offset;
 }
 
-static void cut_run(struct work *work)
+static void piece_cut(void *context)
 {
-    struct upload_put *put = container_of(work, struct upload_put, work);
+    struct upload_put *put = context;
     struct log_piece named = put->piece;
     struct buffer *payload;
     put->error = log_cut_run(put->cut, &put->piece, &payload);
@@ -119,34 +104,16 @@ static void cut_failed(struct upload_job *job, enum error error)
         upload_job_fail(job, &failure);
 }
 
-static void cut_done(struct work *work)
+static void piece_add(struct upload_job *job, struct upload_put *put)
 {
-    struct upload_put *put = container_of(work, struct upload_put, work);
-    struct upload_job *job = put->job;
     struct uploader *uploader = job->entry->uploader;
-    log_cut_free(put->cut);
-    uploader->cuts--;
-    job->is_busy = put->is_running = false;
-    if (put->error != ERROR_NONE || put->has_gaps || job->failure.code != ERROR_NONE) {
-        enum error error = put->error;
-        put_free(put);
-        if (job->failure.code == ERROR_NONE && error != ERROR_NONE) {
-            cut_failed(job, error);
-        } else if (job->failure.code == ERROR_NONE) {
-            job->entry->known.is_cleaned_beyond = true;
-            upload_job_cancel(job);
-        }
-    } else {
-        uploader->held_bytes += (int64_t)put->request.body->capacity - put->held_bytes;
-        put->held_bytes = (int64_t)put->request.body->capacity;
-        job->added[job->added_count++] = put->piece;
-        job->next_offset = put->piece.end_offset;
-        job->left_bytes -= put->piece.batch_bytes;
-        if (!rate_is_unlimited(uploader->copy_rate))
-            rate_limit_spend(&uploader->rate, put->piece.object_bytes);
-    }
-    /* The jobs that have waited longer come first. */
-    executor_timer_start(uploader->executor, &uploader->turn_timer, 0);
+    uploader->held_bytes += (int64_t)put->request.body->capacity - put->held_bytes;
+    put->held_bytes = (int64_t)put->request.body->capacity;
+    job->added[job->added_count++] = put->piece;
+    job->next_offset = put->piece.end_offset;
+    job->left_bytes -= put->piece.batch_bytes;
+    if (!rate_is_unlimited(uploader->copy_rate))
+        rate_limit_spend(&uploader->rate, put->piece.object_bytes);
 }
 
 static struct upload_put *put_new(struct upload_job *job)
@@ -166,8 +133,6 @@ static struct upload_put *put_new(struct upload_job *job)
     *put = (struct upload_put){
         .job = job,
         .held_bytes = uploader->piece_bytes,
-        .is_running = true,
-        .work = {.run = cut_run, .done = cut_done},
         .piece = {.generation = job->generation, .id = uuid_random(uploader->executor)},
         /* The cleaner's checkpoint misses a log that was copied from a compacted one. */
         .looks_for_gaps = !job->is_whole && job->copied == NULL &&
@@ -176,14 +141,14 @@ static struct upload_put *put_new(struct upload_job *job)
     char key[BUCKET_KEY_BYTES];
     object_key(OBJECT_PIECE, &put->piece.generation, &put->piece.id, key);
     bucket_request_init(&put->request, uploader->backup->bucket, BUCKET_PUT, key);
-    put->request.done = put_done;
     uploader->puts++;
     uploader->held_bytes += put->held_bytes;
-    list_push(&job->puts, &put->link);
+    job->put_count++;
     return put;
 }
 
-static enum error cut_start(struct upload_job *job)
+static enum error cut_begin(struct upload_job *job, struct log_lookup *lookup,
+                            struct log_cut **ret_cut)
 {
     struct uploader *uploader = job->entry->uploader;
     struct log_cut_options options = {.base_offset = job->next_offset,
@@ -191,28 +156,45 @@ static enum error cut_start(struct upload_job *job)
                                       .bytes = (size_t)uploader->piece_bytes,
                                       .spare_bytes = OBJECT_TRAILER_BYTES};
     struct log *log;
-    struct log_cut *cut = NULL;
-    enum error error = partition_await(job->entry->partition, &job->lookup);
+    enum error error = partition_await(job->entry->partition, lookup);
     if (error == ERROR_NONE)
         error = partition_log(job->entry->partition, &log);
-    if (error == ERROR_NONE)
-        error = log_cut_begin(log, &options, &job->lookup, &cut);
-    if (log_lookup_wait(&job->lookup, uploader->executor, upload_job_looked_up))
-        return ERROR_NONE;
-    log_lookup_end(&job->lookup);
-    if (error != ERROR_NONE)
-        return error;
+    return error != ERROR_NONE ? error : log_cut_begin(log, &options, lookup, ret_cut);
+}
+
+/* Cuts one piece on the pool, and starts a child that puts it. Frees the cut. */
+static enum error cut_await(struct procedure *self, struct upload_job *job, struct log_cut *cut)
+{
+    struct uploader *uploader = job->entry->uploader;
     struct upload_put *put = put_new(job);
     if (put == NULL) {
         log_cut_free(cut);
         return ERROR_OUT_OF_MEMORY;
     }
     put->cut = cut;
-    job->is_busy = true;
     uploader->cuts++;
     list_remove(&job->link);
     list_push(&uploader->jobs, &job->link);
-    executor_work_as(uploader->executor, WORK_UPKEEP, &put->work);
+    enum error error = work_await(self, WORK_UPKEEP, piece_cut, put);
+    log_cut_free(cut);
+    uploader->cuts--;
+    /* The jobs that have waited longer come first. */
+    job->has_had_turn = true;
+    executor_timer_start(uploader->executor, &uploader->turn_timer, 0);
+
+    if (error == ERROR_NONE)
+        error = put->error;
+    if (error == ERROR_NONE && put->has_gaps) {
+        job->entry->known.is_cleaned_beyond = true;
+        upload_job_cancel(job);
+        error = ERROR_INTERRUPTED;
+    }
+    if (error != ERROR_NONE) {
+        put_free(&put->procedure);
+        return error;
+    }
+    piece_add(job, put);
+    procedure_start_child(&put->procedure, self, put_run, put_free);
     return ERROR_NONE;
 }
 
@@ -235,7 +217,7 @@ static bool yields(const struct upload_job *job)
 {
     const struct uploader *uploader = job->entry->uploader;
     int64_t backlog = job->entry->backlog_bytes;
-    return uploader->puts > 0 && list_empty(&job->puts) && backlog >= YIELD_BYTES_MIN &&
+    return uploader->puts > 0 && job->put_count == 0 && backlog >= YIELD_BYTES_MIN &&
            backlog < 2 * uploader->piece_bytes &&
            executor_monotonic_ms(uploader->executor) < job->begun_ms + YIELD_MS;
 }
@@ -251,6 +233,12 @@ static bool may_cut(const struct upload_job *job)
         uploader->puts == executor_width(uploader->executor, PUTS_SMALL) || yields(job) ||
         (uploader->puts > 0 && uploader->held_bytes + uploader->piece_bytes > held_bytes_max))
         return false;
+    return !job->has_had_turn;
+}
+
+/* False: the rate is used up, and a turn comes when it allows the next piece. */
+static bool rate_admit(struct uploader *uploader)
+{
     if (rate_is_unlimited(uploader->copy_rate) ||
         rate_limit_left(&uploader->rate, uploader->copy_rate,
                         executor_monotonic_ms(uploader->executor)))
@@ -261,20 +249,24 @@ static bool may_cut(const struct upload_job *job)
     return false;
 }
 
-bool upload_cutting_advance(struct upload_job *job)
+void upload_pieces_await(struct procedure *self, struct upload_job *job)
 {
-    list_for_each(link, &job->puts)
-    {
-        struct upload_put *put = container_of(link, struct upload_put, link);
-        if (!put->is_running) {
-            put->is_running = true;
-            bucket_start(&put->request);
+    struct awaited_lookup awaited = {0};
+    while (upload_job_ready_await(self, job) && wants_more(job)) {
+        if (!may_cut(job) || !rate_admit(job->entry->uploader)) {
+            (void)signal_await(self, PROCEDURE_FOREVER);
+            continue;
         }
-    }
-    if (wants_more(job) && may_cut(job)) {
-        enum error error = cut_start(job);
-        if (error != ERROR_NONE)
+        struct log_cut *cut = NULL;
+        enum error error = cut_begin(job, &awaited.lookup, &cut);
+        if (log_lookup_await(self, &awaited))
+            continue; /* Other jobs may have reached the limits meanwhile. */
+        if (error == ERROR_NONE)
+            error = cut_await(self, job, cut);
+        if (error != ERROR_NONE && job->failure.code == ERROR_NONE)
             cut_failed(job, error);
     }
-    return job->failure.code == ERROR_NONE && !wants_more(job) && list_empty(&job->puts);
+    log_lookup_end(&awaited.lookup); /* It may have answers for a cut that never began. */
+    while (upload_job_ready_await(self, job) && job->put_count > 0)
+        (void)signal_await(self, PROCEDURE_FOREVER);
 }

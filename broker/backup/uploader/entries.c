@@ -195,14 +195,12 @@ static void jobs_start(struct uploader *uploader)
 static void turn_due(struct timer *timer)
 {
     struct uploader *uploader = container_of(timer, struct uploader, turn_timer);
-    struct upload_job *jobs[JOBS_MAX];
-    size_t count = 0;
     list_for_each(link, &uploader->jobs)
     {
-        jobs[count++] = container_of(link, struct upload_job, link);
+        struct upload_job *job = container_of(link, struct upload_job, link);
+        job->has_had_turn = false;
+        procedure_signal(&job->procedure);
     }
-    for (size_t i = 0; i < count; i++)
-        upload_job_advance(jobs[i]);
 }
 
 /* ---- passes ---- */

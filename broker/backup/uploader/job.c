@@ -7,6 +7,7 @@
 
 #include "base/backoff.h"
 #include "base/report.h"
+#include "log/lookup_await.h"
 #include "log/tier.h"
 
 #include <stdio.h>
@@ -29,16 +30,9 @@ static struct manifest_head noted_head(const struct upload_job *job)
 
 void upload_job_fail(struct upload_job *job, const struct failure *failure)
 {
-    struct uploader *uploader = job->entry->uploader;
-    if (job->failure.code != ERROR_NONE)
-        return;
-    job->failure = *failure;
-    executor_timer_stop(uploader->executor, &job->pause);
-    log_lookup_end(&job->lookup);
-    manifest_load_cancel(&job->load);
-    manifest_store_cancel(&job->store);
-    upload_cutting_cancel(job);
-    executor_timer_start(uploader->executor, &uploader->turn_timer, 0);
+    if (job->failure.code == ERROR_NONE)
+        job->failure = *failure;
+    procedure_cancel(&job->procedure);
 }
 
 void upload_job_cancel(struct upload_job *job)
@@ -66,15 +60,48 @@ void upload_job_stumble(struct upload_job *job, const struct failure *failure)
         return;
     }
     upload_note_trouble(job->entry, failure);
-    if (timer_running(&job->pause))
+    int64_t now_ms = executor_monotonic_ms(job->entry->uploader->executor);
+    if (now_ms < job->resume_ms)
         return;
     job->pause_ms = backoff_next(job->pause_ms, UPLOAD_RETRY_MS_MIN, PAUSE_MS_MAX);
-    executor_timer_start(job->entry->uploader->executor, &job->pause, job->pause_ms);
+    job->resume_ms = now_ms + job->pause_ms;
 }
 
-static void pause_over(struct timer *timer)
+/* The grace may be lowered while a job runs, and the collector then goes by the new one. */
+static void deadline_update(struct upload_job *job)
 {
-    upload_job_advance(container_of(timer, struct upload_job, pause));
+    const struct config_set *config = job->entry->uploader->backup->broker->config;
+    int64_t end_ms = job->begun_ms + config_node_number(config, "topicfs.backup.grace.ms") / 4;
+    if (end_ms < job->deadline_ms)
+        job->deadline_ms = end_ms;
+}
+
+/* The catalog also tells the outcome of a proposal that has timed out. */
+static void fail_if_outdated(struct upload_job *job)
+{
+    struct upload_entry *entry = job->entry;
+    struct manifest_head noted = noted_head(job);
+    struct failure failure = {0};
+    deadline_update(job);
+    if (!upload_is_ours(entry) || partition_leader_epoch(entry->partition) != job->leader_epoch ||
+        !uuid_equals(&entry->uploader->backup->generation, &job->generation) ||
+        !uuid_equals(&noted.id, &job->noted_id)) {
+        upload_job_cancel(job);
+    } else if (executor_monotonic_ms(entry->uploader->executor) > job->deadline_ms) {
+        (void)failure_because(&failure, ERROR_REQUEST_TIMED_OUT,
+                              "it took more than a quarter of topicfs.backup.grace.ms");
+        upload_job_fail(job, &failure);
+    }
+}
+
+bool upload_job_ready_await(struct procedure *self, struct upload_job *job)
+{
+    int64_t pause_ms;
+    do {
+        fail_if_outdated(job);
+        pause_ms = job->resume_ms - executor_monotonic_ms(self->executor);
+    } while (pause_ms > 0 && signal_await(self, pause_ms) == ERROR_NONE);
+    return procedure_error(self) == ERROR_NONE;
 }
 
 /* ---- loading ---- */
@@ -85,29 +112,21 @@ static void manifest_keep(struct upload_entry *entry, struct manifest *manifest)
     entry->manifest = manifest;
 }
 
-static void loaded(struct manifest_load *load)
+static void load_await(struct procedure *self, struct upload_job *job,
+                       const struct manifest_head *head)
 {
-    struct upload_job *job = container_of(load, struct upload_job, load);
-    job->is_busy = false;
-    if (load->error == ERROR_NONE) {
-        manifest_keep(job->entry, load->manifest);
-    } else {
-        /* The next job lists the log's own pieces, and uploads the rest again. */
-        if (load->error == ERROR_NOT_FOUND || load->error == ERROR_CORRUPT_MESSAGE)
-            job->entry->known.lost_id = load->head.id;
-        upload_job_stumble(job, &load->failure);
-    }
-    upload_job_advance(job);
-}
-
-static void load_start(struct upload_job *job, const struct manifest_head *head)
-{
-    job->load = (struct manifest_load){.bucket = job->entry->uploader->backup->bucket,
-                                       .head = *head,
-                                       .known = job->entry->manifest,
-                                       .done = loaded};
-    job->is_busy = true;
-    manifest_load_start(&job->load);
+    struct upload_entry *entry = job->entry;
+    struct manifest_load load = {
+        .bucket = entry->uploader->backup->bucket, .head = *head, .known = entry->manifest};
+    struct failure failure;
+    enum error error = manifest_load_await(self, &load, &failure);
+    /* The next job lists the log's own pieces, and uploads the rest again. */
+    if (error == ERROR_NOT_FOUND || error == ERROR_CORRUPT_MESSAGE)
+        entry->known.lost_id = head->id;
+    if (error == ERROR_NONE)
+        manifest_keep(entry, load.manifest);
+    else
+        upload_job_stumble(job, &failure);
 }
 
 /* ---- the plan ---- */
@@ -182,30 +201,30 @@ static enum error plan_make(struct upload_job *job, const struct upload_view *vi
         job->is_whole || entry->known.flush_offset > job->next_offset || entry->known.is_unreadable;
     if (entry->known.is_measured && entry->known.from.offset == job->next_offset)
         job->left_bytes = entry->known.stable_bytes;
-    job->phase = UPLOAD_CUT;
     return ERROR_NONE;
 }
 
-void upload_job_looked_up(struct log_lookup *lookup)
-{
-    upload_job_advance(container_of(lookup, struct upload_job, lookup));
-}
-
-static void plan(struct upload_job *job)
+/* The plan needs the open log and the catalog's manifest at the same moment. */
+static void plan_await(struct procedure *self, struct upload_job *job)
 {
     struct upload_entry *entry = job->entry;
-    enum error error = partition_await(entry->partition, &job->lookup);
-    if (log_lookup_wait(&job->lookup, entry->uploader->executor, upload_job_looked_up))
-        return;
-    log_lookup_end(&job->lookup);
-    if (error == ERROR_NONE) {
+    struct awaited_lookup awaited = {0};
+    enum error error = ERROR_NONE;
+    while (upload_job_ready_await(self, job)) {
+        error = partition_await(entry->partition, &awaited.lookup);
+        if (log_lookup_await(self, &awaited))
+            continue;
+        if (error != ERROR_NONE)
+            break;
         struct upload_view view = upload_view_of(entry);
-        if (!uuid_is_zero(&view.head.id) &&
-            (entry->manifest == NULL || !uuid_equals(&entry->manifest->head.id, &view.head.id)))
-            load_start(job, &view.head);
-        else
+        if (uuid_is_zero(&view.head.id) ||
+            (entry->manifest != NULL && uuid_equals(&entry->manifest->head.id, &view.head.id))) {
             error = plan_make(job, &view);
+            break;
+        }
+        load_await(self, job, &view.head);
     }
+    log_lookup_end(&awaited.lookup);
     struct failure failure = {0};
     if (error != ERROR_NONE && failure_at(&failure, error, "open the log") != ERROR_NONE)
         upload_job_fail(job, &failure);
@@ -237,54 +256,56 @@ static void succeed(struct upload_job *job, const struct uuid *id)
         known->is_cleaned_beyond = false;
     if (job->is_whole)
         known->doubt_offset = 0;
-    job->phase = UPLOAD_OVER;
 }
 
-static void stored(struct manifest_store *store)
-{
-    struct upload_job *job = container_of(store, struct upload_job, store);
-    job->is_busy = false;
-    if (store->error == ERROR_NONE) {
-        manifest_keep(job->entry, store->manifest);
-        report_dropped(job);
-        succeed(job, &store->manifest->head.id);
-    } else {
-        upload_job_stumble(job, &store->failure);
-    }
-    upload_job_advance(job);
-}
-
-static void store_start(struct upload_job *job)
+static enum error store_await(struct procedure *self, struct upload_job *job,
+                              struct failure *failure)
 {
     struct upload_entry *entry = job->entry;
     bool stays_empty = uuid_is_zero(&job->noted_id) && job->kept_count == 0;
     if (job->added_count == 0 && (!job->changes || stays_empty)) {
         entry->known.retry_ms = executor_monotonic_ms(entry->uploader->executor) + FRUITLESS_MS;
         succeed(job, &job->noted_id);
-        return;
+        return ERROR_NONE;
     }
     bool is_lost = uuid_equals(&job->noted_id, &entry->known.lost_id);
-    job->store = (struct manifest_store){.bucket = entry->uploader->backup->bucket,
-                                         .catalog = entry->uploader->catalog,
-                                         .generation = job->generation,
-                                         .topic_id = partition_topic_id(entry->partition),
-                                         .partition = partition_index(entry->partition),
-                                         .leader_epoch = job->leader_epoch,
-                                         .known = is_lost ? NULL : entry->manifest,
-                                         .pieces = job->kept,
-                                         .piece_count = job->kept_count,
-                                         .added = job->added,
-                                         .added_count = job->added_count,
-                                         .deadline_ms = job->deadline_ms,
-                                         .done = stored};
-    job->is_busy = true;
-    manifest_store_start(&job->store);
+    struct manifest_store store = {.bucket = entry->uploader->backup->bucket,
+                                   .catalog = entry->uploader->catalog,
+                                   .generation = job->generation,
+                                   .topic_id = partition_topic_id(entry->partition),
+                                   .partition = partition_index(entry->partition),
+                                   .leader_epoch = job->leader_epoch,
+                                   .known = is_lost ? NULL : entry->manifest,
+                                   .pieces = job->kept,
+                                   .piece_count = job->kept_count,
+                                   .added = job->added,
+                                   .added_count = job->added_count,
+                                   .deadline_ms = job->deadline_ms};
+    enum error error = manifest_store_await(self, &store, failure);
+    if (error != ERROR_NONE)
+        return error;
+    manifest_keep(entry, store.manifest);
+    report_dropped(job);
+    succeed(job, &store.manifest->head.id);
+    return ERROR_NONE;
 }
 
-/* ---- from step to step ---- */
+/* ---- the whole job ---- */
 
-static void finish(struct upload_job *job)
+/* Once the job has failed, the later steps do nothing. */
+static void job_run(struct procedure *self)
 {
+    struct upload_job *job = container_of(self, struct upload_job, procedure);
+    struct failure failure;
+    plan_await(self, job);
+    upload_pieces_await(self, job);
+    while (upload_job_ready_await(self, job) && store_await(self, job, &failure) != ERROR_NONE)
+        upload_job_stumble(job, &failure);
+}
+
+static void job_ended(struct procedure *procedure)
+{
+    struct upload_job *job = container_of(procedure, struct upload_job, procedure);
     struct upload_entry *entry = job->entry;
     struct uploader *uploader = entry->uploader;
     struct upload_knowledge *known = &entry->known;
@@ -304,61 +325,10 @@ static void finish(struct upload_job *job)
     list_remove(&job->link);
     uploader->job_count--;
     entry->job = NULL;
-    log_lookup_end(&job->lookup); /* It may have answers for a cut that never began. */
     memory_free(job->copied);
     memory_free(job->added);
     memory_free(job);
     upload_mark(entry, true);
-}
-
-/* The grace may be lowered while a job runs, and the collector then goes by the new one. */
-static void deadline_update(struct upload_job *job)
-{
-    const struct config_set *config = job->entry->uploader->backup->broker->config;
-    int64_t end_ms = job->begun_ms + config_node_number(config, "topicfs.backup.grace.ms") / 4;
-    if (end_ms < job->deadline_ms)
-        job->deadline_ms = end_ms;
-}
-
-/* The catalog also tells the outcome of a proposal that has timed out. */
-static void check(struct upload_job *job)
-{
-    struct upload_entry *entry = job->entry;
-    struct manifest_head noted = noted_head(job);
-    struct failure failure = {0};
-    deadline_update(job);
-    if (!upload_is_ours(entry) || partition_leader_epoch(entry->partition) != job->leader_epoch ||
-        !uuid_equals(&entry->uploader->backup->generation, &job->generation) ||
-        !uuid_equals(&noted.id, &job->noted_id)) {
-        upload_job_cancel(job);
-    } else if (executor_monotonic_ms(entry->uploader->executor) > job->deadline_ms) {
-        (void)failure_because(&failure, ERROR_REQUEST_TIMED_OUT,
-                              "it took more than a quarter of topicfs.backup.grace.ms");
-        upload_job_fail(job, &failure);
-    }
-}
-
-static bool goes_on(const struct upload_job *job, enum upload_phase phase)
-{
-    return job->phase == phase && job->failure.code == ERROR_NONE && !job->is_busy &&
-           !timer_running(&job->pause) && !log_lookup_is_waiting(&job->lookup);
-}
-
-void upload_job_advance(struct upload_job *job)
-{
-    if (job->is_busy)
-        return;
-    if (job->phase != UPLOAD_OVER)
-        check(job);
-    if (goes_on(job, UPLOAD_PLAN))
-        plan(job);
-    if (goes_on(job, UPLOAD_CUT) && upload_cutting_advance(job))
-        job->phase = UPLOAD_STORE;
-    if (goes_on(job, UPLOAD_STORE))
-        store_start(job);
-    if (!job->is_busy && list_empty(&job->puts) &&
-        (job->phase == UPLOAD_OVER || job->failure.code != ERROR_NONE))
-        finish(job);
 }
 
 bool upload_job_start(struct upload_entry *entry)
@@ -375,13 +345,11 @@ bool upload_job_start(struct upload_entry *entry)
                                .leader_epoch = entry->known.leader_epoch,
                                .begun_ms = now_ms,
                                .deadline_ms = now_ms + grace_ms / 4,
-                               .pause.fire = pause_over,
                                .dropped_offset = -1};
     job->noted_id = noted_head(job).id;
-    list_init(&job->puts);
     list_push(&uploader->jobs, &job->link);
     uploader->job_count++;
     entry->job = job;
-    executor_timer_start(uploader->executor, &uploader->turn_timer, 0);
+    procedure_start(&job->procedure, uploader->executor, job_run, job_ended);
     return true;
 }

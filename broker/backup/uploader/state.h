@@ -127,24 +127,18 @@ void upload_forget(struct upload_entry *entry);
 
 /* ---- job.c ---- */
 
-enum upload_phase { UPLOAD_PLAN, UPLOAD_CUT, UPLOAD_STORE, UPLOAD_OVER };
-
 /* One change of one manifest. */
 struct upload_job {
     struct list link;
     struct upload_entry *entry;
-    enum upload_phase phase;
-    struct failure failure; /* With a code the job ends as soon as nothing runs. */
+    struct procedure procedure;
+    struct failure failure; /* With a code the procedure is cancelled. */
     struct uuid generation;
     int32_t leader_epoch;
     struct uuid noted_id; /* The manifest that it replaces. */
     int64_t begun_ms, deadline_ms;
-    struct timer pause; /* The bucket or the quorum has failed; the step is repeated afterwards. */
-    int64_t pause_ms;
-    struct log_lookup lookup;
-    bool is_busy; /* The load, a cut or the store runs. */
-    struct manifest_load load;
-    struct manifest_store store;
+    /* The bucket or the quorum has failed. No step begins before resume_ms. */
+    int64_t resume_ms, pause_ms;
 
     /* The plan. */
     const struct log_piece *kept; /* Of entry->manifest, or `copied`. */
@@ -161,14 +155,15 @@ struct upload_job {
 
     struct log_piece *added;
     uint32_t added_count, added_capacity;
-    struct list puts; /* Pieces that are cut and not stored yet. */
+    uint32_t put_count; /* These pieces are cut and not in the bucket yet. */
+    bool has_had_turn;  /* It has cut a piece since the last turn. */
 };
 
 /* False: out of memory. */
 bool upload_job_start(struct upload_entry *entry);
-/* Does whatever can be done now. It may end and free the job. */
-void upload_job_advance(struct upload_job *job);
-void upload_job_looked_up(struct log_lookup *lookup);
+/* Comes before each step. It waits out a pause, and fails a job that is outdated or late. False:
+ * the job has failed. */
+bool upload_job_ready_await(struct procedure *self, struct upload_job *job);
 /* The job ends soon, never from inside. */
 void upload_job_fail(struct upload_job *job, const struct failure *failure);
 void upload_job_cancel(struct upload_job *job);
@@ -177,9 +172,8 @@ void upload_job_stumble(struct upload_job *job, const struct failure *failure);
 
 /* ---- cutting.c ---- */
 
-/* Cuts and puts pieces as the node's limits allow. True: all of the plan are in the bucket. */
-bool upload_cutting_advance(struct upload_job *job);
-/* Cancels the PUTs that run, and drops the others. */
-void upload_cutting_cancel(struct upload_job *job);
+/* Cuts and puts pieces as the node's limits allow, until all of the plan are in the bucket or the
+ * job has failed. */
+void upload_pieces_await(struct procedure *self, struct upload_job *job);
 
 #endif

@@ -5,6 +5,7 @@
  *
  * An object that the target has is read there first, because the old bucket is removed next. */
 #include "backup/listing.h"
+#include "backup/transfers.h"
 #include "base/memory.h"
 #include "base/text.h"
 #include "commands/backup/offline.h"
@@ -26,17 +27,12 @@ struct entries {
 
 struct copying {
     struct offline offline;
-    struct config_set *config; /* Of the target, as are the next two. */
+    struct config_set *config; /* The target's. */
     struct bucket *target;
-    struct backup_survey survey;
     struct progress progress;
-    struct bucket_listing listing;
     struct entries present;              /* In the target's generation, by key. */
     struct entries objects, checkpoints; /* To be copied. */
-    const struct surveyed_generation *generation;
-    const struct entry *next, *end;
-    struct bucket_request lanes[LANES];
-    uint32_t running;
+    const struct entry *batch;           /* These are being copied. */
     bool is_quick;
     int64_t copied, kept, replaced, damaged;
     int64_t bytes, checked_bytes, all_bytes;
@@ -63,11 +59,6 @@ static enum error target_reach(struct copying *copying, struct backup_command *c
     return error;
 }
 
-static void surveyed(struct backup_survey *survey)
-{
-    offline_done(&container_of(survey, struct copying, survey)->offline);
-}
-
 static bool are_related(const struct backup_survey *source, const struct backup_survey *target)
 {
     for (uint32_t i = 0; i < source->generation_count; i++) {
@@ -84,22 +75,18 @@ static bool are_related(const struct backup_survey *source, const struct backup_
 
 static void target_open(struct copying *copying, struct backup_command *command)
 {
-    struct backup_survey *survey = &copying->survey;
     enum error error = target_reach(copying, command);
     if (error != ERROR_NONE)
         tool_fail(&command->tool, "%s: %s", command->target,
                   copying->failure.code == ERROR_NONE ? error_text(error) : copying->failure.where);
-    *survey =
-        (struct backup_survey){.bucket = copying->target, .is_hurried = true, .done = surveyed};
-    backup_survey_start(survey);
-    while (offline_waits(&copying->offline))
-        continue;
-    if (survey->error != ERROR_NONE)
-        tool_fail(&command->tool, "cannot read %s: %s", command->target, survey->failure.where);
-    if (survey->generation_count > 0 && !are_related(&copying->offline.survey, survey))
+    struct backup_survey survey = {.bucket = copying->target, .is_hurried = true};
+    if (offline_survey_take(&copying->offline, &survey) != ERROR_NONE)
+        tool_fail(&command->tool, "cannot read %s: %s", command->target,
+                  copying->offline.failure.where);
+    if (survey.generation_count > 0 && !are_related(&copying->offline.survey, &survey))
         tool_fail(&command->tool, "%s has the backup of another cluster, so nothing is copied",
                   command->target);
-    backup_survey_done(survey);
+    backup_survey_done(&survey);
 }
 
 /* ---- what it lacks ---- */
@@ -129,13 +116,11 @@ static int newest_first(const void *a, const void *b)
                   ((const struct bucket_entry *)a)->key + OBJECT_HEX_BYTES);
 }
 
-static enum error entry_found(struct bucket_listing *listing, const struct bucket_entry *entry)
+static enum error source_entry_add(struct copying *copying,
+                                   const struct surveyed_generation *generation,
+                                   const struct bucket_entry *entry)
 {
-    struct copying *copying = container_of(listing, struct copying, listing);
-    const struct surveyed_generation *generation = copying->generation;
-    struct entries *present = &copying->present;
-    if (listing->bucket == copying->target)
-        return entry_add(present, entry, true);
+    const struct entries *present = &copying->present;
     const struct entry *there =
         present->count == 0 ? NULL
                             : bsearch(entry, present->all, present->count, sizeof *there, by_key);
@@ -156,146 +141,132 @@ static enum error entry_found(struct bucket_listing *listing, const struct bucke
     return entry_add(is_checkpoint ? &copying->checkpoints : &copying->objects, entry, is_present);
 }
 
-static void listed(struct bucket_listing *listing)
+static enum error generation_list_await(struct procedure *self, struct copying *copying,
+                                        const struct surveyed_generation *generation,
+                                        struct bucket *bucket, struct failure *failure)
 {
-    offline_done(&container_of(listing, struct copying, listing)->offline);
+    struct bucket_listing listing = {.bucket = bucket};
+    const struct bucket_entry *entry;
+    object_hex(&generation->generation.id, listing.folder);
+    listing.folder[OBJECT_HEX_BYTES - 1] = '/';
+    while ((entry = bucket_listing_next_await(self, &listing)) != NULL) {
+        enum error error = bucket == copying->target ? entry_add(&copying->present, entry, true)
+                                                     : source_entry_add(copying, generation, entry);
+        if (error != ERROR_NONE)
+            bucket_listing_fail(&listing, error);
+    }
+    return bucket_listing_end(&listing, failure);
 }
 
-static void generation_list(struct copying *copying, struct bucket *bucket)
+static enum error buckets_list_await(struct procedure *self, void *context, struct failure *failure)
 {
-    struct bucket_listing *listing = &copying->listing;
-    *listing = (struct bucket_listing){.bucket = bucket, .each = entry_found, .done = listed};
-    object_hex(&copying->generation->generation.id, listing->folder);
-    listing->folder[OBJECT_HEX_BYTES - 1] = '/';
-    bucket_listing_start(listing);
-    while (offline_waits(&copying->offline))
-        progress_show(&copying->progress, "listing", 0, 0);
-    progress_clear(&copying->progress);
-    if (listing->error != ERROR_NONE)
-        tool_fail(copying->offline.tool, "nothing is copied: %s", listing->failure.where);
+    struct copying *copying = context;
+    const struct backup_survey *source = &copying->offline.survey;
+    enum error error = ERROR_NONE;
+    for (uint32_t i = 0; error == ERROR_NONE && i < source->generation_count; i++) {
+        const struct surveyed_generation *generation = &source->generations[i];
+        copying->present.count = 0;
+        error = generation_list_await(self, copying, generation, copying->target, failure);
+        if (error == ERROR_NONE)
+            error = generation_list_await(self, copying, generation, source->bucket, failure);
+    }
+    return error;
 }
 
 /* ---- copying ---- */
 
-static void lane_start(struct copying *copying, struct bucket_request *request);
-
-static void lane_go_on(struct copying *copying, struct bucket_request *request)
+static enum error object_copy_await(struct procedure *self, struct copying *copying,
+                                    const char *key, struct failure *failure)
 {
-    copying->running--;
-    bucket_request_done(request);
-    lane_start(copying, request);
-    if (copying->running == 0)
-        offline_done(&copying->offline);
-}
-
-static void lane_ended(struct bucket_request *request)
-{
-    struct copying *copying = request->context;
-    if (request->error == ERROR_NONE) {
+    struct bucket_request get, put;
+    object_get_init(&get, copying->offline.bucket, key);
+    enum error error = bucket_await(self, &get);
+    *failure = get.failure;
+    if (error == ERROR_NONE) {
+        bucket_request_init(&put, copying->target, BUCKET_PUT, key);
+        put.body = buffer_ref(get.body);
+        put.body->size += OBJECT_TRAILER_BYTES; /* The check has only hidden the trailer. */
+        error = transfer_await(self, &put, failure);
+    }
+    if (error == ERROR_NONE) {
         copying->copied++;
-        copying->bytes += (int64_t)request->body->size;
-    } else if (request->error == ERROR_CORRUPT_MESSAGE) {
+        copying->bytes += (int64_t)get.body->size;
+    } else if (error == ERROR_CORRUPT_MESSAGE) {
         copying->damaged++;
         progress_clear(&copying->progress);
-        tool_print("%s\n", request->failure.where);
-    } else if (request->error != ERROR_NOT_FOUND && copying->failure.code == ERROR_NONE) {
-        copying->failure = request->failure; /* NOT_FOUND: a cluster has removed it as garbage. */
+        tool_print("%s\n", failure->where);
     }
-    lane_go_on(copying, request);
+    bucket_request_done(&get);
+    /* NOT_FOUND: a cluster has removed it as garbage. */
+    return error == ERROR_CORRUPT_MESSAGE || error == ERROR_NOT_FOUND ? ERROR_NONE : error;
 }
 
-static void got(struct bucket_request *request)
+static enum error entry_copy_await(struct procedure *self, void *context, size_t index,
+                                   struct failure *failure)
 {
-    struct copying *copying = request->context;
-    struct bucket_request get = *request;
-    if (request->error != ERROR_NONE) {
-        lane_ended(request);
-        return;
+    struct copying *copying = context;
+    const struct entry *entry = &copying->batch[index];
+    if (entry->is_present) {
+        struct bucket_request check;
+        object_get_init(&check, copying->target, entry->listed.key);
+        enum error error = transfer_await(self, &check, failure);
+        if (error == ERROR_NONE) {
+            copying->kept++;
+            copying->checked_bytes += entry->listed.size;
+        }
+        if (error != ERROR_CORRUPT_MESSAGE && error != ERROR_NOT_FOUND)
+            return error;
+        copying->replaced += error == ERROR_CORRUPT_MESSAGE;
     }
-    bucket_request_init(request, copying->target, BUCKET_PUT, get.key);
-    request->body = get.body;
-    request->body->size += OBJECT_TRAILER_BYTES; /* The check has only hidden the trailer. */
-    request->context = copying;
-    request->done = lane_ended;
-    bucket_start(request);
+    return object_copy_await(self, copying, entry->listed.key, failure);
 }
 
-static void get_start(struct copying *copying, struct bucket_request *request,
-                      struct bucket *bucket, const char *key,
-                      void (*done)(struct bucket_request *request))
+static enum error batch_copy_await(struct procedure *self, struct copying *copying,
+                                   const struct entry *entries, size_t count,
+                                   struct failure *failure)
 {
-    object_get_init(request, bucket, key);
-    request->context = copying;
-    request->done = done;
-    bucket_start(request);
+    copying->batch = entries;
+    return transfers_await(self, count, LANES, entry_copy_await, copying, "copy", failure);
 }
 
-static void checked(struct bucket_request *request)
+static enum error all_copy_await(struct procedure *self, void *context, struct failure *failure)
 {
-    struct copying *copying = request->context;
-    char key[BUCKET_KEY_BYTES];
-    if (request->error == ERROR_NONE) {
-        copying->kept++;
-        copying->checked_bytes += (int64_t)request->body->size;
-        lane_go_on(copying, request);
-    } else if (request->error == ERROR_CORRUPT_MESSAGE || request->error == ERROR_NOT_FOUND) {
-        copying->replaced += request->error == ERROR_CORRUPT_MESSAGE;
-        memcpy(key, request->key, sizeof key);
-        bucket_request_done(request);
-        get_start(copying, request, copying->offline.bucket, key, got);
-    } else {
-        lane_ended(request);
-    }
-}
-
-static void lane_start(struct copying *copying, struct bucket_request *request)
-{
-    if (copying->next == copying->end || copying->failure.code != ERROR_NONE)
-        return;
-    const struct entry *entry = copying->next++;
-    copying->running++;
-    if (entry->is_present)
-        get_start(copying, request, copying->target, entry->listed.key, checked);
-    else
-        get_start(copying, request, copying->offline.bucket, entry->listed.key, got);
-}
-
-static void entries_copy(struct copying *copying, const struct entry *entries, size_t count)
-{
-    if (count == 0)
-        return;
-    copying->next = entries;
-    copying->end = entries + count;
-    for (size_t i = 0; i < LANES; i++)
-        lane_start(copying, &copying->lanes[i]);
-    while (offline_waits(&copying->offline))
-        progress_show(&copying->progress, "copying", copying->bytes + copying->checked_bytes,
-                      copying->all_bytes);
-    progress_clear(&copying->progress);
-    if (copying->failure.code != ERROR_NONE)
-        tool_fail(copying->offline.tool, "%s; the copy is incomplete: run the command again",
-                  copying->failure.where);
+    struct copying *copying = context;
+    const struct entries *objects = &copying->objects, *checkpoints = &copying->checkpoints;
+    enum error error = batch_copy_await(self, copying, objects->all, objects->count, failure);
+    if (error != ERROR_NONE || checkpoints->count == 0)
+        return error;
+    qsort(checkpoints->all, checkpoints->count, sizeof *checkpoints->all, newest_first);
+    error = batch_copy_await(self, copying, checkpoints->all, 1, failure);
+    if (error != ERROR_NONE)
+        return error;
+    return batch_copy_await(self, copying, checkpoints->all + 1, checkpoints->count - 1, failure);
 }
 
 int backup_copy_run(struct backup_command *command)
 {
     struct copying copying = {.is_quick = command->is_quick};
-    struct entries *checkpoints = &copying.checkpoints;
+    const struct failure *failure = &copying.offline.failure;
     char size[AMOUNT_BYTES];
     offline_open(&copying.offline, command, false);
     target_open(&copying, command);
-    for (uint32_t i = 0; i < copying.offline.survey.generation_count; i++) {
-        copying.generation = &copying.offline.survey.generations[i];
-        copying.present.count = 0;
-        generation_list(&copying, copying.target);
-        generation_list(&copying, copying.offline.bucket);
-    }
-    entries_copy(&copying, copying.objects.all, copying.objects.count);
-    if (checkpoints->count > 0) {
-        qsort(checkpoints->all, checkpoints->count, sizeof *checkpoints->all, newest_first);
-        entries_copy(&copying, checkpoints->all, 1);
-        entries_copy(&copying, checkpoints->all + 1, checkpoints->count - 1);
-    }
+
+    offline_start(&copying.offline, buckets_list_await, &copying);
+    while (offline_waits(&copying.offline))
+        progress_show(&copying.progress, "listing", 0, 0);
+    progress_clear(&copying.progress);
+    if (failure->code != ERROR_NONE)
+        tool_fail(&command->tool, "nothing is copied: %s", failure->where);
+
+    offline_start(&copying.offline, all_copy_await, &copying);
+    while (offline_waits(&copying.offline))
+        progress_show(&copying.progress, "copying", copying.bytes + copying.checked_bytes,
+                      copying.all_bytes);
+    progress_clear(&copying.progress);
+    if (failure->code != ERROR_NONE)
+        tool_fail(&command->tool, "%s; the copy is incomplete: run the command again",
+                  failure->where);
+
     tool_print("copied %lld object%s, %s; %s had %lld already\n", (long long)copying.copied,
                plural(copying.copied), size_text(copying.bytes, size), copying.target->url,
                (long long)copying.kept);
@@ -310,7 +281,7 @@ int backup_copy_run(struct backup_command *command)
             (long long)copying.damaged, plural(copying.damaged));
     memory_free(copying.present.all);
     memory_free(copying.objects.all);
-    memory_free(checkpoints->all);
+    memory_free(copying.checkpoints.all);
     monitor_leave(copying.offline.monitor);
     bucket_close(copying.target);
     monitor_enter(copying.offline.monitor);

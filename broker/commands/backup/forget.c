@@ -2,6 +2,7 @@
 /* topicfs backup forget. The checkpoints go first, so no checkpoint ever names a removed object.
  * The format object goes last, so a run that was interrupted can be repeated. */
 #include "backup/listing.h"
+#include "backup/transfers.h"
 #include "backup/verify.h"
 #include "base/doubts.h"
 #include "base/text.h"
@@ -20,13 +21,8 @@ struct forgetting {
     char hex[OBJECT_HEX_BYTES], format[BUCKET_KEY_BYTES];
     struct progress progress;
     struct backup_verify verify;
-    struct checkpoint_load load;
     struct doubts doubts;
-    struct bucket_listing listing;
-    struct text keys; /* Each with its NUL. */
-    size_t next_key;
-    struct bucket_request lanes[LANES];
-    uint32_t running;
+    const char *next_key; /* The keys to be removed follow each other, each with its NUL. */
     int64_t removed, bytes;
     struct failure failure;
 };
@@ -163,26 +159,16 @@ static void heirs_check(struct forgetting *forgetting)
                   forgetting->hex, why);
 }
 
-static void loaded(struct checkpoint_load *load)
-{
-    offline_done(&container_of(load, struct forgetting, load)->offline);
-}
-
 static void ahead_check(struct forgetting *forgetting, const struct surveyed_generation *found)
 {
-    struct checkpoint_load *load = &forgetting->load;
+    struct offline *offline = &forgetting->offline;
     struct catalog *image = NULL;
-    *load = (struct checkpoint_load){.bucket = forgetting->offline.bucket,
-                                     .name = found->checkpoints[found->checkpoint_count - 1],
-                                     .done = loaded};
-    checkpoint_load_start(load);
-    while (offline_waits(&forgetting->offline))
-        continue;
-    const struct checkpoint *newest = load->checkpoint;
-    if (newest == NULL ||
-        checkpoint_image_open(load->bucket->executor, newest, &image, &load->failure) != ERROR_NONE)
+    struct checkpoint *newest =
+        offline_checkpoint_load(offline, &found->checkpoints[found->checkpoint_count - 1]);
+    if (newest == NULL || checkpoint_image_open(offline->bucket->executor, newest, &image,
+                                                &offline->failure) != ERROR_NONE)
         doubt_add(&forgetting->doubts, "records", "it is unknown whether the backup is ahead: %s",
-                  load->failure.where);
+                  offline->failure.where);
     else if (catalog_note_find(image, catalog_cluster_note(NOTE_AHEAD)) != NULL)
         for (const struct checkpoint_gone *gone = newest->gone;
              gone < newest->gone + newest->gone_count; gone++)
@@ -193,7 +179,7 @@ static void ahead_check(struct forgetting *forgetting, const struct surveyed_gen
                           gone->last.text, gone->name);
     if (image != NULL)
         catalog_free(image);
-    checkpoint_free(load->checkpoint);
+    checkpoint_free(newest);
 }
 
 static void doubts_check(struct forgetting *forgetting)
@@ -236,80 +222,61 @@ static void confirmation_ask(const struct forgetting *forgetting)
 
 /* ---- removing ---- */
 
-static void removal_start(struct forgetting *forgetting, struct bucket_request *request);
-
-static void removed(struct bucket_request *request)
+static enum error next_remove_await(struct procedure *self, void *context, size_t index,
+                                    struct failure *failure)
 {
-    struct forgetting *forgetting = request->context;
-    if (request->error != ERROR_NONE && forgetting->failure.code == ERROR_NONE)
-        forgetting->failure = request->failure;
+    struct forgetting *forgetting = context;
+    struct bucket_request request;
+    (void)index;
+    bucket_request_init(&request, forgetting->offline.bucket, BUCKET_REMOVE, forgetting->next_key);
+    forgetting->next_key += strlen(forgetting->next_key) + 1;
+    enum error error = transfer_await(self, &request, failure);
     forgetting->removed++;
-    forgetting->running--;
-    bucket_request_done(request);
-    removal_start(forgetting, request);
-    if (forgetting->running == 0)
-        offline_done(&forgetting->offline);
+    return error;
 }
 
-static void removal_start(struct forgetting *forgetting, struct bucket_request *request)
+/* It spares the format object. */
+static enum error folder_remove_await(struct procedure *self, struct forgetting *forgetting,
+                                      const char *folder, struct failure *failure)
 {
-    if (forgetting->next_key == forgetting->keys.size || forgetting->failure.code != ERROR_NONE)
-        return;
-    const char *key = forgetting->keys.bytes + forgetting->next_key;
-    forgetting->next_key += strlen(key) + 1;
-    forgetting->running++;
-    bucket_request_init(request, forgetting->offline.bucket, BUCKET_REMOVE, key);
-    request->done = removed;
-    request->context = forgetting;
-    bucket_start(request);
-}
-
-static void keys_remove(struct forgetting *forgetting)
-{
-    if (forgetting->keys.failed)
-        tool_fail(forgetting->offline.tool, "out of memory");
-    forgetting->next_key = 0;
-    for (size_t i = 0; i < LANES; i++)
-        removal_start(forgetting, &forgetting->lanes[i]);
-    while (forgetting->keys.size > 0 && offline_waits(&forgetting->offline)) {
-        char head[PROGRESS_BYTES];
-        (void)snprintf(head, sizeof head, "%lld objects removed", (long long)forgetting->removed);
-        progress_show(&forgetting->progress, head, 0, 0);
+    struct bucket_listing listing = {.bucket = forgetting->offline.bucket};
+    const struct bucket_entry *entry;
+    struct text keys = {0};
+    size_t count = 0;
+    (void)snprintf(listing.folder, sizeof listing.folder, "%s", folder);
+    while (!keys.failed && (entry = bucket_listing_next_await(self, &listing)) != NULL) {
+        forgetting->bytes += entry->size;
+        if (strcmp(entry->key, forgetting->format) == 0)
+            continue;
+        text_add_bytes(&keys, entry->key, strlen(entry->key) + 1);
+        count++;
     }
-    progress_clear(&forgetting->progress);
-    if (forgetting->failure.code != ERROR_NONE)
-        tool_fail(forgetting->offline.tool, "%s; run the command again to go on",
-                  forgetting->failure.where);
-    text_done(&forgetting->keys);
+    if (keys.failed)
+        bucket_listing_fail(&listing, ERROR_OUT_OF_MEMORY);
+    enum error error = bucket_listing_end(&listing, failure);
+    forgetting->next_key = keys.bytes;
+    if (error == ERROR_NONE)
+        error =
+            transfers_await(self, count, LANES, next_remove_await, forgetting, "remove", failure);
+    text_done(&keys);
+    return error;
 }
 
-static enum error key_found(struct bucket_listing *listing, const struct bucket_entry *entry)
+static enum error generation_remove_await(struct procedure *self, void *context,
+                                          struct failure *failure)
 {
-    struct forgetting *forgetting = container_of(listing, struct forgetting, listing);
-    forgetting->bytes += entry->size;
-    if (strcmp(entry->key, forgetting->format) != 0)
-        text_add_bytes(&forgetting->keys, entry->key, strlen(entry->key) + 1);
-    return forgetting->keys.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
-}
-
-static void listed(struct bucket_listing *listing)
-{
-    offline_done(&container_of(listing, struct forgetting, listing)->offline);
-}
-
-static void folder_remove(struct forgetting *forgetting, const char *name)
-{
-    struct bucket_listing *listing = &forgetting->listing;
-    *listing = (struct bucket_listing){
-        .bucket = forgetting->offline.bucket, .each = key_found, .done = listed};
-    (void)snprintf(listing->folder, sizeof listing->folder, "%s", name);
-    bucket_listing_start(listing);
-    while (offline_waits(&forgetting->offline))
-        continue;
-    if (listing->error != ERROR_NONE)
-        tool_fail(forgetting->offline.tool, "%s; run the command again to go on",
-                  listing->failure.where);
-    keys_remove(forgetting);
+    struct forgetting *forgetting = context;
+    char checkpoints[BUCKET_KEY_BYTES], all[BUCKET_KEY_BYTES];
+    object_folder(OBJECT_FORMAT, &forgetting->doomed->generation.id, forgetting->format);
+    object_folder(OBJECT_CHECKPOINT, &forgetting->doomed->generation.id, checkpoints);
+    (void)snprintf(all, sizeof all, "%s/", forgetting->hex);
+    enum error error = folder_remove_await(self, forgetting, checkpoints, failure);
+    if (error == ERROR_NONE)
+        error = folder_remove_await(self, forgetting, all, failure);
+    if (error != ERROR_NONE)
+        return error;
+    forgetting->next_key = forgetting->format;
+    return next_remove_await(self, forgetting, 0, failure);
 }
 
 static void doomed_check(struct forgetting *forgetting)
@@ -331,16 +298,19 @@ static void doomed_check(struct forgetting *forgetting)
 int backup_forget_run(struct backup_command *command)
 {
     struct forgetting forgetting = {.command = command};
-    char checkpoints[BUCKET_KEY_BYTES], size[AMOUNT_BYTES];
+    char head[PROGRESS_BYTES], size[AMOUNT_BYTES];
     doomed_check(&forgetting);
     if (!command->is_confirmed)
         confirmation_ask(&forgetting);
-    object_folder(OBJECT_FORMAT, &forgetting.doomed->generation.id, forgetting.format);
-    object_folder(OBJECT_CHECKPOINT, &forgetting.doomed->generation.id, checkpoints);
-    folder_remove(&forgetting, checkpoints);
-    folder_remove(&forgetting, tool_format(&command->tool, "%s/", forgetting.hex));
-    text_add_bytes(&forgetting.keys, forgetting.format, strlen(forgetting.format) + 1);
-    keys_remove(&forgetting);
+    offline_start(&forgetting.offline, generation_remove_await, &forgetting);
+    while (offline_waits(&forgetting.offline)) {
+        (void)snprintf(head, sizeof head, "%lld objects removed", (long long)forgetting.removed);
+        progress_show(&forgetting.progress, head, 0, 0);
+    }
+    progress_clear(&forgetting.progress);
+    if (forgetting.offline.failure.code != ERROR_NONE)
+        tool_fail(&command->tool, "%s; run the command again to go on",
+                  forgetting.offline.failure.where);
     tool_print("removed generation %s: %lld object%s, %s\n", forgetting.hex,
                (long long)forgetting.removed, plural(forgetting.removed),
                size_text(forgetting.bytes, size));

@@ -10,7 +10,7 @@ enum { NEWEST_SHOWN = 5, DAY_MS = 86400000 };
 
 struct listing {
     struct offline offline;
-    struct checkpoint_load load;
+    const struct checkpoint *checkpoint;
     int name_width;
     struct json_output *json; /* NULL: it prints text. */
 };
@@ -142,8 +142,7 @@ static bool topic_print(void *context, const struct catalog_topic *topic)
     if (!backup_saves(topic))
         return true;
     for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
-        const struct checkpoint_row *row =
-            checkpoint_row_find(listing->load.checkpoint, &topic->id, i);
+        const struct checkpoint_row *row = checkpoint_row_find(listing->checkpoint, &topic->id, i);
         offsets += row == NULL ? 0 : (unsigned long long)(row->end_offset - row->start_offset);
     }
     if (listing->json != NULL) {
@@ -158,11 +157,6 @@ static bool topic_print(void *context, const struct catalog_topic *topic)
     tool_print("  %-*s  %10u  %12llu%s\n", listing->name_width, topic->name, topic->partition_count,
                offsets, topic->deleted_ms != 0 ? "  in the trash" : "");
     return true;
-}
-
-static void loaded(struct checkpoint_load *load)
-{
-    offline_done(&container_of(load, struct listing, load)->offline);
 }
 
 static void gone_print(const struct listing *listing, const struct checkpoint *checkpoint,
@@ -205,14 +199,14 @@ static void tables_output(struct listing *listing, struct catalog *catalog,
     output_open(listing->json, "topics", '[');
     catalog_held_each(catalog, topic_print, listing);
     output_close(listing->json, ']');
-    gone_output(listing->json, listing->load.checkpoint, false, "deleted_topics");
-    gone_output(listing->json, listing->load.checkpoint, true, "partitions_with_losses");
+    gone_output(listing->json, listing->checkpoint, false, "deleted_topics");
+    gone_output(listing->json, listing->checkpoint, true, "partitions_with_losses");
 }
 
 static void tables_print(struct listing *listing, struct catalog *catalog,
                          const struct checkpoint_name *name)
 {
-    const struct checkpoint *checkpoint = listing->load.checkpoint;
+    const struct checkpoint *checkpoint = listing->checkpoint;
     width_note(listing, "TOPIC");
     catalog_held_each(catalog, topic_measure, listing);
     for (uint32_t i = 0; i < checkpoint->gone_count; i++)
@@ -229,16 +223,12 @@ static void topics_print(struct listing *listing, const struct checkpoint_name *
 {
     struct offline *offline = &listing->offline;
     struct catalog *catalog = NULL;
-    listing->load =
-        (struct checkpoint_load){.bucket = offline->bucket, .name = *name, .done = loaded};
-    checkpoint_load_start(&listing->load);
-    while (offline_waits(offline))
-        continue;
-    if (listing->load.error == ERROR_CORRUPT_MESSAGE)
-        backup_survey_suggest(&offline->survey, name, &listing->load.failure);
-    if (listing->load.error != ERROR_NONE)
-        tool_fail(offline->tool, "%s", listing->load.failure.where);
-    struct checkpoint *checkpoint = listing->load.checkpoint;
+    struct checkpoint *checkpoint = offline_checkpoint_load(offline, name);
+    if (offline->failure.code == ERROR_CORRUPT_MESSAGE)
+        backup_survey_suggest(&offline->survey, name, &offline->failure);
+    if (checkpoint == NULL)
+        tool_fail(offline->tool, "%s", offline->failure.where);
+    listing->checkpoint = checkpoint;
     enum error error = catalog_new(offline->bucket->executor, &catalog);
     if (error == ERROR_NONE)
         error = catalog_restore(catalog, checkpoint->image.data, checkpoint->image.size);

@@ -41,9 +41,56 @@ bool offline_waits(struct offline *offline)
     return waits;
 }
 
-static void surveyed(struct backup_survey *survey)
+static void job_run(struct procedure *self)
 {
-    offline_done(container_of(survey, struct offline, survey));
+    struct offline *offline = container_of(self, struct offline, procedure);
+    struct failure failure = {0};
+    failure.code = offline->job_await(self, offline->context, &failure);
+    offline->failure = failure;
+    offline_done(offline);
+}
+
+void offline_start(struct offline *offline, offline_job *job_await, void *context)
+{
+    offline->job_await = job_await;
+    offline->context = context;
+    procedure_start(&offline->procedure, offline->bucket->executor, job_run, NULL);
+}
+
+static enum error survey_job_await(struct procedure *self, void *context, struct failure *failure)
+{
+    return backup_survey_await(self, context, failure);
+}
+
+enum error offline_survey_take(struct offline *offline, struct backup_survey *survey)
+{
+    offline_start(offline, survey_job_await, survey);
+    while (offline_waits(offline))
+        continue;
+    return offline->failure.code;
+}
+
+struct loading {
+    struct bucket *bucket;
+    const struct checkpoint_name *name;
+    struct checkpoint *checkpoint;
+};
+
+static enum error load_job_await(struct procedure *self, void *context, struct failure *failure)
+{
+    struct loading *load = context;
+    return checkpoint_load_await(self, load->bucket, load->name, &load->checkpoint, failure);
+}
+
+struct checkpoint *offline_checkpoint_load(struct offline *offline,
+                                           const struct checkpoint_name *name)
+{
+    struct loading load = {.bucket = offline->bucket, .name = name};
+    offline_start(offline, load_job_await, &load);
+    while (offline_waits(offline))
+        continue;
+    offline->context = NULL;
+    return load.checkpoint;
 }
 
 enum error offline_survey(struct offline *offline, const struct config_set *config,
@@ -62,11 +109,8 @@ enum error offline_survey(struct offline *offline, const struct config_set *conf
         return error;
     }
     monitor_enter(offline->monitor);
-    offline->survey =
-        (struct backup_survey){.bucket = offline->bucket, .is_hurried = true, .done = surveyed};
-    backup_survey_start(&offline->survey);
-    while (offline_waits(offline))
-        continue;
+    offline->survey = (struct backup_survey){.bucket = offline->bucket, .is_hurried = true};
+    (void)offline_survey_take(offline, &offline->survey);
     return ERROR_NONE;
 }
 
@@ -98,9 +142,9 @@ void offline_open(struct offline *offline, struct backup_command *command, bool 
     if (error != ERROR_NONE)
         tool_fail(offline->tool, "%s",
                   failure.code == ERROR_NONE ? error_text(error) : failure.where);
-    if (offline->survey.error != ERROR_NONE)
+    if (offline->failure.code != ERROR_NONE)
         tool_fail(offline->tool, "cannot read %s: %s", offline->bucket->url,
-                  offline->survey.failure.where);
+                  offline->failure.where);
     if (offline->survey.generation_count == 0)
         tool_fail(offline->tool, "%s holds no backup", offline->bucket->url);
 }

@@ -166,9 +166,7 @@ static struct failure later_find(struct offline *offline, const struct checkpoin
         monitor_leave(offline->monitor);
         (void)poll(NULL, 0, ROUND_LOOK_MS);
         monitor_enter(offline->monitor);
-        backup_survey_start(&offline->survey);
-        while (offline_waits(offline))
-            continue;
+        (void)offline_survey_take(offline, &offline->survey);
         const struct checkpoint_name *last =
             backup_survey_last(&offline->survey, &name->generation, INT64_MAX);
         if (last != NULL && last->time_ms > newest_ms)

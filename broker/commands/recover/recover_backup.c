@@ -11,7 +11,7 @@ struct comparison {
     const struct recovery *recovery;
     struct text *text;
     struct offline offline;
-    struct checkpoint_load load;
+    struct checkpoint *checkpoint;
     struct checkpoint_table ends; /* The high watermarks that this node has written down. */
     bool has_newer_metadata;
     uint32_t count;
@@ -31,7 +31,7 @@ static bool topic_compare(void *context, const struct catalog_topic *saved)
     uint64_t offsets = 0;
     for (int32_t i = 0; i < (int32_t)saved->partition_count; i++) {
         const struct checkpoint_row *row =
-            checkpoint_row_find(comparison->load.checkpoint, &saved->id, i);
+            checkpoint_row_find(comparison->checkpoint, &saved->id, i);
         int64_t end = is_known ? checkpoint_table_get(&comparison->ends, saved->directory, i,
                                                       CHECKPOINT_HIGH_WATERMARK)
                                : 0;
@@ -50,11 +50,11 @@ static bool topic_compare(void *context, const struct catalog_topic *saved)
 static enum error checkpoint_compare(struct comparison *comparison, struct failure *failure)
 {
     const struct recovery *recovery = comparison->recovery;
-    const struct checkpoint *checkpoint = comparison->load.checkpoint;
+    const struct checkpoint *checkpoint = comparison->checkpoint;
     struct catalog *image;
     char time[TIME_TEXT_BYTES];
     enum error error =
-        checkpoint_image_open(comparison->load.bucket->executor, checkpoint, &image, failure);
+        checkpoint_image_open(comparison->offline.bucket->executor, checkpoint, &image, failure);
     if (error == ERROR_NONE) {
         comparison->has_newer_metadata =
             survivors_missed(image, catalog_applied_term(recovery->catalog),
@@ -94,17 +94,12 @@ static void generations_describe(const struct comparison *comparison, int64_t af
     }
 }
 
-static void loaded(struct checkpoint_load *load)
-{
-    offline_done(&container_of(load, struct comparison, load)->offline);
-}
-
 static enum error bucket_compare(struct comparison *comparison, struct failure *failure)
 {
     struct offline *offline = &comparison->offline;
     struct uuid own = generation_noted(comparison->recovery->catalog, NOTE_GENERATION);
-    if (offline->survey.error != ERROR_NONE)
-        return failure_because(failure, offline->survey.error, "%s", offline->survey.failure.where);
+    if (offline->failure.code != ERROR_NONE)
+        return failure_because(failure, offline->failure.code, "%s", offline->failure.where);
     const struct checkpoint_name *last = backup_survey_last(&offline->survey, &own, INT64_MAX);
     generations_describe(comparison, last == NULL ? 0 : last->time_ms);
     struct origin origin;
@@ -121,16 +116,11 @@ static enum error bucket_compare(struct comparison *comparison, struct failure *
                  "\nTHE BACKUP HAS NO CHECKPOINT in this cluster's generation.\n");
         return ERROR_NONE;
     }
-    comparison->load =
-        (struct checkpoint_load){.bucket = offline->bucket, .name = *last, .done = loaded};
-    checkpoint_load_start(&comparison->load);
-    while (offline_waits(offline))
-        continue;
-    if (comparison->load.error != ERROR_NONE)
-        return failure_because(failure, comparison->load.error, "%s",
-                               comparison->load.failure.where);
+    comparison->checkpoint = offline_checkpoint_load(offline, last);
+    if (comparison->checkpoint == NULL)
+        return failure_because(failure, offline->failure.code, "%s", offline->failure.where);
     enum error error = checkpoint_compare(comparison, failure);
-    checkpoint_free(comparison->load.checkpoint);
+    checkpoint_free(comparison->checkpoint);
     return error;
 }
 
