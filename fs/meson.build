@@ -173,6 +173,7 @@ fs_sources = files(
     'sources/remote.c',
     'sources/replica.c',
     'sources/source.c',
+    'sources/supply.c',
     'sources/tx_failures.c',
     'tree/calls.c',
     'tree/errors.c',

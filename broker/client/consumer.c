@@ -210,7 +210,7 @@ static void decode_run(struct work *work)
     struct client_consumer *consumer = container_of(work, struct client_consumer, work);
     struct decoder decoder = {
         .consumer = consumer,
-        .data = client_fetch_data(&consumer->request),
+        .data = consumer->batches,
         .at = {.topic = (const char *)consumer->topic.data, .partition = consumer->partition},
     };
     struct buffer *buffer = NULL;
@@ -233,7 +233,7 @@ static void decode_run(struct work *work)
 static void decode_try(struct work *work)
 {
     struct client_consumer *consumer = container_of(work, struct client_consumer, work);
-    consumer->is_cold = !client_records_are_cached(&client_fetch_data(&consumer->request)->records);
+    consumer->is_cold = !client_records_are_cached(&consumer->batches->records);
     if (!consumer->is_cold)
         decode_run(work);
 }
@@ -336,8 +336,6 @@ static enum error request_make(struct client_consumer *consumer)
     struct client_request *request = &consumer->request;
     struct client_target target = client_to_leader(consumer->topic_id, consumer->partition);
     struct client_route route;
-    if (consumer->place.offset > consumer->next) /* The records behind `next` are fetched again. */
-        consumer->place.offset = consumer->next < 0 ? 0 : consumer->next;
     if (consumer->next < 0)
         return client_offset_request_init(request, consumer, CLIENT_OFFSET_EARLIEST);
     if (!consumer->checks_place ||
@@ -352,6 +350,13 @@ static enum error request_make(struct client_consumer *consumer)
 }
 
 /* ---- one step after the other ---- */
+
+static void supplier_stop(struct client_consumer *consumer)
+{
+    consumer->awaits_supplier = false;
+    if (consumer->supplier != NULL)
+        consumer->supplier->stop(consumer->supplier);
+}
 
 /* Follows every request, decoding and failure. */
 static void go_on(struct client_consumer *consumer)
@@ -368,10 +373,10 @@ static void go_on(struct client_consumer *consumer)
     }
 }
 
-static void damage_note(struct client_consumer *consumer, enum client_damage_kind kind)
+static void damage_note(struct client_consumer *consumer, enum client_damage_kind kind,
+                        int32_t node_id)
 {
-    consumer->damage = (struct client_damage){kind, consumer->request.route.node_id,
-                                              consumer->partition, consumer->next};
+    consumer->damage = (struct client_damage){kind, node_id, consumer->partition, consumer->next};
 }
 
 static void decode_done(struct work *work)
@@ -384,17 +389,32 @@ static void decode_done(struct work *work)
         return;
     }
     consumer->is_decoding = false;
+    supplier_stop(consumer);
     consumer->next = consumer->decoded_to;
     client_place_note(&consumer->place, consumer->next, consumer->decoded_epoch,
-                      consumer->fetch.leader_epoch);
+                      consumer->sender.leader_epoch);
     list_move(&consumer->decoded, &consumer->records);
     consumer->is_held = consumer->decode_error == ERROR_PENDING;
     /* After records, the next Fetch meets the error again. */
     if (consumer->is_held || !list_empty(&consumer->records))
         consumer->decode_error = ERROR_NONE;
     if (client_error_is_damage(consumer->decode_error))
-        damage_note(consumer, CLIENT_DAMAGE_RECEIVED);
+        damage_note(consumer, CLIENT_DAMAGE_RECEIVED, consumer->sender.node_id);
     go_on(consumer);
+}
+
+void client_consumer_supply(struct client_consumer *consumer,
+                            const struct fetch_response_partition_data *batches,
+                            struct client_route sender)
+{
+    consumer->awaits_supplier = false;
+    consumer->batches = batches;
+    consumer->sender = sender;
+    consumer->is_decoding = true;
+    consumer->decoded_to = consumer->next;
+    consumer->decoded_epoch = -1;
+    consumer->work = (struct work){.run = decode_try, .done = decode_done};
+    executor_work(consumer->broker->executor, &consumer->work);
 }
 
 /* The offset `next` is out of range. False: the consumer has failed. */
@@ -413,7 +433,7 @@ static void answered(struct client_request *request)
 {
     struct client_consumer *consumer = container_of(request, struct client_consumer, request);
     if (request->error == ERROR_CORRUPT_MESSAGE && consumer->damage.kind == CLIENT_DAMAGE_NONE)
-        damage_note(consumer, CLIENT_DAMAGE_REPORTED);
+        damage_note(consumer, CLIENT_DAMAGE_REPORTED, request->route.node_id);
     if (request->api->key == API_OFFSET_FOR_LEADER_EPOCH) {
         enum error error = client_place_check_end(request, &consumer->place, &consumer->cut_offset);
         consumer->error = error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error;
@@ -428,11 +448,9 @@ static void answered(struct client_request *request)
         consumer->next = client_offset_found(request);
     } else if (!consumer->is_ending &&
                (consumer->next >= consumer->fetch.log_start || move_to_start(consumer))) {
-        consumer->is_decoding = true;
-        consumer->decoded_to = consumer->next;
-        consumer->decoded_epoch = -1;
-        consumer->work = (struct work){.run = decode_try, .done = decode_done};
-        executor_work(consumer->broker->executor, &consumer->work);
+        struct client_route sender = {.node_id = request->route.node_id,
+                                      .leader_epoch = consumer->fetch.leader_epoch};
+        client_consumer_supply(consumer, client_fetch_data(request), sender);
         return;
     }
     go_on(consumer);
@@ -443,12 +461,10 @@ static void memory_awaited(struct timer *timer)
     client_consumer_fetch(container_of(timer, struct client_consumer, timer));
 }
 
-void client_consumer_fetch(struct client_consumer *consumer)
+void client_consumer_ask_leader(struct client_consumer *consumer)
 {
     struct client_request *request = &consumer->request;
-    if (client_consumer_is_busy(consumer) || consumer->is_ending || consumer->error != ERROR_NONE ||
-        !list_empty(&consumer->records) || client_consumer_is_over(consumer) || consumer->is_held)
-        return;
+    supplier_stop(consumer);
     enum error error = request_make(consumer);
     request->done = answered;
     if (error == ERROR_NONE) {
@@ -460,8 +476,26 @@ void client_consumer_fetch(struct client_consumer *consumer)
     executor_timer_start(consumer->broker->executor, &consumer->timer, CLIENT_MEMORY_WAIT_MS);
 }
 
+void client_consumer_fetch(struct client_consumer *consumer)
+{
+    if (client_consumer_is_busy(consumer) || consumer->is_ending || consumer->error != ERROR_NONE ||
+        !list_empty(&consumer->records) || client_consumer_is_over(consumer) || consumer->is_held)
+        return;
+    if (consumer->place.offset > consumer->next) /* The records behind `next` are fetched again. */
+        consumer->place.offset = consumer->next < 0 ? 0 : consumer->next;
+    /* After a batch that could not be decoded, a request backs off or gives up. */
+    if (consumer->supplier == NULL || consumer->decode_error != ERROR_NONE) {
+        client_consumer_ask_leader(consumer);
+        return;
+    }
+    consumer->awaits_supplier = true;
+    consumer->supplier->start(consumer->supplier);
+}
+
 void client_consumer_end(struct client_consumer *consumer)
 {
+    if (consumer->awaits_supplier)
+        supplier_stop(consumer);
     consumer->is_ending = true;
     records_free(&consumer->records);
     executor_timer_stop(consumer->broker->executor, &consumer->timer);

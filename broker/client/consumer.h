@@ -42,10 +42,20 @@ enum error client_records_gather(const struct records *records, struct buffer **
 /* Whether that would not wait for the disk. Outside the monitor. */
 bool client_records_are_cached(const struct records *records);
 
+/* Decides where a consumer's batches come from. */
+struct client_supplier {
+    /* The batches from `next` on are wanted. It calls client_consumer_supply or
+     * client_consumer_ask_leader, at once or later. */
+    void (*start)(struct client_supplier *supplier);
+    /* Ends that wait, and releases the batches. It may be repeated. */
+    void (*stop)(struct client_supplier *supplier);
+};
+
 struct client_consumer {
     void *owner;
     struct broker *broker;
-    struct slice user; /* See struct client_request. */
+    struct client_supplier *supplier; /* NULL: it always asks the leader. */
+    struct slice user;                /* See struct client_request. */
     struct uuid topic_id;
     struct slice topic; /* Borrowed, with a NUL behind it. */
     int32_t partition;
@@ -82,6 +92,9 @@ struct client_consumer {
     /* The implementation's own. */
     struct client_request request;
     struct client_fetch fetch;
+    bool awaits_supplier;
+    const struct fetch_response_partition_data *batches; /* They are being decoded. */
+    struct client_route sender;                          /* They came from this leader. */
     struct timer timer; /* Runs while there is no memory for a request. */
     bool is_cold;       /* The fetched records are not in the page cache. */
     struct work work;
@@ -107,7 +120,7 @@ static inline bool client_consumer_is_over(const struct client_consumer *consume
 /* The owner may set `next` only while this is false. */
 static inline bool client_consumer_is_busy(const struct client_consumer *consumer)
 {
-    return consumer->request.is_running || consumer->is_decoding;
+    return consumer->request.is_running || consumer->awaits_supplier || consumer->is_decoding;
 }
 
 /* At least the memory of `records`: those of one Fetch count until the last is taken. */
@@ -118,6 +131,13 @@ static inline size_t client_consumer_held_bytes(const struct client_consumer *co
 
 /* Fetches, unless it has records, is busy or is over. */
 void client_consumer_fetch(struct client_consumer *consumer);
+
+/* The two answers of a supplier. The batches are borrowed until its `stop`. They are from a leader
+ * with which the place needs no check. */
+void client_consumer_supply(struct client_consumer *consumer,
+                            const struct fetch_response_partition_data *batches,
+                            struct client_route sender);
+void client_consumer_ask_leader(struct client_consumer *consumer);
 
 /* Takes the first record off `records`. NULL: there is none. */
 struct client_record *client_consumer_take(struct client_consumer *consumer);

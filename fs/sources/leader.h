@@ -64,7 +64,8 @@ void leader_wait(struct source_wait *wait, struct source *source, int64_t offset
 
 #define LEADER_OPS                                                                                 \
     .extent = leader_extent, .figure = leader_figure, .is_settled = leader_is_settled,             \
-    .find = leader_find, .refresh = source_find_start, .read = leader_read, .wait = leader_wait
+    .find = leader_find, .refresh = source_find_start, .read = leader_read, .wait = leader_wait,   \
+    .supply = leader_supply
 
 /* ---- pacing.c ---- */
 

@@ -329,6 +329,7 @@ const struct source_ops local_source = {
     .refresh = local_refresh,
     .read = local_read,
     .wait = local_wait,
+    .supply = local_supply,
     .is_current = local_is_settled,
     .has_grown = local_has_grown,
     .read_direct = local_read_direct,

@@ -51,6 +51,11 @@ extern const struct abilities own_cluster_abilities;
 extern const struct cluster_help own_cluster_help, other_topicfs_help, any_kafka_help;
 extern const struct client_name client_names[];
 
+/* ---- supply.c ---- */
+
+void local_supply(struct source_supply *supply, struct source *source);
+void leader_supply(struct source_supply *supply, struct source *source);
+
 /* ---- replica.c ---- */
 
 /* Brings source.replica up to date. */

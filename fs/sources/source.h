@@ -180,6 +180,8 @@ struct source_wait {
     bool was_woken;
 };
 
+struct source_supply;
+
 /* A row. The functions of the same names below say what each operation does. */
 struct source_ops {
     bool has_live_extent; /* The extent is always that of now, without a find. */
@@ -190,6 +192,7 @@ struct source_ops {
     void (*refresh)(struct source_find *);
     void (*read)(struct source_read *);
     void (*wait)(struct source_wait *, struct source *, int64_t offset);
+    void (*supply)(struct source_supply *, struct source *); /* See supply.h. */
     /* The rest may be NULL. */
     bool (*is_current)(const struct source *);
     bool (*has_grown)(const struct source *, const struct source_batches *);

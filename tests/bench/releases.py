@@ -122,7 +122,7 @@ def measure_readers(bench: Bench) -> None:
     roots: dict[Contender, pathlib.Path] = {}
 
     def read_all(side: Contender) -> Result:
-        return read_whole(roots[side] / "wide/all", partitions * len(lines))
+        return read_whole(roots[side] / "wide/.all", partitions * len(lines))
 
     def read_next(side: Contender) -> Result:
         group = roots[side] / f".groups/{time.monotonic_ns()}"

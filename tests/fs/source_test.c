@@ -4,6 +4,8 @@
 #include "source_fixture.h"
 
 #include "base/memory.h"
+#include "fs/sources/supply.h"
+#include "partition/deletion.h"
 
 #include <cmocka.h>
 
@@ -48,11 +50,110 @@ static void another_node_gives_the_batches_from_an_offset(void **state)
     elsewhere_end(&e);
 }
 
+struct supplied {
+    struct client_consumer consumer;
+    struct source_supply supply;
+    bool has_ended;
+};
+
+static void reader_arrived(struct client_consumer *consumer)
+{
+    assert_int_equal(consumer->error, ERROR_NONE);
+}
+
+static void reader_ended(struct client_consumer *consumer)
+{
+    container_of(consumer, struct supplied, consumer)->has_ended = true;
+}
+
+static void reader_start(struct supplied *reader, struct kernel *kernel, int64_t offset)
+{
+    struct client_consumer *consumer = &reader->consumer;
+    reader->has_ended = false;
+    source_consumer_init(consumer, &reader->supply, &kernel->tree, SLICE_NULL);
+    consumer->topic = slice_of("orders");
+    consumer->topic_id = catalog_topic_find(consumer->broker->catalog, consumer->topic)->id;
+    consumer->next = offset;
+    consumer->checks_place = true;
+    consumer->arrived = reader_arrived;
+    consumer->ended = reader_ended;
+    client_consumer_fetch(consumer);
+}
+
+static void reader_end(struct supplied *reader, struct kernel *kernel)
+{
+    client_consumer_end(&reader->consumer);
+    simulated_executor_run_for(kernel->broker->executor, 6000);
+    assert_true(reader->has_ended);
+}
+
+/* `values` has one letter for each record. */
+static void assert_arrives(struct supplied *reader, struct kernel *kernel, const char *values)
+{
+    simulated_executor_run_for(kernel->broker->executor, 500);
+    for (struct client_record *record; (record = client_consumer_take(&reader->consumer)) != NULL;
+         memory_free(record))
+        assert_int_equal(record->line[0], *values++);
+    assert_string_equal(values, "");
+    client_consumer_fetch(&reader->consumer);
+}
+
+static void records_deleted(struct partition_deletion *deletion)
+{
+    (void)deletion;
+}
+
+static void assert_supplies(struct broker_fixture *leader, struct kernel *kernel, bool asks)
+{
+    struct supplied reader;
+    assert_int_equal(kernel_append(kernel, "orders/0", "a\nb\n"), 0);
+    reader_start(&reader, kernel, 0);
+    reader_end(&reader, kernel);
+
+    reader_start(&reader, kernel, 1);
+    assert_int_equal(reader.consumer.request.is_running, asks);
+    assert_arrives(&reader, kernel, "b");
+    assert_arrives(&reader, kernel, "");
+    assert_int_equal(reader.consumer.request.is_running, asks);
+    assert_int_equal(kernel_append(kernel, "orders/0", "c\n"), 0);
+    assert_arrives(&reader, kernel, "c");
+    reader_end(&reader, kernel);
+
+    struct partition_deletion deletion = {.offset = 2, .done = records_deleted};
+    partition_delete_records(
+        partition_table_find_id(leader->broker.partitions, &reader.consumer.topic_id, 0),
+        &deletion);
+    simulated_executor_run_for(leader->executor, 1000);
+    reader_start(&reader, kernel, 1);
+    assert_arrives(&reader, kernel, "c");
+    reader_end(&reader, kernel);
+}
+
+static void a_leader_here_supplies_a_consumer_without_requests(void **state)
+{
+    struct kernel kernel;
+    fixture_topic(*state, "orders", 1);
+    kernel_mount(&kernel, *state, "");
+    assert_supplies(*state, &kernel, false);
+    kernel_umount(&kernel);
+}
+
+static void another_node_supplies_a_consumer_with_a_fetch_that_waits(void **state)
+{
+    struct elsewhere e;
+    fixture_topic(*state, "orders", 1);
+    elsewhere_start(&e, *state, "");
+    assert_supplies(*state, &e.kernel, true);
+    elsewhere_end(&e);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         WITH_BROKER(a_replica_gives_the_batches_from_an_offset),
         WITH_BROKER(another_node_gives_the_batches_from_an_offset),
+        WITH_BROKER(a_leader_here_supplies_a_consumer_without_requests),
+        WITH_BROKER(another_node_supplies_a_consumer_with_a_fetch_that_waits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -101,20 +101,16 @@ static void fill_leader(const struct fetch_part *part, enum error error,
                       &data->current_leader.leader_id, &data->current_leader.leader_epoch);
 }
 
-/* Those with records in the answer. A reader leaves out a producer's records from the first offset
- * of its transaction to the marker. */
-static bool fill_aborted(struct fetch *fetch, const struct fetch_part *part,
-                         const struct log_slice *slice, struct fetch_response_partition_data *data)
+bool fetch_fill_aborted(struct partition *partition, int64_t offset, const struct log_slice *slice,
+                        struct arena *arena, struct fetch_response_partition_data *data)
 {
     data->aborted_transactions = WIRE_EMPTY;
     struct log *log;
     struct log_aborted *aborted;
     uint32_t count;
-    if (slice->size == 0 || partition_log(part->partition, &log) != ERROR_NONE)
+    if (slice->size == 0 || partition_log(partition, &log) != ERROR_NONE)
         return true;
-    struct arena *arena = &fetch->request->arena;
-    if (log_aborted_between(log, part->fetch_offset, slice->end_offset, arena, &aborted, &count) !=
-        ERROR_NONE)
+    if (log_aborted_between(log, offset, slice->end_offset, arena, &aborted, &count) != ERROR_NONE)
         return false;
     if (count == 0)
         return true;
@@ -165,7 +161,8 @@ static bool part_answer(struct fetch *fetch, struct fetch_part *part, int64_t le
     data->last_stable_offset = offsets.last_stable_offset;
     data->log_start_offset = offsets.log_start_offset;
     data->aborted_transactions = NULL;
-    if (body->isolation_level == 1 && !fill_aborted(fetch, part, &slice, data)) {
+    if (body->isolation_level == 1 && !fetch_fill_aborted(part->partition, part->fetch_offset,
+                                                          &slice, &fetch->request->arena, data)) {
         log_slice_release(&slice);
         return false;
     }

@@ -44,4 +44,10 @@ bool fetch_answers_read(struct fetch *fetch);
 /* The response takes the answers over, and the session hears of them. False when out of memory. */
 bool fetch_fill(struct fetch *fetch);
 
+/* Lists the aborted transactions with records in a slice that was read from `offset` on. A reader
+ * leaves out a producer's records from the first offset of its transaction to the marker. False:
+ * out of memory. */
+bool fetch_fill_aborted(struct partition *partition, int64_t offset, const struct log_slice *slice,
+                        struct arena *arena, struct fetch_response_partition_data *data);
+
 #endif

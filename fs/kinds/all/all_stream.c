@@ -7,6 +7,7 @@
 #include "fs/kinds/records/inode_records.h"
 #include "fs/kinds/records/reason.h"
 #include "fs/kinds/records/schema_fetch.h"
+#include "fs/sources/supply.h"
 #include "fs/tree/principals.h"
 
 enum {
@@ -39,6 +40,7 @@ struct all_stream {
 
 struct stream_consumer {
     struct client_consumer consumer;
+    struct source_supply supply;
     struct schema_cursor schemas; /* These two are for `.decoded`. */
     struct schema_fetch fetch;
 };
@@ -352,7 +354,8 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
     own->schemas.set = &records_of(stream->inode)->schemas;
     own->schemas.partition = (int32_t)index;
     own->fetch.done = schemas_fetched;
-    client_consumer_init(consumer, stream->tree->broker, principal_user(stream->owner->caller));
+    source_consumer_init(consumer, &own->supply, stream->tree,
+                         principal_user(stream->owner->caller));
     consumer->owner = stream;
     consumer->topic_id = topic->topic_id;
     consumer->topic = inode_name(topic);
@@ -361,7 +364,6 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
     consumer->end = edge->to;
     if (index < stream->owner->place_count)
         consumer->place = stream->owner->places[index];
-    consumer->read_uncommitted = stream->tree->options.read_uncommitted;
     consumer->checks_place = true;
     consumer->fails_below_start = stream->tree->options.fails_below_start;
     consumer->fails_behind_end = !tree_can(stream->tree)->tells_setbacks;

@@ -66,16 +66,16 @@ client_line_writer worker_line_writer(const struct worker *worker)
     return worker->mode == WORKER_CLAIM ? claim_line_write : NULL;
 }
 
-void worker_consumer_init(struct worker *worker, struct client_consumer *consumer, int32_t index)
+void worker_consumer_init(struct worker *worker, struct client_consumer *consumer,
+                          struct source_supply *supply, int32_t index)
 {
-    client_consumer_init(consumer, worker->tree->broker, worker->member.user);
+    source_consumer_init(consumer, supply, worker->tree, worker->member.user);
     consumer->owner = worker;
     consumer->topic_id = worker->topic_id;
     consumer->topic = worker->member.topic;
     consumer->partition = index;
     /* In a share group the leader has chosen the record, by the group's isolation level. */
-    consumer->read_uncommitted =
-        worker->tree->options.read_uncommitted || worker->shared.queue != NULL;
+    consumer->read_uncommitted |= worker->shared.queue != NULL;
     consumer->write_line = worker_line_writer(worker);
     consumer->arrived = records_arrived;
     worker->holds++;
@@ -94,7 +94,7 @@ struct assigned *worker_partition_add(struct worker *worker, int32_t index)
     if (partition == NULL)
         return NULL;
     partition->given_to = partition->confirmed = partition->committed = partition->sent = -1;
-    worker_consumer_init(worker, &partition->consumer, index);
+    worker_consumer_init(worker, &partition->consumer, &partition->supply, index);
     partition->consumer.checks_place = true;
     partition->consumer.ended = partition_ended;
     list_push(&worker->partitions, &partition->link);

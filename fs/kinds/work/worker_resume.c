@@ -127,10 +127,15 @@ static enum error deliveries_resume(struct worker *worker, struct slice member_i
     return error;
 }
 
+struct fetching {
+    struct client_consumer consumer;
+    struct source_supply supply;
+};
+
 static void fetching_ended(struct client_consumer *consumer)
 {
     struct worker *worker = consumer->owner;
-    memory_free(consumer);
+    memory_free(container_of(consumer, struct fetching, consumer));
     worker_release(worker);
 }
 
@@ -145,9 +150,10 @@ static enum error current_resume(struct worker *worker, const struct kept_work *
             return ERROR_OUT_OF_MEMORY;
         from->given_to = was->offset + 1;
     }
-    struct client_consumer *consumer = memory_allocate(sizeof *consumer);
-    if (consumer == NULL)
+    struct fetching *fetching = memory_allocate(sizeof *fetching);
+    if (fetching == NULL)
         return ERROR_OUT_OF_MEMORY;
+    struct client_consumer *consumer = &fetching->consumer;
     worker->current = (struct current){.fetching = consumer,
                                        .from = from,
                                        .partition = was->partition,
@@ -158,7 +164,7 @@ static enum error current_resume(struct worker *worker, const struct kept_work *
                                        .was_given = was->given > 0};
     worker->current.delivery =
         worker_queue_find(worker, (struct record_id){was->partition, was->offset});
-    worker_consumer_init(worker, consumer, was->partition);
+    worker_consumer_init(worker, consumer, &fetching->supply, was->partition);
     consumer->next = was->offset;
     consumer->end = was->offset + 1;
     consumer->ended = fetching_ended;

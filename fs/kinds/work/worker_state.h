@@ -3,11 +3,11 @@
 #ifndef FS_WORK_WORKER_STATE_H
 #define FS_WORK_WORKER_STATE_H
 
-#include "client/consumer.h"
 #include "client/member.h"
 #include "client/share_member.h"
 #include "fs/formats/format.h"
 #include "fs/kinds/work/worker.h"
+#include "fs/sources/supply.h"
 
 /* A pipe reads ahead as far as it can, and a partition that moves has all of these given again. */
 enum { CLAIMS_MAX = 100 };
@@ -21,6 +21,7 @@ struct record_id {
 struct assigned {
     struct list link;
     struct client_consumer consumer;
+    struct source_supply supply;
     bool has_position; /* The group's offset is known: until then nothing is fetched. */
     int64_t given_to;  /* Taken for the reader. */
     int64_t confirmed; /* Done. */
@@ -127,7 +128,8 @@ struct assigned *worker_partition_add(struct worker *worker, int32_t index);
 client_line_writer worker_line_writer(const struct worker *worker);
 
 /* Prepares a consumer that holds the worker. Its `ended` calls worker_release. */
-void worker_consumer_init(struct worker *worker, struct client_consumer *consumer, int32_t index);
+void worker_consumer_init(struct worker *worker, struct client_consumer *consumer,
+                          struct source_supply *supply, int32_t index);
 void worker_release(struct worker *worker);
 
 /* The end of worker_close, when no request for offsets is left. May free the worker. */

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A read by offset that waits at the end, for `all` and the readers of groups. The row of the
+ * partition supplies the batches, and a consumer (client/consumer.h) makes lines of them.
+ *
+ *   client_consumer_fetch --> source_ops.supply --> this node leads: its log
+ *                                                   otherwise: a Fetch that waits at the leader
+ *
+ * Inside the monitor. */
+#ifndef FS_SUPPLY_H
+#define FS_SUPPLY_H
+
+#include "client/consumer.h"
+#include "fs/sources/source.h"
+#include "wire/api_fetch.h"
+
+/* Private. It lives as long as its consumer. */
+struct source_supply {
+    struct client_supplier supplier;
+    struct client_consumer *consumer;
+    struct tree *tree;
+
+    /* For a log on this node. */
+    struct log_lookup lookup;
+    struct source_wait wait;
+    struct timer timer;
+    struct log_slice slice;
+    struct records_part part;
+    struct arena arena; /* For the list of aborted transactions. */
+    struct fetch_response_partition_data batches;
+};
+
+/* client_consumer_init for a consumer that reads through the table, with the mount's isolation. */
+void source_consumer_init(struct client_consumer *consumer, struct source_supply *supply,
+                          struct tree *tree, struct slice user);
+
+#endif
