@@ -14,7 +14,7 @@ struct backup_part;
 
 enum { RESTORE_NOTES_BYTES = 10000 };
 
-/* The contract of executor.h holds. Zero-initialised, then filled. The texts are copied at once. */
+/* The contract of executor.h holds. Zero-initialised, then filled. The texts are borrowed. */
 struct restore_order {
     /* These two as for backup_survey_choose; NULL counts as "". */
     const char *generation;
@@ -43,7 +43,12 @@ struct restore_order {
     struct failure doubt;        /* Of backup_survey_doubt. */
     bool is_doubted;             /* It was refused for the doubts in `notes`. */
     char notes[RESTORE_NOTES_BYTES]; /* Lines for the operator. */
-    struct task task;                /* The implementation's own. */
+
+    /* The rest belongs to restore/order.c. */
+    struct procedure procedure;
+    struct list link;
+    struct backup *backup;
+    bool is_cancel;
 };
 
 /* After a success restore_progress shows the job on this node. An order that repeats the running

@@ -21,15 +21,15 @@ static bool is_for_reading(const struct ordering *ordering)
 
 static bool is_named(const struct ordering *ordering)
 {
-    return strcmp(ordering->checkpoint, ordering->job.checkpoint.text) == 0;
+    return strcmp(ordering->wanted_checkpoint, ordering->job.checkpoint.text) == 0;
 }
 
 /* ---- later tails ---- */
 
-bool order_looks_again(struct ordering *ordering)
+bool order_round_end_await(struct procedure *self, struct ordering *ordering)
 {
     const struct checkpoint_name *chosen = &ordering->job.checkpoint;
-    struct uuid own = generation_noted(ordering->restorer->broker->catalog, NOTE_GENERATION);
+    struct uuid own = generation_noted(ordering->broker->catalog, NOTE_GENERATION);
     struct failure *doubt = &ordering->order->doubt;
     const struct checkpoint_name *last =
         backup_survey_last(&ordering->survey, &chosen->generation, INT64_MAX);
@@ -44,8 +44,7 @@ bool order_looks_again(struct ordering *ordering)
     if (ordering->first_seen_ms != 0 || doubts_accept(&ordering->doubts, "records"))
         return false;
     ordering->first_seen_ms = last->time_ms;
-    ordering->again_ms = restorer_now_ms(ordering->restorer) + AGAIN_MS;
-    restorer_wake(ordering->restorer);
+    (void)pause_await(self, AGAIN_MS);
     return true;
 }
 
@@ -81,8 +80,7 @@ static const struct checkpoint_row *row_first(const struct ordering *ordering,
                                               const struct catalog_topic *topic, bool in_pieces)
 {
     for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
-        const struct checkpoint_row *row =
-            checkpoint_row_find(ordering->load.checkpoint, &topic->id, i);
+        const struct checkpoint_row *row = checkpoint_row_find(ordering->checkpoint, &topic->id, i);
         if (row != NULL &&
             row->start_offset < (in_pieces ? row->manifest.end_offset : row->end_offset))
             return row;
@@ -94,8 +92,7 @@ static bool expired_find(void *context, const struct catalog_topic *topic)
 {
     struct ordering *ordering = context;
     if (row_first(ordering, topic, false) != NULL &&
-        restore_topic_has_expired(ordering->restorer->broker, ordering->image, &ordering->job,
-                                  topic))
+        restore_topic_has_expired(ordering->broker, ordering->image, &ordering->job, topic))
         doubt_add(&ordering->doubts, "retention",
                   "the checkpoint is older than retention.ms of %s, so all its records would be "
                   "deleted at once: --keep-expired sets that to -1",
@@ -107,7 +104,7 @@ static bool expired_find(void *context, const struct catalog_topic *topic)
  * 0: the topic has its retention from the backup, or is too young. */
 static int64_t oldest_kept_ms(const struct ordering *ordering, const struct catalog_topic *topic)
 {
-    const struct broker *broker = ordering->restorer->broker;
+    const struct broker *broker = ordering->broker;
     bool is_saved = true;
     int64_t retention_ms = retention_of(broker, ordering->image, &ordering->job, topic, &is_saved);
     int64_t segment_ms = config_topic_number(broker->config, topic->config, "segment.ms");
@@ -118,71 +115,74 @@ static int64_t oldest_kept_ms(const struct ordering *ordering, const struct cata
     return time_ms > topic->created_ms ? time_ms : 0;
 }
 
+/* These topics of the image may have records that are older than the nodes' retention. */
+struct aged_topics {
+    const struct ordering *ordering;
+    const struct catalog_topic *topics[AGED_TOPICS_MAX];
+    uint32_t count;
+};
+
 static bool aged_find(void *context, const struct catalog_topic *topic)
 {
-    struct ordering *ordering = context;
-    if (oldest_kept_ms(ordering, topic) > 0 && row_first(ordering, topic, true) != NULL &&
-        ordering->aged_seen++ == ordering->aged_count)
-        ordering->aged = topic;
-    return ordering->aged == NULL;
+    struct aged_topics *aged = context;
+    if (aged->count < AGED_TOPICS_MAX && oldest_kept_ms(aged->ordering, topic) > 0 &&
+        row_first(aged->ordering, topic, true) != NULL)
+        aged->topics[aged->count++] = topic;
+    return aged->count < AGED_TOPICS_MAX;
 }
 
-static void aged_next(struct ordering *ordering);
-
-static void aged_loaded(struct manifest_load *load)
+static enum error aged_doubt_await(struct procedure *self, struct ordering *ordering)
 {
-    struct ordering *ordering = container_of(load, struct ordering, aged_load);
-    const struct manifest *manifest = load->manifest;
-    int64_t time_ms =
-        manifest == NULL || manifest->piece_count == 0 ? -1 : manifest->pieces[0].largest_timestamp;
-    char time[TIME_TEXT_BYTES];
-    manifest_free(load->manifest);
-    if (time_ms >= 0 && time_ms < oldest_kept_ms(ordering, ordering->aged))
-        doubt_add(&ordering->doubts, "retention",
-                  "%s has records of %s, which the log.retention.ms of these nodes would delete at "
-                  "once: set it as on the old nodes",
-                  ordering->aged->name, text_time(time_ms, time));
-    /* The copy names a damaged manifest. */
-    if (load->error != ERROR_NONE && !restore_error_is_damage(load->error))
-        (void)failure_because(&ordering->failure, load->error, "%s", load->failure.where);
-    ordering->aged_count++;
-    if (!order_is_over(ordering))
-        aged_next(ordering);
-}
-
-static void aged_next(struct ordering *ordering)
-{
-    ordering->aged = NULL;
-    ordering->aged_seen = 0;
-    if (ordering->aged_count < AGED_TOPICS_MAX && !is_for_reading(ordering))
-        restore_topic_each(ordering->image, &ordering->job, aged_find, ordering);
-    if (ordering->aged == NULL) {
-        order_rights_weigh(ordering);
-        return;
+    struct aged_topics aged = {.ordering = ordering};
+    restore_topic_each(ordering->image, &ordering->job, aged_find, &aged);
+    for (uint32_t i = 0; i < aged.count; i++) {
+        struct manifest_load load = {.bucket = ordering->backup->bucket,
+                                     .head = row_first(ordering, aged.topics[i], true)->manifest};
+        struct failure failure = {0};
+        enum error error = manifest_load_await(self, &load, &failure);
+        if (restore_error_is_damage(error)) /* The copy names a damaged manifest. */
+            continue;
+        if (error != ERROR_NONE)
+            return failure_because(&ordering->failure, error, "%s", failure.where);
+        int64_t time_ms =
+            load.manifest->piece_count == 0 ? -1 : load.manifest->pieces[0].largest_timestamp;
+        char time[TIME_TEXT_BYTES];
+        manifest_free(load.manifest);
+        if (time_ms >= 0 && time_ms < oldest_kept_ms(ordering, aged.topics[i]))
+            doubt_add(
+                &ordering->doubts, "retention",
+                "%s has records of %s, which the log.retention.ms of these nodes would delete "
+                "at once: set it as on the old nodes",
+                aged.topics[i]->name, text_time(time_ms, time));
     }
-    ordering->aged_load =
-        (struct manifest_load){.bucket = ordering->load.bucket,
-                               .head = row_first(ordering, ordering->aged, true)->manifest,
-                               .done = aged_loaded};
-    manifest_load_start(&ordering->aged_load);
+    return ERROR_NONE;
 }
 
 /* ---- all doubts ---- */
 
-/* An operator who names a checkpoint has left out the later ones. */
-void order_weigh(struct ordering *ordering)
+enum error order_doubts_collect_await(struct procedure *self, struct ordering *ordering)
 {
-    const struct restore_order *order = ordering->order;
+    struct restore_order *order = ordering->order;
     struct restore_job *job = &ordering->job;
+    struct failure later_tails = order->doubt;
+    order->behind = checkpoint_behind(ordering->checkpoint, ordering->image, &job->source);
+    enum error error = order_pieces_doubt_await(self, ordering);
+    if (error == ERROR_NONE)
+        error = order_newer_doubt_await(self, ordering);
+    if (error != ERROR_NONE)
+        return error;
+    /* An operator who names a checkpoint has left out the later ones. */
     bool is_beside = strcmp(job->topic, ordering->topic) != 0;
     if (order->behind.code != ERROR_NONE && !(is_named(ordering) && is_beside))
         doubt_add(&ordering->doubts, "records", "%s", order->behind.where);
-    if (ordering->later.code != ERROR_NONE && !is_named(ordering))
-        doubt_add(&ordering->doubts, "records", "%s", ordering->later.where);
-    job->started_ms = executor_wall_clock_ms(ordering->restorer->broker->executor);
+    if (later_tails.code != ERROR_NONE && !is_named(ordering))
+        doubt_add(&ordering->doubts, "records", "%s", later_tails.where);
+    job->started_ms = executor_wall_clock_ms(self->executor);
     if ((job->flags & RESTORE_KEEPS_EXPIRED) == 0)
         restore_topic_each(ordering->image, job, expired_find, ordering);
-    aged_next(ordering);
+    if (!is_for_reading(ordering))
+        error = aged_doubt_await(self, ordering);
+    return error != ERROR_NONE ? error : order_rights_doubt_await(self, ordering);
 }
 
 static bool replicas_count(void *context, const struct catalog_topic *topic)
@@ -192,16 +192,16 @@ static bool replicas_count(void *context, const struct catalog_topic *topic)
     ordering->thinned_count += !topic->internal &&
                                catalog_partition_find(ordering->image, topic, 0, &partition) &&
                                partition.replica_count - partition.removing_count >
-                                   catalog_placeable_count(ordering->restorer->broker->catalog);
+                                   catalog_placeable_count(ordering->broker->catalog);
     return true;
 }
 
-bool order_is_doubted(struct ordering *ordering)
+enum error order_doubts_check(struct ordering *ordering)
 {
     struct restore_order *order = ordering->order;
     struct text text = {0};
     if (is_for_reading(ordering))
-        return false;
+        return ERROR_NONE;
     bool refuses = doubts_refuse(&ordering->doubts);
     doubts_show(&ordering->doubts, "--accept ", &text);
     if (!refuses && !restore_job_refills(&ordering->job))
@@ -224,5 +224,5 @@ bool order_is_doubted(struct ordering *ordering)
                               ordering->doubts.kinds[0].name);
     order->is_doubted = refuses && !text.failed;
     text_done(&text);
-    return order_is_over(ordering);
+    return ordering->failure.code;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A restore does not download the pieces of tiered topics, so it would not notice lost ones. The
  * order looks for them in a listing. The topic is restored all the same. */
+#include "backup/inventory.h"
 #include "backup/restore/ordering.h"
 
 static bool tiered_find(void *context, const struct catalog_topic *topic)
@@ -9,28 +10,13 @@ static bool tiered_find(void *context, const struct catalog_topic *topic)
     return !*(bool *)context;
 }
 
-bool order_pieces_begin(struct ordering *ordering, void (*done)(struct inventory *inventory))
-{
-    static const struct id_set no_tails;
-    bool is_tiered = false;
-    restore_topic_each(ordering->image, &ordering->job, tiered_find, &is_tiered);
-    if (!is_tiered || (ordering->job.flags & RESTORE_BY_REFERENCE) != 0)
-        return false;
-    ordering->pieces = (struct inventory){.bucket = ordering->load.bucket,
-                                          .catalog = ordering->image,
-                                          .doubted_tails = &no_tails,
-                                          .done = done};
-    inventory_start(&ordering->pieces, ordering->load.checkpoint);
-    return true;
-}
-
 /* NULL: the job does not take that object by reference. */
 static const struct catalog_topic *borrower_of(const struct ordering *ordering,
                                                const struct inventory_object *object)
 {
     const struct catalog_topic *topic = catalog_held_find_id(ordering->image, &object->topic_id);
     const struct checkpoint_row *row =
-        checkpoint_row_find(ordering->load.checkpoint, &object->topic_id, object->partition);
+        checkpoint_row_find(ordering->checkpoint, &object->topic_id, object->partition);
     if (object->kind != OBJECT_PIECE || topic == NULL || row == NULL ||
         !tiers_topic_is_tiered(topic) || object->to_offset <= row->start_offset ||
         object->from_offset >= row->manifest.end_offset)
@@ -40,13 +26,18 @@ static const struct catalog_topic *borrower_of(const struct ordering *ordering,
                : NULL;
 }
 
-void order_pieces_end(struct ordering *ordering)
+enum error order_pieces_doubt_await(struct procedure *self, struct ordering *ordering)
 {
-    struct inventory *inventory = &ordering->pieces;
-    if (inventory->error != ERROR_NONE)
-        (void)failure_because(&ordering->failure, inventory->error, "%s", inventory->failure.where);
-    for (size_t i = 0; inventory->error == ERROR_NONE && i < inventory->count; i++) {
-        const struct inventory_object *object = &inventory->objects[i];
+    static const struct id_set no_tails;
+    bool is_tiered = false;
+    restore_topic_each(ordering->image, &ordering->job, tiered_find, &is_tiered);
+    if (!is_tiered || (ordering->job.flags & RESTORE_BY_REFERENCE) != 0)
+        return ERROR_NONE;
+    struct inventory inventory = {
+        .bucket = ordering->backup->bucket, .catalog = ordering->image, .doubted_tails = &no_tails};
+    enum error error = inventory_await(self, &inventory, ordering->checkpoint, &ordering->failure);
+    for (size_t i = 0; error == ERROR_NONE && i < inventory.count; i++) {
+        const struct inventory_object *object = &inventory.objects[i];
         const struct catalog_topic *topic = borrower_of(ordering, object);
         if (topic == NULL)
             continue;
@@ -60,5 +51,6 @@ void order_pieces_end(struct ordering *ordering)
             doubt_add(&ordering->doubts, "records", "%s", ordering->order->doubt.where);
         break;
     }
-    inventory_done(inventory);
+    inventory_done(&inventory);
+    return error;
 }

@@ -50,8 +50,8 @@ static void user_compare(void *context, struct slice name, const struct config_s
     comparison->others = catalog_resource_config(comparison->other, CATALOG_RESOURCE_USER, name);
     comparison->differs = false;
     config_set_each(passwords, password_compare, comparison);
-    if (comparison->differs && catalog_resource_config(ordering->restorer->broker->catalog,
-                                                       CATALOG_RESOURCE_USER, name) == NULL)
+    if (comparison->differs &&
+        catalog_resource_config(ordering->broker->catalog, CATALOG_RESOURCE_USER, name) == NULL)
         doubt_add(&ordering->doubts, "users",
                   "user %.*s %s after the checkpoint, and the old password would work again",
                   SLICE_PRINT(name),
@@ -65,26 +65,38 @@ static void resource_found(void *context, struct slice name, const struct config
     *(bool *)context = true;
 }
 
-static void unread_doubt(struct ordering *ordering, const char *kind,
-                         enum catalog_resource resource)
+bool order_image_has(const struct ordering *ordering, enum catalog_resource resource)
 {
     bool has_any = false;
     catalog_resource_each(ordering->image, resource, resource_found, &has_any);
-    if (has_any)
-        doubt_add(&ordering->doubts, kind,
-                  "the last checkpoint, %s, cannot be read, so revoked %s may come back",
-                  ordering->newer.name.text, kind);
+    return has_any;
 }
 
-static void last_loaded(struct checkpoint_load *load)
+static void unread_doubt(struct ordering *ordering, const char *checkpoint, const char *kind,
+                         enum catalog_resource resource)
 {
-    struct ordering *ordering = container_of(load, struct ordering, newer);
+    if (order_image_has(ordering, resource))
+        doubt_add(&ordering->doubts, kind,
+                  "the last checkpoint, %s, cannot be read, so revoked %s may come back",
+                  checkpoint, kind);
+}
+
+enum error order_rights_doubt_await(struct procedure *self, struct ordering *ordering)
+{
+    const struct checkpoint_name *chosen = &ordering->job.checkpoint;
+    const struct checkpoint_name *name =
+        backup_survey_last(&ordering->survey, &chosen->generation, INT64_MAX);
+    if (!restore_job_is_whole(&ordering->job) ||
+        (ordering->job.flags & RESTORE_BY_REFERENCE) != 0 || name == NULL ||
+        name->time_ms <= chosen->time_ms)
+        return ERROR_NONE;
+    struct checkpoint *checkpoint;
     struct catalog *last = NULL;
-    struct failure failure = load->failure;
-    enum error error = load->error;
+    struct failure failure = {0};
+    enum error error =
+        checkpoint_load_await(self, ordering->backup->bucket, name, &checkpoint, &failure);
     if (error == ERROR_NONE)
-        error = checkpoint_image_open(ordering->restorer->broker->executor, load->checkpoint, &last,
-                                      &failure);
+        error = checkpoint_image_open(self->executor, checkpoint, &last, &failure);
     if (error == ERROR_NONE) {
         struct comparison grants = {.ordering = ordering, .other = last, .permission = ACL_ALLOW};
         struct comparison denials = {
@@ -93,30 +105,12 @@ static void last_loaded(struct checkpoint_load *load)
         catalog_resource_each(last, CATALOG_RESOURCE_ACL, pattern_compare, &denials);
         catalog_resource_each(ordering->image, CATALOG_RESOURCE_USER, user_compare, &grants);
     } else if (restore_error_is_damage(error)) {
-        unread_doubt(ordering, "rules", CATALOG_RESOURCE_ACL);
-        unread_doubt(ordering, "users", CATALOG_RESOURCE_USER);
+        unread_doubt(ordering, name->text, "rules", CATALOG_RESOURCE_ACL);
+        unread_doubt(ordering, name->text, "users", CATALOG_RESOURCE_USER);
     } else {
         (void)failure_because(&ordering->failure, error, "%s", failure.where);
     }
-    if (last != NULL)
-        catalog_free(last);
-    checkpoint_free(load->checkpoint);
-    if (!order_is_over(ordering))
-        order_go_on(ordering);
-}
-
-void order_rights_weigh(struct ordering *ordering)
-{
-    const struct checkpoint_name *chosen = &ordering->job.checkpoint;
-    const struct checkpoint_name *last =
-        backup_survey_last(&ordering->survey, &chosen->generation, INT64_MAX);
-    if (!restore_job_is_whole(&ordering->job) ||
-        (ordering->job.flags & RESTORE_BY_REFERENCE) != 0 || last == NULL ||
-        last->time_ms <= chosen->time_ms) {
-        order_go_on(ordering);
-        return;
-    }
-    ordering->newer = (struct checkpoint_load){
-        .bucket = ordering->load.bucket, .name = *last, .done = last_loaded};
-    checkpoint_load_start(&ordering->newer);
+    catalog_free(last);
+    checkpoint_free(checkpoint);
+    return ordering->failure.code;
 }

@@ -8,18 +8,16 @@
 static void ordered(struct restore_order *order)
 {
     struct restorer *restorer = container_of(order, struct restorer, own_order);
-    restorer->is_ordering = false;
     restorer->order_retry_ms = restorer_now_ms(restorer) + RESTORE_RETRY_MS;
 }
 
 void refill_keep(struct restorer *restorer)
 {
     struct broker *broker = restorer->broker;
-    if (restorer->is_ordering || restorer->order_retry_ms > restorer_now_ms(restorer) ||
-        restore_job_runs(&restorer->job) || !catalog_awaits_refill(broker->catalog) ||
-        broker_controller_id(broker) != broker->node_id)
+    if (procedure_is_running(&restorer->own_order.procedure) ||
+        restorer->order_retry_ms > restorer_now_ms(restorer) || restore_job_runs(&restorer->job) ||
+        !catalog_awaits_refill(broker->catalog) || broker_controller_id(broker) != broker->node_id)
         return;
-    restorer->is_ordering = true;
     restorer->own_order.done = ordered;
     restore_begin(restorer->backup, &restorer->own_order);
 }

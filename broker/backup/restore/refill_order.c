@@ -5,9 +5,9 @@
 #include "base/report.h"
 #include "catalog/survivors.h"
 
-void refill_order_take(struct ordering *ordering)
+enum error refill_order_take(struct ordering *ordering)
 {
-    const struct catalog *catalog = ordering->restorer->broker->catalog;
+    const struct catalog *catalog = ordering->broker->catalog;
     const struct restore_order *order = ordering->order;
     const struct catalog_topic *topic = catalog_topic_find(catalog, slice_of(ordering->topic));
     struct restore_job *job = &ordering->job, running = restore_job_of(catalog);
@@ -20,12 +20,12 @@ void refill_order_take(struct ordering *ordering)
     else if (is_recovered && job->topic[0] == '\0')
         job->kind = RESTORE_OF_SURVIVORS;
     else
-        return;
+        return ERROR_NONE;
     if (catalog_level(catalog) < CATALOG_LEVEL_SETBACKS)
         (void)failure_because(failure, ERROR_INVALID_REQUEST,
                               "not every node is known to run a release that restores single "
                               "partitions: upgrade or remove the others");
-    else if (ordering->generation[0] != '\0' || ordering->checkpoint[0] != '\0' ||
+    else if (ordering->wanted_generation[0] != '\0' || ordering->wanted_checkpoint[0] != '\0' ||
              strcmp(job->topic, ordering->topic) != 0)
         (void)failure_because(failure, ERROR_INVALID_REQUEST,
                               "partitions are refilled in place, from the newest checkpoint: name "
@@ -38,6 +38,7 @@ void refill_order_take(struct ordering *ordering)
                               job->topic, order->partition);
     else if (topic != NULL)
         job->source = job->target = topic->id;
+    return failure->code;
 }
 
 void refill_order_give_up(struct ordering *ordering, const char *why)
@@ -49,17 +50,14 @@ void refill_order_give_up(struct ordering *ordering, const char *why)
                                          .checkpoint.text = "-"};
     if (why[0] != '\0')
         (void)failure_because(&ordering->job.failure, ERROR_NOT_FOUND, "%s", why);
-    order_begin_job(ordering);
 }
 
-static void nothing_found(struct ordering *ordering, const char *why)
+static enum error refuse_or_give_up(struct ordering *ordering, const char *why)
 {
-    if (ordering->job.kind == RESTORE_OF_SURVIVORS) {
-        refill_order_give_up(ordering, why);
-        return;
-    }
-    (void)failure_because(&ordering->failure, ERROR_NOT_FOUND, "%s", why);
-    (void)order_is_over(ordering);
+    if (ordering->job.kind != RESTORE_OF_SURVIVORS)
+        return failure_because(&ordering->failure, ERROR_NOT_FOUND, "%s", why);
+    refill_order_give_up(ordering, why);
+    return ERROR_NONE;
 }
 
 static const char foreign[] = "the newest checkpoint was written by a copy of this cluster";
@@ -68,7 +66,7 @@ static const char foreign[] = "the newest checkpoint was written by a copy of th
 static bool origin_find(const struct ordering *ordering, struct checkpoint_name *ret_name)
 {
     struct origin origin;
-    if (!origin_of(ordering->restorer->broker->catalog, &origin))
+    if (!origin_of(ordering->broker->catalog, &origin))
         return false;
     const struct checkpoint_name *found =
         backup_survey_last(&ordering->survey, &origin.name.generation, origin.name.time_ms + 1);
@@ -76,9 +74,10 @@ static bool origin_find(const struct ordering *ordering, struct checkpoint_name 
     return found != NULL && strcmp(found->text, origin.name.text) == 0;
 }
 
-void refill_order_choose(struct ordering *ordering)
+/* A further call takes the checkpoint before the job's. It may give the refill up. */
+static enum error checkpoint_choose(struct ordering *ordering)
 {
-    const struct catalog *catalog = ordering->restorer->broker->catalog;
+    const struct catalog *catalog = ordering->broker->catalog;
     struct checkpoint_name *name = &ordering->job.checkpoint;
     struct uuid own = generation_noted(catalog, NOTE_GENERATION);
     struct uuid halted = generation_noted(catalog, NOTE_HALTED);
@@ -99,21 +98,18 @@ void refill_order_choose(struct ordering *ordering)
     object_hex(&needed, hex);
     /* A share that is not mounted looks like an empty bucket. */
     if (ordering->job.kind == RESTORE_OF_SURVIVORS &&
-        backup_survey_find(&ordering->survey, hex, &found, &(struct failure){0}) != ERROR_NONE) {
-        (void)failure_because(
+        backup_survey_find(&ordering->survey, hex, &found, &(struct failure){0}) != ERROR_NONE)
+        return failure_because(
             &ordering->failure, ERROR_NOT_FOUND,
             "the bucket lacks the cluster's generation %.8s: bring it back, or go "
             "on without it: topicfs backup restore --cancel",
             hex);
-        (void)order_is_over(ordering);
-    } else if (last == NULL) {
-        nothing_found(ordering, "the bucket has no sound checkpoint of this cluster");
-    } else if (!uuid_is_zero(&own) && uuid_equals(&own, &halted)) {
-        nothing_found(ordering, foreign);
-    } else {
-        *name = *last;
-        order_read_checkpoint(ordering);
-    }
+    if (last == NULL)
+        return refuse_or_give_up(ordering, "the bucket has no sound checkpoint of this cluster");
+    if (!uuid_is_zero(&own) && uuid_equals(&own, &halted))
+        return refuse_or_give_up(ordering, foreign);
+    *name = *last;
+    return ERROR_NONE;
 }
 
 struct offline_count {
@@ -126,7 +122,7 @@ static bool offline_count(void *context, const struct catalog_topic *topic)
 {
     struct offline_count *count = context;
     const struct restore_job *job = &count->ordering->job;
-    const struct catalog *catalog = count->ordering->restorer->broker->catalog;
+    const struct catalog *catalog = count->ordering->broker->catalog;
     const struct catalog *image = count->ordering->image;
     const struct catalog_topic *saved = catalog_held_find_id(image, &topic->id);
     struct catalog_partition partition;
@@ -140,8 +136,8 @@ static bool offline_count(void *context, const struct catalog_topic *topic)
         if (!is_saved || (uint32_t)i >= saved->partition_count)
             why = "the backup does not have it, so only an unclean election helps";
         else if ((job->flags & RESTORE_USES_ORIGIN) == 0 &&
-                 refill_is_unsaved(
-                     catalog, checkpoint_row_find(count->ordering->load.checkpoint, &topic->id, i)))
+                 refill_is_unsaved(catalog,
+                                   checkpoint_row_find(count->ordering->checkpoint, &topic->id, i)))
             why =
                 "it was not saved since the cluster's restore; restore its topic with --generation";
         else if (!refill_can_revive(catalog, &partition))
@@ -154,11 +150,11 @@ static bool offline_count(void *context, const struct catalog_topic *topic)
     return true;
 }
 
-static void offline_check(struct ordering *ordering)
+static enum error offline_check(struct ordering *ordering)
 {
     struct restore_job *job = &ordering->job;
     struct offline_count count = {.ordering = ordering};
-    catalog_topic_each(ordering->restorer->broker->catalog, offline_count, &count);
+    catalog_topic_each(ordering->broker->catalog, offline_count, &count);
     if (count.taken > 0)
         job->failure = count.left;
     else if (count.left.code != ERROR_NONE)
@@ -169,60 +165,58 @@ static void offline_check(struct ordering *ordering)
                               "topic beside it, with --topic and --as",
                               job->partition >= 0 ? "the partition is not offline"
                                                   : "no such partition is offline");
-}
-
-static void ids_raised(struct proposal *proposal)
-{
-    struct ordering *ordering = container_of(proposal, struct ordering, proposal);
-    if (proposal->outcome.error != ERROR_NONE)
-        (void)failure_at(&ordering->failure, proposal->outcome.error, "raise the producer ids");
-    if (!order_is_over(ordering))
-        order_begin_job(ordering);
+    return ordering->failure.code;
 }
 
 /* After old disks the backup may have producer ids and epochs that the cluster would give again.
  * The leader would drop their new records as duplicates. A recovery has raised the ids already. */
-static void ids_raise(struct ordering *ordering)
+static enum error producer_ids_raise_await(struct procedure *self, struct ordering *ordering)
 {
-    struct broker *broker = ordering->restorer->broker;
+    struct broker *broker = ordering->broker;
     int64_t own = survivors_first_producer_id(broker->catalog);
     int64_t saved = survivors_first_producer_id(ordering->image);
     struct catalog_command command = catalog_producer_ids_command(
         broker->node_id, (own > saved ? own : saved) + (INT64_C(1) << SURVIVORS_PRODUCER_ID_BITS));
-    ordering->proposal.done = ids_raised;
-    proposal_start(broker, &command, RESTORE_PROPOSAL_MS, &ordering->proposal);
+    enum error error = proposal_await(self, broker, &command, RESTORE_PROPOSAL_MS, NULL);
+    return error == ERROR_NONE ? error
+                               : failure_at(&ordering->failure, error, "raise the producer ids");
 }
 
-void refill_order_check(struct ordering *ordering)
+enum error refill_prepare_await(struct procedure *self, struct ordering *ordering)
 {
-    struct restorer *restorer = ordering->restorer;
-    int64_t index = catalog_applied_index(restorer->broker->catalog);
-    bool is_offline = ordering->job.kind == RESTORE_OF_OFFLINE;
-    if (ordering->failure.code == ERROR_CORRUPT_MESSAGE && !restorer->backup->is_stopped) {
-        restorer_report(restorer, REPORT_ERROR, "restore_damaged", "", -1,
+    const struct catalog *catalog = ordering->broker->catalog;
+    const struct restore_job *job = &ordering->job;
+    enum error error;
+    for (;;) {
+        error = checkpoint_choose(ordering);
+        if (error != ERROR_NONE || job->state == RESTORE_CANCELLING)
+            return error;
+        error = order_checkpoint_load_await(self, ordering);
+        if (error != ERROR_CORRUPT_MESSAGE)
+            break;
+        restorer_report(ordering->backup->restorer, REPORT_ERROR, "restore_damaged", "", -1,
                         "checkpoint=%s lost=\"the records that only this checkpoint names\" "
                         "do=\"nothing: the one before it is taken\"",
-                        ordering->job.checkpoint.text);
+                        job->checkpoint.text);
         ordering->failure = (struct failure){0};
-        refill_order_choose(ordering);
-        return;
     }
-    if (ordering->failure.code == ERROR_NONE && is_offline)
-        offline_check(ordering);
+    if (error == ERROR_NONE && job->kind == RESTORE_OF_OFFLINE)
+        error = offline_check(ordering);
     struct failure *doubt = &ordering->order->doubt;
-    *doubt = backup_survey_doubt(&ordering->survey, &ordering->job.checkpoint);
+    *doubt = backup_survey_doubt(&ordering->survey, &job->checkpoint);
     /* Mere later tails are those of a round that runs, or that the disaster has ended. */
     if (doubt->code == ERROR_CORRUPT_MESSAGE)
         doubt_add(&ordering->doubts, "records", "%s", doubt->where);
-    if (order_is_over(ordering) || order_is_doubted(ordering))
-        return;
+    if (error == ERROR_NONE)
+        error = order_doubts_check(ordering);
+    if (error != ERROR_NONE)
+        return error;
+    if (job->kind == RESTORE_OF_OFFLINE)
+        return producer_ids_raise_await(self, ordering);
     /* This cluster has written no checkpoint since its recovery, which made the index jump. */
-    if (!is_offline && !refill_is_from_origin(restorer->broker->catalog, &ordering->job) &&
-        ordering->load.checkpoint->catalog_index >> SURVIVORS_INDEX_BITS >= index >>
-            SURVIVORS_INDEX_BITS)
-        nothing_found(ordering, foreign);
-    else if (is_offline)
-        ids_raise(ordering);
-    else
-        order_begin_job(ordering);
+    int64_t recoveries = catalog_applied_index(catalog) >> SURVIVORS_INDEX_BITS;
+    if (!refill_is_from_origin(catalog, job) &&
+        ordering->checkpoint->catalog_index >> SURVIVORS_INDEX_BITS >= recoveries)
+        return refuse_or_give_up(ordering, foreign);
+    return ERROR_NONE;
 }

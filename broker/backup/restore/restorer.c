@@ -111,7 +111,6 @@ static void look(struct timer *timer)
 {
     struct restorer *restorer = container_of(timer, struct restorer, timer);
     restorer->job = restore_job_of(restorer->broker->catalog);
-    orders_look(restorer);
     copies_keep(restorer);
     groups_keep(restorer);
     plan_keep(restorer);
@@ -119,7 +118,6 @@ static void look(struct timer *timer)
     control_step(restorer);
     trouble_tell(restorer);
     bool goes_on = restore_job_runs(&restorer->job) || restorer->plan.state != PLAN_NONE ||
-                   !list_empty(&restorer->orders) ||
                    catalog_awaits_refill(restorer->broker->catalog);
     if (goes_on && !timer_running(timer))
         executor_timer_start(restorer->broker->executor, timer,
@@ -204,9 +202,9 @@ static bool restorer_idle(const struct backup *backup)
 {
     const struct restorer *restorer = backup->restorer;
     return restorer == NULL ||
-           (list_empty(&restorer->orders) && !restorer->is_ordering &&
-            restorer->plan.state != PLAN_LOADING && restorer->commands_running == 0 &&
-            restorer->copy_count == 0 && restorer->download_count == 0 && groups_idle(restorer));
+           (list_empty(&restorer->orders) && restorer->plan.state != PLAN_LOADING &&
+            restorer->commands_running == 0 && restorer->copy_count == 0 &&
+            restorer->download_count == 0 && groups_idle(restorer));
 }
 
 static void restorer_free(struct backup *backup)

@@ -6,6 +6,7 @@
 #include "backup/origin.h"
 #include "backup/restore/job.h"
 #include "backup/tiers.h"
+#include "base/procedure.h"
 #include "handle/proposal.h"
 #include "partition/deletion.h"
 
@@ -134,7 +135,7 @@ struct restorer {
     struct timer timer;
     struct task pump;
     struct restore_plan plan;
-    struct list orders; /* struct ordering. */
+    struct list orders; /* struct restore_order. */
 
     /* Of the controller. */
     uint32_t commands_running;
@@ -143,7 +144,6 @@ struct restorer {
     struct failure refusal;         /* The job cannot go on. */
     struct restore_groups *groups;  /* NULL: no offsets of groups are being restored. */
     struct restore_order own_order; /* For the refill after a recovery. */
-    bool is_ordering;
     int64_t order_retry_ms;
 
     /* Of a leader. */
@@ -180,7 +180,6 @@ void restorer_report(struct restorer *restorer, int level, const char *event, co
 
 /* ---- order.c ---- */
 
-void orders_look(struct restorer *restorer);
 void orders_stop(struct restorer *restorer);
 
 /* order_doubts.c: whether retention deletes all records of a topic of the job's image. */
