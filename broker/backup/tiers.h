@@ -20,7 +20,7 @@ static inline bool tiers_topic_is_tiered(const struct catalog_topic *topic)
 void tiers_mend(struct backup *backup);
 
 /* Makes a replica begin behind pieces, which it then serves from the bucket. Only the last piece is
- * read. The contract of executor.h holds. Zero-initialised, then filled.
+ * read.
  *
  * The topic need not be tiered, nor the bucket writable. The caller first puts a manifest of the
  * pieces into the catalog, by which the followers begin behind them too. */
@@ -31,17 +31,13 @@ struct tiers_adoption {
     const struct log_piece *pieces; /* Borrowed; at least one, without a gap. */
     uint32_t piece_count;
     int64_t start_offset; /* The log start, below the end of the last piece. */
-    void (*done)(struct tiers_adoption *adoption);
-    /* NONE: the log ends where the pieces do, on stable storage, and so do those of the in-sync
-     * replicas. Whatever it held before is gone, so after an error or a crash the call is simply
-     * made again. FENCED_LEADER_EPOCH; the errors of the bucket, of object_open and of the disk. */
-    enum error error;
-    struct failure failure;
-    void *implementation;
-    struct task task; /* The implementation's own. */
 };
-void tiers_adoption_start(struct tiers_adoption *adoption);
-/* Accepts one that does not run. */
-void tiers_adoption_cancel(struct tiers_adoption *adoption);
+
+/* NONE: the log ends where the pieces do, on stable storage, and so do those of the in-sync
+ * replicas. Whatever it held before is gone, so after an error or a crash the call is simply
+ * made again. FENCED_LEADER_EPOCH; the errors of the bucket, of object_open and of the disk.
+ * The caller must be cancelled when the node stops. */
+enum error tiers_adoption_await(struct procedure *self, const struct tiers_adoption *adoption,
+                                struct failure *ret_failure);
 
 #endif

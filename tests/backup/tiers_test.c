@@ -441,13 +441,18 @@ static void a_node_stops_in_the_middle_of_a_download(void **state)
 /* ---- adoption ---- */
 
 struct adopting {
+    struct procedure procedure;
     struct tiers_adoption adoption;
+    enum error error;
     bool is_done;
 };
 
-static void adopted(struct tiers_adoption *adoption)
+static void adopting_run(struct procedure *self)
 {
-    container_of(adoption, struct adopting, adoption)->is_done = true;
+    struct adopting *adopting = container_of(self, struct adopting, procedure);
+    struct failure failure;
+    adopting->error = tiers_adoption_await(self, &adopting->adoption, &failure);
+    adopting->is_done = true;
 }
 
 /* Partition 1 takes the pieces of partition 0. */
@@ -457,15 +462,15 @@ static enum error adopt(struct fixture *f, int32_t epoch_shift, bool cancels)
     struct adopting adopting = {
         .adoption = {.backup = backup_node_enter(f->node),
                      .partition = partition_of(f, 1),
-                     .leader_epoch = partition_leader_epoch(partition_of(f, 1)) + epoch_shift,
-                     .done = adopted}};
+                     .leader_epoch = partition_leader_epoch(partition_of(f, 1)) + epoch_shift}};
     assert_int_equal(partition_log(partition_of(f, 0), &log), ERROR_NONE);
     adopting.adoption.pieces = log_pieces(log, &adopting.adoption.piece_count);
-    tiers_adoption_start(&adopting.adoption);
+    procedure_start(&adopting.procedure, adopting.adoption.backup->broker->executor, adopting_run,
+                    NULL);
     if (cancels)
-        tiers_adoption_cancel(&adopting.adoption);
+        procedure_cancel(&adopting.procedure);
     backup_node_until_set(f->node, &adopting.is_done);
-    return adopting.adoption.error;
+    return adopting.error;
 }
 
 static void a_leader_begins_behind_pieces(void **state)

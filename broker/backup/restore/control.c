@@ -128,7 +128,7 @@ static void preparing_step(struct restorer *restorer)
     struct failure remark;
     if (restore_error_is_damage(plan->failure.code))
         restorer->refusal = plan->failure;
-    if (restorer->refusal.code == ERROR_NONE && plan->state == PLAN_READY) {
+    if (restorer->refusal.code == ERROR_NONE && plan->is_ready) {
         prepare_catalog(restorer);
         if (restorer->refusal.code == ERROR_NONE && control_is_settled(restorer) &&
             groups_restore(restorer, &remark))
@@ -141,7 +141,7 @@ static void preparing_step(struct restorer *restorer)
 static void copying_step(struct restorer *restorer)
 {
     struct restore_progress progress;
-    if (restorer->plan.state != PLAN_READY)
+    if (!restorer->plan.is_ready)
         return;
     restore_progress(restorer->backup, &progress);
     if (progress.partitions_done + progress.partitions_failed < progress.partitions_all)
@@ -166,7 +166,7 @@ static void refill_step(struct restorer *restorer)
             job_move(restorer, RESTORE_CANCELLED, NULL);
         return;
     }
-    if (!plan_is_of(&restorer->plan, &restorer->job) || restorer->plan.state != PLAN_READY)
+    if (!plan_is_of(&restorer->plan, &restorer->job) || !restorer->plan.is_ready)
         return;
     if (state == RESTORE_PREPARING) {
         refill_close(restorer);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A leader fills one partition. Every leader appends the same batches with their original offsets
- * and epochs, so replicas agree whoever led, and the next leader goes on from its log's end. */
+ * and epochs, so replicas agree whoever led, and the next leader goes on from its log's end.
+ * copy_run has the steps, and copy_is_wanted says what cancels them. */
 #include "backup/manifest/format.h"
 #include "backup/restore/state.h"
 #include "base/memory.h"
@@ -30,8 +31,6 @@ void copy_move(struct copy *copy, enum copy_stage stage)
     restorer_pump_soon(restorer);
 }
 
-/* ---- notes ---- */
-
 static struct catalog_note note_of(const struct copy *copy, const char *kind)
 {
     return (struct catalog_note){kind, copy->entry->topic_id, copy->entry->partition};
@@ -44,48 +43,301 @@ static bool is_closed(const struct copy *copy)
                NULL;
 }
 
-static void proposed(struct proposal *proposal)
+static bool copy_is_wanted(const struct copy *copy)
 {
-    struct copy *copy = container_of(proposal, struct copy, proposal);
-    copy->is_proposing = false;
-    copy->restorer->marks_running--;
-    if (copy->stage == COPY_OVER) /* Else the next look goes on, when the catalog has the note. */
-        copy_step(copy);
+    const struct restorer *restorer = copy->restorer;
+    return !restorer->backup->is_stopped && plan_is_of(&restorer->plan, &restorer->job) &&
+           is_closed(copy) && partition_leader_epoch(copy->partition) == copy->leader_epoch;
 }
 
-static void command_propose(struct copy *copy, const struct catalog_command *command)
+static enum error copy_cancel_if_unwanted(struct copy *copy)
 {
-    copy->is_proposing = true;
-    copy->restorer->marks_running++;
-    copy->proposal.done = proposed;
-    proposal_start(copy->restorer->broker, command, RESTORE_PROPOSAL_MS, &copy->proposal);
+    if (copy->stage != COPY_OVER && !copy_is_wanted(copy)) {
+        copy_move(copy, COPY_OVER);
+        procedure_cancel(&copy->procedure);
+    }
+    return procedure_error(&copy->procedure);
 }
 
-void copy_propose(struct copy *copy, const char *kind, const char *value)
+/* Waits for the restorer's next look at the catalog, or for another signal. */
+static enum error look_await(struct copy *copy)
 {
-    struct broker *broker = copy->restorer->broker;
-    const char *present = catalog_note_find(broker->catalog, note_of(copy, kind));
+    copy->awaits_look = true;
+    (void)signal_await(&copy->procedure, PROCEDURE_FOREVER);
+    copy->awaits_look = false;
+    return copy_cancel_if_unwanted(copy);
+}
+
+/* ---- notes ---- */
+
+static void note_propose_await(struct procedure *self, struct copy *copy, const char *kind,
+                               const char *value)
+{
+    struct restorer *restorer = copy->restorer;
+    const char *present = catalog_note_find(restorer->broker->catalog, note_of(copy, kind));
     /* A partition that has been opened must not be closed again. */
-    if (copy->is_proposing || slice_equals(slice_of(present), slice_of(value)) || !is_closed(copy))
+    if (slice_equals(slice_of(present), slice_of(value)) || !is_closed(copy))
         return;
     struct catalog_command command =
         catalog_note_command(note_of(copy, kind), copy->leader_epoch, present, value);
-    command_propose(copy, &command);
+    (void)proposal_await(self, restorer->broker, &command, RESTORE_PROPOSAL_MS, NULL);
 }
 
-void copy_mark(struct copy *copy)
+enum error copy_note_await(struct copy *copy, const char *kind, const char *value)
 {
+    copy->awaits_look = true; /* The look that sees the note may come before the outcome. */
+    copy->restorer->marks_running++;
+    note_propose_await(&copy->procedure, copy, kind, value);
+    copy->restorer->marks_running--;
+    return look_await(copy);
+}
+
+static void progress_note_run(struct procedure *self)
+{
+    struct copy *copy = container_of(self, struct copy, progress);
     char text[RESTORE_MARK_BYTES];
-    restore_mark_write(&(struct restore_mark){.bytes = copy->bytes_done,
-                                              .failed_attempt = copy->is_failed ? copy->attempt : 0,
-                                              .failure = copy->failure},
-                       text);
+    restore_mark_write(&(struct restore_mark){.bytes = copy->bytes_done}, text);
     copy->bytes_noted = copy->bytes_done;
     copy->noted_ms = restorer_now_ms(copy->restorer);
-    copy_propose(copy, NOTE_RESTORING, text);
+    note_propose_await(self, copy, NOTE_RESTORING, text);
+    copy->restorer->marks_running--;
 }
 
-/* ---- ending ---- */
+static void progress_note_if_due(struct copy *copy, int64_t now_ms)
+{
+    if (copy->stage < COPY_PIECES || copy->stage > COPY_TAILS ||
+        copy->bytes_done <= copy->bytes_noted || now_ms - copy->noted_ms < MARK_MS ||
+        copy->restorer->marks_running >= MARKS_MAX || procedure_is_running(&copy->progress))
+        return;
+    copy->restorer->marks_running++;
+    procedure_start_child(&copy->progress, &copy->procedure, progress_note_run, NULL);
+}
+
+/* If the note is lost, the next copy meets the same error. */
+static void failure_note_await(struct copy *copy, enum error error)
+{
+    struct restore_mark mark = {.bytes = copy->bytes_done,
+                                .failed_attempt = copy->is_failed ? copy->attempt : 0};
+    char text[RESTORE_MARK_BYTES];
+    (void)failure_because(&mark.failure, error, "%.80s/%d: %s", partition_topic(copy->partition),
+                          (int)copy->entry->partition,
+                          copy->failure.where[0] != '\0' ? copy->failure.where : error_text(error));
+    restore_mark_write(&mark, text);
+    (void)children_await(&copy->procedure); /* Each proposal names the note's old value. */
+    if (!copy->restorer->backup->is_stopped)
+        note_propose_await(&copy->procedure, copy, NOTE_RESTORING, text);
+}
+
+/* ---- damaged objects ---- */
+
+/* The job's note must tell of a gap before any log has one, because the next leader would not
+ * notice it. */
+static enum error skip_announce_await(struct copy *copy)
+{
+    struct broker *broker = copy->restorer->broker;
+    enum error error = copy_cancel_if_unwanted(copy);
+    while (error == ERROR_NONE && (copy->restorer->job.flags & RESTORE_HAS_SKIPPED) == 0) {
+        struct restore_job job = copy->restorer->job;
+        char text[RESTORE_JOB_BYTES];
+        job.flags |= RESTORE_HAS_SKIPPED;
+        restore_job_write(&job, text);
+        struct catalog_command command = catalog_note_command(
+            catalog_cluster_note(NOTE_RESTORE), -1, restore_job_text(broker->catalog), text);
+        (void)proposal_await(&copy->procedure, broker, &command, RESTORE_PROPOSAL_MS, NULL);
+        error = look_await(copy);
+    }
+    return error;
+}
+
+/* Takes the error of an object that has these offsets, with its text in copy.failure. NONE: the
+ * object is damaged, and the job leaves it out. */
+static enum error damage_skip_await(struct copy *copy, enum error error, int64_t from_offset,
+                                    int64_t to_offset)
+{
+    bool skips = (copy->restorer->job.flags & RESTORE_SKIPS_DAMAGE) != 0;
+    char why[2 * sizeof copy->failure.where];
+    if (!restore_error_is_damage(error))
+        return error;
+    if (skips && skip_announce_await(copy) != ERROR_NONE)
+        return ERROR_INTERRUPTED;
+    restorer_report(
+        copy->restorer, REPORT_ERROR, "restore_damaged", partition_topic(copy->partition),
+        copy->entry->partition,
+        "offsets=%lld-%lld why=\"%s\" lost=\"%s\" "
+        "do=\"see RESTORING in topicfs-backup(7)\"",
+        (long long)(from_offset > copy->from_offset ? from_offset : copy->from_offset),
+        (long long)to_offset - 1,
+        report_escape(copy->failure.where, strlen(copy->failure.where), why, sizeof why),
+        skips ? "its records" : "nothing yet");
+    if (!skips) {
+        copy->is_failed = true;
+        return error;
+    }
+    copy->failure = (struct failure){0};
+    return ERROR_NONE;
+}
+
+/* ---- the log ---- */
+
+static void woken(struct task *task)
+{
+    struct copy *copy = container_of(task, struct copy, wait.task);
+    copy->wait.posted = false;
+    procedure_signal(&copy->procedure);
+}
+
+enum error copy_change_await(struct copy *copy)
+{
+    partition_wait_add(copy->partition, &copy->wait);
+    enum error error = look_await(copy);
+    partition_wait_remove(&copy->wait);
+    return error;
+}
+
+enum error copy_offsets_await(struct copy *copy, struct partition_offsets *ret_offsets)
+{
+    *ret_offsets = (struct partition_offsets){0};
+    enum error error = copy_cancel_if_unwanted(copy);
+    while (error == ERROR_NONE && partition_has_log(copy->partition)) {
+        error = partition_offsets(copy->partition, ret_offsets);
+        if (error != ERROR_PENDING)
+            break;
+        error = copy_change_await(copy);
+    }
+    return error;
+}
+
+static void appended(struct partition_replica_append *append)
+{
+    procedure_resume(&container_of(append, struct copy, append)->procedure);
+}
+
+enum error copy_append_await(struct copy *copy, const struct partition_batches *batches)
+{
+    copy->append = (struct partition_replica_append){.done = appended};
+    partition_append_replica(copy->partition, copy->leader_epoch, batches, &copy->append);
+    enum error error = operation_await(&copy->procedure, NULL, NULL);
+    return error != ERROR_NONE ? error : copy->append.error;
+}
+
+/* ---- the steps of a copy ---- */
+
+static enum error from_offset_find_await(struct copy *copy)
+{
+    for (;;) {
+        struct partition_offsets offsets;
+        bool needs_mark = false;
+        enum error error = copy_offsets_await(copy, &offsets);
+        int64_t start = copy->row.start_offset;
+        copy->from_offset = offsets.log_end_offset > start ? offsets.log_end_offset : start;
+        if (error == ERROR_NONE && restore_job_refills(&copy->restorer->job))
+            error = refill_begin(copy, &needs_mark);
+        if (error != ERROR_NONE || !needs_mark)
+            return error;
+        char text[RESTORE_MARK_BYTES];
+        copy->bytes_done = copy->bytes_noted = 1;
+        restore_mark_write(&(struct restore_mark){.bytes = 1}, text);
+        (void)copy_note_await(copy, NOTE_RESTORING, text);
+    }
+}
+
+/* The manifest comes first: followers need it as soon as the log begins behind the pieces. */
+static enum error pieces_adopt_await(struct copy *copy)
+{
+    const struct catalog *catalog = copy->restorer->broker->catalog;
+    const struct restore_entry *entry = copy->entry;
+    char text[MANIFEST_NOTE_BYTES];
+    manifest_head_text(&copy->row.manifest, text);
+    enum error error = copy_cancel_if_unwanted(copy);
+    /* A partition that is refilled may have a later manifest already. */
+    while (error == ERROR_NONE &&
+           manifest_head_of(catalog, &entry->topic_id, entry->partition).end_offset <
+               copy->row.manifest.end_offset)
+        error = copy_note_await(copy, NOTE_MANIFEST, text);
+    if (error != ERROR_NONE)
+        return error;
+    struct tiers_adoption adoption = {.backup = copy->restorer->backup,
+                                      .partition = copy->partition,
+                                      .leader_epoch = copy->leader_epoch,
+                                      .pieces = copy->manifest->pieces,
+                                      .piece_count = copy->manifest->piece_count,
+                                      .start_offset = copy->row.start_offset};
+    error = tiers_adoption_await(&copy->procedure, &adoption, &copy->failure);
+    copy->is_failed = restore_error_is_damage(error);
+    copy->is_comparing = false;
+    return error;
+}
+
+/* Moves the copy to the stage in which download.c fetches the first records that the log lacks. */
+static enum error downloads_ask_await(struct copy *copy)
+{
+    const struct checkpoint_row *row = &copy->row;
+    if (copy->from_offset >= row->manifest.end_offset) {
+        copy->bytes_done += copy->entry->is_by_reference ? 0 : row->manifest.batch_bytes;
+        copy_move(copy, copy->from_offset >= row->end_offset ? COPY_SEALING : COPY_READY);
+        return ERROR_NONE;
+    }
+    struct manifest_load load = {.bucket = copy->restorer->backup->bucket, .head = row->manifest};
+    enum error error = manifest_load_await(&copy->procedure, &load, &copy->failure);
+    copy->manifest = load.manifest;
+    if (error == ERROR_NONE && copy->is_comparing)
+        refill_skip_pieces(copy);
+    enum copy_stage stage = COPY_READY;
+    if (error != ERROR_NONE)
+        error = damage_skip_await(copy, error, 0, row->manifest.end_offset);
+    else if (copy->entry->is_by_reference)
+        error = pieces_adopt_await(copy);
+    else
+        stage = COPY_PIECES;
+    if (error == ERROR_NONE)
+        copy_move(copy, stage);
+    return error;
+}
+
+/* Selects the part's batches that a log with this end lacks. */
+static struct partition_batches batches_missing(const struct download_part *part,
+                                                const struct checkpoint_row *row, int64_t end)
+{
+    int64_t from = part->from_offset > end ? part->from_offset : end;
+    int64_t to = part->to_offset < row->end_offset ? part->to_offset : row->end_offset;
+    struct batch_facts *facts = part->batches.facts;
+    uint32_t first = 0, behind = part->batches.count;
+    while (first < behind && (batch_last_offset(&facts[first].header) < from ||
+                              batch_last_offset(&facts[first].header) < row->start_offset))
+        first++;
+    while (behind > first && facts[behind - 1].header.base_offset >= to)
+        behind--;
+    return (struct partition_batches){.facts = first < behind ? facts + first : NULL,
+                                      .count = behind - first};
+}
+
+static enum error part_append_await(struct copy *copy, const struct download_part *part)
+{
+    enum error error = copy_cancel_if_unwanted(copy);
+    if (error == ERROR_NONE && part->error != ERROR_NONE) {
+        copy->failure = download_failure(part);
+        error = damage_skip_await(copy, part->error, part->from_offset, part->to_offset);
+    }
+    while (error == ERROR_NONE) {
+        struct partition_offsets offsets;
+        if (copy->is_comparing)
+            error = refill_compare_await(copy, part);
+        if (error == ERROR_NONE)
+            error = copy_offsets_await(copy, &offsets);
+        if (error != ERROR_NONE)
+            break;
+        int64_t end = offsets.log_end_offset;
+        struct partition_batches batches = batches_missing(part, &copy->row, end);
+        if (batches.facts == NULL)
+            break;
+        const struct batch_header *first = &batches.facts[0].header;
+        if (first->base_offset > end && !partition_config(copy->partition)->compacted)
+            error = seal_gap_await(copy, end, first->base_offset, first->leader_epoch);
+        else
+            error = copy_append_await(copy, &batches);
+    }
+    return error;
+}
 
 static struct download_part *first_part(const struct copy *copy)
 {
@@ -93,86 +345,73 @@ static struct download_part *first_part(const struct copy *copy)
                                     : container_of(copy->parts.next, struct download_part, link);
 }
 
-static void copy_end(struct copy *copy)
+enum error copy_extents(const struct copy *copy, const struct checkpoint_extent **ret_extents,
+                        uint32_t *ret_count, struct failure *failure)
 {
-    copy_move(copy, COPY_OVER);
-    partition_wait_remove(&copy->wait);
-    if (copy->is_busy && copy->operation == COPY_LOADS)
-        manifest_load_cancel(&copy->load);
-    if (copy->is_busy && copy->operation == COPY_ADOPTS)
-        tiers_adoption_cancel(&copy->adoption);
+    uint32_t count = 0;
+    enum error error = ERROR_NONE;
+    if (checkpoint_row_floor(&copy->row) < copy->row.end_offset)
+        error = checkpoint_extents_of(copy->entry->extents, copy->entry->row, ret_extents, &count,
+                                      failure);
+    *ret_count = error == ERROR_NONE ? count : 0;
+    return error;
 }
 
-void copy_fail(struct copy *copy, enum error error, const struct failure *failure)
+/* download.c moves the copy on from its pieces to its tails, and signals when a part is ready. */
+static enum error downloads_append_await(struct copy *copy)
 {
-    if (copy->stage == COPY_OVER)
-        return;
-    bool has_text = failure != NULL && failure->where[0] != '\0';
-    if (error != ERROR_FENCED_LEADER_EPOCH && error != ERROR_NOT_LEADER_OR_FOLLOWER)
-        (void)failure_because(&copy->failure, error, "%.80s/%d: %s",
-                              partition_topic(copy->partition), (int)copy->entry->partition,
-                              has_text ? failure->where : error_text(error));
-    copy->entry->retry_ms = restorer_now_ms(copy->restorer) + RESTORE_RETRY_MS;
-    copy_end(copy);
-}
-
-/* The job's note must tell of a gap before any log has one, because the next leader would not
- * notice it. So this copy ends, and the next one meets the same object. */
-static void skip_announce(struct copy *copy)
-{
-    struct restore_job job = copy->restorer->job;
-    char text[RESTORE_JOB_BYTES];
-    job.flags |= RESTORE_HAS_SKIPPED;
-    restore_job_write(&job, text);
-    struct catalog_command command =
-        catalog_note_command(catalog_cluster_note(NOTE_RESTORE), -1,
-                             restore_job_text(copy->restorer->broker->catalog), text);
-    if (!copy->is_proposing && plan_is_of(&copy->restorer->plan, &job))
-        command_propose(copy, &command);
-    copy_end(copy);
-}
-
-bool copy_skips(struct copy *copy, enum error error, const struct failure *failure,
-                int64_t from_offset, int64_t to_offset)
-{
-    struct restorer *restorer = copy->restorer;
-    bool is_damage = restore_error_is_damage(error) && copy->stage != COPY_OVER;
-    bool skips = is_damage && (restorer->job.flags & RESTORE_SKIPS_DAMAGE) != 0;
-    char why[2 * sizeof failure->where];
-    if (skips && (restorer->job.flags & RESTORE_HAS_SKIPPED) == 0) {
-        skip_announce(copy);
-        return false;
+    while (copy->stage != COPY_TAILS || copy->planned > 0 || first_part(copy) != NULL) {
+        struct download_part *part = first_part(copy);
+        bool is_ready = part != NULL && part->download->is_ready;
+        enum error error = is_ready ? part_append_await(copy, part)
+                                    : signal_await(&copy->procedure, PROCEDURE_FOREVER);
+        if (error != ERROR_NONE)
+            return error;
+        if (is_ready) {
+            copy->bytes_done += part->size;
+            download_part_release(part);
+        }
     }
-    if (is_damage)
-        restorer_report(
-            restorer, REPORT_ERROR, "restore_damaged", partition_topic(copy->partition),
-            copy->entry->partition,
-            "offsets=%lld-%lld why=\"%s\" lost=\"%s\" "
-            "do=\"see RESTORING in topicfs-backup(7)\"",
-            (long long)(from_offset > copy->from_offset ? from_offset : copy->from_offset),
-            (long long)to_offset - 1,
-            report_escape(failure->where, strlen(failure->where), why, sizeof why),
-            skips ? "its records" : "nothing yet");
-    if (skips)
-        return true;
-    copy->is_failed = copy->is_failed || is_damage;
-    copy_fail(copy, error, failure);
-    return false;
+    copy_move(copy, COPY_SEALING);
+    /* No extent was downloaded if the index of one of the row's tails cannot be read. */
+    const struct checkpoint_row *row = copy->entry->row;
+    const struct checkpoint_extent *extents;
+    uint32_t count;
+    enum error error = copy_extents(copy, &extents, &count, &copy->failure);
+    return damage_skip_await(copy, error, checkpoint_row_floor(row), row->end_offset);
 }
 
-static void over_step(struct copy *copy)
+static void copy_run(struct procedure *self)
 {
-    struct restorer *restorer = copy->restorer;
-    if (copy->is_busy) /* An append reads the first part. */
-        return;
+    struct copy *copy = container_of(self, struct copy, procedure);
+    enum error error = from_offset_find_await(copy);
+    if (error == ERROR_NONE)
+        error = downloads_ask_await(copy);
+    if (error == ERROR_NONE && copy->stage != COPY_SEALING)
+        error = downloads_append_await(copy);
+    if (error == ERROR_NONE)
+        error = seal_await(copy);
+    if (error == ERROR_NONE)
+        error = seal_commit_await(copy);
+
+    copy_move(copy, COPY_OVER);
     while (first_part(copy) != NULL)
         download_part_release(first_part(copy));
-    /* If the note is lost, the next copy meets the same error. */
-    if (!copy->is_proposing && copy->failure.code != ERROR_NONE && !restorer->backup->is_stopped) {
-        copy_mark(copy);
-        copy->failure.code = ERROR_NONE;
+    if (procedure_error(self) != ERROR_NONE) {
+        restorer_wake(copy->restorer);
+        return;
     }
-    if (copy->is_proposing || copy->planned > 0)
+    copy->entry->retry_ms = restorer_now_ms(copy->restorer) + RESTORE_RETRY_MS;
+    if (error != ERROR_FENCED_LEADER_EPOCH && error != ERROR_NOT_LEADER_OR_FOLLOWER)
+        failure_note_await(copy, error);
+}
+
+/* ---- all copies ---- */
+
+void copy_free_if_unused(struct copy *copy)
+{
+    struct restorer *restorer = copy->restorer;
+    if (copy->stage != COPY_OVER || procedure_is_running(&copy->procedure) || copy->planned > 0)
         return;
     list_remove(&copy->link);
     restorer->counts[COPY_OVER]--;
@@ -183,208 +422,18 @@ static void over_step(struct copy *copy)
     memory_free(copy);
 }
 
-/* ---- the log ---- */
-
-static void woken(struct task *task)
+static void copy_ended(struct procedure *procedure)
 {
-    struct copy *copy = container_of(task, struct copy, wait.task);
-    copy->wait.posted = false;
-    copy_step(copy);
+    copy_free_if_unused(container_of(procedure, struct copy, procedure));
 }
 
-void copy_wait(struct copy *copy)
+void copy_start(struct copy *copy)
 {
-    partition_wait_remove(&copy->wait);
-    partition_wait_add(copy->partition, &copy->wait);
+    copy_move(copy, COPY_OPENING);
+    procedure_start(&copy->procedure, copy->restorer->broker->executor, copy_run, copy_ended);
 }
 
-bool copy_offsets(struct copy *copy, struct partition_offsets *ret_offsets)
-{
-    *ret_offsets = (struct partition_offsets){0};
-    enum error error = partition_has_log(copy->partition)
-                           ? partition_offsets(copy->partition, ret_offsets)
-                           : ERROR_NONE;
-    if (error == ERROR_PENDING)
-        copy_wait(copy);
-    else if (error != ERROR_NONE)
-        copy_fail(copy, error, NULL);
-    return error == ERROR_NONE;
-}
-
-static void appended(struct partition_replica_append *append)
-{
-    struct copy *copy = container_of(append, struct copy, append);
-    copy->is_busy = false;
-    if (copy->made != NULL)
-        partition_batches_done(&copy->batches);
-    buffer_unref(copy->made);
-    copy->made = NULL;
-    if (append->error != ERROR_NONE)
-        copy_fail(copy, append->error, NULL);
-    copy_step(copy);
-}
-
-void copy_append(struct copy *copy)
-{
-    copy->is_busy = true;
-    copy->operation = COPY_WRITES;
-    copy->append = (struct partition_replica_append){.done = appended};
-    partition_append_replica(copy->partition, copy->leader_epoch, &copy->batches, &copy->append);
-}
-
-/* Appends the batches of the first part that the log lacks, or releases the part. */
-static void part_step(struct copy *copy, struct download_part *part)
-{
-    struct partition_offsets offsets;
-    const struct checkpoint_row *row = &copy->row;
-    if (!copy_offsets(copy, &offsets))
-        return;
-    if (part->error != ERROR_NONE) {
-        struct failure failure = download_failure(part);
-        if (!copy_skips(copy, part->error, &failure, part->from_offset, part->to_offset))
-            return;
-    }
-    if (copy->is_comparing && !refill_compare(copy, part))
-        return;
-    int64_t end = offsets.log_end_offset;
-    int64_t from = part->from_offset > end ? part->from_offset : end;
-    int64_t to = part->to_offset < row->end_offset ? part->to_offset : row->end_offset;
-    struct batch_facts *facts = part->batches.facts;
-    uint32_t first = 0, behind = part->batches.count;
-    while (first < behind && (batch_last_offset(&facts[first].header) < from ||
-                              batch_last_offset(&facts[first].header) < row->start_offset))
-        first++;
-    while (behind > first && facts[behind - 1].header.base_offset >= to)
-        behind--;
-    if (first == behind) {
-        copy->bytes_done += part->size;
-        download_part_release(part);
-    } else if (facts[first].header.base_offset > end &&
-               !partition_config(copy->partition)->compacted) {
-        seal_gap(copy, end, facts[first].header.base_offset, facts[first].header.leader_epoch);
-    } else {
-        copy->batches = (struct partition_batches){.facts = facts + first, .count = behind - first};
-        copy_append(copy);
-    }
-}
-
-/* ---- the pieces ---- */
-
-static void manifest_loaded(struct manifest_load *load)
-{
-    struct copy *copy = container_of(load, struct copy, load);
-    copy->is_busy = false;
-    copy->manifest = load->manifest;
-    if (load->error == ERROR_NONE && copy->is_comparing)
-        refill_skip_pieces(copy);
-    if (load->error != ERROR_NONE &&
-        copy_skips(copy, load->error, &load->failure, 0, load->head.end_offset))
-        copy_move(copy, COPY_READY);
-    else if (copy->stage != COPY_OVER)
-        copy_move(copy, copy->entry->is_by_reference ? COPY_ADOPTING : COPY_PIECES);
-    copy_step(copy);
-}
-
-static void opening_step(struct copy *copy)
-{
-    const struct checkpoint_row *row = &copy->row;
-    struct partition_offsets offsets;
-    if (!copy_offsets(copy, &offsets))
-        return;
-    copy->from_offset =
-        offsets.log_end_offset > row->start_offset ? offsets.log_end_offset : row->start_offset;
-    if (restore_job_refills(&copy->restorer->job) && !refill_begin(copy))
-        return;
-    if (copy->from_offset >= row->manifest.end_offset) {
-        copy->bytes_done += copy->entry->is_by_reference ? 0 : row->manifest.batch_bytes;
-        copy_move(copy, copy->from_offset >= row->end_offset ? COPY_SEALING : COPY_READY);
-        return;
-    }
-    copy->is_busy = true;
-    copy->operation = COPY_LOADS;
-    copy->load = (struct manifest_load){
-        .bucket = copy->restorer->backup->bucket, .head = row->manifest, .done = manifest_loaded};
-    manifest_load_start(&copy->load);
-}
-
-static void adopted(struct tiers_adoption *adoption)
-{
-    struct copy *copy = container_of(adoption, struct copy, adoption);
-    copy->is_busy = false;
-    copy->is_failed = restore_error_is_damage(adoption->error);
-    copy->is_comparing = false;
-    if (adoption->error != ERROR_NONE)
-        copy_fail(copy, adoption->error, &adoption->failure);
-    else if (copy->stage != COPY_OVER)
-        copy_move(copy, COPY_READY);
-    copy_step(copy);
-}
-
-/* The manifest comes first: followers need it as soon as the log begins behind the pieces. */
-static void adopting_step(struct copy *copy)
-{
-    const struct restore_entry *entry = copy->entry;
-    struct manifest_head noted =
-        manifest_head_of(copy->restorer->broker->catalog, &entry->topic_id, entry->partition);
-    /* A partition that is refilled may have a later manifest already. */
-    if (noted.end_offset < copy->row.manifest.end_offset) {
-        char text[MANIFEST_NOTE_BYTES];
-        manifest_head_text(&copy->row.manifest, text);
-        copy_propose(copy, NOTE_MANIFEST, text);
-        return;
-    }
-    copy->is_busy = true;
-    copy->operation = COPY_ADOPTS;
-    copy->adoption = (struct tiers_adoption){.backup = copy->restorer->backup,
-                                             .partition = copy->partition,
-                                             .leader_epoch = copy->leader_epoch,
-                                             .pieces = copy->manifest->pieces,
-                                             .piece_count = copy->manifest->piece_count,
-                                             .start_offset = copy->row.start_offset,
-                                             .done = adopted};
-    tiers_adoption_start(&copy->adoption);
-}
-
-/* ---- steps ---- */
-
-static bool copy_is_wanted(const struct copy *copy)
-{
-    const struct restorer *restorer = copy->restorer;
-    return !restorer->backup->is_stopped && plan_is_of(&restorer->plan, &restorer->job) &&
-           is_closed(copy) && partition_leader_epoch(copy->partition) == copy->leader_epoch;
-}
-
-/* False: nothing has changed. */
-static bool stage_step(struct copy *copy)
-{
-    enum copy_stage stage = copy->stage;
-    struct download_part *part = first_part(copy);
-    if (part != NULL && part->download->is_ready)
-        part_step(copy, part);
-    else if (stage == COPY_OPENING)
-        opening_step(copy);
-    else if (stage == COPY_ADOPTING)
-        adopting_step(copy);
-    else if (stage == COPY_TAILS && part == NULL && copy->planned == 0)
-        copy_move(copy, COPY_SEALING);
-    else if (stage == COPY_SEALING)
-        seal_step(copy);
-    else if (stage == COPY_COMMITTING)
-        seal_commit(copy);
-    return copy->stage != stage || first_part(copy) != part;
-}
-
-void copy_step(struct copy *copy)
-{
-    if (copy->stage != COPY_OVER && !copy_is_wanted(copy))
-        copy_end(copy);
-    while (copy->stage != COPY_OVER && !copy->is_busy && stage_step(copy))
-        continue;
-    if (copy->stage == COPY_OVER)
-        over_step(copy);
-}
-
-static void copy_begin(struct restorer *restorer, struct restore_entry *entry)
+static void copy_queue(struct restorer *restorer, struct restore_entry *entry)
 {
     struct broker *broker = restorer->broker;
     struct partition *partition =
@@ -424,16 +473,17 @@ void copies_keep(struct restorer *restorer)
                   !restorer->backup->is_stopped;
     for (uint32_t i = 0; i < plan->entry_count; i++) {
         struct restore_entry *entry = &plan->entries[i];
-        if (entry->copy != NULL)
-            copy_step(entry->copy);
         struct copy *copy = entry->copy;
-        if (copy == NULL && begins && restorer->copy_count < COPIES_MAX &&
+        if (copy != NULL) {
+            (void)copy_cancel_if_unwanted(copy);
+            if (copy->awaits_look)
+                procedure_signal(&copy->procedure);
+            progress_note_if_due(copy, now_ms);
+            copy_free_if_unused(copy);
+        }
+        if (entry->copy == NULL && begins && restorer->copy_count < COPIES_MAX &&
             entry->retry_ms <= now_ms)
-            copy_begin(restorer, entry);
-        else if (copy != NULL && copy->stage < COPY_SEALING &&
-                 copy->bytes_done > copy->bytes_noted && now_ms - copy->noted_ms >= MARK_MS &&
-                 restorer->marks_running < MARKS_MAX)
-            copy_mark(copy);
+            copy_queue(restorer, entry);
     }
     downloads_pump(restorer);
 }

@@ -64,9 +64,9 @@ static enum error part_check(struct download_part *part, struct codec_context *c
     return error;
 }
 
-static void download_check(struct work *work)
+static void download_check(void *context)
 {
-    struct download *download = container_of(work, struct download, work);
+    struct download *download = context;
     struct codec_context codec;
     codec_context_init(&codec);
     for (uint32_t i = 0; i < download->part_count; i++)
@@ -94,7 +94,7 @@ static void download_release(struct download *download)
     struct restorer *restorer = download->restorer;
     ASSERT(download->users > 0);
     if (--download->users == 1 && !download->is_ready)
-        bucket_cancel(&download->request); /* Only the request itself is left. */
+        procedure_cancel(&download->procedure); /* Only the procedure itself is left. */
     if (download->users > 0)
         return;
     for (uint32_t i = 0; i < download->part_count; i++)
@@ -113,29 +113,27 @@ void download_part_release(struct download_part *part)
     download_release(part->download);
 }
 
-static void download_ready(struct work *work)
+static void download_run(struct procedure *self)
 {
-    struct download *download = container_of(work, struct download, work);
-    download->is_ready = true;
-    for (uint32_t i = 0; i < download->part_count; i++)
-        if (download->parts[i].copy != NULL)
-            copy_step(download->parts[i].copy);
-    download_release(download);
-}
-
-static void download_arrived(struct bucket_request *request)
-{
-    struct download *download = container_of(request, struct download, request);
+    struct download *download = container_of(self, struct download, procedure);
+    enum error error = bucket_await(self, &download->request);
     download->restorer->downloads_running--;
     restorer_pump_soon(download->restorer);
-    download->work = (struct work){.run = download_check, .done = download_ready};
-    if (request->error == ERROR_NONE) {
-        executor_work_as(download->restorer->broker->executor, WORK_UPKEEP, &download->work);
-        return;
+    if (error == ERROR_NONE)
+        error = work_await(self, WORK_UPKEEP, download_check, download);
+    download->is_ready = true;
+    for (uint32_t i = 0; i < download->part_count; i++) {
+        struct download_part *part = &download->parts[i];
+        if (error != ERROR_NONE)
+            part->error = error;
+        if (part->copy != NULL)
+            procedure_signal(&part->copy->procedure);
     }
-    for (uint32_t i = 0; i < download->part_count; i++)
-        download->parts[i].error = request->error;
-    download_ready(&download->work);
+}
+
+static void download_ended(struct procedure *procedure)
+{
+    download_release(container_of(procedure, struct download, procedure));
 }
 
 static struct download *download_new(struct restorer *restorer, size_t parts)
@@ -167,8 +165,7 @@ static void download_start(struct download *download, size_t size)
     restorer->downloads_running++;
     restorer->download_bytes += size;
     download->request.size = size;
-    download->request.done = download_arrived;
-    bucket_start(&download->request);
+    procedure_start(&download->procedure, restorer->broker->executor, download_run, download_ended);
 }
 
 /* ---- pieces ---- */
@@ -219,18 +216,8 @@ static int item_compare(const void *a, const void *b)
 static bool wave_join(struct restore_wave *wave, size_t *capacity, struct copy *copy)
 {
     const struct checkpoint_extent *extents = NULL;
-    struct failure failure = {0};
-    uint32_t count = 0;
-    enum error error = ERROR_NONE;
-    if (checkpoint_row_floor(&copy->row) < copy->row.end_offset)
-        error = checkpoint_extents_of(copy->entry->extents, copy->entry->row, &extents, &count,
-                                      &failure);
-    if (error != ERROR_NONE &&
-        !copy_skips(copy, error, &failure, checkpoint_row_floor(copy->entry->row),
-                    copy->entry->row->end_offset))
-        return true;
-    if (error != ERROR_NONE)
-        count = 0;
+    uint32_t count;
+    (void)copy_extents(copy, &extents, &count, NULL); /* The copy reports a damaged tail. */
     if (wave->count + count > *capacity) {
         struct wave_item *items =
             memory_resize(wave->items, 2 * (wave->count + count) * sizeof *items);
@@ -269,7 +256,7 @@ static void wave_begin(struct restorer *restorer)
         struct copy *copy = first_of(restorer, COPY_READY);
         if (!wave_join(wave, &capacity, copy))
             break;
-        copy_step(copy);
+        procedure_signal(&copy->procedure);
     }
     if (wave->count > 0)
         qsort(wave->items, wave->count, sizeof *wave->items, item_compare);
@@ -278,8 +265,8 @@ static void wave_begin(struct restorer *restorer)
 static void item_pass(struct restore_wave *wave)
 {
     struct copy *copy = wave->items[wave->next++].copy;
-    if (--copy->planned == 0 && copy->stage == COPY_OVER)
-        copy_step(copy);
+    copy->planned--;
+    copy_free_if_unused(copy);
 }
 
 /* Drops the next items while their copies are over. False: no item is left. */
@@ -346,12 +333,8 @@ static bool has_room(const struct restorer *restorer)
 void downloads_pump(struct restorer *restorer)
 {
     const uint32_t *counts = restorer->counts;
-    while (counts[COPY_QUEUED] > 0 &&
-           counts[COPY_OPENING] + counts[COPY_ADOPTING] + counts[COPY_PIECES] < OPENED_MAX) {
-        struct copy *copy = first_of(restorer, COPY_QUEUED);
-        copy_move(copy, COPY_OPENING);
-        copy_step(copy);
-    }
+    while (counts[COPY_QUEUED] > 0 && counts[COPY_OPENING] + counts[COPY_PIECES] < OPENED_MAX)
+        copy_start(first_of(restorer, COPY_QUEUED));
     /* Without memory the next look goes on. */
     for (bool has_memory = true; has_memory;) {
         (void)wave_goes_on(&restorer->wave);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The controller gives groups their offsets of one restored topic, while that is still closed. A
- * reader takes one partition of the checkpoint's __consumer_offsets after the other:
+/* The controller gives groups their offsets of one restored topic, while that is still closed.
+ * Each partition of the checkpoint's __consumer_offsets gets a reader:
  *
  *   manifest --> pieces --> extents --> for each group: OffsetFetch --> OffsetCommit
  *
@@ -13,6 +13,7 @@
 #include "backup/restore/state.h"
 #include "base/crc32c.h"
 #include "base/report.h"
+#include "client/await.h"
 #include "group/group.h"
 #include "wire/api_offset_commit.h"
 
@@ -26,84 +27,29 @@ enum {
     NAME_BYTES = 100
 };
 
-struct groups_reader {
-    struct restore_groups *groups;
-    const struct checkpoint_row *row;  /* NULL: it is free. */
-    const struct catalog_topic *topic; /* The row's. */
-    bool is_busy;
-    int64_t retry_ms;
-    struct failure failure; /* Why it begins its partition again. */
-    struct manifest_load load;
-    const struct checkpoint_extent *extents;
-    uint32_t extent_count;
-    uint32_t next_object; /* The pieces come first, and then the extents. */
-    struct bucket_request object;
-    struct work work;
-    enum error error; /* Of the work. */
-    struct positions positions;
-    struct position *first; /* Of the next group. */
-    struct client_request request;
-    int64_t wait_ms;
-};
-
 struct restore_groups {
+    struct procedure procedure;
     struct restorer *restorer;
     const struct catalog_topic *source, *offsets; /* In the plan's image. */
     const struct catalog_topic *shares;           /* The same; may be NULL. */
-    uint32_t next_partition; /* Those of `shares` count on from those of `offsets`. */
-    bool is_dropped;
     uint32_t refused_count;
     char refused[NAME_BYTES + sizeof ", "];
     struct failure damage;
-    struct groups_reader readers[READERS];
+    struct list readers;
 };
 
-static void reader_rewind(struct groups_reader *reader)
-{
-    manifest_free(reader->load.manifest);
-    reader->load.manifest = NULL;
-    positions_clear(&reader->positions);
-    reader->next_object = 0;
-    reader->is_busy = false;
-}
-
-/* Damage costs the offsets of this partition, but not the topic. Other errors pass. */
-static void reader_end(struct groups_reader *reader, enum error error, const char *why)
-{
-    struct restore_groups *groups = reader->groups;
-    char text[2 * sizeof reader->failure.where];
-    bool is_damage = restore_error_is_damage(error);
-    reader->failure = (struct failure){0};
-    if (error != ERROR_NONE)
-        (void)failure_because(is_damage && groups->damage.code == ERROR_NONE ? &groups->damage
-                                                                             : &reader->failure,
-                              error, "%s", why);
-    if (is_damage)
-        restorer_report(groups->restorer, REPORT_ERROR, "restore_damaged", reader->topic->name,
-                        reader->row->partition,
-                        "why=\"%s\" lost=\"the offsets of its groups\" do=\"see RESTORING in "
-                        "topicfs-backup(7)\"",
-                        report_escape(why, strlen(why), text, sizeof text));
-    reader_rewind(reader);
-    if (error == ERROR_NONE || is_damage)
-        reader->row = NULL;
-    else
-        reader->retry_ms = restorer_now_ms(groups->restorer) + RESTORE_RETRY_MS;
-    restorer_wake(groups->restorer);
-}
-
-static bool reader_is_dropped(struct groups_reader *reader)
-{
-    if (!reader->groups->is_dropped)
-        return false;
-    reader_rewind(reader);
-    restorer_wake(reader->groups->restorer);
-    return true;
-}
+struct groups_reader {
+    struct list link;
+    struct restore_groups *groups;
+    const struct checkpoint_row *row;
+    const struct catalog_topic *topic; /* The row's. */
+    struct failure failure;            /* Why it begins its partition again. */
+    struct positions positions;
+    struct position *first; /* Of the next group. */
+    struct client_request request;
+};
 
 /* ---- committing ---- */
-
-static void group_next(struct groups_reader *reader);
 
 static struct position *next_in_group(const struct position *position)
 {
@@ -149,28 +95,6 @@ static void refusal_tell(struct groups_reader *reader, enum error error)
     if (size + strlen(name) < NAME_BYTES)
         (void)snprintf(groups->refused + size, sizeof groups->refused - size, "%s%s",
                        size > 0 ? ", " : "", name);
-}
-
-static void group_end(struct groups_reader *reader, enum error error)
-{
-    if (reader->request.timed_out) /* The partition's other groups have the same coordinator. */
-        reader->wait_ms = COORDINATOR_SHORT_WAIT_MS;
-    client_request_done(&reader->request);
-    if (reader_is_dropped(reader))
-        return;
-    if (error == ERROR_OUT_OF_MEMORY || error == ERROR_CLOSING) {
-        reader_end(reader, error, error_text(error));
-        return;
-    }
-    if (error != ERROR_NONE)
-        refusal_tell(reader, error);
-    group_pass(reader);
-    group_next(reader);
-}
-
-static void answered(struct client_request *request)
-{
-    group_end(container_of(request, struct groups_reader, request), request->error);
 }
 
 static enum error commit_error(struct client_request *request)
@@ -290,172 +214,185 @@ static bool request_make(struct groups_reader *reader)
     return true;
 }
 
-static void group_next(struct groups_reader *reader)
+/* A group that refuses its offsets is reported, and is no error. */
+static enum error positions_commit_await(struct procedure *self, struct groups_reader *reader)
 {
     struct client_request *request = &reader->request;
-    while (reader->first != NULL && !group_is_wanted(reader))
-        group_pass(reader);
-    if (reader->first == NULL) {
-        reader_end(reader, ERROR_NONE, NULL);
-        return;
-    }
-    if (!request_make(reader)) {
+    int64_t wait_ms = COORDINATOR_WAIT_MS;
+    for (reader->first = reader->positions.committed; reader->first != NULL; group_pass(reader)) {
+        if (!group_is_wanted(reader))
+            continue;
+        enum error error = ERROR_OUT_OF_MEMORY;
+        if (request_make(reader)) {
+            request->should_retry = client_retry_patiently;
+            error = client_request_await(self, request, wait_ms);
+        }
+        if (request->timed_out) /* The partition's other groups have the same coordinator. */
+            wait_ms = COORDINATOR_SHORT_WAIT_MS;
         client_request_done(request);
-        reader_end(reader, ERROR_OUT_OF_MEMORY, error_text(ERROR_OUT_OF_MEMORY));
-        return;
+        if (error == ERROR_OUT_OF_MEMORY || error == ERROR_CLOSING ||
+            procedure_error(self) != ERROR_NONE)
+            return error;
+        if (error != ERROR_NONE)
+            refusal_tell(reader, error);
     }
-    request->should_retry = client_retry_patiently;
-    request->done = answered;
-    client_request_start(request, reader->wait_ms);
+    return ERROR_NONE;
 }
 
 /* ---- reading ---- */
 
-static void object_next(struct groups_reader *reader);
+struct offsets_object {
+    struct groups_reader *reader;
+    const struct log_piece *piece; /* One of these two is set. */
+    const struct checkpoint_extent *extent;
+    struct bucket_request get;
+    enum error error;
+};
 
-static uint32_t object_count(const struct groups_reader *reader)
+/* On the pool. */
+static void object_parse(void *context)
 {
-    return reader->load.manifest->piece_count + reader->extent_count;
+    struct offsets_object *object = context;
+    const struct checkpoint_row *row = object->reader->row;
+    struct slice bytes = slice_from(object->get.body->data, object->get.body->size);
+    int64_t from, to;
+    if (object->piece != NULL) {
+        object->error = log_piece_check(object->piece, bytes);
+        bytes.size = object->piece->batch_bytes;
+        from = object->piece->base_offset;
+        to = object->piece->end_offset;
+    } else {
+        if (crc32c(0, bytes.data, bytes.size) != object->extent->extent.crc)
+            object->error = ERROR_CORRUPT_MESSAGE;
+        from = object->extent->from_offset;
+        to = object->extent->to_offset;
+    }
+    if (object->error == ERROR_NONE)
+        object->error = positions_read(&object->reader->positions, bytes,
+                                       from > row->start_offset ? from : row->start_offset,
+                                       to < row->end_offset ? to : row->end_offset);
+}
+
+static enum error object_read_await(struct procedure *self, struct offsets_object *object,
+                                    struct failure *failure)
+{
+    const struct restorer *restorer = object->reader->groups->restorer;
+    const struct checkpoint *checkpoint = restorer->plan.checkpoint;
+    struct bucket_request *get = &object->get;
+    char key[BUCKET_KEY_BYTES];
+    if (object->extent != NULL) {
+        object_key(OBJECT_TAIL, &checkpoint->name.generation,
+                   &checkpoint->tails[object->extent->tail].id, key);
+        bucket_request_init(get, restorer->backup->bucket, BUCKET_GET, key);
+        get->is_range = true;
+        get->position = object->extent->extent.position;
+        get->size = object->extent->extent.size;
+    } else {
+        object_key(OBJECT_PIECE, &object->piece->generation, &object->piece->id, key);
+        object_get_init(get, restorer->backup->bucket, key);
+        get->size = object->piece->object_bytes;
+    }
+    enum error error = bucket_await(self, get);
+    *failure = get->failure;
+    if (error == ERROR_NONE)
+        error = work_await(self, WORK_UPKEEP, object_parse, object);
+    if (error == ERROR_NONE && object->error != ERROR_NONE)
+        error = failure_at(failure, object->error, "read %s", key);
+    bucket_request_done(get);
+    return error;
 }
 
 /* On the pool. */
-static void object_read(struct work *work)
+static void reader_sort(void *context)
 {
-    struct groups_reader *reader = container_of(work, struct groups_reader, work);
-    const struct manifest *manifest = reader->load.manifest;
-    struct slice bytes = slice_from(reader->object.body->data, reader->object.body->size);
-    int64_t from, to;
-    if (reader->next_object < manifest->piece_count) {
-        const struct log_piece *piece = &manifest->pieces[reader->next_object];
-        reader->error = log_piece_check(piece, bytes);
-        bytes.size = piece->batch_bytes;
-        from = piece->base_offset;
-        to = piece->end_offset;
-    } else {
-        const struct checkpoint_extent *extent =
-            &reader->extents[reader->next_object - manifest->piece_count];
-        reader->error = crc32c(0, bytes.data, bytes.size) == extent->extent.crc
-                            ? ERROR_NONE
-                            : ERROR_CORRUPT_MESSAGE;
-        from = extent->from_offset;
-        to = extent->to_offset;
-    }
-    if (reader->error == ERROR_NONE)
-        reader->error =
-            positions_read(&reader->positions, bytes,
-                           from > reader->row->start_offset ? from : reader->row->start_offset,
-                           to < reader->row->end_offset ? to : reader->row->end_offset);
-    if (++reader->next_object == object_count(reader))
-        positions_sort(&reader->positions);
+    struct groups_reader *reader = context;
+    positions_sort(&reader->positions);
 }
 
-static void object_done(struct work *work)
-{
-    struct groups_reader *reader = container_of(work, struct groups_reader, work);
-    struct failure failure = reader->object.failure;
-    enum error error = reader->object.error;
-    if (error == ERROR_NONE && reader->error != ERROR_NONE)
-        error = failure_at(&failure, reader->error, "read %s", reader->object.key);
-    bucket_request_done(&reader->object);
-    if (reader_is_dropped(reader))
-        return;
-    if (error != ERROR_NONE)
-        reader_end(reader, error, failure.where);
-    else
-        object_next(reader);
-}
-
-static void object_arrived(struct bucket_request *request)
-{
-    struct groups_reader *reader = container_of(request, struct groups_reader, object);
-    reader->work = (struct work){.run = object_read, .done = object_done};
-    if (request->error == ERROR_NONE)
-        executor_work_as(reader->groups->restorer->broker->executor, WORK_UPKEEP, &reader->work);
-    else
-        object_done(&reader->work);
-}
-
-static void object_next(struct groups_reader *reader)
+static enum error positions_load_await(struct procedure *self, struct groups_reader *reader,
+                                       struct failure *failure)
 {
     const struct restorer *restorer = reader->groups->restorer;
-    const struct checkpoint *checkpoint = restorer->plan.load.checkpoint;
-    const struct manifest *manifest = reader->load.manifest;
-    char key[BUCKET_KEY_BYTES];
-    if (reader->next_object == object_count(reader)) {
-        reader->first = reader->positions.committed;
-        group_next(reader);
-        return;
-    }
-    if (reader->next_object < manifest->piece_count) {
-        const struct log_piece *piece = &manifest->pieces[reader->next_object];
-        object_key(OBJECT_PIECE, &piece->generation, &piece->id, key);
-        object_get_init(&reader->object, restorer->backup->bucket, key);
-        reader->object.size = piece->object_bytes;
-    } else {
-        const struct checkpoint_extent *extent =
-            &reader->extents[reader->next_object - manifest->piece_count];
-        object_key(OBJECT_TAIL, &checkpoint->name.generation, &checkpoint->tails[extent->tail].id,
-                   key);
-        bucket_request_init(&reader->object, restorer->backup->bucket, BUCKET_GET, key);
-        reader->object.is_range = true;
-        reader->object.position = extent->extent.position;
-        reader->object.size = extent->extent.size;
-    }
-    reader->object.done = object_arrived;
-    bucket_start(&reader->object);
-}
-
-static void manifest_loaded(struct manifest_load *load)
-{
-    struct groups_reader *reader = container_of(load, struct groups_reader, load);
-    struct failure failure = load->failure;
-    enum error error = load->error;
-    if (reader_is_dropped(reader))
-        return;
+    struct manifest_load load = {.bucket = restorer->backup->bucket, .head = reader->row->manifest};
+    const struct checkpoint_extent *extents = NULL;
+    uint32_t extent_count = 0;
+    enum error error = manifest_load_await(self, &load, failure);
     if (error == ERROR_NONE)
-        error = checkpoint_extents_of(&reader->groups->restorer->plan.extents, reader->row,
-                                      &reader->extents, &reader->extent_count, &failure);
-    if (error != ERROR_NONE)
-        reader_end(reader, error, failure.where);
-    else
-        object_next(reader);
+        error = checkpoint_extents_of(&restorer->plan.extents, reader->row, &extents, &extent_count,
+                                      failure);
+    for (uint32_t i = 0; error == ERROR_NONE && i < load.manifest->piece_count; i++) {
+        struct offsets_object object = {.reader = reader, .piece = &load.manifest->pieces[i]};
+        error = object_read_await(self, &object, failure);
+    }
+    for (uint32_t i = 0; error == ERROR_NONE && i < extent_count; i++) {
+        struct offsets_object object = {.reader = reader, .extent = &extents[i]};
+        error = object_read_await(self, &object, failure);
+    }
+    manifest_free(load.manifest);
+    if (error == ERROR_NONE && reader->positions.committed != NULL)
+        error = work_await(self, WORK_UPKEEP, reader_sort, reader);
+    return error;
 }
 
-/* False: no partition is left. The row is NULL if the checkpoint has none. */
-static bool partition_take(struct groups_reader *reader)
+/* ---- all partitions ---- */
+
+static void damage_tell(const struct groups_reader *reader)
 {
-    struct restore_groups *groups = reader->groups;
-    bool is_shared = groups->next_partition >= groups->offsets->partition_count;
-    uint32_t index = groups->next_partition - (is_shared ? groups->offsets->partition_count : 0);
-    reader->topic = is_shared ? groups->shares : groups->offsets;
-    if (reader->topic == NULL || index >= reader->topic->partition_count)
-        return false;
-    groups->next_partition++;
-    reader->positions.shared_id = is_shared ? groups->source->id : UUID_ZERO;
-    reader->row = checkpoint_row_find(groups->restorer->plan.load.checkpoint, &reader->topic->id,
-                                      (int32_t)index);
-    return true;
+    const char *why = reader->failure.where;
+    char text[2 * sizeof reader->failure.where];
+    if (reader->groups->damage.code == ERROR_NONE)
+        reader->groups->damage = reader->failure;
+    restorer_report(reader->groups->restorer, REPORT_ERROR, "restore_damaged", reader->topic->name,
+                    reader->row->partition,
+                    "why=\"%s\" lost=\"the offsets of its groups\" do=\"see RESTORING in "
+                    "topicfs-backup(7)\"",
+                    report_escape(why, strlen(why), text, sizeof text));
 }
 
-/* False: it has nothing left to do. */
-static bool reader_keep(struct groups_reader *reader)
+/* The indexes of the share state's partitions follow those of the offsets. */
+static enum error partition_restore_await(struct procedure *self, void *context, size_t index)
 {
-    struct restore_groups *groups = reader->groups;
-    struct restorer *restorer = groups->restorer;
-    while (reader->row == NULL)
-        if (!partition_take(reader))
-            return false;
-    if (reader->is_busy || reader->retry_ms > restorer_now_ms(restorer))
-        return true;
-    reader->is_busy = true;
-    reader->wait_ms = COORDINATOR_WAIT_MS;
-    reader->load = (struct manifest_load){
-        .bucket = restorer->backup->bucket, .head = reader->row->manifest, .done = manifest_loaded};
-    manifest_load_start(&reader->load);
-    return true;
+    struct restore_groups *groups = context;
+    bool is_shared = index >= groups->offsets->partition_count;
+    int32_t partition = (int32_t)(is_shared ? index - groups->offsets->partition_count : index);
+    struct groups_reader reader = {.groups = groups,
+                                   .topic = is_shared ? groups->shares : groups->offsets};
+    reader.row =
+        checkpoint_row_find(groups->restorer->plan.checkpoint, &reader.topic->id, partition);
+    if (reader.row == NULL)
+        return ERROR_NONE;
+    positions_init(&reader.positions, groups->source->directory);
+    reader.positions.shared_id = is_shared ? groups->source->id : UUID_ZERO;
+    list_push(&groups->readers, &reader.link);
+    /* Damage costs the offsets of this partition, but not the topic. Other errors pass. */
+    enum error error;
+    do {
+        struct failure failure = {0};
+        error = positions_load_await(self, &reader, &failure);
+        if (error == ERROR_NONE)
+            error = positions_commit_await(self, &reader);
+        if (error != ERROR_NONE && failure.code == ERROR_NONE)
+            (void)failure_because(&failure, error, "%s", error_text(error));
+        positions_clear(&reader.positions);
+        reader.failure = failure;
+    } while (error != ERROR_NONE && !restore_error_is_damage(error) &&
+             pause_await(self, RESTORE_RETRY_MS) == ERROR_NONE);
+    if (restore_error_is_damage(error))
+        damage_tell(&reader);
+    list_remove(&reader.link);
+    return procedure_error(self);
 }
 
-/* ---- all readers ---- */
+static void groups_run(struct procedure *self)
+{
+    struct restore_groups *groups = container_of(self, struct restore_groups, procedure);
+    size_t count = groups->offsets->partition_count;
+    if (groups->shares != NULL)
+        count += groups->shares->partition_count;
+    while (each_await(self, count, READERS, partition_restore_await, groups) == ERROR_OUT_OF_MEMORY)
+        (void)pause_await(self, RESTORE_RETRY_MS);
+    restorer_wake(groups->restorer);
+}
 
 bool groups_restore(struct restorer *restorer, struct failure *ret_remark)
 {
@@ -470,16 +407,12 @@ bool groups_restore(struct restorer *restorer, struct failure *ret_remark)
         groups->offsets = offsets;
         groups->shares = catalog_topic_find(image, slice_of("__share_group_state"));
         groups->source = catalog_held_find_id(image, &restorer->job.source);
-        for (int i = 0; i < READERS; i++) {
-            groups->readers[i].groups = groups;
-            positions_init(&groups->readers[i].positions, groups->source->directory);
-        }
+        list_init(&groups->readers);
+        procedure_start(&groups->procedure, restorer->broker->executor, groups_run, NULL);
     }
-    if (groups == NULL || groups->is_dropped)
+    if (groups == NULL || procedure_is_running(&groups->procedure) ||
+        procedure_error(&groups->procedure) != ERROR_NONE)
         return false;
-    bool is_done = true;
-    for (int i = 0; i < READERS; i++)
-        is_done = !reader_keep(&groups->readers[i]) && is_done;
     if (groups->damage.code != ERROR_NONE)
         (void)failure_because(ret_remark, groups->damage.code,
                               "some groups did not get their offsets: %.200s",
@@ -489,14 +422,17 @@ bool groups_restore(struct restorer *restorer, struct failure *ret_remark)
                               "%u of the groups did not get their offsets, among them %s: see "
                               "RESTORING in topicfs-backup(7)",
                               groups->refused_count, groups->refused);
-    return is_done;
+    return true;
 }
 
 struct failure groups_failure(const struct restorer *restorer)
 {
-    for (int i = 0; restorer->groups != NULL && i < READERS; i++) {
-        const struct groups_reader *reader = &restorer->groups->readers[i];
-        if (reader->row != NULL && reader->failure.code != ERROR_NONE)
+    if (restorer->groups == NULL)
+        return (struct failure){0};
+    list_for_each(link, &restorer->groups->readers)
+    {
+        const struct groups_reader *reader = container_of(link, struct groups_reader, link);
+        if (reader->failure.code != ERROR_NONE)
             return reader->failure;
     }
     return (struct failure){0};
@@ -505,21 +441,15 @@ struct failure groups_failure(const struct restorer *restorer)
 void groups_keep(struct restorer *restorer)
 {
     struct restore_groups *groups = restorer->groups;
-    bool is_busy = false;
     if (groups == NULL)
         return;
-    groups->is_dropped = groups->is_dropped || restorer->backup->is_stopped ||
-                         restorer->job.state != RESTORE_PREPARING ||
-                         !plan_is_of(&restorer->plan, &restorer->job) ||
-                         broker_controller_id(restorer->broker) != restorer->broker->node_id;
-    for (int i = 0; groups->is_dropped && i < READERS; i++) {
-        struct groups_reader *reader = &groups->readers[i];
-        manifest_load_cancel(&reader->load);
-        bucket_cancel(&reader->object);
-        client_request_cancel(&reader->request);
-        is_busy = is_busy || reader->is_busy;
-    }
-    if (groups->is_dropped && !is_busy) {
+    bool is_wanted = !restorer->backup->is_stopped && restorer->job.state == RESTORE_PREPARING &&
+                     plan_is_of(&restorer->plan, &restorer->job) &&
+                     broker_controller_id(restorer->broker) == restorer->broker->node_id;
+    if (is_wanted && procedure_error(&groups->procedure) == ERROR_NONE)
+        return;
+    procedure_cancel(&groups->procedure);
+    if (groups_idle(restorer)) {
         memory_free(groups);
         restorer->groups = NULL;
     }
@@ -527,8 +457,5 @@ void groups_keep(struct restorer *restorer)
 
 bool groups_idle(const struct restorer *restorer)
 {
-    for (int i = 0; restorer->groups != NULL && i < READERS; i++)
-        if (restorer->groups->readers[i].is_busy)
-            return false;
-    return true;
+    return restorer->groups == NULL || !procedure_is_running(&restorer->groups->procedure);
 }

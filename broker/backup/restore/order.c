@@ -63,8 +63,7 @@ static enum error job_join_await(struct procedure *self, struct ordering *orderi
     job->flags |= skips;
     /* A new attempt interrupts the copies under way, so a healthy job gets none. */
     if (progress.failure.code == ERROR_NONE && job->flags == running.flags &&
-        (running.state == RESTORE_PREPARING ||
-         ordering->backup->restorer->plan.state == PLAN_READY))
+        (running.state == RESTORE_PREPARING || ordering->backup->restorer->plan.is_ready))
         return ERROR_NONE;
     return job_note_await(self, ordering);
 }

@@ -46,10 +46,10 @@ static int64_t bytes_of(const struct restore_entry *entry)
 static void origin_take(const struct restore_plan *plan, struct restore_entry *entry)
 {
     const struct restorer *restorer = container_of(plan, struct restorer, plan);
-    const struct checkpoint *origin = plan->origin_load.checkpoint;
+    const struct checkpoint *origin = plan->origin_checkpoint;
     const struct checkpoint_row *row =
         origin == NULL ? NULL : checkpoint_row_find(origin, &entry->topic_id, entry->partition);
-    if (row != NULL && origin_has_more(row, plan->load.checkpoint)) {
+    if (row != NULL && origin_has_more(row, plan->checkpoint)) {
         entry->row = row;
         entry->extents = &plan->origin_extents;
     } else if (!refill_is_from_origin(restorer->broker->catalog, &plan->job)) {
@@ -67,8 +67,7 @@ static bool entries_add(void *context, const struct catalog_topic *topic)
     bool is_whole = restore_job_is_whole(job);
     bool is_by_reference = (job->flags & RESTORE_BY_REFERENCE) != 0 || tiers_topic_is_tiered(topic);
     for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
-        const struct checkpoint_row *row =
-            checkpoint_row_find(plan->load.checkpoint, &topic->id, i);
+        const struct checkpoint_row *row = checkpoint_row_find(plan->checkpoint, &topic->id, i);
         struct restore_entry *entry = &plan->entries[plan->entry_count++];
         *entry = (struct restore_entry){
             .topic_id = is_whole ? topic->id : job->target,
@@ -85,90 +84,61 @@ static bool entries_add(void *context, const struct catalog_topic *topic)
     return true;
 }
 
-static void plan_ended(struct restorer *restorer, enum error error, const struct failure *failure)
+static enum error entries_make(struct restore_plan *plan, struct failure *failure)
 {
-    struct restore_plan *plan = &restorer->plan;
-    plan->failure = (struct failure){0};
-    plan->state = PLAN_READY;
-    if (error != ERROR_NONE) {
-        plan->failure = *failure;
-        plan->failure.code = error;
-        plan->retry_ms = restorer_now_ms(restorer) + RESTORE_RETRY_MS;
-        plan_free(plan);
-    }
-    restorer_wake(restorer);
+    const struct catalog_topic *one = catalog_held_find_id(plan->image, &plan->job.source);
+    uint32_t all =
+        catalog_partition_count(plan->image) + catalog_trash_partition_count(plan->image);
+    plan->entries =
+        memory_allocate_array(one != NULL ? one->partition_count : all, sizeof *plan->entries);
+    if (plan->entries == NULL)
+        return failure_at(failure, ERROR_OUT_OF_MEMORY, "list the partitions to restore");
+    restore_topic_each(plan->image, &plan->job, entries_add, plan);
+    return ERROR_NONE;
 }
 
-static void entries_make(struct restorer *restorer, const struct checkpoint_extents *extents)
+static enum error plan_load_await(struct procedure *self, struct restorer *restorer,
+                                  struct failure *failure)
 {
     struct restore_plan *plan = &restorer->plan;
-    struct failure failure = extents->failure;
-    enum error error = extents->error;
-    if (error == ERROR_NONE) {
-        const struct catalog_topic *one = catalog_held_find_id(plan->image, &plan->job.source);
-        uint32_t all =
-            catalog_partition_count(plan->image) + catalog_trash_partition_count(plan->image);
-        plan->entries =
-            memory_allocate_array(one != NULL ? one->partition_count : all, sizeof *plan->entries);
-        if (plan->entries == NULL)
-            error = failure_at(&failure, ERROR_OUT_OF_MEMORY, "list the partitions to restore");
-    }
+    struct bucket *bucket = restorer->backup->bucket;
+    enum error error =
+        checkpoint_load_await(self, bucket, &plan->job.checkpoint, &plan->checkpoint, failure);
     if (error == ERROR_NONE)
-        restore_topic_each(plan->image, &plan->job, entries_add, plan);
-    plan_ended(restorer, error, &failure);
-}
+        error = checkpoint_image_open(self->executor, plan->checkpoint, &plan->image, failure);
+    if (error != ERROR_NONE)
+        return error;
+    plan->extents = (struct checkpoint_extents){.bucket = bucket, .checkpoint = plan->checkpoint};
+    error = checkpoint_extents_await(self, &plan->extents, failure);
 
-static void origin_extents_loaded(struct checkpoint_extents *extents)
-{
-    entries_make(container_of(extents, struct restorer, plan.origin_extents), extents);
-}
-
-static void origin_loaded(struct checkpoint_load *load)
-{
-    struct restorer *restorer = container_of(load, struct restorer, plan.origin_load);
-    struct restore_plan *plan = &restorer->plan;
-    struct failure failure = load->failure;
-    enum error error = restorer->backup->is_stopped ? ERROR_CLOSING : load->error;
-    if (error != ERROR_NONE) {
-        plan_ended(restorer, error, &failure);
-        return;
-    }
-    plan->origin_extents = (struct checkpoint_extents){
-        .bucket = load->bucket, .checkpoint = load->checkpoint, .done = origin_extents_loaded};
-    checkpoint_extents_start(&plan->origin_extents);
-}
-
-static void extents_loaded(struct checkpoint_extents *extents)
-{
-    struct restorer *restorer = container_of(extents, struct restorer, plan.extents);
-    struct restore_plan *plan = &restorer->plan;
     bool has_origin = origin_of(restorer->broker->catalog, &plan->origin);
-    if (extents->error != ERROR_NONE || !has_origin ||
-        (plan->job.flags & RESTORE_USES_ORIGIN) == 0) {
-        entries_make(restorer, extents);
-        return;
+    if (error == ERROR_NONE && has_origin && (plan->job.flags & RESTORE_USES_ORIGIN) != 0) {
+        error = checkpoint_load_await(self, bucket, &plan->origin.name, &plan->origin_checkpoint,
+                                      failure);
+        if (error != ERROR_NONE)
+            return error;
+        plan->origin_extents =
+            (struct checkpoint_extents){.bucket = bucket, .checkpoint = plan->origin_checkpoint};
+        error = checkpoint_extents_await(self, &plan->origin_extents, failure);
     }
-    plan->origin_load = (struct checkpoint_load){
-        .bucket = extents->bucket, .name = plan->origin.name, .done = origin_loaded};
-    checkpoint_load_start(&plan->origin_load);
+    return error != ERROR_NONE ? error : entries_make(plan, failure);
 }
 
-static void checkpoint_loaded(struct checkpoint_load *load)
+static void plan_load_run(struct procedure *self)
 {
-    struct restorer *restorer = container_of(load, struct restorer, plan.load);
+    struct restorer *restorer = container_of(self, struct restorer, plan_loader);
     struct restore_plan *plan = &restorer->plan;
-    struct failure failure = load->failure;
-    enum error error = restorer->backup->is_stopped ? ERROR_CLOSING : load->error;
-    if (error == ERROR_NONE)
-        error = checkpoint_image_open(restorer->broker->executor, load->checkpoint, &plan->image,
-                                      &failure);
-    if (error != ERROR_NONE) {
-        plan_ended(restorer, error, &failure);
-        return;
+    struct failure failure = {0};
+    while (plan_load_await(self, restorer, &failure) != ERROR_NONE) {
+        plan_free(plan);
+        plan->failure = failure;
+        restorer_wake(restorer);
+        if (pause_await(self, RESTORE_RETRY_MS) != ERROR_NONE)
+            break;
     }
-    plan->extents = (struct checkpoint_extents){
-        .bucket = load->bucket, .checkpoint = load->checkpoint, .done = extents_loaded};
-    checkpoint_extents_start(&plan->extents);
+    plan->is_ready = procedure_error(self) == ERROR_NONE;
+    plan->failure = (struct failure){0};
+    restorer_wake(restorer);
 }
 
 bool plan_is_of(const struct restore_plan *plan, const struct restore_job *job)
@@ -183,36 +153,26 @@ void plan_keep(struct restorer *restorer)
     const struct restore_job *job = &restorer->job;
     /* A new attempt reads the tails' indexes again: one may have been mended. */
     bool is_current = plan_is_of(plan, job) && !restorer->backup->is_stopped;
-    if (!is_current && plan->state == PLAN_LOADING) {
-        checkpoint_load_cancel(&plan->load);
-        checkpoint_extents_cancel(&plan->extents);
-        checkpoint_load_cancel(&plan->origin_load);
-        checkpoint_extents_cancel(&plan->origin_extents);
-    }
-    if (!is_current && plan->state == PLAN_READY && restorer->copy_count == 0 &&
-        restorer->wave.items == NULL && restorer->groups == NULL)
-        plan_free(plan);
-    if (plan->state != PLAN_NONE || (is_current && plan->retry_ms > restorer_now_ms(restorer)))
+    if (is_current && (plan->is_ready || procedure_is_running(&restorer->plan_loader)))
         return;
-    if (!is_current)
-        *plan = (struct restore_plan){.job = *job};
-    if (!plan_is_of(plan, job) || restorer->backup->is_stopped)
+    procedure_cancel(&restorer->plan_loader);
+    if (procedure_is_running(&restorer->plan_loader) || restorer->copy_count > 0 ||
+        restorer->wave.items != NULL || restorer->groups != NULL)
         return;
-    plan->state = PLAN_LOADING;
-    plan->load = (struct checkpoint_load){
-        .bucket = restorer->backup->bucket, .name = job->checkpoint, .done = checkpoint_loaded};
-    checkpoint_load_start(&plan->load);
+    plan_free(plan);
+    plan->job = *job;
+    if (plan_is_of(plan, job) && !restorer->backup->is_stopped)
+        procedure_start(&restorer->plan_loader, restorer->broker->executor, plan_load_run, NULL);
 }
 
 void plan_free(struct restore_plan *plan)
 {
     checkpoint_extents_done(&plan->extents);
-    checkpoint_free(plan->load.checkpoint);
+    checkpoint_free(plan->checkpoint);
     checkpoint_extents_done(&plan->origin_extents);
-    checkpoint_free(plan->origin_load.checkpoint);
+    checkpoint_free(plan->origin_checkpoint);
     if (plan->image != NULL)
         catalog_free(plan->image);
     memory_free(plan->entries);
-    *plan = (struct restore_plan){
-        .job = plan->job, .failure = plan->failure, .retry_ms = plan->retry_ms};
+    *plan = (struct restore_plan){.job = plan->job};
 }

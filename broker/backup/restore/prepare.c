@@ -56,7 +56,7 @@ static void behind_report(struct restorer *restorer, const struct catalog_topic 
 {
     for (int32_t i = 0; i < (int32_t)source->partition_count; i++) {
         const struct checkpoint_row *row =
-            checkpoint_row_find(restorer->plan.load.checkpoint, &source->id, i);
+            checkpoint_row_find(restorer->plan.checkpoint, &source->id, i);
         if (row != NULL && row->is_behind)
             restorer_report(restorer, REPORT_WARNING, "restored_behind", source->name, i,
                             "end_offset=%lld lost=\"any later records: the checkpoint lacks them\"",

@@ -51,15 +51,12 @@ static bool has_row(const struct log *log, const struct checkpoint_row *row)
                            : upload_log_agrees(log, row->end_offset, row->last_epoch);
 }
 
-/* False: the copy has failed. *ret_log is NULL if the partition has none. */
-static bool log_find(struct copy *copy, struct log **ret_log)
+/* *ret_log is NULL if the partition has none. */
+static enum error log_find(const struct copy *copy, struct log **ret_log)
 {
     *ret_log = NULL;
-    enum error error =
-        partition_has_log(copy->partition) ? partition_log(copy->partition, ret_log) : ERROR_NONE;
-    if (error != ERROR_NONE)
-        copy_fail(copy, error, NULL);
-    return error == ERROR_NONE;
+    return partition_has_log(copy->partition) ? partition_log(copy->partition, ret_log)
+                                              : ERROR_NONE;
 }
 
 static void offset_raise(struct copy *copy, int64_t offset)
@@ -68,7 +65,7 @@ static void offset_raise(struct copy *copy, int64_t offset)
         copy->from_offset = offset;
 }
 
-bool refill_begin(struct copy *copy)
+enum error refill_begin(struct copy *copy, bool *ret_needs_mark)
 {
     const struct restore_entry *entry = copy->entry;
     struct checkpoint_row *row = &copy->row;
@@ -77,20 +74,21 @@ bool refill_begin(struct copy *copy)
                           catalog_restoring_note(&entry->topic_id, entry->partition));
     bool has_lacked = restore_mark_read(mark).bytes > 0;
     struct log *log;
-    if (!log_find(copy, &log))
-        return false;
+    *ret_needs_mark = false;
+    enum error error = log_find(copy, &log);
+    if (error != ERROR_NONE)
+        return error;
     row_choose(copy);
     if (log != NULL && !has_row(log, row) && is_later(copy, log_epoch_latest(log)))
         *row = (struct checkpoint_row){.last_epoch = -1}; /* The next round reports the loss. */
     if (has_row(log, row)) {
         copy->keeps_transactions = !has_lacked;
-        return true;
+        return ERROR_NONE;
     }
     /* The next leader could not tell from a complete log that its transactions must be aborted. */
     if (!has_lacked) {
-        copy->bytes_done = 1;
-        copy_mark(copy);
-        return false;
+        *ret_needs_mark = true;
+        return ERROR_NONE;
     }
     int64_t end = log == NULL ? 0 : log_end_offset(log);
     restorer_report(copy->restorer, REPORT_INFO, "refilling", partition_topic(copy->partition),
@@ -101,7 +99,7 @@ bool refill_begin(struct copy *copy)
     offset_raise(copy, copy->is_comparing ? log_local_start(log) : end);
     if (log != NULL && upload_log_agrees(log, row->manifest.end_offset, row->manifest.last_epoch))
         offset_raise(copy, row->manifest.end_offset);
-    return true;
+    return ERROR_NONE;
 }
 
 void refill_skip_pieces(struct copy *copy)
@@ -117,41 +115,11 @@ void refill_skip_pieces(struct copy *copy)
     }
 }
 
-static void was_cut(struct partition_truncation *truncation)
-{
-    struct copy *copy = container_of(truncation, struct copy, truncation);
-    copy->is_busy = false;
-    if (truncation->error != ERROR_NONE)
-        copy_fail(copy, truncation->error, NULL);
-    copy_step(copy);
-}
-
-/* `next` is the first batch that the log lacks. False: the log is being cut. */
-static bool joins(struct copy *copy, const struct log *log, const struct batch_header *next)
-{
-    int64_t end = log_end_offset(log);
-    int32_t last_epoch = log_epoch_latest(log);
-    bool is_compared = copy->from_offset >= end;
-    if (is_compared ? last_epoch <= next->leader_epoch
-                    : last_epoch == next->leader_epoch && next->base_offset >= end) {
-        copy->is_comparing = false;
-        return true;
-    }
-    struct partition_divergence divergence = {
-        .epoch = is_compared ? next->leader_epoch : last_epoch, .end_offset = copy->from_offset};
-    copy->is_busy = true;
-    copy->operation = COPY_WRITES;
-    copy->truncation = (struct partition_truncation){.done = was_cut};
-    partition_truncate_replica(copy->partition, copy->leader_epoch, divergence, &copy->truncation);
-    return false;
-}
-
-bool refill_compare(struct copy *copy, const struct download_part *part)
+/* Moves from_offset behind the part's batches that the log has. Returns the next one, or NULL. */
+static const struct batch_header *batches_skip(struct copy *copy, const struct log *log,
+                                               const struct download_part *part)
 {
     const struct batch_header *next = NULL;
-    struct log *log;
-    if (!log_find(copy, &log))
-        return false;
     if (part->error != ERROR_NONE) /* It is skipped, and the log's own records are trusted. */
         offset_raise(copy, part->to_offset);
     for (uint32_t i = 0; log != NULL && i < part->batches.count; i++) {
@@ -169,5 +137,44 @@ bool refill_compare(struct copy *copy, const struct download_part *part)
             next = batch;
         }
     }
-    return next == NULL || joins(copy, log, next);
+    return next;
+}
+
+static void was_cut(struct partition_truncation *truncation)
+{
+    procedure_resume(&container_of(truncation, struct copy, truncation)->procedure);
+}
+
+static enum error truncate_await(struct copy *copy, int32_t epoch)
+{
+    struct partition_divergence divergence = {.epoch = epoch, .end_offset = copy->from_offset};
+    copy->truncation = (struct partition_truncation){.done = was_cut};
+    partition_truncate_replica(copy->partition, copy->leader_epoch, divergence, &copy->truncation);
+    enum error error = operation_await(&copy->procedure, NULL, NULL);
+    return error != ERROR_NONE ? error : copy->truncation.error;
+}
+
+enum error refill_compare_await(struct copy *copy, const struct download_part *part)
+{
+    struct partition_offsets offsets;
+    enum error error = ERROR_NONE;
+    while (error == ERROR_NONE && (error = copy_offsets_await(copy, &offsets)) == ERROR_NONE) {
+        struct log *log;
+        error = log_find(copy, &log);
+        const struct batch_header *next =
+            error == ERROR_NONE ? batches_skip(copy, log, part) : NULL;
+        if (next == NULL)
+            break;
+        int64_t end = log_end_offset(log);
+        int32_t last_epoch = log_epoch_latest(log);
+        bool is_compared = copy->from_offset >= end;
+        bool joins = is_compared ? last_epoch <= next->leader_epoch
+                                 : last_epoch == next->leader_epoch && next->base_offset >= end;
+        if (joins) {
+            copy->is_comparing = false;
+            break;
+        }
+        error = truncate_await(copy, is_compared ? next->leader_epoch : last_epoch);
+    }
+    return error;
 }

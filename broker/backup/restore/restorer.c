@@ -32,7 +32,7 @@ void restorer_report(struct restorer *restorer, int level, const char *event, co
 
 static bool plan_is_ready(const struct restorer *restorer, const struct restore_job *job)
 {
-    return restorer->plan.state == PLAN_READY && restorer->plan.job.started_ms == job->started_ms;
+    return restorer->plan.is_ready && restorer->plan.job.started_ms == job->started_ms;
 }
 
 static void progress_count(const struct restorer *restorer, const struct restore_job *job,
@@ -91,7 +91,7 @@ void restore_progress(const struct backup *backup, struct restore_progress *ret_
         progress_count(restorer, &job, ret_progress);
     } else if (plan_is_of(&restorer->plan, &job)) {
         ret_progress->failure =
-            restorer->plan.state == PLAN_READY ? groups_failure(restorer) : restorer->plan.failure;
+            restorer->plan.is_ready ? groups_failure(restorer) : restorer->plan.failure;
         if (restore_job_refills(&job) && restorer->refusal.code != ERROR_NONE)
             ret_progress->failure = restorer->refusal;
     }
@@ -117,7 +117,7 @@ static void look(struct timer *timer)
     refill_keep(restorer);
     control_step(restorer);
     trouble_tell(restorer);
-    bool goes_on = restore_job_runs(&restorer->job) || restorer->plan.state != PLAN_NONE ||
+    bool goes_on = restore_job_runs(&restorer->job) || restorer->plan.is_ready ||
                    catalog_awaits_refill(restorer->broker->catalog);
     if (goes_on && !timer_running(timer))
         executor_timer_start(restorer->broker->executor, timer,
@@ -202,7 +202,7 @@ static bool restorer_idle(const struct backup *backup)
 {
     const struct restorer *restorer = backup->restorer;
     return restorer == NULL ||
-           (list_empty(&restorer->orders) && restorer->plan.state != PLAN_LOADING &&
+           (list_empty(&restorer->orders) && !procedure_is_running(&restorer->plan_loader) &&
             restorer->commands_running == 0 && restorer->copy_count == 0 &&
             restorer->download_count == 0 && groups_idle(restorer));
 }

@@ -12,31 +12,32 @@
 enum { RESTORES_MAX = INT32_MAX / SURVIVORS_EPOCH_GAP, PROPOSALS_MAX = 256 };
 
 /* Takes `made`, which is NULL after an error. */
-static void made_append(struct copy *copy, struct buffer *made, enum error error)
+static enum error made_append_await(struct copy *copy, struct buffer *made, enum error error)
 {
+    struct partition_batches batches;
     if (error == ERROR_NONE)
-        error = partition_batches_check(made->data, made->size, NULL, &copy->batches);
-    if (error != ERROR_NONE) {
-        buffer_unref(made);
-        copy_fail(copy, error, NULL);
-        return;
+        error = partition_batches_check(made->data, made->size, NULL, &batches);
+    if (error == ERROR_NONE) {
+        error = copy_append_await(copy, &batches);
+        partition_batches_done(&batches);
     }
-    copy->made = made;
-    copy_append(copy);
+    buffer_unref(made);
+    return error;
 }
 
 /* Recovery would take missing offsets for a torn write, unless the topic is compacted. */
-void seal_gap(struct copy *copy, int64_t end_offset, int64_t to_offset, int32_t leader_epoch)
+enum error seal_gap_await(struct copy *copy, int64_t end_offset, int64_t to_offset,
+                          int32_t leader_epoch)
 {
     struct buffer *made = NULL;
     enum error error = sealing_gap_make(end_offset, to_offset, leader_epoch, &made);
-    made_append(copy, made, error);
+    return made_append_await(copy, made, error);
 }
 
 /* The lost cluster may have given schema ids after the checkpoint. The registry skips them when it
  * reads this record; other registries take it for a NOOP. The blanks, one more with each restore,
  * make a key that compaction keeps. */
-static void id_gap_append(struct copy *copy, int64_t end_offset)
+static enum error id_gap_append_await(struct copy *copy, int64_t end_offset)
 {
     struct batch_options options = batch_options_default();
     struct batch_builder builder;
@@ -57,7 +58,7 @@ static void id_gap_append(struct copy *copy, int64_t end_offset)
     if (error == ERROR_NONE)
         error = batch_builder_finish(&builder, NULL, &made);
     batch_builder_done(&builder);
-    made_append(copy, made, error);
+    return made_append_await(copy, made, error);
 }
 
 struct marking {
@@ -79,89 +80,94 @@ static void marker_add(void *context, const struct log_producer *producer)
             (int16_t)(marking->forgets ? PRODUCER_EPOCH_NONE : producer->producer_epoch));
 }
 
-void seal_step(struct copy *copy)
+static struct sealing_markers markers_make(struct copy *copy, int64_t end_offset, bool forgets)
 {
-    const struct restore_entry *entry = copy->entry;
-    unsigned flags = copy->restorer->job.flags;
-    bool is_for_reading = (flags & RESTORE_BY_REFERENCE) != 0;
-    struct partition_offsets offsets;
-    struct log *log;
-    if (!copy_offsets(copy, &offsets))
-        return;
-    int64_t end = offsets.log_end_offset;
-    if (end < copy->row.end_offset) {
-        seal_gap(copy, end, copy->row.end_offset,
-                 copy->row.last_epoch < 0 ? copy->leader_epoch : copy->row.last_epoch);
-        return;
-    }
-    /* A mirror's next offsets, and its open transactions, belong to its source. */
-    if (partition_is_mirrored(copy->partition)) {
-        copy_move(copy, COPY_COMMITTING);
-        return;
-    }
-    if (end == copy->row.end_offset && entry->has_schemas && !is_for_reading) {
-        id_gap_append(copy, end);
-        return;
-    }
     int64_t now_ms = executor_wall_clock_ms(copy->restorer->broker->executor);
-    struct marking marking = {
-        .markers = {.offset = end, .leader_epoch = copy->leader_epoch, .wall_clock_ms = now_ms},
-        .forgets = entry->is_by_reference && !is_for_reading && entry->hides_producers};
-    struct sealing_markers *markers = &marking.markers;
-    if (end > 0)
-        markers->error = partition_log(copy->partition, &log);
-    if (end > 0 && markers->error == ERROR_NONE && !copy->keeps_transactions) {
+    struct marking marking = {.markers = {.offset = end_offset,
+                                          .leader_epoch = copy->leader_epoch,
+                                          .wall_clock_ms = now_ms},
+                              .forgets = forgets};
+    struct log *log;
+    if (end_offset == 0)
+        return marking.markers;
+    marking.markers.error = partition_log(copy->partition, &log);
+    if (marking.markers.error == ERROR_NONE && !copy->keeps_transactions) {
         log_producer_expire(log, now_ms);
         log_producer_each(log, marker_add, &marking);
     }
-    if (markers->count > 0 || markers->error != ERROR_NONE)
-        made_append(copy, markers->batches, markers->error);
-    else
-        copy_move(copy, COPY_COMMITTING);
+    return marking.markers;
+}
+
+/* An earlier leader may have done a part of this, so the log decides what comes next. */
+enum error seal_await(struct copy *copy)
+{
+    const struct restore_entry *entry = copy->entry;
+    const struct checkpoint_row *row = &copy->row;
+    bool is_for_reading = (copy->restorer->job.flags & RESTORE_BY_REFERENCE) != 0;
+    bool forgets = entry->is_by_reference && !is_for_reading && entry->hides_producers;
+    struct partition_offsets offsets;
+    enum error error = ERROR_NONE;
+    while (error == ERROR_NONE && (error = copy_offsets_await(copy, &offsets)) == ERROR_NONE) {
+        int64_t end = offsets.log_end_offset;
+        if (end < row->end_offset) {
+            error = seal_gap_await(copy, end, row->end_offset,
+                                   row->last_epoch < 0 ? copy->leader_epoch : row->last_epoch);
+        } else if (partition_is_mirrored(copy->partition)) {
+            break; /* A mirror's next offsets, and its open transactions, belong to its source. */
+        } else if (end == row->end_offset && entry->has_schemas && !is_for_reading) {
+            error = id_gap_append_await(copy, end);
+        } else {
+            struct sealing_markers markers = markers_make(copy, end, forgets);
+            if (markers.count == 0 && markers.error == ERROR_NONE)
+                break;
+            error = made_append_await(copy, markers.batches, markers.error);
+        }
+    }
+    return error;
 }
 
 /* ---- committing ---- */
 
 static void start_moved(struct partition_deletion *deletion)
 {
-    struct copy *copy = container_of(deletion, struct copy, deletion);
-    copy->is_busy = false;
-    copy->has_start = deletion->error == ERROR_NONE;
-    if (deletion->error != ERROR_NONE)
-        copy_fail(copy, deletion->error, NULL);
-    copy_step(copy);
+    procedure_resume(&container_of(deletion, struct copy, deletion)->procedure);
 }
 
-/* False: the copy waits, or has failed. */
-static bool is_committed(struct copy *copy, int64_t end_offset)
+static enum error start_move_await(struct copy *copy)
 {
-    int64_t start_offset = copy->row.start_offset;
-    bool is_durable;
-    enum error error = partition_is_durable(copy->partition, end_offset, &is_durable);
-    if (error == ERROR_NONE && !is_durable)
-        error = partition_sync(copy->partition);
-    if (error != ERROR_NONE && error != ERROR_PENDING) {
-        copy_fail(copy, error, NULL);
-        return false;
-    }
-    if (is_durable && start_offset > 0 && !copy->has_start) {
-        copy->is_busy = true;
-        copy->operation = COPY_WRITES;
-        copy->deletion = (struct partition_deletion){.offset = start_offset, .done = start_moved};
-        partition_restore_start(copy->partition, &copy->deletion);
-        return false;
-    }
-    bool is_agreed = sealing_replicas_agree(copy->partition, start_offset, end_offset);
-    if (!is_durable || !is_agreed)
-        copy_wait(copy);
-    return is_durable && is_agreed;
+    copy->deletion =
+        (struct partition_deletion){.offset = copy->row.start_offset, .done = start_moved};
+    partition_restore_start(copy->partition, &copy->deletion);
+    enum error error = operation_await(&copy->procedure, NULL, NULL);
+    return error != ERROR_NONE ? error : copy->deletion.error;
 }
 
-void seal_commit(struct copy *copy)
+enum error seal_commit_await(struct copy *copy)
 {
+    int64_t start = copy->row.start_offset;
+    bool has_start = start <= 0;
     struct partition_offsets offsets;
-    if (copy_offsets(copy, &offsets) &&
-        (offsets.log_end_offset == 0 || is_committed(copy, offsets.log_end_offset)) &&
-        copy->restorer->marks_running < PROPOSALS_MAX)
-        copy_propose(copy, NOTE_RESTORING, NULL);
+    /* A note of progress may be under way, and each proposal names the old value. */
+    enum error error = children_await(&copy->procedure);
+    while (error == ERROR_NONE && (error = copy_offsets_await(copy, &offsets)) == ERROR_NONE) {
+        int64_t end = offsets.log_end_offset;
+        bool is_durable = false;
+        if (end > 0)
+            error = partition_is_durable(copy->partition, end, &is_durable);
+        if (end > 0 && error == ERROR_NONE && !is_durable)
+            error = partition_sync(copy->partition);
+        if (error != ERROR_NONE && error != ERROR_PENDING)
+            break;
+        if (is_durable && !has_start) {
+            error = start_move_await(copy);
+            has_start = true;
+            continue;
+        }
+        bool is_committed = is_durable && sealing_replicas_agree(copy->partition, start, end);
+        if ((end == 0 || is_committed) && copy->restorer->marks_running < PROPOSALS_MAX)
+            error = copy_note_await(copy, NOTE_RESTORING, NULL);
+        else
+            error = copy_change_await(copy);
+    }
+    return error;
 }

@@ -29,30 +29,28 @@ struct restore_entry {
 
 /* The running job's checkpoint, as each node holds it. */
 struct restore_plan {
-    enum { PLAN_NONE, PLAN_LOADING, PLAN_READY } state;
+    bool is_ready;
     struct restore_job job; /* As it was when the load began. */
-    struct checkpoint_load load;
+    struct checkpoint *checkpoint;
     struct checkpoint_extents extents;
     /* These two only with RESTORE_USES_ORIGIN. */
-    struct checkpoint_load origin_load;
+    struct checkpoint *origin_checkpoint;
     struct checkpoint_extents origin_extents;
     struct origin origin;
     struct catalog *image;
     struct restore_entry *entries;
     uint32_t entry_count;
     struct failure failure; /* Of the last load. */
-    int64_t retry_ms;
 };
 
+/* download.c chooses the next downloads by the stages of the copies. */
 enum copy_stage {
-    COPY_QUEUED,
-    COPY_OPENING,  /* Finds the log's end, and reads the manifest. */
-    COPY_ADOPTING, /* Takes the pieces by reference. */
+    COPY_QUEUED,  /* The procedure has not been started. */
+    COPY_OPENING, /* Finds the log's end, reads the manifest, and takes pieces by reference. */
     COPY_PIECES,
     COPY_READY, /* Waits for the next wave of tails. */
     COPY_TAILS,
     COPY_SEALING,
-    COPY_COMMITTING,
     COPY_OVER, /* It is freed once nothing holds it. */
     COPY_STAGES
 };
@@ -60,7 +58,9 @@ enum copy_stage {
 /* A partition that this node fills as its leader, in one epoch. After any error it ends, and
  * another goes on from the log's end. */
 struct copy {
-    struct list link; /* In restorer.stages. */
+    struct procedure procedure;
+    struct procedure progress; /* A child notes the progress, so that appends do not wait. */
+    struct list link;          /* In restorer.stages. */
     struct restorer *restorer;
     struct restore_entry *entry;
     struct partition *partition; /* Counted. */
@@ -71,9 +71,7 @@ struct copy {
     int32_t leader_epoch;
     uint32_t attempt;
     enum copy_stage stage;
-    bool is_busy;      /* An operation of the union runs. */
-    bool is_proposing; /* One proposal at a time, because each names the old value. */
-    bool has_start;
+    bool awaits_look;  /* copies_keep signals the procedure. */
     uint32_t planned;  /* Its extents that the wave has yet to ask for. */
     struct list parts; /* struct download_part, in the order of offsets. */
     struct partition_wait wait;
@@ -81,19 +79,13 @@ struct copy {
     uint32_t next_piece;
     int64_t from_offset; /* The first that the log lacked. */
     int64_t bytes_done, bytes_noted, noted_ms;
-    struct failure failure; /* Why it is over, until that is noted. */
+    struct failure failure; /* The text of the error that ends it, if that has one. */
     bool is_failed;         /* Trying again would not help. */
-    struct buffer *made;    /* These two are the batches of an append of its own. */
-    struct partition_batches batches;
-    struct proposal proposal;
     union {
-        struct manifest_load load;
-        struct tiers_adoption adoption;
         struct partition_replica_append append;
         struct partition_deletion deletion;
         struct partition_truncation truncation;
     };
-    enum { COPY_LOADS, COPY_ADOPTS, COPY_WRITES } operation;
 };
 
 /* The batches of one partition in a download. */
@@ -110,9 +102,9 @@ struct download_part {
 
 /* A piece, or a range of a tail. */
 struct download {
+    struct procedure procedure;
     struct restorer *restorer;
     struct bucket_request request;
-    struct work work;
     bool is_piece;
     struct log_piece piece;
     bool is_ready; /* It has arrived and is checked, or has failed. */
@@ -135,6 +127,7 @@ struct restorer {
     struct timer timer;
     struct task pump;
     struct restore_plan plan;
+    struct procedure plan_loader;
     struct list orders; /* struct restore_order. */
 
     /* Of the controller. */
@@ -244,48 +237,52 @@ void refill_catalog(struct restorer *restorer);
 
 /* ---- refill_log.c: a leader's part ---- */
 
-/* Sets the copy's row, and the offset to read from. False: the copy waits, or has failed. */
-bool refill_begin(struct copy *copy);
+/* Sets the copy's row, and the offset to read from. With *ret_needs_mark the caller first notes
+ * that the log lacks records, and then calls again. */
+enum error refill_begin(struct copy *copy, bool *ret_needs_mark);
 /* Moves that offset behind the pieces that the log has. */
 void refill_skip_pieces(struct copy *copy);
-/* False: the log differs from the part and is being cut, or the copy has failed. */
-bool refill_compare(struct copy *copy, const struct download_part *part);
+/* Cuts the log where it differs from the part. */
+enum error refill_compare_await(struct copy *copy, const struct download_part *part);
 
 /* ---- groups.c ---- */
 
-/* Goes on giving groups their offsets of one topic. True: that is over, and the remark names those
- * that got none. */
+/* Starts to give groups their offsets of one topic, unless that has begun. True: it is over, and
+ * the remark names the groups that got none. */
 bool groups_restore(struct restorer *restorer, struct failure *ret_remark);
 /* Why that waits; code NONE: it does not. */
 struct failure groups_failure(const struct restorer *restorer);
-/* Ends it when the job has moved on, or this node is no longer the controller. */
+/* Cancels it when the job has moved on, or this node is no longer the controller. */
 void groups_keep(struct restorer *restorer);
 bool groups_idle(const struct restorer *restorer);
 
-/* ---- copy.c, seal.c ---- */
+/* ---- copy.c, seal.c: the awaits run in copy.procedure ---- */
 
-/* Begins and ends copies as the catalog says, and notes their progress. */
+/* Queues and cancels copies as the catalog says, and notes their progress. */
 void copies_keep(struct restorer *restorer);
+/* Starts the procedure of a queued copy. */
+void copy_start(struct copy *copy);
 void copy_move(struct copy *copy, enum copy_stage stage);
-/* Does what can be done now. It may free the copy. */
-void copy_step(struct copy *copy);
-/* `failure` may be NULL. */
-void copy_fail(struct copy *copy, enum error error, const struct failure *failure);
-/* Reports an object that cannot be read, and its offsets. True: the job leaves it out. Else the
- * copy is over. */
-bool copy_skips(struct copy *copy, enum error error, const struct failure *failure,
-                int64_t from_offset, int64_t to_offset);
-/* False: the copy waits for its log, or has failed. Makes no log. */
-bool copy_offsets(struct copy *copy, struct partition_offsets *ret_offsets);
-void copy_wait(struct copy *copy);
-void copy_append(struct copy *copy);
-void copy_propose(struct copy *copy, const char *kind, const char *value);
-/* Notes the copy's progress, or its failure. */
-void copy_mark(struct copy *copy);
+void copy_free_if_unused(struct copy *copy);
+/* Gives the extents in tails that the copy needs, and none after an error. */
+enum error copy_extents(const struct copy *copy, const struct checkpoint_extent **ret_extents,
+                        uint32_t *ret_count, struct failure *failure);
+/* Waits until the log is open, but makes no log. INTERRUPTED: the copy is no longer wanted. */
+enum error copy_offsets_await(struct copy *copy, struct partition_offsets *ret_offsets);
+/* Waits until the partition changes, or the restorer looks at the catalog again. */
+enum error copy_change_await(struct copy *copy);
+enum error copy_append_await(struct copy *copy, const struct partition_batches *batches);
+/* Proposes a note of the partition, and waits for the restorer's next look. The proposal may be
+ * lost, so the caller repeats this until the catalog has the note. */
+enum error copy_note_await(struct copy *copy, const char *kind, const char *value);
 /* Appends an empty batch that takes the log's end from `end_offset` to `to_offset`. */
-void seal_gap(struct copy *copy, int64_t end_offset, int64_t to_offset, int32_t leader_epoch);
-void seal_step(struct copy *copy);
-void seal_commit(struct copy *copy);
+enum error seal_gap_await(struct copy *copy, int64_t end_offset, int64_t to_offset,
+                          int32_t leader_epoch);
+/* Appends the batches that a restore makes itself. */
+enum error seal_await(struct copy *copy);
+/* Opens the partition once its log would survive this node. That cancels the copy, so the result is
+ * INTERRUPTED then. */
+enum error seal_commit_await(struct copy *copy);
 
 /* ---- download.c ---- */
 

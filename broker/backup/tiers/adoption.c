@@ -20,65 +20,74 @@ enum {
 struct job {
     struct list link;
     struct tiers *tiers;
-    struct partition *partition; /* Counted. */
+    struct procedure *procedure; /* A follower's is started only when it gets its turn. */
+    struct partition *partition;
     int32_t leader_epoch;
-    struct tiers_adoption *leader; /* One of these two is set. */
-    struct partition_catch_up *follower;
-    struct manifest_load load;
-    struct bucket_request request;
     struct partition_adoption adoption;
     struct failure failure;
-    struct timer timer;
-    bool is_running;
     bool has_turn;
-    bool is_cancelled;
 };
 
-static void jobs_start(struct tiers *tiers);
+struct follower {
+    struct procedure procedure;
+    struct job job;
+    struct partition_catch_up *catch_up;
+};
 
-static void leader_told(struct task *task)
-{
-    struct tiers_adoption *adoption = container_of(task, struct tiers_adoption, task);
-    adoption->done(adoption);
-}
+static procedure_function follower_run, follower_ended;
 
-static void job_end(struct job *job, enum error error)
+static void turns_give(struct tiers *tiers)
 {
-    struct tiers *tiers = job->tiers;
-    struct executor *executor = tiers->backup->broker->executor;
-    if (job->leader != NULL) {
-        if (error != ERROR_NONE && job->failure.code == ERROR_NONE)
-            (void)failure_at(&job->failure, error, "begin behind pieces");
-        job->leader->error = error;
-        job->leader->failure = job->failure;
-        job->leader->implementation = NULL;
-        executor_post(executor, &job->leader->task);
-    } else {
-        if (error == ERROR_NONE || job->failure.code != ERROR_NONE)
-            backup_trouble(tiers->backup, BACKUP_JOB_READS,
-                           error == ERROR_NONE ? NULL : &job->failure);
-        job->follower->error = error;
-        executor_post(executor, &job->follower->task);
+    for (struct list *link; !tiers->backup->is_stopped && tiers->adoption_turns < RUNNING_MAX &&
+                            (link = list_take(&tiers->adoptions_waiting)) != NULL;) {
+        struct job *job = container_of(link, struct job, link);
+        list_push(&tiers->adoptions_running, link);
+        tiers->adoption_turns++;
+        job->has_turn = true;
+        if (procedure_is_running(job->procedure))
+            procedure_signal(job->procedure);
+        else
+            procedure_start(job->procedure, tiers->backup->broker->executor, follower_run,
+                            follower_ended);
     }
-    tiers->adoption_turns -= job->has_turn;
-    list_remove(&job->link);
-    bucket_request_done(&job->request);
-    manifest_free(job->load.manifest);
-    partition_unref(job->partition);
-    memory_free(job);
-    jobs_start(tiers);
 }
 
-/* False: the job has ended. */
-static bool goes_on(struct job *job, enum error error, const struct failure *failure)
+static void turn_end(struct job *job)
 {
-    if (error == ERROR_NONE && !job->is_cancelled)
-        return true;
-    if (!job->is_cancelled)
-        job->failure = *failure;
-    job_end(job, job->is_cancelled ? ERROR_INTERRUPTED : error);
-    return false;
+    job->tiers->adoption_turns -= job->has_turn;
+    list_remove(&job->link);
+    turns_give(job->tiers);
 }
+
+static void adopted(struct partition_truncation *truncation)
+{
+    procedure_resume(container_of(truncation, struct job, adoption.truncation)->procedure);
+}
+
+static enum error adopt_await(struct procedure *self, struct job *job)
+{
+    struct partition_adoption *adoption = &job->adoption;
+    struct bucket_request get;
+    piece_request_init(&get, job->tiers->backup->bucket,
+                       &adoption->pieces[adoption->piece_count - 1]);
+    enum error error = bucket_await(self, &get);
+    job->failure = get.failure;
+    if (error == ERROR_NONE) {
+        adoption->last_payload = slice_from(get.body->data, get.body->size);
+        adoption->truncation.done = adopted;
+        partition_adopt(job->partition, job->leader_epoch, adoption);
+        error = operation_await(self, NULL, NULL);
+        if (error == ERROR_NONE)
+            error = adoption->truncation.error;
+        if (error == ERROR_CORRUPT_MESSAGE)
+            (void)failure_because(&job->failure, error,
+                                  "%s is not the piece that its manifest describes", get.key);
+    }
+    bucket_request_done(&get);
+    return error;
+}
+
+/* ---- a leader ---- */
 
 struct isr_count {
     int64_t end_offset;
@@ -96,184 +105,133 @@ static void replica_count(void *context, const struct partition_replica_view *vi
 
 /* The high watermark is at the end of the pieces at once. A restore that went by it would be over
  * while a replica with an empty log could still be elected. */
-static void followers_await(struct timer *timer)
+static enum error followers_await(struct procedure *self, const struct job *job, int64_t end_offset)
 {
-    struct job *job = container_of(timer, struct job, timer);
-    const struct partition_adoption *adoption = &job->adoption;
-    struct isr_count count = {.end_offset = adoption->pieces[adoption->piece_count - 1].end_offset};
-    if (!goes_on(job, ERROR_NONE, NULL))
-        return;
-    partition_replica_each(job->partition, replica_count, &count);
-    bool is_enough = count.in_sync == count.replicas ||
-                     count.in_sync >= partition_config(job->partition)->min_insync_replicas;
-    if (partition_deleted(job->partition) || !partition_restores(job->partition) ||
-        partition_leader_epoch(job->partition) != job->leader_epoch)
-        job_end(job, ERROR_FENCED_LEADER_EPOCH);
-    else if (is_enough && !count.lacks)
-        job_end(job, ERROR_NONE);
-    else
-        executor_timer_start(job->tiers->backup->broker->executor, timer, FOLLOWERS_POLL_MS);
+    do {
+        struct isr_count count = {.end_offset = end_offset};
+        partition_replica_each(job->partition, replica_count, &count);
+        bool is_enough = count.in_sync == count.replicas ||
+                         count.in_sync >= partition_config(job->partition)->min_insync_replicas;
+        if (partition_deleted(job->partition) || !partition_restores(job->partition) ||
+            partition_leader_epoch(job->partition) != job->leader_epoch)
+            return ERROR_FENCED_LEADER_EPOCH;
+        if (is_enough && !count.lacks)
+            return ERROR_NONE;
+    } while (pause_await(self, FOLLOWERS_POLL_MS) == ERROR_NONE);
+    return procedure_error(self);
 }
 
-static void adopted(struct partition_truncation *truncation)
+enum error tiers_adoption_await(struct procedure *self, const struct tiers_adoption *adoption,
+                                struct failure *ret_failure)
 {
-    struct job *job = container_of(truncation, struct job, adoption.truncation);
-    if (truncation->error == ERROR_CORRUPT_MESSAGE)
-        (void)failure_because(&job->failure, truncation->error,
-                              "%s is not the piece that its manifest describes", job->request.key);
-    if (truncation->error != ERROR_NONE || job->leader == NULL) {
-        job_end(job, truncation->error);
-        return;
-    }
-    /* Its turn is over: two nodes may each follow the partitions that the other one restores. */
-    struct tiers *tiers = job->tiers;
-    bucket_request_done(&job->request);
-    job->has_turn = false;
-    tiers->adoption_turns--;
-    job->timer.fire = followers_await;
-    followers_await(&job->timer);
-    jobs_start(tiers);
+    ASSERT(adoption->piece_count > 0);
+    struct job job = {.tiers = adoption->backup->tiers,
+                      .procedure = self,
+                      .partition = adoption->partition,
+                      .leader_epoch = adoption->leader_epoch,
+                      .adoption = {.pieces = adoption->pieces,
+                                   .piece_count = adoption->piece_count,
+                                   .start_offset = adoption->start_offset}};
+    list_push(&job.tiers->adoptions_waiting, &job.link);
+    turns_give(job.tiers);
+    enum error error = ERROR_NONE;
+    while (error == ERROR_NONE && !job.has_turn)
+        error = signal_await(self, PROCEDURE_FOREVER);
+    if (error == ERROR_NONE)
+        error = adopt_await(self, &job);
+    /* The turn ends here: two nodes may each follow the partitions that the other one restores. */
+    turn_end(&job);
+    if (error == ERROR_NONE)
+        error = followers_await(self, &job, adoption->pieces[adoption->piece_count - 1].end_offset);
+    if (error != ERROR_NONE && job.failure.code == ERROR_NONE)
+        (void)failure_at(&job.failure, error, "begin behind pieces");
+    *ret_failure = job.failure;
+    return error;
 }
 
-static void piece_got(struct bucket_request *request)
-{
-    struct job *job = container_of(request, struct job, request);
-    if (!goes_on(job, request->error, &request->failure))
-        return;
-    job->adoption.last_payload = slice_from(request->body->data, request->body->size);
-    job->adoption.truncation.done = adopted;
-    partition_adopt(job->partition, job->leader_epoch, &job->adoption);
-}
-
-static void piece_get(struct job *job)
-{
-    const struct partition_adoption *adoption = &job->adoption;
-    piece_request_init(&job->request, job->tiers->backup->bucket,
-                       &adoption->pieces[adoption->piece_count - 1]);
-    job->request.done = piece_got;
-    bucket_start(&job->request);
-}
+/* ---- a follower ---- */
 
 /* Only the pieces that the leader reads from: later ones may be of a history that an election has
  * cut off. */
-static void manifest_loaded(struct manifest_load *load)
+static enum error pieces_choose(const struct manifest *manifest,
+                                const struct partition_catch_up *catch_up,
+                                struct partition_adoption *ret_adoption)
 {
-    struct job *job = container_of(load, struct job, load);
-    if (!goes_on(job, load->error, &load->failure))
-        return;
-    const struct log_piece *pieces = load->manifest->pieces;
-    uint32_t first = 0, end = load->manifest->piece_count;
-    while (end > 0 && pieces[end - 1].base_offset >= job->follower->local_start)
+    uint32_t first = 0, end = manifest->piece_count;
+    while (end > 0 && manifest->pieces[end - 1].base_offset >= catch_up->local_start)
         end--;
-    while (first < end && pieces[first].end_offset <= job->follower->start_offset)
+    while (first < end && manifest->pieces[first].end_offset <= catch_up->start_offset)
         first++;
-    if (first == end) {
-        job_end(job, ERROR_OFFSET_NOT_AVAILABLE);
-        return;
-    }
-    job->adoption.pieces = pieces + first;
-    job->adoption.piece_count = end - first;
-    piece_get(job);
-}
-
-/* With a manifest that begins later this replica would lack records that the leader serves. */
-static void manifest_read(struct job *job)
-{
-    struct backup *backup = job->tiers->backup;
-    struct uuid id = partition_topic_id(job->partition);
-    struct manifest_head head =
-        manifest_head_of(backup->broker->catalog, &id, partition_index(job->partition));
-    if (head.start_offset > job->follower->start_offset ||
-        head.end_offset < job->follower->local_start)
-        head = (struct manifest_head){0}; /* Which gives no pieces. */
-    job->load =
-        (struct manifest_load){.bucket = backup->bucket, .head = head, .done = manifest_loaded};
-    manifest_load_start(&job->load);
-}
-
-static void jobs_start(struct tiers *tiers)
-{
-    for (struct list *link; !tiers->backup->is_stopped && tiers->adoption_turns < RUNNING_MAX &&
-                            (link = list_take(&tiers->adoptions_waiting)) != NULL;) {
-        struct job *job = container_of(link, struct job, link);
-        list_push(&tiers->adoptions_running, link);
-        tiers->adoption_turns++;
-        job->is_running = job->has_turn = true;
-        if (job->leader != NULL)
-            piece_get(job);
-        else
-            manifest_read(job);
-    }
-}
-
-static enum error job_new(struct tiers *tiers, struct partition *partition, int32_t leader_epoch,
-                          struct job **ret_job)
-{
-    if (tiers->backup->is_stopped)
-        return ERROR_CLOSING;
-    struct job *job = memory_allocate(sizeof *job);
-    if (job == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    job->tiers = tiers;
-    job->partition = partition_ref(partition);
-    job->leader_epoch = leader_epoch;
-    list_push(&tiers->adoptions_waiting, &job->link);
-    *ret_job = job;
+    if (first == end)
+        return ERROR_OFFSET_NOT_AVAILABLE;
+    *ret_adoption = (struct partition_adoption){.pieces = manifest->pieces + first,
+                                                .piece_count = end - first,
+                                                .start_offset = catch_up->start_offset};
     return ERROR_NONE;
 }
 
-static void job_cancel(struct job *job)
+static void follower_run(struct procedure *self)
 {
-    job->is_cancelled = true;
-    manifest_load_cancel(&job->load);
-    bucket_cancel(&job->request);
-    if (!job->is_running)
-        job_end(job, ERROR_INTERRUPTED);
+    struct follower *follower = container_of(self, struct follower, procedure);
+    struct partition_catch_up *catch_up = follower->catch_up;
+    struct job *job = &follower->job;
+    struct backup *backup = job->tiers->backup;
+    struct uuid id = partition_topic_id(job->partition);
+    struct manifest_load load = {
+        .bucket = backup->bucket,
+        .head = manifest_head_of(backup->broker->catalog, &id, partition_index(job->partition))};
+    enum error error = ERROR_OFFSET_NOT_AVAILABLE;
+    /* With a manifest that begins later this replica would lack records that the leader serves. */
+    if (load.head.start_offset <= catch_up->start_offset &&
+        load.head.end_offset >= catch_up->local_start)
+        error = manifest_load_await(self, &load, &job->failure);
+    if (error == ERROR_NONE)
+        error = pieces_choose(load.manifest, catch_up, &job->adoption);
+    if (error == ERROR_NONE)
+        error = adopt_await(self, job);
+    if (error == ERROR_NONE || job->failure.code != ERROR_NONE)
+        backup_trouble(backup, BACKUP_JOB_READS, error == ERROR_NONE ? NULL : &job->failure);
+    manifest_free(load.manifest);
+    catch_up->error = error;
+}
+
+static void follower_ended(struct procedure *procedure)
+{
+    struct follower *follower = container_of(procedure, struct follower, procedure);
+    executor_post(follower->job.tiers->backup->broker->executor, &follower->catch_up->task);
+    turn_end(&follower->job);
+    partition_unref(follower->job.partition);
+    memory_free(follower);
 }
 
 void adoption_catch_up(struct partition_tiers *seam, struct partition_catch_up *catch_up)
 {
     struct tiers *tiers = container_of(seam, struct tiers, seam);
-    struct job *job;
-    catch_up->error = job_new(tiers, catch_up->partition, catch_up->leader_epoch, &job);
-    if (catch_up->error != ERROR_NONE) {
+    struct follower *follower =
+        tiers->backup->is_stopped ? NULL : memory_allocate(sizeof *follower);
+    if (follower == NULL) {
+        catch_up->error = tiers->backup->is_stopped ? ERROR_CLOSING : ERROR_OUT_OF_MEMORY;
         executor_post(tiers->backup->broker->executor, &catch_up->task);
         return;
     }
-    job->follower = catch_up;
-    job->adoption.start_offset = catch_up->start_offset;
-    jobs_start(tiers);
-}
-
-void tiers_adoption_start(struct tiers_adoption *adoption)
-{
-    struct tiers *tiers = adoption->backup->tiers;
-    struct job *job;
-    ASSERT(adoption->piece_count > 0);
-    adoption->task.run = leader_told;
-    adoption->error = job_new(tiers, adoption->partition, adoption->leader_epoch, &job);
-    if (adoption->error != ERROR_NONE) {
-        (void)failure_at(&adoption->failure, adoption->error, "begin behind pieces");
-        executor_post(tiers->backup->broker->executor, &adoption->task);
-        return;
-    }
-    adoption->implementation = job;
-    job->leader = adoption;
-    job->adoption = (struct partition_adoption){.pieces = adoption->pieces,
-                                                .piece_count = adoption->piece_count,
-                                                .start_offset = adoption->start_offset};
-    jobs_start(tiers);
-}
-
-void tiers_adoption_cancel(struct tiers_adoption *adoption)
-{
-    if (adoption->implementation != NULL)
-        job_cancel(adoption->implementation);
+    catch_up->error = ERROR_INTERRUPTED; /* This stays if the node stops before the turn comes. */
+    follower->catch_up = catch_up;
+    follower->job = (struct job){.tiers = tiers,
+                                 .procedure = &follower->procedure,
+                                 .partition = partition_ref(catch_up->partition),
+                                 .leader_epoch = catch_up->leader_epoch};
+    list_push(&tiers->adoptions_waiting, &follower->job.link);
+    turns_give(tiers);
 }
 
 void adoptions_stop(struct tiers *tiers)
 {
     list_for_each_safe(link, &tiers->adoptions_waiting)
-        job_cancel(container_of(link, struct job, link));
-    list_for_each(link, &tiers->adoptions_running) job_cancel(container_of(link, struct job, link));
+    {
+        struct procedure *procedure = container_of(link, struct job, link)->procedure;
+        if (!procedure_is_running(procedure))
+            follower_ended(procedure);
+    }
+    list_for_each(link, &tiers->adoptions_running)
+        procedure_cancel(container_of(link, struct job, link)->procedure);
 }
