@@ -31,8 +31,8 @@ struct part {
 
 /* Reads one piece, or one run of parts that lie in the same tail. */
 struct lane {
+    struct procedure procedure;
     struct verifying *verifying;
-    bool is_busy;
     struct bucket_request request;
     size_t bytes;
     const struct checkpoint_row *row;
@@ -42,38 +42,30 @@ struct lane {
     uint64_t records;
 };
 
-struct row_walk {
-    struct verifying *verifying;
-    const struct checkpoint_row *row; /* NULL: the walk is free. */
-    struct manifest_load load;
-    bool is_loading;
-    uint32_t next_piece;
+struct lane_waiter {
+    struct list link;
+    struct procedure *procedure;
 };
 
 struct verifying {
     struct backup_verify *verify;
     struct sound *sound;
-    struct checkpoint_load load;
+    const struct checkpoint_name *name;
+    struct checkpoint *checkpoint;
     struct catalog *catalog;
     struct checkpoint_extents extents;
-    uint64_t faults_before; /* This checkpoint. */
     struct part *parts;
-    size_t part_count, next_part;
-    uint32_t next_row;
+    size_t part_count;
     size_t bytes_in_flight;
     struct lane lanes[LANES];
-    struct row_walk walks[LANES];
+    struct list lane_waiters;
 };
-
-static void pump(struct verifying *verifying);
-static void checkpoint_next(struct verifying *verifying);
 
 /* ---- findings ---- */
 
 /* Ends the run without a verdict. */
-static void give_up(struct verifying *verifying, enum error error, const struct failure *failure)
+static void give_up(struct backup_verify *verify, enum error error, const struct failure *failure)
 {
-    struct backup_verify *verify = verifying->verify;
     if (verify->error != ERROR_NONE)
         return;
     verify->error = error;
@@ -81,12 +73,7 @@ static void give_up(struct verifying *verifying, enum error error, const struct 
         verify->failure = *failure;
     else
         (void)failure_at(&verify->failure, error, "verify");
-    checkpoint_load_cancel(&verifying->load);
-    checkpoint_extents_cancel(&verifying->extents);
-    for (size_t i = 0; i < LANES; i++) {
-        bucket_cancel(&verifying->lanes[i].request);
-        manifest_load_cancel(&verifying->walks[i].load);
-    }
+    procedure_cancel(&verify->procedure);
 }
 
 /* `row` may be NULL. An error that says nothing about the object ends the run. */
@@ -96,10 +83,10 @@ static void found(struct verifying *verifying, const struct checkpoint_row *row,
     struct backup_verify *verify = verifying->verify;
     if (error != ERROR_NOT_FOUND && error != ERROR_CORRUPT_MESSAGE && error != ERROR_MALFORMED &&
         error != ERROR_TOO_LARGE)
-        give_up(verifying, error, failure);
+        give_up(verify, error, failure);
     if (verify->error != ERROR_NONE)
         return;
-    struct verify_fault fault = {.checkpoint = &verifying->load.name, .failure = *failure};
+    struct verify_fault fault = {.checkpoint = verifying->name, .failure = *failure};
     fault.failure.code = error == ERROR_NOT_FOUND ? error : ERROR_CORRUPT_MESSAGE;
     if (row != NULL) {
         fault.topic = catalog_held_find_id(verifying->catalog, &row->topic_id)->name;
@@ -213,7 +200,7 @@ static void run_arrived(struct bucket_request *request)
 
 static struct uuid tail_of(const struct verifying *verifying, const struct part *part)
 {
-    return verifying->load.checkpoint->tails[part->extent->tail].id;
+    return verifying->checkpoint->tails[part->extent->tail].id;
 }
 
 static void part_end(struct lane *lane, const struct part *part)
@@ -233,12 +220,13 @@ static void part_end(struct lane *lane, const struct part *part)
               &failure);
 }
 
-static void lane_ended(struct bucket_request *request)
+static void lane_run(struct procedure *self)
 {
-    struct lane *lane = container_of(request, struct lane, request);
+    struct lane *lane = container_of(self, struct lane, procedure);
+    struct bucket_request *request = &lane->request;
     struct verifying *verifying = lane->verifying;
     struct backup_verify *verify = verifying->verify;
-    if (request->error == ERROR_NOT_FOUND) {
+    if (bucket_await(self, request) == ERROR_NOT_FOUND) {
         request->failure = (struct failure){0};
         (void)failure_because(&request->failure, ERROR_NOT_FOUND, "%s is missing", request->key);
     }
@@ -255,38 +243,52 @@ static void lane_ended(struct bucket_request *request)
     }
     verify->records += lane->records;
     verifying->bytes_in_flight -= lane->bytes;
-    lane->is_busy = false;
     bucket_request_done(request);
-    pump(verifying);
+    list_for_each(link, &verifying->lane_waiters)
+        procedure_signal(container_of(link, struct lane_waiter, link)->procedure);
 }
 
 /* NULL: all are busy, or too much memory is in use. */
-static struct lane *lane_take(struct verifying *verifying, size_t bytes, const char *key)
+static struct lane *lane_find(struct verifying *verifying, size_t bytes)
 {
     size_t limit = verifying->verify->memory_bytes;
     if (verifying->bytes_in_flight > 0 &&
         verifying->bytes_in_flight + bytes > (limit == 0 ? MEMORY_BYTES : limit))
         return NULL;
-    for (struct lane *lane = verifying->lanes; lane < verifying->lanes + LANES; lane++) {
-        if (lane->is_busy)
-            continue;
-        *lane = (struct lane){.verifying = verifying, .is_busy = true, .bytes = bytes};
-        verifying->bytes_in_flight += bytes;
-        bucket_request_init(&lane->request, verifying->verify->bucket, BUCKET_GET, key);
-        lane->request.size = bytes;
-        lane->request.done = lane_ended;
-        return lane;
-    }
+    for (struct lane *lane = verifying->lanes; lane < verifying->lanes + LANES; lane++)
+        if (!procedure_is_running(&lane->procedure))
+            return lane;
     return NULL;
 }
 
-/* One request serves many partitions, so the requests grow with the bytes only. */
-static bool run_start(struct verifying *verifying)
+/* The caller completes the lane, which begins at the next await. NULL: the run was given up. */
+static struct lane *lane_start_await(struct procedure *self, struct verifying *verifying,
+                                     size_t bytes, const char *key)
 {
-    struct part *first = &verifying->parts[verifying->next_part];
+    struct lane_waiter waiter = {.procedure = self};
+    struct lane *lane = NULL;
+    list_push(&verifying->lane_waiters, &waiter.link);
+    while (procedure_error(self) == ERROR_NONE && (lane = lane_find(verifying, bytes)) == NULL)
+        (void)signal_await(self, PROCEDURE_FOREVER);
+    list_remove(&waiter.link);
+    if (lane == NULL)
+        return NULL;
+    *lane = (struct lane){.verifying = verifying, .bytes = bytes};
+    verifying->bytes_in_flight += bytes;
+    bucket_request_init(&lane->request, verifying->verify->bucket, BUCKET_GET, key);
+    lane->request.size = bytes;
+    procedure_start_child(&lane->procedure, &verifying->verify->procedure, lane_run, NULL);
+    return lane;
+}
+
+/* One request serves many partitions, so the requests grow with the bytes only. Returns the number
+ * of parts that it has taken. */
+static size_t run_start_await(struct procedure *self, struct verifying *verifying, size_t index)
+{
+    struct part *first = &verifying->parts[index];
     uint64_t position = first->extent->extent.position, end = position;
     size_t count = 0;
-    for (; verifying->next_part + count < verifying->part_count; count++) {
+    for (; index + count < verifying->part_count; count++) {
         const struct checkpoint_extent *next = first[count].extent;
         uint64_t next_end = (uint64_t)next->extent.position + next->extent.size;
         if (count > 0 && (next->tail != first->extent->tail || next_end - position > RUN_BYTES))
@@ -295,70 +297,38 @@ static bool run_start(struct verifying *verifying)
     }
     char key[BUCKET_KEY_BYTES];
     struct uuid id = tail_of(verifying, first);
-    object_key(OBJECT_TAIL, &verifying->load.name.generation, &id, key);
-    struct lane *lane = lane_take(verifying, end - position, key);
+    object_key(OBJECT_TAIL, &verifying->name->generation, &id, key);
+    struct lane *lane = lane_start_await(self, verifying, end - position, key);
     if (lane == NULL)
-        return false;
-    verifying->next_part += count;
+        return 0;
     lane->parts = first;
     lane->part_count = count;
     lane->request.is_range = true;
     lane->request.position = position;
     lane->request.arrived = run_arrived;
-    bucket_start(&lane->request);
-    return true;
+    return count;
 }
 
 /* ---- manifests ---- */
 
-/* True: every piece has been begun. */
-static bool pieces_start(struct row_walk *walk)
+static void pieces_start_await(struct procedure *self, struct verifying *verifying,
+                               const struct checkpoint_row *row, const struct manifest *manifest)
 {
-    struct verifying *verifying = walk->verifying;
-    const struct manifest *manifest = walk->load.manifest;
-    if (manifest == NULL || verifying->verify->needs != NULL)
-        return true;
-    for (; walk->next_piece < manifest->piece_count; walk->next_piece++) {
-        const struct log_piece *piece = &manifest->pieces[walk->next_piece];
-        if (piece->end_offset <= walk->row->start_offset || is_sound(verifying, piece->id, 0)) {
+    for (uint32_t i = 0; i < manifest->piece_count; i++) {
+        const struct log_piece *piece = &manifest->pieces[i];
+        if (piece->end_offset <= row->start_offset || is_sound(verifying, piece->id, 0)) {
             verifying->verify->expected_bytes -= piece->batch_bytes;
             continue;
         }
         char key[BUCKET_KEY_BYTES];
         object_key(OBJECT_PIECE, &piece->generation, &piece->id, key);
-        struct lane *lane = lane_take(verifying, piece->object_bytes, key);
+        struct lane *lane = lane_start_await(self, verifying, piece->object_bytes, key);
         if (lane == NULL)
-            return false;
-        lane->row = walk->row;
+            return;
+        lane->row = row;
         lane->piece = *piece;
         lane->request.arrived = piece_arrived;
-        bucket_start(&lane->request);
     }
-    return true;
-}
-
-static void manifest_came(struct manifest_load *load)
-{
-    struct row_walk *walk = container_of(load, struct row_walk, load);
-    const struct checkpoint_row *row = walk->row;
-    struct backup_verify *verify = walk->verifying->verify;
-    int64_t next = row->start_offset;
-    walk->is_loading = false;
-    if (verify->needs != NULL)
-        verify->needs(verify, &walk->verifying->load.name, &row->manifest.generation);
-    for (uint32_t i = 0; load->error == ERROR_NONE && i < load->manifest->piece_count; i++) {
-        const struct log_piece *piece = &load->manifest->pieces[i];
-        if (verify->needs != NULL)
-            verify->needs(verify, &walk->verifying->load.name, &piece->generation);
-        if (piece->base_offset > next)
-            gap_found(walk->verifying, row, next, piece->base_offset);
-        next = piece->end_offset > next ? piece->end_offset : next;
-    }
-    if (load->error != ERROR_NONE)
-        found(walk->verifying, row, next, row->manifest.end_offset, load->error, &load->failure);
-    else if (next < row->manifest.end_offset)
-        gap_found(walk->verifying, row, next, row->manifest.end_offset);
-    pump(walk->verifying);
 }
 
 static bool needs_manifest(const struct verifying *verifying, const struct checkpoint_row *row)
@@ -367,64 +337,38 @@ static bool needs_manifest(const struct verifying *verifying, const struct check
            !is_sound(verifying, row->manifest.id, row->start_offset);
 }
 
-/* Moves the walk on as far as it can go now. True: it still has work. */
-static bool walk_advance(struct verifying *verifying, struct row_walk *walk)
+static enum error manifest_verify_await(struct procedure *self, void *context, size_t index)
 {
-    const struct checkpoint *checkpoint = verifying->load.checkpoint;
-    bool goes_on = verifying->verify->error == ERROR_NONE;
-    if (walk->is_loading || (walk->row != NULL && goes_on && !pieces_start(walk)))
-        return true;
-    manifest_free(walk->load.manifest);
-    *walk = (struct row_walk){.verifying = verifying};
-    while (goes_on && verifying->next_row < checkpoint->row_count) {
-        const struct checkpoint_row *row = &checkpoint->rows[verifying->next_row++];
-        if (!needs_manifest(verifying, row))
-            continue;
-        walk->row = row;
-        walk->is_loading = true;
-        walk->load = (struct manifest_load){
-            .bucket = verifying->verify->bucket, .head = row->manifest, .done = manifest_came};
-        manifest_load_start(&walk->load);
-        return true;
+    struct verifying *verifying = context;
+    struct backup_verify *verify = verifying->verify;
+    const struct checkpoint_row *row = &verifying->checkpoint->rows[index];
+    if (!needs_manifest(verifying, row))
+        return ERROR_NONE;
+    struct manifest_load load = {.bucket = verify->bucket, .head = row->manifest};
+    struct failure failure;
+    enum error error = manifest_load_await(self, &load, &failure);
+    int64_t next = row->start_offset;
+    if (verify->needs != NULL)
+        verify->needs(verify, verifying->name, &row->manifest.generation);
+    for (uint32_t i = 0; error == ERROR_NONE && i < load.manifest->piece_count; i++) {
+        const struct log_piece *piece = &load.manifest->pieces[i];
+        if (verify->needs != NULL)
+            verify->needs(verify, verifying->name, &piece->generation);
+        if (piece->base_offset > next)
+            gap_found(verifying, row, next, piece->base_offset);
+        next = piece->end_offset > next ? piece->end_offset : next;
     }
-    return false;
+    if (error != ERROR_NONE)
+        found(verifying, row, next, row->manifest.end_offset, error, &failure);
+    else if (next < row->manifest.end_offset)
+        gap_found(verifying, row, next, row->manifest.end_offset);
+    if (error == ERROR_NONE && verify->needs == NULL)
+        pieces_start_await(self, verifying, row, load.manifest);
+    manifest_free(load.manifest);
+    return verify->error;
 }
 
 /* ---- checkpoints ---- */
-
-static void checkpoint_end(struct verifying *verifying)
-{
-    struct backup_verify *verify = verifying->verify;
-    const struct checkpoint *checkpoint = verifying->load.checkpoint;
-    bool is_clean = verify->error == ERROR_NONE && verify->fault_count == verifying->faults_before;
-    for (uint32_t i = 0; is_clean && i < checkpoint->row_count; i++)
-        sound_note(verifying, checkpoint->rows[i].manifest.id, checkpoint->rows[i].start_offset);
-    memory_free(verifying->parts);
-    verifying->parts = NULL;
-    verifying->part_count = verifying->next_part = verifying->next_row = 0;
-    checkpoint_extents_done(&verifying->extents);
-    verifying->extents = (struct checkpoint_extents){0};
-    checkpoint_free(verifying->load.checkpoint);
-    verifying->load.checkpoint = NULL;
-    catalog_free(verifying->catalog);
-    verifying->catalog = NULL;
-    verify->checkpoints_done += verify->error == ERROR_NONE;
-    checkpoint_next(verifying);
-}
-
-static void pump(struct verifying *verifying)
-{
-    bool is_busy = false;
-    while (verifying->verify->error == ERROR_NONE && verifying->next_part < verifying->part_count &&
-           run_start(verifying))
-        continue;
-    for (size_t i = 0; i < LANES; i++)
-        is_busy = walk_advance(verifying, &verifying->walks[i]) || is_busy;
-    for (size_t i = 0; i < LANES; i++)
-        is_busy = is_busy || verifying->lanes[i].is_busy;
-    if (!is_busy)
-        checkpoint_end(verifying);
-}
 
 static int part_compare(const void *left, const void *right)
 {
@@ -466,14 +410,19 @@ static void row_plan(struct verifying *verifying, const struct checkpoint_row *r
         gap_found(verifying, row, next, row->end_offset);
 }
 
-static void extents_came(struct checkpoint_extents *extents)
+static void tails_start_await(struct procedure *self, struct verifying *verifying)
 {
-    struct verifying *verifying = container_of(extents, struct verifying, extents);
-    const struct checkpoint *checkpoint = extents->checkpoint;
-    if (extents->error != ERROR_NONE)
-        give_up(verifying, extents->error, &extents->failure);
+    struct backup_verify *verify = verifying->verify;
+    const struct checkpoint *checkpoint = verifying->checkpoint;
+    struct checkpoint_extents *extents = &verifying->extents;
+    struct failure failure;
+    enum error error = checkpoint_extents_await(self, extents, &failure);
+    if (error != ERROR_NONE) {
+        give_up(verify, error, &failure);
+        return;
+    }
     size_t total = 0;
-    for (uint32_t i = 0; verifying->verify->error == ERROR_NONE && i < checkpoint->row_count; i++) {
+    for (uint32_t i = 0; i < checkpoint->row_count; i++) {
         const struct checkpoint_extent *unused;
         uint32_t count = 0;
         struct failure later = {0}; /* row_plan reports it. */
@@ -483,23 +432,23 @@ static void extents_came(struct checkpoint_extents *extents)
     }
     verifying->parts = memory_allocate_array(total, sizeof *verifying->parts);
     if (verifying->parts == NULL) {
-        give_up(verifying, ERROR_OUT_OF_MEMORY, NULL);
-        checkpoint_end(verifying);
+        give_up(verify, ERROR_OUT_OF_MEMORY, NULL);
         return;
     }
-    for (uint32_t i = 0; verifying->verify->error == ERROR_NONE && i < checkpoint->row_count; i++)
+    for (uint32_t i = 0; verify->error == ERROR_NONE && i < checkpoint->row_count; i++)
         row_plan(verifying, &checkpoint->rows[i]);
     qsort(verifying->parts, verifying->part_count, sizeof *verifying->parts, part_compare);
-    verifying->verify->partitions += checkpoint->row_count;
-    verifying->verify->behind = checkpoint_behind(checkpoint, verifying->catalog, &UUID_ZERO);
-    pump(verifying);
+    verify->partitions += checkpoint->row_count;
+    verify->behind = checkpoint_behind(checkpoint, verifying->catalog, &UUID_ZERO);
+    for (size_t i = 0; i < verifying->part_count && procedure_error(self) == ERROR_NONE;)
+        i += run_start_await(self, verifying, i);
 }
 
 static enum error image_read(struct verifying *verifying, struct failure *failure)
 {
-    const struct checkpoint *checkpoint = verifying->load.checkpoint;
+    const struct checkpoint *checkpoint = verifying->checkpoint;
     char key[BUCKET_KEY_BYTES];
-    checkpoint_key(&verifying->load.name, key);
+    checkpoint_key(verifying->name, key);
     enum error error = catalog_new(verifying->verify->bucket->executor, &verifying->catalog);
     if (error == ERROR_NONE)
         error = catalog_restore(verifying->catalog, checkpoint->image.data, checkpoint->image.size);
@@ -516,73 +465,72 @@ static enum error image_read(struct verifying *verifying, struct failure *failur
     return ERROR_NONE;
 }
 
-static void checkpoint_came(struct checkpoint_load *load)
-{
-    struct verifying *verifying = container_of(load, struct verifying, load);
-    enum error error = load->error;
-    if (error == ERROR_NONE)
-        error = image_read(verifying, &load->failure);
-    if (error != ERROR_NONE)
-        found(verifying, NULL, 0, 0, error, &load->failure);
-    if (error != ERROR_NONE || verifying->verify->error != ERROR_NONE) {
-        checkpoint_end(verifying);
-        return;
-    }
-    if (verifying->verify->needs != NULL) {
-        pump(verifying);
-        return;
-    }
-    verifying->extents = (struct checkpoint_extents){
-        .bucket = load->bucket, .checkpoint = load->checkpoint, .done = extents_came};
-    checkpoint_extents_start(&verifying->extents);
-}
-
-static void tell(struct task *task)
-{
-    struct backup_verify *verify = container_of(task, struct backup_verify, task);
-    verify->done(verify);
-}
-
-static void checkpoint_next(struct verifying *verifying)
+static void objects_verify_await(struct procedure *self, struct verifying *verifying)
 {
     struct backup_verify *verify = verifying->verify;
-    if (verify->error == ERROR_NONE && verify->checkpoints_done < verify->checkpoint_count) {
-        verifying->faults_before = verify->fault_count;
-        verifying->load =
-            (struct checkpoint_load){.bucket = verify->bucket,
-                                     .name = verify->checkpoints[verify->checkpoints_done],
-                                     .done = checkpoint_came};
-        checkpoint_load_start(&verifying->load);
-        return;
+    const struct checkpoint *checkpoint = verifying->checkpoint;
+    uint64_t faults_before = verify->fault_count;
+    verifying->extents =
+        (struct checkpoint_extents){.bucket = verify->bucket, .checkpoint = checkpoint};
+    verifying->parts = NULL;
+    verifying->part_count = 0;
+    if (verify->needs == NULL)
+        tails_start_await(self, verifying);
+    enum error error =
+        each_await(self, checkpoint->row_count, LANES, manifest_verify_await, verifying);
+    if (error != ERROR_NONE)
+        give_up(verify, error, NULL);
+    (void)children_await(self); /* The lanes end. */
+    bool is_clean = verify->error == ERROR_NONE && verify->fault_count == faults_before;
+    for (uint32_t i = 0; is_clean && i < checkpoint->row_count; i++)
+        sound_note(verifying, checkpoint->rows[i].manifest.id, checkpoint->rows[i].start_offset);
+    memory_free(verifying->parts);
+    checkpoint_extents_done(&verifying->extents);
+}
+
+static void verify_run(struct procedure *self)
+{
+    struct backup_verify *verify = container_of(self, struct backup_verify, procedure);
+    struct verifying verifying = {.verify = verify};
+    list_init(&verifying.lane_waiters);
+    while (verify->error == ERROR_NONE && verify->checkpoints_done < verify->checkpoint_count) {
+        struct failure failure;
+        verifying.name = &verify->checkpoints[verify->checkpoints_done];
+        verifying.catalog = NULL;
+        enum error error = checkpoint_load_await(self, verify->bucket, verifying.name,
+                                                 &verifying.checkpoint, &failure);
+        if (error == ERROR_NONE)
+            error = image_read(&verifying, &failure);
+        if (error == ERROR_NONE)
+            objects_verify_await(self, &verifying);
+        else
+            found(&verifying, NULL, 0, 0, error, &failure);
+        checkpoint_free(verifying.checkpoint);
+        catalog_free(verifying.catalog);
+        verify->checkpoints_done += verify->error == ERROR_NONE;
     }
-    struct sound *sound = verifying->sound;
-    HASH_CLEAR(hh, verifying->sound);
+    struct sound *sound = verifying.sound;
+    HASH_CLEAR(hh, verifying.sound);
     for (struct sound *next; sound != NULL; sound = next) {
         next = sound->hh.next;
         memory_free(sound);
     }
-    memory_free(verifying);
-    verify->implementation = NULL;
-    executor_post(verify->bucket->executor, &verify->task);
+}
+
+static void verify_ended(struct procedure *procedure)
+{
+    struct backup_verify *verify = container_of(procedure, struct backup_verify, procedure);
+    verify->done(verify);
 }
 
 void backup_verify_start(struct backup_verify *verify)
 {
-    ASSERT(verify->implementation == NULL && verify->checkpoints_done == 0);
-    verify->task.run = tell;
-    struct verifying *verifying = memory_allocate(sizeof *verifying);
-    if (verifying == NULL) {
-        verify->error = failure_at(&verify->failure, ERROR_OUT_OF_MEMORY, "verify");
-        executor_post(verify->bucket->executor, &verify->task);
-        return;
-    }
-    verifying->verify = verify;
-    verify->implementation = verifying;
-    checkpoint_next(verifying);
+    ASSERT(verify->checkpoints_done == 0);
+    procedure_start(&verify->procedure, verify->bucket->executor, verify_run, verify_ended);
 }
 
 void backup_verify_cancel(struct backup_verify *verify)
 {
-    if (verify->implementation != NULL)
-        give_up(verify->implementation, ERROR_INTERRUPTED, NULL);
+    if (procedure_is_running(&verify->procedure))
+        give_up(verify, ERROR_INTERRUPTED, NULL);
 }

@@ -44,8 +44,7 @@ struct backup_verify {
     int64_t bytes;          /* Of the batches that were read. */
     int64_t expected_bytes; /* An estimate of the same, for the checkpoints begun so far. */
 
-    void *implementation; /* These two are the implementation's own. */
-    struct task task;
+    struct procedure procedure; /* The implementation's own. */
 };
 void backup_verify_start(struct backup_verify *verify);
 /* It ends with INTERRUPTED. Accepts one that does not run. */

@@ -28,28 +28,22 @@ struct garbage {
 };
 
 struct sweep {
-    struct collector *collector;
+    struct procedure procedure;
+    struct backup *backup;
     struct uuid generation;
     struct thinning thinning;
-    enum error error;
     struct failure failure;
     struct backup_survey survey;
     const struct surveyed_generation *own;
-    struct checkpoint_load newest;
+    struct checkpoint_name newest;
     bool *kept;                   /* For each checkpoint of `own`. */
     struct checkpoint_name *read; /* Those to mark from. */
     struct marking marking;
     struct collector_prune *prune; /* May be NULL. */
     struct marking released;       /* By the checkpoints that a prune removes. */
-    struct bucket_listing listing;
-    int64_t newest_stored_ms; /* By the bucket's clock. */
+    int64_t newest_stored_ms;      /* By the bucket's clock. */
     struct garbage *garbage;
     size_t garbage_count, garbage_capacity;
-    struct bucket_request removals[REMOVALS_AT_ONCE];
-    uint32_t removing;
-    size_t next_removal;
-    bool (*next_key)(struct sweep *sweep, char ret_key[BUCKET_KEY_BYTES]);
-    void (*after_removals)(struct sweep *sweep);
 };
 
 struct collector {
@@ -58,8 +52,8 @@ struct collector {
     int64_t due_ms;   /* Monotonic. */
     int64_t asked_ms; /* Wall clock: the backup must be current as of then. 0: not asked. */
     char swept[CHECKPOINT_NAME_BYTES]; /* The newest checkpoint of the last complete sweep. */
-    struct sweep *sweep;               /* NULL: none runs. */
-    struct collector_prune *prune;     /* It waits or runs. May be NULL. */
+    struct sweep sweep;
+    struct collector_prune *prune; /* It waits or runs. May be NULL. */
 };
 
 static int64_t grace_ms(const struct backup *backup)
@@ -76,18 +70,12 @@ static bool may_sweep(const struct backup *backup)
            !restore_checkpoint(backup->broker->catalog, &restored);
 }
 
-/* False: the sweep has to end. */
-static bool goes_on(struct sweep *sweep, enum error error, const struct failure *failure)
+/* Returns the error of a step, or INTERRUPTED if this node may no longer sweep. */
+static enum error sweep_error(const struct sweep *sweep, enum error error)
 {
-    const struct backup *backup = sweep->collector->backup;
-    if (sweep->error != ERROR_NONE)
-        return false;
-    if (!may_sweep(backup) || !uuid_equals(&backup->generation, &sweep->generation))
-        error = ERROR_INTERRUPTED;
-    else if (error != ERROR_NONE && failure != NULL)
-        sweep->failure = *failure;
-    sweep->error = error;
-    return error == ERROR_NONE;
+    const struct backup *backup = sweep->backup;
+    bool may_go_on = may_sweep(backup) && uuid_equals(&backup->generation, &sweep->generation);
+    return may_go_on ? error : ERROR_INTERRUPTED;
 }
 
 static void prune_end(struct collector *collector, const struct failure *failure)
@@ -99,95 +87,34 @@ static void prune_end(struct collector *collector, const struct failure *failure
     prune->is_running = false;
 }
 
-static void sweep_end(struct sweep *sweep)
+static enum error key_remove_await(struct procedure *self, struct sweep *sweep, const char *key)
 {
-    struct collector *collector = sweep->collector;
-    struct backup *backup = collector->backup;
-    if (sweep->error == ERROR_NONE) {
-        collector->due_ms = executor_monotonic_ms(backup->broker->executor) + grace_ms(backup);
-        memcpy(collector->swept, sweep->newest.name.text, sizeof collector->swept);
-        backup_trouble(backup, BACKUP_JOB_COLLECTION, NULL);
-    } else if (sweep->error != ERROR_INTERRUPTED) {
-        (void)failure_at(&sweep->failure, sweep->error, "remove old objects");
-        backup_trouble(backup, BACKUP_JOB_COLLECTION, &sweep->failure);
-    }
-    if (sweep->error == ERROR_INTERRUPTED)
-        sweep->failure = (struct failure){ERROR_NOT_CONTROLLER, "the prune was interrupted"};
-    if (sweep->prune != NULL)
-        prune_end(collector, &sweep->failure);
-    backup_survey_done(&sweep->survey);
-    marking_done(&sweep->released);
-    marking_done(&sweep->marking);
-    memory_free(sweep->kept);
-    memory_free(sweep->read);
-    memory_free(sweep->garbage);
-    memory_free(sweep);
-    collector->sweep = NULL;
-}
-
-/* ---- removing ---- */
-
-static void removed(struct bucket_request *request);
-
-static void removal_start(struct sweep *sweep, struct bucket_request *request)
-{
-    char key[BUCKET_KEY_BYTES];
-    if (sweep->error != ERROR_NONE || !sweep->next_key(sweep, key))
-        return;
-    bucket_request_init(request, sweep->collector->backup->bucket, BUCKET_REMOVE, key);
-    request->context = sweep;
-    request->done = removed;
-    sweep->removing++;
-    bucket_start(request);
-}
-
-static void removals_settle(struct sweep *sweep)
-{
-    if (sweep->removing > 0)
-        return;
-    if (sweep->error == ERROR_NONE)
-        sweep->after_removals(sweep);
-    else
-        sweep_end(sweep);
-}
-
-static void removed(struct bucket_request *request)
-{
-    struct sweep *sweep = request->context;
-    sweep->removing--;
-    (void)goes_on(sweep, request->error, &request->failure);
-    bucket_request_done(request);
-    removal_start(sweep, request);
-    removals_settle(sweep);
-}
-
-static void remove_all(struct sweep *sweep, bool (*next_key)(struct sweep *, char *),
-                       void (*after)(struct sweep *))
-{
-    sweep->next_removal = 0;
-    sweep->next_key = next_key;
-    sweep->after_removals = after;
-    for (size_t i = 0; i < REMOVALS_AT_ONCE; i++)
-        removal_start(sweep, &sweep->removals[i]);
-    removals_settle(sweep);
+    struct bucket_request request;
+    if (sweep_error(sweep, ERROR_NONE) != ERROR_NONE)
+        return ERROR_INTERRUPTED;
+    bucket_request_init(&request, sweep->backup->bucket, BUCKET_REMOVE, key);
+    enum error error = bucket_await(self, &request);
+    if (error != ERROR_NONE && sweep->failure.code == ERROR_NONE)
+        sweep->failure = request.failure;
+    bucket_request_done(&request);
+    return sweep_error(sweep, error);
 }
 
 /* ---- objects ---- */
 
-static bool next_garbage(struct sweep *sweep, char ret_key[BUCKET_KEY_BYTES])
+static enum error garbage_remove_await(struct procedure *self, void *context, size_t index)
 {
-    if (sweep->next_removal == sweep->garbage_count)
-        return false;
-    const struct garbage *garbage = &sweep->garbage[sweep->next_removal++];
-    object_key(garbage->kind, &sweep->generation, &garbage->id, ret_key);
-    return true;
+    struct sweep *sweep = context;
+    char key[BUCKET_KEY_BYTES];
+    object_key(sweep->garbage[index].kind, &sweep->generation, &sweep->garbage[index].id, key);
+    return key_remove_await(self, sweep, key);
 }
 
 /* After the bucket's clock was set back, objects on their way look older than the checkpoint. */
 static int64_t not_in_future(const struct sweep *sweep, int64_t stored_ms)
 {
-    int64_t latest_ms = executor_wall_clock_ms(sweep->collector->backup->broker->executor) +
-                        sweep->thinning.grace_ms / 4;
+    int64_t latest_ms =
+        executor_wall_clock_ms(sweep->backup->broker->executor) + sweep->thinning.grace_ms / 4;
     return stored_ms < latest_ms ? stored_ms : latest_ms;
 }
 
@@ -202,14 +129,13 @@ static bool may_be_on_its_way(const struct sweep *sweep, const struct bucket_ent
 
 /* Checkpoints are listed first. Ages count up to the newest one that was marked, and by the
  * bucket's clock alone: a younger object may belong to a checkpoint or a manifest on its way. */
-static enum error look_at_object(struct bucket_listing *listing, const struct bucket_entry *entry)
+static enum error look_at_object(struct sweep *sweep, const struct bucket_entry *entry)
 {
-    struct sweep *sweep = container_of(listing, struct sweep, listing);
     char newest[BUCKET_KEY_BYTES];
     struct uuid generation;
     struct garbage garbage;
     if (!object_key_read(entry->key, &garbage.kind, &generation, &garbage.id)) {
-        checkpoint_key(&sweep->newest.name, newest);
+        checkpoint_key(&sweep->newest, newest);
         if (strcmp(entry->key, newest) == 0)
             sweep->newest_stored_ms = not_in_future(sweep, entry->modified_ms);
         return ERROR_NONE;
@@ -230,25 +156,19 @@ static enum error look_at_object(struct bucket_listing *listing, const struct bu
     return ERROR_NONE;
 }
 
-static void objects_listed(struct bucket_listing *listing)
+static enum error garbage_list_await(struct procedure *self, struct sweep *sweep)
 {
-    struct sweep *sweep = container_of(listing, struct sweep, listing);
-    (void)goes_on(sweep, listing->error, &listing->failure);
-    remove_all(sweep, next_garbage, sweep_end);
-}
-
-static void objects_marked(struct marking *marking)
-{
-    struct sweep *sweep = container_of(marking, struct sweep, marking);
-    if (!goes_on(sweep, marking->error, &marking->failure)) {
-        sweep_end(sweep);
-        return;
-    }
-    sweep->listing = (struct bucket_listing){
-        .bucket = marking->bucket, .each = look_at_object, .done = objects_listed};
-    object_hex(&sweep->generation, sweep->listing.folder);
-    sweep->listing.folder[OBJECT_HEX_BYTES - 1] = '/';
-    bucket_listing_start(&sweep->listing);
+    struct bucket_listing listing = {.bucket = sweep->backup->bucket};
+    const struct bucket_entry *entry;
+    enum error error = ERROR_NONE;
+    object_hex(&sweep->generation, listing.folder);
+    listing.folder[OBJECT_HEX_BYTES - 1] = '/';
+    while (error == ERROR_NONE && (entry = bucket_listing_next_await(self, &listing)) != NULL)
+        error = look_at_object(sweep, entry);
+    enum error listing_error = bucket_listing_end(&listing, &sweep->failure);
+    if (error != ERROR_NONE)
+        return failure_at(&sweep->failure, error, "list %s", listing.folder);
+    return listing_error;
 }
 
 /* A cluster that was restored from this generation may use its pieces. It only drops them later,
@@ -273,9 +193,9 @@ static int64_t newest_whole_ms(const struct surveyed_generation *own)
     return own->checkpoints[own->checkpoint_count - 1].time_ms;
 }
 
-static void objects_mark(struct sweep *sweep)
+static enum error objects_mark_await(struct procedure *self, struct sweep *sweep)
 {
-    const struct backup *backup = sweep->collector->backup;
+    const struct backup *backup = sweep->backup;
     uint32_t count = 0;
     for (uint32_t i = 0; i < sweep->survey.generation_count; i++) {
         const struct surveyed_generation *found = &sweep->survey.generations[i];
@@ -288,21 +208,18 @@ static void objects_mark(struct sweep *sweep)
                                       .generation = sweep->generation,
                                       .names = sweep->read,
                                       .name_count = count,
-                                      .newest_ms = newest_whole_ms(sweep->own),
-                                      .done = objects_marked};
-    marking_start(&sweep->marking);
+                                      .newest_ms = newest_whole_ms(sweep->own)};
+    return marking_await(self, &sweep->marking, &sweep->failure);
 }
 
 /* ---- checkpoints ---- */
 
-static bool next_checkpoint(struct sweep *sweep, char ret_key[BUCKET_KEY_BYTES])
+static enum error checkpoint_remove_await(struct procedure *self, void *context, size_t index)
 {
-    while (sweep->next_removal < sweep->own->checkpoint_count && sweep->kept[sweep->next_removal])
-        sweep->next_removal++;
-    if (sweep->next_removal == sweep->own->checkpoint_count)
-        return false;
-    checkpoint_key(&sweep->own->checkpoints[sweep->next_removal++], ret_key);
-    return true;
+    struct sweep *sweep = context;
+    char key[BUCKET_KEY_BYTES];
+    checkpoint_key(&sweep->own->checkpoints[index], key);
+    return sweep->kept[index] ? ERROR_NONE : key_remove_await(self, sweep, key);
 }
 
 static int name_compare(const void *a, const void *b)
@@ -311,20 +228,13 @@ static int name_compare(const void *a, const void *b)
                   ((const struct checkpoint_name *)b)->text);
 }
 
-static void released_marked(struct marking *marking)
+/* Marks the objects of the checkpoints that a prune removes. */
+static enum error released_mark_await(struct procedure *self, struct sweep *sweep)
 {
-    struct sweep *sweep = container_of(marking, struct sweep, released);
-    (void)goes_on(sweep, marking->error, &marking->failure);
-    remove_all(sweep, next_checkpoint, objects_mark);
-}
-
-/* False: the prune removes no checkpoint. */
-static bool released_mark(struct sweep *sweep)
-{
-    const struct backup *backup = sweep->collector->backup;
+    const struct backup *backup = sweep->backup;
     struct collector_prune *prune = sweep->prune;
     uint32_t last = sweep->own->checkpoint_count - 1;
-    prune->newest = sweep->newest.name;
+    prune->newest = sweep->newest;
     for (uint32_t i = 0; i < last; i++) {
         const struct checkpoint_name *name = &sweep->own->checkpoints[i];
         if (!sweep->kept[i])
@@ -334,11 +244,8 @@ static bool released_mark(struct sweep *sweep)
                                        .generation = sweep->generation,
                                        .names = sweep->read,
                                        .name_count = prune->checkpoints,
-                                       .newest_ms = INT64_MAX,
-                                       .done = released_marked};
-    if (prune->checkpoints > 0)
-        marking_start(&sweep->released);
-    return prune->checkpoints > 0;
+                                       .newest_ms = INT64_MAX};
+    return marking_await(self, &sweep->released, &sweep->failure);
 }
 
 static void kept_choose(struct sweep *sweep, const struct checkpoint *newest)
@@ -346,14 +253,14 @@ static void kept_choose(struct sweep *sweep, const struct checkpoint *newest)
     const struct surveyed_generation *own = sweep->own;
     int64_t before_ms = sweep->prune != NULL ? sweep->prune->before_ms : 0;
     int64_t whole_ms = newest_whole_ms(own);
-    bool is_ahead = catalog_note_find(sweep->collector->backup->broker->catalog,
-                                      catalog_cluster_note(NOTE_AHEAD)) != NULL;
+    bool is_ahead =
+        catalog_note_find(sweep->backup->broker->catalog, catalog_cluster_note(NOTE_AHEAD)) != NULL;
     thinning_choose(sweep->thinning, own->checkpoints, own->checkpoint_count, sweep->kept);
     for (uint32_t i = 0; i + 1 < own->checkpoint_count; i++)
         sweep->kept[i] &=
             own->checkpoints[i].time_ms >= before_ms || own->checkpoints[i].time_ms == whole_ms;
     /* No round has compared these with the logs yet. */
-    struct gaps gaps = gaps_of(sweep->collector->backup->broker->catalog);
+    struct gaps gaps = gaps_of(sweep->backup->broker->catalog);
     for (uint32_t i = 0; i < own->checkpoint_count; i++)
         sweep->kept[i] |= gaps_have(&gaps, own->checkpoints[i].time_ms);
     for (uint32_t i = 0; i < newest->gone_count; i++) {
@@ -366,17 +273,7 @@ static void kept_choose(struct sweep *sweep, const struct checkpoint *newest)
     }
 }
 
-static void newest_loaded(struct checkpoint_load *load)
-{
-    struct sweep *sweep = container_of(load, struct sweep, newest);
-    if (goes_on(sweep, load->error, &load->failure))
-        kept_choose(sweep, load->checkpoint);
-    checkpoint_free(load->checkpoint);
-    if (sweep->error != ERROR_NONE || sweep->prune == NULL || !released_mark(sweep))
-        remove_all(sweep, next_checkpoint, objects_mark);
-}
-
-static enum error own_find(struct sweep *sweep)
+static enum error own_find(struct sweep *sweep, struct arena *arena)
 {
     size_t all = 0;
     for (uint32_t i = 0; i < sweep->survey.generation_count; i++) {
@@ -388,24 +285,70 @@ static enum error own_find(struct sweep *sweep)
     if (sweep->own == NULL || sweep->own->checkpoint_count == 0)
         return failure_because(&sweep->failure, ERROR_NOT_FOUND,
                                "the bucket has no checkpoint of this cluster");
-    sweep->kept = memory_allocate_array(sweep->own->checkpoint_count, sizeof *sweep->kept);
-    sweep->read = memory_allocate_array(all, sizeof *sweep->read);
+    sweep->kept = arena_allocate_array(arena, sweep->own->checkpoint_count, sizeof *sweep->kept);
+    sweep->read = arena_allocate_array(arena, all, sizeof *sweep->read);
     return sweep->kept == NULL || sweep->read == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
-static void surveyed(struct backup_survey *survey)
+static enum error checkpoints_choose_await(struct procedure *self, struct sweep *sweep)
 {
-    struct sweep *sweep = container_of(survey, struct sweep, survey);
-    if (!goes_on(sweep, survey->error, &survey->failure) ||
-        !goes_on(sweep, own_find(sweep), NULL)) {
-        sweep_end(sweep);
-        return;
+    enum error error = backup_survey_await(self, &sweep->survey, &sweep->failure);
+    if (error == ERROR_NONE)
+        error = sweep_error(sweep, own_find(sweep, &self->arena));
+    if (error != ERROR_NONE)
+        return error;
+    struct checkpoint *newest;
+    sweep->newest = sweep->own->checkpoints[sweep->own->checkpoint_count - 1];
+    error = checkpoint_load_await(self, sweep->backup->bucket, &sweep->newest, &newest,
+                                  &sweep->failure);
+    if (error == ERROR_NONE)
+        kept_choose(sweep, newest);
+    checkpoint_free(newest);
+    return error;
+}
+
+/* ---- one sweep ---- */
+
+static void result_tell(struct collector *collector, enum error error)
+{
+    struct sweep *sweep = &collector->sweep;
+    struct backup *backup = collector->backup;
+    if (error == ERROR_NONE) {
+        collector->due_ms = executor_monotonic_ms(backup->broker->executor) + grace_ms(backup);
+        memcpy(collector->swept, sweep->newest.text, sizeof collector->swept);
+        backup_trouble(backup, BACKUP_JOB_COLLECTION, NULL);
+    } else if (error == ERROR_INTERRUPTED) {
+        sweep->failure = (struct failure){ERROR_NOT_CONTROLLER, "the prune was interrupted"};
+    } else {
+        (void)failure_at(&sweep->failure, error, "remove old objects");
+        backup_trouble(backup, BACKUP_JOB_COLLECTION, &sweep->failure);
     }
-    sweep->newest =
-        (struct checkpoint_load){.bucket = survey->bucket,
-                                 .name = sweep->own->checkpoints[sweep->own->checkpoint_count - 1],
-                                 .done = newest_loaded};
-    checkpoint_load_start(&sweep->newest);
+    if (sweep->prune != NULL)
+        prune_end(collector, &sweep->failure);
+}
+
+static void sweep_run(struct procedure *self)
+{
+    struct collector *collector = container_of(self, struct collector, sweep.procedure);
+    struct sweep *sweep = &collector->sweep;
+    enum error error = sweep_error(sweep, checkpoints_choose_await(self, sweep));
+    if (error == ERROR_NONE && sweep->prune != NULL)
+        error = sweep_error(sweep, released_mark_await(self, sweep));
+    if (error == ERROR_NONE)
+        error = each_await(self, sweep->own->checkpoint_count, REMOVALS_AT_ONCE,
+                           checkpoint_remove_await, sweep);
+    if (error == ERROR_NONE)
+        error = sweep_error(sweep, objects_mark_await(self, sweep));
+    if (error == ERROR_NONE)
+        error = sweep_error(sweep, garbage_list_await(self, sweep));
+    if (error == ERROR_NONE)
+        error =
+            each_await(self, sweep->garbage_count, REMOVALS_AT_ONCE, garbage_remove_await, sweep);
+    result_tell(collector, error);
+    backup_survey_done(&sweep->survey);
+    id_set_done(&sweep->released.named);
+    id_set_done(&sweep->marking.named);
+    memory_free(sweep->garbage);
 }
 
 /* ---- when ---- */
@@ -413,19 +356,15 @@ static void surveyed(struct backup_survey *survey)
 static void sweep_begin(struct collector *collector)
 {
     struct backup *backup = collector->backup;
-    struct sweep *sweep = memory_allocate(sizeof *sweep);
-    if (sweep == NULL)
-        return; /* The next look tries again. */
-    sweep->collector = collector;
-    sweep->prune = collector->prune;
-    sweep->generation = backup->generation;
-    sweep->thinning = (struct thinning){
-        .grace_ms = grace_ms(backup),
-        .keep_ms = config_node_number(backup->broker->config, "topicfs.backup.keep.ms")};
-    sweep->survey = (struct backup_survey){.bucket = backup->bucket, .done = surveyed};
-    collector->sweep = sweep;
+    collector->sweep = (struct sweep){
+        .backup = backup,
+        .prune = collector->prune,
+        .generation = backup->generation,
+        .thinning.grace_ms = grace_ms(backup),
+        .thinning.keep_ms = config_node_number(backup->broker->config, "topicfs.backup.keep.ms"),
+        .survey.bucket = backup->bucket};
     collector->asked_ms = 0;
-    backup_survey_start(&sweep->survey);
+    procedure_start(&collector->sweep.procedure, backup->broker->executor, sweep_run, NULL);
 }
 
 static void look_later(struct collector *collector)
@@ -477,7 +416,7 @@ static void look(struct timer *timer)
     struct executor *executor = backup->broker->executor;
     const struct backup_status *status = &backup->service.status;
     look_later(collector);
-    if (collector->sweep != NULL)
+    if (procedure_is_running(&collector->sweep.procedure))
         return;
     if (collector->prune != NULL) {
         prune_look(collector);
@@ -521,23 +460,16 @@ static void collector_stop(struct backup *backup)
     if (backup->collector == NULL)
         return;
     executor_timer_stop(backup->broker->executor, &backup->collector->timer);
-    struct sweep *sweep = backup->collector->sweep;
-    if (backup->collector->prune != NULL && (sweep == NULL || sweep->prune == NULL))
+    struct sweep *sweep = &backup->collector->sweep;
+    bool is_pruning = procedure_is_running(&sweep->procedure) && sweep->prune != NULL;
+    if (backup->collector->prune != NULL && !is_pruning)
         prune_look(backup->collector);
-    if (sweep == NULL)
-        return;
-    backup_survey_cancel(&sweep->survey);
-    checkpoint_load_cancel(&sweep->newest);
-    marking_cancel(&sweep->marking);
-    marking_cancel(&sweep->released);
-    bucket_listing_cancel(&sweep->listing);
-    for (size_t i = 0; i < REMOVALS_AT_ONCE; i++)
-        bucket_cancel(&sweep->removals[i]);
+    procedure_cancel(&sweep->procedure);
 }
 
 static bool collector_idle(const struct backup *backup)
 {
-    return backup->collector == NULL || backup->collector->sweep == NULL;
+    return backup->collector == NULL || !procedure_is_running(&backup->collector->sweep.procedure);
 }
 
 static void collector_free(struct backup *backup)

@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+enum { PARTITIONS_AT_ONCE = 8 };
+
 struct marking_root {
     struct uuid topic_id;
     int32_t partition;
@@ -86,7 +88,7 @@ static int root_compare(const void *left, const void *right)
     return order != 0 ? order : memcmp(a->head.id.bytes, b->head.id.bytes, UUID_BYTES);
 }
 
-/* The pieces that the load has omitted were marked with an earlier manifest of the lane. */
+/* The pieces that the load has omitted were marked with an earlier manifest of the partition. */
 static void mark_manifest(struct marking *marking, const struct manifest *manifest)
 {
     for (uint32_t i = 0; i < manifest->page_count; i++)
@@ -95,46 +97,34 @@ static void mark_manifest(struct marking *marking, const struct manifest *manife
         mark(marking, &manifest->pieces[i].generation, &manifest->pieces[i].id);
 }
 
-static void manifest_loaded(struct manifest_load *load);
-
-static void lane_go_on(struct marking_lane *lane)
+/* The item of a partition's first root reads all its manifests in turn, so that each page is read
+ * once. */
+static enum error partition_mark_await(struct procedure *self, void *context, size_t index)
 {
-    struct marking *marking = lane->marking;
-    if (lane->next == lane->end) {
-        lane->next = lane->end = marking->next_root;
-        while (lane->end < marking->root_count &&
-               partition_compare(&marking->roots[lane->next], &marking->roots[lane->end]) == 0)
-            lane->end++;
-        marking->next_root = lane->end;
+    struct marking *marking = context;
+    const struct marking_root *first = &marking->roots[index],
+                              *end = marking->roots + marking->root_count;
+    struct manifest *known = NULL;
+    if (index > 0 && partition_compare(first - 1, first) == 0)
+        return ERROR_NONE;
+    for (const struct marking_root *root = first;
+         root < end && partition_compare(first, root) == 0 && marking->error == ERROR_NONE;
+         root++) {
+        struct manifest_load load = {
+            .bucket = marking->bucket, .head = root->head, .known = known, .omits_known = true};
+        struct failure failure;
+        enum error error = manifest_load_await(self, &load, &failure);
+        bool is_needed =
+            is_own(marking, &root->head.generation) && id_set_has(&marking->needed, &root->head.id);
+        fail_reading(marking, is_needed, error, &failure);
+        if (error == ERROR_NONE) {
+            mark_manifest(marking, load.manifest);
+            manifest_free(known);
+            known = load.manifest;
+        }
     }
-    if (lane->next == lane->end || marking->error != ERROR_NONE)
-        return;
-    lane->load = (struct manifest_load){.bucket = marking->bucket,
-                                        .head = marking->roots[lane->next++].head,
-                                        .known = lane->known,
-                                        .omits_known = true,
-                                        .done = manifest_loaded};
-    marking->running++;
-    manifest_load_start(&lane->load);
-}
-
-static void manifest_loaded(struct manifest_load *load)
-{
-    struct marking_lane *lane = container_of(load, struct marking_lane, load);
-    struct marking *marking = lane->marking;
-    marking->running--;
-    fail_reading(marking,
-                 is_own(marking, &load->head.generation) &&
-                     id_set_has(&marking->needed, &load->head.id),
-                 load->error, &load->failure);
-    if (load->error == ERROR_NONE) {
-        mark_manifest(marking, load->manifest);
-        manifest_free(lane->known);
-        lane->known = load->manifest;
-    }
-    lane_go_on(lane);
-    if (marking->running == 0)
-        marking->done(marking);
+    manifest_free(known);
+    return marking->error;
 }
 
 /* A manifest may be in the catalog and in no checkpoint yet. */
@@ -149,18 +139,15 @@ static bool add_topic_roots(void *context, const struct catalog_topic *topic)
     return marking->error == ERROR_NONE;
 }
 
-static void manifests_read(struct marking *marking)
+static void manifests_mark_await(struct procedure *self, struct marking *marking)
 {
     if (marking->catalog != NULL)
         catalog_held_each(marking->catalog, add_topic_roots, marking);
     if (marking->root_count > 1)
         qsort(marking->roots, marking->root_count, sizeof *marking->roots, root_compare);
-    for (size_t i = 0; i < MARKING_LANES; i++) {
-        marking->lanes[i].marking = marking;
-        lane_go_on(&marking->lanes[i]);
-    }
-    if (marking->running == 0)
-        marking->done(marking);
+    enum error error =
+        each_await(self, marking->root_count, PARTITIONS_AT_ONCE, partition_mark_await, marking);
+    fail(marking, error, NULL);
 }
 
 /* ---- checkpoints ---- */
@@ -176,48 +163,25 @@ static void mark_checkpoint(struct marking *marking, const struct checkpoint *ch
     }
 }
 
-static void checkpoint_loaded(struct checkpoint_load *load)
+enum error marking_await(struct procedure *self, struct marking *marking,
+                         struct failure *ret_failure)
 {
-    struct marking *marking = container_of(load, struct marking, load);
-    marking->running--;
-    fail_reading(marking, is_newest(marking, &load->name), load->error, &load->failure);
-    if (load->error == ERROR_NONE)
-        mark_checkpoint(marking, load->checkpoint);
-    checkpoint_free(load->checkpoint);
-    if (marking->error != ERROR_NONE)
-        marking->done(marking);
-    else if (marking->next_name < marking->name_count)
-        marking_start(marking);
-    else
-        manifests_read(marking);
-}
-
-void marking_start(struct marking *marking)
-{
-    marking->load = (struct checkpoint_load){.bucket = marking->bucket,
-                                             .name = marking->names[marking->next_name++],
-                                             .done = checkpoint_loaded};
-    marking->running++;
-    checkpoint_load_start(&marking->load);
-}
-
-void marking_cancel(struct marking *marking)
-{
-    if (marking->running == 0)
-        return;
-    fail(marking, ERROR_INTERRUPTED, NULL);
-    checkpoint_load_cancel(&marking->load);
-    for (size_t i = 0; i < MARKING_LANES; i++)
-        manifest_load_cancel(&marking->lanes[i].load);
-}
-
-void marking_done(struct marking *marking)
-{
-    for (size_t i = 0; i < MARKING_LANES; i++)
-        manifest_free(marking->lanes[i].known);
+    for (uint32_t i = 0; i < marking->name_count && marking->error == ERROR_NONE; i++) {
+        const struct checkpoint_name *name = &marking->names[i];
+        struct checkpoint *checkpoint;
+        struct failure failure;
+        enum error error =
+            checkpoint_load_await(self, marking->bucket, name, &checkpoint, &failure);
+        fail_reading(marking, is_newest(marking, name), error, &failure);
+        if (error == ERROR_NONE)
+            mark_checkpoint(marking, checkpoint);
+        checkpoint_free(checkpoint);
+    }
+    if (marking->error == ERROR_NONE)
+        manifests_mark_await(self, marking);
     memory_free(marking->roots);
     id_set_done(&marking->seen);
     id_set_done(&marking->needed);
-    id_set_done(&marking->named);
-    *marking = (struct marking){0};
+    *ret_failure = marking->failure;
+    return marking->error;
 }

@@ -6,47 +6,27 @@
 #include "backup/checkpoint.h"
 #include "backup/collector/id_set.h"
 
-enum { MARKING_LANES = 8 };
-
-struct marking;
-
-/* Reads the manifests of one partition after another, so that each page is read once. */
-struct marking_lane {
-    struct marking *marking;
-    struct manifest_load load;
-    struct manifest *known;
-    size_t next, end; /* Of the roots. */
-};
-
-/* The contract of executor.h holds. Zero-initialised, then filled. */
+/* Zero-initialised, then filled. */
 struct marking {
     struct bucket *bucket;
     const struct catalog *catalog; /* May be NULL. */
     struct uuid generation;
-    /* Borrowed; at least one. Only our own from `newest_ms` on must be sound. */
+    /* Borrowed. Only our own from `newest_ms` on must be sound. */
     const struct checkpoint_name *names;
     uint32_t name_count;
     int64_t newest_ms;
-    void (*done)(struct marking *marking);
-    enum error error; /* After an error `named` is only a part. */
-    struct failure failure;
-    struct id_set named;
+    struct id_set named; /* The result, which the caller frees. After an error it is only a part. */
 
     /* The implementation's own. */
-    struct checkpoint_load load;
-    uint32_t next_name;
+    enum error error;
+    struct failure failure;
     struct id_set seen;   /* Roots, of any generation. */
     struct id_set needed; /* The roots that our newest checkpoints or the catalog name. */
     struct marking_root *roots;
-    size_t root_count, root_capacity, next_root;
-    struct marking_lane lanes[MARKING_LANES];
-    uint32_t running;
+    size_t root_count, root_capacity;
 };
 
-void marking_start(struct marking *marking);
-/* Accepts one that does not run. */
-void marking_cancel(struct marking *marking);
-/* Not while it runs. Accepts a zeroed one. */
-void marking_done(struct marking *marking);
+enum error marking_await(struct procedure *self, struct marking *marking,
+                         struct failure *ret_failure);
 
 #endif

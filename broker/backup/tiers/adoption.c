@@ -34,7 +34,8 @@ struct follower {
     struct partition_catch_up *catch_up;
 };
 
-static procedure_function follower_run, follower_ended;
+static void follower_run(struct procedure *self);
+static void follower_ended(struct procedure *procedure);
 
 static void turns_give(struct tiers *tiers)
 {

@@ -14,6 +14,7 @@
 #include "backup/uploader.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "log/lookup_await.h"
 
 #include <stdio.h>
 
@@ -28,6 +29,7 @@ enum {
 };
 
 struct mending {
+    struct procedure procedure;
     struct list link;
     struct tiers *tiers;
     struct partition *partition; /* Counted. */
@@ -39,31 +41,21 @@ struct mending {
     struct uuid unreadable_id; /* A manifest that is missing or damaged. */
     uint32_t waits;
     int64_t offset; /* The pieces below it are dealt with. */
+    struct awaited_lookup awaited;
 
-    bool has_old; /* `old` is being replaced, and `offset` lies in it. */
-    struct log_piece old;
-    int64_t disk_offset; /* The disk has its records from here on. */
-
-    /* A run of new pieces. The first `whole_count` replace old ones up to `last_id`. */
-    struct log_piece *added, *spliced;
-    uint32_t added_count, whole_count;
+    /* A run of new pieces, which replace old ones up to `last_id`. */
+    struct log_piece *added;
+    uint32_t added_count;
     struct uuid last_id;
     int64_t run_ms;
-
-    struct timer timer;
-    struct log_lookup lookup;
-    struct manifest_load load;
-    struct manifest_store store;
-    struct proposal proposal;
-    struct bucket_request request;
-    /* The pool thread owns the rest, and the request, while it cuts. */
-    struct work work;
-    struct log_cut *cut;
-    struct log_piece piece;
-    enum error cut_error;
 };
 
-static void advance(struct mending *job);
+/* The pool thread owns this while it cuts. */
+struct new_piece {
+    struct log_cut *cut;
+    struct log_piece piece;
+    struct bucket_request put;
+};
 
 static struct broker *broker_of(const struct mending *job)
 {
@@ -92,97 +84,50 @@ static bool is_lost(enum error error)
     return error == ERROR_NOT_FOUND || error == ERROR_CORRUPT_MESSAGE || error == ERROR_TOO_LARGE;
 }
 
-/* ---- the end of a job ---- */
-
-static void job_end(struct mending *job)
+/* Each step begins with this. *ret_log is NULL if the replica is broken, which has its own line in
+ * .health. INTERRUPTED: the job is out of date. */
+static enum error log_open_await(struct procedure *self, struct mending *job, struct log **ret_log)
 {
-    struct tiers *tiers = job->tiers;
-    struct backup *backup = tiers->backup;
-    enum error error = job->failure.code;
-    bool has_failed = error != ERROR_NONE && error != ERROR_INTERRUPTED &&
-                      error != ERROR_FENCED_LEADER_EPOCH && error != ERROR_INVALID_UPDATE_VERSION &&
-                      error != ERROR_UNKNOWN_TOPIC_ID;
-    if (has_failed) {
-        (void)failure_at(&job->failure, error, "upload %s/%d again",
-                         partition_topic(job->partition), job->index);
-        backup_trouble(backup, BACKUP_JOB_REPAIR, &job->failure);
+    struct backup *backup = job->tiers->backup;
+    enum error error;
+    *ret_log = NULL;
+    for (;;) {
+        if (procedure_error(self) != ERROR_NONE || partition_deleted(job->partition) ||
+            restore_has_partition(backup->broker->catalog, &job->topic_id, job->index) ||
+            partition_leader_epoch(job->partition) != job->leader_epoch ||
+            !uuid_equals(&backup->generation, &job->generation))
+            return ERROR_INTERRUPTED;
+        error = partition_await(job->partition, &job->awaited.lookup);
+        if (!log_lookup_is_pending(&job->awaited.lookup))
+            break; /* The lookup is not ended, because it may have answers for a cut. */
+        (void)log_lookup_await(self, &job->awaited);
     }
-    if (!backup->is_stopped && (has_failed || !timer_running(&tiers->mending_timer)))
-        executor_timer_start(backup->broker->executor, &tiers->mending_timer,
-                             has_failed            ? RETRY_MS
-                             : error != ERROR_NONE ? WAIT_MS
-                                                   : 0);
-    list_remove(&job->link);
-    log_lookup_end(&job->lookup);
-    manifest_free(job->manifest);
-    memory_free(job->added);
-    partition_unref(job->partition);
-    memory_free(job);
+    if (error == ERROR_NONE)
+        error = partition_log(job->partition, ret_log);
+    return error == ERROR_OUT_OF_MEMORY || error_is_shortage(error) ? error : ERROR_NONE;
 }
 
-/* `failure` may be NULL. */
-static void job_fail(struct mending *job, enum error error, const struct failure *failure)
-{
-    if (failure != NULL)
-        job->failure = *failure;
-    else
-        (void)failure_because(&job->failure, error, "%s", error_text(error));
-    job_end(job);
-}
-
-static void turn_ended(struct proposal *proposal)
-{
-    struct mending *job = container_of(proposal, struct mending, proposal);
-    if (proposal->outcome.error != ERROR_NONE)
-        job_fail(job, proposal->outcome.error, NULL);
-    else
-        job_end(job);
-}
-
-static void turn_end(struct mending *job)
-{
-    struct broker *broker = broker_of(job);
-    struct loss noted;
-    if (!losses_of(broker->catalog, &job->topic_id, job->index, &noted) ||
-        noted.checksum != job->loss.checksum || noted.flags != job->loss.flags ||
-        loss_turn(&noted, broker->catalog, &job->topic_id, job->index) != broker->node_id) {
-        job_end(job);
-        return;
-    }
-    noted.tried[noted.tried_count++] = broker->node_id;
-    job->proposal.done = turn_ended;
-    losses_propose(broker, &job->topic_id, job->index, &noted, &job->proposal);
-}
-
-static void waited(struct timer *timer)
-{
-    advance(container_of(timer, struct mending, timer));
-}
-
-static void job_wait(struct mending *job)
+static enum error job_pause_await(struct procedure *self, struct mending *job)
 {
     job->waits++;
-    executor_timer_start(broker_of(job)->executor, &job->timer, WAIT_MS);
-}
-
-static void looked_up(struct log_lookup *lookup)
-{
-    advance(container_of(lookup, struct mending, lookup));
+    return pause_await(self, WAIT_MS);
 }
 
 /* ---- the manifest ---- */
 
-static void loaded(struct manifest_load *load)
+static enum error manifest_read_await(struct procedure *self, struct mending *job,
+                                      const struct manifest_head *head)
 {
-    struct mending *job = container_of(load, struct mending, load);
+    struct manifest_load load = {
+        .bucket = job->tiers->backup->bucket, .head = *head, .known = job->manifest};
+    enum error error = manifest_load_await(self, &load, &job->failure);
     manifest_free(job->manifest);
-    job->manifest = load->manifest;
-    if (is_lost(load->error))
-        job->unreadable_id = load->head.id;
-    if (load->error == ERROR_NONE || is_lost(load->error))
-        advance(job);
-    else
-        job_fail(job, load->error, &load->failure);
+    job->manifest = load.manifest;
+    if (!is_lost(error))
+        return error;
+    job->unreadable_id = head->id;
+    job->failure = (struct failure){0};
+    return ERROR_NONE;
 }
 
 static void loss_report(const struct mending *job, int64_t from_offset, int64_t to_offset)
@@ -198,54 +143,46 @@ static void loss_report(const struct mending *job, int64_t from_offset, int64_t 
                          partition_topic(job->partition), job->index, detail);
 }
 
-static void stored(struct manifest_store *store)
-{
-    struct mending *job = container_of(store, struct mending, store);
-    memory_free(job->spliced);
-    job->spliced = NULL;
-    if (store->error != ERROR_NONE && store->error != ERROR_INVALID_UPDATE_VERSION) {
-        job_fail(job, store->error, &store->failure);
-        return;
-    }
-    if (store->error == ERROR_NONE) {
-        for (uint32_t i = 0, first = 0; i <= job->added_count; i++) {
-            if (i < job->added_count && is_gap(&job->added[i]))
-                continue;
-            if (first < i)
-                loss_report(job, job->added[first].base_offset, job->added[i - 1].end_offset);
-            first = i + 1;
-        }
-        manifest_free(job->manifest);
-        job->manifest = store->manifest;
-        job->added_count = job->whole_count = 0;
-    }
-    advance(job);
-}
-
 static int64_t upload_ms_max(const struct mending *job)
 {
     return config_node_number(broker_of(job)->config, "topicfs.backup.grace.ms") / 4;
 }
 
-static void store_start(struct mending *job, uint32_t count)
+static enum error manifest_replace_await(struct procedure *self, struct mending *job,
+                                         const struct log_piece *pieces, uint32_t count)
 {
-    job->store =
-        (struct manifest_store){.bucket = job->tiers->backup->bucket,
-                                .catalog = broker_of(job)->catalog,
-                                .generation = job->generation,
-                                .topic_id = job->topic_id,
-                                .partition = job->index,
-                                .leader_epoch = job->leader_epoch,
-                                .known = job->manifest,
-                                .pieces = job->spliced,
-                                .piece_count = count,
-                                .deadline_ms = count > 0 ? job->run_ms + upload_ms_max(job) : 0,
-                                .done = stored};
-    manifest_store_start(&job->store);
+    struct manifest_store store = {.bucket = job->tiers->backup->bucket,
+                                   .catalog = broker_of(job)->catalog,
+                                   .generation = job->generation,
+                                   .topic_id = job->topic_id,
+                                   .partition = job->index,
+                                   .leader_epoch = job->leader_epoch,
+                                   .known = job->manifest,
+                                   .pieces = pieces,
+                                   .piece_count = count,
+                                   .deadline_ms = count > 0 ? job->run_ms + upload_ms_max(job) : 0};
+    enum error error = manifest_store_await(self, &store, &job->failure);
+    if (error == ERROR_INVALID_UPDATE_VERSION) { /* The next step reads the newer manifest. */
+        job->failure = (struct failure){0};
+        return ERROR_NONE;
+    }
+    if (error != ERROR_NONE)
+        return error;
+    for (uint32_t i = 0, first = 0; i <= job->added_count; i++) {
+        if (i < job->added_count && is_gap(&job->added[i]))
+            continue;
+        if (first < i)
+            loss_report(job, job->added[first].base_offset, job->added[i - 1].end_offset);
+        first = i + 1;
+    }
+    manifest_free(job->manifest);
+    job->manifest = store.manifest;
+    job->added_count = 0;
+    return ERROR_NONE;
 }
 
 /* The leader may have changed the manifest since the run began. */
-static void splice_start(struct mending *job, int64_t start_offset)
+static enum error splice_await(struct procedure *self, struct mending *job, int64_t start_offset)
 {
     const struct log_piece *pieces = job->manifest->pieces;
     uint32_t all = job->manifest->piece_count, front = 0, last = 0;
@@ -254,164 +191,157 @@ static void splice_start(struct mending *job, int64_t start_offset)
         front++;
     while (last < all && !uuid_equals(&pieces[last].id, &job->last_id))
         last++;
-    if (last == all || (pieces[front].base_offset < from && from > start_offset)) {
-        job_fail(job, ERROR_INVALID_UPDATE_VERSION, NULL);
-        return;
-    }
+    if (last == all || (pieces[front].base_offset < from && from > start_offset))
+        return ERROR_INVALID_UPDATE_VERSION;
     if (pieces[front].base_offset < from) /* The run begins at the log start. */
         front = 0;
     uint32_t back = all - last - 1, count = front + job->added_count + back;
-    job->spliced = memory_allocate_array(count, sizeof *pieces);
-    if (job->spliced == NULL) {
-        job_fail(job, ERROR_OUT_OF_MEMORY, NULL);
-        return;
-    }
-    memcpy(job->spliced, pieces, front * sizeof *pieces);
-    memcpy(job->spliced + front, job->added, job->added_count * sizeof *pieces);
-    memcpy(job->spliced + count - back, pieces + last + 1, back * sizeof *pieces);
-    store_start(job, count);
+    struct log_piece *spliced = memory_allocate_array(count, sizeof *pieces);
+    if (spliced == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    memcpy(spliced, pieces, front * sizeof *pieces);
+    memcpy(spliced + front, job->added, job->added_count * sizeof *pieces);
+    memcpy(spliced + count - back, pieces + last + 1, back * sizeof *pieces);
+    enum error error = manifest_replace_await(self, job, spliced, count);
+    memory_free(spliced);
+    return error;
 }
 
 /* The uploader makes a manifest from the leader's own list of pieces. That fails if the leader
  * lacks the list, or the records. */
-static void manifest_mend(struct mending *job, struct log *log, const struct manifest_head *head)
+static bool can_mend_manifest(const struct mending *job, const struct log *log)
 {
-    bool is_short = partition_ends_below_pieces(job->partition);
+    bool lacks = partition_ends_below_pieces(job->partition) || log_pieces_are_lost(log);
     bool is_ordered = job->loss.flags == (LOSS_MANIFEST | LOSS_GIVEN_UP);
-    job->added_count = job->whole_count = 0;
-    if (partition_role(job->partition) != PARTITION_LEADER || job->waits >= WAITS_MAX ||
-        ((is_short || log_pieces_are_lost(log)) && !is_ordered)) {
-        turn_end(job);
-    } else if (is_short) {
+    return partition_role(job->partition) == PARTITION_LEADER && job->waits < WAITS_MAX &&
+           (!lacks || is_ordered);
+}
+
+static enum error manifest_mend_await(struct procedure *self, struct mending *job, struct log *log,
+                                      const struct manifest_head *head)
+{
+    job->added_count = 0;
+    if (partition_ends_below_pieces(job->partition)) {
         loss_report(job, log_end_offset(log), head->end_offset);
-        store_start(job, 0);
-    } else if (log_pieces_are_lost(log)) {
-        partition_drop_pieces(job->partition, "\"topicfs backup repair --give-up\"");
-        job_wait(job);
-    } else {
-        uploader_replace_manifest(job->tiers->backup, job->partition, &head->id);
-        job_wait(job);
+        return manifest_replace_await(self, job, NULL, 0);
     }
+    if (log_pieces_are_lost(log))
+        partition_drop_pieces(job->partition, "\"topicfs backup repair --give-up\"");
+    else
+        uploader_replace_manifest(job->tiers->backup, job->partition, &head->id);
+    return job_pause_await(self, job);
 }
 
 /* ---- new pieces ---- */
 
-static void was_put(struct bucket_request *request)
+/* On the pool. */
+static enum error piece_fill(void *context)
 {
-    struct mending *job = container_of(request, struct mending, request);
-    bucket_request_done(request);
-    if (request->error != ERROR_NONE) {
-        job_fail(job, request->error, &request->failure);
-        return;
-    }
-    struct log_piece *added = memory_resize(job->added, (job->added_count + 1) * sizeof *added);
-    if (added == NULL) {
-        job_fail(job, ERROR_OUT_OF_MEMORY, NULL);
-        return;
-    }
-    job->added = added;
-    added[job->added_count++] = job->piece;
-    job->offset = job->piece.end_offset;
-    if (job->offset == job->old.end_offset) {
-        job->has_old = false;
-        job->whole_count = job->added_count;
-        job->last_id = job->old.id;
-    }
-    advance(job);
+    struct new_piece *made = context;
+    enum error error = log_cut_run(made->cut, &made->piece, &made->put.body);
+    if (error != ERROR_NONE)
+        return error;
+    object_seal(made->put.body, OBJECT_PIECE, made->put.key);
+    made->piece.object_bytes = (uint32_t)made->put.body->size;
+    return ERROR_NONE;
 }
 
-/* A disk that cannot give the records counts as one that lacks them. */
-static void cut_failed(struct mending *job, enum error error)
+/* Cuts the next part of `old`, which is a gap below `disk_offset`. PENDING: it has waited for the
+ * disk, and is to be called again. */
+static enum error piece_cut_await(struct procedure *self, struct mending *job, struct log *log,
+                                  const struct log_piece *old, int64_t disk_offset,
+                                  struct new_piece *made)
 {
-    if (error == ERROR_CORRUPT_MESSAGE)
-        partition_suspect(job->partition, job->offset, job->old.batch_bytes);
-    if (!is_lost(error) || job->offset < job->disk_offset) {
-        job_fail(job, error == ERROR_OFFSET_OUT_OF_RANGE ? ERROR_INTERRUPTED : error, NULL);
-        return;
-    }
-    job->disk_offset = job->old.end_offset;
-    if (is_gap(&job->old) || !gives_up(job, &job->old)) {
-        job->has_old = false;
-        job->added_count = job->whole_count;
-        job->offset = job->old.end_offset;
-    }
-    executor_timer_start(broker_of(job)->executor, &job->timer, 0);
-}
-
-static void cut_run(struct work *work)
-{
-    struct mending *job = container_of(work, struct mending, work);
-    job->cut_error = log_cut_run(job->cut, &job->piece, &job->request.body);
-    if (job->cut_error != ERROR_NONE)
-        return;
-    object_seal(job->request.body, OBJECT_PIECE, job->request.key);
-    job->piece.object_bytes = (uint32_t)job->request.body->size;
-}
-
-static void cut_done(struct work *work)
-{
-    struct mending *job = container_of(work, struct mending, work);
-    log_cut_free(job->cut);
-    if (job->tiers->backup->is_stopped) {
-        bucket_request_done(&job->request);
-        job_end(job);
-    } else if (job->cut_error != ERROR_NONE) {
-        cut_failed(job, job->cut_error);
-    } else {
-        bucket_start(&job->request);
-    }
-}
-
-static void cut_start(struct mending *job, struct log *log)
-{
-    struct executor *executor = broker_of(job)->executor;
-    bool makes_gap = job->offset < job->disk_offset;
+    bool makes_gap = job->offset < disk_offset;
     struct log_cut_options options = {
         .base_offset = job->offset,
-        .end_offset = makes_gap ? job->disk_offset : job->old.end_offset,
-        .bytes = is_gap(&job->old) ? (size_t)config_node_number(broker_of(job)->config,
-                                                                "topicfs.backup.piece.bytes")
-                                   : job->old.batch_bytes,
+        .end_offset = makes_gap ? disk_offset : old->end_offset,
+        .bytes = is_gap(old) ? (size_t)config_node_number(broker_of(job)->config,
+                                                          "topicfs.backup.piece.bytes")
+                             : old->batch_bytes,
         .spare_bytes = OBJECT_TRAILER_BYTES};
-    int32_t epoch = options.end_offset == job->old.end_offset
-                        ? job->old.last_epoch
+    int32_t epoch = options.end_offset == old->end_offset
+                        ? old->last_epoch
                         : log_epoch_at(log, options.end_offset - 1);
-    enum error error = makes_gap ? log_cut_begin_gap(log, &options, epoch, &job->cut)
-                                 : log_cut_begin(log, &options, &job->lookup, &job->cut);
-    if (log_lookup_wait(&job->lookup, executor, looked_up))
-        return;
-    log_lookup_end(&job->lookup);
-    if (error != ERROR_NONE) {
-        cut_failed(job, error);
-        return;
-    }
+    enum error error = makes_gap ? log_cut_begin_gap(log, &options, epoch, &made->cut)
+                                 : log_cut_begin(log, &options, &job->awaited.lookup, &made->cut);
+    if (log_lookup_await(self, &job->awaited))
+        return ERROR_PENDING;
+    if (error != ERROR_NONE)
+        return error;
     char key[BUCKET_KEY_BYTES];
-    job->piece = (struct log_piece){.generation = job->generation, .id = uuid_random(executor)};
+    made->piece =
+        (struct log_piece){.generation = job->generation, .id = uuid_random(self->executor)};
     for (size_t i = 0; makes_gap && i < UUID_BYTES / 2; i++)
-        job->piece.id.bytes[UUID_BYTES / 2 + i] = (uint8_t)GAP_MARK[i];
-    object_key(OBJECT_PIECE, &job->generation, &job->piece.id, key);
-    bucket_request_init(&job->request, job->tiers->backup->bucket, BUCKET_PUT, key);
-    job->request.done = was_put;
+        made->piece.id.bytes[UUID_BYTES / 2 + i] = (uint8_t)GAP_MARK[i];
+    object_key(OBJECT_PIECE, &job->generation, &made->piece.id, key);
+    bucket_request_init(&made->put, job->tiers->backup->bucket, BUCKET_PUT, key);
     if (job->added_count == 0)
-        job->run_ms = executor_monotonic_ms(executor);
-    job->work = (struct work){.run = cut_run, .done = cut_done};
-    executor_work_as(executor, WORK_UPKEEP, &job->work);
+        job->run_ms = executor_monotonic_ms(self->executor);
+    error = work_result_await(self, WORK_UPKEEP, piece_fill, made);
+    log_cut_free(made->cut);
+    if (error != ERROR_NONE)
+        bucket_request_done(&made->put);
+    return error;
+}
+
+static enum error piece_put_await(struct procedure *self, struct mending *job,
+                                  struct new_piece *made)
+{
+    enum error error = bucket_await(self, &made->put);
+    bucket_request_done(&made->put);
+    if (error != ERROR_NONE) {
+        job->failure = made->put.failure;
+        return error;
+    }
+    struct log_piece *added = memory_resize(job->added, (job->added_count + 1) * sizeof *added);
+    if (added == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    job->added = added;
+    added[job->added_count++] = made->piece;
+    job->offset = made->piece.end_offset;
+    return ERROR_NONE;
+}
+
+/* Adds pieces for all of `old` to the run, or none. The disk has its records from `disk_offset` on.
+ */
+static enum error pieces_upload_await(struct procedure *self, struct mending *job,
+                                      const struct log_piece *old, int64_t disk_offset)
+{
+    uint32_t count_before = job->added_count;
+    struct log *log;
+    enum error error;
+    while ((error = log_open_await(self, job, &log)) == ERROR_NONE && log != NULL) {
+        struct new_piece made = {0};
+        error = piece_cut_await(self, job, log, old, disk_offset, &made);
+        if (error == ERROR_PENDING)
+            continue;
+        if (error == ERROR_CORRUPT_MESSAGE)
+            partition_suspect(job->partition, job->offset, old->batch_bytes);
+        /* A disk that cannot give the records counts as one that lacks them. */
+        if (is_lost(error) && job->offset >= disk_offset) {
+            if (is_gap(old) || !gives_up(job, old)) {
+                error = ERROR_NONE;
+                break;
+            }
+            disk_offset = old->end_offset;
+            continue;
+        }
+        if (error == ERROR_NONE)
+            error = piece_put_await(self, job, &made);
+        if (error != ERROR_NONE)
+            return error == ERROR_OFFSET_OUT_OF_RANGE ? ERROR_INTERRUPTED : error;
+        if (job->offset == old->end_offset) {
+            job->last_id = old->id;
+            return ERROR_NONE;
+        }
+    }
+    job->added_count = count_before;
+    job->offset = old->end_offset;
+    return error;
 }
 
 /* ---- old pieces ---- */
-
-static void probed(struct bucket_request *request)
-{
-    struct mending *job = container_of(request, struct mending, request);
-    bucket_request_done(request);
-    job->has_old = is_lost(request->error);
-    if (request->error == ERROR_NONE)
-        job->offset = job->old.end_offset;
-    if (request->error == ERROR_NONE || job->has_old)
-        advance(job);
-    else
-        job_fail(job, request->error, &request->failure);
-}
 
 /* Where the piece's replacement must begin. Only the leader's log start counts. */
 static int64_t base_of(const struct mending *job, const struct log *log,
@@ -439,74 +369,116 @@ static const struct log_piece *old_find(const struct mending *job, const struct 
     return NULL;
 }
 
-static void old_begin(struct mending *job, struct log *log, const struct log_piece *piece)
+static enum error old_replace_await(struct procedure *self, struct mending *job,
+                                    const struct log *log, const struct log_piece *old)
 {
-    bool has_end = disk_has_end(log, piece);
+    bool has_end = disk_has_end(log, old);
     /* The high watermark lags after an election. */
-    if (has_end && log_stable_offset(log) < piece->end_offset && job->waits < WAITS_MAX) {
-        job_wait(job);
-        return;
-    }
-    job->old = *piece;
-    job->offset = base_of(job, log, piece);
-    job->disk_offset = has_end ? log_local_start(log) : piece->end_offset;
-    job->has_old = has_end && is_gap(piece);
-    if (job->has_old) {
-        cut_start(job, log);
-        return;
-    }
-    piece_request_init(&job->request, job->tiers->backup->bucket, piece);
-    job->request.done = probed;
-    bucket_start(&job->request);
+    if (has_end && log_stable_offset(log) < old->end_offset && job->waits < WAITS_MAX)
+        return job_pause_await(self, job);
+    job->offset = base_of(job, log, old);
+    int64_t disk_offset = has_end ? log_local_start(log) : old->end_offset;
+    if (has_end && is_gap(old))
+        return pieces_upload_await(self, job, old, disk_offset);
+
+    struct bucket_request get; /* The object may be back. */
+    piece_request_init(&get, job->tiers->backup->bucket, old);
+    enum error error = bucket_await(self, &get);
+    bucket_request_done(&get);
+    if (is_lost(error))
+        return pieces_upload_await(self, job, old, disk_offset);
+    job->failure = get.failure;
+    job->offset = old->end_offset;
+    return error;
 }
 
-static void pieces_mend(struct mending *job, struct log *log)
+/* ---- a turn ---- */
+
+/* `next` is the next piece to replace, or NULL. */
+static bool is_splice_due(const struct mending *job, const struct log *log,
+                          const struct log_piece *next)
 {
-    const struct log_piece *next = old_find(job, log);
     int64_t run_ms = executor_monotonic_ms(broker_of(job)->executor) - job->run_ms;
-    if (job->added_count > 0 &&
-        (next == NULL || base_of(job, log, next) != job->added[job->added_count - 1].end_offset ||
-         run_ms > RUN_MS || run_ms > upload_ms_max(job) / 4))
-        splice_start(job, log_start_offset(log));
-    else if (next != NULL)
-        old_begin(job, log, next);
-    else
-        turn_end(job);
+    return job->added_count > 0 &&
+           (next == NULL ||
+            base_of(job, log, next) != job->added[job->added_count - 1].end_offset ||
+            run_ms > RUN_MS || run_ms > upload_ms_max(job) / 4);
 }
 
-static void advance(struct mending *job)
+/* The leader may change the manifest at any time, so each step looks at the catalog's head. NONE:
+ * this replica can do no more. */
+static enum error mend_await(struct procedure *self, struct mending *job)
 {
-    struct backup *backup = job->tiers->backup;
-    struct log *log = NULL;
-    if (backup->is_stopped || partition_deleted(job->partition) ||
-        restore_has_partition(backup->broker->catalog, &job->topic_id, job->index) ||
-        partition_leader_epoch(job->partition) != job->leader_epoch ||
-        !uuid_equals(&backup->generation, &job->generation)) {
-        job_fail(job, ERROR_INTERRUPTED, NULL);
-        return;
+    struct log *log;
+    enum error error = ERROR_NONE;
+    while (error == ERROR_NONE && (error = log_open_await(self, job, &log)) == ERROR_NONE) {
+        struct manifest_head head =
+            manifest_head_of(broker_of(job)->catalog, &job->topic_id, job->index);
+        if (log == NULL || uuid_is_zero(&head.id))
+            break;
+        if (uuid_equals(&head.id, &job->unreadable_id)) {
+            if (!can_mend_manifest(job, log))
+                break;
+            error = manifest_mend_await(self, job, log, &head);
+        } else if (job->manifest == NULL || !uuid_equals(&head.id, &job->manifest->head.id)) {
+            error = manifest_read_await(self, job, &head);
+        } else {
+            const struct log_piece *next = old_find(job, log);
+            if (is_splice_due(job, log, next))
+                error = splice_await(self, job, log_start_offset(log));
+            else if (next != NULL)
+                error = old_replace_await(self, job, log, next);
+            else
+                break;
+        }
     }
-    enum error error = partition_await(job->partition, &job->lookup);
-    if (log_lookup_wait(&job->lookup, backup->broker->executor, looked_up))
-        return;
+    return error;
+}
+
+static enum error turn_end_await(struct procedure *self, struct mending *job)
+{
+    struct broker *broker = broker_of(job);
+    struct loss noted;
+    if (!losses_of(broker->catalog, &job->topic_id, job->index, &noted) ||
+        noted.checksum != job->loss.checksum || noted.flags != job->loss.flags ||
+        loss_turn(&noted, broker->catalog, &job->topic_id, job->index) != broker->node_id)
+        return ERROR_NONE;
+    noted.tried[noted.tried_count++] = broker->node_id;
+    return losses_note_await(self, broker, &job->topic_id, job->index, &noted);
+}
+
+static void mending_run(struct procedure *self)
+{
+    struct mending *job = container_of(self, struct mending, procedure);
+    struct tiers *tiers = job->tiers;
+    struct backup *backup = tiers->backup;
+    enum error error = mend_await(self, job);
     if (error == ERROR_NONE)
-        error = partition_log(job->partition, &log);
-    struct manifest_head head =
-        manifest_head_of(backup->broker->catalog, &job->topic_id, job->index);
-    if (error == ERROR_OUT_OF_MEMORY || error_is_shortage(error)) {
-        job_fail(job, error, NULL);
-    } else if (error != ERROR_NONE || uuid_is_zero(&head.id)) {
-        turn_end(job); /* A broken replica has its own line in .health. */
-    } else if (job->has_old) {
-        cut_start(job, log);
-    } else if (uuid_equals(&head.id, &job->unreadable_id)) {
-        manifest_mend(job, log, &head);
-    } else if (job->manifest != NULL && uuid_equals(&head.id, &job->manifest->head.id)) {
-        pieces_mend(job, log);
-    } else {
-        job->load = (struct manifest_load){
-            .bucket = backup->bucket, .head = head, .known = job->manifest, .done = loaded};
-        manifest_load_start(&job->load);
+        error = turn_end_await(self, job);
+    bool has_failed = error != ERROR_NONE && error != ERROR_INTERRUPTED &&
+                      error != ERROR_FENCED_LEADER_EPOCH && error != ERROR_INVALID_UPDATE_VERSION &&
+                      error != ERROR_UNKNOWN_TOPIC_ID;
+    if (has_failed) {
+        (void)failure_at(&job->failure, error, "upload %s/%d again",
+                         partition_topic(job->partition), job->index);
+        backup_trouble(backup, BACKUP_JOB_REPAIR, &job->failure);
     }
+    if (!backup->is_stopped && (has_failed || !timer_running(&tiers->mending_timer)))
+        executor_timer_start(backup->broker->executor, &tiers->mending_timer,
+                             has_failed            ? RETRY_MS
+                             : error != ERROR_NONE ? WAIT_MS
+                                                   : 0);
+}
+
+static void mending_ended(struct procedure *procedure)
+{
+    struct mending *job = container_of(procedure, struct mending, procedure);
+    list_remove(&job->link);
+    log_lookup_end(&job->awaited.lookup);
+    manifest_free(job->manifest);
+    memory_free(job->added);
+    partition_unref(job->partition);
+    memory_free(job);
 }
 
 /* ---- starting ---- */
@@ -530,10 +502,9 @@ static void job_start(struct tiers *tiers, struct partition *partition, const st
                             .generation = backup->generation,
                             .index = partition_index(partition),
                             .leader_epoch = partition_leader_epoch(partition),
-                            .loss = *loss,
-                            .timer.fire = waited};
+                            .loss = *loss};
     list_push(&tiers->mendings, &job->link);
-    executor_timer_start(backup->broker->executor, &job->timer, 0);
+    procedure_start(&job->procedure, backup->broker->executor, mending_run, mending_ended);
 }
 
 static void turn_take(void *context, struct partition *partition)
@@ -580,13 +551,5 @@ void mendings_stop(struct tiers *tiers)
     struct executor *executor = tiers->backup->broker->executor;
     executor_timer_stop(executor, &tiers->mending_timer);
     list_for_each(link, &tiers->mendings)
-    {
-        struct mending *job = container_of(link, struct mending, link);
-        if (timer_running(&job->timer) || log_lookup_is_waiting(&job->lookup))
-            executor_timer_start(executor, &job->timer, 0);
-        log_lookup_end(&job->lookup);
-        manifest_load_cancel(&job->load);
-        manifest_store_cancel(&job->store);
-        bucket_cancel(&job->request);
-    }
+        procedure_cancel(&container_of(link, struct mending, link)->procedure);
 }

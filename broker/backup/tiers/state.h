@@ -9,6 +9,8 @@
 struct cache;
 struct followed;
 
+enum { TIERS_LOADERS = 8 };
+
 struct tiers {
     struct partition_tiers seam;
     struct backup *backup;
@@ -17,7 +19,10 @@ struct tiers {
     /* tiers.c */
     struct followed *followed; /* By topic id and partition. */
     struct list loads_waiting;
-    uint32_t loads_running;
+    struct tiers_loader {
+        struct procedure procedure;
+        struct tiers *tiers;
+    } loaders[TIERS_LOADERS];
     struct timer timer; /* Runs while any partition is followed. */
     /* adoption.c */
     struct list adoptions_waiting;

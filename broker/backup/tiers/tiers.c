@@ -9,7 +9,7 @@
 #include "base/table.h"
 #include "catalog/notes.h"
 
-enum { LOADS_MAX = 8, UPKEEP_MS = 10000 };
+enum { UPKEEP_MS = 10000 };
 
 struct followed_key {
     struct uuid topic_id;
@@ -22,8 +22,7 @@ struct followed {
     struct tiers *tiers;
     struct list link;          /* In loads_waiting, or alone. */
     struct manifest *manifest; /* NULL: none was read yet. */
-    struct manifest_load load;
-    int64_t noted_end; /* Of the manifest, when a note last changed. */
+    int64_t noted_end;         /* Of the manifest, when a note last changed. */
     bool is_loading;
     bool is_fresh; /* Just read: it is offered even if the catalog has gone on meanwhile. */
     bool has_failed;
@@ -44,52 +43,53 @@ static struct manifest_head head_of(const struct tiers *tiers, const struct part
 
 /* ---- manifests ---- */
 
-static void loads_start(struct tiers *tiers);
-
-static void loaded(struct manifest_load *load)
+static void followed_load_await(struct procedure *self, struct followed *followed)
 {
-    struct followed *followed = container_of(load, struct followed, load);
-    struct tiers *tiers = followed->tiers;
-    struct partition *partition = partition_of(followed);
-    tiers->loads_running--;
+    struct backup *backup = followed->tiers->backup;
+    const struct followed_key *key = &followed->key;
+    struct manifest_load load = {
+        .bucket = backup->bucket,
+        .head = manifest_head_of(backup->broker->catalog, &key->topic_id, key->index),
+        .known = followed->manifest};
+    struct failure failure;
+    followed->is_loading = true;
+    enum error error = manifest_load_await(self, &load, &failure);
     followed->is_loading = false;
-    if (load->error != ERROR_NONE || followed->has_failed)
-        backup_trouble(tiers->backup, BACKUP_JOB_READS,
-                       load->error == ERROR_NONE ? NULL : &load->failure);
-    followed->has_failed = load->error != ERROR_NONE;
-    if (load->error == ERROR_NONE) {
-        manifest_free(followed->manifest);
-        followed->manifest = load->manifest;
-        followed->is_fresh = true;
-        if (partition != NULL)
-            partition_retain_soon(partition);
-    }
-    loads_start(tiers);
+    if (error != ERROR_NONE || followed->has_failed)
+        backup_trouble(backup, BACKUP_JOB_READS, error == ERROR_NONE ? NULL : &failure);
+    followed->has_failed = error != ERROR_NONE;
+    if (error != ERROR_NONE)
+        return;
+    manifest_free(followed->manifest);
+    followed->manifest = load.manifest;
+    followed->is_fresh = true;
+    struct partition *partition = partition_of(followed);
+    if (partition != NULL)
+        partition_retain_soon(partition);
 }
 
-static void loads_start(struct tiers *tiers)
+static void loader_run(struct procedure *self)
 {
-    struct backup *backup = tiers->backup;
-    for (struct list *link; !backup->is_stopped && tiers->loads_running < LOADS_MAX &&
-                            (link = list_take(&tiers->loads_waiting)) != NULL;) {
-        struct followed *followed = container_of(link, struct followed, link);
-        followed->load = (struct manifest_load){.bucket = backup->bucket,
-                                                .head = manifest_head_of(backup->broker->catalog,
-                                                                         &followed->key.topic_id,
-                                                                         followed->key.index),
-                                                .known = followed->manifest,
-                                                .done = loaded};
-        followed->is_loading = true;
-        tiers->loads_running++;
-        manifest_load_start(&followed->load);
-    }
+    struct tiers *tiers = container_of(self, struct tiers_loader, procedure)->tiers;
+    struct list *link;
+    while (procedure_error(self) == ERROR_NONE && (link = list_take(&tiers->loads_waiting)) != NULL)
+        followed_load_await(self, container_of(link, struct followed, link));
 }
 
 static void load_ask(struct followed *followed)
 {
-    if (!followed->is_loading && list_empty(&followed->link))
-        list_push(&followed->tiers->loads_waiting, &followed->link);
-    loads_start(followed->tiers);
+    struct tiers *tiers = followed->tiers;
+    if (followed->is_loading || !list_empty(&followed->link) || tiers->backup->is_stopped)
+        return;
+    list_push(&tiers->loads_waiting, &followed->link);
+    for (int i = 0; i < TIERS_LOADERS; i++) {
+        struct tiers_loader *loader = &tiers->loaders[i];
+        if (!procedure_is_running(&loader->procedure)) {
+            loader->tiers = tiers;
+            procedure_start(&loader->procedure, tiers->backup->broker->executor, loader_run, NULL);
+            return;
+        }
+    }
 }
 
 /* NULL: out of memory. */
@@ -128,7 +128,7 @@ static void upkeep(struct timer *timer)
     HASH_ITER(hh, tiers->followed, followed, next)
     {
         struct partition *partition = partition_of(followed);
-        if (followed->is_loading)
+        if (followed->is_loading || !list_empty(&followed->link))
             continue;
         if (partition == NULL && followed->has_failed)
             backup_trouble(tiers->backup, BACKUP_JOB_READS, NULL);
@@ -298,9 +298,8 @@ static void tiers_stop(struct backup *backup)
     executor_timer_stop(backup->broker->executor, &tiers->leaders_timer);
     executor_timer_stop(backup->broker->executor, &tiers->room_timer);
     partition_table_resume_appends(backup->broker->partitions);
-    for (struct followed *each = tiers->followed; each != NULL; each = each->hh.next)
-        if (each->is_loading)
-            manifest_load_cancel(&each->load);
+    for (int i = 0; i < TIERS_LOADERS; i++)
+        procedure_cancel(&tiers->loaders[i].procedure);
     adoptions_stop(tiers);
     mendings_stop(tiers);
     cache_stop(tiers->cache);
@@ -309,9 +308,12 @@ static void tiers_stop(struct backup *backup)
 static bool tiers_idle(const struct backup *backup)
 {
     const struct tiers *tiers = backup->tiers;
-    return tiers == NULL || (tiers->loads_running == 0 && list_empty(&tiers->adoptions_running) &&
-                             tiers->leaders_catching_up == 0 && list_empty(&tiers->mendings) &&
-                             cache_idle(tiers->cache));
+    for (int i = 0; tiers != NULL && i < TIERS_LOADERS; i++)
+        if (procedure_is_running(&tiers->loaders[i].procedure))
+            return false;
+    return tiers == NULL ||
+           (list_empty(&tiers->adoptions_running) && tiers->leaders_catching_up == 0 &&
+            list_empty(&tiers->mendings) && cache_idle(tiers->cache));
 }
 
 static void tiers_free(struct backup *backup)
