@@ -111,6 +111,7 @@ enum error order_checkpoint_load_await(struct procedure *self, struct ordering *
     struct bucket *bucket = ordering->backup->bucket;
     checkpoint_free(ordering->checkpoint);
     catalog_free(ordering->image);
+    ordering->checkpoint = NULL;
     ordering->image = NULL;
     enum error error = checkpoint_load_await(self, bucket, &ordering->job.checkpoint,
                                              &ordering->checkpoint, &ordering->failure);
@@ -191,8 +192,8 @@ static bool topic_check(void *context, const struct catalog_topic *source)
     if (!restore_job_is_whole(&ordering->job))
         return true;
     /* A user's topic says more than __audit does, so the search goes on for one. */
-    bool is_telling = same != NULL && same->name[0] != '_';
-    if (is_telling)
+    bool is_users_topic = same != NULL && same->name[0] != '_';
+    if (is_users_topic)
         ordering->failure = (struct failure){0};
     if (ordering->failure.code != ERROR_NONE)
         return true;
@@ -205,7 +206,7 @@ static bool topic_check(void *context, const struct catalog_topic *source)
         (void)failure_because(&ordering->failure, ERROR_INVALID_REQUEST,
                               "the cluster is not empty: remove %.150s from .trash first",
                               owner->name);
-    return !is_telling;
+    return !is_users_topic;
 }
 
 /* Counts the job's partitions, and refuses topics that clash or exceed the quota. */
@@ -413,7 +414,7 @@ static enum error begin_await(struct procedure *self, struct ordering *ordering)
     return error != ERROR_NONE ? error : job_begin_or_join_await(self, ordering);
 }
 
-static enum error cancel_await(struct procedure *self, struct ordering *ordering)
+static enum error job_cancel_await(struct procedure *self, struct ordering *ordering)
 {
     struct restore_job *job = &ordering->job;
     *job = restore_job_of(ordering->broker->catalog);
@@ -439,7 +440,7 @@ static void order_run(struct procedure *self)
         error = failure_because(&ordering.failure, ERROR_NOT_CONTROLLER,
                                 "the cluster is still starting, or has nodes of an older release");
     else if (!backup->is_stopped)
-        error = order->is_cancel ? cancel_await(self, &ordering) : begin_await(self, &ordering);
+        error = order->is_cancel ? job_cancel_await(self, &ordering) : begin_await(self, &ordering);
     if (error == ERROR_INTERRUPTED)
         ordering.failure = (struct failure){ERROR_CLOSING, "the node is stopping"};
     order->error = ordering.failure.code;
