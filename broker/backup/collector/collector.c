@@ -16,6 +16,7 @@
 #include "backup/restore.h"
 #include "backup/rounds.h"
 #include "backup/survey.h"
+#include "backup/transfers.h"
 #include "base/memory.h"
 
 #include <stdlib.h>
@@ -90,13 +91,13 @@ static void prune_end(struct collector *collector, const struct failure *failure
 static enum error key_remove_await(struct procedure *self, struct sweep *sweep, const char *key)
 {
     struct bucket_request request;
+    struct failure failure;
     if (sweep_error(sweep, ERROR_NONE) != ERROR_NONE)
         return ERROR_INTERRUPTED;
     bucket_request_init(&request, sweep->backup->bucket, BUCKET_REMOVE, key);
-    enum error error = bucket_await(self, &request);
-    if (error != ERROR_NONE && sweep->failure.code == ERROR_NONE)
-        sweep->failure = request.failure;
-    bucket_request_done(&request);
+    enum error error = transfer_await(self, &request, &failure);
+    if (sweep->failure.code == ERROR_NONE)
+        sweep->failure = failure;
     return sweep_error(sweep, error);
 }
 

@@ -11,6 +11,7 @@
 
 #include "backup/losses.h"
 #include "backup/restore.h"
+#include "backup/transfers.h"
 #include "backup/uploader.h"
 #include "base/memory.h"
 #include "base/report.h"
@@ -288,12 +289,9 @@ static enum error piece_cut_await(struct procedure *self, struct mending *job, s
 static enum error piece_put_await(struct procedure *self, struct mending *job,
                                   struct new_piece *made)
 {
-    enum error error = bucket_await(self, &made->put);
-    bucket_request_done(&made->put);
-    if (error != ERROR_NONE) {
-        job->failure = made->put.failure;
+    enum error error = transfer_await(self, &made->put, &job->failure);
+    if (error != ERROR_NONE)
         return error;
-    }
     struct log_piece *added = memory_resize(job->added, (job->added_count + 1) * sizeof *added);
     if (added == NULL)
         return ERROR_OUT_OF_MEMORY;
