@@ -161,15 +161,14 @@ static enum error garbage_list_await(struct procedure *self, struct sweep *sweep
 {
     struct bucket_listing listing = {.bucket = sweep->backup->bucket};
     const struct bucket_entry *entry;
-    enum error error = ERROR_NONE;
     object_hex(&sweep->generation, listing.folder);
     listing.folder[OBJECT_HEX_BYTES - 1] = '/';
-    while (error == ERROR_NONE && (entry = bucket_listing_next_await(self, &listing)) != NULL)
-        error = look_at_object(sweep, entry);
-    enum error listing_error = bucket_listing_end(&listing, &sweep->failure);
-    if (error != ERROR_NONE)
-        return failure_at(&sweep->failure, error, "list %s", listing.folder);
-    return listing_error;
+    while ((entry = bucket_listing_next_await(self, &listing)) != NULL) {
+        enum error error = look_at_object(sweep, entry);
+        if (error != ERROR_NONE)
+            bucket_listing_fail(&listing, error);
+    }
+    return bucket_listing_end(&listing, &sweep->failure);
 }
 
 /* A cluster that was restored from this generation may use its pieces. It only drops them later,

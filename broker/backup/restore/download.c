@@ -19,6 +19,7 @@ enum {
     OPENED_MAX = 32, /* Copies that hold a manifest. */
     RANGE_BYTES = 8 << 20,
     HOLE_BYTES = 256 << 10, /* Reading so much in vain is cheaper than a request. */
+    STALL_MS = 5000,
     WAVE_ITEMS = 1 << 19
 };
 
@@ -242,6 +243,14 @@ static bool wave_join(struct restore_wave *wave, size_t *capacity, struct copy *
     return true;
 }
 
+/* A copy may be waiting for a stack, which only the end of other copies frees. */
+static bool is_opening_stalled(struct restorer *restorer)
+{
+    return restorer->counts[COPY_OPENING] > 0 &&
+           restorer_now_ms(restorer) - restorer->copy_started_ms > STALL_MS &&
+           restorer->download_count == 0;
+}
+
 /* A wave takes at least half of the copies that still need one, so there are few waves. */
 static void wave_begin(struct restorer *restorer)
 {
@@ -250,7 +259,8 @@ static void wave_begin(struct restorer *restorer)
     uint32_t earlier = 0;
     for (int stage = 0; stage < COPY_READY; stage++)
         earlier += restorer->counts[stage];
-    if (wave->items != NULL || restorer->counts[COPY_READY] < earlier)
+    if (wave->items != NULL ||
+        (restorer->counts[COPY_READY] < earlier && !is_opening_stalled(restorer)))
         return;
     while (restorer->counts[COPY_READY] > 0 && wave->count < WAVE_ITEMS) {
         struct copy *copy = first_of(restorer, COPY_READY);
@@ -333,8 +343,16 @@ static bool has_room(const struct restorer *restorer)
 void downloads_pump(struct restorer *restorer)
 {
     const uint32_t *counts = restorer->counts;
+    uint32_t queued_before = counts[COPY_QUEUED];
     while (counts[COPY_QUEUED] > 0 && counts[COPY_OPENING] + counts[COPY_PIECES] < OPENED_MAX)
         copy_start(first_of(restorer, COPY_QUEUED));
+    /* The new copies run first, because those without pieces can join the next wave at once. */
+    if (counts[COPY_QUEUED] < queued_before) {
+        restorer->copy_started_ms = restorer_now_ms(restorer);
+        list_remove(&restorer->pump.link);
+        restorer_pump_soon(restorer);
+        return;
+    }
     /* Without memory the next look goes on. */
     for (bool has_memory = true; has_memory;) {
         (void)wave_goes_on(&restorer->wave);

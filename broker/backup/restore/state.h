@@ -143,6 +143,7 @@ struct restorer {
     struct list stages[COPY_STAGES];
     uint32_t counts[COPY_STAGES];
     uint32_t copy_count;
+    int64_t copy_started_ms; /* Monotonic: the last copy left the queue then. */
     uint32_t marks_running;
     struct restore_wave wave;
     uint32_t download_count, downloads_running;
