@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The steps of a start that adopts local topics. Closing the side on which the applications run
+/* The part of a start that adopts local topics. Closing the side on which the applications run
  * would stop them, so each open topic is checked first.
  *
  *   local records since the last switch -> later ones on the source -> a quiet time -> doubts
@@ -52,14 +52,6 @@ static int64_t use_since_ms(const struct mirror_job *job, const struct found_top
     return since_ms > 0 ? since_ms + 1 : 1;
 }
 
-static void ends_ask(struct mirror_job *job, struct broker *cluster, struct mirror_ends *ends,
-                     void (*next)(struct mirror_job *))
-{
-    job->step = next;
-    if (!mirror_ends_start(job, cluster, ends, is_closing))
-        (void)mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
-}
-
 static bool has_record_since(const struct client_stat *stat)
 {
     return stat->answer != NULL && !client_stat_is_read_up(stat);
@@ -98,7 +90,7 @@ static bool is_loop_possible(const struct mirror_job *job, const struct found_to
     return found->origin.state == ORIGIN_MIRROR && !is_upstream && !is_sibling;
 }
 
-static void doubts_judge(struct mirror_job *job)
+static void doubts_find(struct mirror_job *job)
 {
     const struct mirror_findings *findings = &job->discovery.found;
     for (uint32_t i = 0; i < findings->count; i++) {
@@ -115,13 +107,11 @@ static void doubts_judge(struct mirror_job *job)
                       "copying from here",
                       found->name, found->origin.cluster_id);
     }
-    if (!mirror_order_is_doubted(job))
-        job->step = job->order->after;
 }
 
-static void quiet_judge(struct mirror_job *job)
+static bool check_quiet(struct mirror_job *job, const struct mirror_quiet *quiet)
 {
-    const struct client_stats *before = &job->first_ends.stats, *after = &job->ends.stats;
+    const struct client_stats *before = &quiet->before.stats, *after = &quiet->after.stats;
     struct mirror_lines lines = mirror_lines_to(&job->order->text, "", MIRROR_LINES_FEW);
     bool is_same = mirror_has_same_partitions(before, after);
     text_done(lines.text);
@@ -129,26 +119,18 @@ static void quiet_judge(struct mirror_job *job)
         mirror_line(&lines, "this cluster's topics or partitions have just changed");
     for (uint32_t i = 0; is_same && i < after->count; i++) {
         const struct client_stat *first = &before->each[i], *last = &after->each[i];
-        const char *name = job->ends.topics[i]->name;
+        const char *name = quiet->after.topics[i]->name;
         if (first->answer == NULL || last->answer == NULL)
             mirror_line(&lines, "%s/%d cannot be checked for producers here: %s", name, last->index,
                         error_text(last->answer == NULL ? last->error : first->error));
         else if (first->answer->log_end_offset != last->answer->log_end_offset)
             mirror_line(&lines, "%s/%d is still written here", name, last->index);
     }
-    if (mirror_lines_end(&lines) == 0) {
-        job->step = doubts_judge;
-        return;
-    }
+    if (mirror_lines_end(&lines) == 0)
+        return true;
     text_add(lines.text, "the start is refused, because it would make these topics read-only: stop "
                          "their producers, or leave them out with --topics\n");
-    mirror_order_end(job, ERROR_POLICY_VIOLATION);
-}
-
-static void quiet_await(struct mirror_job *job)
-{
-    if (mirror_now_ms(job->control) >= job->due_ms)
-        ends_ask(job, job->broker, &job->ends, quiet_judge);
+    return mirror_order_end(job, ERROR_POLICY_VIOLATION);
 }
 
 static bool has_retention(const struct mirror_job *job, const struct catalog_topic *topic)
@@ -178,9 +160,9 @@ static void starts_compare(struct mirror_job *job, const struct found_topic *fou
 }
 
 /* Both lists are in the order of the findings, and then of the partitions. */
-static void source_ends_take(struct mirror_job *job)
+static void source_ends_take(struct mirror_job *job, const struct mirror_ends *own,
+                             const struct mirror_ends *theirs)
 {
-    const struct mirror_ends *own = &job->first_ends, *theirs = &job->ends;
     for (uint32_t i = 0, at = 0; i < theirs->stats.count; i++) {
         struct found_topic *found = theirs->topics[i];
         const struct client_stat *stat = &theirs->stats.each[i];
@@ -192,18 +174,13 @@ static void source_ends_take(struct mirror_job *job)
         if (at < own->stats.count && own->topics[at] == found)
             starts_compare(job, found, &own->stats.each[at], stat);
     }
-    job->step = quiet_await;
 }
 
-static void local_ends_take(struct mirror_job *job)
+static void local_ends_take(const struct mirror_ends *own)
 {
-    const struct client_stats *stats = &job->first_ends.stats;
-    if (stats->count == 0) {
-        job->step = doubts_judge;
-        return;
-    }
+    const struct client_stats *stats = &own->stats;
     for (uint32_t i = 0; i < stats->count; i++) {
-        struct found_topic *found = job->first_ends.topics[i];
+        struct found_topic *found = own->topics[i];
         if (!has_record_since(&stats->each[i]))
             continue;
         int64_t newest_ms = stats->each[i].answer->max_timestamp;
@@ -211,12 +188,29 @@ static void local_ends_take(struct mirror_job *job)
         if (newest_ms >= found->since_ms)
             found->since_ms = mirror_sum(newest_ms, 1);
     }
-    text_add(&job->order->text, "checking that the local topics have no producers\n");
-    job->due_ms = mirror_now_ms(job->control) + QUIET_MS;
-    ends_ask(job, job->source->broker, &job->ends, source_ends_take);
 }
 
-void mirror_adoption_check(struct mirror_job *job, void (*next)(struct mirror_job *job))
+static bool producers_check_await(struct mirror_job *job, struct mirror_quiet *quiet,
+                                  struct mirror_ends *theirs)
+{
+    if (!mirror_ends_await(job, job->broker, is_closing, &quiet->before))
+        return false;
+    if (quiet->before.stats.count == 0)
+        return true;
+    quiet->began_ms = mirror_now_ms(job->control);
+    local_ends_take(&quiet->before);
+    text_add(&job->order->text, "checking that the local topics have no producers\n");
+    if (!mirror_ends_await(job, job->source->broker, is_closing, theirs))
+        return false;
+    source_ends_take(job, &quiet->before, theirs);
+    int64_t left_ms = quiet->began_ms + QUIET_MS - mirror_now_ms(job->control);
+    if (left_ms > 0 && !mirror_job_pause_await(job, left_ms))
+        return false;
+    return mirror_ends_await(job, job->broker, is_closing, &quiet->after) &&
+           check_quiet(job, quiet);
+}
+
+bool mirror_adoption_check_await(struct mirror_job *job)
 {
     const struct mirror_findings *findings = &job->discovery.found;
     for (uint32_t i = 0; i < findings->count; i++) {
@@ -226,8 +220,15 @@ void mirror_adoption_check(struct mirror_job *job, void (*next)(struct mirror_jo
         struct topic_origin own = mirror_origin_of(job->broker->catalog, local_of(job, found));
         found->since_ms = use_since_ms(job, found, &own);
     }
-    job->order->after = next;
-    ends_ask(job, job->broker, &job->first_ends, local_ends_take);
+    struct mirror_quiet quiet = {0};
+    struct mirror_ends theirs = {0};
+    bool is_quiet = producers_check_await(job, &quiet, &theirs);
+    mirror_quiet_done(&quiet);
+    mirror_ends_done(&theirs);
+    if (!is_quiet)
+        return false;
+    doubts_find(job);
+    return mirror_order_check_doubts(job);
 }
 
 /* ---- after the adoption ---- */
@@ -243,11 +244,11 @@ int32_t mirror_uncompared_find(const struct mirror_job *job, const struct catalo
     return -1;
 }
 
-static void comparisons_await(struct mirror_job *job)
+/* Replaces the order's text. Returns whether there is such a partition. */
+static bool uncompared_show(struct mirror_job *job)
 {
     struct mirror_order *order = job->order;
     struct mirror_lines lines = mirror_lines_to(&order->text, "", MIRROR_LINES_FEW);
-    int64_t now_ms = mirror_now_ms(job->control);
     text_done(lines.text);
     for (uint32_t i = 0; i < order->chosen_count; i++) {
         const struct catalog_topic *topic =
@@ -259,19 +260,10 @@ static void comparisons_await(struct mirror_job *job)
         mirror_line(&lines, "%s/%d has not been compared with the source yet%s%s", topic->name,
                     index, trouble != NULL ? ": " : "", trouble != NULL ? trouble : "");
     }
-    if (mirror_lines_end(&lines) == 0) {
-        order->is_storing = true;
-        job->step = order->after;
-    } else if (now_ms >= order->until_ms && now_ms >= order->deadline_ms) {
-        text_add(lines.text, "the mirror is started, and goes on comparing; repeat the order to "
-                             "wait for it\n");
-        mirror_order_end(job, ERROR_REQUEST_TIMED_OUT);
-    } else {
-        order->is_storing = false; /* A switch without the source may have to undo a mistake. */
-    }
+    return mirror_lines_end(&lines) > 0;
 }
 
-void mirror_adoption_await(struct mirror_job *job, void (*next)(struct mirror_job *job))
+bool mirror_adoption_compare_await(struct mirror_job *job)
 {
     struct mirror_order *order = job->order;
     struct mirrored_topic note;
@@ -279,10 +271,8 @@ void mirror_adoption_await(struct mirror_job *job, void (*next)(struct mirror_jo
     order->chosen_count = 0;
     order->chosen =
         memory_allocate_array(catalog_topic_count(job->broker->catalog), sizeof *order->chosen);
-    if (order->chosen == NULL) {
-        (void)mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+    if (order->chosen == NULL)
+        return mirror_order_fail(job, ERROR_OUT_OF_MEMORY);
     for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));) {
         const struct found_topic *found = mirror_found(&job->discovery.found, slice_of(own->name));
         if (found != NULL &&
@@ -290,9 +280,20 @@ void mirror_adoption_await(struct mirror_job *job, void (*next)(struct mirror_jo
              (found->verdict == FOUND_COPIED && mirror_uncompared_find(job, own) >= 0)))
             order->chosen[order->chosen_count++] = own->id;
     }
-    order->until_ms = mirror_now_ms(job->control) + COMPARISON_MIN_MS;
-    order->after = next;
-    job->step = comparisons_await;
+    int64_t until_ms = mirror_order_deadline_ms(job, COMPARISON_MIN_MS);
+    while (uncompared_show(job)) {
+        if (mirror_now_ms(job->control) >= until_ms) {
+            text_add(&order->text,
+                     "the mirror is started, and goes on comparing; repeat the order to "
+                     "wait for it\n");
+            return mirror_order_end(job, ERROR_REQUEST_TIMED_OUT);
+        }
+        order->is_storing = false; /* A switch without the source may have to undo a mistake. */
+        if (!mirror_job_tick_await(job))
+            return false;
+    }
+    order->is_storing = true;
+    return true;
 }
 
 void mirror_adoption_show(const struct mirror_job *job, struct text *text)

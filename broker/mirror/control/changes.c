@@ -19,7 +19,8 @@ static void change_ended(struct proposal *proposal)
     if (*change->ret_error == ERROR_NONE)
         *change->ret_error = proposal->outcome.error;
     change->job->broker->partitions_pending -= change->new_partitions;
-    mirror_job_operation_ended(change->job);
+    if (--change->job->proposals == 0)
+        procedure_resume(&change->job->procedure);
     memory_free(change);
 }
 
@@ -38,8 +39,15 @@ void mirror_change(struct mirror_job *job, const struct catalog_command *command
                               .ret_error = ret_error,
                               .new_partitions = command->assignment_count};
     job->broker->partitions_pending += change->new_partitions;
-    job->operations++;
+    job->proposals++;
     proposal_start(job->broker, command, PROPOSAL_MS, &change->proposal);
+}
+
+bool mirror_changes_await(struct mirror_job *job)
+{
+    if (job->proposals > 0)
+        (void)operation_await(&job->procedure, NULL, NULL);
+    return mirror_job_check(job);
 }
 
 void mirror_change_note(struct mirror_job *job, struct catalog_note note, const char *value)

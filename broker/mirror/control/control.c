@@ -53,7 +53,7 @@ static void tick(struct timer *timer)
     list_for_each_safe(link, &control->jobs)
     {
         struct mirror_job *job = container_of(link, struct mirror_job, link);
-        is_busy = is_busy || job->order != NULL;
+        is_busy = is_busy || mirror_order_due(job) != NULL;
         mirror_job_advance(job);
     }
     mirror_requests_advance(control);

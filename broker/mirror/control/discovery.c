@@ -100,7 +100,7 @@ static void topics_list(struct mirror_job *job)
     findings->count = kept;
 }
 
-/* ---- the steps ---- */
+/* ---- the requests ---- */
 
 static void failure_explain(struct mirror_job *job, enum error error)
 {
@@ -114,25 +114,6 @@ static void failure_explain(struct mirror_job *job, enum error error)
     text_done(&reason);
 }
 
-static void discovery_end(struct mirror_job *job, enum error error)
-{
-    struct mirror_discovery *discovery = &job->discovery;
-    if (!job->is_cancelled)
-        job->source_failure = (struct failure){0};
-    if (!job->is_cancelled && error != ERROR_NONE) {
-        failure_explain(job, error);
-    } else if (!job->is_cancelled) {
-        mirror_findings_done(&discovery->found);
-        discovery->found = discovery->next;
-        discovery->next = (struct mirror_findings){0};
-        for (uint32_t i = 0; i < discovery->found.count; i++)
-            mirror_verdict_find(job, &discovery->found.topics[i]);
-        mirror_doubts_discover(job);
-    }
-    mirror_findings_done(&discovery->next);
-    mirror_job_operation_ended(job);
-}
-
 static void request_answered(struct client_gather *gather, struct client_request *request)
 {
     struct mirror_job *job = container_of(gather, struct mirror_job, discovery.gather);
@@ -142,52 +123,54 @@ static void request_answered(struct client_gather *gather, struct client_request
         mirror_settings_read(job, request);
 }
 
-static void all_answered(struct client_gather *gather)
-{
-    struct mirror_job *job = container_of(gather, struct mirror_job, discovery.gather);
-    client_gather_done(gather);
-    discovery_end(job, job->discovery.error);
-}
-
-static void topics_refreshed(struct foreign_refresh *refresh, enum error error)
-{
-    struct mirror_job *job = container_of(refresh, struct mirror_job, discovery.refresh);
-    struct mirror_discovery *discovery = &job->discovery;
-    discovery->error = error;
-    if (discovery->error == ERROR_NONE)
-        topics_list(job);
-    if (discovery->error != ERROR_NONE) {
-        discovery_end(job, discovery->error);
-        return;
-    }
-    client_gather_init(&discovery->gather, job->source->broker, SLICE_NULL);
-    discovery->gather.answered = request_answered;
-    mirror_settings_ask(job);
-    mirror_origins_ask(job);
-    client_gather_wait(&discovery->gather, all_answered);
-}
-
-void mirror_discovery_start(struct mirror_job *job, unsigned flags)
+/* Fills discovery.next, or sets discovery.error. */
+static void source_describe_await(struct mirror_job *job)
 {
     struct mirror_discovery *discovery = &job->discovery;
     struct broker *source = job->source->broker;
-    discovery->flags = flags;
-    discovery->turn++;
-    discovery->refresh = (struct foreign_refresh){
-        .subject = FOREIGN_TOPICS, .timeout_ms = MIRROR_SOURCE_WAIT_MS, .done = topics_refreshed};
-    arena_init(&discovery->next.arena, SIZE_MAX);
-    job->operations++;
-    enum error error = client_backend(source)->refresh_start(source, &discovery->refresh);
-    if (error != ERROR_NONE)
-        discovery_end(job, error);
+    discovery->error = client_topics_refresh_await(&job->procedure, source, MIRROR_SOURCE_WAIT_MS);
+    if (discovery->error == ERROR_NONE)
+        topics_list(job);
+    if (discovery->error != ERROR_NONE)
+        return;
+    client_gather_init(&discovery->gather, source, SLICE_NULL);
+    discovery->gather.answered = request_answered;
+    mirror_settings_ask(job);
+    mirror_origins_ask(job);
+    (void)client_gather_await(&job->procedure, &discovery->gather);
+    client_gather_done(&discovery->gather);
 }
 
-void mirror_discovery_cancel(struct mirror_job *job)
+static void findings_replace(struct mirror_job *job)
 {
     struct mirror_discovery *discovery = &job->discovery;
-    client_gather_cancel(&discovery->gather);
-    if (discovery->refresh.state == NULL)
+    job->source_failure = (struct failure){0};
+    if (discovery->error != ERROR_NONE) {
+        failure_explain(job, discovery->error);
         return;
-    client_backend(job->source->broker)->refresh_stop(job->source->broker, &discovery->refresh);
-    discovery_end(job, ERROR_INTERRUPTED);
+    }
+    mirror_findings_done(&discovery->found);
+    discovery->found = discovery->next;
+    discovery->next = (struct mirror_findings){0};
+    for (uint32_t i = 0; i < discovery->found.count; i++)
+        mirror_verdict_find(job, &discovery->found.topics[i]);
+    mirror_doubts_discover(job);
+}
+
+bool mirror_discovery_await(struct mirror_job *job, unsigned flags)
+{
+    struct mirror_discovery *discovery = &job->discovery;
+    while (mirror_job_connect(job) == ERROR_PENDING)
+        if (!mirror_job_tick_await(job))
+            return false;
+    if (job->source == NULL)
+        return true;
+    discovery->flags = flags;
+    discovery->turn++;
+    arena_init(&discovery->next.arena, SIZE_MAX);
+    source_describe_await(job);
+    if (mirror_job_check(job))
+        findings_replace(job);
+    mirror_findings_done(&discovery->next);
+    return !mirror_job_is_cancelled(job);
 }

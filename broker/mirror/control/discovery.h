@@ -58,7 +58,7 @@ struct found_topic {
     bool is_from_here;          /* That one is or was a copy of this cluster's. */
 
     /* For adoption.c. */
-    int64_t since_ms; /* mirror_ends_start looks up this time, unless it is 0. */
+    int64_t since_ms; /* mirror_ends_await looks up this time, unless it is 0. */
     bool is_written_here, is_written_there;
 };
 
@@ -80,7 +80,6 @@ enum {
 struct mirror_discovery {
     struct mirror_findings found; /* From the last discovery that succeeded. */
     struct mirror_findings next;
-    struct foreign_refresh refresh;
     struct client_gather gather;
     unsigned flags;
     uint32_t turn;
@@ -89,9 +88,9 @@ struct mirror_discovery {
 
 /* ---- discovery.c ---- */
 
-/* An operation of a job that holds its source. It sets or clears job->source_failure. */
-void mirror_discovery_start(struct mirror_job *job, unsigned flags);
-void mirror_discovery_cancel(struct mirror_job *job);
+/* Connects to the source if need be. It sets or clears job->source_failure, which is no reason to
+ * return false. */
+bool mirror_discovery_await(struct mirror_job *job, unsigned flags);
 void mirror_findings_done(struct mirror_findings *findings);
 struct found_topic *mirror_found(const struct mirror_findings *findings, struct slice name);
 /* A text in the findings' arena. Never NULL. */
@@ -128,9 +127,11 @@ void mirror_verdict_find(struct mirror_job *job, struct found_topic *found);
 
 /* ---- topics.c ---- */
 
-/* Proposes the changes that the findings ask for. The second adds the outcomes to the findings. */
-void mirror_topics_apply(struct mirror_job *job);
-void mirror_topics_applied(struct mirror_job *job);
+/* Makes the changes that the findings ask for, and adds the failures to the findings. */
+bool mirror_topics_apply_await(struct mirror_job *job);
+/* These are its parts before and after mirror_changes_await. */
+void mirror_topics_propose(struct mirror_job *job);
+void mirror_topics_note_failures(struct mirror_job *job);
 
 /* ---- settings.c: both set discovery.error ---- */
 

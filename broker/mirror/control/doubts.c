@@ -6,11 +6,11 @@
 #include <inttypes.h>
 
 /* Below min.insync.replicas the high watermark stands still, and acks=1 is still acknowledged. */
-void mirror_doubts_of_ends(const struct mirror_job *job, struct doubts *doubts)
+void mirror_doubts_of_ends(const struct mirror_ends *ends, struct doubts *doubts)
 {
-    for (uint32_t i = 0; i < job->ends.stats.count; i++) {
-        const struct client_stat *stat = &job->ends.stats.each[i];
-        const char *name = job->ends.topics[i]->name;
+    for (uint32_t i = 0; i < ends->stats.count; i++) {
+        const struct client_stat *stat = &ends->stats.each[i];
+        const char *name = ends->topics[i]->name;
         int64_t high = stat->answer->high_watermark, end = stat->answer->log_end_offset;
         if (end > high)
             doubt_add(doubts, "records",

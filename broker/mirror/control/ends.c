@@ -3,21 +3,22 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "foreign/text.h"
-#include "mirror/control/job.h"
+#include "mirror/control/order.h"
 #include "registry/registry.h"
 
 #include <inttypes.h>
-
-static void ends_answered(void *context)
-{
-    mirror_job_operation_ended(context);
-}
 
 void mirror_ends_done(struct mirror_ends *ends)
 {
     client_stats_done(&ends->stats);
     memory_free(ends->topics);
     ends->topics = NULL;
+}
+
+void mirror_quiet_done(struct mirror_quiet *quiet)
+{
+    mirror_ends_done(&quiet->before);
+    mirror_ends_done(&quiet->after);
 }
 
 /* The number of the topic's partitions in that cluster, and its id there. */
@@ -34,8 +35,9 @@ static uint32_t partitions_in(const struct mirror_job *job, const struct broker 
     return local->partition_count;
 }
 
-bool mirror_ends_start(struct mirror_job *job, struct broker *cluster, struct mirror_ends *ends,
-                       bool (*is_wanted)(const struct mirror_job *, const struct found_topic *))
+bool mirror_ends_await(struct mirror_job *job, struct broker *cluster,
+                       bool (*is_wanted)(const struct mirror_job *, const struct found_topic *),
+                       struct mirror_ends *ends)
 {
     struct uuid id;
     const struct mirror_findings *findings = &job->discovery.found;
@@ -46,8 +48,11 @@ bool mirror_ends_start(struct mirror_job *job, struct broker *cluster, struct mi
             count += partitions_in(job, cluster, &findings->topics[i], &id);
     ends->topics = memory_allocate_array(count, sizeof(struct found_topic *));
     if (ends->topics == NULL ||
-        client_stats_init(&ends->stats, cluster, SLICE_NULL, count) != ERROR_NONE)
+        client_stats_init(&ends->stats, cluster, SLICE_NULL, count) != ERROR_NONE) {
+        if (job->order != NULL)
+            (void)mirror_order_fail(job, ERROR_OUT_OF_MEMORY);
         return false;
+    }
     for (uint32_t i = 0, at = 0; i < findings->count; i++) {
         struct found_topic *found = &findings->topics[i];
         uint32_t partitions = is_wanted(job, found) ? partitions_in(job, cluster, found, &id) : 0;
@@ -63,11 +68,8 @@ bool mirror_ends_start(struct mirror_job *job, struct broker *cluster, struct mi
         }
     }
     ends->stats.must_be_exact = ends->stats.read_uncommitted = ends->stats.with_log_end = true;
-    ends->stats.done = ends_answered;
-    ends->stats.context = job;
-    job->operations++;
-    client_stats_start(&ends->stats, MIRROR_SOURCE_WAIT_MS);
-    return true;
+    (void)client_stats_await(&job->procedure, &ends->stats, MIRROR_SOURCE_WAIT_MS);
+    return mirror_job_check(job);
 }
 
 /* ---- late writes ---- */
@@ -76,11 +78,6 @@ static bool is_switched(const struct mirror_job *job, const struct found_topic *
 {
     (void)job;
     return found->verdict == FOUND_SWITCHED;
-}
-
-bool mirror_late_ask(struct mirror_job *job)
-{
-    return mirror_ends_start(job, job->source->broker, &job->ends, is_switched);
 }
 
 /* The first offset of the source's partition that was not copied. -1: that is not final yet. */
@@ -104,7 +101,7 @@ static int64_t written_end(const struct client_stat *stat)
     return stat->answer->log_end_offset > high ? stat->answer->log_end_offset : high;
 }
 
-void mirror_late_count(struct mirror_job *job)
+static void late_count(struct mirror_job *job, const struct mirror_ends *ends)
 {
     struct text text = {0};
     struct mirror_lines lines = mirror_lines_to(&text, "", MIRROR_LINES_MANY);
@@ -114,9 +111,9 @@ void mirror_late_count(struct mirror_job *job)
     bool has_schemas = false;
     char detail[40];
     job->late_unchecked = 0;
-    for (uint32_t i = 0; i < job->ends.stats.count; i++) {
-        const struct client_stat *stat = &job->ends.stats.each[i];
-        int64_t end = copied_end(job, job->ends.topics[i], stat->index, &note);
+    for (uint32_t i = 0; i < ends->stats.count; i++) {
+        const struct client_stat *stat = &ends->stats.each[i];
+        int64_t end = copied_end(job, ends->topics[i], stat->index, &note);
         job->late_unchecked += stat->answer == NULL;
         if (stat->answer == NULL || end < 0 || written_end(stat) <= end)
             continue;
@@ -125,16 +122,15 @@ void mirror_late_count(struct mirror_job *job)
         mirror_line(&lines,
                     "%s/%d: %" PRId64 " late record%s on the source from offset %" PRId64
                     ", %s the switch",
-                    job->ends.topics[i]->name, stat->index, late, mirror_plural(late), end,
+                    ends->topics[i]->name, stat->index, late, mirror_plural(late), end,
                     note.is_forced ? "not copied before" : "written after");
         if (!note.is_forced)
             doubt_add(&doubts, "records",
                       "%s/%d: only the source has the offsets %" PRId64 " to %" PRId64,
-                      job->ends.topics[i]->name, stat->index, end, end + late - 1);
-        has_schemas = has_schemas || strcmp(job->ends.topics[i]->name, REGISTRY_TOPIC) == 0;
+                      ends->topics[i]->name, stat->index, end, end + late - 1);
+        has_schemas = has_schemas || strcmp(ends->topics[i]->name, REGISTRY_TOPIC) == 0;
     }
     (void)mirror_lines_end(&lines);
-    mirror_ends_done(&job->ends);
     (void)snprintf(detail, sizeof detail, "records=%" PRId64, records);
     if (records > 0 && job->late_records == 0)
         mirror_control_report(job, REPORT_WARNING, "mirror_late_writes", detail);
@@ -153,6 +149,16 @@ void mirror_late_count(struct mirror_job *job)
     job->has_late_schemas = has_schemas;
     job->late_records = records;
     job->contact_due_ms = 0; /* A new count is stored at once. */
+}
+
+bool mirror_late_count_await(struct mirror_job *job)
+{
+    struct mirror_ends ends = {0};
+    bool has_ends = mirror_ends_await(job, job->source->broker, is_switched, &ends);
+    if (has_ends)
+        late_count(job, &ends);
+    mirror_ends_done(&ends);
+    return has_ends;
 }
 
 bool mirror_has_planned_switch(const struct mirror_job *job)

@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A job's life, and its routine between orders.
- *
- *   rest -> discover -> apply -> look for late writes -> rest        the passes run beside it */
+/* Starts and cancels a job's procedure and its passes, and does the routine between orders. */
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "catalog/restoring.h"
@@ -18,13 +16,6 @@ enum {
 
 static const int64_t pass_interval_ms[MIRROR_PASS_KINDS] = {
     [MIRROR_PASS_GROUPS] = 2000, [MIRROR_PASS_SECURITY] = 5000, [MIRROR_PASS_SCHEMAS] = 5000};
-
-void mirror_job_operation_ended(struct mirror_job *job)
-{
-    ASSERT(job->operations > 0);
-    if (--job->operations == 0)
-        mirror_control_wake(job->control);
-}
 
 const struct catalog_topic *mirror_job_topic_next(const struct mirror_job *job,
                                                   const struct catalog_topic *after,
@@ -48,7 +39,8 @@ bool mirror_job_load(struct mirror_job *job)
 {
     char name[MIRROR_NAME_BYTES];
     const char *note = stored_note(job);
-    ASSERT(!mirror_job_has_passes(job));
+    for (size_t i = 0; i < MIRROR_PASS_KINDS; i++)
+        ASSERT(!procedure_is_running(&job->passes[i].pass.procedure));
     memcpy(name, job->definition.name, sizeof name);
     if (!mirror_definition_find(job->broker->catalog, name, &job->definition))
         mirror_definition_init(&job->definition, slice_of(name));
@@ -64,7 +56,7 @@ enum error mirror_job_connect(struct mirror_job *job)
     if (job->source != NULL)
         return ERROR_NONE;
     /* A start judges another cluster by its topics. */
-    bool takes_any = job->order != NULL && job->order->begin == mirror_start_begin;
+    bool takes_any = job->order != NULL && job->order->verb == MIRROR_START;
     enum error error =
         mirror_source_take(job->control->mirrors, job->definition.client,
                            takes_any ? "" : job->definition.cluster_id, &job->source, &failure);
@@ -103,13 +95,14 @@ static void pass_ended(struct mirror_pass *pass)
 {
     struct mirror_job_pass *run = container_of(pass, struct mirror_job_pass, pass);
     struct mirror_job *job = run->job;
-    run->is_running = false;
     mirror_control_wake(job->control);
-    if (!run->is_cancelled && (pass->error == ERROR_NONE || pass->doubts.kind_count > 0)) {
+    if (mirror_job_is_cancelled(job))
+        return;
+    if (pass->error == ERROR_NONE || pass->doubts.kind_count > 0) {
         doubts_done(&run->doubts);
         doubts_add_all(&run->doubts, &pass->doubts);
     }
-    if (run->is_cancelled || pass->switching != NULL)
+    if (pass->switching != NULL)
         return;
     run->has_run = true;
     run->whole_ms = pass->error == ERROR_NONE ? run->began_ms : run->whole_ms;
@@ -154,14 +147,11 @@ static bool is_compared(const struct mirror_pass *pass, const struct uuid *topic
     return place->is_verified;
 }
 
-void mirror_job_pass(struct mirror_job *job, enum mirror_pass_kind kind,
-                     const struct uuid *switching, uint32_t count)
+void mirror_job_pass_start(struct mirror_job *job, enum mirror_pass_kind kind,
+                           const struct uuid *switching, uint32_t count)
 {
     struct mirror_job_pass *run = &job->passes[kind];
-    ASSERT(!run->is_running);
     run->job = job;
-    run->is_running = true;
-    run->is_cancelled = false;
     run->began_ms = mirror_wall_ms(job->control);
     run->started_ms = mirror_now_ms(job->control);
     run->pass.kind = kind;
@@ -175,15 +165,13 @@ void mirror_job_pass(struct mirror_job *job, enum mirror_pass_kind kind,
     run->pass.is_forced = job->order != NULL && job->order->body.is_without_source;
     run->pass.copies_topic = copies_topic;
     run->pass.is_compared = is_compared;
-    mirror_pass_start(&run->pass);
+    mirror_pass_start(&run->pass, &job->procedure);
 }
 
-bool mirror_job_has_passes(const struct mirror_job *job)
+bool mirror_job_passes_await(struct mirror_job *job)
 {
-    for (size_t i = 0; i < MIRROR_PASS_KINDS; i++)
-        if (job->passes[i].is_running)
-            return true;
-    return false;
+    (void)children_await(&job->procedure);
+    return mirror_job_check(job);
 }
 
 static void passes_schedule(struct mirror_job *job)
@@ -192,47 +180,12 @@ static void passes_schedule(struct mirror_job *job)
         job->source_failure.code != ERROR_NONE)
         return;
     for (enum mirror_pass_kind kind = 0; kind < MIRROR_PASS_KINDS; kind++)
-        if (!job->passes[kind].is_running &&
+        if (!procedure_is_running(&job->passes[kind].pass.procedure) &&
             job->passes[kind].due_ms <= mirror_now_ms(job->control))
-            mirror_job_pass(job, kind, NULL, 0);
+            mirror_job_pass_start(job, kind, NULL, 0);
 }
 
 /* ---- the routine ---- */
-
-static void routine_begin(struct mirror_job *job);
-
-static void routine_rest(struct mirror_job *job)
-{
-    job->has_looked = true;
-    job->due_ms =
-        mirror_now_ms(job->control) +
-        (job->definition.is_switched ? AFTER_SWITCH_MS : DISCOVERY_MS) +
-        (int64_t)catalog_topic_count(job->source->broker->catalog) * DISCOVERY_MS_PER_TOPIC;
-    job->step = routine_begin;
-}
-
-static void routine_count(struct mirror_job *job)
-{
-    mirror_late_count(job);
-    routine_rest(job);
-}
-
-static void routine_applied(struct mirror_job *job)
-{
-    mirror_topics_applied(job);
-    job->step = mirror_late_ask(job) ? routine_count : routine_rest;
-}
-
-static void routine_apply(struct mirror_job *job)
-{
-    if (job->source_failure.code != ERROR_NONE) {
-        routine_rest(job);
-        return;
-    }
-    mirror_topics_apply(job);
-    mirror_opened_update(job);
-    job->step = routine_applied;
-}
 
 /* The restore of another topic must not hold up the mirror. */
 static bool is_being_restored(const struct mirror_job *job)
@@ -248,14 +201,44 @@ static bool is_being_restored(const struct mirror_job *job)
     return catalog_restore_closes_all(catalog) || catalog_awaits_refill(catalog);
 }
 
-static void routine_begin(struct mirror_job *job)
+static bool source_follow_await(struct mirror_job *job)
 {
-    mirror_contact_store(job);
-    if (job->definition.is_paused || mirror_now_ms(job->control) < job->due_ms ||
-        is_being_restored(job) || mirror_job_connect(job) != ERROR_NONE)
+    if (!mirror_discovery_await(job, job->discovery.found.count == 0 ? DISCOVER_ALL_SETTINGS : 0))
+        return false;
+    if (job->source_failure.code != ERROR_NONE)
+        return true;
+    if (!mirror_topics_apply_await(job))
+        return false;
+    mirror_opened_update(job);
+    if (mirror_changes_await(job))
+        (void)mirror_late_count_await(job); /* Without memory the next turn counts them. */
+    return !mirror_job_is_cancelled(job);
+}
+
+/* The timer starts passes beside it, so that a slow discovery does not hold them up. */
+static void routine_run(struct procedure *self)
+{
+    struct mirror_job *job = container_of(self, struct mirror_job, procedure);
+    int64_t due_ms = 0;
+    if (!mirror_job_check(job))
         return;
-    mirror_discovery_start(job, job->discovery.found.count == 0 ? DISCOVER_ALL_SETTINGS : 0);
-    job->step = routine_apply;
+    do {
+        mirror_contact_store(job);
+        if (!mirror_changes_await(job))
+            return;
+        if (job->definition.is_paused || mirror_now_ms(job->control) < due_ms ||
+            is_being_restored(job) || mirror_job_connect(job) != ERROR_NONE)
+            continue;
+        passes_schedule(job);
+        if (!source_follow_await(job))
+            return;
+        job->has_looked = true;
+        due_ms =
+            mirror_now_ms(job->control) +
+            (job->definition.is_switched ? AFTER_SWITCH_MS : DISCOVERY_MS) +
+            (int64_t)catalog_topic_count(job->source->broker->catalog) * DISCOVERY_MS_PER_TOPIC;
+        mirror_control_wake(job->control);
+    } while (mirror_job_tick_await(job));
 }
 
 /* ---- the job ---- */
@@ -280,7 +263,6 @@ bool mirror_job_provide(struct mirror_control *control, const char *name)
         return false;
     job->control = control;
     job->broker = control->broker;
-    job->is_cancelled = true;
     mirror_definition_init(&job->definition, slice_of(name));
     if (list_empty(&control->jobs))
         control->rounds.leads_since_ms = mirror_now_ms(control);
@@ -306,22 +288,6 @@ static void job_free(struct mirror_job *job)
     memory_free(job);
 }
 
-/* Proposals cannot be cancelled, so the job waits for them. */
-static void job_cancel(struct mirror_job *job)
-{
-    job->is_cancelled = true;
-    mirror_discovery_cancel(job);
-    client_stats_cancel(&job->ends.stats);
-    client_stats_cancel(&job->first_ends.stats);
-    client_gather_cancel(&job->probes);
-    for (size_t i = 0; i < MIRROR_PASS_KINDS; i++) {
-        job->passes[i].is_cancelled = true;
-        job->passes[i].due_ms = 0;
-        if (job->passes[i].is_running)
-            mirror_pass_cancel(&job->passes[i].pass);
-    }
-}
-
 static bool must_begin_again(const struct mirror_job *job)
 {
     if (!mirror_control_leads(job->control) || mirror_order_due(job) != job->order)
@@ -332,52 +298,75 @@ static bool must_begin_again(const struct mirror_job *job)
            (job->order == NULL || !job->order->is_storing);
 }
 
-/* False: the job is freed, or has to try again. */
-static bool begin_again(struct mirror_job *job)
+bool mirror_job_check(struct mirror_job *job)
 {
-    bool has_worked = job->step != NULL;
-    mirror_ends_done(&job->ends);
-    mirror_ends_done(&job->first_ends);
-    client_gather_done(&job->probes);
+    if (must_begin_again(job))
+        procedure_cancel(&job->procedure);
+    return !mirror_job_is_cancelled(job);
+}
+
+bool mirror_job_tick_await(struct mirror_job *job)
+{
+    (void)signal_await(&job->procedure, PROCEDURE_FOREVER);
+    return mirror_job_check(job);
+}
+
+bool mirror_job_pause_await(struct mirror_job *job, int64_t delay_ms)
+{
+    (void)pause_await(&job->procedure, delay_ms);
+    return mirror_job_check(job);
+}
+
+bool mirror_job_round_await(struct mirror_job *job, uint64_t round)
+{
+    while (job->control->rounds.ended < round)
+        if (!mirror_job_tick_await(job))
+            return false;
+    return true;
+}
+
+static void procedure_ended(struct procedure *procedure)
+{
+    struct mirror_job *job = container_of(procedure, struct mirror_job, procedure);
+    ASSERT(job->proposals == 0);
+    mirror_control_wake(job->control);
+}
+
+/* Starts the next procedure, or frees the job. Without memory the next tick tries again. */
+static void begin_again(struct mirror_job *job)
+{
     mirror_source_release(job->source);
     job->source = NULL;
     /* A refused start's findings may be of another cluster, or of other patterns. */
-    if (job->order != NULL && job->order->begin == mirror_start_begin && !job->order->has_stored) {
+    if (job->order != NULL && job->order->verb == MIRROR_START && !job->order->has_stored) {
         mirror_findings_done(&job->discovery.found);
         job->has_looked = false;
     }
     job->order = NULL;
     /* A later mirror of this name gets a new job, without these findings. */
     if (!mirror_control_leads(job->control) ||
-        (stored_note(job) == NULL && (has_worked || mirror_order_due(job) == NULL))) {
+        (stored_note(job) == NULL && (job->has_worked || mirror_order_due(job) == NULL))) {
         mirror_control_wake(job->control);
         job_free(job);
-        return false;
+        return;
     }
     if (!mirror_job_load(job))
-        return false;
+        return;
+    for (size_t i = 0; i < MIRROR_PASS_KINDS; i++)
+        job->passes[i].due_ms = 0;
     job->order = mirror_order_due(job);
-    job->step = job->order != NULL ? mirror_order_begin : routine_begin;
-    job->is_cancelled = false;
-    job->due_ms = 0;
-    return true;
+    job->has_worked = true;
+    procedure_start(&job->procedure, job->broker->executor,
+                    job->order != NULL ? mirror_order_run : routine_run, procedure_ended);
 }
 
 void mirror_job_advance(struct mirror_job *job)
 {
-    for (void (*last)(struct mirror_job *) = NULL;;) {
-        if (!job->is_cancelled && must_begin_again(job))
-            job_cancel(job);
-        if (job->is_cancelled) {
-            if (job->operations > 0 || mirror_job_has_passes(job) || !begin_again(job))
-                return;
-            last = NULL;
-        }
-        if (job->operations > 0 || job->step == last)
-            break;
-        last = job->step;
-        job->step(job);
+    if (!procedure_is_running(&job->procedure)) {
+        begin_again(job);
+    } else if (mirror_job_check(job)) {
+        procedure_signal(&job->procedure);
+        if (job->order == NULL)
+            passes_schedule(job);
     }
-    if (job->order == NULL)
-        passes_schedule(job);
 }

@@ -1,10 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A job is the controller's work for one mirror. It holds nothing that a new controller could not
- * find again. An operation that ends only wakes the control's timer, and the timer moves every job
- * and order on. So nothing is freed from inside a callback. */
+ * find again. It has one procedure at a time, which carries out an order or else the routine. The
+ * passes are its children.
+ *
+ * The procedure is cancelled when the node stops being the controller, when its order ends or
+ * another is due, when the source is closed, and when the routine's definition changes. The
+ * control's timer then starts the next one.
+ *
+ * An await that takes a job runs in this procedure. It returns false if the procedure is cancelled.
+ * The caller then returns too, and changes nothing more. */
 #ifndef BROKER_MIRROR_CONTROL_JOB_H
 #define BROKER_MIRROR_CONTROL_JOB_H
 
+#include "client/await.h"
 #include "client/stats.h"
 #include "mirror/control/discovery.h"
 #include "mirror/control/lines.h"
@@ -37,7 +45,7 @@ struct mirror_control {
 struct mirror_job_pass {
     struct mirror_pass pass;
     struct mirror_job *job;
-    bool is_running, is_cancelled, has_run;
+    bool has_run;
     int64_t started_ms, due_ms;
     int64_t began_ms; /* The start on the wall clock. */
     uint32_t count;
@@ -53,6 +61,13 @@ struct mirror_ends {
     struct found_topic **topics; /* One for each stat. Valid until the next discovery. */
 };
 
+/* The ends before and after a time in which nothing should be written. */
+struct mirror_quiet {
+    struct mirror_ends before, after;
+    int64_t began_ms;
+    uint64_t round; /* It brings the leaders' reports from after that time. */
+};
+
 struct mirror_job {
     struct list link;
     struct mirror_control *control;
@@ -65,18 +80,13 @@ struct mirror_job {
     bool has_looked; /* A discovery, or an attempt at one, has ended. */
 
     struct mirror_order *order; /* NULL: the job does its routine. */
-    /* The next step of the order or the routine. It runs when no operation is under way, again and
-     * again until it names another. Passes do not count as operations. */
-    void (*step)(struct mirror_job *job);
-    uint32_t operations;
-    bool is_cancelled;
-    int64_t due_ms;
+    struct procedure procedure;
+    bool has_worked;         /* A procedure has been started. */
+    uint32_t proposals;      /* They are under way. */
     enum error change_error; /* The first error of a proposal since it was cleared. */
 
     struct mirror_discovery discovery;
     struct mirror_job_pass passes[MIRROR_PASS_KINDS];
-    struct mirror_ends ends, first_ends;
-    struct client_gather probes;
 
     /* On the wall clock; 0: not known. The copy has everything that the source had at that time. */
     int64_t records_ms, groups_ms;
@@ -104,6 +114,11 @@ static inline int64_t mirror_wall_ms(const struct mirror_control *control)
     return executor_wall_clock_ms(control->broker->executor);
 }
 
+static inline bool mirror_job_is_cancelled(const struct mirror_job *job)
+{
+    return procedure_error(&job->procedure) != ERROR_NONE;
+}
+
 /* Adds two counts of records. A source may name any offset. */
 static inline int64_t mirror_sum(int64_t a, int64_t b)
 {
@@ -123,17 +138,24 @@ void mirror_control_report(struct mirror_job *job, int level, const char *event,
 struct mirror_job *mirror_job_find(struct mirror_control *control, const char *name);
 /* Makes the job if it is missing. False: out of memory. */
 bool mirror_job_provide(struct mirror_control *control, const char *name);
-/* May free the job. */
+/* Cancels, starts or signals the procedure. May free the job. */
 void mirror_job_advance(struct mirror_job *job);
-void mirror_job_operation_ended(struct mirror_job *job);
+/* Cancels the procedure if there is a reason, and then returns false. Each await ends with it,
+ * because the procedure may go on before the timer has seen that reason. */
+bool mirror_job_check(struct mirror_job *job);
+/* Waits for the control's timer, which comes at least every 50 ms during an order. */
+bool mirror_job_tick_await(struct mirror_job *job);
+bool mirror_job_pause_await(struct mirror_job *job, int64_t delay_ms);
+/* Waits for the leaders' reports. `round` comes from mirror_round_want. */
+bool mirror_job_round_await(struct mirror_job *job, uint64_t round);
 /* Reads `definition` and `note` from the catalog. False: out of memory. */
 bool mirror_job_load(struct mirror_job *job);
 /* Sets `source`, or else `source_failure` unless the result is PENDING. */
 enum error mirror_job_connect(struct mirror_job *job);
-bool mirror_job_has_passes(const struct mirror_job *job);
 /* `switching` as in struct mirror_pass. */
-void mirror_job_pass(struct mirror_job *job, enum mirror_pass_kind kind,
-                     const struct uuid *switching, uint32_t count);
+void mirror_job_pass_start(struct mirror_job *job, enum mirror_pass_kind kind,
+                           const struct uuid *switching, uint32_t count);
+bool mirror_job_passes_await(struct mirror_job *job);
 /* The mirror's next local topic in name order, with its note. NULL begins and ends the walk. */
 const struct catalog_topic *mirror_job_topic_next(const struct mirror_job *job,
                                                   const struct catalog_topic *after,
@@ -144,8 +166,11 @@ const struct catalog_topic *mirror_job_topic_next(const struct mirror_job *job,
 /* A partition of an adopted topic that has not been compared with the source yet. -1: none. */
 int32_t mirror_uncompared_find(const struct mirror_job *job, const struct catalog_topic *topic);
 
-/* ---- changes.c: each proposal is an operation ---- */
+/* ---- changes.c: proposals ---- */
 
+/* Waits for the proposals that the other functions have started, also after a cancel. Call it
+ * before any other await, and before the procedure returns. */
+bool mirror_changes_await(struct mirror_job *job);
 /* A failure goes to `ret_error`, or to job->change_error if that is NULL. */
 void mirror_change(struct mirror_job *job, const struct catalog_command *command,
                    enum error *ret_error);
@@ -169,21 +194,23 @@ void mirror_doubts_discover(struct mirror_job *job);
 /* Adds the doubts that the last discovery and the last passes have about a switch of the topics
  * that match the patterns. "" matches all. */
 void mirror_doubts_find(const struct mirror_job *job, const char *patterns, struct doubts *doubts);
-/* For job->ends, all of which the source has answered. These doubts may end by themselves. */
-void mirror_doubts_of_ends(const struct mirror_job *job, struct doubts *doubts);
+/* The source has answered for all of the ends. These doubts may end by themselves. */
+void mirror_doubts_of_ends(const struct mirror_ends *ends, struct doubts *doubts);
 /* For a switch without a last pass over the source's registry. */
 void mirror_doubts_of_import(const struct mirror_job *job, struct doubts *doubts);
 void mirror_doubts_of_removal(const struct mirror_job *job, struct doubts *doubts);
 
 /* ---- ends.c ---- */
 
-/* An operation. `cluster` is the source's broker or the local one. False: out of memory. */
-bool mirror_ends_start(struct mirror_job *job, struct broker *cluster, struct mirror_ends *ends,
-                       bool (*is_wanted)(const struct mirror_job *, const struct found_topic *));
+/* Replaces `ends`. `cluster` is the source's broker or the local one. Without memory it ends the
+ * order, if there is one, and returns false. */
+bool mirror_ends_await(struct mirror_job *job, struct broker *cluster,
+                       bool (*is_wanted)(const struct mirror_job *, const struct found_topic *),
+                       struct mirror_ends *ends);
 void mirror_ends_done(struct mirror_ends *ends);
-/* The first starts job->ends for the switched topics, and the second compares them. */
-bool mirror_late_ask(struct mirror_job *job);
-void mirror_late_count(struct mirror_job *job);
+void mirror_quiet_done(struct mirror_quiet *quiet);
+/* Counts the source's records behind the ends of the switched topics. It fails in the same way. */
+bool mirror_late_count_await(struct mirror_job *job);
 bool mirror_has_planned_switch(const struct mirror_job *job);
 /* Adds a line if the count of late writes may be too low. */
 bool mirror_late_is_unchecked(const struct mirror_job *job, struct mirror_lines *lines);

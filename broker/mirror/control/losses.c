@@ -98,32 +98,43 @@ struct mirror_loss mirror_loss_of(const struct catalog *catalog, const struct uu
 
 /* ---- the groups ---- */
 
-bool mirror_groups_settle(struct mirror_job *job)
+static bool topics_choose_await(struct mirror_job *job)
+{
+    while (!mirror_order_has_client(job))
+        if (!mirror_job_tick_await(job))
+            return false;
+    return mirror_order_check_patterns(job) && mirror_switch_choose(job);
+}
+
+bool mirror_groups_settle_await(struct mirror_job *job, bool *ret_are_safe)
 {
     struct mirror_order *order = job->order;
-    const struct mirror_pass *pass = &job->passes[MIRROR_PASS_GROUPS].pass;
-    int64_t now_ms = mirror_now_ms(job->control);
-    if (mirror_job_has_passes(job))
+    *ret_are_safe = true;
+    if (!topics_choose_await(job))
         return false;
-    if (order->chosen_count == 0 ||
-        (order->attempts > 0 && (pass->error == ERROR_NONE || now_ms >= order->deadline_ms)))
-        return true;
-    if (now_ms < job->due_ms)
-        return false;
-    if (order->attempts++ > 0) {
+    while (order->chosen_count > 0) {
+        int64_t retry_ms = mirror_now_ms(job->control) + SETTLE_RETRY_MS;
+        mirror_job_pass_start(job, MIRROR_PASS_GROUPS, order->chosen, order->chosen_count);
+        if (!mirror_job_passes_await(job) || !topics_choose_await(job))
+            return false;
+        *ret_are_safe = job->passes[MIRROR_PASS_GROUPS].pass.error == ERROR_NONE;
+        if (*ret_are_safe)
+            break;
+        while (mirror_now_ms(job->control) < retry_ms &&
+               mirror_now_ms(job->control) < order->deadline_ms)
+            if (!mirror_job_tick_await(job) || !topics_choose_await(job))
+                return false;
+        if (mirror_now_ms(job->control) >= order->deadline_ms)
+            break;
         text_done(&order->text);
         (void)mirror_obstacles_of_pass(job, MIRROR_PASS_GROUPS, true, &order->text);
     }
-    job->due_ms = now_ms + SETTLE_RETRY_MS;
-    mirror_job_pass(job, MIRROR_PASS_GROUPS, order->chosen, order->chosen_count);
-    return false;
+    return true;
 }
 
 void mirror_groups_doubt(struct mirror_job *job)
 {
     const struct mirror_pass *pass = &job->passes[MIRROR_PASS_GROUPS].pass;
-    if (job->order->attempts == 0 || pass->error == ERROR_NONE)
-        return;
     const char *reason = pass->troubles.size > 0 ? pass->troubles.bytes : error_text(pass->error);
     doubt_add(&job->order->doubts, "groups",
               "some groups may skip records, so check their offsets before they start: %.*s",

@@ -12,20 +12,14 @@
 
 #include <inttypes.h>
 
-enum { WATCH_MS = 100, READ_MIN_MS = 5000, FETCH_BYTES = 1 << 20 };
+enum { COMPARISON_MIN_MS = 5000, READ_MIN_MS = 100, FETCH_BYTES = 1 << 20 };
 
 struct key_comparison {
     struct mirror_job *job;
     int64_t deadline_ms;
-    bool is_waived; /* The operator accepts any result, so nothing is read. */
-    struct timer timer;
-    uint32_t next; /* In job->ends. */
-
-    const struct client_stat *stat;
+    const struct client_stat *stat; /* The partition on the source. */
     const char *topic;
-    struct client_consumer consumer;
-    bool is_reading, reads_source;
-    const char *failure; /* NULL: none. */
+    bool reads_source, has_arrived;
     /* These belong to a thread of the pool while the consumer decodes. */
     struct key_map keys; /* The count of a key's changes: even while the copy alone has a value. */
     int64_t unmatched;
@@ -49,106 +43,94 @@ static enum error record_seen(struct client_consumer *consumer, const struct rec
     return ERROR_NONE;
 }
 
-static void read_end(struct key_comparison *comparison, const char *failure)
-{
-    comparison->failure = failure;
-    comparison->is_reading = false;
-    executor_timer_stop(comparison->job->broker->executor, &comparison->timer);
-    client_consumer_end(&comparison->consumer);
-}
-
 static void records_arrived(struct client_consumer *consumer)
 {
     struct key_comparison *comparison = consumer->owner;
-    for (struct client_record *record; (record = client_consumer_take(consumer)) != NULL;)
-        memory_free(record);
-    if (consumer->error != ERROR_NONE)
-        read_end(comparison, error_text(consumer->error));
-    else if (comparison->is_full)
-        read_end(comparison, "they do not fit into log.cleaner.dedupe.buffer.size");
-    else if (client_consumer_is_over(consumer) ||
-             (comparison->reads_source && comparison->unmatched == 0))
-        read_end(comparison, NULL);
-    else
-        client_consumer_fetch(consumer);
+    comparison->has_arrived = true;
+    procedure_signal(&comparison->job->procedure);
 }
 
 static void consumer_ended(struct client_consumer *consumer)
 {
     struct key_comparison *comparison = consumer->owner;
-    executor_timer_start(comparison->job->broker->executor, &comparison->timer, 0);
+    procedure_resume(&comparison->job->procedure);
 }
 
-static void read_begin(struct key_comparison *comparison, struct broker *broker, struct uuid id)
-{
-    struct client_consumer *consumer = &comparison->consumer;
-    client_consumer_init(consumer, broker, SLICE_NULL);
-    consumer->owner = comparison;
-    consumer->topic_id = id;
-    consumer->topic = slice_of(comparison->topic);
-    consumer->partition = comparison->stat->index;
-    consumer->end = comparison->stat->answer->high_watermark;
-    consumer->fetch_bytes = FETCH_BYTES;
-    consumer->try_line = record_seen;
-    consumer->arrived = records_arrived;
-    consumer->ended = consumer_ended;
-    comparison->is_reading = true;
-    comparison->reads_source = broker != comparison->job->broker;
-    executor_timer_start(broker->executor, &comparison->timer, WATCH_MS);
-    client_consumer_fetch(consumer);
-}
-
-static void keys_judge(struct key_comparison *comparison)
+/* This and the next two return why the keys could not be compared, or NULL. */
+static const char *records_fetch_await(struct key_comparison *comparison,
+                                       struct client_consumer *consumer)
 {
     struct mirror_job *job = comparison->job;
-    if (comparison->failure != NULL)
-        doubt_add(&job->miss_doubts, "comparison",
-                  "%s/%d may keep keys that the source has deleted, and its keys were not "
-                  "compared: %s",
-                  comparison->topic, comparison->stat->index, comparison->failure);
-    else if (comparison->unmatched > 0)
-        doubt_add(&job->miss_doubts, "records",
-                  "%s/%d keeps %" PRId64 " key%s that the source has deleted. To copy it anew: "
-                  "topicfs mirror rewind %s --topics %s",
-                  comparison->topic, comparison->stat->index, comparison->unmatched,
-                  mirror_plural(comparison->unmatched), job->definition.name, comparison->topic);
-    key_map_done(&comparison->keys);
-    comparison->stat = NULL;
+    /* A short log is still read when a long one has used up the time. */
+    int64_t until_ms = mirror_now_ms(job->control) + READ_MIN_MS;
+    if (until_ms < comparison->deadline_ms)
+        until_ms = comparison->deadline_ms;
+    do {
+        comparison->has_arrived = false;
+        client_consumer_fetch(consumer);
+        while (!comparison->has_arrived)
+            if (mirror_now_ms(job->control) >= until_ms || !mirror_job_tick_await(job))
+                return "that needs a longer --timeout";
+        for (struct client_record *record; (record = client_consumer_take(consumer)) != NULL;)
+            memory_free(record);
+        if (consumer->error != ERROR_NONE)
+            return error_text(consumer->error);
+        if (comparison->is_full)
+            return "they do not fit into log.cleaner.dedupe.buffer.size";
+    } while (!client_consumer_is_over(consumer) &&
+             !(comparison->reads_source && comparison->unmatched == 0));
+    return NULL;
 }
 
-/* True: the copy is being read. */
-static bool keys_begin(struct key_comparison *comparison, struct uuid id, int64_t offsets)
+static const char *log_read_await(struct key_comparison *comparison, struct broker *broker,
+                                  struct uuid id)
 {
-    struct broker *broker = comparison->job->broker;
+    struct client_consumer consumer;
+    client_consumer_init(&consumer, broker, SLICE_NULL);
+    consumer.owner = comparison;
+    consumer.topic_id = id;
+    consumer.topic = slice_of(comparison->topic);
+    consumer.partition = comparison->stat->index;
+    consumer.end = comparison->stat->answer->high_watermark;
+    consumer.fetch_bytes = FETCH_BYTES;
+    consumer.try_line = record_seen;
+    consumer.arrived = records_arrived;
+    consumer.ended = consumer_ended;
+    comparison->reads_source = broker != comparison->job->broker;
+    const char *failure = records_fetch_await(comparison, &consumer);
+    client_consumer_end(&consumer);
+    (void)operation_await(&comparison->job->procedure, NULL, NULL);
+    return failure;
+}
+
+static const char *keys_compare_await(struct key_comparison *comparison, struct uuid own_id,
+                                      int64_t offsets)
+{
+    struct mirror_job *job = comparison->job;
+    struct broker *broker = job->broker;
     int64_t bytes = config_node_number(broker->config, "log.cleaner.dedupe.buffer.size");
+    const char *failure = error_text(ERROR_OUT_OF_MEMORY);
+    /* Nothing is read if the operator accepts any result. */
+    if (doubts_accept(&job->order->doubts, "comparison") &&
+        doubts_accept(&job->order->doubts, "records"))
+        return "the order does without that";
     key_map_init(&comparison->keys, (struct key_hash){executor_random(broker->executor),
                                                       executor_random(broker->executor)});
-    comparison->unmatched = 0;
-    comparison->is_full = false;
-    if (comparison->is_waived)
-        comparison->failure = "the order does without that";
-    else if (!key_map_reserve(&comparison->keys, (uint64_t)offsets, (uint64_t)bytes))
-        comparison->failure = error_text(ERROR_OUT_OF_MEMORY);
-    else
-        comparison->failure = NULL;
-    if (comparison->failure != NULL) {
-        keys_judge(comparison);
-        return false;
-    }
-    read_begin(comparison, broker, id);
-    return true;
+    if (key_map_reserve(&comparison->keys, (uint64_t)offsets, (uint64_t)bytes))
+        failure = log_read_await(comparison, broker, own_id);
+    if (failure == NULL)
+        failure = log_read_await(comparison, job->source->broker, comparison->stat->topic_id);
+    key_map_done(&comparison->keys);
+    return failure;
 }
 
-/* True: the copy is being read. */
-static bool partition_begin(struct key_comparison *comparison, uint32_t at)
+static bool partition_compare_await(struct mirror_job *job, const char *name,
+                                    const struct client_stat *stat, int64_t deadline_ms)
 {
-    struct mirror_job *job = comparison->job;
-    const struct client_stat *stat = &job->ends.stats.each[at];
-    const char *name = job->ends.topics[at]->name;
     struct mirrored_topic note;
     const struct catalog_topic *own = mirror_own_topic(job, name, &note);
     if (own == NULL || stat->answer == NULL)
-        return false;
+        return true;
     struct mirror_missed missed = mirror_missed_of(job->broker->catalog, &own->id, stat->index);
     int64_t start = stat->answer->log_start_offset, end = stat->answer->high_watermark;
     if (missed.deleted_ms != 0 && start < missed.deleted_end) /* An old disk has brought them. */
@@ -157,53 +139,31 @@ static bool partition_begin(struct key_comparison *comparison, uint32_t at)
                   ", which the source has again. Delete the topic here, and it is copied anew",
                   name, stat->index, start, missed.deleted_end - 1);
     if (missed.compacted_ms == 0 || start >= end)
-        return false;
-    comparison->stat = stat;
-    comparison->topic = name;
-    return keys_begin(comparison, own->id, end - start);
+        return true;
+    struct key_comparison comparison = {
+        .job = job, .deadline_ms = deadline_ms, .stat = stat, .topic = name};
+    const char *failure = keys_compare_await(&comparison, own->id, end - start);
+    if (failure != NULL)
+        doubt_add(&job->miss_doubts, "comparison",
+                  "%s/%d may keep keys that the source has deleted, and its keys were not "
+                  "compared: %s",
+                  name, stat->index, failure);
+    else if (comparison.unmatched > 0)
+        doubt_add(&job->miss_doubts, "records",
+                  "%s/%d keeps %" PRId64 " key%s that the source has deleted. To copy it anew: "
+                  "topicfs mirror rewind %s --topics %s",
+                  name, stat->index, comparison.unmatched, mirror_plural(comparison.unmatched),
+                  job->definition.name, name);
+    return mirror_job_check(job);
 }
 
-/* It watches a read, and goes on after one. While a consumer is ending, the timer does not run. */
-static void timer_fired(struct timer *timer)
+bool mirror_misses_compare_await(struct mirror_job *job, const struct mirror_ends *ends)
 {
-    struct key_comparison *comparison = container_of(timer, struct key_comparison, timer);
-    struct mirror_job *job = comparison->job;
-    if (comparison->is_reading) {
-        if (job->is_cancelled || mirror_now_ms(job->control) >= comparison->deadline_ms)
-            read_end(comparison, "that needs a longer --timeout");
-        else
-            executor_timer_start(job->broker->executor, timer, WATCH_MS);
-        return;
-    }
-    if (comparison->stat != NULL && !comparison->reads_source && comparison->failure == NULL &&
-        !job->is_cancelled) {
-        read_begin(comparison, job->source->broker, comparison->stat->topic_id);
-        return;
-    }
-    if (comparison->stat != NULL)
-        keys_judge(comparison);
-    while (!job->is_cancelled && comparison->next < job->ends.stats.count)
-        if (partition_begin(comparison, comparison->next++))
-            return;
-    memory_free(comparison);
-    mirror_job_operation_ended(job);
-}
-
-bool mirror_misses_compare(struct mirror_job *job)
-{
-    struct key_comparison *comparison = memory_allocate(sizeof *comparison);
-    int64_t least_ms = mirror_now_ms(job->control) + READ_MIN_MS;
+    int64_t deadline_ms = mirror_order_deadline_ms(job, COMPARISON_MIN_MS);
     doubts_done(&job->miss_doubts);
-    if (comparison == NULL)
-        return false;
-    comparison->job = job;
-    comparison->deadline_ms =
-        job->order->deadline_ms > least_ms ? job->order->deadline_ms : least_ms;
-    comparison->is_waived = doubts_accept(&job->order->doubts, "comparison") &&
-                            doubts_accept(&job->order->doubts, "records");
-    comparison->timer.fire = timer_fired;
-    job->operations++;
-    executor_timer_start(job->broker->executor, &comparison->timer, 0);
+    for (uint32_t i = 0; i < ends->stats.count; i++)
+        if (!partition_compare_await(job, ends->topics[i]->name, &ends->stats.each[i], deadline_ms))
+            return false;
     return true;
 }
 

@@ -6,9 +6,9 @@
 
 #include "mirror/control/job.h"
 
-/* An operation of a planned switch, which ends by the order's deadline. The copies are whole up to
- * job->ends. It replaces job->miss_doubts. False: out of memory. */
-bool mirror_misses_compare(struct mirror_job *job);
+/* A part of a planned switch, which ends by the order's deadline. The copies are whole up to
+ * `ends`. It replaces job->miss_doubts. */
+bool mirror_misses_compare_await(struct mirror_job *job, const struct mirror_ends *ends);
 
 /* A line for each sign that is no trouble of the status. */
 void mirror_misses_show(const struct mirror_job *job, struct mirror_lines *lines);

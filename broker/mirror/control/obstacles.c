@@ -66,8 +66,8 @@ bool mirror_obstacles_of_settings(struct mirror_job *job, struct text *text)
     return mirror_lines_end(&lines) > 0;
 }
 
-static void copy_compare(struct mirror_job *job, const char *name, int32_t index, int64_t end,
-                         struct mirror_lines *lines)
+static void copy_compare(struct mirror_job *job, const struct mirror_quiet *quiet, const char *name,
+                         int32_t index, int64_t end, struct mirror_lines *lines)
 {
     struct mirrored_topic note;
     const struct catalog_topic *own = mirror_own_topic(job, name, &note);
@@ -76,7 +76,7 @@ static void copy_compare(struct mirror_job *job, const char *name, int32_t index
     struct mirrored_partition copy = {0};
     if (own != NULL)
         copy = mirrored_partition_of(job->broker->catalog, &own->id, index);
-    if (own == NULL || place->round < job->order->round)
+    if (own == NULL || place->round < quiet->round)
         mirror_line(lines, "%s/%d: no leader reports on the copy", name, index);
     else if (note.is_switched) /* A former controller's proposal has arrived. */
         mirror_line(lines, "%s/%d is being switched", name, index);
@@ -85,9 +85,8 @@ static void copy_compare(struct mirror_job *job, const char *name, int32_t index
     else if (place->is_verified && place->end_offset < end)
         mirror_line(lines, "%s/%d is behind by %" PRId64 " record%s", name, index,
                     end - place->end_offset, mirror_plural(end - place->end_offset));
-    else if (!place->is_verified || place->heard_ms < job->order->quiet_ms ||
-             place->end_offset != end || place->source_end_offset != end ||
-             copy.state != MIRRORED_COPYING)
+    else if (!place->is_verified || place->heard_ms < quiet->began_ms || place->end_offset != end ||
+             place->source_end_offset != end || copy.state != MIRRORED_COPYING)
         mirror_line(lines, "%s/%d: the copy has not been compared with the source yet", name,
                     index);
 }
@@ -100,9 +99,10 @@ bool mirror_has_same_partitions(const struct client_stats *a, const struct clien
     return a->count == b->count;
 }
 
-bool mirror_obstacles_of_ends(struct mirror_job *job, struct text *text)
+bool mirror_obstacles_of_ends(struct mirror_job *job, const struct mirror_quiet *quiet,
+                              struct text *text)
 {
-    const struct client_stats *before = &job->first_ends.stats, *after = &job->ends.stats;
+    const struct client_stats *before = &quiet->before.stats, *after = &quiet->after.stats;
     struct mirror_lines written = mirror_lines_to(text, "", MIRROR_LINES_FEW);
     struct mirror_lines open = written, behind = written;
     if (!mirror_has_same_partitions(before, after)) {
@@ -111,7 +111,7 @@ bool mirror_obstacles_of_ends(struct mirror_job *job, struct text *text)
     }
     for (uint32_t i = 0; i < after->count; i++) {
         const source_partition *first = before->each[i].answer, *last = after->each[i].answer;
-        const char *name = job->ends.topics[i]->name;
+        const char *name = quiet->after.topics[i]->name;
         int32_t index = after->each[i].index;
         if (first == NULL || last == NULL)
             mirror_line(&behind, "%s/%d: the source does not tell its end: %s", name, index,
@@ -123,7 +123,7 @@ bool mirror_obstacles_of_ends(struct mirror_job *job, struct text *text)
             mirror_line(&open, "%s/%d has an open transaction on the source, from offset %" PRId64,
                         name, index, last->last_stable_offset);
         else
-            copy_compare(job, name, index, last->high_watermark, &behind);
+            copy_compare(job, quiet, name, index, last->high_watermark, &behind);
     }
     uint32_t count = mirror_lines_end(&written);
     count += mirror_lines_end(&open);

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The list of orders, and the steps that all verbs share. */
+/* The list of orders, and the procedure that carries one out. */
 #include "mirror/control/order.h"
 
+#include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
 
@@ -15,26 +16,30 @@ enum {
     SPREAD_MS = 5000,
 };
 
-static const struct verb {
+static const struct {
     const char *name;
-    void (*begin)(struct mirror_job *job);
-} verbs[] = {
-    {"set", mirror_set_begin},       {"start", mirror_start_begin},
-    {"pause", mirror_pause_begin},   {"remove", mirror_remove_begin},
-    {"switch", mirror_switch_begin}, {"rewind", mirror_rewind_begin},
+    bool (*carry_out_await)(struct mirror_job *job);
+} verbs[MIRROR_VERBS] = {
+    [MIRROR_SET] = {"set", mirror_set_await},
+    [MIRROR_START] = {"start", mirror_start_await},
+    [MIRROR_PAUSE] = {"pause", mirror_pause_await},
+    [MIRROR_REMOVE] = {"remove", mirror_remove_await},
+    [MIRROR_SWITCH] = {"switch", mirror_switch_await},
+    [MIRROR_REWIND] = {"rewind", mirror_rewind_await},
 };
 
-static const struct verb *verb_find(struct slice name)
+/* MIRROR_VERBS: there is none of that name. */
+static enum mirror_verb verb_find(struct slice name)
 {
-    for (size_t i = 0; i < sizeof verbs / sizeof verbs[0]; i++)
-        if (slice_equals_text(name, verbs[i].name))
-            return &verbs[i];
-    return NULL;
+    enum mirror_verb verb = 0;
+    while (verb < MIRROR_VERBS && !slice_equals_text(name, verbs[verb].name))
+        verb++;
+    return verb;
 }
 
 bool mirror_verb_is_order(struct slice verb)
 {
-    return verb_find(verb) != NULL;
+    return verb_find(verb) != MIRROR_VERBS;
 }
 
 /* ---- the list ---- */
@@ -98,11 +103,11 @@ static bool is_unused(struct mirror_control *control, const struct mirror_order 
 /* An order that waits must not undo, or take credit for, the newer one when it begins again. */
 static bool overrules(const struct mirror_order *newer, const struct mirror_order *older)
 {
-    bool stops = newer->begin == mirror_pause_begin || newer->body.is_without_source;
-    if (older->begin == mirror_start_begin)
-        return !older->is_storing && (stops || newer->begin == mirror_remove_begin ||
-                                      (older->has_stored && newer->begin == mirror_switch_begin));
-    return stops && older->begin == mirror_switch_begin && !older->body.is_without_source &&
+    bool stops = newer->verb == MIRROR_PAUSE || newer->body.is_without_source;
+    if (older->verb == MIRROR_START)
+        return !older->is_storing && (stops || newer->verb == MIRROR_REMOVE ||
+                                      (older->has_stored && newer->verb == MIRROR_SWITCH));
+    return stops && older->verb == MIRROR_SWITCH && !older->body.is_without_source &&
            !older->has_stored;
 }
 
@@ -145,7 +150,7 @@ struct mirror_order *mirror_order_get(struct mirror_control *control,
         order_free(order);
         return NULL;
     }
-    order->begin = verb_find(body->verb)->begin;
+    order->verb = verb_find(body->verb);
     order->asked_ms = mirror_now_ms(control);
     order->deadline_ms = order->asked_ms + body->timeout_ms;
     overrule(control, order);
@@ -191,12 +196,13 @@ void mirror_orders_advance(struct mirror_control *control)
     }
 }
 
-/* ---- steps ---- */
+/* ---- for the verbs ---- */
 
-void mirror_order_end(struct mirror_job *job, enum error error)
+bool mirror_order_end(struct mirror_job *job, enum error error)
 {
     struct mirror_order *order = job->order;
     char detail[REPORT_LINE_BYTES / 2];
+    ASSERT(!mirror_job_is_cancelled(job));
     order->error = error;
     order->is_ended = true;
     (void)snprintf(detail, sizeof detail, "order=%.*s%s topics=\"%.200s\"",
@@ -204,9 +210,11 @@ void mirror_order_end(struct mirror_job *job, enum error error)
                    order->topics[0] != '\0' ? order->topics : job->definition.topics);
     if (order->has_stored)
         mirror_control_report(job, REPORT_NOTICE, "mirror_changed", detail);
+    procedure_cancel(&job->procedure);
+    return false;
 }
 
-void mirror_order_refuse(struct mirror_job *job, enum error error, const char *format, ...)
+bool mirror_order_refuse(struct mirror_job *job, enum error error, const char *format, ...)
 {
     struct mirror_lines lines = mirror_lines_to(&job->order->text, "", 1);
     char line[MIRROR_LINE_BYTES];
@@ -216,30 +224,27 @@ void mirror_order_refuse(struct mirror_job *job, enum error error, const char *f
     va_end(arguments);
     text_done(lines.text);
     mirror_line(&lines, "%s", line);
-    mirror_order_end(job, error);
+    return mirror_order_end(job, error);
 }
 
-bool mirror_order_failed(struct mirror_job *job, enum error error)
+bool mirror_order_fail(struct mirror_job *job, enum error error)
 {
     bool may_pass = error_is_retriable(error) || error == ERROR_INVALID_UPDATE_VERSION ||
                     error == ERROR_UNKNOWN_TOPIC_ID || error == ERROR_CLOSING;
-    if (error != ERROR_NONE)
-        mirror_order_refuse(job, may_pass ? ERROR_NOT_CONTROLLER : error,
-                            "the controller could not finish the order: %s; give it again",
-                            error_text(error));
-    return error != ERROR_NONE;
+    return mirror_order_refuse(job, may_pass ? ERROR_NOT_CONTROLLER : error,
+                               "the controller could not finish the order: %s; give it again",
+                               error_text(error));
 }
 
-bool mirror_order_is_doubted(struct mirror_job *job)
+bool mirror_order_check_doubts(struct mirror_job *job)
 {
     struct mirror_order *order = job->order;
     if (!doubts_refuse(&order->doubts))
-        return false;
+        return true;
     text_done(&order->text);
     doubts_show(&order->doubts, "--accept ", &order->text);
     text_add(&order->text, "the order is refused\n");
-    mirror_order_end(job, ERROR_POLICY_VIOLATION);
-    return true;
+    return mirror_order_end(job, ERROR_POLICY_VIOLATION);
 }
 
 void mirror_order_store(struct mirror_job *job)
@@ -247,81 +252,40 @@ void mirror_order_store(struct mirror_job *job)
     job->order->is_storing = job->order->has_stored = true;
 }
 
-static void caught_up(struct mirror_job *job)
+bool mirror_order_changes_await(struct mirror_job *job)
 {
-    struct mirror_order *order = job->order;
-    if (job->change_error == ERROR_INVALID_UPDATE_VERSION)
-        job->change_error = ERROR_NONE;
-    if (mirror_order_failed(job, mirror_job_load(job) ? job->change_error : ERROR_OUT_OF_MEMORY))
-        return;
-    if (job->note == NULL && order->begin != mirror_set_begin && order->begin != mirror_start_begin)
-        mirror_order_refuse(job, ERROR_RESOURCE_NOT_FOUND, "there is no mirror %s", order->name);
-    else
-        job->step = order->begin;
-}
-
-/* A new controller may not have applied the last changes yet. It has when this command, which
- * always fails, has come back. */
-void mirror_order_begin(struct mirror_job *job)
-{
-    struct catalog_command barrier =
-        catalog_note_command(catalog_cluster_note(NOTE_MIRROR), -1, "never set", NULL);
-    job->order->attempts = job->order->chosen_count = 0;
-    text_done(&job->order->text);
-    if (!job->order->has_stored) /* An order that goes on still owes its list. */
-        doubts_done(&job->order->doubts);
-    job->change_error = ERROR_NONE;
-    mirror_change(job, &barrier, NULL);
-    job->step = caught_up;
-}
-
-bool mirror_order_lacks_source(struct mirror_job *job)
-{
-    if (job->source_failure.code == ERROR_NONE)
+    if (!mirror_changes_await(job))
         return false;
-    mirror_order_refuse(job, ERROR_INVALID_CONFIG, "node %d cannot read the source: %s",
-                        job->broker->node_id, job->source_failure.where);
+    return job->change_error == ERROR_NONE || mirror_order_fail(job, job->change_error);
+}
+
+int64_t mirror_order_deadline_ms(const struct mirror_job *job, int64_t least_ms)
+{
+    int64_t earliest_ms = mirror_now_ms(job->control) + least_ms;
+    return job->order->deadline_ms > earliest_ms ? job->order->deadline_ms : earliest_ms;
+}
+
+bool mirror_order_check_source(struct mirror_job *job)
+{
+    struct failure failure = job->source_failure;
+    if (failure.code == ERROR_NONE)
+        return true;
     /* The order may have named another client file than the mirror has. */
     job->source_failure = (struct failure){0};
     job->has_looked = false;
-    return true;
+    return mirror_order_refuse(job, ERROR_INVALID_CONFIG, "node %d cannot read the source: %s",
+                               job->broker->node_id, failure.where);
 }
 
-bool mirror_order_discover(struct mirror_job *job, unsigned flags)
+bool mirror_order_connect_await(struct mirror_job *job)
 {
-    enum error error = mirror_job_connect(job);
-    if (error == ERROR_NONE)
-        mirror_discovery_start(job, flags);
-    else if (error != ERROR_PENDING)
-        (void)mirror_order_lacks_source(job);
-    else if (job->order->text.size == 0)
-        text_add(&job->order->text, "the source has not answered yet\n");
-    return error == ERROR_NONE;
-}
-
-static void spread(struct mirror_job *job)
-{
-    struct mirror_order *order = job->order;
-    const struct mirror_rounds *rounds = &job->control->rounds;
-    if (rounds->ended < order->round)
-        return;
-    if (rounds->applied_index < order->index && mirror_now_ms(job->control) < order->until_ms)
-        order->round = mirror_round_want(job->control);
-    else
-        mirror_order_end(job, ERROR_NONE);
-}
-
-void mirror_order_finish(struct mirror_job *job)
-{
-    struct mirror_order *order = job->order;
-    if (mirror_order_failed(job, job->change_error))
-        return;
-    doubts_show(&order->doubts, NULL, &order->text);
-    order->is_storing = true;
-    order->index = catalog_applied_index(job->broker->catalog);
-    order->until_ms = mirror_now_ms(job->control) + SPREAD_MS;
-    order->round = mirror_round_want(job->control);
-    job->step = spread;
+    while (mirror_job_connect(job) == ERROR_PENDING) {
+        if (job->order->text.size == 0)
+            text_add(&job->order->text, "the source has not answered yet\n");
+        if (!mirror_job_tick_await(job))
+            return false;
+    }
+    return job->source != NULL || mirror_order_check_source(job);
 }
 
 bool mirror_order_chooses(const struct mirror_job *job, const char *topic)
@@ -343,14 +307,65 @@ bool mirror_order_check_patterns(struct mirror_job *job)
 {
     const char *patterns = job->order->topics;
     for (struct slice pattern; config_list_next(&patterns, &pattern);) {
-        if (!has_match(job, pattern.data[0] == '!' ? slice_of("*") : pattern)) {
-            mirror_order_refuse(job, ERROR_INVALID_REQUEST, "no topic of the mirror matches %.*s",
-                                SLICE_PRINT(pattern));
-            return false;
-        }
+        if (!has_match(job, pattern.data[0] == '!' ? slice_of("*") : pattern))
+            return mirror_order_refuse(job, ERROR_INVALID_REQUEST,
+                                       "no topic of the mirror matches %.*s", SLICE_PRINT(pattern));
     }
     if (job->definition.is_switched || has_match(job, slice_of("*")))
         return true;
-    mirror_order_refuse(job, ERROR_INVALID_REQUEST, "the mirror has no topics");
+    return mirror_order_refuse(job, ERROR_INVALID_REQUEST, "the mirror has no topics");
+}
+
+/* ---- the procedure ---- */
+
+/* A new controller may not have applied the last changes yet. It has when this command, which
+ * always fails, has come back. */
+static bool definition_load_await(struct mirror_job *job)
+{
+    const struct mirror_order *order = job->order;
+    struct catalog_command barrier =
+        catalog_note_command(catalog_cluster_note(NOTE_MIRROR), -1, "never set", NULL);
+    enum error error = ERROR_NONE;
+    mirror_change(job, &barrier, &error);
+    if (!mirror_changes_await(job))
+        return false;
+    if (!mirror_job_load(job))
+        return mirror_order_fail(job, ERROR_OUT_OF_MEMORY);
+    if (error != ERROR_NONE && error != ERROR_INVALID_UPDATE_VERSION)
+        return mirror_order_fail(job, error);
+    if (job->note == NULL && order->verb != MIRROR_SET && order->verb != MIRROR_START)
+        return mirror_order_refuse(job, ERROR_RESOURCE_NOT_FOUND, "there is no mirror %s",
+                                   order->name);
+    return true;
+}
+
+/* Waits a limited time until the nodes that answer know the changes. */
+static bool spread_await(struct mirror_job *job)
+{
+    int64_t index = catalog_applied_index(job->broker->catalog);
+    int64_t until_ms = mirror_now_ms(job->control) + SPREAD_MS;
+    while (mirror_job_round_await(job, mirror_round_want(job->control)))
+        if (job->control->rounds.applied_index >= index || mirror_now_ms(job->control) >= until_ms)
+            return true;
     return false;
+}
+
+void mirror_order_run(struct procedure *self)
+{
+    struct mirror_job *job = container_of(self, struct mirror_job, procedure);
+    struct mirror_order *order = job->order;
+    if (!mirror_job_check(job))
+        return;
+    order->is_storing = false;
+    order->chosen_count = 0;
+    text_done(&order->text);
+    if (!order->has_stored) /* An order that goes on still owes its list. */
+        doubts_done(&order->doubts);
+    job->change_error = ERROR_NONE;
+    if (!definition_load_await(job) || !verbs[order->verb].carry_out_await(job))
+        return;
+    doubts_show(&order->doubts, NULL, &order->text);
+    order->is_storing = true;
+    if (spread_await(job))
+        (void)mirror_order_end(job, ERROR_NONE);
 }

@@ -247,10 +247,30 @@ bool mirror_nodes_gather(struct broker *broker, struct client_gather *gather)
     return adding.is_whole;
 }
 
-static void round_ended(struct client_gather *gather)
+static void node_answered(struct client_gather *gather, struct client_request *request)
 {
     struct mirror_control *control = container_of(gather, struct mirror_control, rounds.gather);
+    const struct mirror_progress_response *response = request->response;
+    for (uint32_t i = 0; request->error == ERROR_NONE && i < response->partitions_count; i++)
+        place_update(control, request->target.node_id, &response->partitions[i]);
+}
+
+/* A node that gets no request for want of memory counts as one that has not answered. */
+static void round_run(struct procedure *self)
+{
+    struct mirror_control *control = container_of(self, struct mirror_control, rounds.procedure);
     struct mirror_rounds *rounds = &control->rounds;
+    struct client_gather *gather = &rounds->gather;
+    (void)mirror_nodes_gather(control->broker, gather);
+    gather->answered = node_answered;
+    list_for_each(link, &gather->requests)
+    {
+        struct client_request *request = container_of(link, struct client_request, link);
+        if (mirror_control_leads(control) &&
+            mirror_summaries_write(control, &request->arena, request->body))
+            client_gather_send(request, ANSWER_MS);
+    }
+    (void)client_gather_await(self, gather);
     rounds->applied_index = catalog_applied_index(control->broker->catalog);
     list_for_each(link, &gather->requests)
     {
@@ -269,33 +289,9 @@ static void round_ended(struct client_gather *gather)
     mirror_control_wake(control);
 }
 
-static void node_answered(struct client_gather *gather, struct client_request *request)
-{
-    struct mirror_control *control = container_of(gather, struct mirror_control, rounds.gather);
-    const struct mirror_progress_response *response = request->response;
-    for (uint32_t i = 0; request->error == ERROR_NONE && i < response->partitions_count; i++)
-        place_update(control, request->target.node_id, &response->partitions[i]);
-}
-
-/* A node that gets no request for want of memory counts as one that has not answered. */
-static void round_begin(struct mirror_control *control)
-{
-    struct mirror_rounds *rounds = &control->rounds;
-    if (++rounds->begun <= rounds->wanted) /* An order may have changed them. */
-        mirror_summaries_make(control);
-    (void)mirror_nodes_gather(control->broker, &rounds->gather);
-    rounds->gather.answered = node_answered;
-    list_for_each(link, &rounds->gather.requests)
-    {
-        struct client_request *request = container_of(link, struct client_request, link);
-        if (mirror_summaries_write(control, &request->arena, request->body))
-            client_gather_send(request, ANSWER_MS);
-    }
-    client_gather_wait(&rounds->gather, round_ended);
-}
-
 uint64_t mirror_round_want(struct mirror_control *control)
 {
+    mirror_control_wake(control);
     return control->rounds.wanted = control->rounds.begun + 1;
 }
 
@@ -306,10 +302,12 @@ void mirror_rounds_advance(struct mirror_control *control)
     int64_t gap_ms =
         (is_wanted ? ROUND_GAP_MS : ROUND_MS) + HASH_COUNT(rounds->places) / PLACES_PER_MS;
     if (!mirror_control_leads(control) || list_empty(&control->jobs)) {
-        client_gather_cancel(&rounds->gather);
+        procedure_cancel(&rounds->procedure);
         mirror_rounds_forget(control);
     } else if (rounds->begun == rounds->ended &&
                mirror_now_ms(control) - rounds->ended_ms >= gap_ms) {
-        round_begin(control);
+        if (++rounds->begun <= rounds->wanted) /* An order may have changed them. */
+            mirror_summaries_make(control);
+        procedure_start(&rounds->procedure, control->broker->executor, round_run, NULL);
     }
 }

@@ -4,6 +4,7 @@
 #ifndef BROKER_MIRROR_CONTROL_PROGRESS_H
 #define BROKER_MIRROR_CONTROL_PROGRESS_H
 
+#include "base/procedure.h"
 #include "client/gather.h"
 
 struct mirror_control;
@@ -23,6 +24,7 @@ struct mirror_place {
 };
 
 struct mirror_rounds {
+    struct procedure procedure;
     struct client_gather gather;
     struct place_entry *places;
     uint64_t begun, ended, wanted;

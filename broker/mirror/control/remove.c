@@ -1,21 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The order that forgets a mirror. Nothing reports late writes afterwards, so it looks once more.
- *
- *   all topics are open -> discover -> count late writes -> release the topics -> remove the notes
  */
 #include "mirror/control/order.h"
-
-static void definition_remove(struct mirror_job *job)
-{
-    char kind[MIRROR_KIND_BYTES];
-    if (mirror_order_failed(job, job->change_error))
-        return;
-    mirror_change_note(job, mirror_note(NOTE_CONTACT, job->definition.name, kind), NULL);
-    mirror_opened_remove(job);
-    if (job->change_error == ERROR_NONE)
-        mirror_change_note(job, mirror_note(NOTE_MIRROR, job->definition.name, kind), NULL);
-    job->step = mirror_order_finish;
-}
 
 /* The note stays, but a later mirror of the same name must not take the topic for its own. So it
  * names "-" and the source's id. A closed topic in the trash is switched, so that it is an ordinary
@@ -34,61 +20,49 @@ static bool topic_release(void *context, const struct catalog_topic *topic)
     return true;
 }
 
-static void remove_judge(struct mirror_job *job)
-{
-    struct mirror_order *order = job->order;
-    struct mirror_lines left = mirror_lines_to(&order->text, "unresolved: ", MIRROR_LINES_MANY);
-    struct mirror_summary summary;
-    mirror_doubts_of_removal(job, &order->doubts);
-    if (mirror_order_is_doubted(job))
-        return;
-    mirror_status_measure(job, &summary, &left, &left);
-    (void)mirror_late_is_unchecked(job, &left);
-    (void)mirror_lines_end(&left);
-    mirror_order_store(job);
-    catalog_held_each(job->broker->catalog, topic_release, job);
-    job->step = definition_remove;
-}
-
-static void late_count(struct mirror_job *job)
-{
-    mirror_late_count(job);
-    job->step = remove_judge;
-}
-
-static void late_ask(struct mirror_job *job)
-{
-    job->has_looked = true;
-    if (job->source_failure.code != ERROR_NONE)
-        job->step = remove_judge;
-    else if (mirror_late_ask(job))
-        job->step = late_count;
-    else
-        (void)mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
-}
-
-static void source_discover(struct mirror_job *job)
-{
-    enum error error = mirror_job_connect(job);
-    if (error == ERROR_NONE)
-        mirror_discovery_start(job, 0);
-    if (error != ERROR_PENDING)
-        job->step = late_ask;
-}
-
-/* A source that was shut down must not make the order wait. */
-void mirror_remove_begin(struct mirror_job *job)
+static bool check_topics_are_open(struct mirror_job *job)
 {
     struct mirror_lines closed = mirror_lines_to(&job->order->text, "", MIRROR_LINES_FEW);
     struct mirrored_topic note;
     for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
         if (!mirror_topic_is_open(job->broker->catalog, own))
             mirror_line(&closed, "topic %s is still a read-only mirror", own->name);
-    if (mirror_lines_end(&closed) > 0) {
-        text_add(closed.text, "first switch the mirror, or pause it and delete these topics\n");
-        mirror_order_end(job, ERROR_POLICY_VIOLATION);
-        return;
+    if (mirror_lines_end(&closed) == 0)
+        return true;
+    text_add(closed.text, "first switch the mirror, or pause it and delete these topics\n");
+    return mirror_order_end(job, ERROR_POLICY_VIOLATION);
+}
+
+bool mirror_remove_await(struct mirror_job *job)
+{
+    struct mirror_lines left =
+        mirror_lines_to(&job->order->text, "unresolved: ", MIRROR_LINES_MANY);
+    struct mirror_summary summary;
+    char kind[MIRROR_KIND_BYTES];
+    if (!check_topics_are_open(job))
+        return false;
+    /* A source that was shut down must not make the order wait. */
+    if (mirror_has_planned_switch(job) && job->source_failure.code == ERROR_NONE) {
+        if (!mirror_discovery_await(job, 0))
+            return false;
+        job->has_looked = true;
+        if (job->source_failure.code == ERROR_NONE && !mirror_late_count_await(job))
+            return false;
     }
-    bool looks = mirror_has_planned_switch(job) && job->source_failure.code == ERROR_NONE;
-    job->step = looks ? source_discover : remove_judge;
+    mirror_doubts_of_removal(job, &job->order->doubts);
+    if (!mirror_order_check_doubts(job))
+        return false;
+    mirror_status_measure(job, &summary, &left, &left);
+    (void)mirror_late_is_unchecked(job, &left);
+    (void)mirror_lines_end(&left);
+
+    mirror_order_store(job);
+    catalog_held_each(job->broker->catalog, topic_release, job);
+    if (!mirror_order_changes_await(job))
+        return false;
+    mirror_change_note(job, mirror_note(NOTE_CONTACT, job->definition.name, kind), NULL);
+    mirror_opened_remove(job);
+    if (job->change_error == ERROR_NONE)
+        mirror_change_note(job, mirror_note(NOTE_MIRROR, job->definition.name, kind), NULL);
+    return mirror_order_changes_await(job);
 }

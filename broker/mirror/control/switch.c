@@ -1,13 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The switch. A planned one makes attempts until one finds no obstacle, or its time is up.
- *
- *   discover -> ends -> passes, and a quiet time -> ends and progress -> the last pass -.
- *      ^                                                                                |
- *      '-- an obstacle                     .-- ends <-- discover <----------------------'
- *                                          v
- *   without the source: progress --> mark the topics -> the leaders seal -> done
- *
- * The job starts no pass of its own during an order, so no ordinary pass follows the last one. */
+/* The order that opens the mirror's topics for writing. It begins in mirror_switch_await, and runs
+ * in the job's procedure. A newer order or a new controller cancels it, as job.h says. Each await
+ * returns false once the order is cancelled or refused. */
 #include "base/memory.h"
 #include "mirror/control/misses.h"
 #include "mirror/control/order.h"
@@ -18,6 +12,13 @@ enum {
     QUIET_MS = 1500, /* Long enough to notice a producer that writes once a second. */
     ATTEMPT_GAP_MS = 200,
     SEALING_MIN_MS = 20000,
+};
+
+/* A planned switch makes attempts until one finds no obstacle, or its time is up. */
+struct attempt {
+    struct mirror_quiet quiet;
+    struct text obstacles;
+    bool is_hopeless; /* Waiting does not remove the obstacles. */
 };
 
 static bool is_whole(const struct mirror_job *job)
@@ -31,8 +32,8 @@ static bool is_chosen(const struct mirror_job *job, const struct found_topic *fo
            mirror_order_chooses(job, found->name);
 }
 
-/* Lists the chosen topics that are not switched yet. False: the order has ended. */
-static bool topics_choose(struct mirror_job *job)
+/* Sets order->chosen to the topics that the order names and that are not switched yet. */
+bool mirror_switch_choose(struct mirror_job *job)
 {
     struct mirror_order *order = job->order;
     struct mirrored_topic note;
@@ -41,7 +42,7 @@ static bool topics_choose(struct mirror_job *job)
     order->chosen =
         memory_allocate_array(catalog_topic_count(job->broker->catalog), sizeof *order->chosen);
     if (order->chosen == NULL)
-        return !mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
+        return mirror_order_fail(job, ERROR_OUT_OF_MEMORY);
     for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
         if (!note.is_switched && mirror_order_chooses(job, own->name))
             order->chosen[order->chosen_count++] = own->id;
@@ -59,90 +60,111 @@ static uint32_t switched_count(const struct mirror_job *job, bool is_forced)
     return count;
 }
 
+/* ---- an attempt: these also return false when they have added an obstacle ---- */
+
+static bool source_discover_await(struct mirror_job *job, struct attempt *attempt)
+{
+    struct mirror_lines lines = mirror_lines_to(&attempt->obstacles, "", MIRROR_LINES_FEW);
+    if (!mirror_discovery_await(job, DISCOVER_ALL_SETTINGS))
+        return false;
+    if (job->source_failure.code == ERROR_NONE)
+        return true;
+    mirror_line(&lines, "node %d cannot read the source: %s", job->broker->node_id,
+                job->source_failure.where);
+    mirror_line(&lines, "if the source is lost, --without-source opens the topics as they are");
+    return false;
+}
+
+/* Checks that the source's ends stand still for a while, and that the copy has reached them. */
+static bool quiet_time_await(struct mirror_job *job, struct attempt *attempt)
+{
+    const struct mirror_order *order = job->order;
+    struct mirror_quiet *quiet = &attempt->quiet;
+    struct text *obstacles = &attempt->obstacles;
+    if (!mirror_ends_await(job, job->source->broker, is_chosen, &quiet->before))
+        return false;
+    quiet->began_ms = mirror_now_ms(job->control);
+
+    /* The passes begin after the first ends are known, so they find the schema of every record. */
+    if (order->chosen_count > 0)
+        mirror_job_pass_start(job, MIRROR_PASS_GROUPS, order->chosen, order->chosen_count);
+    mirror_job_pass_start(job, MIRROR_PASS_SECURITY, NULL, 0);
+    mirror_job_pass_start(job, MIRROR_PASS_SCHEMAS, NULL, 0);
+    if (!mirror_job_pause_await(job, QUIET_MS) || !mirror_job_passes_await(job))
+        return false;
+
+    quiet->round = mirror_round_want(job->control);
+    if (!mirror_ends_await(job, job->source->broker, is_chosen, &quiet->after) ||
+        !mirror_job_round_await(job, quiet->round))
+        return false;
+    bool has_obstacles = mirror_obstacles_of_ends(job, quiet, obstacles);
+    /* This pass over the groups may have met a copy that was behind, so its errors do not count. */
+    if (order->chosen_count > 0)
+        has_obstacles |= mirror_obstacles_of_pass(job, MIRROR_PASS_GROUPS, false, obstacles);
+    has_obstacles |= mirror_obstacles_of_pass(job, MIRROR_PASS_SECURITY, true, obstacles);
+    has_obstacles |= mirror_obstacles_of_pass(job, MIRROR_PASS_SCHEMAS, true, obstacles);
+    return !has_obstacles;
+}
+
+/* Copies the groups' final offsets. The job starts no pass of its own during an order, so no
+ * ordinary pass follows this one. */
+static bool last_pass_await(struct mirror_job *job, struct attempt *attempt)
+{
+    if (job->order->chosen_count == 0)
+        return true;
+    mirror_pass_keep_marks(&job->passes[MIRROR_PASS_GROUPS].pass);
+    mirror_job_pass_start(job, MIRROR_PASS_GROUPS, job->order->chosen, job->order->chosen_count);
+    return mirror_job_passes_await(job) &&
+           !mirror_obstacles_of_pass(job, MIRROR_PASS_GROUPS, true, &attempt->obstacles);
+}
+
+/* A doubt is an obstacle unless the operator has accepted it. */
+static bool doubts_check(struct mirror_job *job, struct attempt *attempt)
+{
+    struct doubts *doubts = &job->order->doubts;
+    doubts_done(doubts);
+    mirror_doubts_find(job, job->order->topics, doubts);
+    doubts_add_all(doubts, &job->miss_doubts);
+    attempt->is_hopeless = doubts_refuse(doubts);
+    mirror_doubts_of_ends(&attempt->quiet.after, doubts); /* These may end by themselves. */
+    if (!doubts_refuse(doubts))
+        return true;
+    doubts_show(doubts, "--accept ", &attempt->obstacles);
+    return false;
+}
+
+static bool attempt_await(struct mirror_job *job, struct attempt *attempt)
+{
+    struct mirror_quiet *quiet = &attempt->quiet;
+    struct text *obstacles = &attempt->obstacles;
+    if (!source_discover_await(job, attempt) || !mirror_topics_apply_await(job))
+        return false;
+    job->has_looked = true;
+    if (mirror_obstacles_of_topics(job, obstacles, &attempt->is_hopeless))
+        return false;
+    if (!mirror_order_check_patterns(job) || !mirror_switch_choose(job))
+        return false;
+
+    if (!quiet_time_await(job, attempt) || !mirror_misses_compare_await(job, &quiet->after) ||
+        !last_pass_await(job, attempt))
+        return false;
+
+    /* Nothing may have changed on the source meanwhile. */
+    if (!source_discover_await(job, attempt) ||
+        !mirror_ends_await(job, job->source->broker, is_chosen, &quiet->after))
+        return false;
+    if (mirror_obstacles_of_topics(job, obstacles, &attempt->is_hopeless) ||
+        mirror_obstacles_of_ends(job, quiet, obstacles) ||
+        mirror_obstacles_of_settings(job, obstacles))
+        return false;
+    if (!mirror_order_has_client(job)) {
+        text_add(obstacles, "the order's client has stopped asking\n");
+        return false;
+    }
+    return doubts_check(job, attempt);
+}
+
 /* ---- opening the topics ---- */
-
-/* A leader that has lost records since the comparison seals a shorter log. */
-static bool is_short(struct mirror_job *job)
-{
-    struct mirror_lines lines = mirror_lines_to(&job->order->text, "", MIRROR_LINES_MANY);
-    struct mirrored_topic note;
-    for (uint32_t i = 0; i < job->ends.stats.count; i++) {
-        const struct client_stat *stat = &job->ends.stats.each[i];
-        const struct catalog_topic *own = mirror_own_topic(job, job->ends.topics[i]->name, &note);
-        if (own == NULL)
-            continue;
-        int64_t end = mirrored_partition_of(job->broker->catalog, &own->id, stat->index).offset;
-        if (end < stat->answer->high_watermark)
-            mirror_line(&lines,
-                        "%s/%d is switched, but has lost the offsets %" PRId64 " to %" PRId64
-                        " meanwhile; the source has them",
-                        own->name, stat->index, end, stat->answer->high_watermark - 1);
-    }
-    return mirror_lines_end(&lines) > 0;
-}
-
-static void result_show(struct mirror_job *job)
-{
-    struct mirror_order *order = job->order;
-    struct mirror_job_pass *groups = &job->passes[MIRROR_PASS_GROUPS];
-    if (is_short(job)) {
-        mirror_order_end(job, ERROR_POLICY_VIOLATION);
-        return;
-    }
-    if (job->ends.stats.count > 0) { /* The remarks of the last pass replace the earlier ones. */
-        struct mirror_lines lines = mirror_lines_to(&groups->remarks, "", UINT32_MAX);
-        text_done(&groups->remarks);
-        mirror_lines_add(&lines, &groups->pass.remarks);
-    }
-    (void)mirror_status_show(job, &order->text);
-    job->step = mirror_order_finish;
-}
-
-static void seals_await(struct mirror_job *job)
-{
-    struct mirror_order *order = job->order;
-    struct mirror_lines lines = mirror_lines_to(&order->text, "", MIRROR_LINES_FEW);
-    struct mirrored_topic note;
-    if (mirror_order_failed(job, job->change_error))
-        return;
-    order->is_storing = false;
-    text_done(&order->text);
-    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));) {
-        if (!mirror_order_chooses(job, own->name))
-            continue;
-        /* It has come back from the trash, or a former controller has made it. */
-        if (!note.is_switched && mirror_order_failed(job, ERROR_INVALID_UPDATE_VERSION))
-            return;
-        for (int32_t i = 0; i < (int32_t)own->partition_count; i++) {
-            const char *trouble = mirror_place_of(job->control, &own->id, i)->trouble;
-            if (mirrored_is_closed(job->broker->catalog, &own->id, i))
-                mirror_line(&lines, "%s/%d takes no records yet: %s", own->name, i,
-                            trouble != NULL ? trouble : "it waits for its leader and replicas");
-        }
-    }
-    int64_t now_ms = mirror_now_ms(job->control);
-    if (mirror_lines_end(&lines) == 0) {
-        result_show(job);
-    } else if (now_ms >= order->until_ms && now_ms >= order->deadline_ms) {
-        text_add(&order->text, "the switch is final, and these partitions open by themselves; "
-                               "repeat the order to wait for them\n");
-        mirror_order_end(job, ERROR_REQUEST_TIMED_OUT);
-    }
-}
-
-static void mirror_mark(struct mirror_job *job)
-{
-    if (mirror_order_failed(job, job->change_error))
-        return;
-    mirror_opened_update(job);
-    if (is_whole(job) && !job->definition.is_switched) {
-        job->definition.is_switched = true;
-        job->definition.is_paused = false;
-        mirror_change_definition(job);
-    }
-    job->order->until_ms = mirror_now_ms(job->control) + SEALING_MIN_MS;
-    job->step = seals_await;
-}
 
 void mirror_switch_mark(const struct mirror_job *job, const struct catalog_topic *topic,
                         bool is_forced, struct mirrored_topic *note)
@@ -154,13 +176,12 @@ void mirror_switch_mark(const struct mirror_job *job, const struct catalog_topic
     note->switched_ms = now_ms > note->switched_ms ? now_ms : note->switched_ms + 1;
 }
 
-static void topics_mark(struct mirror_job *job)
+/* This makes the switch final. The leaders see the marks, and seal their partitions. */
+static bool topics_mark_await(struct mirror_job *job)
 {
     struct mirror_order *order = job->order;
     const struct catalog *catalog = job->broker->catalog;
     struct mirrored_topic note;
-    if (mirror_order_failed(job, job->change_error))
-        return;
     mirror_order_store(job);
     for (uint32_t i = 0; i < order->chosen_count; i++) {
         const struct catalog_topic *topic = catalog_topic_find_id(catalog, &order->chosen[i]);
@@ -169,237 +190,153 @@ static void topics_mark(struct mirror_job *job)
         mirror_switch_mark(job, topic, order->body.is_without_source, &note);
         mirror_change_topic(job, &topic->id, &note);
     }
-    job->step = mirror_mark;
+    return mirror_order_changes_await(job);
 }
 
-/* ---- an attempt ---- */
+/* Adds a line for each chosen partition that is still closed. False: the order has ended. */
+static bool closed_partitions_list(struct mirror_job *job, struct mirror_lines *lines)
+{
+    struct mirrored_topic note;
+    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));) {
+        if (!mirror_order_chooses(job, own->name))
+            continue;
+        /* It has come back from the trash, or a former controller has made it. */
+        if (!note.is_switched)
+            return mirror_order_fail(job, ERROR_INVALID_UPDATE_VERSION);
+        for (int32_t i = 0; i < (int32_t)own->partition_count; i++) {
+            const char *trouble = mirror_place_of(job->control, &own->id, i)->trouble;
+            if (mirrored_is_closed(job->broker->catalog, &own->id, i))
+                mirror_line(lines, "%s/%d takes no records yet: %s", own->name, i,
+                            trouble != NULL ? trouble : "it waits for its leader and replicas");
+        }
+    }
+    return true;
+}
 
-static void attempt_begin(struct mirror_job *job);
+/* Notes the switch in the mirror itself, and waits until each chosen partition takes records. */
+static bool partitions_open_await(struct mirror_job *job)
+{
+    struct mirror_order *order = job->order;
+    int64_t until_ms = mirror_order_deadline_ms(job, SEALING_MIN_MS);
+    mirror_opened_update(job);
+    if (is_whole(job) && !job->definition.is_switched) {
+        job->definition.is_switched = true;
+        job->definition.is_paused = false;
+        mirror_change_definition(job);
+    }
+    if (!mirror_order_changes_await(job))
+        return false;
+    order->is_storing = false; /* A newer order may interrupt the wait. */
+    do {
+        struct mirror_lines closed = mirror_lines_to(&order->text, "", MIRROR_LINES_FEW);
+        text_done(&order->text);
+        if (!closed_partitions_list(job, &closed))
+            return false;
+        if (mirror_lines_end(&closed) == 0)
+            return true;
+        if (mirror_now_ms(job->control) >= until_ms) {
+            text_add(&order->text, "the switch is final, and these partitions open by themselves; "
+                                   "repeat the order to wait for them\n");
+            return mirror_order_end(job, ERROR_REQUEST_TIMED_OUT);
+        }
+    } while (mirror_job_tick_await(job));
+    return false;
+}
 
-static void refuse(struct mirror_job *job)
+/* A leader that has lost records since the comparison seals a shorter log. That ends the order. */
+static bool sealed_ends_check(struct mirror_job *job, const struct mirror_ends *ends)
+{
+    struct mirror_lines lines = mirror_lines_to(&job->order->text, "", MIRROR_LINES_MANY);
+    struct mirrored_topic note;
+    for (uint32_t i = 0; i < ends->stats.count; i++) {
+        const struct client_stat *stat = &ends->stats.each[i];
+        const struct catalog_topic *own = mirror_own_topic(job, ends->topics[i]->name, &note);
+        if (own == NULL)
+            continue;
+        int64_t end = mirrored_partition_of(job->broker->catalog, &own->id, stat->index).offset;
+        if (end < stat->answer->high_watermark)
+            mirror_line(&lines,
+                        "%s/%d is switched, but has lost the offsets %" PRId64 " to %" PRId64
+                        " meanwhile; the source has them",
+                        own->name, stat->index, end, stat->answer->high_watermark - 1);
+    }
+    return mirror_lines_end(&lines) == 0 || mirror_order_end(job, ERROR_POLICY_VIOLATION);
+}
+
+/* ---- the three kinds of switch ---- */
+
+static bool attempts_give_up(struct mirror_job *job)
 {
     uint32_t open = switched_count(job, false) + switched_count(job, true);
     if (open > 0) /* A controller may have died in the middle of this order. */
         text_add(&job->order->text, "%u of the chosen topics had switched already\n", open);
     text_add(&job->order->text, "the switch is refused, and the mirror goes on copying\n");
-    mirror_order_end(job, ERROR_POLICY_VIOLATION);
+    return mirror_order_end(job, ERROR_POLICY_VIOLATION);
 }
 
-/* The standby's offsets must not grow old while a switch waits, so an ordinary pass runs between
- * two attempts. Takes the reasons. */
-static void attempt_fail(struct mirror_job *job, struct text *reasons, bool is_final)
+static bool planned_switch_await(struct mirror_job *job, struct attempt *attempt)
 {
     struct mirror_order *order = job->order;
-    text_done(&order->text);
-    order->text = *reasons;
-    if (is_final || mirror_now_ms(job->control) >= order->deadline_ms) {
-        refuse(job);
-        return;
+    if (job->definition.is_paused)
+        return mirror_order_refuse(
+            job, ERROR_POLICY_VIOLATION,
+            "the mirror is paused: start it first, or switch --without-source");
+    text_add(&order->text, "comparing the copy with the source\n");
+    while (!attempt_await(job, attempt)) {
+        if (mirror_job_is_cancelled(job)) /* An order that has ended is cancelled too. */
+            return false;
+        text_done(&order->text);
+        order->text = attempt->obstacles;
+        attempt->obstacles = (struct text){0};
+        if (attempt->is_hopeless || mirror_now_ms(job->control) >= order->deadline_ms)
+            return attempts_give_up(job);
+        /* The standby's offsets must not grow old while a switch waits. */
+        if (job->source_failure.code == ERROR_NONE)
+            mirror_job_pass_start(job, MIRROR_PASS_GROUPS, NULL, 0);
+        if (!mirror_job_pause_await(job, ATTEMPT_GAP_MS) || !mirror_job_passes_await(job))
+            return false;
     }
-    if (job->source_failure.code == ERROR_NONE)
-        mirror_job_pass(job, MIRROR_PASS_GROUPS, NULL, 0);
-    job->due_ms = mirror_now_ms(job->control) + ATTEMPT_GAP_MS;
-    job->step = attempt_begin;
-}
-
-/* These two return true if the attempt has failed. */
-static bool source_fails(struct mirror_job *job)
-{
-    struct text reasons = {0};
-    struct mirror_lines lines = mirror_lines_to(&reasons, "", MIRROR_LINES_FEW);
-    if (job->source_failure.code == ERROR_NONE)
+    if (!topics_mark_await(job) || !partitions_open_await(job) ||
+        !sealed_ends_check(job, &attempt->quiet.after))
         return false;
-    mirror_line(&lines, "node %d cannot read the source: %s", job->broker->node_id,
-                job->source_failure.where);
-    mirror_line(&lines, "if the source is lost, --without-source opens the topics as they are");
-    attempt_fail(job, &reasons, false);
+    if (attempt->quiet.after.stats.count > 0) { /* The last pass replaces the earlier remarks. */
+        struct mirror_job_pass *groups = &job->passes[MIRROR_PASS_GROUPS];
+        struct mirror_lines lines = mirror_lines_to(&groups->remarks, "", UINT32_MAX);
+        text_done(&groups->remarks);
+        mirror_lines_add(&lines, &groups->pass.remarks);
+    }
     return true;
 }
 
-static bool topics_fail(struct mirror_job *job)
-{
-    struct text reasons = {0};
-    bool is_final;
-    if (!mirror_obstacles_of_topics(job, &reasons, &is_final))
-        return false;
-    attempt_fail(job, &reasons, is_final);
-    return true;
-}
-
-static void ends_ask(struct mirror_job *job, struct mirror_ends *ends,
-                     void (*next)(struct mirror_job *))
-{
-    job->step = next;
-    if (!mirror_ends_start(job, job->source->broker, ends, is_chosen))
-        (void)mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
-}
-
-/* Both kinds of switch call it before they mark the topics. One without the source has only what
- * the mirror last saw, and accepts all of it. */
-static void doubts_collect(struct mirror_job *job)
+/* A switch without the source has only what the mirror last saw, and accepts every doubt. */
+static bool forced_switch_await(struct mirror_job *job)
 {
     struct mirror_order *order = job->order;
+    bool are_groups_safe;
+    if (!mirror_job_round_await(job, mirror_round_want(job->control)) ||
+        !mirror_groups_settle_await(job, &are_groups_safe))
+        return false;
+    /* That has chosen the topics anew after its last wait, so each of them exists. */
     doubts_done(&order->doubts);
     mirror_doubts_find(job, order->topics, &order->doubts);
-    if (order->body.is_without_source)
-        mirror_doubts_of_import(job, &order->doubts);
-    else
-        doubts_add_all(&order->doubts, &job->miss_doubts);
-}
-
-/* True: the attempt has failed. */
-static bool doubts_fail(struct mirror_job *job)
-{
-    struct text reasons = {0};
-    struct doubts *doubts = &job->order->doubts;
-    doubts_collect(job);
-    bool is_final = doubts_refuse(doubts);
-    mirror_doubts_of_ends(job, doubts);
-    if (!doubts_refuse(doubts))
-        return false;
-    doubts_show(doubts, "--accept ", &reasons);
-    attempt_fail(job, &reasons, is_final);
-    return true;
-}
-
-static void last_ends_judge(struct mirror_job *job)
-{
-    struct text reasons = {0};
-    if (topics_fail(job))
-        return;
-    if (mirror_obstacles_of_ends(job, &reasons) || mirror_obstacles_of_settings(job, &reasons)) {
-        attempt_fail(job, &reasons, false);
-    } else if (!mirror_order_has_client(job)) {
-        text_add(&reasons, "the order's client has stopped asking\n");
-        attempt_fail(job, &reasons, false);
-    } else if (!doubts_fail(job)) {
-        topics_mark(job);
-    }
-}
-
-static void last_ends_ask(struct mirror_job *job)
-{
-    if (!source_fails(job))
-        ends_ask(job, &job->ends, last_ends_judge);
-}
-
-static bool groups_object(struct mirror_job *job, bool with_errors, struct text *reasons)
-{
-    return job->order->chosen_count > 0 &&
-           mirror_obstacles_of_pass(job, MIRROR_PASS_GROUPS, with_errors, reasons);
-}
-
-static void groups_pass(struct mirror_job *job)
-{
-    if (job->order->chosen_count > 0)
-        mirror_job_pass(job, MIRROR_PASS_GROUPS, job->order->chosen, job->order->chosen_count);
-}
-
-static void last_pass_judge(struct mirror_job *job)
-{
-    struct text reasons = {0};
-    if (mirror_job_has_passes(job))
-        return;
-    if (groups_object(job, true, &reasons)) {
-        attempt_fail(job, &reasons, false);
-        return;
-    }
-    mirror_discovery_start(job, DISCOVER_ALL_SETTINGS);
-    job->step = last_ends_ask;
-}
-
-static void last_pass_begin(struct mirror_job *job)
-{
-    if (job->order->chosen_count > 0)
-        mirror_pass_keep_marks(&job->passes[MIRROR_PASS_GROUPS].pass);
-    groups_pass(job);
-    job->step = last_pass_judge;
-}
-
-/* The first pass over the groups may have met a copy that was behind, so its errors do not count.
- */
-static void quiet_judge(struct mirror_job *job)
-{
-    struct text reasons = {0};
-    if (job->control->rounds.ended < job->order->round)
-        return;
-    bool has_obstacles = mirror_obstacles_of_ends(job, &reasons);
-    has_obstacles |= groups_object(job, false, &reasons);
-    has_obstacles |= mirror_obstacles_of_pass(job, MIRROR_PASS_SECURITY, true, &reasons);
-    has_obstacles |= mirror_obstacles_of_pass(job, MIRROR_PASS_SCHEMAS, true, &reasons);
-    if (has_obstacles) {
-        attempt_fail(job, &reasons, false);
-        return;
-    }
-    job->step = last_pass_begin;
-    if (!mirror_misses_compare(job))
-        (void)mirror_order_failed(job, ERROR_OUT_OF_MEMORY);
-}
-
-static void quiet_await(struct mirror_job *job)
-{
-    if (mirror_job_has_passes(job) || mirror_now_ms(job->control) < job->due_ms)
-        return;
-    job->order->round = mirror_round_want(job->control);
-    ends_ask(job, &job->ends, quiet_judge);
-}
-
-/* The passes begin after the first ends are known, so they find the schema of every record. */
-static void quiet_begin(struct mirror_job *job)
-{
-    groups_pass(job);
-    mirror_job_pass(job, MIRROR_PASS_SECURITY, NULL, 0);
-    mirror_job_pass(job, MIRROR_PASS_SCHEMAS, NULL, 0);
-    job->order->quiet_ms = mirror_now_ms(job->control);
-    job->due_ms = job->order->quiet_ms + QUIET_MS;
-    job->step = quiet_await;
-}
-
-static void attempt_choose(struct mirror_job *job)
-{
-    mirror_topics_applied(job);
-    job->has_looked = true;
-    if (!topics_fail(job) && mirror_order_check_patterns(job) && topics_choose(job))
-        ends_ask(job, &job->first_ends, quiet_begin);
-}
-
-static void attempt_apply(struct mirror_job *job)
-{
-    if (source_fails(job))
-        return;
-    mirror_topics_apply(job);
-    job->step = attempt_choose;
-}
-
-static void attempt_begin(struct mirror_job *job)
-{
-    if (mirror_job_has_passes(job) || mirror_now_ms(job->control) < job->due_ms)
-        return;
-    enum error error = mirror_job_connect(job);
-    if (error == ERROR_NONE)
-        mirror_discovery_start(job, DISCOVER_ALL_SETTINGS);
-    if (error != ERROR_PENDING)
-        job->step = attempt_apply;
-}
-
-/* ---- without the source ---- */
-
-static void losses_store(struct mirror_job *job)
-{
-    struct mirror_order *order = job->order;
-    if (mirror_job_has_passes(job) || job->control->rounds.ended < order->round ||
-        !mirror_order_has_client(job) || !mirror_order_check_patterns(job) || !topics_choose(job) ||
-        !mirror_groups_settle(job))
-        return;
-    doubts_collect(job);
-    mirror_groups_doubt(job);
+    mirror_doubts_of_import(job, &order->doubts);
+    if (!are_groups_safe)
+        mirror_groups_doubt(job);
     mirror_order_store(job);
     for (uint32_t i = 0; i < order->chosen_count; i++)
         mirror_losses_store(job, catalog_topic_find_id(job->broker->catalog, &order->chosen[i]));
-    job->step = topics_mark;
+    return mirror_order_changes_await(job) && topics_mark_await(job) && partitions_open_await(job);
 }
 
-/* ---- the order ---- */
+/* All chosen topics are switched already, so this one does not need the source. */
+static bool repeated_switch_await(struct mirror_job *job)
+{
+    if (switched_count(job, false) == 0 && switched_count(job, true) > 0)
+        return mirror_order_refuse(job, ERROR_POLICY_VIOLATION,
+                                   "these topics were already switched without the source; topicfs "
+                                   "mirror status says what may be missing");
+    return mirror_order_check_patterns(job) && partitions_open_await(job);
+}
 
 /* Whether the source could have a topic for the order that the mirror does not know yet. */
 static bool may_find_more(const struct mirror_job *job)
@@ -416,32 +353,21 @@ static bool may_find_more(const struct mirror_job *job)
     return is_whole(job);
 }
 
-/* A planned switch of topics that are all switched. It does not need the source. */
-static void repeat(struct mirror_job *job)
+bool mirror_switch_await(struct mirror_job *job)
 {
-    if (switched_count(job, false) == 0 && switched_count(job, true) > 0)
-        mirror_order_refuse(job, ERROR_POLICY_VIOLATION,
-                            "these topics were already switched without the source; topicfs mirror "
-                            "status says what may be missing");
-    else if (mirror_order_check_patterns(job))
-        job->step = mirror_mark;
-}
-
-void mirror_switch_begin(struct mirror_job *job)
-{
-    struct mirror_order *order = job->order;
-    if (!topics_choose(job))
-        return;
-    if (order->body.is_without_source) {
-        order->round = mirror_round_want(job->control);
-        job->step = losses_store;
-    } else if (order->chosen_count == 0 && !may_find_more(job)) {
-        repeat(job);
-    } else if (job->definition.is_paused) {
-        mirror_order_refuse(job, ERROR_POLICY_VIOLATION,
-                            "the mirror is paused: start it first, or switch --without-source");
-    } else {
-        text_add(&order->text, "comparing the copy with the source\n");
-        job->step = attempt_begin;
-    }
+    struct attempt attempt = {0};
+    bool is_switched;
+    if (!mirror_switch_choose(job))
+        return false;
+    if (job->order->body.is_without_source)
+        is_switched = forced_switch_await(job);
+    else if (job->order->chosen_count == 0 && !may_find_more(job))
+        is_switched = repeated_switch_await(job);
+    else
+        is_switched = planned_switch_await(job, &attempt);
+    mirror_quiet_done(&attempt.quiet);
+    text_done(&attempt.obstacles);
+    if (is_switched)
+        (void)mirror_status_show(job, &job->order->text);
+    return is_switched;
 }

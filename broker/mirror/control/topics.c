@@ -138,7 +138,7 @@ static void topic_follow(struct mirror_job *job, struct found_topic *found,
         mirror_change(job, &command, &found->change_error);
 }
 
-void mirror_topics_apply(struct mirror_job *job)
+void mirror_topics_propose(struct mirror_job *job)
 {
     const struct mirror_findings *findings = &job->discovery.found;
     struct arena arena;
@@ -162,7 +162,7 @@ void mirror_topics_apply(struct mirror_job *job)
     arena_done(&arena);
 }
 
-void mirror_topics_applied(struct mirror_job *job)
+void mirror_topics_note_failures(struct mirror_job *job)
 {
     const struct mirror_findings *findings = &job->discovery.found;
     for (uint32_t i = 0; i < findings->count; i++) {
@@ -170,4 +170,13 @@ void mirror_topics_applied(struct mirror_job *job)
         if (found->change_error != ERROR_NONE)
             refuse(job, found, found->change_error, SLICE_NULL);
     }
+}
+
+bool mirror_topics_apply_await(struct mirror_job *job)
+{
+    mirror_topics_propose(job);
+    if (!mirror_changes_await(job))
+        return false;
+    mirror_topics_note_failures(job);
+    return true;
 }

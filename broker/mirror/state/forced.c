@@ -110,7 +110,7 @@ static void repeating_store(struct pass_run *run)
     }
 }
 
-/* ---- the steps ---- */
+/* ---- the pass ---- */
 
 /* The coordinator knows the offsets, and is told only where each log starts. */
 static void reader_add(struct pass_run *run, const struct mirror_offsets_response_group *listed)
@@ -131,7 +131,7 @@ static void reader_add(struct pass_run *run, const struct mirror_offsets_respons
         .group_id = group->id,
         .is_share = listed->is_share,
         .offsets = pass_array(run, &run->arena, count, sizeof *group->copy.offsets)};
-    for (uint32_t i = 0; !run->is_over && i < listed->topics_count; i++)
+    for (uint32_t i = 0; !pass_is_over(run) && i < listed->topics_count; i++)
         for (uint32_t k = 0; k < work->topics[listed->topics[i]].partition_count; k++)
             group->copy.offsets[group->copy.offsets_count++] =
                 (struct mirror_offsets_request_offset){.topic = listed->topics[i],
@@ -140,14 +140,14 @@ static void reader_add(struct pass_run *run, const struct mirror_offsets_respons
                                                        .metadata = SLICE_EMPTY};
 }
 
-static void readers_take(struct pass_run *run)
+void pass_gaps_fill_await(struct pass_run *run)
 {
     struct group_work *work = run->work;
     size_t count;
-    if (!pass_coordinators_count(run, pass_forced_begin, &count) ||
+    if (!pass_coordinators_ask_await(run, &count) ||
         (work->groups = pass_array(run, &run->arena, count, sizeof *work->groups)) == NULL)
         return;
-    list_for_each(link, &run->requests)
+    list_for_each(link, &run->gather.requests)
     {
         const struct client_request *request = pass_request_of(link);
         const struct mirror_offsets_response *response = request->response;
@@ -160,10 +160,8 @@ static void readers_take(struct pass_run *run)
         for (uint32_t i = 0; response->knows_modes && i < response->groups_count; i++)
             reader_add(run, &response->groups[i]);
     }
-    pass_offsets_store(run, work->mode, repeating_store);
-}
-
-void pass_forced_begin(struct pass_run *run)
-{
-    pass_coordinators_ask(run, readers_take);
+    if (!pass_offsets_store_await(run, work->mode))
+        return;
+    repeating_store(run);
+    (void)pass_changes_await(run);
 }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The start of the pass over groups: its topics, their local ends, and the fence. */
+/* The pass over groups: its course, its topics, their local ends, and the fence. */
 #include "mirror/state/groups.h"
 
 #include "catalog/setback.h"
+#include "handle/proposal.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -83,7 +84,7 @@ static bool topic_add(void *context, const struct catalog_topic *topic)
         .logs = pass_array(run, &run->arena, topic->partition_count, sizeof(struct pass_log)),
         .setbacks = pass_setbacks_of(catalog, topic, 1)};
     work->partition_count += topic->partition_count;
-    return !run->is_over;
+    return !pass_is_over(run);
 }
 
 /* Behind the offset at which a partition has stopped, the source has other records. */
@@ -102,44 +103,27 @@ static struct pass_log log_of(const struct pass_run *run, const struct client_st
     return log;
 }
 
-void pass_logs_take(struct pass_run *run)
+bool pass_logs_await(struct pass_run *run)
 {
     const struct group_work *work = run->work;
-    const struct client_stat *stat = run->stats.each;
-    for (uint32_t i = 0; i < work->topic_count; i++)
-        for (uint32_t k = 0; k < work->topics[i].partition_count; k++)
-            work->topics[i].logs[k] = log_of(run, stat++);
-    client_stats_done(&run->stats);
-    run->stats = (struct client_stats){0};
-}
-
-void pass_logs_ask(struct pass_run *run, void (*next)(struct pass_run *run))
-{
-    const struct group_work *work = run->work;
-    enum error error =
-        client_stats_init(&run->stats, run->local, SLICE_NULL, work->partition_count);
-    if (error != ERROR_NONE) {
-        pass_abort(run, error);
-        return;
-    }
-    struct client_stat *stat = run->stats.each;
-    for (uint32_t i = 0; i < work->topic_count; i++) {
-        for (uint32_t k = 0; k < work->topics[i].partition_count; k++, stat++) {
-            stat->topic_id = work->topic_ids[i].topic_id;
-            stat->index = (int32_t)k;
+    struct client_stats stats = {0};
+    (void)pass_check(run, client_stats_init(&stats, run->local, SLICE_NULL, work->partition_count));
+    for (uint32_t i = 0, at = 0; !pass_is_over(run) && i < work->topic_count; i++) {
+        for (uint32_t k = 0; k < work->topics[i].partition_count; k++, at++) {
+            stats.each[at].topic_id = work->topic_ids[i].topic_id;
+            stats.each[at].index = (int32_t)k;
         }
     }
-    run->next = next;
-    pass_stats_start(run);
+    if (pass_stats_await(run, &stats))
+        for (uint32_t i = 0, at = 0; i < work->topic_count; i++)
+            for (uint32_t k = 0; k < work->topics[i].partition_count; k++)
+                work->topics[i].logs[k] = log_of(run, &stats.each[at++]);
+    client_stats_done(&stats);
+    return !pass_is_over(run);
 }
 
-static void logs_known(struct pass_run *run)
-{
-    pass_logs_take(run);
-    run->next = run->pass->is_forced ? pass_fence_raise : pass_listing_begin;
-}
-
-static void topics_choose(struct pass_run *run)
+/* False: there are none, or the pass is over. */
+static bool topics_choose(struct pass_run *run)
 {
     struct group_work *work = run->work;
     const struct catalog *catalog = run->local->catalog;
@@ -149,34 +133,14 @@ static void topics_choose(struct pass_run *run)
         work->mode = pass_logs_were_cut(run) ? MIRROR_OFFSETS_RESET : MIRROR_OFFSETS_FORCED;
     work->topics = pass_array(run, &run->arena, most, sizeof *work->topics);
     work->topic_ids = pass_array(run, &run->arena, most, sizeof *work->topic_ids);
-    if (!run->is_over)
+    if (!pass_is_over(run))
         catalog_topic_each(catalog, topic_add, run);
-    if (!run->is_over && work->topic_count > 0)
-        pass_logs_ask(run, logs_known);
-}
-
-void pass_groups_begin(struct pass_run *run)
-{
-    const struct group_work *earlier = run->work;
-    struct group_work *work = run->work = pass_array(run, &run->arena, 1, sizeof *work);
-    run->clean = NULL;
-    if (work == NULL)
-        return;
-    run->pass->offsets_ms = work->began_ms = executor_wall_clock_ms(run->local->executor);
-    if (strcmp(run->pass->definition->groups, "!*") == 0)
-        return;
-    work->is_last = run->pass->switching != NULL;
-    work->beginnings = earlier == NULL ? 1 : earlier->present->beginnings + 1;
-    work->present = work;
-    run->next = topics_choose;
-    pass_results_clear(run);
-    if (!run->pass->is_forced)
-        pass_refresh(run);
+    return !pass_is_over(run) && work->topic_count > 0;
 }
 
 /* ---- the fence ---- */
 
-void pass_fence_raise(struct pass_run *run)
+static bool fence_raise_await(struct pass_run *run)
 {
     struct group_work *work = run->work;
     char kind[MIRROR_FENCE_KIND_BYTES], present[24], raised[24];
@@ -186,8 +150,8 @@ void pass_fence_raise(struct pass_run *run)
         catalog_note_command(mirror_fence_note(slice_of(run->pass->definition->name), kind), -1,
                              work->fence == 0 ? NULL : present, raised);
     work->fence++;
-    run->next = run->pass->is_forced ? pass_forced_begin : pass_offsets_ask;
-    pass_propose(run, &command);
+    return pass_check(
+        run, proposal_await(&run->pass->procedure, run->local, &command, PASS_WAIT_MS, NULL));
 }
 
 bool pass_topics_are_current(const struct pass_run *run, const struct group_work *work)
@@ -197,18 +161,6 @@ bool pass_topics_are_current(const struct pass_run *run, const struct group_work
         if (!is_mirrored(run, &work->topic_ids[i].topic_id, &note) ||
             note.turn != work->topic_ids[i].turn)
             return false;
-    return true;
-}
-
-static bool is_outdated(struct pass_run *run)
-{
-    const struct group_work *work = run->work, *present = work->present;
-    if (mirror_fence_of(run->local->catalog, slice_of(run->pass->definition->name)) <=
-            present->fence &&
-        pass_topics_are_current(run, work))
-        return false;
-    run->next = work->is_last || present->beginnings == BEGINNINGS_MAX ? NULL : pass_groups_begin;
-    pass_fail(run, ERROR_INVALID_UPDATE_VERSION, "the mirror changed while offsets were copied");
     return true;
 }
 
@@ -242,20 +194,24 @@ struct client_request *pass_offsets_request(struct pass_run *run, int32_t node_i
     return request;
 }
 
-bool pass_groups_wait(struct pass_run *run, void (*again)(struct pass_run *run))
+enum pass_retry pass_retry_await(struct pass_run *run)
 {
-    struct group_work *work = run->work;
+    struct group_work *work = run->work, *present = work->present;
     int64_t now_ms = executor_monotonic_ms(run->local->executor);
-    if (is_outdated(run))
-        return true;
+    int64_t fence = mirror_fence_of(run->local->catalog, slice_of(run->pass->definition->name));
+    if (fence > present->fence || !pass_topics_are_current(run, work)) {
+        present->begins_again = !work->is_last && present->beginnings < BEGINNINGS_MAX;
+        pass_fail(run, ERROR_INVALID_UPDATE_VERSION,
+                  "the mirror changed while offsets were copied");
+        return PASS_STOP;
+    }
     if (work->patient_until_ms == 0)
         work->patient_until_ms = now_ms + PASS_WAIT_MS;
     if (now_ms >= work->patient_until_ms)
-        return false;
+        return PASS_GO_ON;
     work->backoff_ms = client_backoff_after(work->backoff_ms);
-    run->next = again;
-    pass_pause(run, work->backoff_ms);
-    return true;
+    return pause_await(&run->pass->procedure, work->backoff_ms) == ERROR_NONE ? PASS_RETRY
+                                                                              : PASS_STOP;
 }
 
 /* ---- batches ---- */
@@ -270,7 +226,7 @@ bool pass_batch_next(struct pass_run *run, uint32_t most)
 {
     struct group_work *work = run->work;
     struct pass_group *first = work->batch_end, *end = first;
-    pass_requests_free(run);
+    client_gather_done(&run->gather);
     while (end < work->groups + work->group_count && end - first < most &&
            end->node_id == first->node_id && end->type == first->type)
         end++;
@@ -288,4 +244,44 @@ void pass_group_fail(struct pass_run *run, const struct pass_group *group, const
                   ? "allow the login DESCRIBE and DESCRIBE_CONFIGS on the group, or leave the "
                     "group out with --groups"
                   : error_text(error));
+}
+
+/* ---- the pass ---- */
+
+static void groups_copy_await(struct pass_run *run)
+{
+    const struct group_work *work = run->work;
+    if (run->pass->is_forced) {
+        if (topics_choose(run) && pass_logs_await(run) && fence_raise_await(run))
+            pass_gaps_fill_await(run);
+        return;
+    }
+    if (!pass_refresh_await(run) || !topics_choose(run) || !pass_logs_await(run) ||
+        !pass_groups_list_await(run))
+        return;
+    if (work->is_last && (!pass_members_check_await(run) || !fence_raise_await(run)))
+        return;
+    if (pass_offsets_read_await(run) && pass_safe_offsets_store_await(run))
+        pass_settings_copy_await(run);
+}
+
+void pass_groups_await(struct pass_run *run)
+{
+    struct group_work *work;
+    uint32_t beginnings = 0;
+    do {
+        work = run->work = pass_array(run, &run->arena, 1, sizeof *work);
+        if (work == NULL)
+            return;
+        run->pass->offsets_ms = work->began_ms = executor_wall_clock_ms(run->local->executor);
+        if (strcmp(run->pass->definition->groups, "!*") == 0)
+            return;
+        work->is_last = run->pass->switching != NULL;
+        work->beginnings = ++beginnings;
+        work->present = work;
+        pass_results_clear(run);
+        groups_copy_await(run);
+    } while (work->begins_again && !pass_is_over(run));
+    if (work->is_held_back)
+        pass_reading_keep(run);
 }

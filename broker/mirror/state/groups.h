@@ -1,13 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The pass over groups.
- *
- *   topics and their logs -> listing -> last pass: members, fence -> the offsets -.
- *   groups.c                 listing.c  members.c                    offsets.c    |
- *      settings <- store those that are safe <- the source's ends <---------------'
- *      settings.c  store.c                      readings.c
- *
- * Without the source: topics and their logs -> fence -> forced.c -> store.c
- */
+/* The parts of the pass over groups. groups_copy_await in groups.c calls them in their order. */
 #ifndef BROKER_MIRROR_STATE_GROUPS_H
 #define BROKER_MIRROR_STATE_GROUPS_H
 
@@ -56,9 +48,8 @@ struct pass_group {
 struct group_work {
     bool is_last;
     int64_t fence;
-    uint32_t beginnings, listings;
-    int64_t listed_epochs;
-    const struct client_request *metadata;
+    uint32_t beginnings;
+    bool begins_again; /* The mirror has changed under it. */
 
     struct pass_topic *topics; /* Sorted by name. */
     struct mirror_offsets_request_topic *topic_ids;
@@ -69,7 +60,6 @@ struct group_work {
     struct pass_group *batch, *batch_end;
 
     struct offset_fetch_request_topics *named; /* NULL: OffsetFetch asks for all topics. */
-    bool asks_singly;                          /* The source takes one group in an OffsetFetch. */
     bool has_told_of_shares;
     int64_t patient_until_ms; /* Local coordinators are waited for. 0: none has failed yet. */
     int64_t backoff_ms;
@@ -77,14 +67,14 @@ struct group_work {
     /* store.c */
     enum mirror_offsets_mode mode;
     struct group_work *present; /* The running pass, which knows the local logs. */
-    void (*stored)(struct pass_run *run);
 
     /* readings.c */
     int64_t began_ms; /* On the wall clock. */
     int64_t read_ms;  /* On the monotonic clock: after the offsets, and before the ends. */
     struct source_topic *ends;
     uint32_t end_count;
-    bool has_failed; /* It lacks some group. */
+    bool has_failed;   /* It lacks some group. */
+    bool is_held_back; /* It is not safe yet, and waits for a later pass. */
     struct group_work *older;
     struct arena arena; /* Once it has outlived its pass. */
 };
@@ -99,29 +89,44 @@ bool pass_batch_next(struct pass_run *run, uint32_t most);
 /* A trouble with one group of the source. `what` is its "offsets", for example. */
 void pass_group_fail(struct pass_run *run, const struct pass_group *group, const char *what,
                      enum error error);
-/* After a failure of a local coordinator: `again` follows a pause. If a topic has switched or the
- * fence was raised, the pass begins anew or ends instead. False: the pass has waited enough. */
-bool pass_groups_wait(struct pass_run *run, void (*again)(struct pass_run *run));
+/* Call it after a failure of a local coordinator. */
+enum pass_retry {
+    PASS_RETRY, /* It has paused. */
+    PASS_GO_ON, /* The pass has waited enough, and goes on without that coordinator. */
+    PASS_STOP   /* The pass is over, or a topic has switched, or the fence was raised. */
+};
+enum pass_retry pass_retry_await(struct pass_run *run);
 /* A MirrorOffsets without groups. */
 struct client_request *pass_offsets_request(struct pass_run *run, int32_t node_id);
-/* Fills the logs of the topics anew, and then `next` runs. It calls pass_logs_take first. */
-void pass_logs_ask(struct pass_run *run, void (*next)(struct pass_run *run));
-void pass_logs_take(struct pass_run *run);
+/* Fills the logs of the topics anew. */
+bool pass_logs_await(struct pass_run *run);
 /* Whether the topics still belong to the mirror, each in the same turn. */
 bool pass_topics_are_current(const struct pass_run *run, const struct group_work *work);
 /* The sum of the setback epochs of the partitions that have at least so many replicas. */
 int64_t pass_setbacks_of(const struct catalog *catalog, const struct catalog_topic *topic,
                          uint32_t replica_count);
 
-/* listing.c: asks each local coordinator for its groups. */
-void pass_coordinators_ask(struct pass_run *run, void (*next)(struct pass_run *run));
-/* Counts the groups in those answers. False: `again` follows. */
-bool pass_coordinators_count(struct pass_run *run, void (*again)(struct pass_run *run),
-                             size_t *ret_count);
+/* listing.c: fills the groups. */
+bool pass_groups_list_await(struct pass_run *run);
+/* Asks each local coordinator for its groups, and counts them. The answers are in run->gather. */
+bool pass_coordinators_ask_await(struct pass_run *run, size_t *ret_count);
 
-/* store.c: gives the groups of run->work to their coordinators, and then `stored` runs. */
-void pass_offsets_store(struct pass_run *run, enum mirror_offsets_mode mode,
-                        void (*stored)(struct pass_run *run));
+/* members.c: also returns false if the pass has found an obstacle or a trouble. */
+bool pass_members_check_await(struct pass_run *run);
+
+/* offsets.c */
+bool pass_offsets_read_await(struct pass_run *run);
+
+/* readings.c: reads the source's ends, and stores the newest offsets that are safe. */
+bool pass_safe_offsets_store_await(struct pass_run *run);
+/* Call it last for a reading that is held back. It takes over the arena. */
+void pass_reading_keep(struct pass_run *run);
+
+/* store.c: gives the groups of run->work to their coordinators. */
+bool pass_offsets_store_await(struct pass_run *run, enum mirror_offsets_mode mode);
+
+/* settings.c */
+void pass_settings_copy_await(struct pass_run *run);
 
 /* forced.c: the state of a topic when safe offsets were last stored, in NOTE_OFFSETS. */
 struct offsets_note {
@@ -134,19 +139,11 @@ void pass_offsets_notes_store(struct pass_run *run);
 bool pass_logs_were_cut(const struct pass_run *run);
 void pass_repeating_add(struct pass_run *run, const struct pass_group *group,
                         const struct mirror_offsets_response_group *answer);
+void pass_gaps_fill_await(struct pass_run *run);
 
 /* moves.c */
 void pass_mark_add(struct pass_group *group, struct slice topic, int32_t partition, int64_t offset);
 /* After all offsets of the group. */
 void pass_mark_check(struct pass_run *run, const struct pass_group *group);
-
-/* The steps at which the files begin. */
-void pass_listing_begin(struct pass_run *run);
-void pass_members_ask(struct pass_run *run);
-void pass_fence_raise(struct pass_run *run);
-void pass_offsets_ask(struct pass_run *run);
-void pass_reading_complete(struct pass_run *run);
-void pass_forced_begin(struct pass_run *run);
-void pass_settings_ask(struct pass_run *run);
 
 #endif

@@ -41,7 +41,7 @@ static struct pass_group *group_among(struct pass_group *groups, uint32_t count,
 
 static bool is_asked(struct pass_run *run, int32_t node_id)
 {
-    list_for_each(link, &run->requests)
+    list_for_each(link, &run->gather.requests)
     {
         const struct client_target *target = &pass_request_of(link)->target;
         if (target->kind == CLIENT_TO_NODE && target->node_id == node_id)
@@ -51,8 +51,6 @@ static bool is_asked(struct pass_run *run, int32_t node_id)
 }
 
 /* ---- the groups that have copies here ---- */
-
-static void holders_ask(struct pass_run *run);
 
 static void holders_add(struct pass_run *run, const struct mirror_offsets_response *response,
                         uint32_t listed_count)
@@ -71,52 +69,12 @@ static void holders_add(struct pass_run *run, const struct mirror_offsets_respon
     }
 }
 
-bool pass_coordinators_count(struct pass_run *run, void (*again)(struct pass_run *run),
-                             size_t *ret_count)
-{
-    *ret_count = 0;
-    list_for_each(link, &run->requests)
-    {
-        const struct client_request *request = pass_request_of(link);
-        if (request->error == ERROR_NONE)
-            *ret_count += ((const struct mirror_offsets_response *)request->response)->groups_count;
-        else if (pass_groups_wait(run, again))
-            return false;
-        else
-            pass_fail(run, request->error, "node %d does not list its groups: %s",
-                      request->target.node_id, error_text(request->error));
-    }
-    return true;
-}
-
-static void holders_take(struct pass_run *run)
-{
-    struct group_work *work = run->work;
-    uint32_t listed_count = work->group_count;
-    size_t count;
-    if (!pass_coordinators_count(run, holders_ask, &count))
-        return;
-    struct pass_group *groups = pass_array(run, &run->arena, listed_count + count, sizeof *groups);
-    if (groups == NULL)
-        return;
-    memcpy(groups, work->groups, listed_count * sizeof *groups);
-    work->groups = work->batch_end = groups;
-    list_for_each(link, &run->requests)
-    {
-        if (pass_request_of(link)->error == ERROR_NONE)
-            holders_add(run, pass_request_of(link)->response, listed_count);
-    }
-    qsort(groups, work->group_count, sizeof *groups, by_coordinator);
-    run->next = work->is_last ? pass_members_ask : pass_offsets_ask;
-}
-
-void pass_coordinators_ask(struct pass_run *run, void (*next)(struct pass_run *run))
+static void coordinators_ask(struct pass_run *run)
 {
     const struct catalog *catalog = run->local->catalog;
     const struct catalog_topic *topic = catalog_topic_find(catalog, slice_of(offsets_topic));
     struct catalog_partition partition;
-    pass_requests_free(run);
-    run->next = next;
+    client_gather_done(&run->gather);
     for (int32_t i = 0; topic != NULL && catalog_partition_find(catalog, topic, i, &partition);
          i++) {
         if (partition.leader < 0)
@@ -126,13 +84,58 @@ void pass_coordinators_ask(struct pass_run *run, void (*next)(struct pass_run *r
             continue;
         struct client_request *request = pass_offsets_request(run, partition.leader);
         if (request != NULL)
-            pass_send(request);
+            pass_send(run, request);
     }
 }
 
-static void holders_ask(struct pass_run *run)
+bool pass_coordinators_ask_await(struct pass_run *run, size_t *ret_count)
 {
-    pass_coordinators_ask(run, holders_take);
+    enum pass_retry retry;
+    do {
+        coordinators_ask(run);
+        if (!pass_answers_await(run))
+            return false;
+        bool has_failed = false;
+        list_for_each(link, &run->gather.requests)
+        {
+            has_failed |= pass_request_of(link)->error != ERROR_NONE;
+        }
+        retry = has_failed ? pass_retry_await(run) : PASS_GO_ON;
+    } while (retry == PASS_RETRY);
+    if (retry == PASS_STOP)
+        return false;
+    *ret_count = 0;
+    list_for_each(link, &run->gather.requests)
+    {
+        const struct client_request *request = pass_request_of(link);
+        if (request->error == ERROR_NONE)
+            *ret_count += ((const struct mirror_offsets_response *)request->response)->groups_count;
+        else
+            pass_fail(run, request->error, "node %d does not list its groups: %s",
+                      request->target.node_id, error_text(request->error));
+    }
+    return true;
+}
+
+static bool holders_list_await(struct pass_run *run)
+{
+    struct group_work *work = run->work;
+    uint32_t listed_count = work->group_count;
+    size_t count;
+    if (!pass_coordinators_ask_await(run, &count))
+        return false;
+    struct pass_group *groups = pass_array(run, &run->arena, listed_count + count, sizeof *groups);
+    if (groups == NULL)
+        return false;
+    memcpy(groups, work->groups, listed_count * sizeof *groups);
+    work->groups = work->batch_end = groups;
+    list_for_each(link, &run->gather.requests)
+    {
+        if (pass_request_of(link)->error == ERROR_NONE)
+            holders_add(run, pass_request_of(link)->response, listed_count);
+    }
+    qsort(groups, work->group_count, sizeof *groups, by_coordinator);
+    return !pass_is_over(run);
 }
 
 /* ---- whether the listing is whole ---- */
@@ -143,33 +146,23 @@ static enum error metadata_error(struct client_request *request)
     return response->topics_count == 1 && response->brokers_count > 0 ? ERROR_NONE : ERROR_NETWORK;
 }
 
-static void metadata_ask(struct pass_run *run, void (*next)(struct pass_run *run))
+/* NULL: the pass is over. */
+static const struct metadata_response *metadata_await(struct pass_run *run)
 {
     struct client_request *request = pass_request(run, run->source, API_METADATA, METADATA_VERSION);
     if (request == NULL)
-        return;
+        return NULL;
     struct metadata_request *body = request->body;
     body->topics = pass_array(run, &request->arena, 1, sizeof *body->topics);
     if (body->topics == NULL)
-        return;
+        return NULL;
     body->topics->name = slice_of(offsets_topic);
     body->topics_count = 1;
     body->allow_auto_topic_creation = false;
     body->include_cluster_authorized_operations = true;
     request->error_of = metadata_error;
-    run->next = next;
-    ((struct group_work *)run->work)->metadata = request;
-    pass_send(request);
-}
-
-/* NULL: the pass has ended. */
-static const struct metadata_response *metadata_of(struct pass_run *run)
-{
-    const struct client_request *request = ((struct group_work *)run->work)->metadata;
-    if (request->error == ERROR_NONE)
-        return request->response;
-    pass_abort(run, request->error);
-    return NULL;
+    pass_send(run, request);
+    return pass_answers_await(run) && pass_check(run, request->error) ? request->response : NULL;
 }
 
 /* It rises with every change of a coordinator. */
@@ -212,9 +205,9 @@ static void patterns_check(struct pass_run *run)
     }
 }
 
-static void wholeness_check(struct pass_run *run, const struct metadata_response *metadata)
+static void wholeness_check(struct pass_run *run, const struct metadata_response *metadata,
+                            int64_t listed_epochs)
 {
-    const struct group_work *work = run->work;
     const struct metadata_response_topic *topic = metadata->topics;
     enum error error = error_from_kafka(topic->error_code);
     bool sees_all = ((uint32_t)metadata->cluster_authorized_operations >> ACL_DESCRIBE & 1) != 0;
@@ -226,7 +219,7 @@ static void wholeness_check(struct pass_run *run, const struct metadata_response
         return;
     }
     bool is_whole = (error == ERROR_NONE || error == ERROR_UNKNOWN_TOPIC_OR_PARTITION) &&
-                    epochs_sum(topic) == work->listed_epochs;
+                    epochs_sum(topic) == listed_epochs;
     for (uint32_t i = 0; is_whole && i < topic->partitions_count; i++)
         is_whole = is_asked(run, topic->partitions[i].leader_id);
     if (!is_whole)
@@ -274,18 +267,11 @@ static void listed_add(struct pass_run *run, const struct client_request *reques
     }
 }
 
-static void listing_take(struct pass_run *run)
+static bool listing_take(struct pass_run *run)
 {
     struct group_work *work = run->work;
-    const struct metadata_response *metadata = metadata_of(run);
-    if (metadata == NULL)
-        return;
-    if (epochs_sum(metadata->topics) != work->listed_epochs && ++work->listings < LISTINGS_MAX) {
-        run->next = pass_listing_begin;
-        return;
-    }
     size_t count = 0;
-    list_for_each(link, &run->requests)
+    list_for_each(link, &run->gather.requests)
     {
         const struct client_request *request = pass_request_of(link);
         if (request->error != ERROR_NONE)
@@ -296,23 +282,15 @@ static void listing_take(struct pass_run *run)
     }
     work->groups = pass_array(run, &run->arena, count, sizeof *work->groups);
     if (work->groups == NULL)
-        return;
-    list_for_each(link, &run->requests)
+        return false;
+    list_for_each(link, &run->gather.requests)
     {
         const struct client_request *request = pass_request_of(link);
         if (request->error == ERROR_NONE && request->api->key == API_LIST_GROUPS)
             listed_add(run, request);
     }
     qsort(work->groups, work->group_count, sizeof *work->groups, by_id);
-    if (!has_all_named(work, run->pass->definition->groups))
-        wholeness_check(run, metadata);
-    patterns_check(run);
-    run->next = holders_ask;
-}
-
-static void listing_confirm(struct pass_run *run)
-{
-    metadata_ask(run, listing_take);
+    return !pass_is_over(run);
 }
 
 static enum error list_error(struct client_request *request)
@@ -320,14 +298,8 @@ static enum error list_error(struct client_request *request)
     return error_from_kafka(((const struct list_groups_response *)request->response)->error_code);
 }
 
-static void brokers_ask(struct pass_run *run)
+static void brokers_ask(struct pass_run *run, const struct metadata_response *metadata)
 {
-    struct group_work *work = run->work;
-    const struct metadata_response *metadata = metadata_of(run);
-    if (metadata == NULL)
-        return;
-    work->listed_epochs = epochs_sum(metadata->topics);
-    run->next = listing_confirm;
     for (uint32_t i = 0; i < metadata->brokers_count; i++) {
         int32_t node_id = metadata->brokers[i].node_id;
         /* The catalog bounds their number. A coordinator that it lacks fails the later check. */
@@ -339,12 +311,26 @@ static void brokers_ask(struct pass_run *run)
             return;
         request->target = client_to_node(node_id);
         request->error_of = list_error;
-        pass_send(request);
+        pass_send(run, request);
     }
 }
 
-void pass_listing_begin(struct pass_run *run)
+bool pass_groups_list_await(struct pass_run *run)
 {
-    pass_requests_free(run);
-    metadata_ask(run, brokers_ask);
+    const struct metadata_response *before, *after;
+    uint32_t listings = 0;
+    do {
+        client_gather_done(&run->gather);
+        if ((before = metadata_await(run)) == NULL)
+            return false;
+        brokers_ask(run, before);
+        if (!pass_answers_await(run) || (after = metadata_await(run)) == NULL)
+            return false;
+    } while (epochs_sum(after->topics) != epochs_sum(before->topics) && ++listings < LISTINGS_MAX);
+    if (!listing_take(run))
+        return false;
+    if (!has_all_named(run->work, run->pass->definition->groups))
+        wholeness_check(run, after, epochs_sum(before->topics));
+    patterns_check(run);
+    return holders_list_await(run);
 }

@@ -159,7 +159,7 @@ static enum error streams_judge(struct users *users,
     return ERROR_MALFORMED;
 }
 
-/* ---- the steps ---- */
+/* ---- the requests ---- */
 
 static enum error judge(struct users *users, const struct client_request *request)
 {
@@ -173,10 +173,9 @@ static enum error judge(struct users *users, const struct client_request *reques
                                              : streams_judge(users, request->response);
 }
 
-static void members_take(struct pass_run *run)
+static void members_take(struct pass_run *run, const struct client_request *request)
 {
     const struct group_work *work = run->work;
-    const struct client_request *request = pass_request_of(run->requests.next);
     for (struct pass_group *group = work->batch; group < work->batch_end; group++) {
         struct users users = {.work = work, .group = group};
         enum error error = group->is_empty ? ERROR_NONE : judge(&users, request);
@@ -193,8 +192,6 @@ static void members_take(struct pass_run *run)
                       SLICE_PRINT(users.topic), users.names.failed ? "" : users.names.bytes);
         text_done(&users.names);
     }
-    if (request->error == ERROR_NONE)
-        run->next = pass_members_ask;
 }
 
 static void body_fill(void *body, enum group_type type, struct slice *ids, uint32_t count)
@@ -213,7 +210,7 @@ static void body_fill(void *body, enum group_type type, struct slice *ids, uint3
             (struct streams_group_describe_request){.group_ids = ids, .group_ids_count = count};
 }
 
-void pass_members_ask(struct pass_run *run)
+static bool batch_check_await(struct pass_run *run)
 {
     static const struct {
         int16_t key, version;
@@ -222,11 +219,6 @@ void pass_members_ask(struct pass_run *run)
                                 [GROUP_SHARE] = {API_SHARE_GROUP_DESCRIBE, 1},
                                 [GROUP_STREAMS] = {API_STREAMS_GROUP_DESCRIBE, 0}};
     const struct group_work *work = run->work;
-    if (!pass_batch_next(run, PASS_BATCH_GROUPS)) {
-        if (run->pass->obstacles.size == 0 && run->pass->error == ERROR_NONE)
-            run->next = pass_fence_raise;
-        return;
-    }
     enum group_type type = work->batch->type;
     struct client_request *request =
         pass_request(run, run->source, apis[type].key, apis[type].version);
@@ -234,13 +226,24 @@ void pass_members_ask(struct pass_run *run)
         request == NULL ? NULL : pass_array(run, &request->arena, PASS_BATCH_GROUPS, sizeof *ids);
     uint32_t count = 0;
     if (ids == NULL)
-        return;
+        return false;
     for (const struct pass_group *group = work->batch; group < work->batch_end; group++)
         if (!group->is_empty)
             ids[count++] = group->id;
     body_fill(request->body, type, ids, count);
     request->target = client_to_node(work->batch->node_id);
-    run->next = members_take;
     if (count > 0)
-        pass_send(request);
+        pass_send(run, request);
+    if (!pass_answers_await(run))
+        return false;
+    members_take(run, request);
+    return request->error == ERROR_NONE;
+}
+
+bool pass_members_check_await(struct pass_run *run)
+{
+    while (pass_batch_next(run, PASS_BATCH_GROUPS))
+        if (!batch_check_await(run))
+            return false;
+    return run->pass->obstacles.size == 0 && run->pass->error == ERROR_NONE;
 }

@@ -155,25 +155,6 @@ static void group_take(struct pass_run *run, struct pass_group *group)
         group->is_read = has_offsets || group->has_copies;
 }
 
-static void offsets_take(struct pass_run *run)
-{
-    struct group_work *work = run->work;
-    const struct pass_group *first = work->batch;
-    run->next = pass_offsets_ask;
-    if (first->request->error == ERROR_UNSUPPORTED_VERSION && !work->asks_singly) {
-        work->asks_singly = true;
-        work->batch_end = work->batch;
-    } else if (first->request->timed_out) { /* Each further batch would wait as long. */
-        pass_group_fail(run, first, "offsets", first->request->error);
-        while (work->batch_end < work->groups + work->group_count &&
-               work->batch_end->node_id == first->node_id)
-            work->batch_end++;
-    } else {
-        for (struct pass_group *group = work->batch; group < work->batch_end; group++)
-            group_take(run, group);
-    }
-}
-
 /* ---- asking ---- */
 
 /* A group's very first offset in a partition is unstable only for a request that names it. */
@@ -226,7 +207,7 @@ static void committed_ask(struct pass_run *run, struct pass_group *groups, uint3
         request->target = client_to_group(groups->id);
         request->error_of = unlisted_error;
     }
-    pass_send(request);
+    pass_send(run, request);
 }
 
 static void starts_ask(struct pass_run *run, struct pass_group *group)
@@ -242,22 +223,14 @@ static void starts_ask(struct pass_run *run, struct pass_group *group)
     body->groups->group_id = group->id;
     body->groups_count = 1;
     request->target = client_to_node(group->node_id);
-    pass_send(request);
+    pass_send(run, request);
 }
 
-void pass_offsets_ask(struct pass_run *run)
+static void batch_ask(struct pass_run *run, bool asks_singly)
 {
-    struct group_work *work = run->work;
-    if (!pass_batch_next(run, pass_batch_size(work))) {
-        run->next = pass_reading_complete;
-        return;
-    }
-    if (work->is_last && work->named == NULL &&
-        work->group_count <= NAMED_OFFSETS_MAX / work->partition_count)
-        partitions_name(run);
-    run->next = offsets_take;
+    const struct group_work *work = run->work;
     struct pass_group *group = work->batch;
-    if (group->type != GROUP_SHARE && group->node_id != PASS_UNLISTED && !work->asks_singly) {
+    if (group->type != GROUP_SHARE && group->node_id != PASS_UNLISTED && !asks_singly) {
         committed_ask(run, group, (uint32_t)(work->batch_end - group));
         return;
     }
@@ -267,4 +240,31 @@ void pass_offsets_ask(struct pass_run *run)
         else
             committed_ask(run, group, 1);
     }
+}
+
+bool pass_offsets_read_await(struct pass_run *run)
+{
+    struct group_work *work = run->work;
+    bool asks_singly = false; /* The source takes one group in an OffsetFetch. */
+    if (work->is_last && work->group_count <= NAMED_OFFSETS_MAX / work->partition_count)
+        partitions_name(run);
+    while (pass_batch_next(run, pass_batch_size(work))) {
+        const struct pass_group *first = work->batch;
+        batch_ask(run, asks_singly);
+        if (!pass_answers_await(run))
+            return false;
+        if (first->request->error == ERROR_UNSUPPORTED_VERSION && !asks_singly) {
+            asks_singly = true;
+            work->batch_end = work->batch;
+        } else if (first->request->timed_out) { /* Each further batch would wait as long. */
+            pass_group_fail(run, first, "offsets", first->request->error);
+            while (work->batch_end < work->groups + work->group_count &&
+                   work->batch_end->node_id == first->node_id)
+                work->batch_end++;
+        } else {
+            for (struct pass_group *group = work->batch; group < work->batch_end; group++)
+                group_take(run, group);
+        }
+    }
+    return !pass_is_over(run);
 }

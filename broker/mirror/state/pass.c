@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs the steps of a pass, and collects its findings. */
+/* Runs a pass as a procedure, and collects its findings. */
 #include "mirror/state/run.h"
 
 #include "base/assertion.h"
-#include "base/memory.h"
 #include "base/report.h"
 
 #include <stdarg.h>
@@ -59,10 +58,17 @@ void pass_fail(struct pass_run *run, enum error error, const char *format, ...)
 void pass_abort(struct pass_run *run, enum error error)
 {
     static const char *const subjects[] = {"offsets", "access rules and quotas", "schemas"};
-    if (!run->is_over)
+    if (!pass_is_over(run))
         pass_fail(run, error, "the %s were not copied: %s", subjects[run->pass->kind],
                   error_text(error));
-    run->is_over = true;
+    procedure_cancel(&run->pass->procedure);
+}
+
+bool pass_check(struct pass_run *run, enum error error)
+{
+    if (error != ERROR_NONE)
+        pass_abort(run, error);
+    return !pass_is_over(run);
 }
 
 static void results_free(struct mirror_pass *pass)
@@ -82,10 +88,12 @@ void pass_results_clear(struct pass_run *run)
     memset(run->left_out, 0, sizeof run->left_out);
 }
 
-/* ---- steps ---- */
+/* ---- the procedure ---- */
 
-static void run_end(struct pass_run *run)
+static void results_complete(struct pass_run *run)
 {
+    if (run->pass->error == ERROR_NONE)
+        run->pass->error = procedure_error(&run->pass->procedure);
     for (enum pass_finding finding = 0; finding < PASS_FINDINGS; finding++) {
         struct text *text = text_of(run->pass, finding);
         if (run->left_out[finding] > 0)
@@ -93,85 +101,50 @@ static void run_end(struct pass_run *run)
         if (text->failed)
             run->pass->error = ERROR_OUT_OF_MEMORY;
     }
-    if (run->clean != NULL)
-        run->clean(run);
-    pass_requests_free(run);
-    client_stats_done(&run->stats);
-    arena_done(&run->arena);
-    run->pass->run = NULL;
-    memory_free(run);
 }
 
-static void step_run(struct task *task)
+static void pass_run(struct procedure *self)
 {
-    struct mirror_pass *pass = container_of(task, struct mirror_pass, task);
-    struct pass_run *run = pass->run;
-    if (run != NULL && run->next != NULL && !run->is_over) {
-        void (*step)(struct pass_run *) = run->next;
-        run->next = NULL;
-        pass_hold(run);
-        step(run);
-        pass_proposals_send(run);
-        pass_release(run);
-        return;
-    }
-    if (run != NULL)
-        run_end(run);
+    struct mirror_pass *pass = container_of(self, struct mirror_pass, procedure);
+    struct pass_run run = {.pass = pass,
+                           .local = pass->mirrors->broker,
+                           .source = pass->is_forced ? NULL : pass->source->broker};
+    arena_init(&run.arena, ARENA_BYTES_MAX);
+    client_gather_init(&run.gather, run.local, SLICE_NULL);
+    list_init(&run.changes);
+    if (pass->kind == MIRROR_PASS_GROUPS)
+        pass_groups_await(&run);
+    else if (pass->kind == MIRROR_PASS_SECURITY)
+        pass_security_await(&run);
+    else
+        pass_schemas_await(&run);
+    ASSERT(pass_is_over(&run) || list_empty(&run.changes));
+    results_complete(&run);
+    client_gather_done(&run.gather);
+    arena_done(&run.arena);
     text_done(&pass->earlier_marks);
     pass->has_earlier_marks = false;
+}
+
+static void pass_ended(struct procedure *procedure)
+{
+    struct mirror_pass *pass = container_of(procedure, struct mirror_pass, procedure);
     pass->done(pass);
 }
 
-void pass_hold(struct pass_run *run)
+void mirror_pass_start(struct mirror_pass *pass, struct procedure *parent)
 {
-    run->holds++;
-}
-
-void pass_release(struct pass_run *run)
-{
-    ASSERT(run->holds > 0);
-    if (--run->holds == 0)
-        executor_post(run->local->executor, &run->pass->task);
-}
-
-void mirror_pass_start(struct mirror_pass *pass)
-{
-    static void (*const first_steps[MIRROR_PASS_KINDS])(struct pass_run *) = {
-        [MIRROR_PASS_GROUPS] = pass_groups_begin,
-        [MIRROR_PASS_SECURITY] = pass_security_begin,
-        [MIRROR_PASS_SCHEMAS] = pass_schemas_begin,
-    };
-    ASSERT(pass->run == NULL);
     results_free(pass);
     pass->offsets_ms = pass->waited_ms = 0;
-    struct pass_run *run = pass->run = memory_allocate(sizeof *run);
-    if (run == NULL) {
-        pass->error = ERROR_OUT_OF_MEMORY;
-    } else {
-        run->pass = pass;
-        run->local = pass->mirrors->broker;
-        run->source = pass->is_forced ? NULL : pass->source->broker;
-        run->next = first_steps[pass->kind];
-        arena_init(&run->arena, ARENA_BYTES_MAX);
-        list_init(&run->requests);
-        list_init(&run->proposals);
-    }
-    pass->task.run = step_run;
-    list_init(&pass->task.link);
-    executor_post(pass->mirrors->broker->executor, &pass->task);
-}
-
-void mirror_pass_cancel(struct mirror_pass *pass)
-{
-    if (pass->run == NULL)
-        return;
-    pass_abort(pass->run, ERROR_INTERRUPTED);
-    pass_waits_cancel(pass->run);
+    if (parent != NULL)
+        procedure_start_child(&pass->procedure, parent, pass_run, pass_ended);
+    else
+        procedure_start(&pass->procedure, pass->mirrors->broker->executor, pass_run, pass_ended);
 }
 
 void mirror_pass_done(struct mirror_pass *pass)
 {
-    ASSERT(pass->run == NULL);
+    ASSERT(!procedure_is_running(&pass->procedure));
     results_free(pass);
     pass_readings_free(pass);
 }

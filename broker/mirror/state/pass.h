@@ -5,6 +5,7 @@
 #define BROKER_MIRROR_STATE_PASS_H
 
 #include "base/doubts.h"
+#include "base/procedure.h"
 #include "mirror/definition.h"
 #include "mirror/source.h"
 
@@ -17,6 +18,8 @@ enum mirror_pass_kind {
 
 /* Zero-initialised. Its pointers are borrowed until `done`. It can be started again then. */
 struct mirror_pass {
+    /* After a cancel `done` comes soon, and no write of the pass follows it. */
+    struct procedure procedure;
     enum mirror_pass_kind kind;
     struct mirrors *mirrors;
     struct mirror_source *source;
@@ -49,18 +52,15 @@ struct mirror_pass {
 
     /* The implementation's own. */
     struct group_work *readings; /* Offsets that wait for their records. The newest comes first. */
-    struct pass_run *run;
-    struct task task;
     struct text marks, earlier_marks; /* moves.c: a uint64_t for each group. */
     bool has_earlier_marks;
 };
 
-void mirror_pass_start(struct mirror_pass *pass);
+/* The pass is cancelled with its parent, which may be NULL. */
+void mirror_pass_start(struct mirror_pass *pass, struct procedure *parent);
 /* Between two passes over the groups of one switch. Offsets that differ in the second are an
  * obstacle. */
 void mirror_pass_keep_marks(struct mirror_pass *pass);
-/* `done` comes soon, and no write of the pass follows it. Accepts one that does not run. */
-void mirror_pass_cancel(struct mirror_pass *pass);
 /* Frees the results; not while it runs. */
 void mirror_pass_done(struct mirror_pass *pass);
 

@@ -123,7 +123,7 @@ void pass_quotas_copy(struct pass_run *run, const struct describe_client_quotas_
     for (uint32_t i = 0; i < response->entries_count; i++)
         if (response->entries[i].entity_count > 0)
             entity_want(&copy, &response->entries[i]);
-    if (run->is_over)
+    if (pass_is_over(run))
         return;
     qsort(copy.wanted, copy.count, sizeof *copy.wanted, by_entity);
     for (uint32_t i = 0; i < copy.count; i++)

@@ -162,7 +162,7 @@ static void readings_thin(struct mirror_pass *pass)
     }
 }
 
-static void reading_keep(struct pass_run *run)
+void pass_reading_keep(struct pass_run *run)
 {
     struct group_work *work = run->work;
     work->arena = run->arena;
@@ -186,96 +186,10 @@ static struct group_work *safe_find(struct pass_run *run)
     return NULL;
 }
 
-/* ---- storing ---- */
-
-static void early_store(struct pass_run *run)
-{
-    run->clean = reading_keep;
-    pass_offsets_store(run, MIRROR_OFFSETS_EARLY, pass_settings_ask);
-}
-
-static void safe_stored(struct pass_run *run)
-{
-    struct group_work *reading = run->work, **at = &run->pass->readings;
-    run->pass->offsets_ms = reading->began_ms;
-    if (run->pass->error == ERROR_NONE && !reading->has_failed && !reading->is_last)
-        pass_offsets_notes_store(run);
-    run->work = reading->present;
-    run->next = reading == run->work ? pass_settings_ask : early_store;
-    while (reading != run->work && *at != reading)
-        at = &(*at)->older;
-    readings_drop(at);
-}
-
-static void reading_store(struct pass_run *run, struct gap gap)
-{
-    struct group_work *work = run->work, *safe = work;
-    work->has_failed = run->pass->error != ERROR_NONE;
-    run->pass->offsets_ms = 0;
-    if (logs_have_changed(run, work)) {
-        if (work->is_last)
-            pass_fail(run, ERROR_INVALID_UPDATE_VERSION, "a copy changed while offsets were read");
-        else
-            run->next = work->beginnings == 1 ? pass_groups_begin : NULL;
-        return;
-    }
-    if (gap.reason != NULL && work->is_last) {
-        pass_fail(run, ERROR_OFFSET_NOT_AVAILABLE, "the offsets are not copied while %.*s/%u %s",
-                  SLICE_PRINT(gap.topic), gap.partition, gap.reason);
-        return;
-    }
-    if (gap.reason != NULL && work->group_count > 0)
-        pass_tell(run, PASS_REMARK,
-                  "the newest offsets of the groups are held back, because they could skip work: "
-                  "%.*s/%u %s",
-                  SLICE_PRINT(gap.topic), gap.partition, gap.reason);
-    if (gap.reason != NULL && (safe = safe_find(run)) == NULL) {
-        early_store(run);
-        return;
-    }
-    safe->present = work;
-    run->work = safe;
-    pass_offsets_store(run, MIRROR_OFFSETS_SAFE, safe_stored);
-}
-
-/* ---- waiting for the copy ---- */
-
-static void copy_await(struct pass_run *run);
-
-static bool pause_for(struct pass_run *run, struct gap gap, int64_t delay_ms)
-{
-    const struct group_work *work = run->work;
-    if (run->pass->is_urgent || gap.reason == NULL || gap.lasts ||
-        now_ms(run) - work->read_ms >= CATCH_UP_MS)
-        return false;
-    run->pass->waited_ms += delay_ms;
-    run->next = copy_await;
-    pass_pause(run, delay_ms);
-    return true;
-}
-
-static void logs_judge(struct pass_run *run)
-{
-    pass_logs_take(run);
-    struct gap gap = gap_of(run, run->work);
-    if (!pause_for(run, gap, LOGS_POLL_MS))
-        reading_store(run, gap);
-}
-
-/* The reports cost no request, so they are waited for first. */
-static void copy_await(struct pass_run *run)
-{
-    struct gap gap = gap_of(run, run->work);
-    if (!gap.awaits_report || !pause_for(run, gap, REPORTS_POLL_MS))
-        pass_logs_ask(run, logs_judge);
-}
-
 /* ---- the source's ends ---- */
 
-static void ends_take(struct pass_run *run)
+static void ends_take(const struct group_work *work, const struct client_stat *stat)
 {
-    const struct group_work *work = run->work;
-    const struct client_stat *stat = run->stats.each;
     for (uint32_t i = 0; i < work->end_count; i++) {
         for (uint32_t k = 0; k < work->ends[i].partition_count; k++, stat++) {
             struct source_end *end = &work->ends[i].ends[k];
@@ -288,9 +202,6 @@ static void ends_take(struct pass_run *run)
                 end->offset = stat->answer->log_end_offset;
         }
     }
-    client_stats_done(&run->stats);
-    run->stats = (struct client_stats){0};
-    run->next = copy_await;
 }
 
 /* A planned switch of some topics does not wait for the others. */
@@ -306,45 +217,122 @@ static bool topic_add(void *context, const struct catalog_topic *topic)
                                   .partition_count = topic->partition_count,
                                   .ends = pass_array(run, &run->arena, topic->partition_count,
                                                      sizeof(struct source_end))};
-    return !run->is_over;
+    return !pass_is_over(run);
 }
 
-static void ends_ask(struct pass_run *run)
+static bool source_ends_await(struct pass_run *run)
 {
     struct group_work *work = run->work;
     const struct catalog *catalog = run->source->catalog;
+    struct client_stats stats = {0};
     uint32_t count = 0;
     work->ends = pass_array(run, &run->arena, catalog_topic_count(catalog), sizeof *work->ends);
     if (work->ends == NULL)
-        return;
+        return false;
     catalog_topic_each(catalog, topic_add, run);
     for (uint32_t i = 0; i < work->end_count; i++)
         count += work->ends[i].partition_count;
-    enum error error = client_stats_init(&run->stats, run->source, SLICE_NULL, count);
-    if (error != ERROR_NONE)
-        pass_abort(run, error);
-    if (run->is_over)
-        return;
-    struct client_stat *stat = run->stats.each;
-    for (uint32_t i = 0; i < work->end_count; i++) {
+    (void)pass_check(run, client_stats_init(&stats, run->source, SLICE_NULL, count));
+    for (uint32_t i = 0, at = 0; !pass_is_over(run) && i < work->end_count; i++) {
         const struct catalog_topic *topic = catalog_topic_find(catalog, work->ends[i].name);
-        for (uint32_t k = 0; k < topic->partition_count; k++, stat++) {
-            stat->topic_id = topic->id;
-            stat->index = (int32_t)k;
+        for (uint32_t k = 0; k < topic->partition_count; k++, at++) {
+            stats.each[at].topic_id = topic->id;
+            stats.each[at].index = (int32_t)k;
         }
     }
-    run->stats.read_uncommitted = true;
-    run->stats.with_log_end = !work->is_last;
-    run->next = ends_take;
-    pass_stats_start(run);
+    stats.read_uncommitted = true;
+    stats.with_log_end = !work->is_last;
+    if (pass_stats_await(run, &stats))
+        ends_take(work, stats.each);
+    client_stats_done(&stats);
+    return !pass_is_over(run);
 }
 
-/* The results may lie in a topic or a partition that was made a moment ago. */
-void pass_reading_complete(struct pass_run *run)
+/* ---- waiting for the copy, and storing ---- */
+
+static bool is_worth_waiting(const struct pass_run *run, struct gap gap)
+{
+    const struct group_work *work = run->work;
+    return !run->pass->is_urgent && gap.reason != NULL && !gap.lasts &&
+           now_ms(run) - work->read_ms < CATCH_UP_MS;
+}
+
+/* Gives the copy a moment to reach the source's ends. `ret_gap` is what it still lacks. */
+static bool copy_await(struct pass_run *run, struct gap *ret_gap)
+{
+    int64_t delay_ms;
+    do {
+        struct gap gap = gap_of(run, run->work);
+        /* The reports cost no request, so they are waited for first. */
+        if (gap.awaits_report && is_worth_waiting(run, gap)) {
+            delay_ms = REPORTS_POLL_MS;
+        } else {
+            if (!pass_logs_await(run))
+                return false;
+            *ret_gap = gap_of(run, run->work);
+            if (!is_worth_waiting(run, *ret_gap))
+                return true;
+            delay_ms = LOGS_POLL_MS;
+        }
+        run->pass->waited_ms += delay_ms;
+    } while (pause_await(&run->pass->procedure, delay_ms) == ERROR_NONE);
+    return false;
+}
+
+/* Stores this pass's reading or one that has waited, and drops all up to it. */
+static bool reading_store_await(struct pass_run *run, struct group_work *safe)
+{
+    struct group_work *work = run->work, **at = &run->pass->readings;
+    safe->present = work;
+    run->work = safe;
+    bool is_stored = pass_offsets_store_await(run, MIRROR_OFFSETS_SAFE);
+    if (is_stored && run->pass->error == ERROR_NONE && !safe->has_failed && !safe->is_last)
+        pass_offsets_notes_store(run);
+    run->work = work;
+    if (!is_stored)
+        return false;
+    run->pass->offsets_ms = safe->began_ms;
+    while (safe != work && *at != safe)
+        at = &(*at)->older;
+    readings_drop(at);
+    return pass_changes_await(run);
+}
+
+bool pass_safe_offsets_store_await(struct pass_run *run)
 {
     struct group_work *work = run->work;
+    struct gap gap;
     work->read_ms = now_ms(run);
-    run->next = ends_ask;
-    if (!work->is_last)
-        pass_refresh(run);
+    /* The results may lie in a topic or a partition that was made a moment ago. */
+    if (!work->is_last && !pass_refresh_await(run))
+        return false;
+    if (!source_ends_await(run) || !copy_await(run, &gap))
+        return false;
+    work->has_failed = run->pass->error != ERROR_NONE;
+    run->pass->offsets_ms = 0;
+    if (logs_have_changed(run, work)) {
+        if (work->is_last)
+            pass_fail(run, ERROR_INVALID_UPDATE_VERSION, "a copy changed while offsets were read");
+        else
+            work->begins_again = work->beginnings == 1;
+        return false;
+    }
+    if (gap.reason == NULL)
+        return reading_store_await(run, work);
+
+    if (work->is_last) {
+        pass_fail(run, ERROR_OFFSET_NOT_AVAILABLE, "the offsets are not copied while %.*s/%u %s",
+                  SLICE_PRINT(gap.topic), gap.partition, gap.reason);
+        return false;
+    }
+    if (work->group_count > 0)
+        pass_tell(run, PASS_REMARK,
+                  "the newest offsets of the groups are held back, because they could skip work: "
+                  "%.*s/%u %s",
+                  SLICE_PRINT(gap.topic), gap.partition, gap.reason);
+    struct group_work *older = safe_find(run);
+    if (older != NULL && !reading_store_await(run, older))
+        return false;
+    work->is_held_back = true;
+    return pass_offsets_store_await(run, MIRROR_OFFSETS_EARLY);
 }

@@ -147,14 +147,14 @@ static void user_check(struct pass_run *run, const struct ledger_item *item, boo
                   SLICE_PRINT(item->name));
 }
 
-/* ---- the steps ---- */
+/* ---- the ledger ---- */
 
 static bool items_list(struct pass_run *run)
 {
     struct security_work *work = run->work;
     if (!ledger_items_list(run->local->catalog, &run->arena, &work->items))
         pass_abort(run, ERROR_OUT_OF_MEMORY);
-    return !run->is_over;
+    return !pass_is_over(run);
 }
 
 static void entry_add(struct ledger *ledger, char sign, uint64_t id, uint64_t value)
@@ -184,7 +184,7 @@ static void ledger_update(struct pass_run *run)
     size_t most = 2 * (size_t)work->items.count + work->ledger.count + work->changes.count;
     struct ledger next = {.each = pass_array(run, &run->arena, most, sizeof *next.each)};
     bool *is_listed = pass_array(run, &run->arena, work->items.count, sizeof *is_listed);
-    if (run->is_over)
+    if (pass_is_over(run))
         return;
     bool knows_users = users_mark(run, is_listed);
     for (uint32_t i = 0; i < work->kept.count; i++)
@@ -206,7 +206,7 @@ static void ledger_update(struct pass_run *run)
     ledger_store(run, run->pass->source->cluster_id, &next);
 }
 
-void pass_revoked_follow(struct pass_run *run)
+void pass_revoked_follow_await(struct pass_run *run)
 {
     const struct security_work *work = run->work;
     if (!items_list(run))
@@ -224,7 +224,10 @@ void pass_revoked_follow(struct pass_run *run)
                       item->key, SLICE_PRINT(item->name));
     }
     denials_check(run);
-    run->next = ledger_update;
+    if (!pass_changes_await(run))
+        return;
+    ledger_update(run);
+    (void)pass_changes_await(run);
 }
 
 bool pass_revoked_read(struct pass_run *run)

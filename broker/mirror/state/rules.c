@@ -144,10 +144,11 @@ static void pattern_revoke(void *context, struct slice name, const struct config
     config_set_each(kept, rule_revoke, context);
 }
 
-static void rules_remove(struct pass_run *run, enum acl_permission removed)
+static bool rules_remove_await(struct pass_run *run, enum acl_permission removed)
 {
     catalog_resource_each(run->local->catalog, CATALOG_RESOURCE_ACL, pattern_revoke,
                           &(struct revocation){.run = run, .permission = removed});
+    return pass_changes_await(run);
 }
 
 /* A copied range follows its effect on the source, unless an older release has copied it. */
@@ -166,7 +167,7 @@ static void rule_add(struct pass_run *run, const struct wanted_rule *wanted)
                        &(struct catalog_pair){wanted->rule_text, slice_of(value)}, 1);
 }
 
-static void rules_add(struct pass_run *run, enum acl_permission added)
+static bool rules_add_await(struct pass_run *run, enum acl_permission added)
 {
     const struct security_work *work = run->work;
     for (const struct wanted_rule *wanted = work->wanted;
@@ -176,28 +177,19 @@ static void rules_add(struct pass_run *run, enum acl_permission added)
         run->pass->count++;
         rule_add(run, wanted);
     }
+    return pass_changes_await(run);
 }
 
 /* In between nobody may get a right that he has neither before nor after. So a DENY comes first and
  * goes last. New rules come before old ones go, since a resource without rules may be open to all.
  */
-static void denials_remove(struct pass_run *run)
+bool pass_rules_store_await(struct pass_run *run)
 {
-    rules_remove(run, ACL_DENY);
-    run->next = pass_revoked_follow;
-}
-
-static void grants_remove(struct pass_run *run)
-{
-    rules_remove(run, ACL_ALLOW);
-    run->next = ((const struct security_work *)run->work)->lacks_denial ? pass_revoked_follow
-                                                                        : denials_remove;
-}
-
-static void grants_add(struct pass_run *run)
-{
-    rules_add(run, ACL_ALLOW);
-    run->next = grants_remove;
+    const struct security_work *work = run->work;
+    if (work->lacks_denial)
+        return rules_add_await(run, ACL_DENY) && rules_remove_await(run, ACL_ALLOW);
+    return rules_add_await(run, ACL_DENY) && rules_add_await(run, ACL_ALLOW) &&
+           rules_remove_await(run, ACL_ALLOW) && rules_remove_await(run, ACL_DENY);
 }
 
 /* ---- reading ---- */
@@ -227,7 +219,7 @@ static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
                              .pattern = *pattern,
                              .rule = *rule,
                              .range_holds = range_holds};
-    if (rule->permission == ACL_ALLOW && !run->is_over &&
+    if (rule->permission == ACL_ALLOW && !pass_is_over(run) &&
         pass_was_changed_here(
             work, ledger_id(CATALOG_RESOURCE_ACL, slice_of(pattern_text), slice_of(rule_text))))
         withhold(run, &work->wanted[work->wanted_count - 1],
@@ -235,7 +227,7 @@ static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
     return true;
 }
 
-void pass_rules_copy(struct pass_run *run, const struct describe_acls_response *response)
+void pass_rules_read(struct pass_run *run, const struct describe_acls_response *response)
 {
     struct security_work *work = run->work;
     /* A topicfs tells it for each rule. */
@@ -263,8 +255,6 @@ void pass_rules_copy(struct pass_run *run, const struct describe_acls_response *
     }
     qsort(work->wanted, work->wanted_count, sizeof *work->wanted, by_text);
     operators_protect(run);
-    rules_add(run, ACL_DENY);
-    run->next = work->lacks_denial ? grants_remove : grants_add;
     if (work->lacks_denial)
         pass_fail(run, ERROR_INVALID_REQUEST,
                   "no ALLOW rule is copied while the source has a DENY rule that topicfs cannot "

@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The pass over a registry behind a URL. A note of the cluster first keeps the local registry from
- * giving ids.
- *
- *   note -> list the subjects -> for each few of them: export, import until nothing differs */
+ * giving ids. */
 #include "mirror/state/run.h"
 
 #include "registry/import.h"
@@ -23,12 +21,10 @@ struct subject_name {
 struct schema_work {
     struct pass_run *run;
     atomic_bool is_cancelled;
-    struct registry_wait wait;
     struct registry_question question;
     struct text names; /* struct subject_name */
-    size_t first;      /* The index of the name of the first export. */
     struct registry_export exports[SUBJECTS_AT_ONCE];
-    uint32_t export_count, writes, unknown_modes;
+    uint32_t export_count, unknown_modes;
     struct registry_import import;
 };
 
@@ -61,17 +57,15 @@ static void fail_with(struct pass_run *run, enum error error, const char *reason
 
 /* ---- importing ---- */
 
-static void exports_start(struct pass_run *run);
-static void import_start(struct pass_run *run);
+static void work_cancel(void *work)
+{
+    ((struct schema_work *)work)->is_cancelled = true;
+}
 
-static void exports_end(struct pass_run *run)
+static void batch_report(struct pass_run *run)
 {
     struct schema_work *work = run->work;
     const struct text *conflicts = &work->import.conflicts;
-    run->next = exports_start;
-    for (uint32_t i = 0; i < work->export_count; i++)
-        if (work->exports[i].has_more && work->writes > 0)
-            return;
     run->pass->has_collisions |= conflicts->size > 0;
     for (size_t at = 0; at < conflicts->size; at += strlen(conflicts->bytes + at) + 1)
         pass_fail(run, ERROR_DUPLICATE_RESOURCE, "%s", conflicts->bytes + at);
@@ -86,54 +80,64 @@ static void exports_end(struct pass_run *run)
             run->pass->count += (uint32_t)(export->versions.size / sizeof(struct exported_version));
         work->unknown_modes += export->versions.size > 0 && !export->has_mode;
     }
-    work->first += work->export_count;
-    if (work->first == work->names.size / sizeof(struct subject_name) && work->unknown_modes > 0)
-        pass_tell(run, PASS_REMARK, "the source's registry does not tell the modes of %u subjects",
-                  work->unknown_modes);
 }
 
 static void imported(struct registry_request *request)
 {
-    struct schema_work *work = container_of(request, struct schema_work, import.request);
-    if (request->error != ERROR_NONE)
-        fail_with(work->run, request->error, request->message.bytes);
-    else if (!work->import.has_changes)
-        work->run->next = exports_end;
-    else if (++work->writes < WRITES_MAX)
-        work->run->next = import_start;
-    else
-        fail_with(work->run, ERROR_DUPLICATE_RESOURCE, "another writer keeps changing them here");
-    registry_request_done(request);
-    pass_release(work->run);
+    procedure_resume(
+        &container_of(request, struct schema_work, import.request)->run->pass->procedure);
 }
 
-static void import_start(struct pass_run *run)
+/* Imports the exports until nothing differs. */
+static bool batch_import_await(struct pass_run *run, uint32_t *ret_writes)
 {
     struct schema_work *work = run->work;
-    if (work->is_cancelled) {
-        if (run->pass->error == ERROR_NONE)
-            pass_abort(run, ERROR_CLOSING);
-        return;
+    struct registry_request *request = &work->import.request;
+    for (*ret_writes = 0; *ret_writes < WRITES_MAX; ++*ret_writes) {
+        if (work->is_cancelled) {
+            if (run->pass->error == ERROR_NONE)
+                pass_abort(run, ERROR_CLOSING);
+            return false;
+        }
+        text_done(&work->import.conflicts);
+        work->import = (struct registry_import){.request.done = imported,
+                                                .mirror = run->pass->definition->name,
+                                                .exports = work->exports,
+                                                .export_count = work->export_count,
+                                                .is_cancelled = &work->is_cancelled};
+        registry_import_start(run->local->registry, &work->import);
+        enum error error = operation_await(&run->pass->procedure, work_cancel, work);
+        if (error == ERROR_NONE && (error = request->error) != ERROR_NONE)
+            fail_with(run, error, request->message.bytes);
+        registry_request_done(request);
+        if (error != ERROR_NONE || !work->import.has_changes)
+            return error == ERROR_NONE;
     }
-    text_done(&work->import.conflicts);
-    work->import = (struct registry_import){.request.done = imported,
-                                            .mirror = run->pass->definition->name,
-                                            .exports = work->exports,
-                                            .export_count = work->export_count,
-                                            .is_cancelled = &work->is_cancelled};
-    pass_hold(run);
-    registry_import_start(run->local->registry, &work->import);
+    fail_with(run, ERROR_DUPLICATE_RESOURCE, "another writer keeps changing them here");
+    return false;
 }
 
 static void exported(struct registry_export *export)
 {
-    struct schema_work *work = export->context;
+    procedure_resume(export->context);
+}
+
+static enum error export_await(struct procedure *self, void *context, size_t index)
+{
+    struct pass_run *run = context;
+    struct schema_work *work = run->work;
+    struct registry_export *export = &work->exports[index];
+    export->context = self;
+    enum error error = registry_export_start(run->source->registry, run->local->registry,
+                                             run->pass->definition->name, export);
+    if (error == ERROR_NONE)
+        error = operation_await(self, work_cancel, work);
     /* The registry is away, and each further subject would wait as long. */
-    if (error_is_retriable(export->error) && !work->is_cancelled) {
+    if (error == ERROR_NONE && error_is_retriable(export->error) && !work->is_cancelled) {
         work->is_cancelled = true;
-        fail_with(work->run, export->error, export->problem.reason);
+        fail_with(run, export->error, export->problem.reason);
     }
-    pass_release(work->run);
+    return error;
 }
 
 static void exports_free(struct schema_work *work)
@@ -142,29 +146,42 @@ static void exports_free(struct schema_work *work)
         registry_export_done(&work->exports[--work->export_count]);
 }
 
-static void exports_start(struct pass_run *run)
+/* Exports the first few of these subjects. */
+static bool batch_export_await(struct pass_run *run, const struct subject_name *names, size_t count)
+{
+    struct schema_work *work = run->work;
+    exports_free(work);
+    for (size_t i = 0; i < count && i < SUBJECTS_AT_ONCE; i++)
+        work->exports[work->export_count++] =
+            (struct registry_export){.subject = names[i].name,
+                                     .is_guess = names[i].is_guess,
+                                     .is_cancelled = &work->is_cancelled,
+                                     .is_paced = !run->pass->is_urgent,
+                                     .done = exported};
+    return pass_check(run, each_await(&run->pass->procedure, work->export_count, SUBJECTS_AT_ONCE,
+                                      export_await, run));
+}
+
+static void subjects_copy_await(struct pass_run *run)
 {
     struct schema_work *work = run->work;
     const struct subject_name *names = (void *)work->names.bytes;
-    exports_free(work);
-    work->writes = 0;
-    for (size_t i = work->first;
-         i < work->names.size / sizeof *names && work->export_count < SUBJECTS_AT_ONCE; i++) {
-        struct registry_export *export = &work->exports[work->export_count++];
-        *export = (struct registry_export){.subject = names[i].name,
-                                           .is_guess = names[i].is_guess,
-                                           .is_cancelled = &work->is_cancelled,
-                                           .is_paced = !run->pass->is_urgent,
-                                           .done = exported,
-                                           .context = work};
-        enum error error = registry_export_start(run->source->registry, run->local->registry,
-                                                 run->pass->definition->name, export);
-        if (error == ERROR_NONE)
-            pass_hold(run);
-        else
-            pass_abort(run, error);
-        run->next = import_start;
+    for (size_t first = 0, count = work->names.size / sizeof *names; first < count;) {
+        uint32_t writes;
+        bool has_more = false;
+        if (!batch_export_await(run, names + first, count - first) ||
+            !batch_import_await(run, &writes))
+            return;
+        for (uint32_t i = 0; i < work->export_count; i++)
+            has_more |= work->exports[i].has_more;
+        if (has_more && writes > 0) /* The next export brings further versions. */
+            continue;
+        batch_report(run);
+        first += work->export_count;
     }
+    if (work->unknown_modes > 0)
+        pass_tell(run, PASS_REMARK, "the source's registry does not tell the modes of %u subjects",
+                  work->unknown_modes);
 }
 
 /* ---- the subjects ---- */
@@ -219,8 +236,6 @@ static int by_name(const void *left, const void *right)
 static void subjects_sort(struct pass_run *run)
 {
     struct schema_work *work = run->work;
-    if (run->pass->error != ERROR_NONE)
-        return;
     name_add(work, SLICE_NULL);
     registry_subject_each(run->local->registry, local_subject_add, work);
     catalog_topic_each(run->local->catalog, guesses_add, work);
@@ -243,7 +258,6 @@ static void subjects_sort(struct pass_run *run)
         names[i] = names[front];
         names[front++] = name;
     }
-    run->next = exports_start;
 }
 
 static void subjects_listed(struct registry_question *question, enum error error,
@@ -252,50 +266,29 @@ static void subjects_listed(struct registry_question *question, enum error error
     struct pass_run *run = container_of(question, struct schema_work, question)->run;
     if (error != ERROR_NONE)
         fail_with(run, error, reason);
-    pass_release(run);
+    procedure_resume(&run->pass->procedure);
 }
 
-static void local_refreshed(struct registry_wait *wait, enum error error)
-{
-    struct pass_run *run = container_of(wait, struct schema_work, wait)->run;
-    if (error != ERROR_NONE)
-        fail_with(run, error, registry_silence(run->local->registry));
-    pass_release(run);
-}
-
-static void work_cancel(struct pass_run *run)
-{
-    ((struct schema_work *)run->work)->is_cancelled = true;
-}
-
-static void work_clean(struct pass_run *run)
+static bool subjects_list_await(struct pass_run *run)
 {
     struct schema_work *work = run->work;
-    exports_free(work);
-    text_done(&work->names);
-    text_done(&work->import.conflicts);
-}
-
-static void subjects_ask(struct pass_run *run)
-{
-    struct schema_work *work = run->work = pass_array(run, &run->arena, 1, sizeof *work);
-    if (work == NULL)
-        return;
-    work->run = run;
-    work->wait.done = local_refreshed;
+    struct procedure *self = &run->pass->procedure;
     work->question = (struct registry_question){.kind = QUESTION_SUBJECTS,
                                                 .with_deleted = true,
                                                 .is_paced = !run->pass->is_urgent,
                                                 .is_cancelled = &work->is_cancelled,
                                                 .each = far_subject_add,
                                                 .done = subjects_listed};
-    run->cancel = work_cancel;
-    run->clean = work_clean;
-    run->next = subjects_sort;
-    pass_hold(run);
-    registry_refresh(run->local->registry, &work->wait);
-    pass_hold(run);
+    enum error error = registry_refresh_await(self, run->local->registry);
+    if (pass_is_over(run))
+        return false;
+    if (error != ERROR_NONE)
+        fail_with(run, error, registry_silence(run->local->registry));
     registry_ask(run->source->registry, &work->question);
+    if (operation_await(self, work_cancel, work) != ERROR_NONE || run->pass->error != ERROR_NONE)
+        return false;
+    subjects_sort(run);
+    return !pass_is_over(run);
 }
 
 static bool mirrors_topic(const struct catalog *catalog, const char *mirror)
@@ -306,7 +299,7 @@ static bool mirrors_topic(const struct catalog *catalog, const char *mirror)
            strcmp(note.mirror, mirror) == 0;
 }
 
-void pass_schemas_begin(struct pass_run *run)
+void pass_schemas_await(struct pass_run *run)
 {
     const struct mirror_definition *definition = run->pass->definition;
     const struct catalog *catalog = run->local->catalog;
@@ -320,11 +313,14 @@ void pass_schemas_begin(struct pass_run *run)
                       "--no-schemas");
         return;
     }
-    run->next = subjects_ask;
-    if (mirror_imports_schemas(catalog, definition))
+    pass_note(run, mirror_note(NOTE_SCHEMAS, definition->name, kind), definition->cluster_id);
+    struct schema_work *work = run->work = pass_array(run, &run->arena, 1, sizeof *work);
+    if (work == NULL || !pass_changes_await(run))
         return;
-    struct catalog_note note = mirror_note(NOTE_SCHEMAS, definition->name, kind);
-    struct catalog_command command =
-        catalog_note_command(note, -1, catalog_note_find(catalog, note), definition->cluster_id);
-    pass_propose(run, &command);
+    work->run = run;
+    if (subjects_list_await(run))
+        subjects_copy_await(run);
+    exports_free(work);
+    text_done(&work->names);
+    text_done(&work->import.conflicts);
 }

@@ -94,29 +94,7 @@ static void rules_take(struct pass_run *run, const struct client_request *reques
                   "the access rules were not copied: this cluster has no authorizer.class.name. "
                   "Set it and super.users, and restart the nodes, or mirror with --no-acls");
     else
-        pass_rules_copy(run, request->response);
-}
-
-static void answers_take(struct pass_run *run)
-{
-    const struct security_work *work = run->work;
-    struct mirror_definition present;
-    /* A controller that was deposed meanwhile may get its answers after the switch. */
-    if (!mirror_definition_find(run->local->catalog, run->pass->definition->name, &present) ||
-        present.is_switched) {
-        users_list(run);
-        return;
-    }
-    if (!pass_revoked_read(run))
-        return;
-    run->next = pass_revoked_follow;
-    if (run->pass->definition->copies_acls)
-        rules_take(run, work->rules);
-    if (work->quotas != NULL && work->quotas->error != ERROR_NONE)
-        refusal_tell(run, work->quotas->error, "quotas", "DESCRIBE_CONFIGS");
-    else if (work->quotas != NULL)
-        pass_quotas_copy(run, work->quotas->response);
-    users_list(run);
+        pass_rules_read(run, request->response);
 }
 
 static enum error answer_error(struct client_request *request)
@@ -139,7 +117,7 @@ static void changes_ask(struct pass_run *run)
     struct security_work *work = run->work;
     struct mirror_request_setting *setting = pass_array(run, &run->arena, 1, sizeof *setting);
     work->changed = pass_request(run, run->source, API_MIRROR, 0);
-    if (run->is_over)
+    if (pass_is_over(run))
         return;
     setting->key = slice_of(MIRROR_CHANGES_KEY);
     setting->value = pass_copy(run, slice_of(broker_cluster_id(run->local).text));
@@ -149,20 +127,16 @@ static void changes_ask(struct pass_run *run)
     body->settings_count = 1;
 }
 
-void pass_security_begin(struct pass_run *run)
+static bool source_ask_await(struct pass_run *run)
 {
-    struct security_work *work = run->work = pass_array(run, &run->arena, 1, sizeof *work);
-    if (work == NULL)
-        return;
-    (void)snprintf(work->mark, sizeof work->mark, "%s@%s", run->pass->definition->name,
-                   run->pass->source->cluster_id);
+    struct security_work *work = run->work;
     work->rules = pass_request(run, run->source, API_DESCRIBE_ACLS, RULES_VERSION);
     work->users = pass_request(run, run->source, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0);
     if (run->pass->definition->copies_quotas)
         work->quotas = pass_request(run, run->source, API_DESCRIBE_CLIENT_QUOTAS, QUOTAS_VERSION);
     changes_ask(run);
-    if (run->is_over)
-        return;
+    if (pass_is_over(run))
+        return false;
     *(struct describe_acls_request *)work->rules->body =
         (struct describe_acls_request){.resource_type_filter = ACL_ANY,
                                        .pattern_type_filter = ACL_ANY,
@@ -170,10 +144,39 @@ void pass_security_begin(struct pass_run *run)
                                        .permission_type = ACL_ANY,
                                        .asks_ranges = true};
     ((struct describe_user_scram_credentials_request *)work->users->body)->users = NULL;
-    list_for_each(link, &run->requests)
+    list_for_each(link, &run->gather.requests)
     {
         pass_request_of(link)->error_of = answer_error;
-        pass_send(pass_request_of(link));
+        pass_send(run, pass_request_of(link));
     }
-    run->next = answers_take;
+    return pass_answers_await(run);
+}
+
+void pass_security_await(struct pass_run *run)
+{
+    struct security_work *work = run->work = pass_array(run, &run->arena, 1, sizeof *work);
+    struct mirror_definition present;
+    if (work == NULL || !source_ask_await(run))
+        return;
+    (void)snprintf(work->mark, sizeof work->mark, "%s@%s", run->pass->definition->name,
+                   run->pass->source->cluster_id);
+    /* A controller that was deposed meanwhile may get its answers after the switch. */
+    if (!mirror_definition_find(run->local->catalog, run->pass->definition->name, &present) ||
+        present.is_switched) {
+        users_list(run);
+        return;
+    }
+    if (!pass_revoked_read(run))
+        return;
+    if (run->pass->definition->copies_acls)
+        rules_take(run, work->rules);
+    if (work->quotas != NULL && work->quotas->error != ERROR_NONE)
+        refusal_tell(run, work->quotas->error, "quotas", "DESCRIBE_CONFIGS");
+    else if (work->quotas != NULL)
+        pass_quotas_copy(run, work->quotas->response);
+    users_list(run);
+    if (work->wanted != NULL && !pass_rules_store_await(run))
+        return;
+    if (pass_changes_await(run))
+        pass_revoked_follow_await(run);
 }

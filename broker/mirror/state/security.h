@@ -19,18 +19,21 @@ struct security_work {
     bool stands_by, knows_changes;
     struct ledger ledger, changes; /* This cluster's ledger, and the source's changes. */
     struct ledger kept;            /* The entries whose items the operator has changed here. */
-    struct ledger_items items;     /* Valid only in the step that has listed them. */
+    struct ledger_items items;     /* Valid only until the next await. */
 };
 
-/* revoked.c. False: the pass has ended. The two questions are valid only in the same step. */
+/* revoked.c. False: the pass has ended. The two questions are valid until the next await. */
 bool pass_revoked_read(struct pass_run *run);
 bool pass_source_has_changed(const struct security_work *work, uint64_t id);
 bool pass_was_changed_here(const struct security_work *work, uint64_t id);
-/* The last steps of the pass. */
-void pass_revoked_follow(struct pass_run *run);
+/* Removes what the source has revoked, and updates the ledger. */
+void pass_revoked_follow_await(struct pass_run *run);
 
-/* It sets the next step. */
-void pass_rules_copy(struct pass_run *run, const struct describe_acls_response *response);
+/* rules.c. The first sets `wanted`, and the second makes the copied rules equal to it. */
+void pass_rules_read(struct pass_run *run, const struct describe_acls_response *response);
+bool pass_rules_store_await(struct pass_run *run);
+
+/* quotas.c */
 void pass_quotas_copy(struct pass_run *run, const struct describe_client_quotas_response *response);
 
 #endif

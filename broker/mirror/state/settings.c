@@ -49,13 +49,34 @@ static enum error group_take(struct pass_run *run, const struct pass_group *grou
     return ERROR_MALFORMED;
 }
 
-static void settings_take(struct pass_run *run)
+static bool batch_copy_await(struct pass_run *run)
 {
     const struct group_work *work = run->work;
-    const struct client_request *request = pass_request_of(run->requests.next);
+    /* No setting applies to a classic group. But in a chain of mirrors all copies look classic. */
+    if (work->batch->type == GROUP_CLASSIC && !client_backend(run->source)->is_topicfs)
+        return true;
+    struct client_request *request =
+        pass_request(run, run->source, API_DESCRIBE_CONFIGS, DESCRIBE_VERSION);
+    if (request == NULL)
+        return false;
+    struct describe_configs_request *body = request->body;
+    body->resources = pass_array(run, &request->arena, PASS_BATCH_GROUPS, sizeof *body->resources);
+    if (body->resources == NULL)
+        return false;
+    for (const struct pass_group *group = work->batch; group < work->batch_end; group++) {
+        if (!group->takes_settings)
+            continue;
+        body->resources[body->resources_count].resource_type = CATALOG_RESOURCE_GROUP;
+        body->resources[body->resources_count++].resource_name = group->id;
+    }
+    if (body->resources_count == 0)
+        return true;
+    pass_send(run, request);
+    if (!pass_answers_await(run))
+        return false;
     if (request->error != ERROR_NONE) {
         pass_group_fail(run, work->batch, "settings", request->error);
-        return;
+        return false;
     }
     for (const struct pass_group *group = work->batch; group < work->batch_end; group++) {
         enum error error =
@@ -64,34 +85,12 @@ static void settings_take(struct pass_run *run)
         if (error != ERROR_NONE && error != ERROR_INVALID_REQUEST && group->type != GROUP_CLASSIC)
             pass_group_fail(run, group, "settings", error);
     }
-    run->next = pass_settings_ask;
+    return pass_changes_await(run);
 }
 
-void pass_settings_ask(struct pass_run *run)
+void pass_settings_copy_await(struct pass_run *run)
 {
-    const struct group_work *work = run->work;
-    if (!pass_batch_next(run, PASS_BATCH_GROUPS))
-        return;
-    run->next = pass_settings_ask;
-    /* No setting applies to a classic group. But in a chain of mirrors all copies look classic. */
-    if (work->batch->type == GROUP_CLASSIC && !client_backend(run->source)->is_topicfs)
-        return;
-    struct client_request *request =
-        pass_request(run, run->source, API_DESCRIBE_CONFIGS, DESCRIBE_VERSION);
-    if (request == NULL)
-        return;
-    struct describe_configs_request *body = request->body;
-    body->resources = pass_array(run, &request->arena, PASS_BATCH_GROUPS, sizeof *body->resources);
-    if (body->resources == NULL)
-        return;
-    for (const struct pass_group *group = work->batch; group < work->batch_end; group++) {
-        if (!group->takes_settings)
-            continue;
-        body->resources[body->resources_count].resource_type = CATALOG_RESOURCE_GROUP;
-        body->resources[body->resources_count++].resource_name = group->id;
-    }
-    if (body->resources_count == 0)
-        return;
-    run->next = settings_take;
-    pass_send(request);
+    while (pass_batch_next(run, PASS_BATCH_GROUPS))
+        if (!batch_copy_await(run))
+            return;
 }

@@ -2,9 +2,6 @@
 /* Gives offsets to the local coordinators, with one request to each node for a batch of groups. */
 #include "mirror/state/groups.h"
 
-static void batch_begin(struct pass_run *run);
-static void batch_send(struct pass_run *run);
-
 static void outcome_tell(struct pass_run *run, struct pass_group *group,
                          const struct mirror_offsets_response_group *answer)
 {
@@ -40,7 +37,8 @@ static enum error error_of(const struct pass_group *group)
                                                : error_from_kafka(answer_of(group)->error_code);
 }
 
-static void answers_take(struct pass_run *run)
+/* Returns whether another attempt may succeed for some group. */
+static bool answers_take(struct pass_run *run)
 {
     const struct group_work *work = run->work;
     bool may_succeed = false;
@@ -53,8 +51,12 @@ static void answers_take(struct pass_run *run)
         if (error == ERROR_NONE)
             outcome_tell(run, group, answer_of(group));
     }
-    if (may_succeed && pass_groups_wait(run, batch_send))
-        return;
+    return may_succeed;
+}
+
+static void failures_tell(struct pass_run *run)
+{
+    const struct group_work *work = run->work;
     for (const struct pass_group *group = work->batch; group < work->batch_end; group++) {
         enum error error = group->is_pending ? error_of(group) : ERROR_NONE;
         if (error != ERROR_NONE)
@@ -64,7 +66,6 @@ static void answers_take(struct pass_run *run)
                           ? "this cluster has a group of that name with another type; delete it"
                           : error_text(error));
     }
-    run->next = batch_begin;
 }
 
 /* Finds the request that an earlier group of the batch has for the node, or makes one. */
@@ -107,7 +108,7 @@ static void offsets_fill(struct pass_run *run, const struct pass_group *group,
 static void batch_send(struct pass_run *run)
 {
     const struct group_work *work = run->work;
-    pass_requests_free(run);
+    client_gather_done(&run->gather);
     for (struct pass_group *group = work->batch; group < work->batch_end; group++) {
         struct client_target target = client_to_group(group->id);
         struct client_route route;
@@ -126,30 +127,29 @@ static void batch_send(struct pass_run *run)
     }
     for (const struct pass_group *group = work->batch; group < work->batch_end; group++)
         if (group->request != NULL && group->place == 0)
-            pass_send(group->request);
-    run->next = answers_take;
+            pass_send(run, group->request);
 }
 
-static void batch_begin(struct pass_run *run)
-{
-    const struct group_work *work = run->work;
-    if (!pass_batch_next(run, pass_batch_size(work))) {
-        run->next = work->stored;
-        return;
-    }
-    for (struct pass_group *group = work->batch; group < work->batch_end; group++)
-        group->is_pending = group->is_read;
-    batch_send(run);
-}
-
-void pass_offsets_store(struct pass_run *run, enum mirror_offsets_mode mode,
-                        void (*stored)(struct pass_run *run))
+bool pass_offsets_store_await(struct pass_run *run, enum mirror_offsets_mode mode)
 {
     struct group_work *work = run->work;
     work->mode = mode;
-    work->stored = stored;
     work->batch_end = work->groups;
     work->patient_until_ms = work->backoff_ms = 0;
     run->pass->count = 0;
-    run->next = batch_begin;
+    while (!pass_is_over(run) && pass_batch_next(run, pass_batch_size(work))) {
+        enum pass_retry retry;
+        for (struct pass_group *group = work->batch; group < work->batch_end; group++)
+            group->is_pending = group->is_read;
+        do {
+            batch_send(run);
+            if (!pass_answers_await(run))
+                return false;
+            retry = answers_take(run) ? pass_retry_await(run) : PASS_GO_ON;
+        } while (retry == PASS_RETRY);
+        if (retry == PASS_STOP)
+            return false;
+        failures_tell(run);
+    }
+    return !pass_is_over(run);
 }

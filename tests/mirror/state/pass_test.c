@@ -166,7 +166,7 @@ static void pass_begin(bool is_last)
     rig.is_done = false;
     rig.pass.switching = is_last ? &rig.topic_id : NULL;
     rig.pass.switching_count = is_last;
-    mirror_pass_start(&rig.pass);
+    mirror_pass_start(&rig.pass, NULL);
 }
 
 static enum error pass(bool is_last)
@@ -519,7 +519,7 @@ static void a_cancelled_pass_ends_soon(void **state)
         left = steps;
         pass_begin(true);
         assert_true(simulated_executor_run_until(rig.f->executor, counts_down, &left, 60000));
-        mirror_pass_cancel(&rig.pass);
+        procedure_cancel(&rig.pass.procedure);
         assert_true(simulated_executor_run_until(rig.f->executor, is_set, &rig.is_done, 100));
         assert_int_equal(rig.pass.error, left < 0 ? ERROR_INTERRUPTED : ERROR_NONE);
     }
