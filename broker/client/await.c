@@ -4,7 +4,6 @@
 
 #include "client/group_list.h"
 #include "client/stats.h"
-#include "handle/ask/backend.h"
 
 static void awaited_ended(struct client_request *request)
 {
@@ -69,12 +68,12 @@ static void group_list_cancel(void *list)
 }
 
 enum error client_group_list_await(struct procedure *self, struct client_group_list *list,
-                                   struct broker *broker, int64_t timeout_ms)
+                                   struct broker *broker, struct slice user, int64_t timeout_ms)
 {
     if (procedure_error(self) == ERROR_NONE) {
         list->done = procedure_resume;
         list->context = self;
-        client_group_list_start(list, broker, SLICE_NULL, timeout_ms);
+        client_group_list_start(list, broker, user, timeout_ms);
         if (operation_await(self, group_list_cancel, list) == ERROR_NONE)
             return list->error;
     }
@@ -102,17 +101,25 @@ static void refresh_cancel(void *operation)
     procedure_resume(awaited->waiter);
 }
 
-enum error client_topics_refresh_await(struct procedure *self, struct broker *broker,
-                                       int64_t timeout_ms)
+enum error client_refresh_await(struct procedure *self, struct broker *broker,
+                                enum foreign_subject subject, struct slice name, int64_t timeout_ms)
 {
-    struct awaited_refresh awaited = {
-        .refresh = {.subject = FOREIGN_TOPICS, .timeout_ms = timeout_ms, .done = refresh_ended},
-        .waiter = self,
-        .broker = broker};
+    struct awaited_refresh awaited = {.refresh = {.subject = subject,
+                                                  .name = name,
+                                                  .timeout_ms = timeout_ms,
+                                                  .done = refresh_ended},
+                                      .waiter = self,
+                                      .broker = broker};
     enum error error = procedure_error(self);
     if (error == ERROR_NONE)
         error = client_backend(broker)->refresh_start(broker, &awaited.refresh);
     if (error == ERROR_NONE)
         error = operation_await(self, refresh_cancel, &awaited);
     return error != ERROR_NONE ? error : awaited.error;
+}
+
+enum error client_topics_refresh_await(struct procedure *self, struct broker *broker,
+                                       int64_t timeout_ms)
+{
+    return client_refresh_await(self, broker, FOREIGN_TOPICS, SLICE_NULL, timeout_ms);
 }

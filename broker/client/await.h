@@ -4,6 +4,7 @@
 #define BROKER_CLIENT_AWAIT_H
 
 #include "base/procedure.h"
+#include "handle/ask/backend.h"
 
 struct broker;
 struct client_gather;
@@ -23,11 +24,16 @@ enum error client_gather_await(struct procedure *self, struct client_gather *gat
 enum error client_stats_await(struct procedure *self, struct client_stats *stats,
                               int64_t timeout_ms);
 
-/* Lists with the node's own rights, and returns list->error. It uses `done` and `context`. */
+/* Returns list->error. A null user has the node's own rights. It uses `done` and `context`. */
 enum error client_group_list_await(struct procedure *self, struct client_group_list *list,
-                                   struct broker *broker, int64_t timeout_ms);
+                                   struct broker *broker, struct slice user, int64_t timeout_ms);
 
-/* Brings all topics in the catalog of a foreign cluster up to date. */
+/* Brings a part of the catalog of a foreign cluster up to date. */
+enum error client_refresh_await(struct procedure *self, struct broker *broker,
+                                enum foreign_subject subject, struct slice name,
+                                int64_t timeout_ms);
+
+/* The same for all topics. */
 enum error client_topics_refresh_await(struct procedure *self, struct broker *broker,
                                        int64_t timeout_ms);
 

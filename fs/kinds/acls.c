@@ -78,21 +78,11 @@ static bool input_refused(struct node_op *op)
  * A DENY may limit an earlier line, and the node may die between two requests. So a first pass adds
  * such rules, and a second one takes all lines in their order. */
 
-/* op->number lines are done, and op->value bytes. In the first pass it is below 0, and counts from
- * one byte behind the end. */
-static struct typed_text reader_resume(const struct node_op *op)
-{
-    size_t done = (size_t)(op->value < 0 ? op->value + (int64_t)op->input.size + 1 : op->value);
-    return (struct typed_text){.rest = slice_from(op->input.data + done, op->input.size - done),
-                               .kind = TYPED_SETTINGS,
-                               .line = (uint32_t)op->number};
-}
-
-static void reader_save(struct node_op *op, struct typed_text reader, bool is_first_pass)
-{
-    op->value = (is_first_pass ? -1 : (int64_t)op->input.size) - (int64_t)reader.rest.size;
-    op->number = reader.line;
-}
+struct rule_batch {
+    struct acl_line lines[REQUEST_RULES_MAX];
+    uint32_t numbers[REQUEST_RULES_MAX];
+    uint32_t count;
+};
 
 /* A rule for the cluster keeps its place, because it may take the writer's own right away. */
 static bool comes_first(const struct acl_line *line)
@@ -101,71 +91,55 @@ static bool comes_first(const struct acl_line *line)
            line->pattern.resource != ACL_CLUSTER;
 }
 
-/* False at the end of the pass. The lines were checked before. */
-static bool line_next(const struct node_op *op, struct typed_text *reader,
-                      struct acl_line *ret_line)
+/* False at the end of the text. The lines were checked before. */
+static bool line_next(struct typed_text *reader, struct acl_line *ret_line)
 {
-    for (struct slice text; typed_text_next(reader, &text);) {
-        const char *problem = acl_line_parse(text, ret_line);
-        ASSERT(problem == NULL);
-        if (op->value >= 0 || comes_first(ret_line))
-            return true;
-    }
-    return false;
+    struct slice text;
+    if (!typed_text_next(reader, &text))
+        return false;
+    const char *problem = acl_line_parse(text, ret_line);
+    ASSERT(problem == NULL);
+    return true;
 }
 
-/* Moves on by one rule. False: it was refused, and the op is complete. */
-static bool rule_answered(struct node_op *op, int16_t error_code, struct slice message)
+/* Takes the pass's next lines that all add or all remove. False at its end. */
+static bool batch_next(struct typed_text *reader, bool is_first_pass, struct rule_batch *batch)
+{
+    struct typed_text ahead = *reader;
+    batch->count = 0;
+    while (batch->count < REQUEST_RULES_MAX && line_next(&ahead, &batch->lines[batch->count])) {
+        const struct acl_line *line = &batch->lines[batch->count];
+        if (is_first_pass && !comes_first(line))
+            continue;
+        if (line->removes != batch->lines[0].removes)
+            break;
+        batch->numbers[batch->count++] = ahead.line;
+        *reader = ahead;
+    }
+    return batch->count > 0;
+}
+
+/* Fails the op unless the code is 0. */
+static void rule_result_take(struct node_op *op, uint32_t line, int16_t error_code,
+                             struct slice message)
 {
     char reason[sizeof op->reason];
-    struct acl_line line;
-    struct typed_text reader = reader_resume(op);
-    bool has_line = line_next(op, &reader, &line);
-    ASSERT(has_line);
-    reader_save(op, reader, op->value < 0);
     if (error_code == 0)
-        return true;
+        return;
     (void)snprintf(reason, sizeof reason, "line %u: %.*s; cat .acls shows which rules are in force",
-                   reader.line, SLICE_PRINT(message));
-    return !node_op_refused(op, error_code, slice_of(reason));
+                   line, SLICE_PRINT(message));
+    (void)node_op_refused(op, error_code, slice_of(reason));
 }
 
-static void store_next(struct node_op *op);
-
-static void rules_made(struct node_op *op)
+static bool rules_make_await(struct node_op *op, const struct rule_batch *batch)
 {
-    const struct create_acls_response *response = op->request.response;
-    for (uint32_t i = 0; i < response->results_count; i++)
-        if (!rule_answered(op, response->results[i].error_code, response->results[i].error_message))
-            return;
-    store_next(op);
-}
-
-static void rules_removed(struct node_op *op)
-{
-    const struct delete_acls_response *response = op->request.response;
-    for (uint32_t i = 0; i < response->filter_results_count; i++) {
-        const struct delete_acls_response_delete_acls_filter_result *result =
-            &response->filter_results[i];
-        /* A removal that the quorum did not take has its error at the rule. */
-        bool has_match = result->matching_acls_count > 0;
-        if (has_match ? !rule_answered(op, result->matching_acls[0].error_code,
-                                       result->matching_acls[0].error_message)
-                      : !rule_answered(op, result->error_code, result->error_message))
-            return;
-    }
-    store_next(op);
-}
-
-/* False: out of memory. */
-static bool rules_make(struct node_op *op, const struct acl_line *lines, uint32_t count)
-{
-    struct create_acls_request *body = op->request.body;
-    body->creations = arena_allocate_array(&op->request.arena, count, sizeof *body->creations);
-    if (body->creations == NULL)
+    const struct acl_line *lines = batch->lines;
+    struct create_acls_request_acl_creation creations[REQUEST_RULES_MAX];
+    struct create_acls_request *body = node_op_request(op, API_CREATE_ACLS, CREATE_ACLS_VERSION);
+    if (body == NULL)
         return false;
-    for (uint32_t i = 0; i < count; i++)
-        body->creations[i] = (struct create_acls_request_acl_creation){
+    for (uint32_t i = 0; i < batch->count; i++)
+        creations[i] = (struct create_acls_request_acl_creation){
             .resource_type = (int8_t)lines[i].pattern.resource,
             .resource_name = lines[i].pattern.name,
             .resource_pattern_type = (int8_t)lines[i].pattern.type,
@@ -174,19 +148,28 @@ static bool rules_make(struct node_op *op, const struct acl_line *lines, uint32_
             .operation = (int8_t)lines[i].rule.operation,
             .permission_type = (int8_t)lines[i].rule.permission,
         };
-    body->creations_count = count;
-    node_op_start(op, rules_made);
-    return true;
+    body->creations = creations;
+    body->creations_count = batch->count;
+    const struct create_acls_response *response = node_op_response_await(op);
+    if (response == NULL)
+        return false;
+    if (response->results_count != batch->count)
+        node_op_done(op, ERROR_UNKNOWN_SERVER);
+    for (uint32_t i = 0; i < batch->count && !op->op.complete; i++)
+        rule_result_take(op, batch->numbers[i], response->results[i].error_code,
+                         response->results[i].error_message);
+    return !op->op.complete;
 }
 
-static bool rules_remove(struct node_op *op, const struct acl_line *lines, uint32_t count)
+static bool rules_remove_await(struct node_op *op, const struct rule_batch *batch)
 {
-    struct delete_acls_request *body = op->request.body;
-    body->filters = arena_allocate_array(&op->request.arena, count, sizeof *body->filters);
-    if (body->filters == NULL)
+    const struct acl_line *lines = batch->lines;
+    struct delete_acls_request_delete_acls_filter filters[REQUEST_RULES_MAX];
+    struct delete_acls_request *body = node_op_request(op, API_DELETE_ACLS, DELETE_ACLS_VERSION);
+    if (body == NULL)
         return false;
-    for (uint32_t i = 0; i < count; i++)
-        body->filters[i] = (struct delete_acls_request_delete_acls_filter){
+    for (uint32_t i = 0; i < batch->count; i++)
+        filters[i] = (struct delete_acls_request_delete_acls_filter){
             .resource_type_filter = (int8_t)lines[i].pattern.resource,
             .resource_name_filter = lines[i].pattern.name,
             .pattern_type_filter = (int8_t)lines[i].pattern.type,
@@ -195,57 +178,47 @@ static bool rules_remove(struct node_op *op, const struct acl_line *lines, uint3
             .operation = (int8_t)lines[i].rule.operation,
             .permission_type = (int8_t)lines[i].rule.permission,
         };
-    body->filters_count = count;
-    node_op_start(op, rules_removed);
+    body->filters = filters;
+    body->filters_count = batch->count;
+    const struct delete_acls_response *response = node_op_response_await(op);
+    if (response == NULL)
+        return false;
+    if (response->filter_results_count != batch->count)
+        node_op_done(op, ERROR_UNKNOWN_SERVER);
+    for (uint32_t i = 0; i < batch->count && !op->op.complete; i++) {
+        const struct delete_acls_response_delete_acls_filter_result *result =
+            &response->filter_results[i];
+        /* A removal that the quorum did not take has its error at the rule. */
+        if (result->matching_acls_count > 0)
+            rule_result_take(op, batch->numbers[i], result->matching_acls[0].error_code,
+                             result->matching_acls[0].error_message);
+        else
+            rule_result_take(op, batch->numbers[i], result->error_code, result->error_message);
+    }
+    return !op->op.complete;
+}
+
+static bool pass_await(struct node_op *op, struct typed_text reader, bool is_first_pass)
+{
+    for (struct rule_batch batch; batch_next(&reader, is_first_pass, &batch);) {
+        if (batch.lines[0].removes ? !rules_remove_await(op, &batch)
+                                   : !rules_make_await(op, &batch))
+            return false;
+    }
     return true;
 }
 
-static void store_next(struct node_op *op)
-{
-    struct acl_line first;
-    struct typed_text reader = reader_resume(op);
-    if (!line_next(op, &reader, &first)) {
-        bool was_first_pass = op->value < 0;
-        op->value = op->number = 0;
-        if (was_first_pass)
-            store_next(op);
-        else
-            node_op_done(op, ERROR_NONE);
-        return;
-    }
-    if (first.removes ? !node_op_request(op, API_DELETE_ACLS, DELETE_ACLS_VERSION)
-                      : !node_op_request(op, API_CREATE_ACLS, CREATE_ACLS_VERSION))
-        return;
-    struct acl_line *lines =
-        arena_allocate_array(&op->request.arena, REQUEST_RULES_MAX, sizeof *lines);
-    uint32_t count = 0;
-    reader = reader_resume(op);
-    while (lines != NULL && count < REQUEST_RULES_MAX && line_next(op, &reader, &lines[count]) &&
-           lines[count].removes == first.removes)
-        count++;
-    if (lines == NULL || !(first.removes ? rules_remove : rules_make)(op, lines, count))
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-}
-
-/* DENY rules at the top need no first pass. */
-static void store_begin(struct node_op *op)
+static void acls_store_await(struct node_op *op)
 {
     struct acl_line line;
-    struct typed_text reader = reader_resume(op);
-    for (bool is_at_top = true; is_at_top;)
-        is_at_top = line_next(op, &reader, &line) && comes_first(&line);
-    reader_save(op, reader, true);
-    store_next(op);
-}
-
-static void acls_store(struct node_op *op)
-{
+    struct typed_text whole = typed_text_start(op->input, TYPED_SETTINGS), rest = whole;
     if (input_refused(op))
         return;
-    if (op->only_checks || op->input.size == 0)
+    /* DENY rules at the top need no first pass. */
+    for (bool is_at_top = true; is_at_top;)
+        is_at_top = line_next(&rest, &line) && comes_first(&line);
+    if (op->only_checks || (pass_await(op, rest, true) && pass_await(op, whole, false)))
         node_op_done(op, ERROR_NONE);
-    else
-        store_begin(op);
 }
 
 const struct inode_class acls_class = {
@@ -256,5 +229,5 @@ const struct inode_class acls_class = {
     .value_bytes_max = TEXT_BYTES_MAX,
     .needs_controller = true,
     .render = acls_render,
-    .store = acls_store,
+    .store_await = acls_store_await,
 };

@@ -18,6 +18,6 @@ extern const struct inode_class access_class;      /* access.c */
 const struct fixed_entry *root_entries(void);
 
 /* DeleteTopics of op->topic_name; completes the op. */
-void topic_delete(struct node_op *op);
+void topic_delete_await(struct node_op *op);
 
 #endif

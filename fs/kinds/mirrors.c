@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .mirrors/: a directory for each mirror. Every operation is a Mirror request, so the files work
  * without a node too, and keep no state. */
-#include "base/assertion.h"
 #include "base/typed_text.h"
 #include "fs/kinds/directories.h"
 #include "fs/kinds/values/small_file.h"
@@ -12,12 +11,6 @@
 enum { POLL_MS = 50, REPORT_WAIT_MS = 5000 /* For a controller; ls -l waits too. */ };
 
 /* ---- the request ---- */
-
-struct order {
-    void (*done)(struct node_op *op, struct slice text);
-};
-
-static const struct op_state_class order_state = {.size = sizeof(struct order)};
 
 /* Takes the first line off `rest`. */
 static struct slice line_next(struct slice *rest)
@@ -44,31 +37,6 @@ static void order_refuse(struct node_op *op, enum error error, struct slice reas
     op_complete(&op->op, error, size > 0 ? joined : NULL);
 }
 
-static void order_send(struct node_op *op);
-
-static void order_answered(struct node_op *op)
-{
-    const struct client_request *request = &op->request;
-    const struct mirror_request *body = request->body;
-    const struct mirror_response *response = request->response;
-    const struct order *order = node_op_state(op, &order_state);
-    if (response == NULL) {
-        tree_can(op->op.tree)
-            ->request_fail(op, &request->target, request->error, request->maybe_applied);
-        return;
-    }
-    enum error error = error_from_kafka(response->error_code);
-    if (error == ERROR_RESOURCE_NOT_FOUND && slice_equals_text(body->verb, "remove") &&
-        (request->maybe_applied || op->op.is_again))
-        error = ERROR_NONE; /* An earlier attempt has removed it. */
-    if (error != ERROR_NONE)
-        order_refuse(op, error, response->text);
-    else if (response->is_pending)
-        node_op_again(op, POLL_MS, order_send);
-    else
-        order->done(op, response->text);
-}
-
 /* Other errors are final, even those that Kafka's clients retry: they may be the source's. */
 static enum error controller_error(struct client_request *request)
 {
@@ -77,44 +45,54 @@ static enum error controller_error(struct client_request *request)
     return error == ERROR_NOT_CONTROLLER ? error : ERROR_NONE;
 }
 
-static void order_send(struct node_op *op)
+/* Prepares the op's request. NULL: the op has failed. */
+static struct mirror_request *order_begin(struct node_op *op, const char *verb, const char *name)
 {
-    const struct tree *tree = op->op.tree;
-    int64_t wait_ms = op->need >= NEED_WRITE ? tree->options.write_timeout_ms : REPORT_WAIT_MS;
-    op->request.error_of = controller_error;
-    node_op_send(op, tree_answer_wait_ms(tree, wait_ms), order_answered);
-}
-
-/* Prepares the request for order_send. NULL: the op is complete. */
-static struct mirror_request *order_begin(struct node_op *op, const char *verb, const char *name,
-                                          void (*done)(struct node_op *op, struct slice text))
-{
-    struct order *order = node_op_state(op, &order_state);
-    if (order == NULL || !node_op_request(op, API_MIRROR, 0))
+    struct mirror_request *body = node_op_request(op, API_MIRROR, 0);
+    if (body == NULL)
         return NULL;
-    struct mirror_request *body = op->request.body;
-    order->done = done;
     body->verb = slice_of(verb);
-    body->name = arena_copy(&op->request.arena, slice_of(name));
+    body->name = slice_of(name);
     body->order_id = (int64_t)executor_random(tree_executor(op->op.tree));
     body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;
-    if (!slice_is_null(body->name))
-        return body;
-    node_op_done(op, ERROR_OUT_OF_MEMORY);
+    op->request.error_of = controller_error;
+    return body;
+}
+
+/* Repeats that request until the order is no longer pending. */
+static const struct mirror_response *order_send_await(struct node_op *op)
+{
+    const struct tree *tree = op->op.tree;
+    const struct client_request *request = &op->request;
+    const struct mirror_request *body = request->body;
+    int64_t wait_ms = op->need >= NEED_WRITE ? tree->options.write_timeout_ms : REPORT_WAIT_MS;
+    do {
+        if (!node_op_send_await(op, tree_answer_wait_ms(tree, wait_ms)))
+            return NULL;
+        const struct mirror_response *response = request->response;
+        if (response == NULL) {
+            tree_can(tree)->request_fail(op, &request->target, request->error,
+                                         request->maybe_applied);
+            return NULL;
+        }
+        enum error error = error_from_kafka(response->error_code);
+        if (error == ERROR_RESOURCE_NOT_FOUND && slice_equals_text(body->verb, "remove") &&
+            (request->maybe_applied || op->op.is_again))
+            error = ERROR_NONE; /* An earlier attempt has removed it. */
+        if (error != ERROR_NONE) {
+            order_refuse(op, error, response->text);
+            return NULL;
+        }
+        if (!response->is_pending)
+            return response;
+    } while (node_op_pause_await(op, POLL_MS));
     return NULL;
 }
 
-static void order_run(struct node_op *op, const char *verb, const char *name,
-                      void (*done)(struct node_op *op, struct slice text))
+static const struct mirror_response *order_await(struct node_op *op, const char *verb,
+                                                 const char *name)
 {
-    if (order_begin(op, verb, name, done) != NULL)
-        order_send(op);
-}
-
-static void order_finish(struct node_op *op, struct slice text)
-{
-    (void)text;
-    node_op_done(op, ERROR_NONE);
+    return order_begin(op, verb, name) == NULL ? NULL : order_send_await(op);
 }
 
 /* ---- the files of a mirror ---- */
@@ -124,26 +102,23 @@ static const char *mirror_name(const struct node_op *op)
     return op->op.inode->parent->name;
 }
 
-static void report_add(struct node_op *op, struct slice text)
+/* The file's name is the verb. */
+static void report_render_run(struct node_op *op)
 {
-    text_add_bytes(&op->text, text.data, text.size);
+    const struct mirror_response *report = order_await(op, op->op.inode->name, mirror_name(op));
+    if (report == NULL)
+        return;
+    text_add_bytes(&op->text, report->text.data, report->text.size);
     node_op_done(op, ERROR_NONE);
 }
 
-static void status_render(struct node_op *op)
-{
-    order_run(op, "status", mirror_name(op), report_add);
-}
-
-static void partitions_render(struct node_op *op)
-{
-    order_run(op, "partitions", mirror_name(op), report_add);
-}
-
-static void setting_add(struct node_op *op, struct slice settings)
+static void setting_render_run(struct node_op *op)
 {
     struct slice key = inode_name(op->op.inode);
-    while (settings.size > 0) {
+    const struct mirror_response *response = order_await(op, "settings", mirror_name(op));
+    if (response == NULL)
+        return;
+    for (struct slice settings = response->text; settings.size > 0;) {
         struct slice line = line_next(&settings);
         if (line.size <= key.size || line.data[key.size] != '=' ||
             memcmp(line.data, key.data, key.size) != 0)
@@ -155,42 +130,26 @@ static void setting_add(struct node_op *op, struct slice settings)
     node_op_fail(op, ERROR_NOT_FOUND, "the cluster does not have this setting");
 }
 
-static void setting_render(struct node_op *op)
+static bool setting_send_await(struct node_op *op, const char *verb)
 {
-    order_run(op, "settings", mirror_name(op), setting_add);
-}
-
-static void setting_send(struct node_op *op, const char *verb,
-                         void (*done)(struct node_op *op, struct slice text))
-{
-    struct mirror_request *body = order_begin(op, verb, mirror_name(op), done);
+    struct mirror_request_setting setting = {
+        .key = inode_name(op->op.inode),
+        .value = slice_equals_text(op->input, "default") ? SLICE_EMPTY : op->input};
+    struct mirror_request *body = order_begin(op, verb, mirror_name(op));
     if (body == NULL)
-        return;
-    struct slice key = arena_copy(&op->request.arena, inode_name(op->op.inode));
-    body->settings = arena_allocate(&op->request.arena, sizeof *body->settings);
-    if (body->settings == NULL || slice_is_null(key)) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
+        return false;
+    body->settings = &setting;
     body->settings_count = 1;
-    body->settings->key = key;
-    body->settings->value = slice_equals_text(op->input, "default") ? SLICE_EMPTY : op->input;
-    order_send(op);
-}
-
-static void setting_checked(struct node_op *op, struct slice text)
-{
-    (void)text;
-    setting_send(op, "set", order_finish);
+    return order_send_await(op) != NULL;
 }
 
 /* "set" alone would make a removed mirror again. */
-static void setting_store(struct node_op *op)
+static void setting_store_await(struct node_op *op)
 {
     if (op->input.size == 0) /* With an unset variable, it would copy every topic. */
         node_op_fail(op, ERROR_INVALID_REQUEST, "the value is empty: write one, or default");
-    else
-        setting_send(op, "check", op->only_checks ? order_finish : setting_checked);
+    else if (setting_send_await(op, "check") && (op->only_checks || setting_send_await(op, "set")))
+        node_op_done(op, ERROR_NONE);
 }
 
 static const struct control_word {
@@ -234,48 +193,48 @@ static const struct control_word *control_parse(struct slice line, struct slice 
     return NULL;
 }
 
-static void control_send(struct node_op *op, struct slice settings)
+/* It asks for the settings first, because "start" would make a removed mirror again. */
+static void control_store_await(struct node_op *op)
 {
     struct slice topics, accept;
     const struct control_word *row = control_parse(op->input, &topics, &accept);
-    ASSERT(row != NULL);
-    (void)settings;
-    struct mirror_request *body = order_begin(op, row->verb, mirror_name(op), order_finish);
+    if (row == NULL) {
+        node_op_fail(op, ERROR_INVALID_REQUEST,
+                     "unknown order: write start, pause, switch [PATTERNS], switch-without-source "
+                     "[PATTERNS], rewind PATTERNS or remove; a last word may be accept=KINDS");
+        return;
+    }
+    if (order_await(op, "settings", mirror_name(op)) == NULL)
+        return;
+    struct mirror_request *body = order_begin(op, row->verb, mirror_name(op));
     if (body == NULL)
         return;
     body->topics = topics;
     body->accept = accept;
     body->is_without_source = row->is_without_source;
-    order_send(op);
-}
-
-/* It asks for the settings first, because "start" would make a removed mirror again. */
-static void control_store(struct node_op *op)
-{
-    struct slice topics, accept;
-    if (control_parse(op->input, &topics, &accept) == NULL)
-        node_op_fail(op, ERROR_INVALID_REQUEST,
-                     "unknown order: write start, pause, switch [PATTERNS], switch-without-source "
-                     "[PATTERNS], rewind PATTERNS or remove; a last word may be accept=KINDS");
-    else
-        order_run(op, "settings", mirror_name(op), op->only_checks ? order_finish : control_send);
+    if (op->only_checks || order_send_await(op) != NULL)
+        node_op_done(op, ERROR_NONE);
 }
 
 #define REPORT_FILE(variable, label, function)                                                     \
-    static const struct inode_class variable = {                                                   \
-        .name = label, .mode = S_IFREG | 0444, .file = &report_file_ops, .render = function}
+    static const struct inode_class variable = {.name = label,                                     \
+                                                .mode = S_IFREG | 0444,                            \
+                                                .file = &report_file_ops,                          \
+                                                .render_waits = true,                              \
+                                                .render = function}
 
-REPORT_FILE(status_class, "mirror-status", status_render);
-REPORT_FILE(partitions_class, "mirror-partitions", partitions_render);
-REPORT_FILE(state_class, "mirror-state", setting_render);
+REPORT_FILE(status_class, "mirror-status", report_render_run);
+REPORT_FILE(partitions_class, "mirror-partitions", report_render_run);
+REPORT_FILE(state_class, "mirror-state", setting_render_run);
 
 static const struct inode_class setting_class = {
     .name = "mirror-setting",
     .mode = S_IFREG | 0644,
     .file = &value_file_ops,
     .needs_controller = true,
-    .render = setting_render,
-    .store = setting_store,
+    .render_waits = true,
+    .render = setting_render_run,
+    .store_await = setting_store_await,
 };
 
 static const struct inode_class control_class = {
@@ -283,7 +242,7 @@ static const struct inode_class control_class = {
     .mode = S_IFREG | 0200,
     .file = &value_file_ops,
     .value_kind = VALUE_ORDER,
-    .store = control_store,
+    .store_await = control_store_await,
 };
 
 /* ---- .mirrors/NAME/ ---- */
@@ -344,17 +303,19 @@ static struct inode *mirror_inode(struct tree *tree, struct inode *directory, co
     return inode_fixed(tree, directory, &mirror_class, name);
 }
 
-static void mirror_found(struct node_op *op, struct slice text)
+static void mirror_found(struct node_op *op)
 {
-    (void)text;
     node_op_found(op, mirror_inode(op->op.tree, op->op.inode, op->name));
 }
 
-static void names_search(struct node_op *op, struct slice names)
+static void mirrors_lookup_run(struct node_op *op)
 {
-    while (names.size > 0) {
+    const struct mirror_response *response = order_await(op, "list", "");
+    if (response == NULL)
+        return;
+    for (struct slice names = response->text; names.size > 0;) {
         if (slice_equals_text(line_next(&names), op->name)) {
-            mirror_found(op, SLICE_EMPTY);
+            mirror_found(op);
             return;
         }
     }
@@ -364,17 +325,20 @@ static void names_search(struct node_op *op, struct slice names)
 static void mirrors_lookup(struct node_op *op)
 {
     if (op->finds != NULL) /* The hand-over cannot wait for an answer. */
-        mirror_found(op, SLICE_EMPTY);
+        mirror_found(op);
     else if (!guard_sees_cluster(op->op.tree, op->op.caller))
         node_op_done(op, ERROR_NOT_FOUND);
     else
-        order_run(op, "list", "", names_search);
+        node_op_spawn(op, mirrors_lookup_run);
 }
 
-static void names_add(struct node_op *op, struct slice names)
+static void mirrors_list_run(struct node_op *op)
 {
     char name[sizeof op->name];
-    while (names.size > 0) {
+    const struct mirror_response *response = order_await(op, "list", "");
+    if (response == NULL)
+        return;
+    for (struct slice names = response->text; names.size > 0;) {
         struct slice line = line_next(&names);
         (void)snprintf(name, sizeof name, "%.*s", SLICE_PRINT(line));
         listing_add(&op->listing, true, name);
@@ -384,17 +348,29 @@ static void names_add(struct node_op *op, struct slice names)
 
 static void mirrors_list(struct node_op *op)
 {
-    order_run(op, "list", "", names_add);
+    node_op_spawn(op, mirrors_list_run);
+}
+
+static void mirror_make_run(struct node_op *op)
+{
+    if (order_await(op, "set", op->name) != NULL)
+        mirror_found(op);
 }
 
 static void mirror_make(struct node_op *op)
 {
-    order_run(op, "set", op->name, mirror_found);
+    node_op_spawn(op, mirror_make_run);
+}
+
+static void mirror_remove_run(struct node_op *op)
+{
+    if (order_await(op, "remove", op->name) != NULL)
+        node_op_done(op, ERROR_NONE);
 }
 
 static void mirror_remove(struct node_op *op)
 {
-    order_run(op, "remove", op->name, order_finish);
+    node_op_spawn(op, mirror_remove_run);
 }
 
 const struct inode_class mirrors_class = {

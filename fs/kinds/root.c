@@ -154,9 +154,24 @@ static bool topic_name_allowed(struct node_op *op, char name[FILE_NAME_BYTES_MAX
     return false;
 }
 
-static void topic_created(struct node_op *op)
+/* The topic gets the cluster's default partition count and replication factor. */
+static void topic_create_run(struct node_op *op)
 {
-    const struct create_topics_response *response = op->request.response;
+    struct create_topics_request *body =
+        node_op_request(op, API_CREATE_TOPICS, CREATE_TOPICS_VERSION);
+    if (body == NULL)
+        return;
+    struct create_topics_request_creatable_topic wanted = {.name = slice_of(op->topic_name),
+                                                           .num_partitions = -1,
+                                                           .replication_factor = -1,
+                                                           .assignments = WIRE_EMPTY,
+                                                           .configs = WIRE_EMPTY};
+    body->topics = &wanted;
+    body->topics_count = 1;
+    body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;
+    const struct create_topics_response *response = node_op_response_await(op);
+    if (response == NULL)
+        return;
     if (response->topics_count != 1) {
         node_op_done(op, ERROR_UNKNOWN_SERVER);
         return;
@@ -178,34 +193,14 @@ static void topic_created(struct node_op *op)
     node_op_found(op, made);
 }
 
-/* mkdir: CreateTopics with the node's default partition count and replication factor. */
 static void root_make_directory(struct node_op *op)
 {
-    char name[FILE_NAME_BYTES_MAX + 1];
-    if (!topic_name_allowed(op, name))
+    if (!topic_name_allowed(op, op->topic_name))
         return;
-    if (op->op.is_again && topic_named(op->op.tree, op->name) != NULL) {
+    if (op->op.is_again && topic_named(op->op.tree, op->name) != NULL)
         topic_lookup(op); /* The previous program has made it. */
-        return;
-    }
-    if (!node_op_request(op, API_CREATE_TOPICS, CREATE_TOPICS_VERSION))
-        return;
-    struct create_topics_request *body = op->request.body;
-    body->topics = arena_allocate_array(&op->request.arena, 1, sizeof body->topics[0]);
-    struct slice copy = arena_copy(&op->request.arena, slice_of(name));
-    if (body->topics == NULL || slice_is_null(copy)) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    create_topics_request_creatable_topic_init(&body->topics[0]);
-    body->topics_count = 1;
-    body->topics[0].name = copy;
-    body->topics[0].num_partitions = -1;
-    body->topics[0].replication_factor = -1;
-    body->topics[0].assignments = WIRE_EMPTY;
-    body->topics[0].configs = WIRE_EMPTY;
-    body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;
-    node_op_start(op, topic_created);
+    else
+        node_op_spawn(op, topic_create_run);
 }
 
 /* What somebody who is new here tries first: echo record > /mnt/kafka/orders. */
@@ -217,9 +212,28 @@ static void root_make_file(struct node_op *op)
                  op->name);
 }
 
-static void topic_removed(struct node_op *op)
+void topic_delete_await(struct node_op *op)
 {
-    const struct delete_topics_response *response = op->request.response;
+    struct delete_topics_request *body =
+        node_op_request(op, API_DELETE_TOPICS, DELETE_TOPICS_VERSION);
+    if (body == NULL)
+        return;
+    struct slice name = slice_of(op->topic_name);
+    struct delete_topics_request_delete_topic_state by_id = {0};
+    const struct catalog_topic *topic = catalog_topic_find(op->op.tree->broker->catalog, name);
+    /* A copy of the catalog may be old, so the id says which topic is meant. */
+    if (topic != NULL) {
+        by_id.topic_id = topic->id;
+        body->topics = &by_id;
+        body->topics_count = 1;
+    }
+    body->topic_names = &name;
+    body->topic_names_count = 1;
+    body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;
+    op->request.program = slice_of(op->program);
+    const struct delete_topics_response *response = node_op_response_await(op);
+    if (response == NULL)
+        return;
     if (response->responses_count != 1)
         node_op_done(op, ERROR_UNKNOWN_SERVER);
     else if (is_own_doing(op, response->responses[0].error_code,
@@ -229,44 +243,25 @@ static void topic_removed(struct node_op *op)
         node_op_done(op, ERROR_NONE);
 }
 
-/* A copy of the catalog may be old, so the id says which topic is meant. False: no memory. */
-static bool topic_id_add(struct node_op *op, struct delete_topics_request *body)
+static void empty_topic_delete_run(struct node_op *op)
 {
-    const struct broker *broker = op->op.tree->broker;
-    const struct catalog_topic *topic =
-        catalog_topic_find(broker->catalog, slice_of(op->topic_name));
-    if (topic == NULL)
-        return true;
-    body->topics = arena_allocate(&op->request.arena, sizeof *body->topics);
-    if (body->topics == NULL)
-        return false;
-    *body->topics = (struct delete_topics_request_delete_topic_state){.topic_id = topic->id};
-    body->topics_count = 1;
-    return true;
-}
-
-void topic_delete(struct node_op *op)
-{
-    if (!node_op_request(op, API_DELETE_TOPICS, DELETE_TOPICS_VERSION))
+    struct slice name = slice_of(op->topic_name);
+    /* Another client may have added a partition with records. */
+    if (!node_op_refresh_await(op, FOREIGN_TOPIC, name, REFRESH_ALWAYS))
         return;
-    struct delete_topics_request *body = op->request.body;
-    body->topic_names = arena_allocate_array(&op->request.arena, 1, sizeof body->topic_names[0]);
-    struct slice copy = arena_copy(&op->request.arena, slice_of(op->topic_name));
-    if (body->topic_names == NULL || slice_is_null(copy) || !topic_id_add(op, body)) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    const struct catalog_topic *topic = catalog_topic_find(op->op.tree->broker->catalog, name);
+    if (topic == NULL) {
+        node_op_done(op, ERROR_NOT_FOUND);
         return;
     }
-    body->topic_names[0] = copy;
-    body->topic_names_count = 1;
-    body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;
-    op->request.program = slice_of(op->program);
-    node_op_start(op, topic_removed);
-}
-
-static void emptiness_known(struct node_op *op)
-{
-    for (uint32_t i = 0; i < leader_stats_of(op)->count; i++) {
-        const struct client_stat *stat = &leader_stats_of(op)->each[i];
+    struct client_stats *stats = leader_stats_of_topic(op, topic);
+    if (stats == NULL)
+        return;
+    stats->waits_for_leaders = true;
+    if (!leader_stats_await(op, op->op.tree->options.answer_timeout_ms))
+        return;
+    for (uint32_t i = 0; i < stats->count; i++) {
+        const struct client_stat *stat = &stats->each[i];
         if (stat->answer == NULL) {
             node_op_fail(op, stat->error,
                          "cannot tell whether partition %d is empty: its leader does not answer",
@@ -281,19 +276,7 @@ static void emptiness_known(struct node_op *op)
             return;
         }
     }
-    topic_delete(op);
-}
-
-static void topic_delete_empty(struct node_op *op)
-{
-    const struct catalog_topic *topic =
-        catalog_topic_find(op->op.tree->broker->catalog, slice_of(op->topic_name));
-    if (topic == NULL) {
-        node_op_done(op, ERROR_NOT_FOUND);
-    } else if (leader_stats_of_topic(op, topic) != NULL) {
-        leader_stats_of(op)->waits_for_leaders = true;
-        leader_stats_gather(op, op->op.tree->options.answer_timeout_ms, emptiness_known);
-    }
+    topic_delete_await(op);
 }
 
 /* rmdir: DeleteTopics, records and all (cgroupfs is the precedent), into
@@ -317,11 +300,8 @@ static void root_remove_directory(struct node_op *op)
                      "internal topics cannot be deleted: groups would lose their offsets");
         return;
     }
-    /* Another client may have added a partition with records. */
-    if (op->op.tree->options.removes_empty_only)
-        node_op_refresh(op, FOREIGN_TOPIC, slice_of(name), REFRESH_ALWAYS, topic_delete_empty);
-    else
-        topic_delete(op);
+    node_op_spawn(op, op->op.tree->options.removes_empty_only ? empty_topic_delete_run
+                                                              : topic_delete_await);
 }
 
 const struct inode_class root_class = {

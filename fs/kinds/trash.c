@@ -86,17 +86,10 @@ static void trash_remove_directory(struct node_op *op)
     if (topic_in_trash(op->op.tree, op->name) == NULL || !name_to_topic(op->name, op->topic_name))
         node_op_done(op, ERROR_NOT_FOUND);
     else
-        topic_delete(op);
+        node_op_spawn(op, topic_delete_await);
 }
 
 /* ---- mv .trash/orders@TIME orders ---- */
-
-static void topic_restored(struct node_op *op)
-{
-    const struct restore_topic_response *response = op->request.response;
-    if (!node_op_creation_refused(op, response->error_code, response->error_message))
-        node_op_done(op, ERROR_NONE);
-}
 
 /* The name as the root has it. `mv .trash/orders@TIME .` leaves the time out. */
 static bool new_name(struct node_op *op, char ret_name[FILE_NAME_BYTES_MAX + 1])
@@ -119,7 +112,7 @@ static bool move_is_forbidden(struct op *op)
     return error != ERROR_NONE;
 }
 
-static void trash_move(struct node_op *op)
+static void topic_restore_run(struct node_op *op)
 {
     if (move_is_forbidden(&op->op))
         return;
@@ -139,17 +132,22 @@ static void trash_move(struct node_op *op)
         node_op_fail(op, ERROR_INVALID_TOPIC, "%s is not a valid topic name", op->moves_to);
         return;
     }
-    if (!node_op_request(op, API_RESTORE_TOPIC, 0))
+    struct restore_topic_request *body = node_op_request(op, API_RESTORE_TOPIC, 0);
+    if (body == NULL)
         return;
-    struct restore_topic_request *body = op->request.body;
-    body->in_trash = arena_copy(&op->request.arena, slice_of(in_trash));
-    body->name = arena_copy(&op->request.arena, slice_of(name));
+    body->in_trash = slice_of(in_trash);
+    body->name = slice_of(name);
     body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;
     op->request.program = slice_of(op->program);
-    if (slice_is_null(body->in_trash) || slice_is_null(body->name))
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-    else
-        node_op_start(op, topic_restored);
+    const struct restore_topic_response *response = node_op_response_await(op);
+    if (response != NULL &&
+        !node_op_creation_refused(op, response->error_code, response->error_message))
+        node_op_done(op, ERROR_NONE);
+}
+
+static void trash_move(struct node_op *op)
+{
+    node_op_spawn(op, topic_restore_run);
 }
 
 const struct inode_class trash_class = {

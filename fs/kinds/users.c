@@ -25,51 +25,44 @@ static const struct config_set *user_kept(const struct tree *tree, struct slice 
     return catalog_resource_config(tree->broker->catalog, CATALOG_RESOURCE_USER, user);
 }
 
-/* True when the op was completed. */
-static bool change_refused(struct node_op *op)
+/* Sends the op's request. It has one mechanism: Kafka refuses a request that names a user twice. */
+static bool credential_change_await(struct node_op *op)
 {
-    const struct alter_user_scram_credentials_response *response = op->request.response;
+    const struct alter_user_scram_credentials_response *response = node_op_response_await(op);
+    if (response == NULL)
+        return false;
     if (response->results_count == 1)
-        return node_op_refused(op, response->results[0].error_code,
-                               response->results[0].error_message);
+        return !node_op_refused(op, response->results[0].error_code,
+                                response->results[0].error_message);
     node_op_done(op, ERROR_UNKNOWN_SERVER);
-    return true;
+    return false;
 }
 
 /* ---- .users/USER/password ---- */
 
-static void password_store_next(struct node_op *op);
-
-static void password_stored(struct node_op *op)
+/* op->input is a salted password for each mechanism. */
+static void salted_store_await(struct node_op *op)
 {
-    if (!change_refused(op))
-        password_store_next(op);
-}
-
-/* One mechanism a request: Kafka refuses a request that names a user twice. op->input is a salted
- * password for each, and op->number of them are done. */
-static void password_store_next(struct node_op *op)
-{
-    if (op->number == MECHANISMS) {
-        secret_wipe((void *)(uintptr_t)op->input.data, op->input.size);
-        node_op_done(op, ERROR_NONE);
-        return;
+    for (size_t i = 0; i < MECHANISMS; i++) {
+        struct salted_password salted;
+        if (node_op_request(op, API_ALTER_USER_SCRAM_CREDENTIALS, 0) == NULL)
+            break;
+        memcpy(&salted, op->input.data + i * sizeof salted, sizeof salted);
+        enum error error = user_password_fill(op->request.body, &op->request.arena,
+                                              inode_name(op->op.inode->parent), &salted);
+        secret_wipe(&salted, sizeof salted);
+        if (error != ERROR_NONE)
+            node_op_done(op, error);
+        if (error != ERROR_NONE || !credential_change_await(op))
+            break;
     }
-    struct salted_password salted;
-    if (!node_op_request(op, API_ALTER_USER_SCRAM_CREDENTIALS, 0))
-        return;
-    memcpy(&salted, op->input.data + op->number++ * sizeof salted, sizeof salted);
-    enum error error = user_password_fill(op->request.body, &op->request.arena,
-                                          inode_name(op->op.inode->parent), &salted);
-    secret_wipe(&salted, sizeof salted);
-    if (error != ERROR_NONE)
-        node_op_done(op, error);
-    else
-        node_op_start(op, password_stored);
+    secret_wipe(op->input_text.bytes, op->input_text.size);
+    if (!op->op.complete)
+        node_op_done(op, ERROR_NONE);
 }
 
 /* The next program gets the salted passwords, so that it can finish a change that is half done. */
-static void password_salt(struct node_op *op)
+static void plain_store_await(struct node_op *op)
 {
     struct salted_password salted[MECHANISMS];
     enum error error = ERROR_NONE;
@@ -86,10 +79,10 @@ static void password_salt(struct node_op *op)
     }
     op->input = slice_from(op->input_text.bytes, op->input_text.size);
     value_resolve(op, op->input);
-    password_store_next(op);
+    salted_store_await(op);
 }
 
-static void password_store(struct node_op *op)
+static void password_store_await(struct node_op *op)
 {
     const char *reason;
     enum error error =
@@ -101,9 +94,9 @@ static void password_store(struct node_op *op)
     else if (op->only_checks)
         node_op_done(op, ERROR_NONE);
     else if (!op->is_resolved)
-        password_salt(op);
+        plain_store_await(op);
     else if (op->input.size == MECHANISMS * sizeof(struct salted_password))
-        password_store_next(op);
+        salted_store_await(op);
     else
         node_op_fail(op, ERROR_INVALID_REQUEST, "the node restarted: write the password again");
 }
@@ -114,7 +107,7 @@ static const struct inode_class password_class = {
     .file = &value_file_ops,
     .value_kind = VALUE_PASSWORD,
     .needs_controller = true,
-    .store = password_store,
+    .store_await = password_store_await,
 };
 
 /* ---- .users/USER/mechanisms ---- */
@@ -160,16 +153,6 @@ static void quota_render(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
-static void quota_stored(struct node_op *op)
-{
-    const struct alter_client_quotas_response *response = op->request.response;
-    if (response->entries_count != 1)
-        node_op_done(op, ERROR_UNKNOWN_SERVER);
-    else if (!node_op_refused(op, response->entries[0].error_code,
-                              response->entries[0].error_message))
-        node_op_done(op, ERROR_NONE);
-}
-
 /* "KEY=NUMBER" */
 static bool quota_parse(struct slice text, struct alter_client_quotas_request_op_data *ret_change)
 {
@@ -202,37 +185,33 @@ static bool quota_changes(const char *line, struct alter_client_quotas_request_o
     return true;
 }
 
-static void quota_store(struct node_op *op)
+static void quota_store_await(struct node_op *op)
 {
-    if (!node_op_request(op, API_ALTER_CLIENT_QUOTAS, 1))
-        return;
-    struct arena *arena = &op->request.arena;
-    struct alter_client_quotas_request *body = op->request.body;
-    struct alter_client_quotas_request_entry_data *entry = arena_allocate(arena, sizeof *entry);
-    struct alter_client_quotas_request_entity_data *entity = arena_allocate(arena, sizeof *entity);
-    struct alter_client_quotas_request_op_data *changes =
-        arena_allocate_array(arena, 2 * QUOTA_KEYS, sizeof *changes);
-    struct slice user = arena_copy(arena, inode_name(op->op.inode->parent));
-    struct slice line = arena_copy(arena, op->input);
-    if (entry == NULL || entity == NULL || changes == NULL || slice_is_null(user) ||
-        slice_is_null(line)) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    if (!quota_changes((const char *)line.data, changes, &entry->ops_count)) {
+    struct alter_client_quotas_request_op_data changes[2 * QUOTA_KEYS] = {0};
+    struct alter_client_quotas_request_entity_data entity = {
+        .entity_type = slice_of(quota_part_name(QUOTA_USER)),
+        .entity_name = inode_name(op->op.inode->parent)};
+    struct alter_client_quotas_request_entry_data entry = {
+        .entity = &entity, .entity_count = 1, .ops = changes};
+    if (!quota_changes(op->input_text.bytes, changes, &entry.ops_count)) {
         node_op_fail(op, ERROR_INVALID_REQUEST,
                      "a quota is KEY=NUMBER, several with commas: producer_byte_rate=1048576");
         return;
     }
-    entity->entity_type = slice_of(quota_part_name(QUOTA_USER));
-    entity->entity_name = user;
-    entry->entity = entity;
-    entry->entity_count = 1;
-    entry->ops = changes;
-    body->entries = entry;
+    struct alter_client_quotas_request *body = node_op_request(op, API_ALTER_CLIENT_QUOTAS, 1);
+    if (body == NULL)
+        return;
+    body->entries = &entry;
     body->entries_count = 1;
     body->validate_only = op->only_checks;
-    node_op_start(op, quota_stored);
+    const struct alter_client_quotas_response *response = node_op_response_await(op);
+    if (response == NULL)
+        return;
+    if (response->entries_count != 1)
+        node_op_done(op, ERROR_UNKNOWN_SERVER);
+    else if (!node_op_refused(op, response->entries[0].error_code,
+                              response->entries[0].error_message))
+        node_op_done(op, ERROR_NONE);
 }
 
 static const struct inode_class quota_class = {
@@ -241,7 +220,7 @@ static const struct inode_class quota_class = {
     .file = &value_file_ops,
     .render = quota_render,
     .needs_controller = true,
-    .store = quota_store,
+    .store_await = quota_store_await,
 };
 
 /* ---- .users/USER/ ---- */
@@ -316,15 +295,18 @@ static void users_list(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
-static void user_remove_next(struct node_op *op);
-
-static void user_removed(struct node_op *op)
+/* False: the user has no password. */
+static bool mechanism_find(const struct tree *tree, struct slice user, int8_t *ret_mechanism)
 {
-    if (!change_refused(op))
-        user_remove_next(op);
+    for (size_t i = 0; i < MECHANISMS; i++) {
+        *ret_mechanism = (int8_t)mechanisms[i];
+        if (config_set_get(user_kept(tree, user), sasl_mechanism_name(mechanisms[i])) != NULL)
+            return true;
+    }
+    return false;
 }
 
-static void user_remove_next(struct node_op *op)
+static void user_remove_run(struct node_op *op)
 {
     char name[FILE_NAME_BYTES_MAX + 1];
     size_t size;
@@ -332,27 +314,26 @@ static void user_remove_next(struct node_op *op)
         node_op_done(op, ERROR_NOT_FOUND);
         return;
     }
-    const struct config_set *kept = user_kept(op->op.tree, slice_from(name, size));
-    size_t at = 0;
-    while (at < MECHANISMS && config_set_get(kept, sasl_mechanism_name(mechanisms[at])) == NULL)
-        at++;
-    if (at == MECHANISMS) {
-        node_op_done(op, op->request.body != NULL ? ERROR_NONE : ERROR_NOT_FOUND);
-        return;
+    struct alter_user_scram_credentials_request_scram_credential_deletion deletion = {
+        .name = slice_from(name, size)};
+    enum error error = ERROR_NOT_FOUND;
+    while (mechanism_find(op->op.tree, deletion.name, &deletion.mechanism)) {
+        struct alter_user_scram_credentials_request *body =
+            node_op_request(op, API_ALTER_USER_SCRAM_CREDENTIALS, 0);
+        if (body == NULL)
+            return;
+        body->deletions = &deletion;
+        body->deletions_count = 1;
+        if (!credential_change_await(op))
+            return;
+        error = ERROR_NONE;
     }
-    if (!node_op_request(op, API_ALTER_USER_SCRAM_CREDENTIALS, 0))
-        return;
-    struct alter_user_scram_credentials_request *body = op->request.body;
-    body->deletions = arena_allocate(&op->request.arena, sizeof *body->deletions);
-    struct slice copy = arena_copy(&op->request.arena, slice_from(name, size));
-    if (body->deletions == NULL || slice_is_null(copy)) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    body->deletions[0].name = copy;
-    body->deletions[0].mechanism = (int8_t)mechanisms[at];
-    body->deletions_count = 1;
-    node_op_start(op, user_removed);
+    node_op_done(op, error);
+}
+
+static void user_remove(struct node_op *op)
+{
+    node_op_spawn(op, user_remove_run);
 }
 
 const struct inode_class users_class = {
@@ -361,5 +342,5 @@ const struct inode_class users_class = {
     .lookup = users_lookup,
     .list = users_list,
     .entry = user_inode,
-    .remove_directory = user_remove_next,
+    .remove_directory = user_remove,
 };

@@ -111,7 +111,7 @@ static const char *group_explain(enum error error, bool is_queue)
     .append_settings = topic_settings_as_client, .tx_settings = topic_settings_as_client,          \
     .may_compact = topic_settings_may_compact, .has_topic_key = has_topic_key,                     \
     .topic_keys_each = topic_keys_each, .group_value = group_value,                                \
-    .replicas_change = replicas_change, .is_cut_off = is_cut_off,                                  \
+    .replicas_change_await = replicas_change, .is_cut_off = is_cut_off,                            \
     .refusal_explain = guard_explain_refusal, .group_explain = group_explain,                      \
     .tx_explain = tx_explain_as_client, .explain = failure_explain_as_client,                      \
     .request_fail = request_fail_as_client, .failure_report = failure_report_as_client

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The abilities of a node's own cluster. */
-#include "base/memory.h"
 #include "config/config_group.h"
 #include "fs/sources/appending.h"
 #include "fs/sources/failures.h"
@@ -93,47 +92,35 @@ static void topic_keys_each(const struct catalog_topic *topic,
             each(context, config_rows[i].key, config_set_get(topic->config, config_rows[i].key));
 }
 
-/* A change that an interrupted writer leaves behind goes on. */
-struct factor_op {
+struct awaited_factor {
     struct factor_change change;
-    struct node_op *op; /* One reference. */
+    struct procedure *waiter;
 };
 
-static void replicas_checked(struct node_op *op, enum error error)
+static void factor_changed(struct factor_change *change)
 {
+    procedure_resume(container_of(change, struct awaited_factor, change)->waiter);
+}
+
+/* A change that an interrupted writer leaves behind goes on. */
+static void replicas_change_await(struct node_op *op, struct slice topic, uint32_t before,
+                                  uint32_t count)
+{
+    struct awaited_factor awaited = {.change.done = factor_changed, .waiter = &op->procedure};
+    enum error error;
+    (void)before;
+    if (op->only_checks) {
+        error = replication_factor_check(op->op.tree->broker, topic, count);
+    } else {
+        replication_factor_change(op->op.tree->broker, topic, count, &awaited.change);
+        if (operation_await(&op->procedure, NULL, NULL) != ERROR_NONE)
+            return;
+        error = awaited.change.error;
+    }
     if (error == ERROR_INVALID_REPLICATION_FACTOR)
         node_op_fail(op, error, "there are not that many nodes to put replicas on");
     else
         node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
-}
-
-static void factor_changed(struct factor_change *change)
-{
-    struct factor_op *factor = container_of(change, struct factor_op, change);
-    struct node_op *op = factor->op;
-    enum error error = change->error;
-    memory_free(factor);
-    if (!op->op.complete)
-        replicas_checked(op, error);
-    op_unref(&op->op);
-}
-
-static void replicas_change(struct node_op *op, struct slice topic, uint32_t before, uint32_t count)
-{
-    (void)before;
-    if (op->only_checks) {
-        replicas_checked(op, replication_factor_check(op->op.tree->broker, topic, count));
-        return;
-    }
-    struct factor_op *factor = memory_allocate(sizeof *factor);
-    if (factor == NULL) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    factor->op = op;
-    factor->change.done = factor_changed;
-    atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
-    replication_factor_change(op->op.tree->broker, topic, count, &factor->change);
 }
 
 static bool is_cut_off(const struct broker *broker)
@@ -185,7 +172,7 @@ const struct abilities own_cluster_abilities = {
     .has_topic_key = has_topic_key,
     .topic_keys_each = topic_keys_each,
     .group_value = config_group_value,
-    .replicas_change = replicas_change,
+    .replicas_change_await = replicas_change_await,
     .is_cut_off = is_cut_off,
     .refusal_explain = refusal_explain,
     .group_explain = group_explain,

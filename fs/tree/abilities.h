@@ -79,7 +79,8 @@ struct abilities {
     const char *(*group_value)(const struct config_set *node, const struct config_set *own,
                                const char *key);
     /* Changes a topic's replication factor, and completes the op. */
-    void (*replicas_change)(struct node_op *, struct slice topic, uint32_t before, uint32_t count);
+    void (*replicas_change_await)(struct node_op *, struct slice topic, uint32_t before,
+                                  uint32_t count);
 
     /* Failures. */
     /* Whether the mount knows that it has lost the controller. */

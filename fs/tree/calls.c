@@ -60,6 +60,12 @@ bool call_open_changes(const struct node_op *op, const struct inode *inode)
     return node_op_opens_to_change(op) || (ops != NULL && ops->changes_by_reading);
 }
 
+static void open_later_run(struct node_op *op)
+{
+    if (node_op_pause_await(op, LATE_LOOK_MS))
+        call_open(op);
+}
+
 void call_open_inode(struct node_op *op, struct inode *inode)
 {
     if (open_forbidden(op, inode))
@@ -71,7 +77,7 @@ void call_open_inode(struct node_op *op, struct inode *inode)
     else if (inode->class->file->changes_by_reading && op->op.tree->options.only_looks)
         node_op_fail(op, ERROR_READ_ONLY, "%s", read_only_reason(&op->op.tree->options));
     else if (call_open_changes(op, inode) && late_holds_open(&op->op, inode))
-        node_op_again(op, LATE_LOOK_MS, call_open);
+        node_op_spawn(op, open_later_run);
     else
         inode->class->file->open(op, inode);
 }
@@ -106,7 +112,7 @@ void call_stat(struct node_op *op)
     guard_stat(tree, op->op.caller, inode, &op->found_stat);
     if (inode_is_sized_by_text(inode) && tells_text_sizes(op) &&
         guard_allows(tree, op->op.caller, inode, NEED_READ))
-        inode->class->render(op);
+        node_op_render(op, inode->class);
     else
         node_op_done(op, ERROR_NONE);
 }

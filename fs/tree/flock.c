@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A lock is a field of its open file. A waiter is a parked op whose timer a release fires. */
+/* A lock is a field of its open file. A waiter is a parked op that a release signals. */
 #include "fs/tree/flock.h"
 
 #include "fs/tree/kept.h"
@@ -8,7 +8,7 @@
 #include <sys/file.h>
 
 /* close(2) returns before the node hears of it, so even LOCK_NB waits a moment for a release. */
-enum { RELEASE_WAIT_MS = 50, WAIT_MS = 3600 * 1000 };
+enum { RELEASE_WAIT_MS = 50 };
 
 static bool is_same_file(const struct open_file *one, const struct open_file *other)
 {
@@ -36,20 +36,30 @@ static void lock_set(struct tree *tree, struct open_file *file, int mode)
         kept_put(tree->kept, KEPT_LOCK, file->kernel_number, &file->lock, sizeof file->lock);
 }
 
-static void lock_try(struct node_op *op)
+/* True: the op has the lock, and is complete. */
+static bool lock_try(struct node_op *op)
 {
-    struct tree *tree = op->op.tree;
     int mode = op->flags & ~LOCK_NB;
+    if (is_refused(op->op.tree, op->file, mode))
+        return false;
+    op->op.is_interruptible = false;
+    lock_set(op->op.tree, op->file, mode);
+    node_op_done(op, ERROR_NONE);
+    return true;
+}
+
+static void lock_wait_run(struct node_op *op)
+{
     bool waits = !(op->flags & LOCK_NB);
-    bool is_free = !is_refused(tree, op->file, mode);
-    int64_t waited_ms = (executor_monotonic_ns(tree_executor(tree)) - op->op.started_ns) / 1000000;
-    op->op.is_interruptible = !is_free && waits;
-    if (is_free)
-        lock_set(tree, op->file, mode);
-    if (is_free || (!waits && waited_ms >= RELEASE_WAIT_MS))
-        node_op_done(op, is_free ? ERROR_NONE : ERROR_PENDING);
-    else
-        node_op_again(op, waits ? WAIT_MS : RELEASE_WAIT_MS - waited_ms, lock_try);
+    op->op.is_interruptible = waits;
+    while (!op->op.complete && !lock_try(op)) {
+        int64_t waited_ns = executor_monotonic_ns(op->procedure.executor) - op->op.started_ns;
+        int64_t left_ms = waits ? PROCEDURE_FOREVER : RELEASE_WAIT_MS - waited_ns / 1000000;
+        if (left_ms > 0)
+            (void)signal_await(&op->procedure, left_ms);
+        else
+            node_op_done(op, ERROR_PENDING);
+    }
 }
 
 void flock_release(struct tree *tree, struct open_file *file)
@@ -61,7 +71,7 @@ void flock_release(struct tree *tree, struct open_file *file)
     {
         struct op *op = container_of(link, struct op, link);
         if (op->waits_for_lock && is_same_file(file, node_op_of(op)->file))
-            node_op_again(node_op_of(op), 0, lock_try);
+            procedure_signal(&node_op_of(op)->procedure);
     }
 }
 
@@ -74,8 +84,8 @@ void flock_start(struct node_op *op)
     op->op.waits_for_lock = mode != LOCK_UN;
     if (mode == LOCK_UN)
         node_op_done(op, ERROR_NONE);
-    else
-        lock_try(op);
+    else if (!lock_try(op))
+        node_op_spawn(op, lock_wait_run);
 }
 
 void flock_resume(struct tree *tree, struct open_file *file)

@@ -52,6 +52,7 @@ struct inode_class {
     const struct record_format *format; /* How records are shown; NULL: their values. */
     enum value_kind value_kind;         /* How the text written to a small file is read. */
     size_t value_bytes_max;             /* 0: VALUE_TEXT_BYTES_MAX. */
+    bool render_waits;                  /* `render` runs as the op's procedure. */
     bool needs_controller;              /* A stored value changes the cluster's metadata. */
     /* False once what it stands for is gone. NULL: as alive as its parent. */
     bool (*alive)(struct tree *tree, const struct inode *inode);
@@ -70,10 +71,10 @@ struct inode_class {
     void (*make_file)(struct node_op *op);
     void (*remove_file)(struct node_op *op);
     /* Small files: the whole contents into op->text; the value written is op->input (see
-     * value_kind). With op->only_checks `store` changes nothing, and refuses all that it would
+     * value_kind). With op->only_checks a store changes nothing, and refuses all that it would
      * refuse later: a shell ignores the result of close(2). */
     void (*render)(struct node_op *op);
-    void (*store)(struct node_op *op);
+    void (*store_await)(struct node_op *op);
     /* Small files whose size is known without rendering them: whoever asks for their attributes
      * need not ask twice. Inside the monitor. */
     size_t (*size)(struct tree *tree, const struct inode *inode);

@@ -67,6 +67,11 @@ void op_enter(struct op *op)
         late_begin(op->tree, &op->late, op->inode, LATE_WAIT_MS);
 }
 
+void op_ref(struct op *op)
+{
+    atomic_fetch_add_explicit(&op->references, 1, memory_order_relaxed);
+}
+
 void op_unref(struct op *op)
 {
     if (atomic_fetch_sub_explicit(&op->references, 1, memory_order_acq_rel) > 1)
@@ -309,14 +314,13 @@ static void node_op_release(struct op *op)
 static void node_op_cancel(struct op *op)
 {
     struct node_op *node = node_op_of(op);
-    executor_timer_stop(tree_executor(op->tree), &node->retry);
+    procedure_cancel(&node->procedure);
     for (struct op_state *part = node->states; part != NULL; part = part->next)
         if (part->class->cancel != NULL)
             part->class->cancel(part->state);
     if (node->found != NULL)
         inode_unref(&op->tree->inodes, node->found, 1);
     node->found = NULL;
-    client_request_cancel(&node->request);
     op_complete(op, ERROR_INTERRUPTED, NULL);
 }
 
@@ -351,10 +355,6 @@ static void run_checked(struct node_op *op)
 {
     char reason[GUARD_REASON_BYTES];
     struct tree *tree = op->op.tree;
-    if (waits_for_late_store(op)) {
-        node_op_again(op, LATE_LOOK_MS, run_checked);
-        return;
-    }
     enum error refused = guard_check(tree, op->op.caller, op->op.inode, op->need, reason);
     if (!inode_alive(tree, op->op.inode))
         node_op_done(op, ERROR_STALE);
@@ -367,6 +367,15 @@ static void run_checked(struct node_op *op)
         op->start(op);
 }
 
+static void late_store_wait_run(struct node_op *op)
+{
+    while (waits_for_late_store(op)) {
+        if (!node_op_pause_await(op, LATE_LOOK_MS))
+            return;
+    }
+    run_checked(op);
+}
+
 void node_op_run(struct node_op *op, enum need need, void (*start)(struct node_op *op))
 {
     struct tree *tree = op->op.tree;
@@ -376,7 +385,10 @@ void node_op_run(struct node_op *op, enum need need, void (*start)(struct node_o
     op->start = start;
     monitor_enter(tree->monitor);
     op_enter(&op->op);
-    run_checked(op);
+    if (waits_for_late_store(op))
+        node_op_spawn(op, late_store_wait_run);
+    else
+        run_checked(op);
     monitor_leave(tree->monitor);
     op_settle(&op->op);
 }
@@ -443,15 +455,53 @@ void node_op_fail(struct node_op *op, enum error error, const char *format, ...)
     node_op_done(op, error);
 }
 
-static void retry_due(struct timer *timer)
+/* ---- ops that wait ---- */
+
+static void spawned_run(struct procedure *self)
 {
-    struct node_op *op = container_of(timer, struct node_op, retry);
-    op->again(op);
+    struct node_op *op = container_of(self, struct node_op, procedure);
+    while (op->run != NULL && !op->op.complete) {
+        void (*run)(struct node_op *) = op->run;
+        op->run = NULL;
+        run(op);
+    }
 }
 
-void node_op_again(struct node_op *op, int64_t delay_ms, void (*again)(struct node_op *op))
+static void spawned_done(struct procedure *self)
 {
-    op->again = again;
-    op->retry.fire = retry_due;
-    executor_timer_start(tree_executor(op->op.tree), &op->retry, delay_ms);
+    struct op *op = &container_of(self, struct node_op, procedure)->op;
+    inode_unref(&op->tree->inodes, op->inode, 1);
+    op_unref(op);
+}
+
+void node_op_spawn(struct node_op *op, void (*run)(struct node_op *op))
+{
+    ASSERT(op->run == NULL && !op->op.complete);
+    op->run = run;
+    if (procedure_is_running(&op->procedure))
+        return;
+    op_ref(&op->op);
+    (void)inode_ref(op->op.inode);
+    procedure_start(&op->procedure, tree_executor(op->op.tree), spawned_run, spawned_done);
+}
+
+bool node_op_pause_await(struct node_op *op, int64_t delay_ms)
+{
+    return pause_await(&op->procedure, delay_ms) == ERROR_NONE;
+}
+
+void *node_op_allocate(struct node_op *op, size_t count, size_t size)
+{
+    void *array = arena_allocate_array(&op->procedure.arena, count, size);
+    if (array == NULL)
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    return array;
+}
+
+void node_op_render(struct node_op *op, const struct inode_class *class)
+{
+    if (class->render_waits)
+        node_op_spawn(op, class->render);
+    else
+        class->render(op);
 }

@@ -13,6 +13,7 @@
 #ifndef FS_OP_H
 #define FS_OP_H
 
+#include "base/procedure.h"
 #include "fs/formats/listing.h"
 #include "fs/process/writer.h"
 #include "fs/tree/guard.h"
@@ -91,6 +92,7 @@ void op_answer(struct op *op);
  * with its interrupt registered. The op is not the caller's afterwards. */
 void op_settle(struct op *op);
 
+void op_ref(struct op *op);
 void op_unref(struct op *op);
 
 /* An op's `reply` that says 0 or the error. */
@@ -124,7 +126,7 @@ struct node_op {
     enum creation creation; /* Of a lookup: see restore_creation. */
     void (*truncated)(struct node_op *op);                  /* See file_ops.truncate. */
     void (*opens)(struct node_op *op, struct inode *inode); /* Set: what was found is opened too. */
-    char topic_name[256];                                   /* What is deleted, */
+    char topic_name[256];                                   /* The topic that is changed, */
     char program[WRITER_TEXT_BYTES + 16]; /* and who deletes it, for the cluster's events. */
     char moves_to[256];                   /* The new name of a rename, */
     const struct inode *moves_into;       /* and its directory; only compared. */
@@ -132,10 +134,9 @@ struct node_op {
     uint64_t number;                      /* For the class. */
     int64_t value;                        /* The same. */
     struct client_request request;        /* The one under way, or answered. */
-    void (*answered)(struct node_op *op);
-    struct op_state *states; /* See node_op_state. */
-    struct timer retry;      /* See node_op_again. */
-    void (*again)(struct node_op *op);
+    struct procedure procedure;           /* These two: see node_op_spawn. */
+    void (*run)(struct node_op *op);
+    struct op_state *states;           /* See node_op_state. */
     void (*start)(struct node_op *op); /* These two: see node_op_run. */
     enum need need;
     int64_t retry_until_ms; /* Monotonic; 0: nothing was retried yet. */
@@ -155,7 +156,7 @@ static inline struct node_op *node_op_of(struct op *op)
  * NULL. Outside the monitor. */
 void node_op_run(struct node_op *op, enum need need, void (*start)(struct node_op *op));
 
-/* A kind's private part of an op. */
+/* A kind's private part of an op, for code without a stack, such as the paths of records. */
 struct op_state_class {
     size_t size;
     void (*cancel)(void *state); /* Stops the work that the op waits for. May be NULL. */
@@ -182,26 +183,41 @@ void node_op_done(struct node_op *op, enum error error);
 void node_op_fail(struct node_op *op, enum error error, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* A handler call on behalf of the op: prepare, fill request.body, start; `answered` then comes
- * inside the monitor with the response, unless the op was interrupted. The body is zeroed, with
- * the defaults of its message. False: out of memory, and the op is complete. */
-bool node_op_request(struct node_op *op, int16_t api_key, int16_t version);
-void node_op_start(struct node_op *op, void (*answered)(struct node_op *op));
+/* ---- ops that wait ---- */
 
-/* The same for a request whose target and callbacks the caller has set. `answered` comes after a
- * failure too: see request.error. */
-void node_op_send(struct node_op *op, int64_t timeout_ms, void (*answered)(struct node_op *op));
+/* Goes on with `run` as the op's procedure (base/procedure.h), unless the op is cancelled first.
+ * If the procedure itself calls this, `run` follows its present function.
+ *
+ * A cancel completes the op at once, and the procedure ends later. Until then the op, its inode
+ * and the tree's memory stay, but op->file and op->found may be gone. So an await that takes an op
+ * returns false or NULL if the op is complete, whether it was cancelled or has failed. Its caller
+ * then only frees what it holds. An await without a result completes the op. */
+void node_op_spawn(struct node_op *op, void (*run)(struct node_op *op));
 
-/* For other work of broker/client: call node_op_wait before it starts, and make node_op_wake its
- * callback, with the op as the context. `answered` then comes unless the op was interrupted. */
-void node_op_wait(struct node_op *op, void (*answered)(struct node_op *op));
-void node_op_wake(void *context);
+bool node_op_pause_await(struct node_op *op, int64_t delay_ms);
+
+/* A zeroed array that lives as long as the procedure. NULL: the op has failed. */
+void *node_op_allocate(struct node_op *op, size_t count, size_t size);
+
+/* Runs the class's `render`, as a procedure if it waits. */
+void node_op_render(struct node_op *op, const struct inode_class *class);
+
+/* Replaces op->request, and returns its body with the defaults of the message. The body may point
+ * into the stack, the op and its inode, but not into the catalog. NULL: the op has failed. */
+void *node_op_request(struct node_op *op, int16_t api_key, int16_t version);
+
+/* Copies the name of the inode's topic to op->topic_name. It differs from the inode's own name if
+ * the topic came back from the trash under another one. False: the op has failed with ESTALE. */
+bool node_op_copy_topic_name(struct node_op *op);
+
+/* Sends that request to the cluster, and returns the response. Without one the op fails. */
+const void *node_op_response_await(struct node_op *op);
+
+/* Sends it to the target that the caller has set. A failure is left in request.error. */
+bool node_op_send_await(struct node_op *op, int64_t timeout_ms);
 
 /* The user whose rights are checked for the op's requests. */
 struct slice node_op_user(const struct node_op *op);
-
-/* Runs `again` after a while, unless the op is interrupted before. */
-void node_op_again(struct node_op *op, int64_t delay_ms, void (*again)(struct node_op *op));
 
 /* Completes with a Kafka error code of a response; its message is the reason. Nothing happens and
  * false is returned when the code is 0. */

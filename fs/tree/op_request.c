@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Requests that an op sends to handlers and to other nodes, and their refusals. */
 #include "catalog/mirroring.h"
+#include "client/await.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
+
+#include <stdio.h>
 
 struct slice node_op_user(const struct node_op *op)
 {
     return principal_user(op->op.caller);
 }
 
-bool node_op_request(struct node_op *op, int16_t api_key, int16_t version)
+void *node_op_request(struct node_op *op, int16_t api_key, int16_t version)
 {
     struct client_request *request = &op->request;
     client_request_done(request);
@@ -23,50 +26,36 @@ bool node_op_request(struct node_op *op, int16_t api_key, int16_t version)
         node_op_fail(op, error, "%s is not in this build", request->api->name);
     else if (error != ERROR_NONE)
         node_op_done(op, error);
-    return error == ERROR_NONE;
+    return error == ERROR_NONE ? request->body : NULL;
 }
 
-void node_op_wait(struct node_op *op, void (*answered)(struct node_op *op))
+bool node_op_copy_topic_name(struct node_op *op)
 {
-    op->answered = answered;
-    atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
+    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    if (topic == NULL)
+        node_op_done(op, ERROR_STALE);
+    else
+        (void)snprintf(op->topic_name, sizeof op->topic_name, "%s", topic->name);
+    return topic != NULL;
 }
 
-void node_op_wake(void *context)
+bool node_op_send_await(struct node_op *op, int64_t timeout_ms)
 {
-    struct node_op *op = context;
-    if (!op->op.complete)
-        op->answered(op);
-    op_unref(&op->op);
+    (void)client_request_await(&op->procedure, &op->request, timeout_ms);
+    return !op->op.complete;
 }
 
-static void request_ended(struct client_request *request)
+const void *node_op_response_await(struct node_op *op)
 {
-    node_op_wake(container_of(request, struct node_op, request));
-}
-
-void node_op_send(struct node_op *op, int64_t timeout_ms, void (*answered)(struct node_op *op))
-{
-    node_op_wait(op, answered);
-    op->request.done = request_ended;
-    client_request_start(&op->request, timeout_ms);
-}
-
-static void request_ended_here(struct client_request *request)
-{
-    struct node_op *op = container_of(request, struct node_op, request);
-    if (!op->op.complete && request->error != ERROR_NONE)
-        tree_can(op->op.tree)
-            ->request_fail(op, &request->target, request->error, request->maybe_applied);
-    node_op_wake(op);
-}
-
-void node_op_start(struct node_op *op, void (*answered)(struct node_op *op))
-{
-    node_op_wait(op, answered);
-    op->request.done = request_ended_here;
+    const struct tree *tree = op->op.tree;
+    const struct client_request *request = &op->request;
     /* A node's own handler is asked once, and has its own limit. */
-    client_request_start(&op->request, tree_answer_wait_ms(op->op.tree, 0));
+    if (!node_op_send_await(op, tree_answer_wait_ms(tree, 0)))
+        return NULL;
+    if (request->error == ERROR_NONE)
+        return request->response;
+    tree_can(tree)->request_fail(op, &request->target, request->error, request->maybe_applied);
+    return NULL;
 }
 
 /* Kafka has one code for a damaged disk and for one that is only full. The message tells them

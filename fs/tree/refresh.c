@@ -2,40 +2,19 @@
 /* The wait of an op for a refresh. */
 #include "fs/tree/refresh.h"
 
+#include "client/await.h"
 #include "handle/broker.h"
 
-struct op_refresh {
-    struct foreign_refresh refresh;
-    struct node_op *op;
-    void (*then)(struct node_op *op);
-    struct text name;
-};
-
-static void refresh_cancel(void *state)
+static void refresh_fail(struct node_op *op, enum foreign_subject subject, struct slice name,
+                         enum error error)
 {
-    struct op_refresh *wait = state;
-    struct broker *broker = wait->op->op.tree->broker;
-    client_backend(broker)->refresh_stop(broker, &wait->refresh);
-}
-
-static void refresh_done(void *state)
-{
-    text_done(&((struct op_refresh *)state)->name);
-}
-
-static const struct op_state_class refresh_class = {sizeof(struct op_refresh), refresh_cancel,
-                                                    refresh_done};
-
-static void refresh_failed(struct op_refresh *wait, enum error error)
-{
-    struct node_op *op = wait->op;
     bool is_lookup = op->op.verb == NULL;
-    bool is_topic = wait->refresh.subject == FOREIGN_TOPIC;
+    bool is_topic = subject == FOREIGN_TOPIC;
     if (is_lookup) /* A look-up without a verb leaves no line. */
         op->op.verb = "lookup";
-    if (error == ERROR_INVALID_REQUEST && wait->refresh.subject == FOREIGN_GROUP_CONFIG)
+    if (error == ERROR_INVALID_REQUEST && subject == FOREIGN_GROUP_CONFIG)
         error = ERROR_UNSUPPORTED_VERSION; /* Kafka before 4.0 has no such type of resource. */
-    if (error == ERROR_TOO_LARGE && wait->refresh.subject == FOREIGN_TOPICS) {
+    if (error == ERROR_TOO_LARGE && subject == FOREIGN_TOPICS) {
         node_op_fail(
             op, error,
             "the list of topics is damaged, or has more than about two million partitions: "
@@ -52,45 +31,57 @@ static void refresh_failed(struct op_refresh *wait, enum error error)
     node_op_fail(op, is_lookup && is_topic ? ERROR_NOT_FOUND : error,
                  "the mount's user lacks %s on the %s %.*s",
                  is_topic ? "DESCRIBE" : "DESCRIBE_CONFIGS",
-                 error == ERROR_TOPIC_AUTHORIZATION_FAILED ? "topic" : "group",
-                 SLICE_PRINT(wait->refresh.name));
+                 error == ERROR_TOPIC_AUTHORIZATION_FAILED ? "topic" : "group", SLICE_PRINT(name));
 }
 
-static void refreshed(struct foreign_refresh *refresh, enum error error)
+bool node_op_refresh_await(struct node_op *op, enum foreign_subject subject, struct slice name,
+                           int64_t age_ms)
 {
-    struct op_refresh *wait = container_of(refresh, struct op_refresh, refresh);
-    struct node_op *op = wait->op;
-    if (!inode_alive(op->op.tree, op->op.inode))
+    struct tree *tree = op->op.tree;
+    enum error error = ERROR_NONE;
+    if (!client_is_fresh(tree->broker, subject, name, age_ms))
+        error = client_refresh_await(&op->procedure, tree->broker, subject, name,
+                                     tree->options.answer_timeout_ms);
+    if (op->op.complete)
+        return false;
+    if (!inode_alive(tree, op->op.inode))
         node_op_done(op, ERROR_STALE);
     else if (error != ERROR_NONE)
-        refresh_failed(wait, error);
-    else
-        wait->then(op);
+        refresh_fail(op, subject, name, error);
+    return !op->op.complete;
+}
+
+struct wanted_refresh {
+    enum foreign_subject subject;
+    struct slice name;
+    int64_t age_ms;
+    void (*then)(struct node_op *op);
+};
+
+static const struct op_state_class wanted_class = {.size = sizeof(struct wanted_refresh)};
+
+static void refresh_run(struct node_op *op)
+{
+    const struct wanted_refresh *wanted = node_op_state(op, &wanted_class);
+    if (slice_is_null(wanted->name))
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    else if (node_op_refresh_await(op, wanted->subject, wanted->name, wanted->age_ms))
+        wanted->then(op);
 }
 
 void node_op_refresh(struct node_op *op, enum foreign_subject subject, struct slice name,
                      int64_t age_ms, void (*then)(struct node_op *op))
 {
-    struct tree *tree = op->op.tree;
-    struct broker *broker = tree->broker;
-    if (client_is_fresh(broker, subject, name, age_ms)) {
+    if (client_is_fresh(op->op.tree->broker, subject, name, age_ms)) {
         then(op);
         return;
     }
-    struct op_refresh *wait = node_op_state(op, &refresh_class);
-    if (wait == NULL)
+    struct wanted_refresh *wanted = node_op_state(op, &wanted_class);
+    if (wanted == NULL)
         return;
-    text_done(&wait->name);
-    text_add(&wait->name, "%.*s", SLICE_PRINT(name));
-    wait->op = op;
-    wait->then = then;
-    wait->refresh = (struct foreign_refresh){.subject = subject,
-                                             .name = slice_from(wait->name.bytes, wait->name.size),
-                                             .timeout_ms = tree->options.answer_timeout_ms,
-                                             .done = refreshed};
-    if (wait->name.failed ||
-        client_backend(broker)->refresh_start(broker, &wait->refresh) != ERROR_NONE)
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    node_op_spawn(op, refresh_run);
+    struct slice copy = name.size == 0 ? SLICE_EMPTY : arena_copy(&op->procedure.arena, name);
+    *wanted = (struct wanted_refresh){subject, copy, age_ms, then};
 }
 
 void tree_refresh_soon(struct tree *tree, enum foreign_subject subject, struct slice name,

@@ -12,9 +12,14 @@ enum {
     REFRESH_LISTING_MS = 1000, /* A listing or a small file may be so old. */
 };
 
-/* Runs `then` when the subject is younger than `age_ms`: at once if it is. `name` is copied. After
- * a wait the op fails with ESTALE if its inode is gone. It also fails if the cluster refuses, or
- * does not answer within `timeo`; `.errors` then says why. */
+/* Waits until the subject is younger than `age_ms`. The op fails with ESTALE if its inode is gone.
+ * It also fails if the cluster refuses, or does not answer within `timeo`; `.errors` then says why.
+ * `name` may not lie in the catalog. */
+bool node_op_refresh_await(struct node_op *op, enum foreign_subject subject, struct slice name,
+                           int64_t age_ms);
+
+/* The same for an op that waits for nothing else, so that it gets no stack on a node. `then` runs
+ * at once if the subject is young enough. `name` is copied. */
 void node_op_refresh(struct node_op *op, enum foreign_subject subject, struct slice name,
                      int64_t age_ms, void (*then)(struct node_op *op));
 

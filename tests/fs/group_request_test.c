@@ -173,6 +173,32 @@ static void a_wait_is_interrupted(void **state)
     elsewhere_end(&e);
 }
 
+/* The op is answered at once. Its procedure ends later, and sends nothing more. */
+static void the_mount_closes_under_a_change(void **state)
+{
+    struct elsewhere e;
+    struct fuse_file_info info;
+    fuse_ino_t node;
+    begin(&e, *state);
+    assert_int_equal(kernel_path(&e.kernel, ".groups/billing/orders/0", &node), 0);
+    assert_int_equal(kernel_open(&e.kernel, node, O_WRONLY, &info), 0);
+    e.mode = CALLS_HANG;
+    struct fuse_req *request = request_new(&e.kernel);
+    e.kernel.ops.write(request, node, "+1\n", 3, 0, &info);
+    simulated_executor_run_for(e.far->executor, 100);
+    kernel_forget(&e.kernel, node);
+    monitor_enter(e.kernel.monitor);
+    op_cancel_all(&e.kernel.tree);
+    assert_int_equal(request->answers, 1);
+    assert_int_equal(request->error, EINTR);
+    assert_int_equal(atomic_load(&e.kernel.tree.operations), 1);
+    monitor_leave(e.kernel.monitor);
+    request_free(request);
+    int calls = e.calls;
+    elsewhere_end(&e);
+    assert_int_equal(e.calls, calls);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -183,6 +209,7 @@ int main(void)
         WITH_BROKER(a_lost_answer_is_no_missing_group),
         WITH_BROKER(a_coordinator_is_waited_for),
         WITH_BROKER(a_wait_is_interrupted),
+        WITH_BROKER(the_mount_closes_under_a_change),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,7 +13,7 @@ printf '%s\n' one two three >> orders/0
 echo 5000000 > orders/.config/retention.bytes
 kcat -b "$BOOTSTRAP" -G billing -X auto.offset.reset=earliest -c 2 -q orders > "$TEST_DIR/read" 2> "$TEST_DIR/kcat"
 check_equal 'a group has read two records' 2 "$(cat .groups/billing/orders/0)"
-exec 5>> orders/0
+exec 5>> orders/0 6> orders/.config/retention.ms
 rmdir orders
 check_not 'a deleted topic is gone for files' test -e orders
 check_not 'and for clients' kcat -b "$BOOTSTRAP" -C -e -q -t orders -X allow.auto.create.topics=false
@@ -34,6 +34,9 @@ check_error 'a name that is taken is refused' 'File exists' mv -T ".trash/$name"
 check 'the deleted one comes back under another name' mv ".trash/$name" orders.old
 check_equal 'with its records' 'one two three' "$(paste -sd ' ' orders.old/0)"
 check_equal 'and the other has its own' other "$(cat orders/0)"
+echo 86400001 >&6
+exec 6>&-
+check_equal 'a setting that stayed open belongs to the topic, not to its former name' 86400001 "$(cat orders.old/.config/retention.ms)"
 rmdir orders orders.old
 check 'a client deletes as well' test "$(trash | wc -l)" = 2
 check 'rmdir deletes for good' rmdir .trash/orders@*

@@ -42,9 +42,10 @@ static void key_render(struct node_op *op)
     settings_refresh(op, key_show);
 }
 
-static void key_store(struct node_op *op)
+static void key_store_await(struct node_op *op)
 {
-    config_key_store(op, config_find(CONFIG_GROUP, op->op.inode->name), group_id_of(op->op.inode));
+    config_key_store_await(op, config_find(CONFIG_GROUP, op->op.inode->name),
+                           group_id_of(op->op.inode));
 }
 
 static const struct inode_class key_class = {
@@ -54,7 +55,7 @@ static const struct inode_class key_class = {
     .size = key_size,
     .render = key_render,
     .needs_controller = true,
-    .store = key_store,
+    .store_await = key_store_await,
 };
 
 static struct inode *keys_entry(struct tree *tree, struct inode *directory, const char *name)

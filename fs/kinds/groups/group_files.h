@@ -29,36 +29,42 @@ int64_t group_read_wait_ms(const struct tree *tree);
 /* Adds why the request has failed; from afar with the address that does not answer. */
 void group_trouble_add(const struct client_request *request, struct text *reason);
 
-/* Sends the op's request, whose target is a group. Retriable errors never reach `answered`: when
- * the time is over the op fails. A reader's time is over after 2 s without a controller. */
-void group_send(struct node_op *op, void (*answered)(struct node_op *op));
+/* Sends the op's request, whose target is a group, and leaves the result in request.error. That is
+ * never retriable: when the time is over the op fails. A reader's time is over after 2 s without a
+ * controller. */
+bool group_send_await(struct node_op *op);
 
 /* Fails the op because no coordinator has answered in time. */
 void group_timed_out(struct node_op *op, const char *why);
 
-/* Describes the group. `answered` finds the result in op->request: see client/groups.h. */
-void group_look(struct node_op *op, struct slice id, void (*answered)(struct node_op *op));
+/* Describes the group. The result is in op->request: see client/groups.h. */
+bool group_look_await(struct node_op *op, struct slice id);
+/* The error of that look, for a caller that needs only the group's existence or type. A user who
+ * may not describe one of its topics may still use the others. */
+enum error group_look_error(const struct node_op *op);
+/* Describes the group of the op's inode. Any error fails the op. */
+const group_description *group_describe_await(struct node_op *op);
 
-/* Fetches what the group has committed, for one partition or (topic null) for all. */
-void group_fetch(struct node_op *op, struct slice id, struct slice topic, int32_t index,
-                 void (*answered)(struct node_op *op));
-/* The result, without topics if nothing is committed. NULL: it failed, and the op is complete. */
-const group_offsets *group_fetched(struct node_op *op);
+/* Fetches what that group has committed, for one partition or (topic null) for all. The result has
+ * no topics if nothing is committed, and lives until the op's next request. */
+const group_offsets *group_fetch_await(struct node_op *op, struct slice topic, int32_t index);
 
-/* Runs `then` when the catalog has the topics of the offsets that were fetched. */
-void group_topics_refresh(struct node_op *op, void (*then)(struct node_op *op));
+/* Waits until the catalog has the topics of the offsets. */
+bool group_topics_refresh_await(struct node_op *op, const group_offsets *offsets);
 
 /* Fails the op, because a group's offsets cannot be set while it has members. */
 void group_refuse_members(struct node_op *op);
 
-/* Sets the start offsets of a share group to the op's file_offsets, or forgets them with -1.
- * Any other group is not found. Completes the op (fs/kinds/groups/group_share.c). */
-void share_start_set(struct node_op *op);
+struct file_offsets;
+
+/* Sets the start offsets of a share group, or forgets them with -1. Any other group is not found
+ * (fs/kinds/groups/group_share.c). */
+void share_start_set_await(struct node_op *op, const struct file_offsets *offsets);
 /* rmdir of a topic in a share group. */
 void share_topic_remove(struct node_op *op);
 
-/* DeleteGroups. `answered` finds the result in op->request.error. */
-void group_delete(struct node_op *op, struct slice name, void (*answered)(struct node_op *op));
+/* DeleteGroups. The result is in op->request.error. */
+bool group_delete_await(struct node_op *op, struct slice id);
 
 /* `ls .groups` (fs/kinds/groups/group_list.c). */
 void groups_list(struct node_op *op);
@@ -76,19 +82,14 @@ struct file_offsets {
     uint32_t count;
 };
 
-/* Runs `then` when the catalog has all partitions of the file. */
-void file_offsets_refresh(struct node_op *op, void (*then)(struct node_op *op));
-/* Lists those partitions without offsets. False: the op has failed. */
-bool file_offsets_begin(struct node_op *op);
-/* `answered` calls file_offsets_fetched, which lists them with their committed offsets. */
-void file_offsets_fetch(struct node_op *op, void (*answered)(struct node_op *op));
-bool file_offsets_fetched(struct node_op *op);
-/* The list lives as long as the op. */
-struct file_offsets *file_offsets_of(struct node_op *op);
+/* Lists the file's partitions in the procedure's arena. Their offsets are the committed ones if
+ * `with_committed` is set, and otherwise -1. */
+bool file_offsets_await(struct node_op *op, bool with_committed, struct file_offsets *ret_offsets);
 /* Adds "42" to an empty text, or for `all` "0:42 1:17". */
-void file_offsets_print(struct node_op *op, struct text *text);
+void file_offsets_print(const struct inode *file, const struct file_offsets *offsets,
+                        struct text *text);
 
-void offset_store(struct node_op *op); /* fs/kinds/groups/offset_store.c */
+void offset_store_await(struct node_op *op); /* fs/kinds/groups/offset_store.c */
 
 /* ---- empty groups that only this mount knows (fs/kinds/groups/group_made.c) ---- */
 

@@ -23,17 +23,7 @@ struct assignments {
     struct assigned *each;
     uint32_t count;
     uint32_t room;
-    uint32_t topics_written, lines_written;
 };
-
-static void assignments_done(void *state)
-{
-    struct assignments *all = state;
-    arena_done(&all->arena);
-}
-
-static const struct op_state_class assignments_class = {.size = sizeof(struct assignments),
-                                                        .done = assignments_done};
 
 static int compare_assigned(const void *left, const void *right)
 {
@@ -136,30 +126,29 @@ static void add_lag(const struct tree *tree, struct text *text, int64_t committe
     text_add(text, "\t%lld\t%lld", (long long)end, (long long)lag);
 }
 
-static void ends_known(struct node_op *op)
+static void lines_write_await(struct node_op *op, const group_offsets *offsets,
+                              const struct assignments *all)
 {
-    const group_offsets *offsets = group_fetched(op);
-    struct assignments *all = node_op_state(op, &assignments_class);
-    const struct client_stat *stat = leader_stats_of(op)->each + all->lines_written;
+    const struct client_stat *stat = leader_stats_of(op)->each;
     const int64_t *share_lag =
         offsets->topics_count == 0 ? NULL : client_group_share_lags(&op->request);
-    uint32_t turn_end =
-        all->lines_written + executor_turn_size(tree_executor(op->op.tree), TURN_LINES);
-    if (all->topics_written == 0)
-        text_add(&op->text, "topic\tpartition\tcommitted\tend\tlag\tmember\n");
-    while (all->topics_written < offsets->topics_count) {
-        if (all->lines_written >= turn_end) {
-            node_op_again(op, 0, ends_known);
-            return;
+    uint32_t turn_lines = executor_turn_size(tree_executor(op->op.tree), TURN_LINES);
+    uint32_t line = 0, turn_end = turn_lines;
+    text_add(&op->text, "topic\tpartition\tcommitted\tend\tlag\tmember\n");
+    for (uint32_t i = 0; i < offsets->topics_count; i++) {
+        if (line >= turn_end) {
+            if (!node_op_pause_await(op, 0))
+                return;
+            turn_end = line + turn_lines;
         }
-        const struct offset_fetch_response_topics *topic = &offsets->topics[all->topics_written++];
-        for (uint32_t k = 0; k < topic->partitions_count; k++, all->lines_written++) {
+        const struct offset_fetch_response_topics *topic = &offsets->topics[i];
+        for (uint32_t k = 0; k < topic->partitions_count; k++, line++) {
             int32_t index = topic->partitions[k].partition_index;
             int64_t committed = topic->partitions[k].committed_offset;
             text_add(&op->text, "%.*s\t%d\t%lld", SLICE_PRINT(topic->name), index,
                      (long long)committed);
             add_lag(op->op.tree, &op->text, committed, stat++,
-                    share_lag == NULL ? -1 : share_lag[all->lines_written]);
+                    share_lag == NULL ? -1 : share_lag[line]);
             add_members(&op->text, all,
                         (struct assigned){.topic = topic->name, .partition = index});
         }
@@ -169,17 +158,14 @@ static void ends_known(struct node_op *op)
 
 /* ---- requests ---- */
 
-static void offsets_known(struct node_op *op)
+static bool ends_await(struct node_op *op, const group_offsets *offsets)
 {
-    const group_offsets *offsets = group_fetched(op);
     uint32_t count = 0;
-    if (offsets == NULL)
-        return;
     for (uint32_t i = 0; i < offsets->topics_count; i++)
         count += offsets->topics[i].partitions_count;
     struct client_stats *stats = leader_stats_make(op, count);
     if (stats == NULL)
-        return;
+        return false;
     struct client_stat *stat = stats->each;
     for (uint32_t i = 0; i < offsets->topics_count; i++) {
         const struct offset_fetch_response_topics *topic = &offsets->topics[i];
@@ -192,37 +178,29 @@ static void offsets_known(struct node_op *op)
         }
     }
     stats->place_count = 1;
-    leader_stats_gather(op, group_read_wait_ms(op->op.tree), ends_known);
+    return leader_stats_await(op, group_read_wait_ms(op->op.tree));
 }
 
-static void offsets_fetched(struct node_op *op)
+static void lag_render_run(struct node_op *op)
 {
-    group_topics_refresh(op, offsets_known);
-}
-
-static void members_known(struct node_op *op)
-{
-    if (op->request.error != ERROR_NONE) {
-        node_op_done(op, op->request.error);
+    struct assignments all = {0};
+    const group_description *group = group_describe_await(op);
+    if (group == NULL)
         return;
-    }
-    struct assignments *all = node_op_state(op, &assignments_class);
-    if (all == NULL)
-        return;
-    if (assignments_read(all, client_group_description(&op->request)))
-        group_fetch(op, group_id_of(op->op.inode), SLICE_NULL, -1, offsets_fetched);
-    else
+    if (assignments_read(&all, group)) {
+        const group_offsets *offsets = group_fetch_await(op, SLICE_NULL, -1);
+        if (offsets != NULL && group_topics_refresh_await(op, offsets) && ends_await(op, offsets))
+            lines_write_await(op, offsets, &all);
+    } else {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
-}
-
-static void lag_render(struct node_op *op)
-{
-    group_look(op, group_id_of(op->op.inode), members_known);
+    }
+    arena_done(&all.arena);
 }
 
 const struct inode_class group_lag_class = {
     .name = "group-lag",
     .mode = S_IFREG | 0444,
     .file = &report_file_ops,
-    .render = lag_render,
+    .render_waits = true,
+    .render = lag_render_run,
 };

@@ -3,23 +3,11 @@
  */
 #include "client/group_list.h"
 
+#include "client/await.h"
 #include "fs/formats/name.h"
 #include "fs/kinds/groups/group_files.h"
 
 enum { REASON_TEXT_BYTES = 512 };
-
-static void list_cancel(void *state)
-{
-    client_group_list_cancel(state);
-}
-
-static void list_done(void *state)
-{
-    client_group_list_done(state);
-}
-
-static const struct op_state_class list_class = {
-    .size = sizeof(struct client_group_list), .cancel = list_cancel, .done = list_done};
 
 /* False: a node is missing and this one has no controller, so the list is of no use. */
 static bool note_missing(struct tree *tree, const struct client_group_list *list)
@@ -58,9 +46,8 @@ void groups_list_add(struct node_op *op, struct slice id)
         listing_add(&op->listing, true, name);
 }
 
-static void groups_listed(struct node_op *op)
+static void listing_answer(struct node_op *op, const struct client_group_list *list)
 {
-    const struct client_group_list *list = node_op_state(op, &list_class);
     if (list->error == ERROR_NONE && !note_missing(op->op.tree, list)) {
         node_op_fail(op, ERROR_REQUEST_TIMED_OUT,
                      "this node is cut off from the controller and from the group coordinators");
@@ -72,19 +59,20 @@ static void groups_listed(struct node_op *op)
     node_op_done(op, list->error);
 }
 
-static void nodes_known(struct node_op *op)
+static void groups_list_run(struct node_op *op)
 {
-    struct client_group_list *list = node_op_state(op, &list_class);
-    if (list == NULL)
+    struct tree *tree = op->op.tree;
+    struct client_group_list list = {0};
+    if (!node_op_refresh_await(op, FOREIGN_BROKERS, SLICE_EMPTY, REFRESH_LISTING_MS))
         return;
-    list->done = node_op_wake;
-    list->context = op;
-    node_op_wait(op, groups_listed);
-    client_group_list_start(list, op->op.tree->broker, node_op_user(op),
-                            group_read_wait_ms(op->op.tree));
+    (void)client_group_list_await(&op->procedure, &list, tree->broker, node_op_user(op),
+                                  group_read_wait_ms(tree));
+    if (!op->op.complete)
+        listing_answer(op, &list);
+    client_group_list_done(&list);
 }
 
 void groups_list(struct node_op *op)
 {
-    node_op_refresh(op, FOREIGN_BROKERS, SLICE_EMPTY, REFRESH_LISTING_MS, nodes_known);
+    node_op_spawn(op, groups_list_run);
 }

@@ -2,7 +2,6 @@
 /* .groups/GROUP/TOPIC/PARTITION: the committed offset, or the start offset of a share group. A file
  * is there when the group has committed an offset; writing to a new one commits the first. The
  * unlisted file `all` has the offsets of the whole topic. Writes are in offset_store.c. */
-#include "base/memory.h"
 #include "fs/formats/name.h"
 #include "fs/kinds/groups/group_files.h"
 #include "fs/kinds/work/worker.h"
@@ -13,76 +12,12 @@ enum { PARTITION_NAME_BYTES = 16, LIST_BYTES_MAX = 1 << 20 };
 
 /* ---- what is committed ---- */
 
-/* The committed offset, -1 when there is none. False: the op has failed. */
-static bool committed_of(struct node_op *op, int64_t *ret_offset)
+static void committed_copy(const group_offsets *fetched, struct slice name,
+                           struct file_offsets *offsets)
 {
-    const group_offsets *offsets = group_fetched(op);
-    if (offsets == NULL)
-        return false;
-    *ret_offset =
-        offsets->topics_count == 0 ? -1 : offsets->topics[0].partitions[0].committed_offset;
-    return true;
-}
-
-static void offsets_free(void *state)
-{
-    memory_free(((struct file_offsets *)state)->each);
-}
-
-struct file_offsets *file_offsets_of(struct node_op *op)
-{
-    static const struct op_state_class class = {.size = sizeof(struct file_offsets),
-                                                .done = offsets_free};
-    return node_op_state(op, &class);
-}
-
-bool file_offsets_begin(struct node_op *op)
-{
-    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
-    int32_t index = op->op.inode->index;
-    struct file_offsets *offsets = file_offsets_of(op);
-    if (offsets == NULL)
-        return false;
-    if (topic == NULL) {
-        node_op_done(op, ERROR_STALE);
-        return false;
-    }
-    memory_free(offsets->each);
-    offsets->count = index < 0 ? topic->partition_count : 1;
-    offsets->each = memory_allocate(offsets->count * sizeof *offsets->each);
-    if (offsets->each == NULL) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return false;
-    }
-    for (uint32_t i = 0; i < offsets->count; i++)
-        offsets->each[i] = (struct partition_offset){index < 0 ? (int32_t)i : index, -1};
-    return true;
-}
-
-void file_offsets_refresh(struct node_op *op, void (*then)(struct node_op *op))
-{
-    if (op->op.inode->index < 0)
-        node_op_refresh(op, FOREIGN_TOPIC, inode_name(op->op.inode->parent), REFRESH_ALWAYS, then);
-    else
-        then(op);
-}
-
-void file_offsets_fetch(struct node_op *op, void (*answered)(struct node_op *op))
-{
-    const struct inode *file = op->op.inode;
-    group_fetch(op, group_id_of(file), file->index < 0 ? SLICE_NULL : inode_name(file->parent),
-                file->index, answered);
-}
-
-bool file_offsets_fetched(struct node_op *op)
-{
-    const group_offsets *fetched = group_fetched(op);
-    if (fetched == NULL || !file_offsets_begin(op))
-        return false;
-    struct file_offsets *offsets = file_offsets_of(op);
     for (uint32_t i = 0; i < fetched->topics_count; i++) {
         const struct offset_fetch_response_topics *topic = &fetched->topics[i];
-        if (!slice_equals(topic->name, inode_name(op->op.inode->parent)))
+        if (!slice_equals(topic->name, name))
             continue;
         for (uint32_t k = 0; k < topic->partitions_count; k++) {
             int64_t place = (int64_t)topic->partitions[k].partition_index - offsets->each[0].index;
@@ -90,39 +25,55 @@ bool file_offsets_fetched(struct node_op *op)
                 offsets->each[place].offset = topic->partitions[k].committed_offset;
         }
     }
+}
+
+bool file_offsets_await(struct node_op *op, bool with_committed, struct file_offsets *ret_offsets)
+{
+    struct slice name = inode_name(op->op.inode->parent);
+    int32_t index = op->op.inode->index;
+    const group_offsets *fetched = NULL;
+    if (index < 0 && !node_op_refresh_await(op, FOREIGN_TOPIC, name, REFRESH_ALWAYS))
+        return false;
+    if (with_committed &&
+        (fetched = group_fetch_await(op, index < 0 ? SLICE_NULL : name, index)) == NULL)
+        return false;
+    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    if (topic == NULL) {
+        node_op_done(op, ERROR_STALE);
+        return false;
+    }
+    ret_offsets->count = index < 0 ? topic->partition_count : 1;
+    ret_offsets->each = node_op_allocate(op, ret_offsets->count, sizeof *ret_offsets->each);
+    if (ret_offsets->each == NULL)
+        return false;
+    for (uint32_t i = 0; i < ret_offsets->count; i++)
+        ret_offsets->each[i] = (struct partition_offset){index < 0 ? (int32_t)i : index, -1};
+    if (fetched != NULL)
+        committed_copy(fetched, name, ret_offsets);
     return true;
 }
 
-void file_offsets_print(struct node_op *op, struct text *text)
+void file_offsets_print(const struct inode *file, const struct file_offsets *offsets,
+                        struct text *text)
 {
-    const struct file_offsets *offsets = file_offsets_of(op);
     for (uint32_t i = 0; i < offsets->count; i++) {
         if (offsets->each[i].offset < 0)
             continue;
-        if (op->op.inode->index < 0)
+        if (file->index < 0)
             text_add(text, "%s%d:", text->size > 0 ? " " : "", offsets->each[i].index);
         text_add(text, "%lld", (long long)offsets->each[i].offset);
     }
 }
 
-static void offset_render_fetched(struct node_op *op)
+static void offset_render_run(struct node_op *op)
 {
-    if (!file_offsets_fetched(op))
+    struct file_offsets offsets;
+    if (!file_offsets_await(op, true, &offsets))
         return;
-    file_offsets_print(op, &op->text);
+    file_offsets_print(op->op.inode, &offsets, &op->text);
     if (op->text.size > 0)
         text_add(&op->text, "\n");
     node_op_done(op, ERROR_NONE);
-}
-
-static void offset_render_refreshed(struct node_op *op)
-{
-    file_offsets_fetch(op, offset_render_fetched);
-}
-
-static void offset_render(struct node_op *op)
-{
-    file_offsets_refresh(op, offset_render_refreshed);
 }
 
 /* The inode of `all` has the index -1. */
@@ -130,8 +81,9 @@ static const struct inode_class group_offset_class = {
     .name = "group-offset",
     .mode = S_IFREG | 0666,
     .file = &value_file_ops,
-    .render = offset_render,
-    .store = offset_store,
+    .render_waits = true,
+    .render = offset_render_run,
+    .store_await = offset_store_await,
     .value_bytes_max = LIST_BYTES_MAX,
 };
 
@@ -156,61 +108,50 @@ static bool partition_of(struct node_op *op, int32_t *ret_index)
     return false;
 }
 
-static void offset_found(struct node_op *op, int32_t index)
+static void offset_found(struct node_op *op)
 {
+    int32_t index;
+    if (!partition_of(op, &index))
+        return;
     struct inode_key key = {&group_offset_class, op->op.inode, NULL, index,
                             slice_of(op->name),  NULL};
     node_op_found(op, inode_get(&op->op.tree->inodes, &key));
 }
 
-static void group_topic_fetched(struct node_op *op)
+static void offset_lookup_run(struct node_op *op)
 {
     int32_t index;
-    int64_t offset;
-    if (!committed_of(op, &offset) || !partition_of(op, &index))
+    struct slice name = inode_name(op->op.inode);
+    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    if (topic != NULL && name_to_partition(op->name, &index) &&
+        (uint32_t)index >= topic->partition_count &&
+        !node_op_refresh_await(op, FOREIGN_TOPIC, name, REFRESH_ALWAYS))
         return;
-    if (offset >= 0)
-        offset_found(op, index);
+    if (!partition_of(op, &index))
+        return;
+    const group_offsets *offsets = group_fetch_await(op, name, index);
+    if (offsets == NULL)
+        return;
+    if (offsets->topics_count > 0 && offsets->topics[0].partitions[0].committed_offset >= 0)
+        offset_found(op);
     else
         node_op_done(op, ERROR_NOT_FOUND);
 }
 
-static void offset_lookup(struct node_op *op)
-{
-    int32_t index;
-    const struct inode *topic = op->op.inode;
-    if (!partition_of(op, &index))
-        return;
-    if (op->finds != NULL)
-        offset_found(op, index);
-    else
-        group_fetch(op, inode_name(topic->parent), inode_name(topic), index, group_topic_fetched);
-}
-
 static void group_topic_lookup(struct node_op *op)
 {
-    int32_t index;
     if (fixed_lookup(op, queue_files) || fixed_lookup(op, topic_entries))
         return;
-    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
-    if (topic != NULL && name_to_partition(op->name, &index) &&
-        (uint32_t)index >= topic->partition_count)
-        node_op_refresh(op, FOREIGN_TOPIC, slice_of(topic->name), REFRESH_ALWAYS, offset_lookup);
+    if (op->finds != NULL)
+        offset_found(op);
     else
-        offset_lookup(op);
+        node_op_spawn(op, offset_lookup_run);
 }
 
-static void group_topic_make_file(struct node_op *op)
-{
-    int32_t index;
-    if (partition_of(op, &index))
-        offset_found(op, index);
-}
-
-static void group_topic_list_fetched(struct node_op *op)
+static void group_topic_list_run(struct node_op *op)
 {
     char name[PARTITION_NAME_BYTES];
-    const group_offsets *offsets = group_fetched(op);
+    const group_offsets *offsets = group_fetch_await(op, SLICE_NULL, -1);
     if (offsets == NULL)
         return;
     for (uint32_t i = 0; i < offsets->topics_count; i++) {
@@ -227,7 +168,7 @@ static void group_topic_list_fetched(struct node_op *op)
 
 static void group_topic_list(struct node_op *op)
 {
-    group_fetch(op, inode_name(op->op.inode->parent), SLICE_NULL, -1, group_topic_list_fetched);
+    node_op_spawn(op, group_topic_list_run);
 }
 
 /* rm -r on a group, which is refused, would have taken its offsets on the way. */
@@ -244,6 +185,6 @@ const struct inode_class group_topic_class = {
     .alive = group_topic_alive,
     .lookup = group_topic_lookup,
     .list = group_topic_list,
-    .make_file = group_topic_make_file,
+    .make_file = offset_found,
     .remove_file = group_topic_remove_file,
 };

@@ -7,17 +7,19 @@
 
 enum { ATTEMPT_MIN_MS = 50, CUT_OFF_WAIT_MS = 2000 };
 
+/* It lasts for all requests of the op, and their callbacks use it. */
 struct coordinator_wait {
-    void (*answered)(struct node_op *op);
     int64_t cut_off_ms; /* Since when the node has no controller; 0: it has one. */
     bool is_cut_off;    /* The request was given up because the node is cut off. */
-    struct node_op *op; /* These four: see caller_ask. */
-    struct work work;
-    struct proc_question question;
+    pid_t caller;       /* These two: see caller_look. */
     bool may_write;
 };
 
-static const struct op_state_class wait_class = {.size = sizeof(struct coordinator_wait)};
+static struct coordinator_wait *wait_of(struct client_request *request)
+{
+    static const struct op_state_class class = {.size = sizeof(struct coordinator_wait)};
+    return node_op_state(container_of(request, struct node_op, request), &class);
+}
 
 struct slice group_id_of(const struct inode *inode)
 {
@@ -55,7 +57,7 @@ int64_t group_time_left_ms(struct node_op *op)
 static int64_t cut_off_left_ms(struct client_request *request)
 {
     struct node_op *op = container_of(request, struct node_op, request);
-    struct coordinator_wait *wait = request->context;
+    struct coordinator_wait *wait = wait_of(request);
     int64_t now_ms = executor_monotonic_ms(request->broker->executor);
     if (!tree_can(op->op.tree)->is_cut_off(request->broker) || op->op.complete || wait->may_write ||
         !only_reads(op)) {
@@ -80,7 +82,7 @@ static enum error attempt_limit(struct client_request *request, int32_t wait_ms)
 
 static bool should_retry(struct client_request *request, enum error error)
 {
-    struct coordinator_wait *wait = request->context;
+    struct coordinator_wait *wait = wait_of(request);
     wait->is_cut_off = error_is_retriable(error) && cut_off_left_ms(request) <= 0;
     return error_is_retriable(error) && !wait->is_cut_off;
 }
@@ -106,110 +108,87 @@ static void request_timed_out(struct node_op *op)
     text_done(&why);
 }
 
-static void reader_refuse(struct node_op *op)
-{
-    group_timed_out(op, "this node is cut off from the controller");
-}
-
-static void caller_look(struct work *work)
-{
-    struct coordinator_wait *wait = container_of(work, struct coordinator_wait, work);
-    wait->may_write = inspector_ask(&wait->question) != PROC_NO;
-}
-
-static void caller_looked(struct work *work)
-{
-    node_op_wake(container_of(work, struct coordinator_wait, work)->op);
-}
-
-static void caller_known(struct node_op *op)
-{
-    struct coordinator_wait *wait = op->request.context;
-    wait->is_cut_off = false;
-    if (wait->may_write)
-        group_send(op, wait->answered);
-    else
-        reader_refuse(op);
-}
-
 /* The kernel looks a path up before it opens, makes or removes it, and does not say which follows.
  * The caller's system call does. A caller that cannot be looked at may be a writer. */
-static void caller_ask(struct node_op *op)
+static void caller_look(void *context)
 {
-    struct coordinator_wait *wait = op->request.context;
-    wait->op = op;
-    wait->question = (struct proc_question){.topic = PROC_SYSTEM_CALL,
-                                            .thread = request_thread(op->op.tree, op->op.fuse)};
-    wait->work = (struct work){.run = caller_look, .done = caller_looked};
-    node_op_wait(op, caller_known);
-    executor_work(tree_executor(op->op.tree), &wait->work);
+    struct coordinator_wait *wait = context;
+    struct proc_question question = {.topic = PROC_SYSTEM_CALL, .thread = wait->caller};
+    wait->may_write = inspector_ask(&question) != PROC_NO;
 }
 
-static void request_ended(struct node_op *op)
+bool group_send_await(struct node_op *op)
 {
-    const struct coordinator_wait *wait = op->request.context;
-    made_group_answer(op->op.tree, &op->request);
-    if (wait->is_cut_off && op->op.verb == NULL && op->op.fuse != NULL)
-        caller_ask(op);
-    else if (wait->is_cut_off)
-        reader_refuse(op);
+    struct coordinator_wait *wait = wait_of(&op->request);
+    if (wait == NULL)
+        return false;
+    op->request.prepare = attempt_limit;
+    op->request.should_retry = should_retry;
+    do {
+        wait->is_cut_off = false;
+        if (!node_op_send_await(op, group_time_left_ms(op)))
+            return false;
+        made_group_answer(op->op.tree, &op->request);
+        if (wait->is_cut_off && op->op.verb == NULL && op->op.fuse != NULL) {
+            wait->caller = request_thread(op->op.tree, op->op.fuse);
+            if (work_await(&op->procedure, WORK_REQUEST, caller_look, wait) != ERROR_NONE)
+                return false;
+        }
+    } while (wait->is_cut_off && wait->may_write);
+    if (wait->is_cut_off)
+        group_timed_out(op, "this node is cut off from the controller");
     else if (op->request.timed_out)
         request_timed_out(op);
     else if (op->request.error == ERROR_UNSUPPORTED_VERSION && op->request.response == NULL)
         node_op_fail(op, ERROR_UNSUPPORTED_VERSION,
                      "the group's coordinator is too old: it has no request %s",
                      op->request.api->name);
-    else
-        wait->answered(op);
-}
-
-void group_send(struct node_op *op, void (*answered)(struct node_op *op))
-{
-    struct coordinator_wait *wait = node_op_state(op, &wait_class);
-    if (wait == NULL)
-        return;
-    wait->answered = answered;
-    op->request.context = wait;
-    op->request.prepare = attempt_limit;
-    op->request.should_retry = should_retry;
-    node_op_send(op, group_time_left_ms(op), request_ended);
+    return !op->op.complete;
 }
 
 /* Reading must not create the topic of the groups. Without that topic there is no group. */
-static void send_if_groups_exist(struct node_op *op, void (*answered)(struct node_op *op))
+static bool read_send_await(struct node_op *op)
 {
-    if (client_groups_exist(op->op.tree->broker)) {
-        group_send(op, answered);
-        return;
-    }
+    if (client_groups_exist(op->op.tree->broker))
+        return group_send_await(op);
     op->request.error = ERROR_GROUP_ID_NOT_FOUND;
-    answered(op);
+    return true;
 }
 
-void group_look(struct node_op *op, struct slice id, void (*answered)(struct node_op *op))
+bool group_look_await(struct node_op *op, struct slice id)
 {
-    if (!node_op_request(op, API_DESCRIBE_GROUPS, DESCRIBE_GROUPS_VERSION))
-        return;
+    if (node_op_request(op, API_DESCRIBE_GROUPS, DESCRIBE_GROUPS_VERSION) == NULL)
+        return false;
     if (client_group_describe_fill(&op->request, id))
-        send_if_groups_exist(op, answered);
-    else
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return read_send_await(op);
+    node_op_done(op, ERROR_OUT_OF_MEMORY);
+    return false;
 }
 
-void group_fetch(struct node_op *op, struct slice id, struct slice topic, int32_t index,
-                 void (*answered)(struct node_op *op))
+enum error group_look_error(const struct node_op *op)
 {
-    if (!node_op_request(op, API_OFFSET_FETCH, OFFSET_FETCH_VERSION))
-        return;
-    if (client_group_positions_fill(&op->request, id, topic, index))
-        send_if_groups_exist(op, answered);
-    else
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    return op->request.error == ERROR_TOPIC_AUTHORIZATION_FAILED ? ERROR_NONE : op->request.error;
 }
 
-const group_offsets *group_fetched(struct node_op *op)
+const group_description *group_describe_await(struct node_op *op)
+{
+    if (!group_look_await(op, group_id_of(op->op.inode)))
+        return NULL;
+    if (op->request.error == ERROR_NONE)
+        return client_group_description(&op->request);
+    node_op_done(op, op->request.error);
+    return NULL;
+}
+
+const group_offsets *group_fetch_await(struct node_op *op, struct slice topic, int32_t index)
 {
     static const group_offsets nothing;
+    if (node_op_request(op, API_OFFSET_FETCH, OFFSET_FETCH_VERSION) == NULL)
+        return NULL;
+    if (!client_group_positions_fill(&op->request, group_id_of(op->op.inode), topic, index))
+        op->request.error = ERROR_OUT_OF_MEMORY;
+    else if (!read_send_await(op))
+        return NULL;
     if (op->request.error == ERROR_NONE)
         return client_group_offsets(&op->request);
     if (op->request.error == ERROR_GROUP_ID_NOT_FOUND)
@@ -218,13 +197,10 @@ const group_offsets *group_fetched(struct node_op *op)
     return NULL;
 }
 
-void group_topics_refresh(struct node_op *op, void (*then)(struct node_op *op))
+bool group_topics_refresh_await(struct node_op *op, const group_offsets *offsets)
 {
-    const group_offsets *offsets = group_fetched(op);
     struct slice name = SLICE_NULL;
     uint32_t lacking = 0;
-    if (offsets == NULL)
-        return;
     for (uint32_t i = 0; i < offsets->topics_count; i++) {
         const struct offset_fetch_response_topics *topic = &offsets->topics[i];
         const struct catalog_topic *known =
@@ -235,10 +211,7 @@ void group_topics_refresh(struct node_op *op, void (*then)(struct node_op *op))
         name = is_known ? name : topic->name;
         lacking += !is_known;
     }
-    if (lacking == 0)
-        then(op);
-    else if (lacking == 1 && topic_name_valid(name))
-        node_op_refresh(op, FOREIGN_TOPIC, name, REFRESH_ALWAYS, then);
-    else
-        node_op_refresh(op, FOREIGN_TOPICS, SLICE_EMPTY, REFRESH_ALWAYS, then);
+    if (lacking == 1 && topic_name_valid(name))
+        return node_op_refresh_await(op, FOREIGN_TOPIC, name, REFRESH_ALWAYS);
+    return lacking == 0 || node_op_refresh_await(op, FOREIGN_TOPICS, SLICE_EMPTY, REFRESH_ALWAYS);
 }

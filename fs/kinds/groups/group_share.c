@@ -6,15 +6,11 @@
 #include "wire/api_alter_share_group_offsets.h"
 #include "wire/api_delete_share_group_offsets.h"
 
-/* After group_look. The user may be allowed this topic and not the group's others. */
-static enum error look_error(const struct node_op *op)
+static void change_send_await(struct node_op *op)
 {
-    enum error error = op->request.error;
-    return error == ERROR_TOPIC_AUTHORIZATION_FAILED ? ERROR_NONE : error;
-}
-
-static void changed(struct node_op *op)
-{
+    op->request.target = client_to_group(group_id_of(op->op.inode));
+    if (!group_send_await(op))
+        return;
     if (op->request.error == ERROR_NON_EMPTY_GROUP)
         group_refuse_members(op);
     else
@@ -28,7 +24,8 @@ static enum error alteration_error(struct client_request *request)
     const struct alter_share_group_offsets_response *response = request->response;
     if (response->error_code != 0)
         return error_from_kafka(response->error_code);
-    uint32_t count = file_offsets_of(container_of(request, struct node_op, request))->count;
+    const struct alter_share_group_offsets_request *body = request->body;
+    uint32_t count = body->topics[0].partitions_count;
     if (response->responses_count != 1 || response->responses[0].partitions_count != count)
         return ERROR_NETWORK;
     enum error error = ERROR_NONE;
@@ -37,44 +34,31 @@ static enum error alteration_error(struct client_request *request)
     return error;
 }
 
-static void start_looked(struct node_op *op)
+void share_start_set_await(struct node_op *op, const struct file_offsets *offsets)
 {
-    const struct inode *topic = op->op.inode->parent;
-    enum error error = look_error(op);
+    if (!group_look_await(op, group_id_of(op->op.inode)))
+        return;
+    enum error error = group_look_error(op);
     if (error != ERROR_NONE || client_group_type(&op->request) != GROUP_SHARE) {
         node_op_done(op, error == ERROR_NONE ? ERROR_GROUP_ID_NOT_FOUND : error);
         return;
     }
-    if (!node_op_request(op, API_ALTER_SHARE_GROUP_OFFSETS, 0))
+    struct alter_share_group_offsets_request *body =
+        node_op_request(op, API_ALTER_SHARE_GROUP_OFFSETS, 0);
+    struct alter_share_group_offsets_request_topic topic = {
+        .topic_name = inode_name(op->op.inode->parent), .partitions_count = offsets->count};
+    if (body == NULL ||
+        (topic.partitions = node_op_allocate(op, offsets->count, sizeof *topic.partitions)) == NULL)
         return;
-    struct arena *arena = &op->request.arena;
-    struct alter_share_group_offsets_request *body = op->request.body;
-    const struct file_offsets *offsets = file_offsets_of(op);
-    struct alter_share_group_offsets_request_partition *partitions =
-        arena_allocate_array(arena, offsets->count, sizeof *partitions);
-    struct slice name = arena_copy(arena, inode_name(topic));
-    body->topics = arena_allocate(arena, sizeof *body->topics);
-    body->group_id = arena_copy(arena, group_id_of(topic));
-    if (partitions == NULL || body->topics == NULL || slice_is_null(name) ||
-        slice_is_null(body->group_id)) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
     for (uint32_t i = 0; i < offsets->count; i++) {
-        partitions[i].partition_index = offsets->each[i].index;
-        partitions[i].start_offset = offsets->each[i].offset;
+        topic.partitions[i].partition_index = offsets->each[i].index;
+        topic.partitions[i].start_offset = offsets->each[i].offset;
     }
-    body->topics[0] = (struct alter_share_group_offsets_request_topic){
-        .topic_name = name, .partitions = partitions, .partitions_count = offsets->count};
+    body->group_id = group_id_of(op->op.inode);
+    body->topics = &topic;
     body->topics_count = 1;
-    op->request.target = client_to_group(body->group_id);
     op->request.error_of = alteration_error;
-    group_send(op, changed);
-}
-
-void share_start_set(struct node_op *op)
-{
-    group_look(op, group_id_of(op->op.inode), start_looked);
+    change_send_await(op);
 }
 
 /* ---- deleting ---- */
@@ -91,10 +75,12 @@ static enum error deletion_error(struct client_request *request)
     return error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_NONE : error;
 }
 
-static void topic_looked(struct node_op *op)
+static void topic_remove_run(struct node_op *op)
 {
     char name[FILE_NAME_BYTES_MAX + 1];
-    enum error error = look_error(op);
+    if (!group_look_await(op, group_id_of(op->op.inode)))
+        return;
+    enum error error = group_look_error(op);
     if (error != ERROR_NONE) {
         node_op_done(op, error);
         return;
@@ -105,25 +91,19 @@ static void topic_looked(struct node_op *op)
                      ".groups/GROUP/TOPIC/all forgets the offsets of this one");
         return;
     }
-    if (!node_op_request(op, API_DELETE_SHARE_GROUP_OFFSETS, 0))
+    struct delete_share_group_offsets_request_topic topic = {.topic_name = slice_of(name)};
+    struct delete_share_group_offsets_request *body =
+        node_op_request(op, API_DELETE_SHARE_GROUP_OFFSETS, 0);
+    if (body == NULL)
         return;
-    struct arena *arena = &op->request.arena;
-    struct delete_share_group_offsets_request *body = op->request.body;
-    struct slice topic = arena_copy(arena, slice_of(name));
-    body->topics = arena_allocate(arena, sizeof *body->topics);
-    body->group_id = arena_copy(arena, group_id_of(op->op.inode));
-    if (body->topics == NULL || slice_is_null(topic) || slice_is_null(body->group_id)) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    body->topics[0].topic_name = topic;
+    body->group_id = group_id_of(op->op.inode);
+    body->topics = &topic;
     body->topics_count = 1;
-    op->request.target = client_to_group(body->group_id);
     op->request.error_of = deletion_error;
-    group_send(op, changed);
+    change_send_await(op);
 }
 
 void share_topic_remove(struct node_op *op)
 {
-    group_look(op, group_id_of(op->op.inode), topic_looked);
+    node_op_spawn(op, topic_remove_run);
 }

@@ -11,24 +11,15 @@ enum { DELETE_GROUPS_VERSION = 2, OFFSET_COMMIT_VERSION = 9 };
 
 /* ---- .groups/GROUP/.state, .members, .coordinator ---- */
 
-/* NULL: the request has failed, and the op is complete. */
-static const group_description *description_of(struct node_op *op)
-{
-    if (op->request.error == ERROR_NONE)
-        return client_group_description(&op->request);
-    node_op_done(op, op->request.error);
-    return NULL;
-}
-
 static void add_escaped(struct text *text, struct slice value)
 {
     char shown[256];
     text_add(text, "%s", report_escape(value.data, value.size, shown, sizeof shown));
 }
 
-static void state_looked(struct node_op *op)
+static void state_render_run(struct node_op *op)
 {
-    const group_description *group = description_of(op);
+    const group_description *group = group_describe_await(op);
     if (group == NULL)
         return;
     text_add(&op->text, "state\tprotocol-type\tprotocol\tcoordinator\tmembers\n");
@@ -41,14 +32,9 @@ static void state_looked(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
-static void state_render(struct node_op *op)
+static void members_render_run(struct node_op *op)
 {
-    group_look(op, group_id_of(op->op.inode), state_looked);
-}
-
-static void members_looked(struct node_op *op)
-{
-    const group_description *group = description_of(op);
+    const group_description *group = group_describe_await(op);
     if (group == NULL)
         return;
     text_add(&op->text, "member\tinstance\tclient\thost\n");
@@ -65,14 +51,9 @@ static void members_looked(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
-static void members_render(struct node_op *op)
+static void protocol_render_run(struct node_op *op)
 {
-    group_look(op, group_id_of(op->op.inode), members_looked);
-}
-
-static void protocol_looked(struct node_op *op)
-{
-    const group_description *group = description_of(op);
+    const group_description *group = group_describe_await(op);
     if (group == NULL)
         return;
     add_escaped(&op->text, group->protocol_data);
@@ -80,13 +61,12 @@ static void protocol_looked(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
-static void protocol_render(struct node_op *op)
+/* A coordinator that the catalog does not name is known only after a request to it. */
+static void coordinator_render_run(struct node_op *op)
 {
-    group_look(op, group_id_of(op->op.inode), protocol_looked);
-}
-
-static void coordinator_known(struct node_op *op)
-{
+    if (!client_backend(op->op.tree->broker)->sees_internal_topics &&
+        !group_look_await(op, group_id_of(op->op.inode)))
+        return;
     struct client_route route; /* -1 without a coordinator. */
     struct client_target target = client_to_group(group_id_of(op->op.inode));
     (void)client_target_find(op->op.tree->broker, &target, &route);
@@ -94,38 +74,33 @@ static void coordinator_known(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
-/* A coordinator that the catalog does not name is known only after a request to it. */
-static void coordinator_render(struct node_op *op)
-{
-    if (!client_backend(op->op.tree->broker)->sees_internal_topics)
-        group_look(op, group_id_of(op->op.inode), coordinator_known);
-    else
-        coordinator_known(op);
-}
-
 static const struct inode_class state_class = {
     .name = "group-state",
     .mode = S_IFREG | 0444,
     .file = &report_file_ops,
-    .render = state_render,
+    .render_waits = true,
+    .render = state_render_run,
 };
 static const struct inode_class members_class = {
     .name = "group-members",
     .mode = S_IFREG | 0444,
     .file = &report_file_ops,
-    .render = members_render,
+    .render_waits = true,
+    .render = members_render_run,
 };
 static const struct inode_class protocol_class = {
     .name = "group-protocol",
     .mode = S_IFREG | 0444,
     .file = &report_file_ops,
-    .render = protocol_render,
+    .render_waits = true,
+    .render = protocol_render_run,
 };
 static const struct inode_class coordinator_class = {
     .name = "group-coordinator",
     .mode = S_IFREG | 0444,
     .file = &report_file_ops,
-    .render = coordinator_render,
+    .render_waits = true,
+    .render = coordinator_render_run,
 };
 
 /* ---- .groups/GROUP/ ---- */
@@ -200,10 +175,10 @@ static void list_topic(struct node_op *op, struct slice topic)
         listing_add(&op->listing, true, name);
 }
 
-static void group_list_topics(struct node_op *op)
+static void group_list_run(struct node_op *op)
 {
-    const group_offsets *offsets = group_fetched(op);
-    if (offsets == NULL)
+    const group_offsets *offsets = group_fetch_await(op, SLICE_NULL, -1);
+    if (offsets == NULL || !group_topics_refresh_await(op, offsets))
         return;
     for (uint32_t i = 0; i < offsets->topics_count; i++)
         list_topic(op, offsets->topics[i].name);
@@ -211,14 +186,9 @@ static void group_list_topics(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
-static void group_list_fetched(struct node_op *op)
-{
-    group_topics_refresh(op, group_list_topics);
-}
-
 static void group_list(struct node_op *op)
 {
-    group_fetch(op, inode_name(op->op.inode), SLICE_NULL, -1, group_list_fetched);
+    node_op_spawn(op, group_list_run);
 }
 
 const struct inode_class group_class = {
@@ -247,24 +217,25 @@ static bool group_id_parse(struct node_op *op, enum error error,
 }
 
 /* `maker`: the thread that has just made it, else 0. */
-static void group_found(struct node_op *op, pid_t maker)
+static void group_found(struct node_op *op, struct slice id, pid_t maker)
 {
-    char id[FILE_NAME_BYTES_MAX + 1];
-    struct slice name;
-    if (!group_id_parse(op, ERROR_NOT_FOUND, id, &name))
-        return;
-    struct inode_key key = {&group_class, op->op.inode, NULL, -1, name, op->name};
+    struct inode_key key = {&group_class, op->op.inode, NULL, -1, id, op->name};
     struct inode *group = inode_get(&op->op.tree->inodes, &key);
     if (group != NULL && maker != 0)
         atomic_store(&group->maker, maker);
     node_op_found(op, group);
 }
 
-static void groups_looked(struct node_op *op)
+static void groups_lookup_run(struct node_op *op)
 {
-    /* The user may still use the group's other topics. */
-    if (op->request.error == ERROR_TOPIC_AUTHORIZATION_FAILED || description_of(op) != NULL)
-        group_found(op, 0);
+    char id[FILE_NAME_BYTES_MAX + 1];
+    struct slice name;
+    if (!group_id_parse(op, ERROR_NOT_FOUND, id, &name) || !group_look_await(op, name))
+        return;
+    if (group_look_error(op) == ERROR_NONE)
+        group_found(op, name, 0);
+    else
+        node_op_done(op, op->request.error);
 }
 
 static void groups_lookup(struct node_op *op)
@@ -276,75 +247,74 @@ static void groups_lookup(struct node_op *op)
         return;
     /* Over a slow link a description would cost each `echo ID > ack` up to three round trips. */
     if (op->finds != NULL || (!tree_can(tree)->has_fast_link && workers_are_in_group(tree, name)))
-        group_found(op, 0);
+        group_found(op, name, 0);
     else
-        group_look(op, name, groups_looked);
+        node_op_spawn(op, groups_lookup_run);
 }
 
 /* ---- mkdir ---- */
 
-enum { MAKING = 1, MAKE_AGAIN_MS = 50 }; /* op->number: a commit was sent. */
+enum { MAKE_AGAIN_MS = 50 };
 
-static void group_make(struct node_op *op);
-
-static void group_make_here(struct node_op *op)
+/* A commit of nothing makes the group. Its answer has no place for an error, so the group is looked
+ * at again. */
+static bool empty_commit_await(struct node_op *op, struct slice id)
 {
-    if (made_group_add(op, op->request.target.key))
-        group_found(op, op->thread);
+    struct offset_commit_request *body =
+        node_op_request(op, API_OFFSET_COMMIT, OFFSET_COMMIT_VERSION);
+    if (body == NULL)
+        return false;
+    body->group_id = id;
+    body->member_id = SLICE_EMPTY;
+    body->topics = WIRE_EMPTY;
+    op->request.target = client_to_group(id);
+    return group_send_await(op) && group_look_await(op, id);
 }
 
-static void groups_make_looked(struct node_op *op)
+static bool missing_group_make_await(struct node_op *op, struct slice id)
 {
-    enum error error = op->request.error;
-    if (error == ERROR_TOPIC_AUTHORIZATION_FAILED)
-        error = ERROR_NONE;
+    while (empty_commit_await(op, id)) {
+        enum error error = group_look_error(op);
+        if (error == ERROR_NONE)
+            return true;
+        if (error != ERROR_GROUP_ID_NOT_FOUND)
+            node_op_done(op, error);
+        else if (!tree_can(op->op.tree)->keeps_empty_groups)
+            return made_group_add(op, id);
+        else if (group_time_left_ms(op) <= 0)
+            group_timed_out(op, error_text(ERROR_NOT_COORDINATOR));
+        /* The coordinator was loading, or has moved. */
+        if (op->op.complete || !node_op_pause_await(op, MAKE_AGAIN_MS))
+            break;
+    }
+    return false;
+}
+
+static void group_make_run(struct node_op *op)
+{
+    char id[FILE_NAME_BYTES_MAX + 1];
+    struct slice name;
+    if (!group_id_parse(op, ERROR_INVALID_GROUP_ID, id, &name))
+        return;
+    if (name.size == 0) {
+        node_op_fail(op, ERROR_INVALID_GROUP_ID, "the empty group id cannot be used");
+        return;
+    }
+    if (!group_look_await(op, name))
+        return;
+    enum error error = group_look_error(op);
     /* The kernel repeats a request that the program before may have carried out. */
-    if (error == ERROR_NONE && (op->number == MAKING || op->op.is_again))
-        group_found(op, op->thread);
-    else if (error != ERROR_GROUP_ID_NOT_FOUND)
-        node_op_done(op, error == ERROR_NONE ? ERROR_EXISTS : error);
-    else if (op->number != MAKING)
-        group_make(op);
-    else if (!tree_can(op->op.tree)->keeps_empty_groups)
-        group_make_here(op);
-    else if (group_time_left_ms(op) > 0) /* The coordinator was loading, or has moved. */
-        node_op_again(op, MAKE_AGAIN_MS, group_make);
-    else
-        group_timed_out(op, error_text(ERROR_NOT_COORDINATOR));
+    if (error == ERROR_NONE && !op->op.is_again)
+        node_op_done(op, ERROR_EXISTS);
+    else if (error != ERROR_NONE && error != ERROR_GROUP_ID_NOT_FOUND)
+        node_op_done(op, error);
+    else if (error == ERROR_NONE || missing_group_make_await(op, name))
+        group_found(op, name, op->thread);
 }
 
 static void groups_make_directory(struct node_op *op)
 {
-    char id[FILE_NAME_BYTES_MAX + 1];
-    struct slice name;
-    if (!group_id_parse(op, ERROR_INVALID_GROUP_ID, id, &name))
-        return;
-    if (name.size == 0)
-        node_op_fail(op, ERROR_INVALID_GROUP_ID, "the empty group id cannot be used");
-    else
-        group_look(op, name, groups_make_looked);
-}
-
-/* A commit of nothing makes the group. Its answer has no place for an error, so the group is looked
- * at again. */
-static void group_make(struct node_op *op)
-{
-    char id[FILE_NAME_BYTES_MAX + 1];
-    struct slice name;
-    if (!group_id_parse(op, ERROR_INVALID_GROUP_ID, id, &name))
-        return;
-    if (!node_op_request(op, API_OFFSET_COMMIT, OFFSET_COMMIT_VERSION))
-        return;
-    struct offset_commit_request *body = op->request.body;
-    body->group_id = arena_copy(&op->request.arena, name);
-    body->member_id = SLICE_EMPTY;
-    body->topics = WIRE_EMPTY;
-    op->request.target = client_to_group(body->group_id);
-    op->number = MAKING;
-    if (slice_is_null(body->group_id))
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-    else
-        group_send(op, groups_make_directory);
+    node_op_spawn(op, group_make_run);
 }
 
 /* ---- rmdir ---- */
@@ -359,41 +329,35 @@ static enum error deletion_error(struct client_request *request)
     return error == ERROR_GROUP_ID_NOT_FOUND && request->maybe_applied ? ERROR_NONE : error;
 }
 
-static void group_deleted(struct node_op *op)
+bool group_delete_await(struct node_op *op, struct slice id)
 {
-    node_op_done(op, op->request.error);
-}
-
-void group_delete(struct node_op *op, struct slice name, void (*answered)(struct node_op *op))
-{
-    if (!node_op_request(op, API_DELETE_GROUPS, DELETE_GROUPS_VERSION))
-        return;
-    struct arena *arena = &op->request.arena;
-    struct delete_groups_request *body = op->request.body;
-    body->groups_names = arena_allocate_array(arena, 1, sizeof body->groups_names[0]);
-    struct slice copy = arena_copy(arena, name);
-    if (body->groups_names == NULL || slice_is_null(copy)) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    body->groups_names[0] = copy;
+    struct delete_groups_request *body =
+        node_op_request(op, API_DELETE_GROUPS, DELETE_GROUPS_VERSION);
+    if (body == NULL)
+        return false;
+    body->groups_names = &id;
     body->groups_names_count = 1;
-    op->request.target = client_to_group(copy);
+    op->request.target = client_to_group(id);
     op->request.error_of = deletion_error;
-    group_send(op, answered);
+    return group_send_await(op);
 }
 
 /* EBUSY while the group has members. */
-static void groups_remove_directory(struct node_op *op)
+static void group_remove_run(struct node_op *op)
 {
     char id[FILE_NAME_BYTES_MAX + 1];
     struct slice name;
     if (!group_id_parse(op, ERROR_NOT_FOUND, id, &name))
         return;
-    if (client_groups_exist(op->op.tree->broker))
-        group_delete(op, name, group_deleted);
-    else
+    if (!client_groups_exist(op->op.tree->broker))
         node_op_done(op, ERROR_GROUP_ID_NOT_FOUND);
+    else if (group_delete_await(op, name))
+        node_op_done(op, op->request.error);
+}
+
+static void groups_remove_directory(struct node_op *op)
+{
+    node_op_spawn(op, group_remove_run);
 }
 
 const struct inode_class groups_class = {

@@ -23,7 +23,8 @@ void group_refuse_members(struct node_op *op)
 static enum error commit_error(struct client_request *request)
 {
     const struct offset_commit_response *response = request->response;
-    uint32_t count = file_offsets_of(container_of(request, struct node_op, request))->count;
+    const struct offset_commit_request *body = request->body;
+    uint32_t count = body->topics[0].partitions_count;
     if (response->topics_count != 1 || response->topics[0].partitions_count != count)
         return ERROR_NETWORK;
     enum error error = ERROR_NONE;
@@ -32,21 +33,50 @@ static enum error commit_error(struct client_request *request)
     return error;
 }
 
-static void offset_committed(struct node_op *op)
+/* With op->only_checks it only has the rights checked. A coordinator checks them first, and then
+ * refuses the commit of a member that it does not know. */
+static bool commit_send_await(struct node_op *op, const struct file_offsets *offsets)
 {
-    enum error error = op->request.error;
-    if (error == ERROR_UNKNOWN_MEMBER_ID || error == ERROR_ILLEGAL_GENERATION ||
-        error == ERROR_REBALANCE_IN_PROGRESS)
-        group_refuse_members(op);
-    else if (error == ERROR_GROUP_ID_NOT_FOUND) /* A commit makes a group that is really missing. */
-        share_start_set(op);
-    else
-        node_op_done(op, error);
+    struct offset_commit_request *body =
+        node_op_request(op, API_OFFSET_COMMIT, OFFSET_COMMIT_VERSION);
+    struct offset_commit_request_topic topic = {.name = inode_name(op->op.inode->parent),
+                                                .partitions_count = offsets->count};
+    if (body == NULL ||
+        (topic.partitions = node_op_allocate(op, offsets->count, sizeof *topic.partitions)) == NULL)
+        return false;
+    for (uint32_t i = 0; i < offsets->count; i++) {
+        offset_commit_request_partition_init(&topic.partitions[i]);
+        topic.partitions[i].partition_index = offsets->each[i].index;
+        topic.partitions[i].committed_offset = offsets->each[i].offset;
+        topic.partitions[i].committed_metadata = SLICE_EMPTY;
+    }
+    body->group_id = group_id_of(op->op.inode);
+    body->member_id = SLICE_EMPTY;
+    body->topics = &topic;
+    body->topics_count = 1;
+    if (op->only_checks) {
+        body->member_id = slice_of("topicfs-mount-checks-its-rights");
+        body->generation_id_or_member_epoch = INT32_MAX;
+    }
+    op->request.target = client_to_group(body->group_id);
+    op->request.error_of = commit_error;
+    return group_send_await(op);
 }
 
-/* A commit would be refused while the group has members. */
-static void offset_check_looked(struct node_op *op)
+/* A commit would be refused without the rights, and while the group has members. */
+static void commit_check_await(struct node_op *op, const struct file_offsets *offsets)
 {
+    if (!tree_can(op->op.tree)->checks_rights) {
+        if (!commit_send_await(op, offsets))
+            return;
+        if (op->request.error == ERROR_GROUP_AUTHORIZATION_FAILED ||
+            op->request.error == ERROR_TOPIC_AUTHORIZATION_FAILED) {
+            node_op_done(op, op->request.error);
+            return;
+        }
+    }
+    if (!group_look_await(op, group_id_of(op->op.inode)))
+        return;
     enum error error = op->request.error;
     if (error == ERROR_NONE && client_group_description(&op->request)->members_count > 0)
         group_refuse_members(op);
@@ -54,58 +84,25 @@ static void offset_check_looked(struct node_op *op)
         node_op_done(op, error == ERROR_GROUP_ID_NOT_FOUND ? ERROR_NONE : error);
 }
 
-static void offset_rights_checked(struct node_op *op)
+static void commit_await(struct node_op *op, const struct file_offsets *offsets)
 {
-    enum error error = op->request.error;
-    if (error == ERROR_GROUP_AUTHORIZATION_FAILED || error == ERROR_TOPIC_AUTHORIZATION_FAILED)
-        node_op_done(op, error);
-    else
-        group_look(op, group_id_of(op->op.inode), offset_check_looked);
-}
-
-static void offset_commit(struct node_op *op)
-{
-    const struct inode *topic = op->op.inode->parent;
-    if (op->only_checks && tree_can(op->op.tree)->checks_rights) {
-        group_look(op, inode_name(topic->parent), offset_check_looked);
-        return;
-    }
-    if (!node_op_request(op, API_OFFSET_COMMIT, OFFSET_COMMIT_VERSION))
-        return;
-    struct arena *arena = &op->request.arena;
-    struct offset_commit_request *body = op->request.body;
-    body->topics = arena_allocate_array(arena, 1, sizeof body->topics[0]);
-    const struct file_offsets *offsets = file_offsets_of(op);
-    struct offset_commit_request_partition *partitions =
-        arena_allocate_array(arena, offsets->count, sizeof *partitions);
-    body->group_id = arena_copy(arena, inode_name(topic->parent));
-    struct slice name = arena_copy(arena, inode_name(topic));
-    if (body->topics == NULL || partitions == NULL || slice_is_null(body->group_id) ||
-        slice_is_null(name)) {
+    struct text numbers = {0};
+    file_offsets_print(op->op.inode, offsets, &numbers);
+    if (numbers.failed)
         node_op_done(op, ERROR_OUT_OF_MEMORY);
+    else /* A step such as +1 would be taken again by the next program. */
+        value_resolve(op, slice_from(numbers.bytes, numbers.size));
+    text_done(&numbers);
+    if (op->op.complete || !commit_send_await(op, offsets))
         return;
-    }
-    offset_commit_request_topic_init(&body->topics[0]);
-    for (uint32_t i = 0; i < offsets->count; i++) {
-        offset_commit_request_partition_init(&partitions[i]);
-        partitions[i].partition_index = offsets->each[i].index;
-        partitions[i].committed_offset = offsets->each[i].offset;
-        partitions[i].committed_metadata = SLICE_EMPTY;
-    }
-    body->member_id = SLICE_EMPTY;
-    body->topics[0].name = name;
-    body->topics[0].partitions = partitions;
-    body->topics[0].partitions_count = offsets->count;
-    body->topics_count = 1;
-    op->request.target = client_to_group(body->group_id);
-    op->request.error_of = commit_error;
-    /* No guard has checked the rights. A coordinator checks them first, and then
-     * refuses the commit of a member that it does not know. */
-    if (op->only_checks) {
-        body->member_id = slice_of("topicfs-mount-checks-its-rights");
-        body->generation_id_or_member_epoch = INT32_MAX;
-    }
-    group_send(op, op->only_checks ? offset_rights_checked : offset_committed);
+    enum error error = op->request.error;
+    if (error == ERROR_UNKNOWN_MEMBER_ID || error == ERROR_ILLEGAL_GENERATION ||
+        error == ERROR_REBALANCE_IN_PROGRESS)
+        group_refuse_members(op);
+    else if (error == ERROR_GROUP_ID_NOT_FOUND) /* A commit makes a group that is really missing. */
+        share_start_set_await(op, offsets);
+    else
+        node_op_done(op, error);
 }
 
 /* ---- what the text means ---- */
@@ -147,22 +144,10 @@ static enum error offset_resolve(const struct node_op *op, const struct selector
     return ERROR_NONE;
 }
 
-static const char *input_of(const struct node_op *op)
-{
-    return op->input_text.bytes == NULL ? "" : op->input_text.bytes;
-}
-
-static bool selector_of(const struct node_op *op, struct selector *ret_selector)
-{
-    return selector_parse(input_of(op), executor_wall_clock_ms(tree_executor(op->op.tree)),
-                          ret_selector);
-}
-
 /* Keeps the partitions that a list such as "0:42 2:17" names. False: the op has failed. */
-static bool pairs_take(struct node_op *op)
+static bool pairs_take(struct node_op *op, struct file_offsets *offsets)
 {
-    struct file_offsets *offsets = file_offsets_of(op);
-    const char *text = input_of(op);
+    const char *text = op->input_text.bytes;
     bool is_all = op->op.inode->index < 0;
     uint32_t kept = 0;
     do {
@@ -189,20 +174,6 @@ static bool pairs_take(struct node_op *op)
     return true;
 }
 
-/* A step such as +1 would be taken again by the next program. */
-static void offset_commit_resolved(struct node_op *op)
-{
-    struct text numbers = {0};
-    file_offsets_print(op, &numbers);
-    if (numbers.failed) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-    } else {
-        value_resolve(op, slice_from(numbers.bytes, numbers.size));
-        offset_commit(op);
-    }
-    text_done(&numbers);
-}
-
 static void partition_refuse(struct node_op *op, const struct client_stat *stat, enum error error)
 {
     if (stat->error == ERROR_NONE)
@@ -219,53 +190,46 @@ static void partition_refuse(struct node_op *op, const struct client_stat *stat,
         node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
 }
 
-static void offset_measured(struct node_op *op)
+/* Asks the leaders for the start and the end of each partition, and sets the offsets to the place.
+ * Without a place it checks the offsets of a list. */
+static bool offsets_resolve_await(struct node_op *op, const struct selector *place,
+                                  struct file_offsets *offsets)
 {
-    struct selector selector;
-    struct file_offsets *offsets = file_offsets_of(op);
-    bool is_list = !selector_of(op, &selector);
-    for (uint32_t i = 0; i < offsets->count; i++) {
-        const struct client_stat *stat = &leader_stats_of(op)->each[i];
-        enum error error = stat->error;
-        if (is_list)
-            selector = (struct selector){SELECTOR_OFFSET, offsets->each[i].offset};
-        if (error == ERROR_NONE)
-            error = offset_resolve(op, &selector, stat->answer, &offsets->each[i].offset);
-        if (error != ERROR_NONE) {
-            partition_refuse(op, stat, error);
-            return;
-        }
-    }
-    offset_commit_resolved(op);
-}
-
-/* Asks the leaders for the start and the end of each partition, and for the place. */
-static void offset_measure(struct node_op *op)
-{
-    struct selector selector;
-    const struct file_offsets *offsets = file_offsets_of(op);
     struct client_stats *stats = leader_stats_make(op, offsets->count);
     if (stats == NULL)
-        return;
+        return false;
     for (uint32_t i = 0; i < offsets->count; i++)
         stats->each[i] = (struct client_stat){.topic_id = op->op.inode->topic_id,
                                               .index = offsets->each[i].index};
     stats->must_be_exact = true;
-    if (selector_of(op, &selector))
-        leader_stats_add_place(stats, selector_place(&selector));
-    leader_stats_gather(op, group_time_left_ms(op), offset_measured);
+    if (place != NULL)
+        leader_stats_add_place(stats, selector_place(place));
+    if (!leader_stats_await(op, group_time_left_ms(op)))
+        return false;
+    for (uint32_t i = 0; i < offsets->count; i++) {
+        const struct client_stat *stat = &stats->each[i];
+        const struct selector listed = {SELECTOR_OFFSET, offsets->each[i].offset};
+        enum error error = stat->error;
+        if (error == ERROR_NONE)
+            error = offset_resolve(op, place != NULL ? place : &listed, stat->answer,
+                                   &offsets->each[i].offset);
+        if (error != ERROR_NONE) {
+            partition_refuse(op, stat, error);
+            return false;
+        }
+    }
+    return true;
 }
 
 /* ---- forgetting: OffsetDelete ---- */
-
-static void offset_forget(struct node_op *op);
 
 static enum error removal_error(struct client_request *request)
 {
     const struct offset_delete_response *response = request->response;
     if (response->error_code != 0)
         return error_from_kafka(response->error_code);
-    uint32_t count = file_offsets_of(container_of(request, struct node_op, request))->count;
+    const struct offset_delete_request *body = request->body;
+    uint32_t count = body->topics[0].partitions_count;
     if (response->topics_count != 1 || response->topics[0].partitions_count != count)
         return ERROR_NETWORK;
     enum error error = ERROR_NONE;
@@ -274,90 +238,64 @@ static enum error removal_error(struct client_request *request)
     return error;
 }
 
-static void offset_removed(struct node_op *op)
+static void offsets_forget_await(struct node_op *op, const struct file_offsets *offsets)
 {
-    if (op->request.error == ERROR_GROUP_ID_NOT_FOUND)
-        share_start_set(op);
-    else
-        node_op_done(op, op->request.error);
-}
-
-static void offset_forget_looked(struct node_op *op)
-{
-    enum error error = op->request.error;
-    if (error != ERROR_NONE || (client_group_description(&op->request)->members_count == 0 &&
-                                tree_can(op->op.tree)->checks_rights)) {
-        node_op_done(op, error);
-        return;
-    }
-    /* Only the coordinator knows whether a member subscribes to the topic, or rights that are
-     * not checked here, and OffsetDelete has no dry run. So the offset is deleted now; doing it
-     * again at close(2) is harmless. */
-    op->only_checks = false;
-    offset_forget(op);
-}
-
-static void offset_forget(struct node_op *op)
-{
-    const struct inode *topic = op->op.inode->parent;
     if (!client_groups_exist(op->op.tree->broker)) {
         node_op_done(op, ERROR_GROUP_ID_NOT_FOUND);
         return;
     }
     if (op->only_checks) {
-        group_look(op, inode_name(topic->parent), offset_forget_looked);
-        return;
+        const group_description *group = group_describe_await(op);
+        if (group != NULL && group->members_count == 0 && tree_can(op->op.tree)->checks_rights)
+            node_op_done(op, ERROR_NONE);
+        if (op->op.complete)
+            return;
+        /* Only the coordinator knows whether a member subscribes to the topic, or rights that are
+         * not checked here, and OffsetDelete has no dry run. So the offset is deleted now; doing it
+         * again at close(2) is harmless. */
     }
-    if (!node_op_request(op, API_OFFSET_DELETE, OFFSET_DELETE_VERSION))
+    struct offset_delete_request *body =
+        node_op_request(op, API_OFFSET_DELETE, OFFSET_DELETE_VERSION);
+    struct offset_delete_request_topic topic = {.name = inode_name(op->op.inode->parent),
+                                                .partitions_count = offsets->count};
+    if (body == NULL ||
+        (topic.partitions = node_op_allocate(op, offsets->count, sizeof *topic.partitions)) == NULL)
         return;
-    struct arena *arena = &op->request.arena;
-    struct offset_delete_request *body = op->request.body;
-    body->topics = arena_allocate_array(arena, 1, sizeof body->topics[0]);
-    const struct file_offsets *offsets = file_offsets_of(op);
-    struct offset_delete_request_partition *partitions =
-        arena_allocate_array(arena, offsets->count, sizeof *partitions);
-    body->group_id = arena_copy(arena, inode_name(topic->parent));
-    struct slice name = arena_copy(arena, inode_name(topic));
-    if (body->topics == NULL || partitions == NULL || slice_is_null(body->group_id) ||
-        slice_is_null(name)) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    offset_delete_request_topic_init(&body->topics[0]);
     for (uint32_t i = 0; i < offsets->count; i++)
-        partitions[i].partition_index = offsets->each[i].index;
-    body->topics[0].name = name;
-    body->topics[0].partitions = partitions;
-    body->topics[0].partitions_count = offsets->count;
+        topic.partitions[i].partition_index = offsets->each[i].index;
+    body->group_id = group_id_of(op->op.inode);
+    body->topics = &topic;
     body->topics_count = 1;
     op->request.target = client_to_group(body->group_id);
     op->request.error_of = removal_error;
-    group_send(op, offset_removed);
+    if (!group_send_await(op))
+        return;
+    if (op->request.error == ERROR_GROUP_ID_NOT_FOUND)
+        share_start_set_await(op, offsets);
+    else
+        node_op_done(op, op->request.error);
 }
 
 /* ---- the file ---- */
 
-static void offset_store_fetched(struct node_op *op)
+void offset_store_await(struct node_op *op)
 {
-    if (file_offsets_fetched(op))
-        offset_measure(op);
-}
-
-static void offset_store_refreshed(struct node_op *op)
-{
-    struct selector selector;
-    bool is_place = selector_of(op, &selector);
-    if (!file_offsets_begin(op))
+    struct selector place;
+    struct file_offsets offsets;
+    int64_t now_ms = executor_wall_clock_ms(tree_executor(op->op.tree));
+    bool is_place = selector_parse(op->input_text.bytes, now_ms, &place);
+    bool is_step = is_place && (place.kind == SELECTOR_FORWARD || place.kind == SELECTOR_BACKWARD);
+    if (!file_offsets_await(op, is_step, &offsets))
         return;
-    if (slice_equals_text(op->input, "none"))
-        offset_forget(op);
-    else if (is_place && (selector.kind == SELECTOR_FORWARD || selector.kind == SELECTOR_BACKWARD))
-        file_offsets_fetch(op, offset_store_fetched);
-    else if (is_place || pairs_take(op))
-        offset_measure(op);
-}
-
-void offset_store(struct node_op *op)
-{
-    file_offsets_refresh(op, offset_store_refreshed);
+    if (slice_equals_text(op->input, "none")) {
+        offsets_forget_await(op, &offsets);
+        return;
+    }
+    if ((!is_place && !pairs_take(op, &offsets)) ||
+        !offsets_resolve_await(op, is_place ? &place : NULL, &offsets))
+        return;
+    if (op->only_checks)
+        commit_check_await(op, &offsets);
+    else
+        commit_await(op, &offsets);
 }

@@ -303,8 +303,17 @@ static void stored(struct tree *tree, struct open_file *file, enum error error)
     handed_over(tree, file);
 }
 
-static void synced(struct node_op *op)
+static void sync_run(struct node_op *op)
 {
+    if (node_op_request(op, API_TEXT_STAT, 0) == NULL)
+        return;
+    if (!client_sync_fill(&op->request, op->op.inode->topic_id,
+                          state_of(op->file)->kept.partition)) {
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+        return;
+    }
+    if (!node_op_send_await(op, op->op.tree->options.write_timeout_ms))
+        return;
     if (op->request.error == ERROR_NONE)
         node_op_done(op, ERROR_NONE);
     else
@@ -315,16 +324,18 @@ static void synced(struct node_op *op)
 
 static void sync_start(struct node_op *op)
 {
-    struct tree *tree = op->op.tree;
-    if (!(op->flags & O_SYNC) || !tree_can(tree)->syncs) {
+    if (!(op->flags & O_SYNC) || !tree_can(op->op.tree)->syncs)
         node_op_done(op, ERROR_NONE);
-    } else if (node_op_request(op, API_TEXT_STAT, 0)) {
-        if (client_sync_fill(&op->request, op->op.inode->topic_id,
-                             state_of(op->file)->kept.partition))
-            node_op_send(op, tree->options.write_timeout_ms, synced);
-        else
-            node_op_done(op, ERROR_OUT_OF_MEMORY);
-    }
+    else
+        node_op_spawn(op, sync_run);
+}
+
+static void store_start(struct node_op *op);
+
+static void store_later_run(struct node_op *op)
+{
+    if (node_op_pause_await(op, STORING_LOOK_MS))
+        store_start(op);
 }
 
 static void store_start(struct node_op *op)
@@ -332,7 +343,7 @@ static void store_start(struct node_op *op)
     struct open_file *file = op->file;
     struct key_file *state = state_of(file);
     if (state->is_storing && op->op.fuse != NULL) { /* An interrupted call has begun it. */
-        node_op_again(op, STORING_LOOK_MS, store_start);
+        node_op_spawn(op, store_later_run);
     } else if (state->refused != ERROR_NONE) {
         op->op.verb = NULL; /* The first reason stays the last line of .errors. */
         op->op.caller = NULL;

@@ -3,7 +3,13 @@
 #include "fs/kinds/records/leader_stats.h"
 
 #include "base/assertion.h"
+#include "client/await.h"
 #include "fs/tree/tree.h"
+
+struct op_stats {
+    struct client_stats stats; /* It comes first, so the state is also a client_stats. */
+    void (*done)(struct node_op *op);
+};
 
 static void stats_cancel(void *state)
 {
@@ -16,7 +22,7 @@ static void stats_done(void *state)
 }
 
 static const struct op_state_class stats_class = {
-    .size = sizeof(struct client_stats), .cancel = stats_cancel, .done = stats_done};
+    .size = sizeof(struct op_stats), .cancel = stats_cancel, .done = stats_done};
 
 struct client_stats *leader_stats_of(struct node_op *op)
 {
@@ -34,8 +40,6 @@ struct client_stats *leader_stats_make(struct node_op *op, uint32_t count)
         return NULL;
     }
     stats->read_uncommitted = op->op.tree->options.read_uncommitted;
-    stats->done = node_op_wake;
-    stats->context = op;
     return stats;
 }
 
@@ -56,9 +60,28 @@ void leader_stats_add_place(struct client_stats *stats, struct source_place plac
     stats->place_count++;
 }
 
-void leader_stats_gather(struct node_op *op, int64_t timeout_ms, void (*done)(struct node_op *op))
+bool leader_stats_await(struct node_op *op, int64_t timeout_ms)
 {
     op->op.asked = api_find(API_TEXT_STAT);
-    node_op_wait(op, done);
-    client_stats_start(leader_stats_of(op), timeout_ms);
+    return client_stats_await(&op->procedure, leader_stats_of(op), timeout_ms) == ERROR_NONE;
+}
+
+static void stats_gathered(void *context)
+{
+    struct node_op *op = context;
+    const struct op_stats *own = node_op_state(op, &stats_class);
+    if (!op->op.complete)
+        own->done(op);
+    op_unref(&op->op);
+}
+
+void leader_stats_gather(struct node_op *op, int64_t timeout_ms, void (*done)(struct node_op *op))
+{
+    struct op_stats *own = node_op_state(op, &stats_class);
+    own->done = done;
+    own->stats.done = stats_gathered;
+    own->stats.context = op;
+    op->op.asked = api_find(API_TEXT_STAT);
+    op_ref(&op->op);
+    client_stats_start(&own->stats, timeout_ms);
 }

@@ -20,7 +20,10 @@ struct client_stats *leader_stats_of(struct node_op *op);
 /* Adds a place that is looked up in every partition. */
 void leader_stats_add_place(struct client_stats *stats, struct source_place place);
 
-/* `done` comes with what is known after `timeout_ms` at the latest. */
+/* Ends with what is known after `timeout_ms` at the latest. */
+bool leader_stats_await(struct node_op *op, int64_t timeout_ms);
+
+/* The same for the paths of records. `done` comes unless the op was cancelled. */
 void leader_stats_gather(struct node_op *op, int64_t timeout_ms, void (*done)(struct node_op *op));
 
 #endif

@@ -124,10 +124,7 @@ struct source_place selector_place(const struct selector *selector);
 /* A file with a format was gone through from where it begins now. Inside the monitor. */
 void partition_file_counted(struct inode *inode, uint64_t size);
 
-/* Starts CreatePartitions on behalf of the op; false when the op is complete already. */
-bool topic_grow(struct node_op *op, const char *topic, int32_t count,
-                void (*answered)(struct node_op *op));
-/* For `answered`. True: the op is complete. */
-bool topic_growth_refused(struct node_op *op);
+/* Raises the number of partitions of the op's topic to `count`. */
+bool topic_grow_await(struct node_op *op, int32_t count);
 
 #endif

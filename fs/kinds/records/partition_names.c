@@ -81,51 +81,39 @@ void partitions_list(struct node_op *op)
                     partitions_list_end);
 }
 
-bool topic_growth_refused(struct node_op *op)
+bool topic_grow_await(struct node_op *op, int32_t count)
 {
-    const struct create_partitions_request *body = op->request.body;
-    const struct create_partitions_response *response = op->request.response;
-    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
-    /* An earlier attempt, whose answer was lost, has added them. This one is refused for that. */
-    if (op->request.maybe_applied && topic != NULL &&
-        topic->partition_count == (uint32_t)body->topics[0].count)
+    struct create_partitions_request *body =
+        node_op_request(op, API_CREATE_PARTITIONS, CREATE_PARTITIONS_VERSION);
+    if (body == NULL || !node_op_copy_topic_name(op))
         return false;
-    if (response->results_count == 1)
-        return node_op_creation_refused(op, response->results[0].error_code,
-                                        response->results[0].error_message);
-    node_op_done(op, ERROR_UNKNOWN_SERVER);
-    return true;
-}
-
-static void partition_added(struct node_op *op)
-{
-    if (topic_growth_refused(op))
-        return;
-    op->flags &= ~O_EXCL; /* No other caller can have made it. */
-    partition_found(op, op->makes, (int32_t)op->number);
-}
-
-bool topic_grow(struct node_op *op, const char *topic, int32_t count,
-                void (*answered)(struct node_op *op))
-{
-    if (!node_op_request(op, API_CREATE_PARTITIONS, CREATE_PARTITIONS_VERSION))
-        return false;
-    struct create_partitions_request *body = op->request.body;
-    body->topics = arena_allocate_array(&op->request.arena, 1, sizeof body->topics[0]);
-    struct slice name = arena_copy(&op->request.arena, slice_of(topic));
-    if (body->topics == NULL || slice_is_null(name)) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return false;
-    }
-    create_partitions_request_create_partitions_topic_init(&body->topics[0]);
-    body->topics[0].name = name;
-    body->topics[0].count = count;
-    body->topics[0].assignments = NULL; /* Placed by the node. */
+    /* Without assignments the cluster places them. */
+    struct create_partitions_request_create_partitions_topic wanted = {
+        .name = slice_of(op->topic_name), .count = count};
+    body->topics = &wanted;
     body->topics_count = 1;
     body->timeout_ms = (int32_t)op->op.tree->options.write_timeout_ms;
     body->validate_only = op->only_checks;
-    node_op_start(op, answered);
-    return true;
+    const struct create_partitions_response *response = node_op_response_await(op);
+    if (response == NULL)
+        return false;
+    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    /* An earlier attempt, whose answer was lost, has added them. This one is refused for that. */
+    if (op->request.maybe_applied && topic != NULL && topic->partition_count == (uint32_t)count)
+        return true;
+    if (response->results_count == 1)
+        return !node_op_creation_refused(op, response->results[0].error_code,
+                                         response->results[0].error_message);
+    node_op_done(op, ERROR_UNKNOWN_SERVER);
+    return false;
+}
+
+static void partition_add_run(struct node_op *op)
+{
+    if (!topic_grow_await(op, (int32_t)op->number + 1))
+        return;
+    op->flags &= ~O_EXCL; /* No other caller can have made it. */
+    partition_found(op, op->makes, (int32_t)op->number);
 }
 
 void partition_make(struct node_op *op, const struct inode_class *whole)
@@ -157,5 +145,5 @@ void partition_make(struct node_op *op, const struct inode_class *whole)
     }
     op->number = (uint64_t)index;
     op->makes = whole;
-    (void)topic_grow(op, topic->name, index + 1, partition_added);
+    node_op_spawn(op, partition_add_run);
 }

@@ -29,20 +29,14 @@ static struct slice subject_name(const struct inode *directory)
     return directory->class == &schemas_class ? SLICE_NULL : inode_name(directory);
 }
 
-static void all_known(struct node_op *op, bool has_items)
-{
-    (void)has_items;
-    node_op_done(op, ERROR_NONE);
-}
-
 /* Renders a file from the answer about its directory. */
-static void file_ask(struct node_op *op, enum registry_question_kind kind,
-                     void (*each)(struct node_op *op, const struct registry_item *item),
-                     void (*next)(struct node_op *op, bool has_items))
+static void file_render_await(struct node_op *op, enum registry_question_kind kind,
+                              void (*each)(struct node_op *op, const struct registry_item *item))
 {
     const struct registry_question wanted = {
         .kind = kind, .subject = subject_name(op->op.inode->parent), .number = op->op.inode->index};
-    schemas_ask(op, &wanted, each, next);
+    if (schemas_ask_await(op, &wanted, each))
+        node_op_done(op, ERROR_NONE);
 }
 
 /* ---- rights beside those on the cluster ---- */
@@ -98,28 +92,25 @@ static void version_add(struct node_op *op, const struct registry_item *version)
     text_add_bytes(&op->text, "\n", 1);
 }
 
-static void version_known(struct node_op *op, bool exists)
-{
-    node_op_done(op, exists ? ERROR_NONE : ERROR_NOT_FOUND);
-}
-
 /* The index of "latest" is -1. */
-static void version_render(struct node_op *op)
+static void version_render_run(struct node_op *op)
 {
-    file_ask(op, QUESTION_VERSION, version_add, version_known);
+    file_render_await(op, QUESTION_VERSION, version_add);
 }
 
 static const struct inode_class latest_class = {.name = "schema-latest",
                                                 .mode = S_IFREG | 0444,
                                                 .file = &report_file_ops,
                                                 .allows = reader_allows,
-                                                .render = version_render};
+                                                .render_waits = true,
+                                                .render = version_render_run};
 
 static const struct inode_class version_class = {.name = "schema-version",
                                                  .mode = S_IFREG | 0444,
                                                  .file = &report_file_ops,
                                                  .allows = reader_allows,
-                                                 .render = version_render};
+                                                 .render_waits = true,
+                                                 .render = version_render_run};
 
 static void version_line_add(struct node_op *op, const struct registry_item *version)
 {
@@ -139,17 +130,18 @@ static void version_line_add(struct node_op *op, const struct registry_item *ver
     json_print_word(text, "]\n");
 }
 
-static void table_render(struct node_op *op)
+static void table_render_run(struct node_op *op)
 {
     text_add(&op->text, "version\tid\ttype\tguid\treferences\n");
-    file_ask(op, QUESTION_VERSIONS, version_line_add, all_known);
+    file_render_await(op, QUESTION_VERSIONS, version_line_add);
 }
 
 static const struct inode_class table_class = {.name = "schema-versions",
                                                .mode = S_IFREG | 0444,
                                                .file = &report_file_ops,
                                                .allows = reader_allows,
-                                               .render = table_render};
+                                               .render_waits = true,
+                                               .render = table_render_run};
 
 static void contract_line_add(struct node_op *op, const struct registry_item *version)
 {
@@ -158,27 +150,28 @@ static void contract_line_add(struct node_op *op, const struct registry_item *ve
     json_print_word(&op->text, "}\n");
 }
 
-static void contracts_render(struct node_op *op)
+static void contracts_render_run(struct node_op *op)
 {
-    file_ask(op, QUESTION_VERSIONS, contract_line_add, all_known);
+    file_render_await(op, QUESTION_VERSIONS, contract_line_add);
 }
 
 static const struct inode_class contracts_class = {.name = "schema-contracts",
                                                    .mode = S_IFREG | 0444,
                                                    .file = &report_file_ops,
                                                    .allows = reader_allows,
-                                                   .render = contracts_render};
+                                                   .render_waits = true,
+                                                   .render = contracts_render_run};
 
 /* ---- new ---- */
 
 /* Registered as soon as it has an end: a shell hears what write(2) says, not close(2), which then
  * finds it there. A Protobuf file has no end but its close(2). */
-static void new_store(struct node_op *op)
+static void new_store_await(struct node_op *op)
 {
     if (op->may_go_on && written_is_protobuf(op->input))
         node_op_done(op, ERROR_NONE);
     else
-        schemas_register(op, inode_name(op->op.inode->parent));
+        schemas_register_await(op, inode_name(op->op.inode->parent));
 }
 
 static const struct inode_class new_class = {.name = "schema-new",
@@ -188,7 +181,7 @@ static const struct inode_class new_class = {.name = "schema-new",
                                              .value_bytes_max = SCHEMA_BYTES_MAX,
                                              .allows = new_allows,
                                              .needs_controller = true,
-                                             .store = new_store};
+                                             .store_await = new_store_await};
 
 /* ---- compatibility ---- */
 
@@ -197,9 +190,9 @@ static void word_add(struct node_op *op, const struct registry_item *item)
     text_add(&op->text, "%.*s\n", SLICE_PRINT(item->word));
 }
 
-static void level_render(struct node_op *op)
+static void level_render_run(struct node_op *op)
 {
-    file_ask(op, QUESTION_LEVEL, word_add, all_known);
+    file_render_await(op, QUESTION_LEVEL, word_add);
 }
 
 /* The REST API takes levels and modes in lower case too. A longer text is neither. */
@@ -212,14 +205,14 @@ static struct slice word_in_capitals(struct slice word, uint8_t out[WORD_BYTES_M
     return slice_from(out, word.size);
 }
 
-static void level_store(struct node_op *op)
+static void level_store_await(struct node_op *op)
 {
     uint8_t letters[WORD_BYTES_MAX];
     const struct registry_request wanted = {.action = REGISTRY_SET_CONFIG,
                                             .subject = subject_name(op->op.inode->parent),
                                             .settings.compatibility =
                                                 word_in_capitals(op->input, letters)};
-    schemas_change(op, &wanted);
+    schemas_change_await(op, &wanted);
 }
 
 static const struct inode_class level_class = {
@@ -227,26 +220,27 @@ static const struct inode_class level_class = {
     .mode = S_IFREG | 0666,
     .file = &value_file_ops,
     .allows = level_allows,
-    .render = level_render,
+    .render_waits = true,
+    .render = level_render_run,
     .needs_controller = true,
-    .store = level_store,
+    .store_await = level_store_await,
 };
 
 /* ---- .mode ---- */
 
-static void mode_render(struct node_op *op)
+static void mode_render_run(struct node_op *op)
 {
-    file_ask(op, QUESTION_MODE, word_add, all_known);
+    file_render_await(op, QUESTION_MODE, word_add);
 }
 
-static void mode_store(struct node_op *op)
+static void mode_store_await(struct node_op *op)
 {
     uint8_t letters[WORD_BYTES_MAX];
     const struct registry_request wanted = {
         .action = REGISTRY_SET_MODE,
         .subject = subject_name(op->op.inode->parent),
         .settings.mode = registry_mode_find(word_in_capitals(op->input, letters))};
-    schemas_change(op, &wanted);
+    schemas_change_await(op, &wanted);
 }
 
 static const struct inode_class mode_class = {
@@ -254,9 +248,10 @@ static const struct inode_class mode_class = {
     .mode = S_IFREG | 0666,
     .file = &value_file_ops,
     .allows = reader_allows,
-    .render = mode_render,
+    .render_waits = true,
+    .render = mode_render_run,
     .needs_controller = true,
-    .store = mode_store,
+    .store_await = mode_store_await,
 };
 
 /* ---- .schemas/SUBJECT/ ---- */
@@ -267,38 +262,38 @@ static const struct fixed_entry subject_entries[] = {
     {".contracts", &contracts_class, true}, {NULL, NULL, false},
 };
 
-/* "latest" is version -1. */
+/* op->value is the version's number, or -1 for "latest". */
 static void version_found(struct node_op *op)
 {
-    int32_t number = -1;
-    bool is_latest = !name_to_partition(op->name, &number);
-    const struct inode_key key = {.class = is_latest ? &latest_class : &version_class,
+    const struct inode_key key = {.class = op->value < 0 ? &latest_class : &version_class,
                                   .parent = op->op.inode,
-                                  .index = is_latest ? -1 : number,
+                                  .index = (int32_t)op->value,
                                   .name = slice_of(op->name)};
     node_op_found(op, inode_get(&op->op.tree->inodes, &key));
 }
 
-static void entry_known(struct node_op *op, bool exists)
+static void version_lookup_run(struct node_op *op)
 {
-    if (!exists)
-        node_op_done(op, ERROR_NOT_FOUND);
-    else
+    const struct registry_question wanted = {.kind = QUESTION_VERSION,
+                                             .subject = inode_name(op->op.inode),
+                                             .number = (int32_t)op->value};
+    if (schemas_ask_await(op, &wanted, NULL))
         version_found(op);
 }
 
 static void subject_lookup(struct node_op *op)
 {
-    struct registry_question wanted = {
-        .kind = QUESTION_VERSION, .subject = inode_name(op->op.inode), .number = -1};
+    int32_t number = -1;
     if (fixed_lookup(op, subject_entries))
         return;
-    if (strcmp(op->name, "latest") != 0 && !name_to_partition(op->name, &wanted.number))
+    bool is_version = strcmp(op->name, "latest") == 0 || name_to_partition(op->name, &number);
+    op->value = number;
+    if (!is_version)
         node_op_done(op, ERROR_NOT_FOUND);
     else if (op->finds != NULL)
         version_found(op); /* Nobody is asked then. */
     else
-        schemas_ask(op, &wanted, NULL, entry_known);
+        node_op_spawn(op, version_lookup_run);
 }
 
 static void number_add(struct node_op *op, const struct registry_item *version)
@@ -312,28 +307,35 @@ static void number_add(struct node_op *op, const struct registry_item *version)
     listing_add(&op->listing, false, name);
 }
 
-static void numbers_known(struct node_op *op, bool has_versions)
+static void subject_list_run(struct node_op *op)
 {
-    if (!has_versions)
+    const struct registry_question wanted = {.kind = QUESTION_NUMBERS,
+                                             .subject = inode_name(op->op.inode)};
+    if (!schemas_ask_await(op, &wanted, number_add))
+        return;
+    if (op->listing.count == 0)
         fixed_list(op, subject_entries);
     node_op_done(op, ERROR_NONE);
 }
 
 static void subject_list(struct node_op *op)
 {
-    const struct registry_question wanted = {.kind = QUESTION_NUMBERS,
-                                             .subject = inode_name(op->op.inode)};
-    schemas_ask(op, &wanted, number_add, numbers_known);
+    node_op_spawn(op, subject_list_run);
 }
 
-static void version_remove(struct node_op *op)
+static void version_remove_run(struct node_op *op)
 {
     struct registry_request wanted = {.action = REGISTRY_DELETE_VERSION,
                                       .subject = inode_name(op->op.inode)};
     if (name_to_partition(op->name, &wanted.version))
-        schemas_change(op, &wanted);
+        schemas_change_await(op, &wanted);
     else
         node_op_fail(op, ERROR_NOT_PERMITTED, "only a version can be removed, by its number");
+}
+
+static void version_remove(struct node_op *op)
+{
+    node_op_spawn(op, version_remove_run);
 }
 
 static const struct inode_class subject_class = {
@@ -379,20 +381,20 @@ static void subject_add(struct node_op *op, const struct registry_item *subject)
         listing_add(&op->listing, true, file_name);
 }
 
-static void subjects_known(struct node_op *op, bool has_items)
+static void schemas_list_run(struct node_op *op)
 {
-    (void)has_items;
+    if (!schemas_ask_await(op, &(struct registry_question){.kind = QUESTION_SUBJECTS}, subject_add))
+        return;
     fixed_list(op, entries);
     node_op_done(op, ERROR_NONE);
 }
 
 static void schemas_list(struct node_op *op)
 {
-    schemas_ask(op, &(struct registry_question){.kind = QUESTION_SUBJECTS}, subject_add,
-                subjects_known);
+    node_op_spawn(op, schemas_list_run);
 }
 
-static void subject_remove(struct node_op *op)
+static void subject_remove_run(struct node_op *op)
 {
     char name[FILE_NAME_BYTES_MAX + 1];
     size_t size;
@@ -409,11 +411,16 @@ static void subject_remove(struct node_op *op)
     static const struct inode_class row_class = {.name = "schemas"};
     const struct inode row = {.class = &row_class};
     if (op->op.caller == NULL || registry_allows(&user, RIGHT_DELETE, wanted.subject)) {
-        schemas_change(op, &wanted);
+        schemas_change_await(op, &wanted);
         return;
     }
     enum error error = guard_check(op->op.tree, op->op.caller, &row, NEED_CHANGE, reason);
     node_op_fail(op, error, "%s", reason);
+}
+
+static void subject_remove(struct node_op *op)
+{
+    node_op_spawn(op, subject_remove_run);
 }
 
 const struct inode_class schemas_class = {

@@ -8,15 +8,13 @@
 
 extern const struct inode_class schemas_class;
 
-/* Runs `each` for every item of the registry's answer and then `next`, or fails the op. `each` may
- * be NULL. The subject of `wanted` is copied. */
-void schemas_ask(struct node_op *op, const struct registry_question *wanted,
-                 void (*each)(struct node_op *op, const struct registry_item *item),
-                 void (*next)(struct node_op *op, bool has_items));
-/* These two complete the op. The subject and the compatibility of `wanted` are copied. */
-void schemas_change(struct node_op *op, const struct registry_request *wanted);
+/* Runs `each`, which may be NULL, for every item of the registry's answer. The op fails with ENOENT
+ * if the version of a QUESTION_VERSION does not exist. */
+bool schemas_ask_await(struct node_op *op, const struct registry_question *wanted,
+                       void (*each)(struct node_op *op, const struct registry_item *item));
+void schemas_change_await(struct node_op *op, const struct registry_request *wanted);
 /* Registers op->input. */
-void schemas_register(struct node_op *op, struct slice subject);
+void schemas_register_await(struct node_op *op, struct slice subject);
 
 /* Ends the transaction that the program of an older release may have left open. */
 void schemas_resume(struct tree *tree);

@@ -107,7 +107,7 @@ static void add_quorum_member(struct text *text,
     text_add(text, "\t%s\t%s\n", fetched, caught_up);
 }
 
-static void quorum_described(struct node_op *op)
+static void quorum_add(struct node_op *op)
 {
     const struct describe_quorum_response *response = op->request.response;
     if (op->request.error == ERROR_NONE && response->error_code == 0 &&
@@ -125,7 +125,6 @@ static void quorum_described(struct node_op *op)
         for (uint32_t i = 0; i < quorum->observers_count; i++)
             add_quorum_member(&op->text, quorum, &quorum->observers[i], "observer", end);
     }
-    node_op_done(op, ERROR_NONE);
 }
 
 /* Without a controller nobody knows how far the members are: which voters there are, and which of
@@ -142,7 +141,7 @@ static void add_voters(struct node_op *op)
 }
 
 /* The controller knows; when it does not answer there are only the names of the columns. */
-static void cluster_quorum_render(struct node_op *op)
+static void cluster_quorum_run(struct node_op *op)
 {
     int32_t controller = broker_controller_id(op->op.tree->broker);
     text_add(&op->text, "node\trole\tend\tlag\tlast-fetch\tlast-caught-up\n");
@@ -151,26 +150,27 @@ static void cluster_quorum_render(struct node_op *op)
         node_op_done(op, ERROR_NONE);
         return;
     }
-    if (!node_op_request(op, API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION))
+    struct describe_quorum_request *body =
+        node_op_request(op, API_DESCRIBE_QUORUM, DESCRIBE_QUORUM_VERSION);
+    if (body == NULL)
         return;
-    struct arena *arena = &op->request.arena;
-    struct describe_quorum_request *body = op->request.body;
-    struct describe_quorum_request_partition_data *partition =
-        arena_allocate(arena, sizeof *partition);
-    body->topics = arena_allocate(arena, sizeof *body->topics);
-    if (partition == NULL || body->topics == NULL) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    describe_quorum_request_partition_data_init(partition);
-    describe_quorum_request_topic_data_init(body->topics);
-    body->topics[0].topic_name = slice_of("__cluster_metadata");
-    body->topics[0].partitions = partition;
-    body->topics[0].partitions_count = 1;
+    struct describe_quorum_request_partition_data partition = {0};
+    struct describe_quorum_request_topic_data topic = {.topic_name = slice_of("__cluster_metadata"),
+                                                       .partitions = &partition,
+                                                       .partitions_count = 1};
+    body->topics = &topic;
     body->topics_count = 1;
     op->request.target = client_to_node(controller);
     op->request.should_retry = client_never_retry;
-    node_op_send(op, QUORUM_WAIT_MS, quorum_described);
+    if (!node_op_send_await(op, QUORUM_WAIT_MS))
+        return;
+    quorum_add(op);
+    node_op_done(op, ERROR_NONE);
+}
+
+static void cluster_quorum_render(struct node_op *op)
+{
+    node_op_spawn(op, cluster_quorum_run);
 }
 
 /* ---- features ---- */

@@ -64,26 +64,24 @@ static void key_render(struct node_op *op)
     topic_refresh(op, FOREIGN_TOPIC_CONFIG, key_show);
 }
 
-static void key_altered(struct node_op *op)
+bool configs_alter_await(struct node_op *op,
+                         struct incremental_alter_configs_request_alter_configs_resource *resource)
 {
-    const struct incremental_alter_configs_response *response = op->request.response;
-    if (response->responses_count != 1)
-        node_op_done(op, ERROR_UNKNOWN_SERVER);
-    else if (!node_op_refused(op, response->responses[0].error_code,
-                              response->responses[0].error_message))
-        node_op_done(op, ERROR_NONE);
-}
-
-/* People type "7d" and "10GB": Kafka's protocol takes plain numbers. SLICE_NULL without memory. */
-static struct slice value_as_typed(struct arena *arena, const struct config_row *row,
-                                   struct slice value)
-{
-    char number[CONFIG_HUMAN_BYTES];
-    struct slice text = arena_copy(arena, value);
-    if (text.data == NULL)
-        return text;
-    const char *meant = config_from_human(row, (const char *)text.data, number);
-    return meant == number ? arena_copy(arena, slice_of(number)) : text;
+    struct incremental_alter_configs_request *body =
+        node_op_request(op, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION);
+    if (body == NULL)
+        return false;
+    body->resources = resource;
+    body->resources_count = 1;
+    body->validate_only = op->only_checks;
+    const struct incremental_alter_configs_response *response = node_op_response_await(op);
+    if (response == NULL)
+        return false;
+    if (response->responses_count == 1)
+        return !node_op_refused(op, response->responses[0].error_code,
+                                response->responses[0].error_message);
+    node_op_done(op, ERROR_UNKNOWN_SERVER);
+    return false;
 }
 
 /* The word for the default; no key takes it as a value. Removing the file does not put it back:
@@ -94,46 +92,32 @@ static bool means_default(const struct config_row *row, struct slice input)
     return slice_equals_text(input, "default") || (input.size == 0 && row->default_text == NULL);
 }
 
-void config_key_store(struct node_op *op, const struct config_row *row, struct slice owner)
+void config_key_store_await(struct node_op *op, const struct config_row *row, struct slice owner)
 {
-    bool resets = means_default(row, op->input);
-    if (!node_op_request(op, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION))
-        return;
-    struct arena *arena = &op->request.arena;
-    struct incremental_alter_configs_request *body = op->request.body;
-    body->resources = arena_allocate_array(arena, 1, sizeof body->resources[0]);
-    struct incremental_alter_configs_request_alterable_config *config =
-        arena_allocate(arena, sizeof *config);
-    struct slice name = arena_copy(arena, owner);
-    struct slice key = arena_copy(arena, slice_of(row->key));
-    struct slice typed = resets ? SLICE_NULL : value_as_typed(arena, row, op->input);
-    if (body->resources == NULL || config == NULL || slice_is_null(name) || slice_is_null(key) ||
-        (!resets && slice_is_null(typed) && !slice_is_null(op->input))) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
+    char number[CONFIG_HUMAN_BYTES];
+    struct incremental_alter_configs_request_alterable_config config = {
+        .name = slice_of(row->key), .config_operation = OPERATION_DELETE};
+    if (!means_default(row, op->input)) {
+        /* People type "7d" and "10GB": Kafka's protocol takes plain numbers. */
+        bool is_converted = config_from_human(row, op->input_text.bytes, number) == number;
+        config.config_operation = OPERATION_SET;
+        config.value = is_converted ? slice_of(number) : op->input;
     }
-    incremental_alter_configs_request_alter_configs_resource_init(&body->resources[0]);
-    incremental_alter_configs_request_alterable_config_init(config);
-    config->name = key;
-    config->config_operation = resets ? OPERATION_DELETE : OPERATION_SET;
-    config->value = typed;
-    body->resources[0].resource_type =
-        row->scope == CONFIG_TOPIC ? CATALOG_RESOURCE_TOPIC : CATALOG_RESOURCE_GROUP;
-    body->resources[0].resource_name = name;
-    body->resources[0].configs = config;
-    body->resources[0].configs_count = 1;
-    body->resources_count = 1;
-    body->validate_only = op->only_checks;
-    node_op_start(op, key_altered);
+    struct incremental_alter_configs_request_alter_configs_resource resource = {
+        .resource_type =
+            row->scope == CONFIG_TOPIC ? CATALOG_RESOURCE_TOPIC : CATALOG_RESOURCE_GROUP,
+        .resource_name = owner,
+        .configs = &config,
+        .configs_count = 1};
+    if (configs_alter_await(op, &resource))
+        node_op_done(op, ERROR_NONE);
 }
 
-static void key_store(struct node_op *op)
+static void key_store_await(struct node_op *op)
 {
     const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
-    if (topic == NULL) {
-        node_op_done(op, ERROR_STALE);
+    if (!node_op_copy_topic_name(op))
         return;
-    }
     /* A key that only the cluster knows is taken for a number, so that its name gives it units. */
     const struct config_row unknown = {
         .key = op->op.inode->name, .scope = CONFIG_TOPIC, .type = CONFIG_LONG};
@@ -142,7 +126,7 @@ static void key_store(struct node_op *op)
     if (op->by_maker && slice_equals_text(op->input, key_value(op->op.tree, topic, op->op.inode)))
         node_op_done(op, ERROR_NONE);
     else
-        config_key_store(op, row != NULL ? row : &unknown, slice_of(topic->name));
+        config_key_store_await(op, row != NULL ? row : &unknown, slice_of(op->topic_name));
 }
 
 static const struct inode_class key_class = {
@@ -152,7 +136,7 @@ static const struct inode_class key_class = {
     .size = key_size,
     .render = key_render,
     .needs_controller = true,
-    .store = key_store,
+    .store_await = key_store_await,
 };
 
 /* ---- topic/.config/partitions, replication.factor ---- */
@@ -179,27 +163,17 @@ static int32_t input_count(const struct node_op *op)
     return *end != '\0' || count < 1 || count > PARTITIONS_MAX ? -1 : (int32_t)count;
 }
 
-static void partitions_grown(struct node_op *op)
+static void partitions_store_await(struct node_op *op)
 {
-    if (!topic_growth_refused(op))
-        node_op_done(op, ERROR_NONE);
-}
-
-static void partitions_change(struct node_op *op)
-{
+    if (!node_op_copy_topic_name(op) ||
+        !node_op_refresh_await(op, FOREIGN_TOPIC, slice_of(op->topic_name), REFRESH_LISTING_MS))
+        return;
     const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
     int32_t count = input_count(op);
     if (count < 0)
         node_op_fail(op, ERROR_INVALID_PARTITIONS, "not a number of partitions");
-    else if ((uint32_t)count == topic->partition_count)
+    else if ((uint32_t)count == topic->partition_count || topic_grow_await(op, count))
         node_op_done(op, ERROR_NONE);
-    else
-        (void)topic_grow(op, topic->name, count, partitions_grown);
-}
-
-static void partitions_store(struct node_op *op)
-{
-    topic_refresh(op, FOREIGN_TOPIC, partitions_change);
 }
 
 static const struct inode_class partitions_class = {
@@ -208,7 +182,7 @@ static const struct inode_class partitions_class = {
     .file = &value_file_ops,
     .render = partitions_render,
     .needs_controller = true,
-    .store = partitions_store,
+    .store_await = partitions_store_await,
 };
 
 /* The smallest of its partitions', as it will be once replicas that are moved have come and gone: a
@@ -240,7 +214,7 @@ static void replicas_render(struct node_op *op)
     topic_refresh(op, FOREIGN_TOPIC, replicas_show);
 }
 
-static void replicas_store(struct node_op *op)
+static void replicas_store_await(struct node_op *op)
 {
     const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
     int32_t count = input_count(op);
@@ -253,7 +227,7 @@ static void replicas_store(struct node_op *op)
         return;
     }
     tree_can(op->op.tree)
-        ->replicas_change(op, slice_of(topic->name), replica_count(op), (uint32_t)count);
+        ->replicas_change_await(op, slice_of(topic->name), replica_count(op), (uint32_t)count);
 }
 
 static const struct inode_class replicas_class = {
@@ -262,7 +236,7 @@ static const struct inode_class replicas_class = {
     .file = &value_file_ops,
     .render = replicas_render,
     .needs_controller = true,
-    .store = replicas_store,
+    .store_await = replicas_store_await,
 };
 
 /* ---- topic/.config/ ---- */

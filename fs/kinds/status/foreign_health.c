@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .health of a mount without a node. Every broker is asked, because one that no file has needed yet
  * may be out of reach too. */
+#include "client/await.h"
 #include "client/gather.h"
 #include "fs/kinds/status/status.h"
 #include "fs/tree/refresh.h"
@@ -16,19 +17,6 @@ struct probes {
     struct node_op *op;
     bool lacks_memory;
 };
-
-static void probes_cancel(void *state)
-{
-    client_gather_cancel(&((struct probes *)state)->gather);
-}
-
-static void probes_done(void *state)
-{
-    client_gather_done(&((struct probes *)state)->gather);
-}
-
-static const struct op_state_class probes_class = {
-    .size = sizeof(struct probes), .cancel = probes_cancel, .done = probes_done};
 
 static void silence_add(struct health_lines *lines, struct node_op *op,
                         const struct client_request *request)
@@ -46,22 +34,6 @@ static void silence_add(struct health_lines *lines, struct node_op *op,
     else
         text_add(finding, "broker %d at %s:%d: no answer in time", node->id, node->host,
                  node->port);
-}
-
-static void probes_ended(struct node_op *op)
-{
-    struct probes *probes = node_op_state(op, &probes_class);
-    struct health_lines lines = {0};
-    list_for_each(link, &probes->gather.requests)
-        silence_add(&lines, op, container_of(link, struct client_request, link));
-    health_lines_write(&lines, &op->text);
-    health_lines_done(&lines);
-    node_op_done(op, probes->lacks_memory ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
-}
-
-static void gathered(struct client_gather *gather)
-{
-    node_op_wake(container_of(gather, struct probes, gather)->op);
 }
 
 static void probe_send(struct probes *probes, struct client_target target)
@@ -84,18 +56,22 @@ static void node_probe(void *context, const struct catalog_node *node)
     probe_send(context, client_to_node(node->id));
 }
 
-void foreign_health_render(struct node_op *op)
+void foreign_health_await(struct node_op *op)
 {
-    struct probes *probes = node_op_state(op, &probes_class);
-    if (probes == NULL)
-        return;
-    probes->op = op;
+    struct probes probes = {.op = op};
     /* Not waited for: the known brokers are of most interest when none answers. */
     tree_refresh_soon(op->op.tree, FOREIGN_BROKERS, SLICE_NULL, REFRESH_LISTING_MS);
-    client_gather_init(&probes->gather, op->op.tree->broker, SLICE_NULL);
-    catalog_node_each(op->op.tree->broker->catalog, node_probe, probes);
-    if (list_empty(&probes->gather.requests))
-        probe_send(probes, (struct client_target){.kind = CLIENT_TO_ANY_NODE});
-    node_op_wait(op, probes_ended);
-    client_gather_wait(&probes->gather, gathered);
+    client_gather_init(&probes.gather, op->op.tree->broker, SLICE_NULL);
+    catalog_node_each(op->op.tree->broker->catalog, node_probe, &probes);
+    if (list_empty(&probes.gather.requests))
+        probe_send(&probes, (struct client_target){.kind = CLIENT_TO_ANY_NODE});
+    if (client_gather_await(&op->procedure, &probes.gather) == ERROR_NONE) {
+        struct health_lines lines = {0};
+        list_for_each(link, &probes.gather.requests)
+            silence_add(&lines, op, container_of(link, struct client_request, link));
+        health_lines_write(&lines, &op->text);
+        health_lines_done(&lines);
+        node_op_done(op, probes.lacks_memory ? ERROR_OUT_OF_MEMORY : ERROR_NONE);
+    }
+    client_gather_done(&probes.gather);
 }

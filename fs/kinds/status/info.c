@@ -142,10 +142,20 @@ static void add_partition(struct node_op *op, const struct catalog_topic *topic,
     text_add(text, "\n");
 }
 
-static void info_gathered(struct node_op *op)
+static void info_render_run(struct node_op *op)
 {
     struct mirrored_topic note;
-    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
+    struct tree *tree = op->op.tree;
+    int64_t wait_ms = broker_controller_id(tree->broker) < 0 ? CUT_OFF_WAIT_MS : LEADERS_WAIT_MS;
+    const struct catalog_topic *topic = inode_topic(tree, op->op.inode);
+    if (topic != NULL) {
+        if (leader_stats_of_topic(op, topic) == NULL)
+            return;
+        leader_stats_of(op)->with_replicas = true;
+        if (!leader_stats_await(op, tree_answer_wait_ms(tree, wait_ms)))
+            return;
+        topic = inode_topic(tree, op->op.inode);
+    }
     if (topic == NULL) {
         node_op_done(op, ERROR_STALE);
         return;
@@ -162,24 +172,10 @@ static void info_gathered(struct node_op *op)
     node_op_done(op, ERROR_NONE);
 }
 
-static void info_render(struct node_op *op)
-{
-    const struct catalog_topic *topic = inode_topic(op->op.tree, op->op.inode);
-    if (topic == NULL) {
-        node_op_done(op, ERROR_STALE);
-        return;
-    }
-    if (leader_stats_of_topic(op, topic) == NULL)
-        return;
-    leader_stats_of(op)->with_replicas = true;
-    const struct tree *tree = op->op.tree;
-    int64_t wait_ms = broker_controller_id(tree->broker) < 0 ? CUT_OFF_WAIT_MS : LEADERS_WAIT_MS;
-    leader_stats_gather(op, tree_answer_wait_ms(tree, wait_ms), info_gathered);
-}
-
 const struct inode_class topic_info_class = {
     .name = "info",
     .mode = S_IFREG | 0444,
     .file = &report_file_ops,
-    .render = info_render,
+    .render_waits = true,
+    .render = info_render_run,
 };

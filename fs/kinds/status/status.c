@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .errors, .health, and .brokers/: what is known of each node. */
 #include "fs/kinds/status/status.h"
-#include "base/memory.h"
 #include "fs/formats/name.h"
 #include "fs/kinds/status/health_filter.h"
 #include "fs/tree/kept.h"
@@ -81,33 +80,27 @@ static bool caller_sees_topic(void *context, struct slice name)
     return topic != NULL && guard_sees_topic(op->tree, op->caller, topic);
 }
 
-static void survey_done(void *state)
-{
-    health_survey_done(state);
-}
-
-static const struct op_state_class survey_class = {.size = sizeof(struct health_survey),
-                                                   .done = survey_done};
-
 /* grep -q ^ok tells whether all is well. */
-static void health_render(struct node_op *op)
+static void health_render_run(struct node_op *op)
 {
-    if (!tree_can(op->op.tree)->knows_health) {
-        foreign_health_render(op);
+    struct tree *tree = op->op.tree;
+    if (!tree_can(tree)->knows_health) {
+        foreign_health_await(op);
         return;
     }
-    struct health_survey *survey = node_op_state(op, &survey_class);
-    if (survey == NULL)
-        return;
-    survey->lines.without_mount = op->op.tree->guard.visitors != NULL; /* `topicfs files` */
-    if (!health_survey_turn(survey, op->op.tree->broker, HEALTH_PARTITIONS_MAX)) {
-        node_op_again(op, 0, health_render);
-        return;
+    struct health_survey survey = {0};
+    survey.lines.without_mount = tree->guard.visitors != NULL; /* `topicfs files` */
+    while (!health_survey_turn(&survey, tree->broker, HEALTH_PARTITIONS_MAX)) {
+        if (!node_op_pause_await(op, 0)) {
+            health_survey_done(&survey);
+            return;
+        }
     }
-    if (guard_sees_cluster(op->op.tree, op->op.caller))
-        health_lines_write(&survey->lines, &op->text);
+    if (guard_sees_cluster(tree, op->op.caller))
+        health_lines_write(&survey.lines, &op->text);
     else
-        health_filter(&survey->lines, caller_sees_topic, &op->op, &op->text);
+        health_filter(&survey.lines, caller_sees_topic, &op->op, &op->text);
+    health_survey_done(&survey);
     node_op_done(op, ERROR_NONE);
 }
 
@@ -115,7 +108,8 @@ const struct inode_class health_class = {
     .name = "health",
     .mode = S_IFREG | 0444,
     .file = &report_file_ops,
-    .render = health_render,
+    .render_waits = true,
+    .render = health_render_run,
 };
 
 /* ---- .brokers/N/ ---- */
@@ -240,25 +234,7 @@ static void node_disk_render(struct node_op *op)
 /* ---- .brokers/N/.ctl ---- */
 
 /* A command that an interrupted writer leaves behind goes on. */
-struct control {
-    struct proposal proposal;
-    struct node_op *op; /* One reference. */
-    char node[NODE_NAME_BYTES];
-};
-
-static void control_done(struct proposal *proposal)
-{
-    struct control *control = container_of(proposal, struct control, proposal);
-    struct node_op *op = control->op;
-    enum error error = proposal->outcome.error;
-    guard_audit(&op->op, "BROKER", slice_of(control->node), op->input, error);
-    memory_free(control);
-    if (!op->op.complete)
-        node_op_done(op, error);
-    op_unref(&op->op);
-}
-
-static void control_store(struct node_op *op)
+static void control_store_await(struct node_op *op)
 {
     struct catalog_command command = {.kind = CATALOG_NODE_DRAIN, .node_id = op->op.inode->index};
     if (slice_equals_text(op->input, "drain")) {
@@ -273,17 +249,14 @@ static void control_store(struct node_op *op)
         node_op_done(op, ERROR_NONE);
         return;
     }
-    struct control *control = memory_allocate(sizeof *control);
-    if (control == NULL) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    control->op = op;
-    (void)snprintf(control->node, sizeof control->node, "%d", command.node_id);
-    control->proposal.done = control_done;
-    atomic_fetch_add_explicit(&op->op.references, 1, memory_order_relaxed);
-    proposal_start(op->op.tree->broker, &command, op->op.tree->options.write_timeout_ms,
-                   &control->proposal);
+    char node[NODE_NAME_BYTES];
+    struct catalog_outcome outcome;
+    (void)snprintf(node, sizeof node, "%d", command.node_id);
+    (void)proposal_await(&op->procedure, op->op.tree->broker, &command,
+                         op->op.tree->options.write_timeout_ms, &outcome);
+    guard_audit(&op->op, "BROKER", slice_of(node), op->input, outcome.error);
+    if (!op->op.complete)
+        node_op_done(op, outcome.error);
 }
 
 static const struct inode_class control_class = {
@@ -291,7 +264,7 @@ static const struct inode_class control_class = {
     .mode = S_IFREG | 0200,
     .file = &value_file_ops,
     .needs_controller = true,
-    .store = control_store,
+    .store_await = control_store_await,
 };
 
 #define STATUS_FILE(variable, label, function)                                                     \

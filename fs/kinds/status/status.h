@@ -17,11 +17,17 @@ extern const struct inode_class own_errors_class;
 extern const struct inode_class brokers_class;
 
 /* .health of a mount without a node: ok, or a line for each broker that is not reached. */
-void foreign_health_render(struct node_op *op);
+void foreign_health_await(struct node_op *op);
 
 struct config_row;
+struct incremental_alter_configs_request_alter_configs_resource;
+
+/* Changes keys of one topic or group, or with op->only_checks has the change checked. */
+bool configs_alter_await(struct node_op *op,
+                         struct incremental_alter_configs_request_alter_configs_resource *resource);
+
 /* Sets a key of a topic or a group to op->input, or resets it, and completes the op. */
-void config_key_store(struct node_op *op, const struct config_row *row, struct slice owner);
+void config_key_store_await(struct node_op *op, const struct config_row *row, struct slice owner);
 
 /* For the making of a file among settings. True: the name is that of an editor's temporary file,
  * and the op is complete. */

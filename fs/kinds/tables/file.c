@@ -169,17 +169,13 @@ static void missed_run(struct work *work)
                                                 op->input_text.bytes, op->number, &own->failure);
 }
 
-static void missed_answer(struct node_op *op)
-{
-    const struct file_wait *own = node_op_state(op, &wait_class);
-    node_op_fail(op, own->failure.code, "%s", own->failure.where);
-}
-
 static void missed_done(struct work *work)
 {
     struct file_wait *own = container_of(work, struct file_wait, reading);
     derived_file_close(own->wait.bytes);
-    node_op_wake(own->op);
+    if (!own->op->op.complete)
+        node_op_fail(own->op, own->failure.code, "%s", own->failure.where);
+    op_unref(&own->op->op);
 }
 
 static void missed_ready(struct table_wait *wait, const struct trouble *trouble)
@@ -190,7 +186,7 @@ static void missed_ready(struct table_wait *wait, const struct trouble *trouble)
         return;
     }
     derived_file_hold(wait->bytes);
-    node_op_wait(own->op, missed_answer);
+    op_ref(&own->op->op);
     own->reading = (struct work){.run = missed_run, .done = missed_done};
     executor_work_as(tree_executor(own->op->op.tree), WORK_COLD, &own->reading);
 }

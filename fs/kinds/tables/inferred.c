@@ -2,9 +2,7 @@
 /* TOPIC/.inferred: a JSON Schema that is proposed from a sample of the values. The text is made at
  * open(2), so a failure gives no bytes that could be registered.
  *
- *   the latest of TOPIC-value --> the sample (pool) --> print (pool) --> the op's text
- *
- * A load cannot be cancelled, so a job outlives its op. */
+ *   the latest of TOPIC-value --> the sample (pool) --> print (pool) --> the op's text */
 #include "fs/kinds/records/sample.h"
 #include "fs/kinds/records/schema_choice.h"
 #include "fs/kinds/tables/tables.h"
@@ -20,53 +18,16 @@
 enum { SAMPLE_PARTITIONS = 16, SAMPLE_RECORDS = 48000, SAMPLE_MIB = 48, COMMENT_BYTES = 400 };
 
 struct inference {
-    struct node_op *op; /* NULL: it is complete. */
-    char topic[TOPIC_NAME_BYTES_MAX + 1];
-    char subject[TOPIC_NAME_BYTES_MAX + sizeof "-value"];
+    struct node_op *op;
     struct registry_load load;
     struct timer deadline; /* For the load. */
     struct sample sample;
-    struct work work;
 
     /* A pool thread uses these. */
     struct proposal *proposal;
     uint64_t json_count, claim_count;
     struct text text;
-    enum error error;
 };
-
-struct inference_wait {
-    struct inference *job;
-};
-
-static void wait_cancel(void *state)
-{
-    struct inference_wait *wait = state;
-    struct inference *job = wait->job;
-    if (job == NULL)
-        return;
-    executor_timer_stop(tree_executor(job->op->op.tree), &job->deadline);
-    sample_stop(&job->sample);
-    job->op = NULL;
-    wait->job = NULL;
-}
-
-static const struct op_state_class wait_class = {sizeof(struct inference_wait), wait_cancel, NULL};
-
-static struct node_op *op_take(struct inference *job)
-{
-    struct node_op *op = job->op;
-    wait_cancel(node_op_state(op, &wait_class));
-    return op;
-}
-
-static void job_free(struct inference *job)
-{
-    proposal_free(job->proposal);
-    schema_release(job->load.schema);
-    text_done(&job->text);
-    memory_free(job);
-}
 
 /* ---- on a pool thread ---- */
 
@@ -86,30 +47,110 @@ static enum error record_take(struct sample *sample, const struct record *record
     return ERROR_NONE;
 }
 
-static void print_run(struct work *work)
+static enum error inference_print(void *context)
 {
     char comment[COMMENT_BYTES];
-    struct inference *job = container_of(work, struct inference, work);
+    struct inference *job = context;
     const struct sample *sample = &job->sample;
     (void)snprintf(comment, sizeof comment,
                    "Inferred from a sample: %" PRIu64 " JSON values among %" PRIu64
                    " old and new records, in %u of %u partitions. Other records may differ.",
                    job->json_count, sample->records_read, sample->partitions_read,
                    sample->partition_count);
-    job->error = job->proposal == NULL ? ERROR_NOT_FOUND
-                                       : proposal_print(job->proposal, comment, &job->text);
+    enum error error = job->proposal == NULL ? ERROR_NOT_FOUND
+                                             : proposal_print(job->proposal, comment, &job->text);
     proposal_free(job->proposal);
     job->proposal = NULL;
+    return error;
 }
 
 /* ---- the steps ---- */
 
-static void answer(struct inference *job, struct node_op *op)
+static void registry_fail(struct node_op *op, enum error error, const char *reason)
 {
-    if (job->error != ERROR_NOT_FOUND) {
+    if (!op->op.complete)
+        node_op_fail(op, error, "%s",
+                     reason[0] != '\0' ? reason : registry_silence(op->op.tree->broker->registry));
+}
+
+/* A load cannot be cancelled, so the op fails while its procedure still waits. */
+static void deadline_passed(struct timer *timer)
+{
+    registry_fail(container_of(timer, struct inference, deadline)->op, ERROR_REQUEST_TIMED_OUT, "");
+}
+
+static void load_ended(struct registry_load *load)
+{
+    procedure_resume(&container_of(load, struct inference, load)->op->procedure);
+}
+
+/* Leaves load.schema NULL if the topic has none that this user can use. */
+static bool latest_load_await(struct node_op *op, struct inference *job)
+{
+    char subject[TOPIC_NAME_BYTES_MAX + sizeof "-value"];
+    struct tree *tree = op->op.tree;
+    struct registry_load *load = &job->load;
+    const char *topic = topic_around(op->op.inode)->name;
+    if (tree->broker->registry == NULL)
+        return true;
+    (void)snprintf(subject, sizeof subject, "%s-value", topic);
+    *load = (struct registry_load){
+        .topic = slice_of(topic), .subject = slice_of(subject), .done = load_ended};
+    job->deadline.fire = deadline_passed;
+    executor_timer_start(tree_executor(tree), &job->deadline, tree->options.write_timeout_ms);
+    registry_load_start(tree->broker->registry, load);
+    (void)operation_await(&op->procedure, NULL, NULL);
+    executor_timer_stop(tree_executor(tree), &job->deadline);
+    if (load->error != ERROR_NONE && load->error != ERROR_NOT_FOUND &&
+        load->error != ERROR_MALFORMED && load->error != ERROR_TOO_LARGE)
+        registry_fail(op, load->error, load->problem.reason);
+    if (op->op.complete)
+        return false;
+    /* The subject may be an alias of one that this user may not read. */
+    if (load->schema != NULL && !schema_is_shown(tree, node_op_user(op), topic,
+                                                 &(struct schema_tag){.id = load->id}, false)) {
+        schema_release(load->schema);
+        load->schema = NULL;
+    }
+    return true;
+}
+
+static void sample_ended(struct sample *sample)
+{
+    procedure_resume(&container_of(sample, struct inference, sample)->op->procedure);
+}
+
+static void sample_cancel(void *sample)
+{
+    sample_stop(sample);
+}
+
+static bool sample_await(struct node_op *op, struct sample *sample, uint32_t partitions)
+{
+    uint32_t windows =
+        SAMPLE_WINDOWS *
+        (partitions > 0 && partitions < SAMPLE_PARTITIONS ? partitions : SAMPLE_PARTITIONS);
+    *sample = (struct sample){.partitions_max = windows / SAMPLE_WINDOWS,
+                              .window_records = SAMPLE_RECORDS / windows,
+                              .window_bytes = ((size_t)SAMPLE_MIB << 20) / windows,
+                              .record = record_take,
+                              .done = sample_ended};
+    sample_start(sample, op->op.tree, op->op.inode);
+    if (operation_await(&op->procedure, sample_cancel, sample) == ERROR_NONE &&
+        sample->error != ERROR_NONE)
+        node_op_fail(op, sample->error, "%s", sample->reason);
+    return !op->op.complete;
+}
+
+static void print_await(struct node_op *op, struct inference *job)
+{
+    enum error error = work_result_await(&op->procedure, WORK_REQUEST, inference_print, job);
+    if (op->op.complete)
+        return;
+    if (error != ERROR_NOT_FOUND) {
         op->text = job->text;
         job->text = (struct text){0};
-        node_op_done(op, job->error);
+        node_op_done(op, error);
     } else if (job->sample.records_read == 0) {
         node_op_fail(op, ERROR_INVALID_RECORD,
                      "the topic has no committed records to infer a schema from");
@@ -121,105 +162,24 @@ static void answer(struct inference *job, struct node_op *op)
     }
 }
 
-static void print_done(struct work *work)
+static void inferred_render_run(struct node_op *op)
 {
-    struct inference *job = container_of(work, struct inference, work);
-    struct tree *tree = job->sample.tree;
-    if (job->op != NULL)
-        answer(job, op_take(job));
-    job_free(job);
-    atomic_fetch_sub_explicit(&tree->operations, 1, memory_order_release);
-}
-
-static void sampled(struct sample *sample)
-{
-    struct inference *job = container_of(sample, struct inference, sample);
-    if (job->op != NULL && sample->error != ERROR_NONE)
-        node_op_fail(op_take(job), sample->error, "%s", sample->reason);
-    if (job->op == NULL) {
-        job_free(job);
+    struct inference job = {.op = op};
+    if (!node_op_refresh_await(op, FOREIGN_TOPIC, inode_name(topic_around(op->op.inode)),
+                               REFRESH_ALWAYS))
         return;
-    }
-    atomic_fetch_add_explicit(&sample->tree->operations, 1, memory_order_relaxed);
-    job->work = (struct work){.run = print_run, .done = print_done};
-    executor_work(tree_executor(sample->tree), &job->work);
-}
-
-static void registry_fail(struct inference *job, enum error error, const char *reason)
-{
-    struct node_op *op = op_take(job);
-    node_op_fail(op, error, "%s",
-                 reason[0] != '\0' ? reason : registry_silence(op->op.tree->broker->registry));
-}
-
-static void deadline_passed(struct timer *timer)
-{
-    registry_fail(container_of(timer, struct inference, deadline), ERROR_REQUEST_TIMED_OUT, "");
-}
-
-static void loaded(struct registry_load *load)
-{
-    struct inference *job = container_of(load, struct inference, load);
-    if (job->op != NULL && load->error != ERROR_NONE && load->error != ERROR_NOT_FOUND &&
-        load->error != ERROR_MALFORMED && load->error != ERROR_TOO_LARGE)
-        registry_fail(job, load->error, load->problem.reason);
-    if (job->op == NULL) {
-        job_free(job);
-        return;
-    }
-    struct op *op = &job->op->op;
-    executor_timer_stop(tree_executor(op->tree), &job->deadline);
-    /* The subject may be an alias of one that this user may not read. */
-    if (load->schema != NULL && !schema_is_shown(op->tree, principal_user(op->caller), job->topic,
-                                                 &(struct schema_tag){.id = load->id}, false)) {
-        schema_release(load->schema);
-        load->schema = NULL;
-    }
-    sample_start(&job->sample, op->tree, op->inode);
-}
-
-static void topic_known(struct node_op *op)
-{
-    struct tree *tree = op->op.tree;
-    struct inference_wait *wait = node_op_state(op, &wait_class);
-    if (wait == NULL)
-        return;
-    struct inference *job = wait->job = memory_allocate(sizeof *job);
-    if (job == NULL) {
-        node_op_done(op, ERROR_OUT_OF_MEMORY);
-        return;
-    }
-    uint32_t count = inode_topic(tree, op->op.inode)->partition_count;
-    uint32_t windows =
-        SAMPLE_WINDOWS * (count > 0 && count < SAMPLE_PARTITIONS ? count : SAMPLE_PARTITIONS);
-    job->op = op;
-    job->sample = (struct sample){.partitions_max = windows / SAMPLE_WINDOWS,
-                                  .window_records = SAMPLE_RECORDS / windows,
-                                  .window_bytes = ((size_t)SAMPLE_MIB << 20) / windows,
-                                  .record = record_take,
-                                  .done = sampled};
-    if (tree->broker->registry == NULL) {
-        sample_start(&job->sample, tree, op->op.inode);
-        return;
-    }
-    (void)snprintf(job->topic, sizeof job->topic, "%s", topic_around(op->op.inode)->name);
-    (void)snprintf(job->subject, sizeof job->subject, "%s-value", topic_around(op->op.inode)->name);
-    job->load = (struct registry_load){
-        .topic = slice_of(job->topic), .subject = slice_of(job->subject), .done = loaded};
-    job->deadline.fire = deadline_passed;
-    executor_timer_start(tree_executor(tree), &job->deadline, tree->options.write_timeout_ms);
-    registry_load_start(tree->broker->registry, &job->load);
-}
-
-static void inferred_render(struct node_op *op)
-{
-    node_op_refresh(op, FOREIGN_TOPIC, inode_name(topic_around(op->op.inode)), REFRESH_ALWAYS,
-                    topic_known);
+    uint32_t partitions = inode_topic(op->op.tree, op->op.inode)->partition_count;
+    if (latest_load_await(op, &job) && sample_await(op, &job.sample, partitions))
+        print_await(op, &job);
+    proposal_free(job.proposal);
+    schema_release(job.load.schema);
+    text_done(&job.text);
 }
 
 const struct inode_class inferred_class = {
     .name = "inferred",
     .mode = S_IFREG | 0444,
     .file = &report_file_ops,
-    .render = inferred_render,
+    .render_waits = true,
+    .render = inferred_render_run,
 };

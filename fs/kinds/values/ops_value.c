@@ -105,19 +105,28 @@ static const char *reason_of(const struct open_file *file, enum error error, cha
 }
 
 /* Without a controller the change would time out in close(2), where a shell does not see it. */
-static void check_with_controller(struct node_op *op)
+static bool controller_await(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
-    int64_t now_ms = executor_monotonic_ms(tree_executor(tree));
-    if (op->retry_until_ms == 0)
-        op->retry_until_ms = now_ms + tree->options.write_timeout_ms;
-    if (broker_controller_id(tree->broker) >= 0)
-        op->op.inode->class->store(op);
-    else if (now_ms < op->retry_until_ms)
-        node_op_again(op, CONTROLLER_RETRY_MS, check_with_controller);
-    else
-        node_op_fail(op, ERROR_REQUEST_TIMED_OUT,
-                     "the cluster has no controller, so nothing was changed: see .health");
+    op->retry_until_ms =
+        executor_monotonic_ms(tree_executor(tree)) + tree->options.write_timeout_ms;
+    while (broker_controller_id(tree->broker) < 0) {
+        if (executor_monotonic_ms(tree_executor(tree)) >= op->retry_until_ms) {
+            node_op_fail(op, ERROR_REQUEST_TIMED_OUT,
+                         "the cluster has no controller, so nothing was changed: see .health");
+            return false;
+        }
+        if (!node_op_pause_await(op, CONTROLLER_RETRY_MS))
+            return false;
+    }
+    return true;
+}
+
+static void store_run(struct node_op *op)
+{
+    const struct inode_class *class = op->op.inode->class;
+    if (!op->only_checks || !class->needs_controller || controller_await(op))
+        class->store_await(op);
 }
 
 /* Narrows op->input_text down to the value, with a NUL behind it. */
@@ -144,10 +153,7 @@ static void store_value(struct node_op *op)
         node_op_done(op, ERROR_NONE);
     } else {
         input_set(op, value);
-        if (op->only_checks && class->needs_controller)
-            check_with_controller(op);
-        else
-            class->store(op);
+        node_op_spawn(op, store_run);
     }
 }
 

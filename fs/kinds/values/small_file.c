@@ -8,7 +8,7 @@ void small_file_render(struct node_op *op)
     op->file->is_rendered =
         (op->flags & O_ACCMODE) != O_WRONLY && !(op->flags & O_TRUNC) && class->render != NULL;
     if (op->file->is_rendered)
-        class->render(op);
+        node_op_render(op, class);
     else
         node_op_done(op, ERROR_NONE);
 }

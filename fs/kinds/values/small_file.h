@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The kinds of small file. A class supplies their contents: see `render`, `store` and `read` in
- * fs/tree/inode.h. */
+/* The kinds of small file. A class supplies their contents: see `render`, `store_await` and `read`
+ * in fs/tree/inode.h. */
 #ifndef FS_SMALL_FILE_H
 #define FS_SMALL_FILE_H
 
@@ -13,7 +13,7 @@ extern const struct file_ops value_file_ops;
 /* Read only. The file grows while it is open, as a log does. */
 extern const struct file_ops growing_file_ops;
 
-/* For a class's `store`, before it changes anything. If the node ends before the answer, the next
+/* For a class's store, before it changes anything. If the node ends before the answer, the next
  * program stores `resolved` in place of the written text, with op->is_resolved set. So it must have
  * the same effect however often it is stored: 42, and not +1. */
 void value_resolve(struct node_op *op, struct slice resolved);
