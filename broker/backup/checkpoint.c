@@ -2,6 +2,7 @@
 /* Names of checkpoints, and their bytes: one Zstandard frame of the fields of struct checkpoint. */
 #include "backup/checkpoint.h"
 
+#include "backup/transfers.h"
 #include "base/calendar.h"
 #include "base/memory.h"
 #include "catalog/bytes.h"
@@ -377,6 +378,12 @@ void checkpoint_free(struct checkpoint *checkpoint)
 
 /* ---- loading ---- */
 
+struct checkpoint_load {
+    struct bucket_request request;
+    struct checkpoint_name name;
+    struct checkpoint *checkpoint;
+};
+
 static void load_arrived(struct bucket_request *request)
 {
     struct checkpoint_load *load = container_of(request, struct checkpoint_load, request);
@@ -391,65 +398,19 @@ static void load_arrived(struct bucket_request *request)
                               "%s is damaged: it is no checkpoint", request->key);
 }
 
-static void load_ended(struct bucket_request *request)
-{
-    struct checkpoint_load *load = container_of(request, struct checkpoint_load, request);
-    load->error = request->error;
-    load->failure = request->failure;
-    bucket_request_done(request);
-    if (load->error != ERROR_NONE) {
-        checkpoint_free(load->checkpoint);
-        load->checkpoint = NULL;
-    }
-    load->done(load);
-}
-
-void checkpoint_load_start(struct checkpoint_load *load)
-{
-    char key[BUCKET_KEY_BYTES];
-    checkpoint_key(&load->name, key);
-    load->checkpoint = NULL;
-    bucket_request_init(&load->request, load->bucket, BUCKET_GET, key);
-    load->request.size = CHECKPOINT_BYTES_MAX + CHECKPOINT_BYTES_MAX / 64;
-    load->request.arrived = load_arrived;
-    load->request.done = load_ended;
-    bucket_start(&load->request);
-}
-
-void checkpoint_load_cancel(struct checkpoint_load *load)
-{
-    bucket_cancel(&load->request);
-}
-
-static void awaited_ended(struct checkpoint_load *load)
-{
-    procedure_resume(load->waiter);
-}
-
-static void awaited_cancel(void *load)
-{
-    checkpoint_load_cancel(load);
-}
-
 enum error checkpoint_load_await(struct procedure *self, struct bucket *bucket,
                                  const struct checkpoint_name *name,
                                  struct checkpoint **ret_checkpoint, struct failure *ret_failure)
 {
-    struct checkpoint_load *load = &(struct checkpoint_load){.bucket = bucket, .name = *name};
-    *ret_failure = (struct failure){0};
-    load->done = awaited_ended;
-    load->waiter = self;
-    if (procedure_error(self) == ERROR_NONE) {
-        checkpoint_load_start(load);
-        (void)operation_await(self, awaited_cancel, load);
-    }
-    if (procedure_error(self) != ERROR_NONE) {
-        checkpoint_free(load->checkpoint);
-        load->checkpoint = NULL;
-        load->error = failure_at(ret_failure, procedure_error(self), "use the bucket");
-    } else if (load->error != ERROR_NONE) {
-        *ret_failure = load->failure;
-    }
-    *ret_checkpoint = load->checkpoint;
-    return load->error;
+    struct checkpoint_load load = {.name = *name};
+    char key[BUCKET_KEY_BYTES];
+    checkpoint_key(name, key);
+    bucket_request_init(&load.request, bucket, BUCKET_GET, key);
+    load.request.size = CHECKPOINT_BYTES_MAX + CHECKPOINT_BYTES_MAX / 64;
+    load.request.arrived = load_arrived;
+    enum error error = transfer_await(self, &load.request, ret_failure);
+    if (error != ERROR_NONE)
+        checkpoint_free(load.checkpoint);
+    *ret_checkpoint = error == ERROR_NONE ? load.checkpoint : NULL;
+    return error;
 }

@@ -115,23 +115,10 @@ enum error checkpoint_image_open(struct executor *executor, const struct checkpo
 struct failure checkpoint_behind(const struct checkpoint *checkpoint, const struct catalog *image,
                                  const struct uuid *topic_id);
 
-/* Reads a checkpoint. The contract of executor.h holds. Zero-initialised, then filled. */
-struct checkpoint_load {
-    struct bucket *bucket;
-    struct checkpoint_name name;
-    void (*done)(struct checkpoint_load *load);
-    struct procedure *waiter;
-    enum error error;
-    struct failure failure;
-    struct checkpoint *checkpoint; /* The caller's; NULL after an error. */
-    struct bucket_request request; /* The implementation's own. */
-};
+/* The caller frees the checkpoint. It is NULL after an error. */
 enum error checkpoint_load_await(struct procedure *self, struct bucket *bucket,
                                  const struct checkpoint_name *name,
                                  struct checkpoint **ret_checkpoint, struct failure *ret_failure);
-void checkpoint_load_start(struct checkpoint_load *load);
-/* Accepts one that does not run. */
-void checkpoint_load_cancel(struct checkpoint_load *load);
 
 /* ---- which bytes of the tails make up a row ---- */
 
@@ -149,18 +136,11 @@ enum { CHECKPOINT_EXTENTS_MAX = 1 << 24 };
 struct checkpoint_extents {
     struct bucket *bucket;
     const struct checkpoint *checkpoint; /* Borrowed until checkpoint_extents_done. */
-    void (*done)(struct checkpoint_extents *extents);
-    struct procedure *waiter;
-    /* Passing errors, or TOO_LARGE. A damaged or missing tail fails only the rows that it had. */
-    enum error error;
-    struct failure failure;
-    struct task task; /* These two are the implementation's own. */
-    void *implementation;
+    struct tail_indexes *indexes;
 };
+/* Passing errors, or TOO_LARGE. A damaged or missing tail fails only the rows that it had. */
 enum error checkpoint_extents_await(struct procedure *self, struct checkpoint_extents *extents,
                                     struct failure *ret_failure);
-void checkpoint_extents_start(struct checkpoint_extents *extents);
-void checkpoint_extents_cancel(struct checkpoint_extents *extents);
 /* Not while it runs. Accepts a zeroed one. */
 void checkpoint_extents_done(struct checkpoint_extents *extents);
 

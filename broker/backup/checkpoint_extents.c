@@ -2,16 +2,19 @@
 /* Reads the indexes of a checkpoint's tails, and chains each row's extents from its end back. */
 #include "backup/checkpoint.h"
 
+#include "backup/transfers.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 enum { READS_MAX = 16, PARALLEL_INDEX_BYTES_MAX = 4 << 20 };
 
 struct index_read {
     struct bucket_request request;
+    const struct checkpoint *checkpoint;
     uint32_t tail;
     struct tail_extent *extents; /* Only those that a row needs. */
     uint32_t count;
@@ -23,15 +26,14 @@ struct chain {
     uint32_t before_tail;  /* They were in a tail older than this one. */
 };
 
-struct indexes {
+struct tail_indexes {
     struct checkpoint_extents *owner;
-    struct index_read reads[READS_MAX];
-    uint32_t running, next_tail;
+    bool reads_large; /* Large indexes are read after the others, one at a time. */
     struct checkpoint_extent *all;
     size_t count, capacity;
     enum error *tail_errors;
     struct chain *chains; /* For each row. */
-    struct work work;
+    bool is_chained;
 };
 
 /* ---- chaining ---- */
@@ -55,7 +57,7 @@ static int extent_order(const void *a, const void *b)
 }
 
 /* The row's extents lie from `first` to `end`, oldest first. Those that count move to the end. */
-static struct chain chain_make(struct indexes *indexes, const struct checkpoint_row *row,
+static struct chain chain_make(struct tail_indexes *indexes, const struct checkpoint_row *row,
                                uint32_t first, uint32_t end)
 {
     int64_t floor = checkpoint_row_floor(row), wanted = row->end_offset;
@@ -77,9 +79,9 @@ static struct chain chain_make(struct indexes *indexes, const struct checkpoint_
     return chain;
 }
 
-static void chains_make(struct work *work)
+static void chains_make(void *context)
 {
-    struct indexes *indexes = container_of(work, struct indexes, work);
+    struct tail_indexes *indexes = context;
     const struct checkpoint *checkpoint = indexes->owner->checkpoint;
     if (indexes->count > 0)
         qsort(indexes->all, indexes->count, sizeof *indexes->all, extent_order);
@@ -93,34 +95,12 @@ static void chains_make(struct work *work)
     }
 }
 
-static void chains_made(struct work *work)
-{
-    struct checkpoint_extents *extents = container_of(work, struct indexes, work)->owner;
-    extents->done(extents);
-}
-
 /* ---- reading ---- */
-
-static void fail(struct checkpoint_extents *extents, enum error error,
-                 const struct failure *failure)
-{
-    struct indexes *indexes = extents->implementation;
-    if (extents->error != ERROR_NONE)
-        return;
-    extents->error = error;
-    if (failure != NULL)
-        extents->failure = *failure;
-    else
-        (void)failure_at(&extents->failure, error, "read the tails of %s",
-                         extents->checkpoint->name.text);
-    for (uint32_t i = 0; indexes != NULL && i < READS_MAX; i++)
-        bucket_cancel(&indexes->reads[i].request);
-}
 
 static void index_arrived(struct bucket_request *request)
 {
     struct index_read *read = container_of(request, struct index_read, request);
-    const struct checkpoint *checkpoint = ((struct indexes *)request->context)->owner->checkpoint;
+    const struct checkpoint *checkpoint = read->checkpoint;
     uint32_t count = 0;
     request->error = tail_index_decode(&checkpoint->tails[read->tail],
                                        slice_from(request->body->data, request->body->size),
@@ -135,7 +115,7 @@ static void index_arrived(struct bucket_request *request)
     }
 }
 
-static enum error index_keep(struct indexes *indexes, const struct index_read *read)
+static enum error index_keep(struct tail_indexes *indexes, const struct index_read *read)
 {
     size_t count = indexes->count + read->count;
     if (count > CHECKPOINT_EXTENTS_MAX)
@@ -154,103 +134,70 @@ static enum error index_keep(struct indexes *indexes, const struct index_read *r
     return ERROR_NONE;
 }
 
-static void reads_start(struct indexes *indexes);
-
-static void index_ended(struct bucket_request *request)
+static enum error index_read_await(struct procedure *self, void *context, size_t index,
+                                   struct failure *failure)
 {
-    struct index_read *read = container_of(request, struct index_read, request);
-    struct indexes *indexes = request->context;
-    enum error error = request->error;
-    if (error == ERROR_NOT_FOUND || error == ERROR_MALFORMED || error == ERROR_CORRUPT_MESSAGE)
-        indexes->tail_errors[read->tail] = error;
-    else if (error != ERROR_NONE)
-        fail(indexes->owner, error, &request->failure);
-    else if ((error = index_keep(indexes, read)) != ERROR_NONE)
-        fail(indexes->owner, error, NULL);
-    bucket_request_done(request);
-    memory_free(read->extents);
-    *read = (struct index_read){0};
-    indexes->running--;
-    reads_start(indexes);
-}
-
-static void reads_start(struct indexes *indexes)
-{
-    struct checkpoint_extents *extents = indexes->owner;
-    const struct checkpoint *checkpoint = extents->checkpoint;
-    for (struct index_read *read = indexes->reads; read < indexes->reads + READS_MAX; read++) {
-        if (indexes->next_tail == checkpoint->tail_count || extents->error != ERROR_NONE)
-            break;
-        const struct tail_name *tail = &checkpoint->tails[indexes->next_tail];
-        if (read->request.context != NULL ||
-            (tail->index_bytes > PARALLEL_INDEX_BYTES_MAX && indexes->running > 0))
-            continue;
-        char key[BUCKET_KEY_BYTES];
-        object_key(OBJECT_TAIL, &checkpoint->name.generation, &tail->id, key);
-        bucket_request_init(&read->request, extents->bucket, BUCKET_GET, key);
-        read->request.is_range = true;
-        read->request.position = tail_index_position(tail);
-        read->request.size = tail->index_bytes;
-        read->request.arrived = index_arrived;
-        read->request.done = index_ended;
-        read->request.context = indexes;
-        read->tail = indexes->next_tail++;
-        indexes->running++;
-        bucket_start(&read->request);
+    struct tail_indexes *indexes = context;
+    struct index_read read = {.checkpoint = indexes->owner->checkpoint, .tail = (uint32_t)index};
+    const struct tail_name *tail = &read.checkpoint->tails[index];
+    if ((tail->index_bytes > PARALLEL_INDEX_BYTES_MAX) != indexes->reads_large)
+        return ERROR_NONE;
+    char key[BUCKET_KEY_BYTES];
+    object_key(OBJECT_TAIL, &read.checkpoint->name.generation, &tail->id, key);
+    bucket_request_init(&read.request, indexes->owner->bucket, BUCKET_GET, key);
+    read.request.is_range = true;
+    read.request.position = tail_index_position(tail);
+    read.request.size = tail->index_bytes;
+    read.request.arrived = index_arrived;
+    enum error error = transfer_await(self, &read.request, failure);
+    if (error == ERROR_NOT_FOUND || error == ERROR_MALFORMED || error == ERROR_CORRUPT_MESSAGE) {
+        indexes->tail_errors[index] = error;
+        error = ERROR_NONE;
+    } else if (error == ERROR_NONE) {
+        error = index_keep(indexes, &read);
     }
-    if (indexes->running > 0)
-        return;
-    indexes->work = (struct work){.run = chains_make, .done = chains_made};
-    executor_work_as(extents->bucket->executor, WORK_UPKEEP, &indexes->work);
+    memory_free(read.extents);
+    return error;
 }
 
-static void refused(struct task *task)
-{
-    struct checkpoint_extents *extents = container_of(task, struct checkpoint_extents, task);
-    extents->done(extents);
-}
-
-void checkpoint_extents_start(struct checkpoint_extents *extents)
+enum error checkpoint_extents_await(struct procedure *self, struct checkpoint_extents *extents,
+                                    struct failure *ret_failure)
 {
     const struct checkpoint *checkpoint = extents->checkpoint;
-    struct indexes *indexes = memory_allocate(sizeof *indexes);
-    extents->implementation = indexes;
-    extents->error = ERROR_NONE;
-    extents->failure = (struct failure){0};
+    uint32_t count = checkpoint->tail_count;
+    char step[CHECKPOINT_NAME_BYTES + 32];
+    (void)snprintf(step, sizeof step, "read the tails of %s", checkpoint->name.text);
+    *ret_failure = (struct failure){0};
+    struct tail_indexes *indexes = extents->indexes = memory_allocate(sizeof *indexes);
     if (indexes != NULL) {
         indexes->owner = extents;
-        indexes->tail_errors =
-            memory_allocate_array(checkpoint->tail_count, sizeof *indexes->tail_errors);
+        indexes->tail_errors = memory_allocate_array(count, sizeof *indexes->tail_errors);
         indexes->chains = memory_allocate_array(checkpoint->row_count, sizeof *indexes->chains);
     }
-    if (indexes != NULL && indexes->tail_errors != NULL && indexes->chains != NULL) {
-        reads_start(indexes);
-        return;
-    }
-    fail(extents, ERROR_OUT_OF_MEMORY, NULL);
-    extents->task.run = refused;
-    list_init(&extents->task.link);
-    executor_post(extents->bucket->executor, &extents->task);
-}
-
-void checkpoint_extents_cancel(struct checkpoint_extents *extents)
-{
-    const struct indexes *indexes = extents->implementation;
-    if (indexes != NULL && indexes->running > 0)
-        fail(extents, ERROR_INTERRUPTED, NULL);
+    if (indexes == NULL || indexes->tail_errors == NULL || indexes->chains == NULL)
+        return failure_at(ret_failure, ERROR_OUT_OF_MEMORY, "%s", step);
+    enum error error =
+        transfers_await(self, count, READS_MAX, index_read_await, indexes, step, ret_failure);
+    indexes->reads_large = true;
+    if (error == ERROR_NONE)
+        error = transfers_await(self, count, 1, index_read_await, indexes, step, ret_failure);
+    if (error != ERROR_NONE)
+        return error;
+    error = work_await(self, WORK_UPKEEP, chains_make, indexes);
+    indexes->is_chained = error == ERROR_NONE;
+    return error == ERROR_NONE ? error : failure_at(ret_failure, error, "%s", step);
 }
 
 void checkpoint_extents_done(struct checkpoint_extents *extents)
 {
-    struct indexes *indexes = extents->implementation;
+    struct tail_indexes *indexes = extents->indexes;
     if (indexes == NULL)
         return;
-    ASSERT(indexes->running == 0);
     memory_free(indexes->all);
     memory_free(indexes->tail_errors);
     memory_free(indexes->chains);
     memory_free(indexes);
-    extents->implementation = NULL;
+    extents->indexes = NULL;
 }
 
 enum error checkpoint_extents_of(const struct checkpoint_extents *extents,
@@ -259,9 +206,9 @@ enum error checkpoint_extents_of(const struct checkpoint_extents *extents,
                                  struct failure *failure)
 {
     const struct checkpoint *checkpoint = extents->checkpoint;
-    const struct indexes *indexes = extents->implementation;
+    const struct tail_indexes *indexes = extents->indexes;
     row = checkpoint_row_find(checkpoint, &row->topic_id, row->partition); /* It may be a copy. */
-    ASSERT(row != NULL && extents->error == ERROR_NONE);
+    ASSERT(row != NULL && indexes->is_chained);
     const struct chain *chain = &indexes->chains[row - checkpoint->rows];
     *ret_extents = chain->count == 0 ? NULL : &indexes->all[chain->first];
     *ret_count = chain->count;
@@ -278,32 +225,4 @@ enum error checkpoint_extents_of(const struct checkpoint_extents *extents,
     return failure_because(failure, ERROR_CORRUPT_MESSAGE,
                            "no tail of checkpoint %s has the records before offset %" PRId64,
                            checkpoint->name.text, chain->missing_below);
-}
-
-static void awaited_ended(struct checkpoint_extents *extents)
-{
-    procedure_resume(extents->waiter);
-}
-
-static void awaited_cancel(void *extents)
-{
-    checkpoint_extents_cancel(extents);
-}
-
-enum error checkpoint_extents_await(struct procedure *self, struct checkpoint_extents *extents,
-                                    struct failure *ret_failure)
-{
-    *ret_failure = (struct failure){0};
-    extents->done = awaited_ended;
-    extents->waiter = self;
-    if (procedure_error(self) == ERROR_NONE) {
-        checkpoint_extents_start(extents);
-        (void)operation_await(self, awaited_cancel, extents);
-    }
-    if (procedure_error(self) != ERROR_NONE) {
-        extents->error = failure_at(ret_failure, procedure_error(self), "use the bucket");
-    } else if (extents->error != ERROR_NONE) {
-        *ret_failure = extents->failure;
-    }
-    return extents->error;
 }

@@ -7,27 +7,19 @@
 
 #include "backup/losses.h"
 #include "backup/tiers.h"
+#include "backup/transfers.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
 
 #include <stdlib.h>
+
+enum { LOADS_MAX = 8, READS_MAX = 4 };
 
 struct inventory_root {
     struct uuid topic_id;
     int32_t partition;
     struct manifest_head head;
 };
-
-/* `failure` may be NULL. */
-static void fail(struct inventory *inventory, enum error error, const struct failure *failure)
-{
-    if (inventory->error != ERROR_NONE || error == ERROR_NONE)
-        return;
-    inventory->error = error;
-    if (failure != NULL)
-        inventory->failure = *failure;
-    (void)failure_at(&inventory->failure, error, "look for missing objects");
-}
 
 /* An array with room for one more element. NULL: out of memory. */
 static void *grown(struct inventory *inventory, void *array, size_t count, size_t *capacity,
@@ -37,7 +29,7 @@ static void *grown(struct inventory *inventory, void *array, size_t count, size_
         return array;
     void *more = memory_resize(array, (2 * count + 16) * size);
     if (more == NULL)
-        fail(inventory, ERROR_OUT_OF_MEMORY, NULL);
+        inventory->lacks_memory = true;
     else
         *capacity = 2 * count + 16;
     return more;
@@ -84,7 +76,7 @@ static int object_compare(const void *left, const void *right)
     return order != 0 ? order : memcmp(a->id.bytes, b->id.bytes, UUID_BYTES);
 }
 
-static void finish(struct inventory *inventory)
+static void lost_keep(struct inventory *inventory)
 {
     size_t needed = inventory->count;
     inventory->count = 0;
@@ -99,73 +91,50 @@ static void finish(struct inventory *inventory)
     }
     if (inventory->count > 1)
         qsort(inventory->objects, inventory->count, sizeof *inventory->objects, object_compare);
-    inventory->done(inventory);
 }
 
-static void was_read(struct bucket_request *request);
-
-static void read_start(struct inventory *inventory, struct inventory_read *read)
+static enum error object_read_await(struct procedure *self, void *context, size_t index,
+                                    struct failure *failure)
 {
-    while (inventory->error == ERROR_NONE && inventory->next_object < inventory->count) {
-        struct inventory_object *object = &inventory->objects[inventory->next_object++];
-        char key[BUCKET_KEY_BYTES];
-        if (!object->is_doubted)
-            continue;
-        if (object->kind == OBJECT_FORMAT)
-            object_folder(OBJECT_FORMAT, &inventory->checkpoint.generation, key);
-        else if (object->kind == OBJECT_CHECKPOINT)
-            checkpoint_key(&inventory->checkpoint, key);
-        else
-            object_key(object->kind, &object->generation, &object->id, key);
-        object_get_init(&read->request, inventory->bucket, key);
-        read->request.context = inventory;
-        read->request.done = was_read;
-        read->object = object;
-        inventory->running++;
-        bucket_start(&read->request);
-        return;
-    }
-}
-
-/* Reading may take days. An object that has gone since the listing was probably collected. */
-static void was_read(struct bucket_request *request)
-{
-    struct inventory_read *read = container_of(request, struct inventory_read, request);
-    struct inventory *inventory = request->context;
-    inventory->running--;
+    struct inventory *inventory = context;
+    struct inventory_object *object = &inventory->objects[index];
+    if (!object->is_doubted)
+        return ERROR_NONE;
+    char key[BUCKET_KEY_BYTES];
+    struct bucket_request get;
+    if (object->kind == OBJECT_FORMAT)
+        object_folder(OBJECT_FORMAT, &inventory->checkpoint.generation, key);
+    else if (object->kind == OBJECT_CHECKPOINT)
+        checkpoint_key(&inventory->checkpoint, key);
+    else
+        object_key(object->kind, &object->generation, &object->id, key);
+    object_get_init(&get, inventory->bucket, key);
+    enum error error = transfer_await(self, &get, failure);
     inventory->progress++;
-    inventory->read_bytes += read->object->bytes;
-    inventory->unread_bytes -= read->object->bytes;
-    read->object->is_sound = request->error != ERROR_CORRUPT_MESSAGE;
-    if (read->object->is_sound && request->error != ERROR_NOT_FOUND)
-        fail(inventory, request->error, &request->failure);
-    bucket_request_done(request);
-    read_start(inventory, read);
-    if (inventory->running == 0)
-        finish(inventory);
+    inventory->read_bytes += object->bytes;
+    inventory->unread_bytes -= object->bytes;
+    object->is_sound = error != ERROR_CORRUPT_MESSAGE;
+    /* Reading may take days. An object that has gone since the listing was probably collected. */
+    return error == ERROR_CORRUPT_MESSAGE || error == ERROR_NOT_FOUND ? ERROR_NONE : error;
 }
 
-static void doubted_read(struct inventory *inventory)
+static enum error doubted_read_await(struct procedure *self, struct inventory *inventory,
+                                     struct failure *failure)
 {
-    inventory->listed_ms = executor_monotonic_ms(inventory->bucket->executor);
     for (size_t i = 0; i < inventory->count; i++) {
         struct inventory_object *object = &inventory->objects[i];
         object->is_sound = is_listed(inventory, object);
         object->is_doubted &= object->is_sound;
         inventory->unread_bytes += object->is_doubted ? object->bytes : 0;
     }
-    inventory->next_object = 0;
-    for (size_t i = 0; i < INVENTORY_READS; i++)
-        read_start(inventory, &inventory->reads[i]);
-    if (inventory->running == 0)
-        finish(inventory);
+    return transfers_await(self, inventory->count, READS_MAX, object_read_await, inventory,
+                           "read the objects", failure);
 }
 
 /* ---- listings ---- */
 
-static enum error object_found(struct bucket_listing *listing, const struct bucket_entry *entry)
+static enum error present_add(struct inventory *inventory, const struct bucket_entry *entry)
 {
-    struct inventory *inventory = container_of(listing, struct inventory, listing);
     char key[BUCKET_KEY_BYTES];
     enum object_kind kind;
     struct uuid generation, id;
@@ -181,106 +150,65 @@ static enum error object_found(struct bucket_listing *listing, const struct buck
     return ERROR_NONE;
 }
 
-static void generation_list(struct inventory *inventory, const struct uuid *generation,
-                            void (*done)(struct bucket_listing *listing))
+/* Lists a generation only once. */
+static enum error generation_list_await(struct procedure *self, struct inventory *inventory,
+                                        const struct uuid *generation, struct failure *failure)
 {
-    fail(inventory, id_set_add(&inventory->listed, generation), NULL);
-    inventory->listing =
-        (struct bucket_listing){.bucket = inventory->bucket, .each = object_found, .done = done};
-    object_hex(generation, inventory->listing.folder);
-    inventory->listing.folder[OBJECT_HEX_BYTES - 1] = '/';
-    bucket_listing_start(&inventory->listing);
-}
-
-static void other_listed(struct bucket_listing *listing);
-
-/* A tiered topic that was restored has pieces in older generations. */
-static void others_list(struct inventory *inventory)
-{
-    for (; inventory->error == ERROR_NONE && inventory->next_object < inventory->count;
-         inventory->next_object++) {
-        const struct inventory_object *object = &inventory->objects[inventory->next_object];
-        if (object->kind == OBJECT_PIECE && !id_set_has(&inventory->listed, &object->generation)) {
-            generation_list(inventory, &object->generation, other_listed);
-            return;
-        }
+    if (id_set_has(&inventory->listed, generation))
+        return ERROR_NONE;
+    if (id_set_add(&inventory->listed, generation) != ERROR_NONE)
+        return ERROR_OUT_OF_MEMORY;
+    struct bucket_listing listing = {.bucket = inventory->bucket};
+    const struct bucket_entry *entry;
+    object_hex(generation, listing.folder);
+    listing.folder[OBJECT_HEX_BYTES - 1] = '/';
+    while ((entry = bucket_listing_next_await(self, &listing)) != NULL) {
+        enum error error = present_add(inventory, entry);
+        if (error != ERROR_NONE)
+            bucket_listing_fail(&listing, error);
     }
-    doubted_read(inventory);
-}
-
-static void other_listed(struct bucket_listing *listing)
-{
-    struct inventory *inventory = container_of(listing, struct inventory, listing);
-    fail(inventory, listing->error, &listing->failure);
-    others_list(inventory);
+    return bucket_listing_end(&listing, failure);
 }
 
 /* ---- manifests ---- */
 
-static void manifest_loaded(struct manifest_load *load);
-
-static void load_start(struct inventory *inventory, struct inventory_load *slot)
+static enum error manifest_read_await(struct procedure *self, void *context, size_t index,
+                                      struct failure *failure)
 {
-    if (inventory->error != ERROR_NONE || inventory->next_root == inventory->root_count)
-        return;
-    const struct inventory_root *root = &inventory->roots[inventory->next_root++];
-    *slot = (struct inventory_load){
-        .load = {.bucket = inventory->bucket, .head = root->head, .done = manifest_loaded},
-        .inventory = inventory,
-        .topic_id = root->topic_id,
-        .partition = root->partition};
-    inventory->running++;
-    manifest_load_start(&slot->load);
-}
-
-static void manifest_loaded(struct manifest_load *load)
-{
-    struct inventory_load *slot = container_of(load, struct inventory_load, load);
-    struct inventory *inventory = slot->inventory;
-    const struct manifest_head *head = &load->head;
-    struct loss loss;
-    bool was_damaged = losses_of(inventory->catalog, &slot->topic_id, slot->partition, &loss) &&
-                       (loss.flags & LOSS_DAMAGED) != 0;
-    inventory->running--;
+    struct inventory *inventory = context;
+    const struct inventory_root *root = &inventory->roots[index];
+    const struct manifest_head *head = &root->head;
+    struct manifest_load load = {.bucket = inventory->bucket, .head = *head};
+    enum error error = manifest_load_await(self, &load, failure);
     inventory->progress++;
-    if (load->error == ERROR_NOT_FOUND || load->error == ERROR_CORRUPT_MESSAGE)
+    if (error == ERROR_NOT_FOUND || error == ERROR_CORRUPT_MESSAGE)
         need(inventory,
-             (struct inventory_object){OBJECT_MANIFEST, head->generation, head->id, slot->topic_id,
-                                       slot->partition, head->start_offset, head->end_offset,
-                                       .lacks_page = load->has_root});
-    else
-        fail(inventory, load->error, &load->failure);
-    for (uint32_t i = 0; load->error == ERROR_NONE && i < load->manifest->piece_count; i++) {
-        const struct log_piece *piece = &load->manifest->pieces[i];
+             (struct inventory_object){OBJECT_MANIFEST, head->generation, head->id, root->topic_id,
+                                       root->partition, head->start_offset, head->end_offset,
+                                       .lacks_page = load.has_root});
+    else if (error != ERROR_NONE)
+        return error;
+    struct loss loss;
+    bool was_damaged = losses_of(inventory->catalog, &root->topic_id, root->partition, &loss) &&
+                       (loss.flags & LOSS_DAMAGED) != 0;
+    for (uint32_t i = 0; error == ERROR_NONE && i < load.manifest->piece_count; i++) {
+        const struct log_piece *piece = &load.manifest->pieces[i];
         bool is_doubted = inventory->reads_all ||
                           (was_damaged && loss_next(&loss, piece->base_offset) < piece->end_offset);
         need(inventory,
-             (struct inventory_object){OBJECT_PIECE, piece->generation, piece->id, slot->topic_id,
-                                       slot->partition, piece->base_offset, piece->end_offset,
+             (struct inventory_object){OBJECT_PIECE, piece->generation, piece->id, root->topic_id,
+                                       root->partition, piece->base_offset, piece->end_offset,
                                        piece->object_bytes, .is_doubted = is_doubted});
     }
-    manifest_free(load->manifest);
-    load_start(inventory, slot);
-    if (inventory->running == 0)
-        others_list(inventory);
-}
-
-static void own_listed(struct bucket_listing *listing)
-{
-    struct inventory *inventory = container_of(listing, struct inventory, listing);
-    fail(inventory, listing->error, &listing->failure);
-    for (size_t i = 0; i < INVENTORY_LOADS; i++)
-        load_start(inventory, &inventory->loads[i]);
-    if (inventory->running == 0)
-        others_list(inventory);
+    manifest_free(load.manifest);
+    return inventory->lacks_memory ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
 /* A manifest of another generation counts as none, unless the topic is tiered. */
 static bool roots_add(void *context, const struct catalog_topic *topic)
 {
     struct inventory *inventory = context;
-    for (int32_t i = 0; inventory->error == ERROR_NONE && i < (int32_t)topic->partition_count;
-         i++) {
+    for (int32_t i = 0; !inventory->lacks_memory && i < (int32_t)topic->partition_count; i++) {
         struct inventory_root root = {topic->id, i,
                                       manifest_head_of(inventory->catalog, &topic->id, i)};
         if (uuid_is_zero(&root.head.id) ||
@@ -294,12 +222,12 @@ static bool roots_add(void *context, const struct catalog_topic *topic)
         inventory->roots = roots;
         roots[inventory->root_count++] = root;
     }
-    return inventory->error == ERROR_NONE;
+    return !inventory->lacks_memory;
 }
 
 /* ---- the whole ---- */
 
-void inventory_start(struct inventory *inventory, const struct checkpoint *checkpoint)
+static enum error needs_note(struct inventory *inventory, const struct checkpoint *checkpoint)
 {
     inventory->checkpoint = checkpoint->name;
     for (uint32_t i = 0; i < checkpoint->tail_count; i++)
@@ -316,17 +244,33 @@ void inventory_start(struct inventory *inventory, const struct checkpoint *check
     need(inventory,
          (struct inventory_object){.kind = OBJECT_CHECKPOINT, .is_doubted = inventory->reads_all});
     catalog_held_each(inventory->catalog, roots_add, inventory);
-    generation_list(inventory, &checkpoint->name.generation, own_listed);
+    return inventory->lacks_memory ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
-void inventory_cancel(struct inventory *inventory)
+enum error inventory_await(struct procedure *self, struct inventory *inventory,
+                           const struct checkpoint *checkpoint, struct failure *ret_failure)
 {
-    fail(inventory, ERROR_INTERRUPTED, NULL);
-    bucket_listing_cancel(&inventory->listing);
-    for (size_t i = 0; i < INVENTORY_LOADS; i++)
-        manifest_load_cancel(&inventory->loads[i].load);
-    for (size_t i = 0; i < INVENTORY_READS; i++)
-        bucket_cancel(&inventory->reads[i].request);
+    *ret_failure = (struct failure){0};
+    enum error error = needs_note(inventory, checkpoint);
+    if (error == ERROR_NONE)
+        error =
+            generation_list_await(self, inventory, &inventory->checkpoint.generation, ret_failure);
+    if (error == ERROR_NONE)
+        error = transfers_await(self, inventory->root_count, LOADS_MAX, manifest_read_await,
+                                inventory, "read the manifests", ret_failure);
+    /* A tiered topic that was restored has pieces in older generations. */
+    for (size_t i = 0; error == ERROR_NONE && i < inventory->count; i++) {
+        const struct inventory_object *object = &inventory->objects[i];
+        if (object->kind == OBJECT_PIECE)
+            error = generation_list_await(self, inventory, &object->generation, ret_failure);
+    }
+    inventory->listed_ms = executor_monotonic_ms(self->executor);
+    if (error == ERROR_NONE)
+        error = doubted_read_await(self, inventory, ret_failure);
+    if (error != ERROR_NONE)
+        return failure_at(ret_failure, error, "look for missing objects");
+    lost_keep(inventory);
+    return ERROR_NONE;
 }
 
 void inventory_done(struct inventory *inventory)
@@ -336,32 +280,4 @@ void inventory_done(struct inventory *inventory)
     id_set_done(&inventory->listed);
     id_set_done(&inventory->present);
     *inventory = (struct inventory){0};
-}
-
-static void awaited_ended(struct inventory *inventory)
-{
-    procedure_resume(inventory->waiter);
-}
-
-static void awaited_cancel(void *inventory)
-{
-    inventory_cancel(inventory);
-}
-
-enum error inventory_await(struct procedure *self, struct inventory *inventory,
-                           const struct checkpoint *checkpoint, struct failure *ret_failure)
-{
-    *ret_failure = (struct failure){0};
-    inventory->done = awaited_ended;
-    inventory->waiter = self;
-    if (procedure_error(self) == ERROR_NONE) {
-        inventory_start(inventory, checkpoint);
-        (void)operation_await(self, awaited_cancel, inventory);
-    }
-    if (procedure_error(self) != ERROR_NONE) {
-        inventory->error = failure_at(ret_failure, procedure_error(self), "use the bucket");
-    } else if (inventory->error != ERROR_NONE) {
-        *ret_failure = inventory->failure;
-    }
-    return inventory->error;
 }

@@ -8,8 +8,6 @@
 #include "backup/collector/id_set.h"
 #include "backup/listing.h"
 
-enum { INVENTORY_LOADS = 8, INVENTORY_READS = 4 };
-
 struct inventory_object {
     enum object_kind kind; /* A tail, a piece, or the root of a manifest that cannot be read. */
     struct uuid generation, id;
@@ -22,23 +20,12 @@ struct inventory_object {
     bool is_sound;
 };
 
-struct inventory_load {
-    struct manifest_load load;
-    struct inventory *inventory;
-    struct uuid topic_id;
-    int32_t partition;
-};
-
-/* The contract of executor.h holds. Zero-initialised, then filled. */
+/* Zero-initialised, then filled. */
 struct inventory {
     struct bucket *bucket;
     const struct catalog *catalog; /* Its manifests are read: the next checkpoint names them. */
     bool reads_all;
-    const struct id_set *doubted_tails; /* Borrowed for inventory_start. */
-    void (*done)(struct inventory *inventory);
-    struct procedure *waiter;
-    enum error error; /* After an error there is no verdict. */
-    struct failure failure;
+    const struct id_set *doubted_tails; /* Borrowed until the first wait. */
     struct checkpoint_name checkpoint;
     bool has_format, has_checkpoint;
     struct inventory_object *objects; /* At the end, the lost ones, by partition and offset. */
@@ -50,24 +37,14 @@ struct inventory {
     /* The implementation's own. */
     size_t capacity;
     struct inventory_root *roots;
-    size_t root_count, root_capacity, next_root;
-    struct inventory_load loads[INVENTORY_LOADS];
-    uint32_t running;
-    struct bucket_listing listing;
-    size_t next_object; /* The generations of those before it are listed. */
+    size_t root_count, root_capacity;
     struct id_set listed, present;
-    struct inventory_read {
-        struct bucket_request request;
-        struct inventory_object *object;
-    } reads[INVENTORY_READS];
+    bool lacks_memory;
 };
 
-/* The checkpoint is borrowed only for the call. */
+/* The checkpoint is borrowed only until the first wait. After an error there is no verdict. */
 enum error inventory_await(struct procedure *self, struct inventory *inventory,
                            const struct checkpoint *checkpoint, struct failure *ret_failure);
-void inventory_start(struct inventory *inventory, const struct checkpoint *checkpoint);
-/* It ends with INTERRUPTED. Accepts one that does not run. */
-void inventory_cancel(struct inventory *inventory);
 /* Not while it runs. Accepts a zeroed one. */
 void inventory_done(struct inventory *inventory);
 

@@ -5,21 +5,17 @@
 
 #include "base/bucket.h"
 
-/* The contract of executor.h holds. Zero-initialised, then filled; it may be started again. */
+/* Zero-initialised, then filled. It serves for one listing. */
 struct bucket_listing {
     struct bucket *bucket;
     char folder[BUCKET_KEY_BYTES]; /* With its '/', or "". */
-    char after[BUCKET_KEY_BYTES];  /* Only later keys; "": all. */
-    bool has_enough;               /* `each` sets it to end the listing with its page. */
+    char after[BUCKET_KEY_BYTES];  /* Only later keys; "": all. It moves with each entry. */
+    bool has_enough;               /* The caller sets it to end the listing with its page. */
     bool lists_folders;            /* Only what lies directly in the folder. */
     int64_t first_timeout_ms;      /* Of the first page. 0: that of any request. */
-    /* Gets each entry once, in byte order. An error ends the listing. */
-    enum error (*each)(struct bucket_listing *listing, const struct bucket_entry *entry);
-    void (*done)(struct bucket_listing *listing);
-    enum error error; /* After any error the entries so far are only a part. */
+    /* The rest belongs to listing.c. */
     struct failure failure;
-    struct bucket_request request; /* These two are the implementation's own. */
-    bool is_cancelled;
+    struct bucket_request request;
     uint32_t next_entry;
 };
 
@@ -33,9 +29,5 @@ void bucket_listing_fail(struct bucket_listing *listing, enum error error);
 
 /* Frees the listing, at any entry. After an error the entries were only a part of the folder. */
 enum error bucket_listing_end(struct bucket_listing *listing, struct failure *ret_failure);
-
-void bucket_listing_start(struct bucket_listing *listing);
-/* It ends with INTERRUPTED. Accepts one that does not run. */
-void bucket_listing_cancel(struct bucket_listing *listing);
 
 #endif

@@ -58,24 +58,6 @@ enum error losses_note_await(struct procedure *self, struct broker *broker,
     return proposal_await(self, broker, &command, PROPOSAL_MS, NULL);
 }
 
-void losses_propose(struct broker *broker, const struct uuid *topic_id, int32_t partition,
-                    const struct loss *loss, struct proposal *proposal)
-{
-    struct catalog_note note = {NOTE_LOST, *topic_id, partition};
-    char text[NUMBERS_MAX * NUMBER_BYTES];
-    size_t size = (size_t)snprintf(text, sizeof text, "%u %u %u", loss->flags, loss->checksum,
-                                   loss->range_count);
-    for (uint32_t i = 0; i < loss->range_count; i++)
-        size += (size_t)snprintf(text + size, sizeof text - size, " %lld %lld",
-                                 (long long)loss->ranges[i].from_offset,
-                                 (long long)loss->ranges[i].to_offset);
-    for (uint32_t i = 0; i < loss->tried_count; i++)
-        size += (size_t)snprintf(text + size, sizeof text - size, " %d", loss->tried[i]);
-    struct catalog_command command = catalog_note_command(
-        note, -1, catalog_note_find(broker->catalog, note), loss->range_count > 0 ? text : NULL);
-    proposal_start(broker, &command, PROPOSAL_MS, proposal);
-}
-
 struct walk {
     const struct catalog *catalog;
     bool (*each)(void *context, const struct catalog_topic *topic, int32_t partition,

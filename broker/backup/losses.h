@@ -40,8 +40,6 @@ bool losses_of(const struct catalog *catalog, const struct uuid *topic_id, int32
 enum error losses_note_await(struct procedure *self, struct broker *broker,
                              const struct uuid *topic_id, int32_t partition,
                              const struct loss *loss);
-void losses_propose(struct broker *broker, const struct uuid *topic_id, int32_t partition,
-                    const struct loss *loss, struct proposal *proposal);
 /* Calls `each` for the noted losses until it returns false. Returns whether it never did. */
 bool losses_each(const struct catalog *catalog,
                  bool (*each)(void *context, const struct catalog_topic *topic, int32_t partition,

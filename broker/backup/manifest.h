@@ -52,7 +52,7 @@ struct manifest {
 /* Accepts NULL. */
 void manifest_free(struct manifest *manifest);
 
-/* Reads a manifest. The contract of executor.h holds. Zero-initialised, then filled. */
+/* Reads a manifest. Zero-initialised, then filled. */
 struct manifest_load {
     struct bucket *bucket;
     struct manifest_head head;    /* With a zero id the result is empty. */
@@ -60,20 +60,12 @@ struct manifest_load {
     /* The result lacks the pieces of the pages that `known` has, so it costs only what differs. It
      * has all pages, and can be `known` in the next load. For a walk over many roots. */
     bool omits_known;
-    void (*done)(struct manifest_load *load);
-    struct procedure *waiter;
-    enum error error; /* As of the bucket and of object_open. */
-    bool has_root;    /* The error is that of a page. */
-    struct failure failure;
+    bool has_root;             /* The error is that of a page. */
     struct manifest *manifest; /* The caller's; NULL after an error. */
-    void *implementation;
-    struct task task; /* The implementation's own. */
 };
+/* The errors are those of the bucket and of object_open. */
 enum error manifest_load_await(struct procedure *self, struct manifest_load *load,
                                struct failure *ret_failure);
-void manifest_load_start(struct manifest_load *load);
-/* Accepts one that does not run. */
-void manifest_load_cancel(struct manifest_load *load);
 
 /* As the partition's leader: writes a manifest of `pieces`, and proposes it in place of the one
  * that the catalog has now. TOO_LARGE above MANIFEST_PIECES_MAX. Zero-initialised, then filled. */
@@ -90,18 +82,10 @@ struct manifest_store {
     const struct log_piece *added; /* Borrowed. They follow `pieces`, which saves a copy. */
     uint32_t added_count;
     int64_t deadline_ms; /* Monotonic. Nothing is proposed after it: REQUEST_TIMED_OUT. 0: none. */
-    void (*done)(struct manifest_store *store);
-    struct procedure *waiter;
-    enum error error; /* As of the bucket and of catalog_note_command. It may be stored anyway. */
-    struct failure failure;
     struct manifest *manifest; /* The caller's; NULL after an error. */
-    void *implementation;
-    struct task task; /* The implementation's own. */
 };
+/* The errors are those of the bucket and of catalog_note_command. It may be stored anyway. */
 enum error manifest_store_await(struct procedure *self, struct manifest_store *store,
                                 struct failure *ret_failure);
-void manifest_store_start(struct manifest_store *store);
-/* Accepts one that does not run. */
-void manifest_store_cancel(struct manifest_store *store);
 
 #endif

@@ -3,7 +3,6 @@
 #include "backup/survey.h"
 
 #include "backup/listing.h"
-#include "base/assertion.h"
 #include "base/calendar.h"
 #include "base/memory.h"
 #include "base/text.h"
@@ -13,17 +12,6 @@ enum {
     CHECKPOINTS_MAX = 1 << 22,
     FORMAT_BYTES_MAX = 1 << 16,
     HURRIED_MS = 10000
-};
-
-struct surveying {
-    struct backup_survey *survey;
-    struct bucket_listing listing;
-    struct bucket_request format;
-    uint32_t next; /* The generation that is being read. */
-    uint32_t checkpoint_count;
-    enum { LISTED_ALL, LISTED_CHECKPOINTS, LISTED_LATER_TAILS, LISTED_TAILS } step;
-    uint32_t other_tails; /* Outside the folder of the newest checkpoint's hour. */
-    bool is_cancelled;
 };
 
 /* An array with room for one more element. Its capacity is the next power of two. */
@@ -43,190 +31,147 @@ static int generation_compare(const void *left, const void *right)
     return memcmp(a->id.bytes, b->id.bytes, UUID_BYTES);
 }
 
-static void finish(struct backup_survey *survey, enum error error, const struct failure *failure)
+static enum error listing_refuse(struct bucket_listing *listing, int most, const char *things,
+                                 struct failure *failure)
 {
-    survey->error = error;
-    if (error != ERROR_NONE)
-        survey->failure = *failure;
-    memory_free(survey->implementation);
-    survey->implementation = NULL;
+    (void)bucket_listing_end(listing, failure);
+    return failure_because(failure, ERROR_TOO_LARGE, "list %s: more than %d %s", listing->folder,
+                           most, things);
+}
+
+static enum error generations_list_await(struct procedure *self, struct backup_survey *survey,
+                                         struct failure *failure)
+{
+    struct bucket_listing listing = {.bucket = survey->bucket,
+                                     .lists_folders = true,
+                                     .first_timeout_ms = survey->is_hurried ? HURRIED_MS : 0};
+    const struct bucket_entry *entry;
+    while ((entry = bucket_listing_next_await(self, &listing)) != NULL) {
+        struct uuid id;
+        if (!object_hex_read(entry->key, &id) ||
+            strcmp(entry->key + OBJECT_HEX_BYTES - 1, "/") != 0)
+            continue;
+        if (survey->generation_count == GENERATIONS_MAX)
+            return listing_refuse(&listing, GENERATIONS_MAX, "generations", failure);
+        struct surveyed_generation *all =
+            grown(survey->generations, survey->generation_count, sizeof *all);
+        if (all == NULL) {
+            bucket_listing_fail(&listing, ERROR_OUT_OF_MEMORY);
+            break;
+        }
+        survey->generations = all;
+        all[survey->generation_count++] = (struct surveyed_generation){.generation.id = id};
+    }
+    return bucket_listing_end(&listing, failure);
+}
+
+static enum error format_read_await(struct procedure *self, struct bucket *bucket,
+                                    struct surveyed_generation *found, struct failure *failure)
+{
+    char key[BUCKET_KEY_BYTES];
+    struct bucket_request get;
+    struct generation generation;
+    object_folder(OBJECT_FORMAT, &found->generation.id, key);
+    object_get_init(&get, bucket, key);
+    get.size = FORMAT_BYTES_MAX;
+    enum error error = bucket_await(self, &get);
+    if (error == ERROR_NONE &&
+        generation_decode(&found->generation.id, slice_from(get.body->data, get.body->size),
+                          &generation))
+        found->generation = generation;
+    else
+        found->is_damaged = true;
+    bucket_request_done(&get);
+    if (error == ERROR_NOT_FOUND || error == ERROR_CORRUPT_MESSAGE || error == ERROR_TOO_LARGE)
+        return ERROR_NONE;
+    *failure = get.failure;
+    return error;
+}
+
+/* Adds the checkpoints that follow the known ones. *total counts those of all generations. */
+static enum error checkpoints_list_await(struct procedure *self, struct bucket *bucket,
+                                         struct surveyed_generation *found, uint32_t *total,
+                                         struct failure *failure)
+{
+    struct bucket_listing listing = {.bucket = bucket};
+    const struct bucket_entry *entry;
+    object_folder(OBJECT_CHECKPOINT, &found->generation.id, listing.folder);
+    if (found->checkpoint_count > 0)
+        checkpoint_key(&found->checkpoints[found->checkpoint_count - 1], listing.after);
+    while ((entry = bucket_listing_next_await(self, &listing)) != NULL) {
+        struct checkpoint_name name;
+        if (!checkpoint_key_read(entry->key, &name))
+            continue;
+        if ((*total)++ == CHECKPOINTS_MAX)
+            return listing_refuse(&listing, CHECKPOINTS_MAX, "checkpoints", failure);
+        struct checkpoint_name *all =
+            grown(found->checkpoints, found->checkpoint_count, sizeof *all);
+        if (all == NULL) {
+            bucket_listing_fail(&listing, ERROR_OUT_OF_MEMORY);
+            break;
+        }
+        found->checkpoints = all;
+        all[found->checkpoint_count++] = name;
+    }
+    return bucket_listing_end(&listing, failure);
+}
+
+/* Looks for tails of missing checkpoints: in the folder of the newest one's hour, and for a page
+ * more in the ring of folders. */
+static enum error tails_list_await(struct procedure *self, struct bucket *bucket,
+                                   struct surveyed_generation *found, struct failure *failure)
+{
+    struct uuid first = tail_id_make(backup_survey_newest_ms(found), 0, 0);
+    char start[BUCKET_KEY_BYTES] = "";
+    uint32_t others = 0; /* These tails lie outside the folder of that hour. */
+    object_key(OBJECT_TAIL, &found->generation.id, &first, start);
+    for (;;) {
+        struct bucket_listing listing = {.bucket = bucket};
+        const struct bucket_entry *entry;
+        object_folder(OBJECT_TAIL, &found->generation.id, listing.folder);
+        memcpy(listing.after, start, sizeof start);
+        while ((entry = bucket_listing_next_await(self, &listing)) != NULL) {
+            int64_t base_ms = tail_key_base_ms(entry->key);
+            if (base_ms > found->built_on_ms)
+                found->built_on_ms = base_ms;
+            others += strncmp(entry->key, start, strlen(listing.folder) + 2) != 0;
+            listing.has_enough = others >= BUCKET_ENTRIES_MAX;
+        }
+        enum error error = bucket_listing_end(&listing, failure);
+        if (error != ERROR_NONE || listing.has_enough || start[0] == '\0')
+            return error;
+        start[0] = '\0'; /* The ring goes on at its first folder. */
+    }
+}
+
+enum error backup_survey_await(struct procedure *self, struct backup_survey *survey,
+                               struct failure *ret_failure)
+{
+    uint32_t total = 0;
+    backup_survey_done(survey);
+    enum error error = generations_list_await(self, survey, ret_failure);
+    for (uint32_t i = 0; error == ERROR_NONE && i < survey->generation_count; i++) {
+        struct surveyed_generation *found = &survey->generations[i];
+        error = format_read_await(self, survey->bucket, found, ret_failure);
+        if (error == ERROR_NONE)
+            error = checkpoints_list_await(self, survey->bucket, found, &total, ret_failure);
+        if (error == ERROR_NONE && survey->is_hurried)
+            error = tails_list_await(self, survey->bucket, found, ret_failure);
+        /* A living cluster may have written the checkpoints of those tails meanwhile. */
+        if (error == ERROR_NONE && found->built_on_ms > 0 &&
+            found->built_on_ms >= backup_survey_newest_ms(found))
+            error = checkpoints_list_await(self, survey->bucket, found, &total, ret_failure);
+    }
     if (error != ERROR_NONE)
         backup_survey_done(survey);
     else if (survey->generation_count > 1)
         qsort(survey->generations, survey->generation_count, sizeof *survey->generations,
               generation_compare);
-    survey->done(survey);
-}
-
-static enum error generation_found(struct bucket_listing *listing, const struct bucket_entry *entry)
-{
-    struct backup_survey *survey = container_of(listing, struct surveying, listing)->survey;
-    struct uuid id;
-    if (!object_hex_read(entry->key, &id) || strcmp(entry->key + OBJECT_HEX_BYTES - 1, "/") != 0)
-        return ERROR_NONE;
-    if (survey->generation_count == GENERATIONS_MAX)
-        return failure_because(&listing->failure, ERROR_TOO_LARGE, "more than %d generations",
-                               GENERATIONS_MAX);
-    struct surveyed_generation *all =
-        grown(survey->generations, survey->generation_count, sizeof *all);
-    if (all == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    survey->generations = all;
-    all[survey->generation_count++] = (struct surveyed_generation){.generation.id = id};
-    return ERROR_NONE;
-}
-
-static enum error checkpoint_found(struct bucket_listing *listing, const struct bucket_entry *entry)
-{
-    struct surveying *surveying = container_of(listing, struct surveying, listing);
-    struct surveyed_generation *found = &surveying->survey->generations[surveying->next - 1];
-    struct checkpoint_name name;
-    if (!checkpoint_key_read(entry->key, &name))
-        return ERROR_NONE;
-    if (surveying->checkpoint_count++ == CHECKPOINTS_MAX)
-        return failure_because(&listing->failure, ERROR_TOO_LARGE, "more than %d checkpoints",
-                               CHECKPOINTS_MAX);
-    struct checkpoint_name *all = grown(found->checkpoints, found->checkpoint_count, sizeof *all);
-    if (all == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    found->checkpoints = all;
-    all[found->checkpoint_count++] = name;
-    return ERROR_NONE;
-}
-
-static void format_came(struct bucket_request *request)
-{
-    struct surveying *surveying = container_of(request, struct surveying, format);
-    struct backup_survey *survey = surveying->survey;
-    struct surveyed_generation *found = &survey->generations[surveying->next++];
-    struct generation generation;
-    enum error error = request->error;
-    if (error == ERROR_NONE &&
-        generation_decode(&found->generation.id,
-                          slice_from(request->body->data, request->body->size), &generation))
-        found->generation = generation;
-    else
-        found->is_damaged = true;
-    bucket_request_done(request);
-    if (error == ERROR_NOT_FOUND || error == ERROR_CORRUPT_MESSAGE || error == ERROR_TOO_LARGE)
-        error = ERROR_NONE;
-    if (error == ERROR_NONE && surveying->is_cancelled)
-        error = failure_at(&request->failure, ERROR_INTERRUPTED, "get %s", request->key);
-    if (error != ERROR_NONE) {
-        finish(survey, error, &request->failure);
-        return;
-    }
-    object_folder(OBJECT_CHECKPOINT, &found->generation.id, surveying->listing.folder);
-    surveying->listing.lists_folders = false;
-    surveying->listing.first_timeout_ms = 0;
-    surveying->listing.each = checkpoint_found;
-    surveying->listing.after[0] = '\0';
-    surveying->step = survey->is_hurried ? LISTED_CHECKPOINTS : LISTED_ALL;
-    bucket_listing_start(&surveying->listing);
-}
-
-static enum error tail_found(struct bucket_listing *listing, const struct bucket_entry *entry)
-{
-    struct surveying *surveying = container_of(listing, struct surveying, listing);
-    struct surveyed_generation *found = &surveying->survey->generations[surveying->next - 1];
-    int64_t base_ms = tail_key_base_ms(entry->key);
-    if (base_ms > found->built_on_ms)
-        found->built_on_ms = base_ms;
-    surveying->other_tails += strncmp(entry->key, listing->after, strlen(listing->folder) + 2) != 0;
-    listing->has_enough = surveying->other_tails >= BUCKET_ENTRIES_MAX;
-    return ERROR_NONE;
-}
-
-/* Looks for tails of missing checkpoints: in the folder of the newest one's hour, and for a page
- * more in the ring of folders. False: the generation needs no further listing. */
-static bool tails_list(struct surveying *surveying)
-{
-    struct bucket_listing *listing = &surveying->listing;
-    const struct surveyed_generation *found = &surveying->survey->generations[surveying->next - 1];
-    int64_t newest_ms = backup_survey_newest_ms(found);
-    listing->after[0] = '\0';
-    if (surveying->step == LISTED_CHECKPOINTS) {
-        struct uuid first = tail_id_make(newest_ms, 0, 0);
-        object_folder(OBJECT_TAIL, &found->generation.id, listing->folder);
-        object_key(OBJECT_TAIL, &found->generation.id, &first, listing->after);
-        listing->each = tail_found;
-        surveying->other_tails = 0;
-        surveying->step = LISTED_LATER_TAILS;
-    } else if (surveying->step == LISTED_LATER_TAILS && !listing->has_enough) {
-        surveying->step = LISTED_TAILS;
-    } else if (found->built_on_ms > 0 && found->built_on_ms >= newest_ms) {
-        /* A living cluster may have written those checkpoints meanwhile. */
-        object_folder(OBJECT_CHECKPOINT, &found->generation.id, listing->folder);
-        if (found->checkpoint_count > 0)
-            checkpoint_key(&found->checkpoints[found->checkpoint_count - 1], listing->after);
-        listing->each = checkpoint_found;
-        surveying->step = LISTED_ALL;
-    } else {
-        return false;
-    }
-    bucket_listing_start(listing);
-    return true;
-}
-
-static void listed(struct bucket_listing *listing)
-{
-    struct surveying *surveying = container_of(listing, struct surveying, listing);
-    struct backup_survey *survey = surveying->survey;
-    if (listing->error == ERROR_NONE && surveying->step != LISTED_ALL && tails_list(surveying))
-        return;
-    if (listing->error != ERROR_NONE || surveying->next == survey->generation_count) {
-        finish(survey, listing->error, &listing->failure);
-        return;
-    }
-    char key[BUCKET_KEY_BYTES];
-    object_folder(OBJECT_FORMAT, &survey->generations[surveying->next].generation.id, key);
-    object_get_init(&surveying->format, survey->bucket, key);
-    surveying->format.size = FORMAT_BYTES_MAX;
-    surveying->format.done = format_came;
-    bucket_start(&surveying->format);
-}
-
-static void refused(struct task *task)
-{
-    struct failure failure = {0};
-    finish(container_of(task, struct backup_survey, task),
-           failure_at(&failure, ERROR_OUT_OF_MEMORY, "list the backup"), &failure);
-}
-
-void backup_survey_start(struct backup_survey *survey)
-{
-    backup_survey_done(survey);
-    survey->failure = (struct failure){0};
-    struct surveying *surveying = memory_allocate(sizeof *surveying);
-    if (surveying == NULL) {
-        survey->task.run = refused;
-        executor_post(survey->bucket->executor, &survey->task);
-        return;
-    }
-    survey->implementation = surveying;
-    surveying->survey = survey;
-    surveying->listing =
-        (struct bucket_listing){.bucket = survey->bucket,
-                                .lists_folders = true,
-                                .first_timeout_ms = survey->is_hurried ? HURRIED_MS : 0,
-                                .each = generation_found,
-                                .done = listed};
-    bucket_listing_start(&surveying->listing);
-}
-
-void backup_survey_cancel(struct backup_survey *survey)
-{
-    struct surveying *surveying = survey->implementation;
-    if (surveying == NULL)
-        return;
-    surveying->is_cancelled = true;
-    bucket_listing_cancel(&surveying->listing);
-    bucket_cancel(&surveying->format);
+    return error;
 }
 
 void backup_survey_done(struct backup_survey *survey)
 {
-    ASSERT(survey->implementation == NULL);
     for (uint32_t i = 0; i < survey->generation_count; i++)
         memory_free(survey->generations[i].checkpoints);
     memory_free(survey->generations);
@@ -494,33 +439,4 @@ enum error backup_survey_choose(const struct backup_survey *survey, const char *
     return error != ERROR_NONE || found == NULL
                ? error
                : whole_find(survey, found, until_ms, ret_name, failure);
-}
-
-static void awaited_ended(struct backup_survey *survey)
-{
-    procedure_resume(survey->waiter);
-}
-
-static void awaited_cancel(void *survey)
-{
-    backup_survey_cancel(survey);
-}
-
-enum error backup_survey_await(struct procedure *self, struct backup_survey *survey,
-                               struct failure *ret_failure)
-{
-    *ret_failure = (struct failure){0};
-    survey->done = awaited_ended;
-    survey->waiter = self;
-    if (procedure_error(self) == ERROR_NONE) {
-        backup_survey_start(survey);
-        (void)operation_await(self, awaited_cancel, survey);
-    }
-    if (procedure_error(self) != ERROR_NONE) {
-        backup_survey_done(survey);
-        survey->error = failure_at(ret_failure, procedure_error(self), "use the bucket");
-    } else if (survey->error != ERROR_NONE) {
-        *ret_failure = survey->failure;
-    }
-    return survey->error;
 }

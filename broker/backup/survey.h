@@ -26,24 +26,16 @@ static inline bool backup_survey_lacks_checkpoints(const struct surveyed_generat
     return found->built_on_ms > backup_survey_newest_ms(found);
 }
 
-/* The contract of executor.h holds. Zero-initialised, then filled. */
+/* Zero-initialised, then filled. */
 struct backup_survey {
     struct bucket *bucket;
     bool is_hurried; /* A user waits, so the first request is given up after 10 seconds. */
-    void (*done)(struct backup_survey *survey);
-    struct procedure *waiter;
-    enum error error; /* After an error it knows nothing. */
-    struct failure failure;
     struct surveyed_generation *generations; /* Oldest first. */
     uint32_t generation_count;
-    void *implementation; /* These two are the implementation's own. */
-    struct task task;
 };
+/* Replaces an earlier result. After an error the survey knows nothing. */
 enum error backup_survey_await(struct procedure *self, struct backup_survey *survey,
                                struct failure *ret_failure);
-void backup_survey_start(struct backup_survey *survey);
-/* Accepts one that does not run. */
-void backup_survey_cancel(struct backup_survey *survey);
 /* Not while it runs. Accepts a zeroed one. */
 void backup_survey_done(struct backup_survey *survey);
 

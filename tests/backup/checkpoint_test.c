@@ -133,9 +133,16 @@ static struct tail_name tail_put(struct simulated_store *store, uint8_t number, 
     return name;
 }
 
-static void extents_ended(struct checkpoint_extents *extents)
+struct reading {
+    struct procedure procedure;
+    struct checkpoint_extents *extents;
+    struct failure failure;
+};
+
+static void reading_run(struct procedure *self)
 {
-    (void)extents;
+    struct reading *reading = container_of(self, struct reading, procedure);
+    (void)checkpoint_extents_await(self, reading->extents, &reading->failure);
 }
 
 /* "TAIL:FROM-TO " for each extent of the first row, or the failure. */
@@ -144,17 +151,18 @@ static const char *chain_of(struct simulated_store *store, const struct checkpoi
     static char text[256];
     struct simulated_executor *events = simulated_executor_new(1, NULL);
     struct simulated_bucket *view = simulated_bucket_new(store, events);
-    struct checkpoint_extents extents = {
-        .bucket = simulated_bucket_seam(view), .checkpoint = checkpoint, .done = extents_ended};
+    struct checkpoint_extents extents = {.bucket = simulated_bucket_seam(view),
+                                         .checkpoint = checkpoint};
     const struct checkpoint_extent *chain = NULL;
     uint32_t count = 0;
-    checkpoint_extents_start(&extents);
+    struct reading reading = {.extents = &extents};
+    procedure_start(&reading.procedure, extents.bucket->executor, reading_run, NULL);
     simulated_executor_run_until_idle(events);
-    if (extents.error == ERROR_NONE &&
-        checkpoint_extents_of(&extents, checkpoint->rows, &chain, &count, &extents.failure) !=
+    if (reading.failure.code == ERROR_NONE &&
+        checkpoint_extents_of(&extents, checkpoint->rows, &chain, &count, &reading.failure) !=
             ERROR_NONE)
         count = 0;
-    int size = snprintf(text, sizeof text, "%s", extents.failure.where);
+    int size = snprintf(text, sizeof text, "%s", reading.failure.where);
     for (uint32_t i = 0; i < count; i++)
         size += snprintf(text + size, sizeof text - (size_t)size, "%u:%d-%d ", chain[i].tail,
                          (int)chain[i].from_offset, (int)chain[i].to_offset);

@@ -123,6 +123,29 @@ void backup_node_until_set(struct backup_node *node, bool *flag)
     backup_node_until(node, is_set, flag);
 }
 
+struct loading {
+    struct procedure procedure;
+    struct manifest_load load;
+    bool has_ended;
+};
+
+static void loading_run(struct procedure *self)
+{
+    struct loading *loading = container_of(self, struct loading, procedure);
+    struct failure failure;
+    (void)manifest_load_await(self, &loading->load, &failure);
+    loading->has_ended = true;
+}
+
+struct manifest *backup_node_manifest(struct backup_node *node, struct manifest_head head)
+{
+    struct loading loading = {.load = {.bucket = node->bucket, .head = head}};
+    procedure_start(&loading.procedure, node->bucket->executor, loading_run, NULL);
+    backup_node_until_set(node, &loading.has_ended);
+    assert_non_null(loading.load.manifest);
+    return loading.load.manifest;
+}
+
 const char *backup_node_checkpoint(struct backup_node *node)
 {
     for (int64_t waited_ms = 0; waited_ms < BACKUP_NODE_WAIT_MS; waited_ms += QUIET_MS) {

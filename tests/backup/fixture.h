@@ -14,6 +14,7 @@
 #define TESTS_BACKUP_FIXTURE_H
 
 #include "backup/backup.h"
+#include "backup/manifest.h"
 #include "handle/broker_fixture.h"
 #include "sim/node.h"
 
@@ -55,6 +56,8 @@ void backup_node_until_set(struct backup_node *node, bool *flag);
 /* Runs until a checkpoint has everything: the node has written one, and then makes no request for
  * ten intervals of 100 ms. Returns the key of the newest; it is the store's. */
 const char *backup_node_checkpoint(struct backup_node *node);
+/* Loads it from the bucket, or fails the test. The caller frees it. */
+struct manifest *backup_node_manifest(struct backup_node *node, struct manifest_head head);
 
 /* ---- topics; each fails the test on an error ---- */
 

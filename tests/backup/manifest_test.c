@@ -54,16 +54,27 @@ static int tear_down(void **state)
 
 static bool is_done;
 
-static void store_done(struct manifest_store *ended)
+/* Either the store or the load has a bucket. */
+struct job {
+    struct procedure procedure;
+    struct manifest_store store;
+    struct manifest_load load;
+    enum error error;
+};
+
+static void job_run(struct procedure *self)
 {
-    last_failure = ended->failure;
+    struct job *job = container_of(self, struct job, procedure);
+    struct failure failure;
+    job->error = job->store.bucket != NULL ? manifest_store_await(self, &job->store, &failure)
+                                           : manifest_load_await(self, &job->load, &failure);
+    last_failure = failure;
     is_done = true;
 }
 
-static void load_done(struct manifest_load *ended)
+static void job_start(struct job *job)
 {
-    last_failure = ended->failure;
-    is_done = true;
+    procedure_start(&job->procedure, node->bucket->executor, job_run, NULL);
 }
 
 static struct manifest_head noted(void)
@@ -72,20 +83,19 @@ static struct manifest_head noted(void)
 }
 
 /* The last piece is given as an added one. */
-static struct manifest_store store_of(const struct manifest *known, uint32_t first, uint32_t end)
+static struct job store_of(const struct manifest *known, uint32_t first, uint32_t end)
 {
     uint32_t added = end > first;
-    return (struct manifest_store){.bucket = node->bucket,
-                                   .catalog = node->node.catalog,
-                                   .generation = generation,
-                                   .partition = -1,
-                                   .leader_epoch = -1,
-                                   .known = known,
-                                   .pieces = pieces + first,
-                                   .piece_count = end - first - added,
-                                   .added = pieces + end - added,
-                                   .added_count = added,
-                                   .done = store_done};
+    return (struct job){.store = {.bucket = node->bucket,
+                                  .catalog = node->node.catalog,
+                                  .generation = generation,
+                                  .partition = -1,
+                                  .leader_epoch = -1,
+                                  .known = known,
+                                  .pieces = pieces + first,
+                                  .piece_count = end - first - added,
+                                  .added = pieces + end - added,
+                                  .added_count = added}};
 }
 
 static void wait_for_done(void)
@@ -96,27 +106,24 @@ static void wait_for_done(void)
 
 static struct manifest *stored(const struct manifest *known, uint32_t first, uint32_t end)
 {
-    struct manifest_store job = store_of(known, first, end);
+    struct job job = store_of(known, first, end);
     memset(requests, 0, sizeof requests);
-    manifest_store_start(&job);
+    job_start(&job);
     wait_for_done();
     assert_int_equal(job.error, ERROR_NONE);
-    return job.manifest;
+    return job.store.manifest;
 }
 
 static enum error load(struct manifest_head head, const struct manifest *known, bool omits,
                        struct manifest **ret_manifest)
 {
-    struct manifest_load job = {.bucket = node->bucket,
-                                .head = head,
-                                .known = known,
-                                .omits_known = omits,
-                                .done = load_done};
+    struct job job = {
+        .load = {.bucket = node->bucket, .head = head, .known = known, .omits_known = omits}};
     memset(requests, 0, sizeof requests);
-    manifest_load_start(&job);
+    job_start(&job);
     wait_for_done();
-    assert_true((job.manifest == NULL) == (job.error != ERROR_NONE));
-    *ret_manifest = job.manifest;
+    assert_true((job.load.manifest == NULL) == (job.error != ERROR_NONE));
+    *ret_manifest = job.load.manifest;
     return job.error;
 }
 
@@ -207,30 +214,30 @@ static void test_a_damaged_or_missing_object_is_named(void **state)
 static void test_a_late_cancelled_or_overtaken_store_changes_nothing(void **state)
 {
     (void)state;
-    struct manifest_store late = store_of(NULL, 0, 3), cancelled = late, overtaken = late;
+    struct job late = store_of(NULL, 0, 3), cancelled = late, overtaken = late;
     simulated_store_faults(store)->held = "/manifests/";
-    late.deadline_ms = executor_monotonic_ms(node->bucket->executor) + 50;
-    manifest_store_start(&late);
-    manifest_store_start(&cancelled);
+    late.store.deadline_ms = executor_monotonic_ms(node->bucket->executor) + 50;
+    job_start(&late);
+    job_start(&cancelled);
     backup_node_run(node, 100);
-    manifest_store_cancel(&cancelled);
+    procedure_cancel(&cancelled.procedure);
     simulated_store_faults(store)->held = NULL;
     backup_node_run(node, 5000);
     assert_int_equal(late.error, ERROR_REQUEST_TIMED_OUT);
     assert_int_equal(cancelled.error, ERROR_INTERRUPTED);
     expect_noted(NULL, 0, 0);
 
-    struct manifest_store rival = store_of(NULL, 0, 3);
-    manifest_store_start(&rival);
-    manifest_store_start(&overtaken);
+    struct job rival = store_of(NULL, 0, 3);
+    job_start(&rival);
+    job_start(&overtaken);
     backup_node_run(node, 1000);
     assert_int_equal(rival.error + overtaken.error, ERROR_INVALID_UPDATE_VERSION);
-    manifest_free(rival.manifest);
-    manifest_free(overtaken.manifest);
+    manifest_free(rival.store.manifest);
+    manifest_free(overtaken.store.manifest);
 
-    struct manifest_store huge = store_of(NULL, 0, 3);
-    huge.piece_count = MANIFEST_PIECES_MAX;
-    manifest_store_start(&huge);
+    struct job huge = store_of(NULL, 0, 3);
+    huge.store.piece_count = MANIFEST_PIECES_MAX;
+    job_start(&huge);
     wait_for_done();
     assert_int_equal(huge.error, ERROR_TOO_LARGE);
 }
@@ -241,7 +248,7 @@ static void test_each_request_and_allocation_may_fail(void **state)
     manifest_free(stored(NULL, 0, 3 * PAGE));
     struct manifest_head head = noted();
     /* A root and two pages are read, and as many are written. The quorum has sweeps of its own. */
-    enum { REQUESTS = 6, ALLOCATIONS = 11 };
+    enum { REQUESTS = 6, ALLOCATIONS = 12 };
     for (long nth = 0; nth < REQUESTS + ALLOCATIONS; nth++) {
         struct manifest *got = NULL;
         if (nth < REQUESTS)
@@ -249,8 +256,8 @@ static void test_each_request_and_allocation_may_fail(void **state)
         memory_fault_arm(nth - REQUESTS);
         enum error error = load(head, NULL, false, &got);
         if (error == ERROR_NONE) {
-            struct manifest_store job = store_of(NULL, 1, 3 * PAGE);
-            manifest_store_start(&job);
+            struct job job = store_of(NULL, 1, 3 * PAGE);
+            job_start(&job);
             wait_for_done();
             error = job.error;
         }

@@ -74,10 +74,11 @@ static const struct checkpoint *saved(void)
     return rounds_newest(backup_node_enter(node));
 }
 
-static void extents_ended(struct checkpoint_extents *extents)
+static struct checkpoint_extents extents;
+
+static void extents_run(struct procedure *self)
 {
-    (void)extents;
-    has_ended = true;
+    has_ended = checkpoint_extents_await(self, &extents, &(struct failure){0}) == ERROR_NONE;
 }
 
 /* The batches of an extent follow each other from *offset on, and lead to its end. */
@@ -118,10 +119,9 @@ static int64_t saved_end(const struct uuid *topic_id, int32_t partition)
         checkpoint_decode(&name, slice_from(newest->bytes, newest->size - OBJECT_TRAILER_BYTES),
                           &checkpoint),
         ERROR_NONE);
-    struct checkpoint_extents extents = {
-        .bucket = node->bucket, .checkpoint = checkpoint, .done = extents_ended};
+    extents = (struct checkpoint_extents){.bucket = node->bucket, .checkpoint = checkpoint};
     has_ended = false;
-    checkpoint_extents_start(&extents);
+    procedure_start(&(struct procedure){0}, node->bucket->executor, extents_run, NULL);
     backup_node_until_set(node, &has_ended);
     for (const struct checkpoint_row *row = checkpoint->rows;
          row < checkpoint->rows + checkpoint->row_count; row++) {

@@ -18,14 +18,18 @@ struct scene {
     struct simulated_store *store;
     struct simulated_bucket *view;
     struct backup_survey survey;
+    struct procedure procedure;
+    enum error error;
     int done_count;
     struct failure failure;
     struct checkpoint_name name;
 };
 
-static void surveyed(struct backup_survey *survey)
+static void survey_run(struct procedure *self)
 {
-    container_of(survey, struct scene, survey)->done_count++;
+    struct scene *s = container_of(self, struct scene, procedure);
+    s->error = backup_survey_await(self, &s->survey, &s->failure);
+    s->done_count++;
 }
 
 static int scene_make(void **state)
@@ -34,7 +38,7 @@ static int scene_make(void **state)
     s->events = simulated_executor_new(1, NULL);
     s->store = simulated_store_new(1);
     s->view = simulated_bucket_new(s->store, s->events);
-    s->survey = (struct backup_survey){.bucket = simulated_bucket_seam(s->view), .done = surveyed};
+    s->survey = (struct backup_survey){.bucket = simulated_bucket_seam(s->view)};
     simulated_store_faults(s->store)->page_entries_max = 2;
     return 0;
 }
@@ -87,13 +91,13 @@ static enum error survey_end(struct scene *s)
     simulated_executor_run_until_idle(s->events);
     assert_int_equal(s->done_count, 1);
     s->done_count = 0;
-    return s->survey.error;
+    return s->error;
 }
 
 static enum error choose(struct scene *s, const char *generation, uint8_t own, const char *wanted)
 {
     struct uuid own_id = id_of(own);
-    backup_survey_start(&s->survey);
+    procedure_start(&s->procedure, s->survey.bucket->executor, survey_run, NULL);
     assert_int_equal(survey_end(s), ERROR_NONE);
     s->failure = (struct failure){0};
     return backup_survey_choose(&s->survey, generation, &own_id, wanted, &s->name, &s->failure);
@@ -209,17 +213,17 @@ static void any_error_leaves_no_result(void **state)
     uint64_t nth = 1;
     for (;; nth++) {
         simulated_store_fail(s->store, nth, ERROR_NETWORK, false);
-        backup_survey_start(&s->survey);
+        procedure_start(&s->procedure, s->survey.bucket->executor, survey_run, NULL);
         if (survey_end(s) == ERROR_NONE)
             break;
-        assert_int_equal(s->survey.error, ERROR_NETWORK);
+        assert_int_equal(s->error, ERROR_NETWORK);
         assert_int_equal(s->survey.generation_count, 0);
     }
     assert_true(simulated_store_will_fail(s->store) && nth > 8);
     simulated_store_fail(s->store, 0, ERROR_NONE, false);
     for (long granted = 0;; granted++) {
         memory_fault_arm(granted);
-        backup_survey_start(&s->survey);
+        procedure_start(&s->procedure, s->survey.bucket->executor, survey_run, NULL);
         enum error error = survey_end(s);
         bool has_fired = memory_fault_fired();
         memory_fault_arm(-1);
@@ -229,8 +233,9 @@ static void any_error_leaves_no_result(void **state)
     }
     assert_int_equal(s->survey.generations[0].checkpoint_count, 1);
     assert_int_equal(s->survey.generations[1].checkpoint_count, 3);
-    backup_survey_start(&s->survey);
-    backup_survey_cancel(&s->survey);
+    procedure_start(&s->procedure, s->survey.bucket->executor, survey_run, NULL);
+    (void)simulated_executor_step(s->events);
+    procedure_cancel(&s->procedure);
     assert_int_equal(survey_end(s), ERROR_INTERRUPTED);
 }
 

@@ -77,14 +77,6 @@ static const struct failure *trouble(void)
     return &backup_node_enter(node)->service.status.troubles[BACKUP_JOB_PIECES];
 }
 
-static bool is_loaded;
-
-static void loaded(struct manifest_load *load)
-{
-    assert_int_equal(load->error, ERROR_NONE);
-    is_loaded = true;
-}
-
 static void piece_print(FILE *out, const struct log_piece *piece, int64_t start_offset)
 {
     char key[BUCKET_KEY_BYTES];
@@ -119,17 +111,14 @@ static void piece_print(FILE *out, const struct log_piece *piece, int64_t start_
 static const char *saved(void)
 {
     int64_t start_offset = backup_node_offsets(node, "t", 0).log_start_offset;
-    struct manifest_load load = {.bucket = node->bucket, .head = head_of(0), .done = loaded};
-    is_loaded = false;
-    manifest_load_start(&load);
-    backup_node_until_set(node, &is_loaded);
+    struct manifest *manifest = backup_node_manifest(node, head_of(0));
     size_t size;
     free(saved_text);
     FILE *out = open_memstream(&saved_text, &size);
-    for (uint32_t i = 0; i < load.manifest->piece_count; i++)
-        piece_print(out, &load.manifest->pieces[i], start_offset);
+    for (uint32_t i = 0; i < manifest->piece_count; i++)
+        piece_print(out, &manifest->pieces[i], start_offset);
     assert_int_equal(fclose(out), 0);
-    manifest_free(load.manifest);
+    manifest_free(manifest);
     return saved_text;
 }
 

@@ -2,6 +2,7 @@
 /* Writes a manifest: lays it out on the pool, puts its new objects, and proposes its head. */
 #include "backup/manifest/format.h"
 
+#include "backup/transfers.h"
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "catalog/notes.h"
@@ -10,18 +11,13 @@ enum { PUTS_MAX = 4 };
 
 struct manifest_writing {
     struct manifest_store *store;
-    struct work work;
     const struct manifest *known; /* NULL unless its pages may be used again. */
-    /* The results of `work`. The root is the last object; a page that exists has none. */
+    /* The results of lay_out. The root is the last object; a page that exists has none. */
     struct manifest *manifest;
     struct buffer **objects;
-    bool is_laid_out;
-    uint32_t next_object;
-    uint32_t running;
-    struct bucket_request puts[PUTS_MAX];
+    const char *expected; /* The note as it was at the start; may be NULL. */
     struct catalog_proposal proposal;
-    bool has_expected;
-    char expected[]; /* The note as it was at the start. */
+    struct procedure *waiter;
 };
 
 static struct catalog_note note_of(const struct manifest_store *store)
@@ -115,118 +111,65 @@ static bool lay_out(struct manifest_writing *writing)
     return writing->objects[page_count] != NULL;
 }
 
-static void lay_out_run(struct work *work)
+static enum error lay_out_work(void *writing)
 {
-    struct manifest_writing *writing = container_of(work, struct manifest_writing, work);
-    writing->is_laid_out = lay_out(writing);
+    return lay_out(writing) ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
 }
 
 /* ---- inside the monitor ---- */
 
-static void fail(struct manifest_store *store, enum error error, const char *step)
+static enum error object_put_await(struct procedure *self, void *context, size_t index,
+                                   struct failure *failure)
 {
-    if (store->error == ERROR_NONE)
-        store->error = failure_at(&store->failure, error, "%s", step);
-}
-
-static void finish(struct manifest_writing *writing)
-{
-    struct manifest_store *store = writing->store;
-    for (uint32_t i = 0; writing->objects != NULL && i <= writing->manifest->page_count; i++)
-        buffer_unref(writing->objects[i]);
-    memory_free(writing->objects);
-    if (store->error == ERROR_NONE)
-        store->manifest = writing->manifest;
-    else
-        manifest_free(writing->manifest);
-    memory_free(writing);
-    store->implementation = NULL;
-    store->done(store);
+    const struct manifest_writing *writing = context;
+    const struct manifest *manifest = writing->manifest;
+    if (writing->objects[index] == NULL)
+        return ERROR_NONE;
+    char key[BUCKET_KEY_BYTES];
+    struct bucket_request put;
+    object_key(OBJECT_MANIFEST, &manifest->head.generation,
+               index < manifest->page_count ? &manifest->pages[index].id : &manifest->head.id, key);
+    bucket_request_init(&put, writing->store->bucket, BUCKET_PUT, key);
+    put.body = buffer_ref(writing->objects[index]);
+    return transfer_await(self, &put, failure);
 }
 
 static void proposed(struct catalog_proposal *proposal)
 {
-    struct manifest_writing *writing = container_of(proposal, struct manifest_writing, proposal);
-    if (proposal->outcome.error != ERROR_NONE)
-        fail(writing->store, proposal->outcome.error, "propose a manifest");
-    finish(writing);
+    procedure_resume(container_of(proposal, struct manifest_writing, proposal)->waiter);
 }
 
-static void propose(struct manifest_writing *writing)
+static enum error head_propose_await(struct procedure *self, struct manifest_writing *writing)
 {
-    struct manifest_store *store = writing->store;
-    if (store->deadline_ms != 0 &&
-        executor_monotonic_ms(store->bucket->executor) > store->deadline_ms &&
-        store->error == ERROR_NONE)
-        store->error =
-            failure_because(&store->failure, ERROR_REQUEST_TIMED_OUT,
-                            "an upload took more than a quarter of topicfs.backup.grace.ms");
-    if (store->error != ERROR_NONE) {
-        finish(writing);
-        return;
-    }
+    const struct manifest_store *store = writing->store;
     char text[MANIFEST_NOTE_BYTES];
     manifest_head_text(&writing->manifest->head, text);
-    struct catalog_command command = catalog_note_command(
-        note_of(store), store->leader_epoch, writing->has_expected ? writing->expected : NULL,
-        writing->manifest->piece_count > 0 ? text : NULL);
+    struct catalog_command command =
+        catalog_note_command(note_of(store), store->leader_epoch, writing->expected,
+                             writing->manifest->piece_count > 0 ? text : NULL);
+    writing->waiter = self;
     writing->proposal.done = proposed;
     catalog_propose(store->catalog, &command, &writing->proposal);
+    enum error error = operation_await(self, NULL, NULL);
+    return error != ERROR_NONE ? error : writing->proposal.outcome.error;
 }
 
-static void put_done(struct bucket_request *request);
-
-static void put_next(struct manifest_writing *writing, struct bucket_request *request)
+static enum error write_await(struct procedure *self, struct manifest_writing *writing,
+                              struct failure *failure)
 {
-    const struct manifest *manifest = writing->manifest;
-    while (writing->store->error == ERROR_NONE && writing->next_object <= manifest->page_count) {
-        uint32_t index = writing->next_object++;
-        if (writing->objects[index] == NULL)
-            continue;
-        char key[BUCKET_KEY_BYTES];
-        object_key(OBJECT_MANIFEST, &manifest->head.generation,
-                   index < manifest->page_count ? &manifest->pages[index].id : &manifest->head.id,
-                   key);
-        bucket_request_init(request, writing->store->bucket, BUCKET_PUT, key);
-        request->body = buffer_ref(writing->objects[index]);
-        request->done = put_done;
-        request->context = writing;
-        writing->running++;
-        bucket_start(request);
-        return;
-    }
-}
-
-static void put_done(struct bucket_request *request)
-{
-    struct manifest_writing *writing = request->context;
-    struct manifest_store *store = writing->store;
-    writing->running--;
-    if (request->error != ERROR_NONE && store->error == ERROR_NONE) {
-        store->error = request->error;
-        store->failure = request->failure;
-    }
-    bucket_request_done(request);
-    put_next(writing, request);
-    if (writing->running == 0)
-        propose(writing);
-}
-
-static void lay_out_done(struct work *work)
-{
-    struct manifest_writing *writing = container_of(work, struct manifest_writing, work);
-    if (!writing->is_laid_out)
-        fail(writing->store, ERROR_OUT_OF_MEMORY, "write a manifest");
-    for (size_t i = 0; i < PUTS_MAX; i++)
-        put_next(writing, &writing->puts[i]);
-    if (writing->running == 0)
-        propose(writing);
-}
-
-static void tell(struct task *task)
-{
-    struct manifest_store *store = container_of(task, struct manifest_store, task);
-    store->done(store);
+    int64_t deadline_ms = writing->store->deadline_ms;
+    enum error error = work_result_await(self, WORK_UPKEEP, lay_out_work, writing);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, "write a manifest");
+    error = transfers_await(self, writing->manifest->page_count + 1, PUTS_MAX, object_put_await,
+                            writing, "write a manifest", failure);
+    if (error != ERROR_NONE)
+        return error;
+    if (deadline_ms != 0 && executor_monotonic_ms(self->executor) > deadline_ms)
+        return failure_because(failure, ERROR_REQUEST_TIMED_OUT,
+                               "an upload took more than a quarter of topicfs.backup.grace.ms");
+    error = head_propose_await(self, writing);
+    return error == ERROR_NONE ? error : failure_at(failure, error, "propose a manifest");
 }
 
 /* The collector may remove the pages of any other manifest than the catalog's. */
@@ -238,74 +181,31 @@ static bool is_known_usable(const struct manifest_store *store)
            uuid_equals(&store->known->head.generation, &store->generation);
 }
 
-void manifest_store_start(struct manifest_store *store)
-{
-    const char *expected = catalog_note_find(store->catalog, note_of(store));
-    size_t size = expected != NULL ? strlen(expected) + 1 : 0;
-    struct manifest_writing *writing = NULL;
-    store->error = ERROR_NONE;
-    store->failure = (struct failure){0};
-    store->manifest = NULL;
-    if ((uint64_t)store->piece_count + store->added_count > MANIFEST_PIECES_MAX)
-        store->error = failure_because(&store->failure, ERROR_TOO_LARGE,
-                                       "a partition may have %d pieces at most: raise "
-                                       "topicfs.backup.piece.bytes, and remove old records",
-                                       MANIFEST_PIECES_MAX);
-    else
-        writing = memory_allocate(sizeof *writing + size);
-    store->implementation = writing;
-    if (writing == NULL) {
-        fail(store, ERROR_OUT_OF_MEMORY, "write a manifest");
-        store->task.run = tell;
-        executor_post(store->bucket->executor, &store->task);
-        return;
-    }
-    writing->store = store;
-    writing->known = is_known_usable(store) ? store->known : NULL;
-    writing->has_expected = expected != NULL;
-    if (expected != NULL)
-        memcpy(writing->expected, expected, size);
-    writing->work = (struct work){.run = lay_out_run, .done = lay_out_done};
-    executor_work_as(store->bucket->executor, WORK_UPKEEP, &writing->work);
-}
-
-void manifest_store_cancel(struct manifest_store *store)
-{
-    struct manifest_writing *writing = store->implementation;
-    if (writing == NULL)
-        return;
-    fail(store, ERROR_INTERRUPTED, "write a manifest");
-    for (size_t i = 0; i < PUTS_MAX; i++)
-        bucket_cancel(&writing->puts[i]);
-}
-
-static void awaited_ended(struct manifest_store *store)
-{
-    procedure_resume(store->waiter);
-}
-
-static void awaited_cancel(void *store)
-{
-    manifest_store_cancel(store);
-}
-
 enum error manifest_store_await(struct procedure *self, struct manifest_store *store,
                                 struct failure *ret_failure)
 {
-    store->manifest = NULL;
     *ret_failure = (struct failure){0};
-    store->done = awaited_ended;
-    store->waiter = self;
-    if (procedure_error(self) == ERROR_NONE) {
-        manifest_store_start(store);
-        (void)operation_await(self, awaited_cancel, store);
+    store->manifest = NULL;
+    if ((uint64_t)store->piece_count + store->added_count > MANIFEST_PIECES_MAX)
+        return failure_because(ret_failure, ERROR_TOO_LARGE,
+                               "a partition may have %d pieces at most: raise "
+                               "topicfs.backup.piece.bytes, and remove old records",
+                               MANIFEST_PIECES_MAX);
+    struct manifest_writing writing = {.store = store,
+                                       .known = is_known_usable(store) ? store->known : NULL};
+    const char *noted = catalog_note_find(store->catalog, note_of(store));
+    if (noted != NULL) {
+        writing.expected = (const char *)arena_copy(&self->arena, slice_of(noted)).data;
+        if (writing.expected == NULL)
+            return failure_at(ret_failure, ERROR_OUT_OF_MEMORY, "write a manifest");
     }
-    if (procedure_error(self) != ERROR_NONE) {
-        manifest_free(store->manifest);
-        store->manifest = NULL;
-        store->error = failure_at(ret_failure, procedure_error(self), "use the bucket");
-    } else if (store->error != ERROR_NONE) {
-        *ret_failure = store->failure;
-    }
-    return store->error;
+    enum error error = write_await(self, &writing, ret_failure);
+    for (uint32_t i = 0; writing.objects != NULL && i <= writing.manifest->page_count; i++)
+        buffer_unref(writing.objects[i]);
+    memory_free(writing.objects);
+    if (error == ERROR_NONE)
+        store->manifest = writing.manifest;
+    else
+        manifest_free(writing.manifest);
+    return error;
 }

@@ -36,6 +36,7 @@ void offline_close(struct offline *offline);
 void offline_start(struct offline *offline, offline_job *job_await, void *context);
 /* Lets the job run for a moment, so that the command can show its progress. False: it has ended. */
 bool offline_waits(struct offline *offline);
+/* Ends the wait for an operation with a callback, which runs in place of a job. */
 void offline_done(struct offline *offline);
 
 /* These two run a job to its end, and leave its failure in offline->failure. */
