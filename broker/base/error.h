@@ -173,7 +173,7 @@ const char *error_text(enum error error);
 const char *error_name(enum error error);
 
 /* The same request may succeed later, or at another node: a leader or coordinator moves, loads or
- * cannot be reached. The only such list; client/request.h retries by it. */
+ * cannot be reached. The only such list; handle/ask/request.h retries by it. */
 bool error_is_retriable(enum error error);
 
 /* The row for an errno from the disk: a shortage, NOT_FOUND, EXISTS, INTERRUPTED, otherwise

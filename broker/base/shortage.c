@@ -10,11 +10,11 @@
 static atomic_uint refusals[SHORTAGE_KINDS];
 
 static const struct {
-    const char *name, *subject, *remedy;
+    const char *subject, *remedy;
 } rows[SHORTAGE_KINDS] = {
-    [SHORTAGE_DESCRIPTORS] = {"descriptors", "of=descriptors",
+    [SHORTAGE_DESCRIPTORS] = {"of=descriptors",
                               "raise the limit of open files (ulimit -n, LimitNOFILE=)"},
-    [SHORTAGE_MEMORY] = {"memory", "of=memory",
+    [SHORTAGE_MEMORY] = {"of=memory",
                          "give the node more memory, or lower topicfs.clients.bytes.max"},
 };
 
@@ -46,11 +46,6 @@ void shortage_look(struct shortage_watch shortages[SHORTAGE_KINDS], int64_t mono
             report(REPORT_NOTICE, "shortage_over", rows[kind].subject, "lost=nothing");
         }
     }
-}
-
-const char *shortage_name(enum shortage_kind kind)
-{
-    return rows[kind].name;
 }
 
 const char *shortage_remedy(enum shortage_kind kind)

@@ -25,7 +25,6 @@ struct shortage_watch {
 void shortage_look(struct shortage_watch shortages[SHORTAGE_KINDS], int64_t monotonic_ms,
                    int64_t wall_clock_ms);
 
-const char *shortage_name(enum shortage_kind kind);
 const char *shortage_remedy(enum shortage_kind kind);
 
 #endif
