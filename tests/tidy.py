@@ -53,7 +53,8 @@ MAY_INCLUDE: dict[str, set[str]] = {
     # Each loop owns the codec contexts its connections decompress with.
     "net": {"base", "record", "wire", "secure", "handle"},
     "http": {"base"},
-    "registry": {"base", "record", "schema", "wire", "catalog", "secure", "handle", "client", "http"},
+    "web": {"base", "wire", "catalog", "secure", "handle", "http"},
+    "registry": {"base", "record", "schema", "wire", "catalog", "secure", "handle", "client", "http", "web"},
     "mirror": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle",
                "client", "foreign", "schema", "registry"},
     "aside": {"base", "record", "wire", "log", "partition", "catalog", "handle", "client"},
@@ -66,7 +67,7 @@ MAY_INCLUDE: dict[str, set[str]] = {
     # A file operation is the handler call a request would be, with the request's own structs; reads of
     # committed bytes go to the log without a loop.
     "fs": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle", "client",
-           "health", "page", "schema", "registry", "table"},
+           "health", "page", "schema", "registry", "table", "http", "web"},
     # A client of any Kafka cluster: a program of its own, and the connection of `topicfs backup`.
     "tools": {"base", "wire", "catalog", "secure", "login", "transport"},
     # What the keys mean for one node, in the structs of the rooms that it starts.
@@ -74,7 +75,7 @@ MAY_INCLUDE: dict[str, set[str]] = {
     "daemon": {"base", "record", "wire", "log", "partition", "catalog", "group", "transaction",
                "share", "secure", "handle", "client", "net", "replicate", "fs", "http", "page",
                "schema", "registry", "backup", "s3", "login", "health", "config/node", "transport",
-               "foreign", "mirror", "aside"},
+               "foreign", "mirror", "aside", "web"},
 }
 # The catalog stores settings, so its users know the keys.
 for rooms_below in MAY_INCLUDE.values():

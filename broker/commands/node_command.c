@@ -11,6 +11,7 @@
 #include "daemon/node.h"
 #include "daemon/notify.h"
 #include "daemon/registry_port.h"
+#include "daemon/web_port.h"
 #include "s3/open.h"
 
 #include <unistd.h>
@@ -55,6 +56,8 @@ static enum error run(const struct options *options, const struct settings *sett
         error = http_port_check(settings, failure);
     if (error == ERROR_NONE)
         error = registry_port_check(settings, failure);
+    if (error == ERROR_NONE)
+        error = web_port_check(settings, failure);
     if (error == ERROR_NONE)
         error = background_begin(&background, options->foreground, failure);
     if (error == ERROR_NONE)

@@ -83,6 +83,13 @@ NODE_TEXT(STRING, "topicfs.registry.listener", "127.0.0.1:8081", NULL, FIXED,
           "Where the schema registry's REST API is served, as HOST:PORT or LISTENER://HOST:PORT; "
           "none: nowhere. It has the TLS and logins of that Kafka listener. The default applies "
           "only to a data directory that began with it."),
+NODE_TEXT(STRING, "topicfs.files.listener", "none", NULL, FIXED,
+          "Where the files and the page of records are served over HTTP, as HOST:PORT or "
+          "LISTENER://HOST:PORT; none: nowhere. It has the TLS and logins of that Kafka listener, "
+          "and needs both unless it is on loopback."),
+NODE_TEXT(BOOLEAN, "topicfs.files.anonymous", "false", BOOLEANS, FIXED,
+          "Lets callers on this machine use topicfs.files.listener without a login, as "
+          "User:ANONYMOUS. Do not set it behind a proxy."),
 NODE_TEXT(BOOLEAN, "topicfs.insecure", "false", BOOLEANS, FIXED,
           "Allows a listener that is not loopback without authentication."),
 NODE_NUMBER(INT, "topicfs.io.threads", "0", 0, 1024, FIXED,

@@ -16,6 +16,7 @@ daemon_sources = files(
     'dead_rules.c',
     'http_port.c',
     'keytabs.c',
+    'login_port.c',
     'mirror_files.c',
     'mount_point.c',
     'node.c',
@@ -38,6 +39,7 @@ daemon_sources = files(
     'sole_broker.c',
     'token_keys.c',
     'unused_keys.c',
+    'web_port.c',
     'zookeeper.c',
 )
 daemon_library = static_library('daemon', daemon_sources,

@@ -31,6 +31,7 @@
 #include "daemon/service_status.h"
 #include "daemon/shadowed_passwords.h"
 #include "daemon/token_keys.h"
+#include "daemon/web_port.h"
 #include "fs/door/door.h"
 #include "fs/kernel/mount.h"
 #include "fs/kernel/mounter.h"
@@ -90,6 +91,7 @@ struct node {
     struct files_door *files;
     struct http_port *http;
     struct registry_port registry_port;
+    struct web_port web_port;
     bool registry_refusal_is_reported;
     struct node_readiness readiness;
     /* These operations may end after a stop has cut the start short. */

@@ -326,6 +326,8 @@ static enum error parts_open(struct node *node)
         error = data_open(node->settings, executor, &node->data, &node->failure);
     if (error == ERROR_NONE)
         error = registry_port_bind(node);
+    if (error == ERROR_NONE)
+        error = web_port_bind(node);
     if (error != ERROR_NONE)
         return error;
     error = catalog_new(executor, &node->catalog);
@@ -409,6 +411,8 @@ static void serve(struct node *node)
         error = port_serve(node);
     if (error == ERROR_NONE)
         error = registry_port_serve(node);
+    if (error == ERROR_NONE)
+        error = web_port_serve(node);
     if (error != ERROR_NONE) {
         node_start_failed(node, error, "serve the port");
         return;
@@ -421,6 +425,7 @@ static void serve(struct node *node)
     node->state = NODE_RUNNING;
     net_release_clients(node->net);
     registry_port_report(node);
+    web_port_report(&node->web_port);
     reserve_begin(node);
     http_port_show_pages(node->http, node->control.monitor, &node->core.broker);
     node_readiness_update(node);

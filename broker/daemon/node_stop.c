@@ -66,6 +66,7 @@ static void event_wait(const struct control_event *event)
 
 static void files_close(struct node *node)
 {
+    web_stop(node->web_port.web);
     files_door_close(node->files);
     node->mount_is_left = node->mount_is_left || (node->restarts && node->mount != NULL);
     if (node->gives_way || node->restarts)
@@ -249,6 +250,7 @@ void node_done(struct node *node)
     clean_mark_keep(node);
     http_port_hide_pages(node->http); /* Since broker.stopping they only say that. */
     registry_port_close(&node->registry_port);
+    web_port_close(&node->web_port);
     net_free(node->net);
     certificates_done(&node->certificates);
     token_keys_close(&node->token_keys);

@@ -4,8 +4,7 @@
 #ifndef BROKER_DAEMON_REGISTRY_PORT_H
 #define BROKER_DAEMON_REGISTRY_PORT_H
 
-#include "base/error.h"
-#include "config/node/endpoint.h"
+#include "daemon/login_port.h"
 
 struct node;
 struct rest;
@@ -13,10 +12,7 @@ struct settings;
 
 /* Zero-filled is closed. */
 struct registry_port {
-    struct endpoint endpoint;
-    uint32_t listener; /* In settings.listeners. */
-    bool is_bound;     /* `socket` is open, and not served yet. */
-    int socket;
+    struct login_port http;
     struct failure refusal; /* Why the default port could not be bound. */
     struct rest *rest;
 };

@@ -232,7 +232,7 @@ static const struct entry reports[] = {
     {"log_damaged, batch_damaged, partition_offline",
      "Records on the disk are damaged or missing; check the disk. They are copied from another "
      "replica; without one restore the partition from a copy."},
-    {"login_refused, registry_login_refused",
+    {"login_refused, files_login_refused, registry_login_refused",
      "Somebody gave a user and a password that do not belong together; the line says where from."},
     {"memory_limit_small",
      "The cgroup's memory limit is below what the settings may take, so the system may kill the "

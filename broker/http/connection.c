@@ -35,8 +35,7 @@ bool http_socket_is_on_loopback(int descriptor)
            (IN6_IS_ADDR_V4MAPPED(six) && six->s6_addr[12] == IN_LOOPBACKNET);
 }
 
-/* The connection may be in use further up the stack, so its timer closes it. */
-static void close_soon(struct http_connection *connection)
+void http_connection_close_soon(struct http_connection *connection)
 {
     connection->phase = HTTP_CLOSING;
     event_active(connection->deadline, EV_TIMEOUT, 0);
@@ -48,7 +47,7 @@ static void enter(struct http_connection *connection, enum http_phase phase, int
         return;
     connection->phase = phase;
     if (evtimer_add(connection->deadline, (&(struct timeval){ms / 1000, ms % 1000 * 1000})) != 0)
-        close_soon(connection);
+        http_connection_close_soon(connection);
 }
 
 static struct bufferevent *stream_of(const struct http_connection *connection)
@@ -91,7 +90,7 @@ static void input_changed(struct evbuffer *input, const struct evbuffer_cb_info 
     if (is_over && connection->phase == HTTP_RECEIVING)
         refuse_body(connection);
     else if (is_over || evbuffer_get_length(input) > 2 * (HTTP_HEAD_BYTES_MAX + limits->body_bytes))
-        close_soon(connection);
+        http_connection_close_soon(connection);
 }
 
 struct http_connection *http_connection_of(struct http_server *server,
@@ -101,6 +100,17 @@ struct http_connection *http_connection_of(struct http_server *server,
     struct evhttp_connection *peer = evhttp_request_get_connection(incoming);
     HASH_FIND_PTR(server->by_peer, &peer, connection);
     return connection;
+}
+
+/* evhttp stops reading until the response begins, and would not see the client leave. */
+static void watch_for_close(struct bufferevent *stream)
+{
+    bufferevent_data_cb written;
+    bufferevent_event_cb failed;
+    void *peer;
+    bufferevent_getcb(stream, NULL, &written, &failed, &peer);
+    bufferevent_setcb(stream, NULL, written, failed, peer);
+    (void)bufferevent_enable(stream, EV_READ);
 }
 
 void http_connection_begin(struct http_connection *connection, struct evhttp_request *incoming,
@@ -115,7 +125,10 @@ void http_connection_begin(struct http_connection *connection, struct evhttp_req
     call->connection = connection;
     connection->call = call;
     connection->unanswered = incoming;
-    enter(connection, HTTP_ANSWERING, HTTP_RESPONSE_SECONDS * 1000);
+    int seconds = server->options.application.response_seconds;
+    enter(connection, HTTP_ANSWERING, (seconds == 0 ? HTTP_RESPONSE_SECONDS : seconds) * 1000);
+    if (server->options.application.left != NULL)
+        watch_for_close(stream_of(connection));
 }
 
 /* ---- responses ---- */
@@ -141,24 +154,52 @@ static void drop_unread_responses(struct http_server *server)
         size_t unsent = unsent_bytes(connection);
         if (total > server->options.limits.unsent_bytes && unsent > 0) {
             total -= unsent;
-            close_soon(connection);
+            http_connection_close_soon(connection);
         }
     }
 }
 
-static bool add_headers(const struct http_server *server, struct evhttp_request *incoming,
-                        const struct http_response *response)
+void http_server_make_room(struct http_server *server, size_t size)
 {
-    bool closes = server->options.limits.idle_seconds == 0;
+    if (server->responded_bytes >= UNSENT_COUNT_BYTES)
+        drop_unread_responses(server);
+    server->responded_bytes += size;
+}
+
+static bool add_own_headers(struct http_connection *connection)
+{
+    struct evkeyvalq *output = evhttp_request_get_output_headers(connection->unanswered);
+    const char *const *common = connection->server->options.application.headers;
+    const struct text *own = &connection->call->response.headers;
+    bool is_whole = !own->failed;
+    for (; is_whole && common != NULL && *common != NULL; common += 2)
+        is_whole = evhttp_add_header(output, common[0], common[1]) == 0;
+    for (size_t at = 0; is_whole && at < own->size;) {
+        const char *name = own->bytes + at, *value = name + strlen(name) + 1;
+        (void)evhttp_remove_header(output, name);
+        is_whole = evhttp_add_header(output, name, value) == 0;
+        at += strlen(name) + strlen(value) + 2;
+    }
+    return is_whole;
+}
+
+bool http_connection_add_headers(struct http_connection *connection, int64_t length)
+{
+    const struct http_server *server = connection->server;
+    struct evhttp_request *incoming = connection->unanswered;
+    const struct http_response *response = &connection->call->response;
+    bool closes = server->options.limits.idle_seconds == 0 || connection->is_unframed;
+    bool has_length =
+        length != HTTP_LENGTH_UNKNOWN && response->status != 204 && response->status != 304;
     bool has_pages = server->options.application.take == NULL;
     char date[40];
-    char length[24];
+    char digits[24];
     (void)evutil_date_rfc1123(date, sizeof date, NULL);
-    (void)snprintf(length, sizeof length, "%zu", response->body.size);
+    (void)snprintf(digits, sizeof digits, "%lld", (long long)length);
     const char *const headers[][2] = {
         {"Date", date},
         {"Content-Type", response->type},
-        {"Content-Length", length},
+        {"Content-Length", has_length ? digits : NULL},
         {"Connection", closes ? "close" : NULL},
         {"Allow", has_pages ? "GET, HEAD" : NULL},
         {"WWW-Authenticate", response->challenge},
@@ -177,7 +218,7 @@ static bool add_headers(const struct http_server *server, struct evhttp_request 
                                                        headers[i][0], headers[i][1]) != 0)
             return false;
     }
-    return true;
+    return add_own_headers(connection);
 }
 
 static void body_sent(const void *bytes, size_t size, void *block)
@@ -191,11 +232,22 @@ static void response_sent(struct evhttp_request *incoming, void *argument)
 {
     struct http_connection *connection = argument;
     (void)incoming;
+    if (connection->is_unframed)
+        http_unframed_end(connection, true);
     enter(connection, HTTP_IDLE, connection->server->options.limits.idle_seconds * 1000);
 }
 
-static bool add_body(struct evhttp_request *incoming, struct text *body)
+void http_connection_finish(struct http_connection *connection)
 {
+    http_call_free(connection->call);
+    connection->call = NULL;
+    if (connection->server->options.limits.idle_seconds > 0 || connection->is_unframed)
+        evhttp_request_set_on_complete_cb(connection->unanswered, response_sent, connection);
+}
+
+bool http_connection_add_body(struct http_connection *connection, struct text *body)
+{
+    struct evhttp_request *incoming = connection->unanswered;
     struct evbuffer *output = evhttp_request_get_output_buffer(incoming);
     if (body->size == 0 || evhttp_request_get_command(incoming) == EVHTTP_REQ_HEAD)
         return true;
@@ -211,9 +263,11 @@ void http_connection_respond(struct http_connection *connection)
     struct evhttp_request *incoming = connection->unanswered;
     struct http_response *response = &connection->call->response;
     connection->call->is_answered = true;
-    if (server->responded_bytes >= UNSENT_COUNT_BYTES)
-        drop_unread_responses(server);
-    server->responded_bytes += response->body.size;
+    if (connection->call->stream.is_begun) {
+        http_stream_finish(connection);
+        return;
+    }
+    http_server_make_room(server, response->body.size);
     if (response->delay_ms > 0) {
         enter(connection, HTTP_DELAYING, response->delay_ms);
         response->delay_ms = 0;
@@ -221,18 +275,16 @@ void http_connection_respond(struct http_connection *connection)
         server->received_bytes += connection->call->size;
         return;
     }
-    if (response->body.failed)
+    if (response->body.failed || response->headers.failed)
         http_response_refuse(response, 503, "out of memory");
     if (connection->phase == HTTP_CLOSING || response->body.failed ||
-        !add_headers(server, incoming, response) || !add_body(incoming, &response->body)) {
-        close_soon(connection);
+        !http_connection_add_headers(connection, (int64_t)response->body.size) ||
+        !http_connection_add_body(connection, &response->body)) {
+        http_connection_close_soon(connection);
         return;
     }
     int status = response->status;
-    http_call_free(connection->call);
-    connection->call = NULL;
-    if (server->options.limits.idle_seconds > 0)
-        evhttp_request_set_on_complete_cb(incoming, response_sent, connection);
+    http_connection_finish(connection);
     evhttp_send_reply(incoming, status, NULL, NULL);
 }
 
@@ -242,13 +294,18 @@ static void connection_closed(struct evhttp_connection *peer, void *argument)
 {
     struct http_connection *connection = argument;
     struct http_server *server = connection->server;
+    const struct http_application *application = &server->options.application;
     (void)peer;
+    if (connection->is_unframed)
+        http_unframed_end(connection, false);
     (void)evbuffer_remove_cb(bufferevent_get_input(stream_of(connection)), input_changed,
                              connection);
     if (connection->call != NULL) {
         connection->call->connection = NULL;
         if (connection->call->is_answered)
             http_call_free(connection->call);
+        else if (application->left != NULL)
+            application->left(application->context, &connection->call->response);
         else
             http_worker_cancel(&server->worker, connection->call);
         /* After an error libevent leaves an unanswered request to us. */
@@ -358,7 +415,7 @@ static struct bufferevent *tls_stream_new(struct http_server *server)
 }
 
 /* After NULL libevent makes a stream without TLS. It is not adopted, so it is served nothing. */
-struct bufferevent *http_stream_new(struct event_base *base, void *argument)
+struct bufferevent *http_socket_new(struct event_base *base, void *argument)
 {
     struct http_server *server = argument;
     adopt_accepted(server);

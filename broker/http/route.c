@@ -66,10 +66,34 @@ struct slice http_request_parameter(const struct http_request *request, const ch
     return SLICE_NULL;
 }
 
+struct slice http_request_header(const struct http_request *request, const char *name)
+{
+    for (size_t at = 0; at < request->all_headers.size;) {
+        const char *found = (const char *)request->all_headers.data + at;
+        struct slice value = slice_of(found + strlen(found) + 1);
+        if (strcasecmp(found, name) == 0)
+            return value;
+        at += strlen(found) + value.size + 2;
+    }
+    return SLICE_NULL;
+}
+
+void http_response_header(struct http_response *response, const char *name, const char *value)
+{
+    text_add_bytes(&response->headers, name, strlen(name) + 1);
+    text_add_bytes(&response->headers, value, strlen(value) + 1);
+    if (strpbrk(value, "\r\n") != NULL)
+        response->headers.failed = true;
+}
+
 void http_response_refuse(struct http_response *response, int status, const char *line)
 {
+    text_done(&response->headers);
     text_done(&response->body);
-    *response = (struct http_response){.status = status, .type = HTTP_TYPE_PLAIN};
+    response->status = status;
+    response->type = HTTP_TYPE_PLAIN;
+    response->challenge = NULL;
+    response->delay_ms = 0;
     text_add(&response->body, "%s\n", line);
 }
 

@@ -10,6 +10,7 @@
 
 enum { HTTP_PARAMETERS_MAX = 16 }; /* Further ones are ignored. */
 enum { HTTP_SEGMENTS_MAX = 8 };    /* Further ones are only counted. */
+enum { HTTP_LENGTH_UNKNOWN = -1 };
 
 struct x509_st;
 
@@ -38,8 +39,11 @@ struct http_parameter {
 /* Decoded slices may hold any byte, also NUL, and do not end in one. */
 struct http_request {
     enum http_method method;
-    struct slice path; /* Percent-decoded, without the query. */
-    struct slice rest; /* The part of the path behind the route's prefix. */
+    bool is_head;
+    bool is_http_1_0;
+    struct slice raw_path; /* As it was sent, without the query. */
+    struct slice path;     /* Percent-decoded, without the query. */
+    struct slice rest;     /* The part of the path behind the route's prefix. */
     struct http_parameter parameters[HTTP_PARAMETERS_MAX];
     size_t parameter_count;
     /* The parts of the path that are not empty. It is split before it is decoded, so they may hold
@@ -47,6 +51,7 @@ struct http_request {
     struct slice segments[HTTP_SEGMENTS_MAX];
     size_t segment_count;
     struct slice headers[HTTP_HEADER_COUNT]; /* Null: not sent. */
+    struct slice all_headers; /* Names and values take turns, and each ends in NUL. */
     struct slice body;
     struct slice client; /* "10.0.0.7" */
     /* These two are for an application. The client's certificate is valid only during `take`. */
@@ -60,7 +65,9 @@ struct http_response {
     const char *type;      /* A constant. */
     const char *challenge; /* A constant for WWW-Authenticate, or NULL. */
     int32_t delay_ms;      /* It is sent so much later. */
+    struct text headers;   /* See http_response_header. */
     struct text body;
+    void *owner; /* The server leaves it to the application. */
 };
 
 struct http_route {
@@ -84,6 +91,13 @@ void http_request_read_target(struct http_request *request, char *target);
 
 /* The decoded value of the first query parameter with this name; null: there is none. */
 struct slice http_request_parameter(const struct http_request *request, const char *name);
+
+/* The value of the first header with this name, in any case. A NUL follows it. Null: not sent. */
+struct slice http_request_header(const struct http_request *request, const char *name);
+
+/* Adds a header, which replaces an earlier one or the server's own of that name. A value with a
+ * line break fails the response. */
+void http_response_header(struct http_response *response, const char *name, const char *value);
 
 /* Replaces the response by one line of plain text. */
 void http_response_refuse(struct http_response *response, int status, const char *line);

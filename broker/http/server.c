@@ -9,11 +9,13 @@
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
 #include <event2/bufferevent_ssl.h>
+#include <event2/http_struct.h>
 #include <event2/keyvalq_struct.h>
 #include <event2/listener.h>
 #include <openssl/ssl.h>
 #include <strings.h>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 /* ---- calls ---- */
@@ -28,25 +30,17 @@ static enum http_method method_of(const struct evhttp_request *incoming)
                                                                    : HTTP_METHOD_OTHER;
 }
 
-/* False: the request names several hosts. Of other headers the first one counts. */
-static bool find_headers(struct evhttp_request *incoming, struct slice *ret_headers)
+static const struct evkeyval *first_header(struct evhttp_request *incoming)
 {
-    static const char *const names[HTTP_HEADER_COUNT] = {[HTTP_HOST] = "Host",
-                                                         [HTTP_ORIGIN] = "Origin",
-                                                         [HTTP_CONTENT_TYPE] = "Content-Type",
-                                                         [HTTP_AUTHORIZATION] = "Authorization"};
-    for (const struct evkeyval *header = evhttp_request_get_input_headers(incoming)->tqh_first;
-         header != NULL; header = header->next.tqe_next) {
-        for (size_t i = 0; i < HTTP_HEADER_COUNT; i++) {
-            if (strcasecmp(header->key, names[i]) != 0)
-                continue;
-            if (slice_is_null(ret_headers[i]))
-                ret_headers[i] = slice_of(header->value + strspn(header->value, " \t"));
-            else if (i == HTTP_HOST)
-                return false;
-        }
-    }
-    return true;
+    return evhttp_request_get_input_headers(incoming)->tqh_first;
+}
+
+static bool has_several_hosts(struct evhttp_request *incoming)
+{
+    size_t count = 0;
+    for (const struct evkeyval *at = first_header(incoming); at != NULL; at = at->next.tqe_next)
+        count += strcasecmp(at->key, "Host") == 0;
+    return count > 1;
 }
 
 static struct slice copy_to(char **next, struct slice bytes)
@@ -68,15 +62,33 @@ static struct slice client_of(struct evhttp_request *incoming)
     return slice_of(is_mapped ? address + strlen(mapped) : address);
 }
 
-static struct http_call *call_new(struct evhttp_request *incoming, const struct slice *headers)
+static void copy_headers(struct evhttp_request *incoming, struct http_request *request, char **next)
+{
+    static const char *const names[HTTP_HEADER_COUNT] = {[HTTP_HOST] = "Host",
+                                                         [HTTP_ORIGIN] = "Origin",
+                                                         [HTTP_CONTENT_TYPE] = "Content-Type",
+                                                         [HTTP_AUTHORIZATION] = "Authorization"};
+    const char *start = *next;
+    for (const struct evkeyval *at = first_header(incoming); at != NULL; at = at->next.tqe_next) {
+        (void)copy_to(next, slice_of(at->key));
+        (void)copy_to(next, slice_of(at->value + strspn(at->value, " \t")));
+    }
+    request->all_headers = slice_from(start, (size_t)(*next - start));
+    for (size_t i = 0; i < HTTP_HEADER_COUNT; i++)
+        request->headers[i] = http_request_header(request, names[i]);
+}
+
+static struct http_call *call_new(struct evhttp_request *incoming)
 {
     struct slice target = slice_of(evhttp_request_get_uri(incoming));
+    struct slice path = slice_from(target.data, strcspn((const char *)target.data, "?"));
     struct slice client = client_of(incoming);
     struct evbuffer *body = evhttp_request_get_input_buffer(incoming);
     size_t body_size = evbuffer_get_length(body);
-    size_t size = sizeof(struct http_call) + target.size + 1 + client.size + 1 + body_size;
-    for (size_t i = 0; i < HTTP_HEADER_COUNT; i++)
-        size += headers[i].size + 1;
+    size_t size =
+        sizeof(struct http_call) + target.size + 1 + path.size + 1 + client.size + 1 + body_size;
+    for (const struct evkeyval *at = first_header(incoming); at != NULL; at = at->next.tqe_next)
+        size += strlen(at->key) + strlen(at->value) + 2;
     struct http_call *call = memory_allocate(size);
     if (call == NULL)
         return NULL;
@@ -84,11 +96,15 @@ static struct http_call *call_new(struct evhttp_request *incoming, const struct 
     call->size = size;
     (void)copy_to(&next, target);
     call->request.client = copy_to(&next, client);
-    for (size_t i = 0; i < HTTP_HEADER_COUNT; i++)
-        call->request.headers[i] = copy_to(&next, headers[i]);
+    call->request.raw_path = copy_to(&next, path);
+    copy_headers(incoming, &call->request, &next);
     (void)evbuffer_remove(body, next, body_size);
     call->request.body = slice_from(next, body_size);
     call->request.method = method_of(incoming);
+    call->request.is_head = evhttp_request_get_command(incoming) == EVHTTP_REQ_HEAD;
+    call->request.is_http_1_0 =
+        incoming->major < 1 || (incoming->major == 1 && incoming->minor < 1);
+    list_init(&call->stream.link);
     http_request_read_target(&call->request, call->bytes);
     call->response = (struct http_response){.status = 200, .type = HTTP_TYPE_PLAIN};
     return call;
@@ -96,6 +112,7 @@ static struct http_call *call_new(struct evhttp_request *incoming, const struct 
 
 static void respond_to_done(struct http_server *server)
 {
+    http_streams_flush(server);
     for (struct http_call *call; (call = http_worker_take_done(&server->worker)) != NULL;) {
         if (call->route == NULL) {
             server->received_bytes -= call->size;
@@ -165,9 +182,16 @@ static bool lend(struct http_connection *connection, struct http_call *call)
             bufferevent_openssl_get_ssl(evhttp_connection_get_bufferevent(connection->peer)));
     call->request.has_foreign_host =
         server->is_on_loopback && !http_host_is_local(call->request.headers[HTTP_HOST]);
+    server->is_lending = true;
     application->take(application->context, &call->request, &call->response);
+    server->is_lending = false;
     respond_to_done(server);
     return true;
+}
+
+bool http_server_needs_waking(const struct http_server *server)
+{
+    return !pthread_equal(pthread_self(), server->event_thread) || !server->is_lending;
 }
 
 void http_server_answer(struct http_response *response)
@@ -175,9 +199,7 @@ void http_server_answer(struct http_response *response)
     struct http_call *call = container_of(response, struct http_call, response);
     struct http_server *server = call->server;
     server->answered_bytes += response->body.size;
-    /* The event thread can only be in `lend`, which responds next. */
-    http_worker_give_back(&server->worker, call,
-                          !pthread_equal(pthread_self(), server->event_thread));
+    http_worker_give_back(&server->worker, call, http_server_needs_waking(server));
 }
 
 bool http_server_is_behind(struct http_server *server)
@@ -189,16 +211,14 @@ static void request_received(struct evhttp_request *incoming, void *argument)
 {
     struct http_server *server = argument;
     struct http_connection *connection = http_connection_of(server, incoming);
-    struct slice headers[HTTP_HEADER_COUNT] = {{0}};
-    bool has_one_host = find_headers(incoming, headers);
-    struct http_call *call = connection == NULL ? NULL : call_new(incoming, headers);
+    struct http_call *call = connection == NULL ? NULL : call_new(incoming);
     if (call == NULL) {
         evhttp_send_error(incoming, 503, NULL);
         return;
     }
     http_connection_begin(connection, incoming, call);
     bool is_answered = true;
-    if (!has_one_host)
+    if (has_several_hosts(incoming))
         http_response_refuse(&call->response, 400, "the request names more than one host");
     else if (server->options.application.take != NULL)
         is_answered = !lend(connection, call);
@@ -263,7 +283,7 @@ static bool events_open(struct http_server *server)
     evhttp_set_max_body_size(server->http, (ev_ssize_t)limits->body_bytes);
     evhttp_set_timeout(server->http, limits->request_seconds + limits->idle_seconds);
     evhttp_set_allowed_methods(server->http, UINT16_MAX);
-    evhttp_set_bevcb(server->http, http_stream_new, server);
+    evhttp_set_bevcb(server->http, http_socket_new, server);
     evhttp_set_gencb(server->http, request_received, server);
     server->listener = evconnlistener_new(server->base, NULL, NULL, LEV_OPT_CLOSE_ON_EXEC, 0,
                                           server->options.listener);
@@ -274,6 +294,14 @@ static bool events_open(struct http_server *server)
         return true;
     evconnlistener_free(server->listener);
     return false;
+}
+
+size_t http_connections_allowed(size_t wanted)
+{
+    struct rlimit files;
+    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur / 8 >= wanted)
+        return wanted;
+    return files.rlim_cur / 8 + 1;
 }
 
 enum error http_server_open(const struct http_server_options *options,

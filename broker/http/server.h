@@ -16,6 +16,7 @@ enum {
     HTTP_UNSENT_BYTES_MAX = 32 << 20, /* Beyond it the oldest unread responses are dropped. */
     HTTP_REQUEST_SECONDS = 5,         /* For a whole request, and for a pause of the reader. */
     HTTP_RESPONSE_SECONDS = 60,       /* From the request to the response's last byte. */
+    HTTP_STREAM_BYTES = 64 << 10,     /* A stream with so many unsent bytes is full. */
 };
 
 struct http_server;
@@ -39,13 +40,19 @@ struct http_limits {
     int idle_seconds; /* A connection is kept so long for its next request. */
 };
 
-/* Both functions run on the event thread. */
+/* The functions run on the event thread, and `left` also in http_server_close. */
 struct http_application {
     /* Request and response are the application's until it calls http_server_answer. */
     void (*take)(void *context, const struct http_request *request, struct http_response *response);
     /* NULL: no TLS. It returns NULL when memory is refused. */
     struct ssl_st *(*tls_new)(void *context);
     void *context;
+    /* An application with streams needs these two: the connection has closed, and a full stream has
+     * room again. They may come just after http_server_answer; response->owner is still there. */
+    void (*left)(void *context, struct http_response *response);
+    void (*drained)(void *context, struct http_response *response);
+    int response_seconds;       /* 0: HTTP_RESPONSE_SECONDS. It does not limit a stream. */
+    const char *const *headers; /* Names and values for every response, then NULL. May be NULL. */
 };
 
 struct http_server_options {
@@ -55,6 +62,9 @@ struct http_server_options {
     struct http_application application; /* Instead of services. */
     struct http_limits limits;
 };
+
+/* At most `wanted`. Clients must not take the descriptors that logs and the Kafka port need. */
+size_t http_connections_allowed(size_t wanted);
 
 /* On a listener on loopback, every request's Host has to be local. */
 enum error http_server_open(const struct http_server_options *options,
@@ -68,6 +78,14 @@ void http_server_set_context(struct http_server *server, const struct http_table
 
 /* Sends a response that the application has filled, if its client is still there. Any thread. */
 void http_server_answer(struct http_response *response);
+
+/* Sends the head of a response whose body follows in pieces. `length` may be HTTP_LENGTH_UNKNOWN.
+ * http_server_answer or http_stream_abort ends the stream. Any thread may call these three. */
+void http_stream_begin(struct http_response *response, int64_t length);
+/* Copies all of `bytes`. False: the stream is full until `drained`. */
+bool http_stream_send(struct http_response *response, struct slice bytes);
+/* Sends the bytes that wait, and closes the connection so that the client sees a failure. */
+void http_stream_abort(struct http_response *response);
 
 /* Whether answers of more than limits.unsent_bytes wait for the event thread. Any thread. */
 bool http_server_is_behind(struct http_server *server);

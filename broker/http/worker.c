@@ -8,6 +8,8 @@
 
 void http_call_free(struct http_call *call)
 {
+    text_done(&call->stream.waiting);
+    text_done(&call->response.headers);
     text_done(&call->response.body);
     memory_free(call);
 }
@@ -76,6 +78,7 @@ void http_worker_give_back(struct http_worker *worker, struct http_call *call, b
 {
     (void)pthread_mutex_lock(&worker->mutex);
     worker->lent--;
+    list_remove(&call->stream.link);
     list_push(&worker->done, &call->link);
     (void)pthread_cond_broadcast(&worker->changed);
     if (wakes)
@@ -117,6 +120,7 @@ void http_worker_open(struct http_worker *worker, int wake)
     *worker = (struct http_worker){
         .wake = wake, .mutex = PTHREAD_MUTEX_INITIALIZER, .changed = PTHREAD_COND_INITIALIZER};
     list_init(&worker->done);
+    list_init(&worker->flowing);
     thread_pool_init(&worker->pool, &ops, "http worker", 1);
 }
 

@@ -12,6 +12,21 @@
 
 struct http_connection;
 
+/* The body of a response that is sent in pieces. */
+struct http_stream {
+    /* The worker's mutex guards these. */
+    struct list link;    /* In worker->flowing, or in no list. */
+    struct text waiting; /* The event thread has not taken these bytes yet. */
+    size_t unsent_bytes;
+    bool is_full;
+    /* The application sets these before it hands the call to the event thread. */
+    bool is_begun, is_aborted;
+    int64_t length;
+    /* Only the event thread uses these. */
+    bool has_head;
+    int64_t taken_bytes;
+};
+
 /* One request and its response. It has copies of everything, because the client may leave. */
 struct http_call {
     struct list link;
@@ -24,6 +39,7 @@ struct http_call {
     bool is_answered; /* The connection owns it again. */
     struct http_request request;
     struct http_response response;
+    struct http_stream stream;
     char bytes[]; /* The target, the client, the headers and the body. */
 };
 
@@ -37,6 +53,7 @@ struct http_worker {
     size_t queued;
     size_t lent; /* Calls that the application has. */
     struct list done;
+    struct list flowing; /* Streams that have something for the event thread. */
 };
 
 void http_worker_open(struct http_worker *worker, int wake);

@@ -26,6 +26,7 @@ enum { ARENA_BYTES_MAX = 1 << 24, LOOK_MS = 10, NOTE_MS = 5000 };
 /* The node shows the checkpoint as it is, for as long as it runs. */
 static const char *const fixed_keys[] = {
     "topicfs.backup.read.only=true",
+    "topicfs.files.listener=none",
     "topicfs.http.listener=none",
     "topicfs.registry.listener=none",
     "topicfs.audit=false",

@@ -11,14 +11,15 @@
 #include "registry/rest/body.h"
 #include "registry/rest/rest.h"
 #include "registry/rights.h"
+#include "web/logins.h"
 
 struct rest_call;
 typedef void rest_step(struct rest_call *call);
 
 struct rest {
-    struct rest_options options;
+    struct web_listener options;
     struct http_server *server;
-    struct rest_logins *logins; /* NULL: no login is needed. */
+    struct web_logins *logins; /* NULL: no login is needed. */
     bool is_stopped;
 };
 
@@ -50,7 +51,7 @@ struct rest_call {
     int64_t skipped_left, shown_left; /* The parameters offset and limit. */
     bool has_element;
 
-    struct list link; /* While it waits for the check of its login. */
+    struct web_login login;
     struct work work;
     rest_step *after_work;
     struct registry_wait wait;
@@ -88,13 +89,6 @@ bool rest_demand(struct rest_call *call, enum registry_right right, struct slice
 
 /* Appends a JSON string, whatever the bytes are. */
 void rest_print_text(struct text *text, struct slice bytes);
-
-/* ---- logins.c ---- */
-
-enum error rest_logins_new(struct rest_logins **ret_logins);
-void rest_logins_free(struct rest_logins *logins); /* Accepts NULL. */
-/* Sets the principal and goes on with rest_route, or refuses. */
-void rest_login(struct rest_call *call);
 
 /* ---- routes.c ---- */
 

@@ -1,4 +1,4 @@
 rest_library = static_library('rest',
-    files('changes.c', 'ids.c', 'logins.c', 'print.c', 'reads.c', 'rest.c', 'routes.c'),
-    include_directories: root_include, dependencies: [registry_dep, http_dep])
-rest_dep = declare_dependency(link_with: rest_library, dependencies: [registry_dep, http_dep])
+    files('changes.c', 'ids.c', 'print.c', 'reads.c', 'rest.c', 'routes.c'),
+    include_directories: root_include, dependencies: [registry_dep, web_dep])
+rest_dep = declare_dependency(link_with: rest_library, dependencies: [registry_dep, web_dep])

@@ -3,6 +3,7 @@
  * monitor as the loops of the Kafka port do, so a known id is answered without a change of thread.
  */
 #include "base/monitor.h"
+#include "base/report.h"
 #include "handle/security/audit.h"
 #include "handle/security/quotas.h"
 #include "http/server.h"
@@ -13,7 +14,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <strings.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #define REST_TYPE "application/vnd.schemaregistry.v1+json"
@@ -148,7 +148,7 @@ void rest_audit_refusal(const struct rest_call *call, const char *resource_type,
                &(struct audit_event){
                    .principal = slice_is_null(principal) ? slice_of("User:ANONYMOUS") : principal,
                    .host = call->http->client,
-                   .operation = call->route == NULL ? "RegistryLogin" : call->route->operation,
+                   .operation = call->route->operation,
                    .resource_type = resource_type,
                    .resource = name,
                    .outcome = error});
@@ -212,28 +212,15 @@ static bool guards_pass(const struct http_request *http, struct http_response *r
 /* Outside the monitor. With SASL only the login names a client, as on the Kafka port. */
 static enum error identify(struct rest_call *call)
 {
-    const struct rest_options *options = &call->rest->options;
+    const struct web_listener *options = &call->rest->options;
     struct requester *requester = &call->request.requester;
-    struct certificate_user user;
     if (options->needs_login)
         return ERROR_NONE;
     if (call->http->certificate == NULL) {
         requester->principal = slice_of("User:ANONYMOUS");
         return ERROR_NONE;
     }
-    enum error error =
-        certificate_user_find(tls_context_users(options->tls), call->http->certificate, &user);
-    if (error != ERROR_NONE)
-        return error;
-    requester->earlier_only_denies = user.earlier_only_denies;
-    if (user.earlier_principal[0] != '\0') {
-        requester->earlier_principal =
-            arena_copy(&call->request.arena, slice_of(user.earlier_principal));
-        if (slice_is_null(requester->earlier_principal))
-            return ERROR_OUT_OF_MEMORY;
-    }
-    requester->principal = arena_copy(&call->request.arena, slice_of(user.principal));
-    return slice_is_null(requester->principal) ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    return web_login_by_certificate(options, call->http->certificate, &call->request);
 }
 
 static struct rest_call *call_new(struct rest *rest, const struct http_request *http,
@@ -258,6 +245,37 @@ static struct rest_call *call_new(struct rest *rest, const struct http_request *
     return call;
 }
 
+static void login_refused(const char *fields)
+{
+    report(REPORT_WARNING, "registry_login_refused", "",
+           "%s lost=nothing do=\"check the client's login\"", fields);
+}
+
+static void login_done(struct web_login *login, enum error error)
+{
+    struct rest_call *call = container_of(login, struct rest_call, login);
+    if (!rest_resume(call))
+        return;
+    if (error == ERROR_NONE)
+        rest_route(call);
+    else if (error == ERROR_NOT_FOUND)
+        rest_refuse(call, CODE_NO_LOGIN, "This registry needs a login, as the Kafka listener does");
+    else if (error == ERROR_OUT_OF_MEMORY)
+        rest_refuse(call, CODE_UNAVAILABLE, "Out of memory");
+    else
+        rest_refuse(call, CODE_NO_LOGIN, "The login is refused");
+}
+
+static void log_in(struct rest_call *call)
+{
+    call->login = (struct web_login){.http = call->http,
+                                     .response = call->response,
+                                     .request = &call->request,
+                                     .done = login_done};
+    rest_suspend(call);
+    web_login_check(call->rest->logins, &call->login);
+}
+
 static void begin(struct rest_call *call, enum error error)
 {
     call->registry = call->request.broker->registry;
@@ -267,7 +285,7 @@ static void begin(struct rest_call *call, enum error error)
         rest_refuse(call, CODE_NO_LOGIN,
                     "ssl.principal.mapping.rules gives the certificate no user");
     else if (call->rest->options.needs_login)
-        rest_login(call);
+        log_in(call);
     else
         rest_route(call);
 }
@@ -296,19 +314,12 @@ static SSL *tls_new(void *context)
     return tls_context_session(rest->options.tls);
 }
 
-/* Idle clients must not take the descriptors that logs and the Kafka port need. */
-static size_t connections_max(void)
-{
-    struct rlimit files;
-    if (getrlimit(RLIMIT_NOFILE, &files) != 0 || files.rlim_cur / 8 >= REST_CONNECTIONS_MAX)
-        return REST_CONNECTIONS_MAX;
-    return files.rlim_cur / 8 + 1;
-}
-
-enum error rest_open(const struct rest_options *options, struct rest **ret_rest)
+enum error rest_open(const struct web_listener *options, struct rest **ret_rest)
 {
     struct rest *rest = memory_allocate(sizeof *rest);
-    if (rest == NULL || (options->needs_login && rest_logins_new(&rest->logins) != ERROR_NONE)) {
+    if (rest == NULL ||
+        (options->needs_login && web_logins_new(&rest->options, "RegistryLogin", login_refused,
+                                                &rest->logins) != ERROR_NONE)) {
         (void)close(options->socket);
         memory_free(rest);
         return ERROR_OUT_OF_MEMORY;
@@ -316,9 +327,12 @@ enum error rest_open(const struct rest_options *options, struct rest **ret_rest)
     rest->options = *options;
     const struct http_server_options server = {
         .listener = options->socket,
-        .application = {take, options->tls == NULL ? NULL : tls_new, rest},
+        .application = {.take = take,
+                        .tls_new = options->tls == NULL ? NULL : tls_new,
+                        .context = rest},
         .limits = {REST_BODY_BYTES_MAX, REST_BODIES_BYTES_MAX, REST_UNSENT_BYTES_MAX,
-                   connections_max(), REST_REQUEST_SECONDS, REST_IDLE_SECONDS}};
+                   http_connections_allowed(REST_CONNECTIONS_MAX), REST_REQUEST_SECONDS,
+                   REST_IDLE_SECONDS}};
     enum error error = http_server_open(&server, &rest->server);
     if (error == ERROR_NONE)
         *ret_rest = rest;
@@ -329,8 +343,10 @@ enum error rest_open(const struct rest_options *options, struct rest **ret_rest)
 
 void rest_stop(struct rest *rest)
 {
-    if (rest != NULL)
-        rest->is_stopped = true;
+    if (rest == NULL)
+        return;
+    rest->is_stopped = true;
+    web_logins_stop(rest->logins);
 }
 
 void rest_close(struct rest *rest)
@@ -340,7 +356,7 @@ void rest_close(struct rest *rest)
     http_server_close(rest->server);
     /* The step that gave the last answer may still be running. */
     monitor_enter(rest->options.monitor);
-    rest_logins_free(rest->logins);
+    web_logins_free(rest->logins);
     monitor_leave(rest->options.monitor);
     memory_free(rest);
 }

@@ -4,8 +4,7 @@
 #define BROKER_REGISTRY_REST_REST_H
 
 #include "base/error.h"
-
-#include <stdbool.h>
+#include "web/listener.h"
 
 enum {
     REST_BODY_BYTES_MAX = 12 << 20, /* The largest schema, with its quotes and newlines escaped. */
@@ -17,25 +16,10 @@ enum {
     REST_IDLE_SECONDS = 600,
 };
 
-struct broker;
-struct monitor;
-struct oauth;
 struct rest;
-struct tls_context;
-
-struct rest_options {
-    int socket; /* The API's from now on, also when it cannot start. */
-    struct monitor *monitor;
-    struct broker *broker;
-    /* Clients prove themselves as on this Kafka listener. All of it outlives the API. */
-    const char *listener_name;
-    bool needs_login;
-    struct tls_context *tls; /* NULL: none. */
-    struct oauth *oauth;     /* NULL: no tokens are taken. */
-};
 
 /* Outside the monitor. OUT_OF_MEMORY. */
-enum error rest_open(const struct rest_options *options, struct rest **ret_rest);
+enum error rest_open(const struct web_listener *options, struct rest **ret_rest);
 
 /* Inside the monitor, before the registry stops. Requests get 503 from now on. Accepts NULL. */
 void rest_stop(struct rest *rest);

@@ -190,7 +190,7 @@ static struct run run_once(const struct swept_call *call, long countdown)
     struct run run;
     assert_int_equal(registry_setup(&state), 0);
     struct broker_fixture *f = state;
-    const struct rest_options options = {
+    const struct web_listener options = {
         .socket = -1, .monitor = monitor, .broker = &f->broker, .listener_name = "PLAINTEXT"};
     assert_int_equal(rest_open(&options, &rest), ERROR_NONE);
     for (size_t i = 0; i < sizeof before / sizeof *before; i++)
