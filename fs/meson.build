@@ -2,6 +2,7 @@
 fuse = dependency('fuse3', version: '>=3.14', include_type: 'system')
 fs_sources = files(
     'door/actions.c',
+    'door/command.c',
     'door/door.c',
     'door/session.c',
     'formats/bin.c',

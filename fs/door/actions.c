@@ -110,12 +110,16 @@ static void names_read(struct session *session)
 
 static void write_call(struct session *session)
 {
+    size_t left = session->input.size - session->input_used;
     const struct file_io io = {
         .position = session->position,
-        .bytes = slice_from(session->input.bytes + session->input_used,
-                            session->input.size - session->input_used),
-        .appends = session->appends,
+        .bytes = slice_from(
+            session->input.data + session->input_used,
+            session->is_whole || left < FILES_DATA_BYTES_MAX ? left : FILES_DATA_BYTES_MAX),
+        .appends = session->appends || session->is_whole,
         .waits = true,
+        .is_whole = session->is_whole,
+        .receipts = session->receipts,
     };
     session->written = 0;
     session->file->ops->write(session->tree, session_as_request(session), session->file, &io);
@@ -192,6 +196,7 @@ static void open_call(struct session *session)
     if (op == NULL)
         return;
     session->appends = session->action == FILES_OPEN_TO_APPEND;
+    op->offsets = session->offsets;
     op->uid = session->tree->uid; /* This only counts open files. */
     if (session->action != FILES_OPEN)
         op->flags = O_WRONLY | (session->appends ? O_APPEND : creates ? O_CREAT : O_TRUNC);
@@ -238,10 +243,14 @@ static enum error names_add(struct session *session, struct text *names)
     for (uint32_t i = 0; i < session->listing.count; i++) {
         const char *name = listing_name(&session->listing, i);
         enum error error = name_check(session, name);
-        if (error == ERROR_NONE)
-            text_add_bytes(names, name, strlen(name) + 1);
-        else if (error != ERROR_NOT_FOUND)
+        if (error == ERROR_NOT_FOUND)
+            continue;
+        if (error != ERROR_NONE)
             return error;
+        text_add_bytes(names, name, strlen(name));
+        if (session->front_end->marks_directories && listing_is_directory(page, i))
+            text_add_bytes(names, "/", 1);
+        text_add_bytes(names, "", 1);
     }
     return names->failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
@@ -277,7 +286,8 @@ static void make_directory_call(struct session *session)
 static void program_describe(const struct session *session, struct node_op *op)
 {
     struct slice host = guard_host(session->caller);
-    (void)snprintf(op->program, sizeof op->program, "topicfs files at %.*s", SLICE_PRINT(host));
+    (void)snprintf(op->program, sizeof op->program, "%s at %.*s", session->front_end->name,
+                   SLICE_PRINT(host));
 }
 
 static void remove_call(struct session *session)
@@ -407,12 +417,15 @@ static void walk(struct session *session)
         missing_act(session);
     else if (session->rest[0] != '\0')
         walk_down(session);
-    else
+    else if (session->front_end->found == NULL || session->front_end->found(session))
         found_act(session);
 }
 
-void action_begin(struct session *session)
+void session_act(struct session *session, enum files_action action)
 {
+    session->state = SESSION_BUSY;
+    session->action = action;
+    session->is_change = false;
     if (session->file != NULL) {
         file_act(session);
     } else if (session->action < FILES_OPEN) {

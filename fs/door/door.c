@@ -1,28 +1,31 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The life of the door's tree, and the session that each request belongs to. */
+/* The life of the door's tree, and the limits on its sessions. */
 #include "fs/door/door.h"
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "fs/door/session.h"
+#include "base/report.h"
+#include "fs/door/command.h"
 #include "fs/kinds/kinds.h"
 #include "fs/tree/visitors.h"
 #include "handle/security/user_origin.h"
-#include "wire/api_files.h"
 
-#include <errno.h>
 #include <poll.h>
 
 enum { FIRST_TRANSACTION = 1000000000, RESERVED_SESSIONS = 16, LOOK_MS = 1 };
 
 struct files_door {
-    struct files_service service;
+    struct command_service commands;
     struct monitor *monitor;
     struct broker *broker;
     struct mount_options options;
     struct list sessions;
     struct visitors visitors;
-    struct derived_cache *cache; /* Every node has a door, but not every node has a tree. */
+    struct derived_cache *cache;  /* Every node has a door, but not every node has a tree. */
+    atomic_size_t *clients_bytes; /* NULL: there is no budget. */
+    size_t clients_bytes_max;
+    size_t charged_bytes; /* The sessions' part of clients_bytes. */
+    struct task eviction;
     bool has_tree;
     struct tree tree;
 };
@@ -43,31 +46,89 @@ static enum error tree_make(struct files_door *door)
     return ERROR_NONE;
 }
 
-static struct session *session_find(const struct files_door *door, uint64_t connection_id)
+/* ---- the clients' budget ---- */
+
+/* A change is left alone, because it goes on without its client and keeps its memory. */
+static bool can_evict(const struct session *session)
 {
-    list_for_each(link, &door->sessions)
-    {
-        struct session *session = container_of(link, struct session, link);
-        if (session->connection_id == connection_id && !session->is_cut)
-            return session;
-    }
-    return NULL;
+    return session->front_end->evict != NULL && !session->is_cut && !session->is_stopped &&
+           !session->is_change;
 }
 
-static bool has_room(const struct files_door *door, const struct principal *caller)
+/* If the sessions hold little, Kafka's connections have caused the excess. */
+static bool is_over_budget(const struct files_door *door)
+{
+    return atomic_load(door->clients_bytes) > door->clients_bytes_max &&
+           door->charged_bytes > door->clients_bytes_max / 8;
+}
+
+static void budget_enforce(struct task *task)
+{
+    struct files_door *door = container_of(task, struct files_door, eviction);
+    for (size_t least = door->clients_bytes_max / 2; least > 0; least /= 2) {
+        list_for_each_safe(link, &door->sessions)
+        {
+            struct session *session = container_of(link, struct session, link);
+            if (!is_over_budget(door))
+                return;
+            if (session->charged_bytes < least || !can_evict(session))
+                continue;
+            struct slice host = guard_host(session->caller);
+            report(REPORT_WARNING, "connection_closed", "",
+                   "peer=%.*s bytes=%zu reason=\"clients hold too much memory\" lost=nothing "
+                   "do=\"raise topicfs.clients.bytes.max\"",
+                   SLICE_PRINT(host), session->charged_bytes);
+            door_charge(session, 0);
+            session->front_end->evict(
+                session, "the node's clients hold more memory than topicfs.clients.bytes.max");
+        }
+    }
+}
+
+void door_charge(struct session *session, size_t bytes)
+{
+    struct files_door *door = session->door;
+    size_t before = session->charged_bytes;
+    if (door->clients_bytes == NULL || bytes == before)
+        return;
+    session->charged_bytes = bytes;
+    door->charged_bytes += bytes - before; /* It wraps when it shrinks, and the sums wrap back. */
+    atomic_fetch_add(door->clients_bytes, bytes - before);
+    if (bytes > before && is_over_budget(door) && list_empty(&door->eviction.link))
+        executor_post(monitor_executor(door->monitor), &door->eviction);
+}
+
+void files_door_set_budget(struct files_door *door, atomic_size_t *bytes, size_t bytes_max)
+{
+    monitor_enter(door->monitor);
+    door->clients_bytes = bytes;
+    door->clients_bytes_max = bytes_max;
+    monitor_leave(door->monitor);
+}
+
+/* ---- admission ---- */
+
+struct list *door_sessions(struct files_door *door)
+{
+    return &door->sessions;
+}
+
+static bool has_room(const struct files_door *door, const struct front_end *front_end,
+                     const struct principal *caller)
 {
     uint32_t all = 0, own = 0;
     list_for_each(link, &door->sessions)
     {
-        all++;
-        own += container_of(link, struct session, link)->caller == caller;
+        const struct session *session = container_of(link, struct session, link);
+        all += session->front_end == front_end;
+        own += session->front_end == front_end && session->caller == caller;
     }
     /* Users without rights must not keep an operator out. */
     bool has_reserve =
         door->tree.guard.holds && access_allows_user(door->broker, principal_user(caller),
                                                      ACL_ALTER, ACL_CLUSTER, SLICE_NULL);
-    return all < (has_reserve ? DOOR_SESSIONS_MAX + RESERVED_SESSIONS : DOOR_SESSIONS_MAX) &&
-           own < DOOR_VISITOR_SESSIONS_MAX;
+    return all < front_end->sessions_max + (has_reserve ? RESERVED_SESSIONS : 0) &&
+           own < front_end->visitor_sessions_max;
 }
 
 static enum error caller_find(struct files_door *door, const struct requester *requester,
@@ -85,71 +146,46 @@ static enum error caller_find(struct files_door *door, const struct requester *r
     return error;
 }
 
-static enum error session_add(struct files_door *door, const struct requester *requester,
-                              struct session **ret_session)
+/* Only an idle door can forget its visitors, and followers never leave by themselves. */
+static void readers_evict(struct files_door *door)
 {
-    struct principal *caller = NULL;
-    enum error error = door->has_tree ? ERROR_NONE : tree_make(door);
-    if (error == ERROR_NONE)
-        error = caller_find(door, requester, &caller);
-    if (error != ERROR_NONE)
-        return error;
-    if (!has_room(door, caller))
-        return ERROR_TOO_MANY_OPEN_FILES;
-    struct session *session = memory_allocate(sizeof *session);
-    if (session == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    session->tree = &door->tree;
-    session->caller = caller;
-    session->connection_id = requester->connection_id;
-    list_init(&session->answer.link);
-    list_push(&door->sessions, &session->link);
-    *ret_session = session;
-    return ERROR_NONE;
-}
-
-static const char *reason_of_limit(enum error error)
-{
-    _Static_assert(DOOR_SESSIONS_MAX == 128 && DOOR_VISITOR_SESSIONS_MAX == 64 &&
-                       VISITORS_MAX == 16384,
-                   "the reason names them");
-    if (error == ERROR_TOO_MANY_OPEN_FILES)
-        return "a node serves 128 of these commands at a time, and 64 of one user and address";
-    if (error == ERROR_QUOTA_EXCEEDED)
-        return "a node remembers at most 16384 users and addresses: end the running commands, or "
-               "ask another node";
-    return "";
-}
-
-static void request_start(struct files_service *service, struct request *request)
-{
-    struct files_door *door = container_of(service, struct files_door, service);
-    const struct files_request *body = request->body;
-    struct session *session = session_find(door, request->requester.connection_id);
-    enum error error =
-        session != NULL ? ERROR_NONE : session_add(door, &request->requester, &session);
-    if (error != ERROR_NONE) {
-        files_refuse(request, error_to_errno(error), reason_of_limit(error));
-    } else if (!slice_equals(user_split(principal_user(session->caller)).groups,
-                             request->requester.groups)) {
-        files_refuse(request, EACCES, "the renewed login has other groups: run the command again");
-        session_cut(session);
-    } else if (session->request != NULL ||
-               (session->state != SESSION_IDLE && body->action != FILES_WAIT)) {
-        files_refuse(request, EBUSY, "the connection has an operation under way");
-        session_cut(session);
-    } else {
-        session_serve(session, request);
+    list_for_each_safe(link, &door->sessions)
+    {
+        struct session *session = container_of(link, struct session, link);
+        if (can_evict(session))
+            session->front_end->evict(session, "the node makes room for new users: ask again");
     }
 }
 
-static void connection_end(struct files_service *service, uint64_t connection_id)
+enum error door_admit(struct files_door *door, const struct front_end *front_end,
+                      const struct requester *requester, struct session *session,
+                      const char **ret_reason)
 {
-    struct session *session =
-        session_find(container_of(service, struct files_door, service), connection_id);
-    if (session != NULL)
-        session_cut(session);
+    _Static_assert(VISITORS_MAX == 16384, "the reason names it");
+    enum error error = door->has_tree ? ERROR_NONE : tree_make(door);
+    *ret_reason = "";
+    if (error == ERROR_NONE)
+        error = caller_find(door, requester, &session->caller);
+    if (error == ERROR_QUOTA_EXCEEDED) {
+        *ret_reason = "a node remembers at most 16384 users and addresses: end the running "
+                      "commands, or ask another node";
+        readers_evict(door);
+    }
+    if (error != ERROR_NONE)
+        return error;
+    if (!has_room(door, front_end, session->caller)) {
+        *ret_reason = front_end->limit_reason;
+        return ERROR_TOO_MANY_OPEN_FILES;
+    }
+    session->front_end = front_end;
+    session->door = door;
+    session->tree = &door->tree;
+    list_init(&session->answer.link);
+    list_push(&door->sessions, &session->link);
+    return ERROR_NONE;
 }
+
+/* ---- opening and closing ---- */
 
 enum error files_door_open(struct monitor *monitor, struct broker *broker,
                            const struct mount_options *options, struct files_door **ret_door)
@@ -157,7 +193,9 @@ enum error files_door_open(struct monitor *monitor, struct broker *broker,
     struct files_door *door = memory_allocate(sizeof *door);
     if (door == NULL)
         return ERROR_OUT_OF_MEMORY;
-    door->service = (struct files_service){request_start, connection_end};
+    command_service_init(&door->commands, door);
+    door->eviction.run = budget_enforce;
+    list_init(&door->eviction.link);
     door->monitor = monitor;
     door->broker = broker;
     door->options = *options;
@@ -166,7 +204,7 @@ enum error files_door_open(struct monitor *monitor, struct broker *broker,
     monitor_enter(monitor);
     door->cache = derived_cache_ref(broker, options);
     if (door->cache != NULL)
-        broker->files = &door->service;
+        broker->files = &door->commands.service;
     monitor_leave(monitor);
     if (door->cache == NULL) {
         memory_free(door);

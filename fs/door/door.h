@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The tree without a kernel: it answers the request Files, with the rights of the client's login.
+/* The tree without a kernel: it serves `topicfs files` and HTTP with the rights of a login.
  * The door has a tree of its own, which the first request makes. Outside the monitor. */
 #ifndef FS_DOOR_H
 #define FS_DOOR_H
@@ -7,15 +7,20 @@
 #include "base/monitor.h"
 #include "fs/tree/options.h"
 
+#include <stdatomic.h>
+
 struct broker;
 struct files_door;
 
-/* The limits on connections that have an open file or an operation under way. */
+/* The limits on connections of `topicfs files` that have an open file or an operation under way. */
 enum { DOOR_SESSIONS_MAX = 128, DOOR_VISITOR_SESSIONS_MAX = 64 };
 
 /* Sets broker->files. OUT_OF_MEMORY. */
 enum error files_door_open(struct monitor *monitor, struct broker *broker,
                            const struct mount_options *options, struct files_door **ret_door);
+
+/* Lets HTTP's requests count towards the clients' memory, until the close. */
+void files_door_set_budget(struct files_door *door, atomic_size_t *bytes, size_t bytes_max);
 
 /* Fails the operations under way, and drops the open files. Accepts NULL. */
 void files_door_close(struct files_door *door);

@@ -1,72 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs the steps of a session, and answers its requests. */
+/* Runs the steps of a session. */
 #include "fs/door/session.h"
 
 #include "base/assertion.h"
-#include "base/memory.h"
-#include "handle/security/quotas.h"
-#include "wire/api_files.h"
 
 #include <errno.h>
 #include <stdio.h>
 
-/* ---- requests ---- */
-
-void files_refuse(struct request *request, int error_number, const char *reason)
-{
-    struct files_response *response = request->response;
-    response->error_number = (int16_t)error_number;
-    response->reason = slice_of(reason);
-    request_complete(request);
-}
-
-static struct files_call *call_of(const struct request *request)
-{
-    return request->handler_state;
-}
-
-/* No step is under way, so no other thread changes the file. */
-static size_t session_bytes(const struct session *session)
+size_t session_bytes(const struct session *session)
 {
     struct open_file *file = session->file;
+    if (file == NULL)
+        return sizeof *session;
     return sizeof *session + sizeof *file + file->ops->state_size + file->text.capacity +
            (file->ops->held_bytes == NULL ? 0 : file->ops->held_bytes(file));
 }
 
-static struct request *request_take(struct session *session)
-{
-    struct request *request = session->request;
-    session->request = NULL;
-    executor_timer_stop(tree_executor(session->tree), &session->pending);
-    return request;
-}
-
-static void pending_answer(struct request *request)
-{
-    struct files_response *response = request->response;
-    struct session *session = call_of(request)->session;
-    response->is_pending = true;
-    /* A write has its input, and the batches that are made of it. */
-    call_of(request)->held_bytes = session->held_bytes + 2 * session->input.size;
-    request_complete(request_take(session));
-}
-
-static void pending_due(struct timer *timer)
-{
-    pending_answer(container_of(timer, struct session, pending)->request);
-}
-
-static void action_clear(struct session *session)
+void session_clear(struct session *session)
 {
     inode_unref(&session->tree->inodes, session->found, 1);
     inode_unref(&session->tree->inodes, session->directory, 1);
     inode_unref(&session->tree->inodes, session->new_directory, 1);
     session->found = session->directory = session->new_directory = NULL;
-    text_done(&session->input);
     text_done(&session->output);
     listing_done(&session->listing);
     session->input_used = 0;
-    session->is_change = false;
     session->state = SESSION_IDLE;
 }
 
@@ -74,46 +32,23 @@ static void action_clear(struct session *session)
 void session_end(struct session *session)
 {
     ASSERT(!session->is_working);
-    if (session->request != NULL)
-        files_refuse(request_take(session), EINTR,
-                     session->is_change ? "the node is stopping; the change may be stored"
-                                        : "the node is stopping");
-    action_clear(session);
+    session_clear(session);
     open_file_free(session->tree, session->file);
+    door_charge(session, 0);
     list_remove(&session->link);
-    memory_free(session);
+    session->front_end->ended(session);
 }
 
-static void result_answer(struct session *session)
+const char *session_stop_reason(const struct session *session)
 {
-    struct request *request = request_take(session);
-    struct files_response *response = request->response;
-    const struct text *output = &session->output;
-    response->error_number = (int16_t)session->error_number;
-    response->reason = arena_copy(&request->arena, slice_of(session->reason));
-    response->data = output->size == 0
-                         ? SLICE_EMPTY
-                         : arena_copy(&request->arena, slice_from(output->bytes, output->size));
-    response->mode = (int32_t)session->stat.st_mode;
-    response->size = session->stat.st_size;
-    response->modified_ms =
-        (int64_t)session->stat.st_mtim.tv_sec * 1000 + session->stat.st_mtim.tv_nsec / 1000000;
-    bool is_whole = !slice_is_null(response->reason) && !slice_is_null(response->data);
-    bool ends = !is_whole || session->error_number != 0 || session->action == FILES_CLOSE ||
-                session->file == NULL;
-    call_of(request)->held_bytes = session->held_bytes = ends ? 0 : session_bytes(session);
-    request_end(request, is_whole);
-    if (ends)
-        session_end(session);
-    else
-        action_clear(session);
+    return session->is_change ? "the node is stopping; the change may be stored"
+                              : "the node is stopping";
 }
 
 void session_finish(struct session *session)
 {
     session->state = SESSION_HAS_RESULT;
-    if (session->request != NULL)
-        result_answer(session);
+    session->front_end->finished(session);
 }
 
 void session_fail(struct session *session, int error_number, const char *reason)
@@ -121,49 +56,6 @@ void session_fail(struct session *session, int error_number, const char *reason)
     session->error_number = error_number;
     (void)snprintf(session->reason, sizeof session->reason, "%s", reason);
     session_finish(session);
-}
-
-static bool path_copy(struct slice path, char out[FILES_PATH_BYTES_MAX + 1])
-{
-    (void)snprintf(out, FILES_PATH_BYTES_MAX + 1, "%.*s", SLICE_PRINT(path));
-    return strlen(out) == path.size;
-}
-
-static void action_take(struct session *session, const struct files_request *body)
-{
-    int64_t allowed = quotas_fetch_bytes(session->request, FILES_DATA_BYTES_MAX);
-    session->state = SESSION_BUSY;
-    session->read_size = allowed > 0 ? (size_t)allowed : 1;
-    if (body->action < 0 || body->action >= FILES_ACTIONS) {
-        session_fail(session, EOPNOTSUPP, "this node does not know the operation");
-    } else if (!path_copy(body->path, session->path) ||
-               !path_copy(body->new_path, session->new_path)) {
-        session_fail(session, ENAMETOOLONG, "a path has at most 2047 bytes, and no NUL");
-    } else if (body->data.size > FILES_DATA_BYTES_MAX) {
-        session_fail(session, EMSGSIZE, "a request writes at most 512 KiB");
-    } else {
-        session->action = (enum files_action)body->action;
-        if (body->data.size > 0)
-            text_add_bytes(&session->input, body->data.data, body->data.size);
-        if (session->input.failed)
-            session_fail(session, ENOMEM, "");
-        else
-            action_begin(session);
-    }
-}
-
-void session_serve(struct session *session, struct request *request)
-{
-    ASSERT(session->request == NULL);
-    session->request = request;
-    call_of(request)->session = session;
-    request->cancel = pending_answer;
-    session->pending.fire = pending_due;
-    executor_timer_start(tree_executor(session->tree), &session->pending, FILES_PENDING_MS);
-    if (session->state == SESSION_IDLE)
-        action_take(session, request->body);
-    else if (session->state == SESSION_HAS_RESULT)
-        result_answer(session);
 }
 
 /* ---- steps ---- */
@@ -222,6 +114,12 @@ void session_step(struct session *session, session_function *call, session_funct
     session->reason[0] = '\0';
     session->work = (struct work){.run = step_run, .done = step_ran};
     executor_work(tree_executor(session->tree), &session->work);
+}
+
+void session_compute(struct session *session, session_function *call)
+{
+    session->state = SESSION_BUSY;
+    session_step(session, call, session_finish);
 }
 
 void session_cut(struct session *session)

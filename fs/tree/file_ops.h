@@ -26,6 +26,22 @@ struct principal;
 struct text;
 struct tree;
 
+/* Says where the record of one written line is to go, and where it was stored. */
+struct line_receipt {
+    int32_t wanted_partition; /* -1: the file chooses. */
+    int32_t partition;
+    int64_t offset;
+    struct line_receipt *previous; /* The kind links the lines of one batch. */
+};
+
+enum { FILE_OFFSETS_MAX = 200 };
+
+/* The offset at which a follower goes on, for each partition that its file shows. */
+struct file_offsets {
+    uint32_t count;
+    int64_t next[FILE_OFFSETS_MAX];
+};
+
 /* The arguments of one read(2) or write(2). */
 struct file_io {
     uint64_t position;
@@ -34,6 +50,10 @@ struct file_io {
     bool appends;        /* O_APPEND: `position` is the kernel's stale idea of the end. */
     bool waits;          /* Without O_NONBLOCK. */
     bool for_page_cache; /* Read: for sendfile(2) or splice(2). */
+    /* Write, with file_ops.takes_whole: these are all bytes of the open file. The last line needs
+     * no newline, a wrong line stores nothing, and the count is never short. */
+    bool is_whole;
+    struct line_receipt *receipts; /* One for each line of a whole write to `.json`, or NULL. */
 };
 
 /* Every kind has `name` and `open`. The other operations may be NULL. */
@@ -47,6 +67,7 @@ struct file_ops {
     bool changes_by_reading;
     /* An inode's bytes never change, so the kernel may cache and map them. */
     bool is_immutable;
+    bool takes_whole; /* See file_io.is_whole. */
 
     /* Inside the monitor. */
     void (*init)(struct open_file *file);
@@ -61,6 +82,11 @@ struct file_ops {
     /* The memory that the state holds between two calls, for the budget of `topicfs files`. NULL:
      * it holds none. */
     size_t (*held_bytes)(struct open_file *file);
+    /* These two are for followers that were opened with node_op.offsets. The first tells where the
+     * file begins. PENDING: read one byte, and ask again. TOO_LARGE: it has too many partitions. */
+    enum error (*first_offsets)(struct open_file *file, struct file_offsets *ret_offsets);
+    /* NULL: a read fails by itself when retention has overtaken it. */
+    int64_t (*log_start)(struct tree *tree, struct open_file *file);
 
     /* Outside the monitor, on a thread of the mount. */
     void (*read)(struct tree *tree, struct fuse_req *request, struct open_file *file,

@@ -139,6 +139,9 @@ struct node_op {
     struct op_state *states;           /* See node_op_state. */
     void (*start)(struct node_op *op); /* These two: see node_op_run. */
     enum need need;
+    /* Opens a follower that must miss no record. Unless the count is 0, it begins at these offsets
+     * and not where its name says. May be NULL. */
+    const struct file_offsets *offsets;
     int64_t retry_until_ms; /* Monotonic; 0: nothing was retried yet. */
 };
 

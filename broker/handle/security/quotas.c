@@ -3,7 +3,6 @@
 #include "handle/security/quotas.h"
 
 #include "base/memory.h"
-#include "handle/security/quota_entity.h"
 #include "wire/api_fetch.h"
 #include "wire/api_files.h"
 #include "wire/api_share_fetch.h"
@@ -166,12 +165,11 @@ static struct slice user_of(struct slice principal)
 }
 
 /* False: nothing limits this client. */
-static bool limit_find(struct quotas *quotas, const struct request *request, enum quota_key key,
+static bool limit_find(struct quotas *quotas, const struct requester *requester, enum quota_key key,
                        struct limit *ret_limit)
 {
     if (!is_limited(quotas, key))
         return false;
-    const struct requester *requester = &request->requester;
     struct slice user = user_of(requester->principal);
     struct slice client_id = requester->client_id;
     bool has_earlier =
@@ -249,33 +247,41 @@ static void make_wait(struct request *request, int64_t ms)
         request->throttle_ms = (int32_t)ms;
 }
 
+int64_t quotas_charge_bytes(struct quotas *quotas, const struct requester *requester,
+                            enum quota_key key, double bytes)
+{
+    struct limit limit;
+    struct meter *meter = quotas != NULL && limit_find(quotas, requester, key, &limit)
+                              ? meter_of(quotas, &limit)
+                              : NULL;
+    return meter == NULL ? 0 : take(quotas, meter, limit.rate, bytes, quotas->windows - 1);
+}
+
 static void charge(struct quotas *quotas, struct request *request, enum quota_key key,
                    double amount)
 {
-    struct limit limit;
-    struct meter *meter =
-        limit_find(quotas, request, key, &limit) ? meter_of(quotas, &limit) : NULL;
-    if (meter != NULL)
-        make_wait(request, take(quotas, meter, limit.rate, amount, quotas->windows - 1));
+    make_wait(request, quotas_charge_bytes(quotas, &request->requester, key, amount));
 }
 
 /* Processors are shared by all: what one request cost is not worth more than a window's wait, and
  * is forgotten after all of them (Kafka's ClientRequestQuotaManager). */
-static void charge_time(struct quotas *quotas, struct request *request)
+int64_t quotas_charge_time(struct quotas *quotas, const struct requester *requester,
+                           int64_t busy_ns)
 {
     struct limit limit;
-    struct meter *meter = limit_find(quotas, request, QUOTA_REQUEST_PERCENT, &limit)
-                              ? meter_of(quotas, &limit)
-                              : NULL;
+    struct meter *meter =
+        quotas != NULL && limit_find(quotas, requester, QUOTA_REQUEST_PERCENT, &limit)
+            ? meter_of(quotas, &limit)
+            : NULL;
     if (meter == NULL)
-        return;
+        return 0;
     int64_t now = now_ns(quotas);
-    int64_t busy = request->busy_ns < 0 ? request->busy_ns + now : request->busy_ns;
+    int64_t busy = busy_ns < 0 ? busy_ns + now : busy_ns;
     int64_t ms = take(quotas, meter, limit.rate, (double)busy * 100 / (double)NS_PER_SECOND,
                       quotas->windows - 1);
     if (meter->paid_ns > now + quotas->windows * quotas->window_ns)
         meter->paid_ns = now + quotas->windows * quotas->window_ns;
-    make_wait(request, ms < quotas->window_ns / NS_PER_MS ? ms : quotas->window_ns / NS_PER_MS);
+    return ms < quotas->window_ns / NS_PER_MS ? ms : quotas->window_ns / NS_PER_MS;
 }
 
 static uint64_t records_bytes(const struct records *records)
@@ -344,7 +350,7 @@ void quotas_charge(struct request *request)
     const struct files_response *files = request->api->key == API_FILES ? request->response : NULL;
     if (files != NULL && files->data.size > 0)
         charge(quotas, request, QUOTA_CONSUMER_BYTES, (double)files->data.size);
-    charge_time(quotas, request);
+    make_wait(request, quotas_charge_time(quotas, &request->requester, request->busy_ns));
     if (request->throttle_ms > 0 && request->response != NULL && request->api->throttle_at >= 0)
         memcpy((uint8_t *)request->response + request->api->throttle_at, &request->throttle_ms,
                sizeof request->throttle_ms);
@@ -352,9 +358,15 @@ void quotas_charge(struct request *request)
 
 int64_t quotas_fetch_bytes(const struct request *request, int64_t most)
 {
+    return is_counted(request)
+               ? quotas_read_bytes(request->broker->quotas, &request->requester, most)
+               : most;
+}
+
+int64_t quotas_read_bytes(struct quotas *quotas, const struct requester *requester, int64_t most)
+{
     struct limit limit;
-    struct quotas *quotas = request->broker->quotas;
-    if (!is_counted(request) || !limit_find(quotas, request, QUOTA_CONSUMER_BYTES, &limit))
+    if (quotas == NULL || !limit_find(quotas, requester, QUOTA_CONSUMER_BYTES, &limit))
         return most;
     double bytes = limit.rate * (double)(quotas->windows - 1) * (double)quotas->window_ns /
                    (double)NS_PER_SECOND;
@@ -366,7 +378,7 @@ bool quotas_admit_partitions(struct request *request, uint32_t count, int16_t st
     struct limit limit;
     struct quotas *quotas = request->broker->quotas;
     bool counts = is_counted(request) || (quotas != NULL && request->requester.user_is_client);
-    struct meter *meter = counts && limit_find(quotas, request, QUOTA_MUTATIONS, &limit)
+    struct meter *meter = counts && limit_find(quotas, &request->requester, QUOTA_MUTATIONS, &limit)
                               ? meter_of(quotas, &limit)
                               : NULL;
     if (meter == NULL)

@@ -12,6 +12,7 @@
 #define BROKER_HANDLE_QUOTAS_H
 
 #include "handle/request.h"
+#include "handle/security/quota_entity.h"
 
 /* OUT_OF_MEMORY. */
 enum error quotas_new(struct broker *broker, struct quotas **ret_quotas);
@@ -27,6 +28,14 @@ void quotas_charge(struct request *request);
 /* How many bytes a Fetch may answer that was allowed `most`: no more than the client's rate lets it
  * have at once. */
 int64_t quotas_fetch_bytes(const struct request *request, int64_t most);
+
+/* The same for a client without a Kafka request. The charges return the milliseconds that it has to
+ * wait. `quotas` may be NULL, and `busy_ns` is as in struct request. */
+int64_t quotas_read_bytes(struct quotas *quotas, const struct requester *requester, int64_t most);
+int64_t quotas_charge_bytes(struct quotas *quotas, const struct requester *requester,
+                            enum quota_key key, double bytes);
+int64_t quotas_charge_time(struct quotas *quotas, const struct requester *requester,
+                           int64_t busy_ns);
 
 /* Before so many partitions are made or deleted. False: refuse with THROTTLING_QUOTA_EXCEEDED. Only
  * clients that ask by version `strict_since` or newer know that; others are made to wait. */

@@ -325,6 +325,12 @@ static void open_ranged(struct node_op *op)
     enum error error;
     struct open_file *file = op->file;
     struct range *range = range_new(op, file->inode, &error);
+    all_file_of(file)->must_miss_nothing = op->offsets != NULL;
+    if (range != NULL && op->offsets != NULL && op->offsets->count > 0 &&
+        (error = range_resume(op, range)) != ERROR_NONE) {
+        memory_free(range);
+        range = NULL;
+    }
     struct client_place *places = range != NULL ? range_places_new(op, range) : NULL;
     if (range != NULL && places == NULL) {
         memory_free(range);
@@ -408,14 +414,31 @@ static size_t all_held_bytes(struct open_file *file)
     return appender_held_bytes(file) + (reader == NULL ? 0 : all_reader_held_bytes(reader));
 }
 
+static enum error all_first_offsets(struct open_file *file, struct file_offsets *ret_offsets)
+{
+    size_t given;
+    struct range *rest = all_stream_rest(all_reader_stream(all_file_of(file)->all_reader), &given);
+    enum error error = rest == NULL                     ? ERROR_OUT_OF_MEMORY
+                       : rest->count > FILE_OFFSETS_MAX ? ERROR_TOO_LARGE
+                       : rest->skip > 0                 ? ERROR_PENDING
+                                                        : ERROR_NONE;
+    ret_offsets->count = error == ERROR_NONE ? rest->count : 0;
+    for (uint32_t i = 0; i < ret_offsets->count; i++)
+        ret_offsets->next[i] = rest->each[i].from;
+    memory_free(rest);
+    return error;
+}
+
 const struct file_ops all_file_ops = {
     .name = "all",
     .state_size = sizeof(struct all_file),
     .has_own_inodes = true,
+    .takes_whole = true,
     .init = appender_init,
     .open = all_open,
     .poll = all_poll,
     .held_bytes = all_held_bytes,
+    .first_offsets = all_first_offsets,
     .read = all_read,
     .write = append_write,
     .write_refused = append_write_refused,

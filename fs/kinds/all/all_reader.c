@@ -30,6 +30,9 @@ struct all_reader {
     struct list waiting; /* struct read_op, in the order they came. */
     uint8_t *window;
     size_t window_size;
+    /* The door has many followers, which never step back. Their window holds one read of this
+     * size, so the stream is never ahead of them. 0 for other readers. */
+    size_t exact_size;
     uint64_t end;                 /* The position behind the window. */
     uint64_t given_to;            /* Where the last read ended. */
     uint64_t end_request;         /* The kernel's number for the read that was told the end. */
@@ -58,6 +61,7 @@ struct read_op {
     bool waits;
     bool has_looked; /* For new records behind the end. */
     bool would_wait; /* And the file is open with O_NONBLOCK. */
+    uint8_t exact[]; /* The block of a reader with an exact_size. */
 };
 
 static void reader_serve(struct all_reader *reader);
@@ -248,8 +252,14 @@ static void stream_has_more(struct all_stream_owner *owner)
 /* The next bytes into the window, whose last ones stay. */
 static enum error window_fill(struct all_reader *reader)
 {
+    size_t capacity = reader->exact_size > 0 ? reader->exact_size : WINDOW_BYTES;
+    if (reader->exact_size > 0) {
+        memory_free(reader->window);
+        reader->window = NULL;
+        reader->window_size = 0;
+    }
     if (reader->window == NULL)
-        reader->window = memory_allocate_raw(WINDOW_BYTES);
+        reader->window = memory_allocate_raw(capacity);
     if (reader->window == NULL)
         return ERROR_OUT_OF_MEMORY;
     if (reader->window_size > WINDOW_KEPT_BYTES) {
@@ -260,7 +270,7 @@ static enum error window_fill(struct all_reader *reader)
     reader->reading = true;
     reader->passing = false;
     all_stream_read(reader->stream, reader->window + reader->window_size,
-                    WINDOW_BYTES - reader->window_size);
+                    capacity - reader->window_size);
     return ERROR_NONE;
 }
 
@@ -423,7 +433,8 @@ static void read_cancel(struct op *op)
 
 static void read_release(struct op *op)
 {
-    block_pool_give(&op->tree->blocks, read_of(op)->block);
+    if (read_of(op)->block != read_of(op)->exact)
+        block_pool_give(&op->tree->blocks, read_of(op)->block);
     memory_free(read_of(op));
 }
 
@@ -440,13 +451,17 @@ static bool read_reply(struct op *op)
 void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_reader *reader,
                      size_t size, uint64_t position, bool waits)
 {
-    struct read_op *read = memory_allocate(sizeof *read);
-    uint8_t *block = read == NULL ? NULL : block_pool_take(&tree->blocks);
+    size_t exact_size = reader->follows && tree->guard.visitors != NULL ? size : 0;
+    struct read_op *read = memory_allocate_raw(sizeof *read + exact_size);
+    uint8_t *block = read == NULL     ? NULL
+                     : exact_size > 0 ? read->exact
+                                      : block_pool_take(&tree->blocks);
     if (block == NULL) {
         memory_free(read);
         (void)reply_error(tree, request, ERROR_OUT_OF_MEMORY);
         return;
     }
+    memset(read, 0, sizeof *read);
     op_begin(&read->op, tree, request, reader->file->inode, "read");
     read->op.reply = read_reply;
     read->op.replies_outside = true;
@@ -461,6 +476,7 @@ void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_rea
     list_init(&read->link);
     monitor_enter(tree->monitor);
     op_enter(&read->op);
+    reader->exact_size = exact_size;
     list_push(&reader->waiting, &read->link);
     reader_serve(reader);
     if (!waits && reader->follows && !read->op.complete && !all_stream_is_ready(reader->stream)) {
@@ -537,6 +553,7 @@ static struct all_reader *reader_new(struct tree *tree, struct open_file *file, 
         .shift = cursor->shift,
         .timer = {.fire = partitions_look},
     };
+    reader->owner.fails_below_start = all_file_of(file)->must_miss_nothing;
     reader->owner.places = places;
     reader->owner.place_count = places == NULL ? 0 : range->count;
     list_init(&reader->waiting);
@@ -581,6 +598,11 @@ struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, 
 size_t all_reader_held_bytes(const struct all_reader *reader)
 {
     return reader->window_size + all_stream_held_bytes(reader->stream);
+}
+
+const struct all_stream *all_reader_stream(const struct all_reader *reader)
+{
+    return reader->stream;
 }
 
 void all_reader_close(struct all_reader *reader)

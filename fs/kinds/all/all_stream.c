@@ -365,7 +365,8 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
     if (index < stream->owner->place_count)
         consumer->place = stream->owner->places[index];
     consumer->checks_place = true;
-    consumer->fails_below_start = stream->tree->options.fails_below_start;
+    consumer->fails_below_start =
+        stream->tree->options.fails_below_start || stream->owner->fails_below_start;
     consumer->fails_behind_end = !tree_can(stream->tree)->tells_setbacks;
     consumer->write_line = format == NULL ? NULL : format->write;
     consumer->try_line = format_is_decoded(format) ? line_decode : NULL;

@@ -29,6 +29,7 @@ struct all_stream_owner {
     struct size_budget *budget; /* When it is spent, reads end with TOO_LARGE. May be NULL. */
     const char *reason;         /* Set by the stream where it knows more than the error says. */
     char text[REASON_BYTES];    /* `reason` may point to it. */
+    bool fails_below_start;     /* Reads fail when retention has removed the next record. */
     /* Records have come. May be NULL. */
     void (*arrived)(struct all_stream_owner *owner);
 };

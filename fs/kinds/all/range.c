@@ -155,6 +155,23 @@ struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret
     return range;
 }
 
+enum error range_resume(struct node_op *op, struct range *range)
+{
+    range->skip = 0;
+    for (uint32_t i = 0; i < range->count; i++) {
+        const struct text_stat_response_partition_answer *log = leader_stats_of(op)->each[i].answer;
+        struct edge *edge = &range->each[i];
+        edge->from = i < op->offsets->count ? op->offsets->next[i] : 0;
+        if (edge->to < edge->from) /* A new leader may state too low an end at first. */
+            edge->to = edge->from;
+        enum error error = view_offset_check(op, (int32_t)i, edge->from, log->log_start_offset,
+                                             log->log_end_offset);
+        if (error != ERROR_NONE)
+            return error;
+    }
+    return ERROR_NONE;
+}
+
 struct client_place *range_places_new(struct node_op *op, const struct range *range)
 {
     struct client_place *places = memory_allocate_array(range->count, sizeof *places);

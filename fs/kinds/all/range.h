@@ -74,6 +74,9 @@ void range_ask_end(struct node_op *op, struct inode *inode, int64_t timeout_ms,
  * partition. */
 struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret_error);
 
+/* After range_new: makes the range begin at op->offsets. STALE, with op->reason. */
+enum error range_resume(struct node_op *op, struct range *range);
+
 /* After range_new: where the partitions of the range begin, as `range->count` places. The caller
  * frees them. NULL: out of memory. */
 struct client_place *range_places_new(struct node_op *op, const struct range *range);

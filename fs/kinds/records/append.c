@@ -323,6 +323,8 @@ void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *fi
     op->file = file;
     op->id = op->op.request;
     op->bytes = io->bytes;
+    op->is_whole = io->is_whole;
+    op->receipts = io->receipts;
     op->rest = write_begin(tree, file, io->bytes);
     op->position = io->position;
     op->route.partition = file->inode->index;

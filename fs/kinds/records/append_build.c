@@ -11,6 +11,9 @@
 
 #include <stdio.h>
 
+/* An empty line takes ten times its size in a batch, so the size of a write is no good bound. */
+enum { WHOLE_LINES_MAX = 4000000 };
+
 /* The batch under way for one partition. */
 struct part {
     struct batch_builder builder;
@@ -19,6 +22,7 @@ struct part {
     uint32_t batch_count;
     uint64_t text_bytes;
     int32_t newest; /* The first record with the highest timestamp. */
+    struct line_receipt *last_receipt;
 };
 
 /* Lives for one attempt. */
@@ -189,6 +193,8 @@ static enum error link_batch(struct append_build *build, struct part *part,
     if (batch == NULL)
         return ERROR_OUT_OF_MEMORY;
     batch->taken = taken;
+    batch->last_receipt = part->last_receipt;
+    part->last_receipt = NULL;
     batch->ordinal = part->batch_count++;
     build->end = &batch->next;
     if (build->op->op.inode->index < 0 && !appender_set_written(build->appender, part->index))
@@ -251,12 +257,12 @@ static void part_init(const struct append_build *build, struct part *part, int32
 }
 
 /* NULL: out of memory. */
-static struct part *part_of(struct append_build *build, struct slice key)
+static struct part *part_of(struct append_build *build, struct slice key, int32_t wanted)
 {
     uint32_t count = build->op->route.partition_count;
-    if (count == 0 || slice_is_null(key))
+    if (count == 0 || (slice_is_null(key) && wanted < 0))
         return &build->keyless;
-    int32_t index = partition_of_key(key, count);
+    int32_t index = wanted >= 0 ? wanted : partition_of_key(key, count);
     if (index == build->keyless.index)
         return &build->keyless;
     if (build->others == NULL)
@@ -283,7 +289,11 @@ static enum error build_line(struct append_build *build, struct slice line, size
         error = line_to_record(op->file, line, build->now_ms, &record);
     if (error != ERROR_NONE)
         return error;
-    struct part *part = part_of(build, record.key);
+    struct line_receipt *receipt = op->receipts == NULL ? NULL : &op->receipts[op->line_count];
+    int32_t wanted = receipt == NULL ? -1 : receipt->wanted_partition;
+    if (wanted >= (int32_t)op->route.partition_count)
+        return record_input_refuse(&build->appender->input, "there is no partition %d", wanted);
+    struct part *part = part_of(build, record.key, wanted);
     if (part == NULL)
         return ERROR_OUT_OF_MEMORY;
     size_t size = batch_builder_size(&part->builder);
@@ -297,6 +307,10 @@ static enum error build_line(struct append_build *build, struct slice line, size
     }
     if (error == ERROR_NONE)
         part->text_bytes += record.value.size + 1;
+    if (error == ERROR_NONE && receipt != NULL) {
+        receipt->previous = part->last_receipt;
+        part->last_receipt = receipt;
+    }
     return error == ERROR_TOO_LARGE ? ERROR_MESSAGE_TOO_LARGE : error;
 }
 
@@ -417,6 +431,28 @@ static bool loses_lines(const struct append_op *op)
            (end[-1] != '\n' || format_is_decoded(format));
 }
 
+/* As lines_cut_next, but the end of a whole write also ends a line. */
+static enum error line_next(struct append_op *op, struct lines_cut *cut, struct slice *ret_line)
+{
+    enum error error = lines_cut_next(cut, ret_line);
+    if (error != ERROR_NOT_FOUND || !op->is_whole || cut->rest.size == 0)
+        return error;
+    if (!has_lines(op->op.inode))
+        return record_input_refuse(&appender_of(op->file)->input, "it is cut short after %zu bytes",
+                                   cut->rest.size);
+    *ret_line = cut->rest;
+    cut->taken += cut->rest.size;
+    cut->rest = slice_from(cut->rest.data + cut->rest.size, 0);
+    return ERROR_NONE;
+}
+
+static enum error too_many_lines_refuse(struct append_op *op)
+{
+    (void)snprintf(op->reason, sizeof op->reason,
+                   "a request has at most %d lines; nothing is stored", WHOLE_LINES_MAX);
+    return ERROR_MESSAGE_TOO_LARGE;
+}
+
 enum error append_build(struct append_op *op)
 {
     struct append_build build;
@@ -430,8 +466,10 @@ enum error append_build(struct append_op *op)
     op->line_count = 0;
     for (;; op->line_count++) {
         size_t before = cut.taken;
-        ended = lines_cut_next(&cut, &line);
-        if (ended != ERROR_NONE)
+        ended = line_next(op, &cut, &line);
+        if (ended == ERROR_NONE && op->is_whole && op->line_count == WHOLE_LINES_MAX)
+            error = too_many_lines_refuse(op);
+        if (ended != ERROR_NONE || error != ERROR_NONE)
             break;
         build.taken = cut.taken;
         error = build_line(&build, line, before);
@@ -443,7 +481,11 @@ enum error append_build(struct append_op *op)
         if (ended != ERROR_NONE || error != ERROR_NONE)
             break;
     }
-    if (error == ERROR_NONE && line_is_refused(ended) && cut.taken == 0) {
+    if (error == ERROR_NONE && line_is_refused(ended) && op->is_whole) {
+        atomic_store(&build.appender->line_count, op->line_count); /* The reason names the line. */
+        line_refused(op, ended);
+        error = ended;
+    } else if (error == ERROR_NONE && line_is_refused(ended) && cut.taken == 0) {
         line_refused(op, ended);
         lines_cut_refuse(&cut, ended);
         build.appender->is_stopped = ended == ERROR_MALFORMED && loses_lines(op);

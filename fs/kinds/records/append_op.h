@@ -18,6 +18,7 @@ struct append_batch {
     struct append_op *owner;
     size_t taken;     /* Bytes of the request that are stored once this batch is. */
     uint32_t ordinal; /* Among the op's batches for its partition. */
+    struct line_receipt *last_receipt; /* May be NULL. */
     struct client_batch sent;
 };
 
@@ -44,6 +45,8 @@ struct append_op {
     char reason[520];      /* Why a line was refused. */
     struct lines previous; /* The line begun before this write, for when nothing is stored. */
     struct line_rest rest; /* How this write goes on with that line. */
+    bool is_whole;         /* These two are those of file_io. */
+    struct line_receipt *receipts;
     struct append_settings settings;
     int64_t restored_from; /* appender.restored_to without the batches that are not stored. */
     struct append_batch *batches;

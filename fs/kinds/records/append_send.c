@@ -95,7 +95,19 @@ static void failure_describe(struct append_op *op, const struct tally *tally,
                    cause != NULL ? cause : error_text(error), fate);
     outcome->error = error;
     outcome->has_stored = tally->stored + tally->in_doubt > 0;
-    outcome->prefix_bytes = tally->is_prefix ? tally->prefix_bytes : 0;
+    outcome->prefix_bytes = tally->is_prefix && !op->is_whole ? tally->prefix_bytes : 0;
+}
+
+static void receipts_fill(const struct append_op *op)
+{
+    for (const struct append_batch *batch = op->batches; batch != NULL; batch = batch->next) {
+        const struct partition_append *append = &batch->sent.append;
+        int64_t offset = append->base_offset + append->facts.header.record_count;
+        for (struct line_receipt *line = batch->last_receipt; line != NULL; line = line->previous) {
+            line->partition = batch->sent.partition;
+            line->offset = append->base_offset < 0 ? -1 : --offset;
+        }
+    }
 }
 
 /* The results of all batches are final. */
@@ -107,6 +119,8 @@ static void conclude(struct append_op *op)
     outcome.error = ERROR_NONE;
     if (tally.failed != NULL)
         failure_describe(op, &tally, &outcome);
+    else
+        receipts_fill(op);
     op->finish(op, &outcome);
 }
 

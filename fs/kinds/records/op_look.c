@@ -57,6 +57,9 @@ static void look_start(struct node_op *op, struct inode *inode, const struct sou
     look->find.done = found;
     if (inode->class->is_selection && !find->only_opens)
         view_places(op->op.tree, inode, &look->find);
+    if (op->offsets != NULL && op->offsets->count > 0)
+        look->find.places[0] =
+            (struct source_place){.kind = SOURCE_OFFSET, .value = op->offsets->next[0]};
     source_find_start(&look->find);
 }
 

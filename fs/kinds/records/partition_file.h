@@ -117,6 +117,10 @@ enum { PARTITION_STAT_AGE_MS = 500 };
 void view_places(struct tree *tree, const struct inode *inode, struct source_find *find);
 void view_looked(struct inode *inode, const struct source_find *find);
 
+/* Checks an offset of node_op.offsets against the ends of its log. STALE, with op->reason. */
+enum error view_offset_check(struct node_op *op, int32_t partition, int64_t offset,
+                             int64_t log_start, int64_t log_end);
+
 /* The place that a selector means. */
 struct selector;
 struct source_place selector_place(const struct selector *selector);

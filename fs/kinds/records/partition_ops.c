@@ -118,6 +118,11 @@ static void open_looked(struct node_op *op)
         error = partition_file_open(tree, file);
     if (error == ERROR_NONE)
         error = partition_file_extent(tree, inode, &end);
+    if (error == ERROR_NONE && op->offsets != NULL && op->offsets->count > 0) {
+        const struct partition_offsets log = inode_extent(tree, inode).offsets;
+        error = view_offset_check(op, inode->index, op->offsets->next[0], log.log_start_offset,
+                                  log.log_end_offset);
+    }
     if (error == ERROR_NONE && file->keeps_positions && end == 0)
         growth_watch(tree, inode); /* sendfile(2) asks nothing about an empty file. */
     if (error == ERROR_NONE)
@@ -269,14 +274,29 @@ static size_t file_held_bytes(struct open_file *file)
     return appender_held_bytes(file) + read_memory_held_bytes(file);
 }
 
+static enum error file_first_offsets(struct open_file *file, struct file_offsets *ret_offsets)
+{
+    ret_offsets->count = 1;
+    ret_offsets->next[0] = partition_file_of(file)->first_offset;
+    return ERROR_NONE;
+}
+
+static int64_t file_log_start(struct tree *tree, struct open_file *file)
+{
+    return inode_extent(tree, file->inode).offsets.log_start_offset;
+}
+
 const struct file_ops partition_file_ops = {
     .name = "partition",
     .state_size = sizeof(struct partition_file),
+    .takes_whole = true,
     .init = file_init,
     .open = file_open,
     .poll = partition_poll,
     .truncate = file_truncate,
     .held_bytes = file_held_bytes,
+    .first_offsets = file_first_offsets,
+    .log_start = file_log_start,
     .read = partition_file_read,
     .write = file_write,
     .write_refused = append_write_refused,

@@ -143,7 +143,8 @@ static void source_answered(struct source_read *source)
 /* For a long wait. Any block of the pool may be resident, and the walk takes another. */
 static void block_give(struct read_op *read)
 {
-    if (read->used > 0 || tree_can(read->op.tree)->has_fast_link)
+    const struct tree *tree = read->op.tree;
+    if (read->used > 0 || (tree_can(tree)->has_fast_link && tree->guard.visitors == NULL))
         return;
     block_pool_give(&read->op.tree->blocks, read->block);
     read->block = NULL;

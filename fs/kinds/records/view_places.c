@@ -4,6 +4,8 @@
 #include "fs/formats/selector.h"
 #include "fs/kinds/records/partition_file.h"
 
+#include <stdio.h>
+
 bool view_name_valid(struct tree *tree, const char *selector)
 {
     struct selector from, to;
@@ -58,6 +60,20 @@ void view_places(struct tree *tree, const struct inode *inode, struct source_fin
     find->places[find->place_count++] = selector_place(&from);
     if (has_end)
         find->places[find->place_count++] = selector_place(&to);
+}
+
+enum error view_offset_check(struct node_op *op, int32_t partition, int64_t offset,
+                             int64_t log_start, int64_t log_end)
+{
+    if (offset >= log_start && offset <= log_end)
+        return ERROR_NONE;
+    (void)snprintf(op->reason, sizeof op->reason,
+                   "partition %d cannot go on at offset %lld, because %s %lld: follow it again "
+                   "without the event's id",
+                   partition, (long long)offset,
+                   offset < log_start ? "retention has removed the records before" : "it ends at",
+                   (long long)(offset < log_start ? log_start : log_end));
+    return ERROR_STALE;
 }
 
 void view_looked(struct inode *inode, const struct source_find *find)
