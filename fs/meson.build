@@ -199,6 +199,14 @@ fs_sources = files(
     'tree/tree.c',
     'tree/user_inode.c',
     'tree/visitors.c',
+    'web/download.c',
+    'web/events.c',
+    'web/produce.c',
+    'web/produce_body.c',
+    'web/serve.c',
+    'web/syntax.c',
+    'web/transfer.c',
+    'web/upload.c',
 )
 fs_library = static_library('topicfs-fs', fs_sources,
     include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, table_dep, jansson, seccomp, threads])

@@ -85,7 +85,7 @@ MAY_INCLUDE["catalog"].add("config")
 MAY_INCLUDE["commands"] = set(MAY_INCLUDE)
 
 # The folders of fs/, from the top. A file includes its own folder and those below it.
-FS_LAYERS = ["kernel", "door", "kinds", "kinds/groups", "kinds/schemas", "kinds/transactions",
+FS_LAYERS = ["kernel", "web", "door", "kinds", "kinds/groups", "kinds/schemas", "kinds/transactions",
              "kinds/keys", "kinds/tables", "kinds/derived",
              "kinds/work", "kinds/status", "kinds/all", "kinds/records", "kinds/values", "sources",
              "tree", "formats", "process"]
@@ -366,7 +366,7 @@ def check_fs_layers(tidy: Tidy, path: pathlib.Path, lines: list[str]) -> None:
         name = included.group(1)
         if fs_layer_of(name) not in FS_LAYERS[FS_LAYERS.index(layer):]:
             tidy.say(path, number, f"{name}: the include points upwards from fs/{layer}/")
-        elif layer in ("kernel", "door") and name.startswith("fs/kinds/") and name != FS_TABLE_OF_KINDS:
+        elif layer in ("kernel", "web", "door") and name.startswith("fs/kinds/") and name != FS_TABLE_OF_KINDS:
             tidy.say(path, number, f"{name}: fs/{layer}/ knows the kinds only by {FS_TABLE_OF_KINDS}")
 
 

@@ -41,6 +41,12 @@ void budget_count(struct connection *connection)
         loop_post_wake(&net->loops[i]);
 }
 
+atomic_size_t *net_clients_bytes(struct net *net, size_t *ret_bytes_max)
+{
+    *ret_bytes_max = net->limits.clients_bytes_max;
+    return &net->held_bytes;
+}
+
 bool budget_rations(const struct connection *connection)
 {
     const struct net *net = connection->loop->net;

@@ -15,6 +15,7 @@
 #include "base/monitor.h"
 #include "handle/request.h"
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -153,6 +154,10 @@ void net_release_clients(struct net *net);
 /* Other limits of max.connections and max.connections.per.ip: for connections that come from now
  * on. Any thread, until net_free. */
 void net_limit_connections(struct net *net, uint32_t most, uint32_t most_per_ip);
+
+/* The counter of the clients' memory, for clients of other protocols. Any thread, until net_free.
+ */
+atomic_size_t *net_clients_bytes(struct net *net, size_t *ret_bytes_max);
 
 /* Connections open now, over all loops. Any thread. */
 uint32_t net_connection_count(const struct net *net);

@@ -119,6 +119,7 @@ void session_step(struct session *session, session_function *call, session_funct
 void session_compute(struct session *session, session_function *call)
 {
     session->state = SESSION_BUSY;
+    session->is_change = true; /* It uses the client's input, so it cannot be evicted. */
     session_step(session, call, session_finish);
 }
 
