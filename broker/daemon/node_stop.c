@@ -9,6 +9,7 @@
 #include "handle/records/fetch_session.h"
 #include "registry/rest/rest.h"
 #include "s3/open.h"
+#include "web/web.h"
 
 #include <stdlib.h>
 #include <unistd.h>

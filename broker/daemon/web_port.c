@@ -6,6 +6,7 @@
 #include "base/report.h"
 #include "daemon/node.h"
 #include "fs/door/door.h"
+#include "fs/web/serve.h"
 #include "web/web.h"
 
 #define KEY "topicfs.files.listener"
@@ -54,9 +55,12 @@ enum error web_port_serve(struct node *node)
     struct web_port *port = &node->web_port;
     if (!port->http.is_bound)
         return ERROR_NONE;
+    size_t bytes_max;
+    atomic_size_t *clients_bytes = net_clients_bytes(node->net, &bytes_max);
+    files_door_set_budget(node->files, clients_bytes, bytes_max);
     const struct web_options options = {
         .listener = login_port_take(&port->http, node),
-        .service = {NULL, node->files},
+        .service = {files_serve_http, node->files},
         .admits_anonymous = config_node_boolean(node->settings->config, ANONYMOUS_KEY)};
     return web_open(&options, &port->web);
 }

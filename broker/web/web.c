@@ -173,7 +173,7 @@ static void route(struct open_call *open)
     const struct web_service *service = &open->web->options.service;
     open->call.requester = open->request.requester;
     list_push(&open->web->served, &open->link);
-    if (is_for_service(open->call.http) && service->serve != NULL)
+    if (is_for_service(open->call.http))
         service->serve(service->context, &open->call);
     else
         web_refuse(&open->call, 404, "there is no such page: the files are below /files/");

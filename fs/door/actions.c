@@ -149,30 +149,29 @@ static void close_call(struct session *session)
         (void)reply_errno(session->tree, session_as_request(session), 0);
 }
 
-/* The rules may have changed since the open. True: the action has failed. */
-static bool file_is_forbidden(struct session *session)
+bool session_check_rights(const struct session *session, char reason[GUARD_REASON_BYTES])
 {
-    char reason[GUARD_REASON_BYTES], path[1024];
+    char path[1024];
     const struct open_file *file = session->file;
     enum need need = file->is_writable                   ? NEED_WRITE
                      : S_ISDIR(file->inode->class->mode) ? NEED_LIST
                                                          : NEED_READ;
     if (guard_check(session->tree, session->caller, file->inode, need, reason) == ERROR_NONE)
-        return false;
+        return true;
     guard_note(session->tree, session->caller, file->is_writable ? "write" : "read",
                inode_path(file->inode, path, sizeof path), ERROR_TOPIC_AUTHORIZATION_FAILED,
                reason);
-    session_fail(session, EACCES, reason);
-    return true;
+    return false;
 }
 
 static void file_act(struct session *session)
 {
     const struct open_file *file = session->file;
     enum files_action action = session->action;
-    if (file_is_forbidden(session))
-        return;
-    if (action == FILES_CLOSE && file->is_writable)
+    char reason[GUARD_REASON_BYTES];
+    if (!session_check_rights(session, reason))
+        session_fail(session, EACCES, reason);
+    else if (action == FILES_CLOSE && file->is_writable)
         change_step(session, close_call, session_finish);
     else if (action == FILES_CLOSE || action == FILES_WAIT ||
              (action == FILES_WRITE && session->input.size == 0))

@@ -57,7 +57,7 @@ struct session {
     struct slice input; /* Borrowed until the action has finished. */
     bool is_whole;      /* These two are those of file_io. */
     struct line_receipt *receipts;
-    const struct file_offsets *offsets; /* See node_op.offsets. */
+    const struct next_offsets *offsets; /* See node_op.offsets. */
     size_t read_size;
 
     /* The action's progress. */
@@ -108,6 +108,8 @@ void session_compute(struct session *session, session_function *call);
 void session_clear(struct session *session);
 /* The memory of the session and its file. No step is under way. */
 size_t session_bytes(const struct session *session);
+/* The rules may have changed since the file was opened. False: the refusal is noted and audited. */
+bool session_check_rights(const struct session *session, char reason[GUARD_REASON_BYTES]);
 /* Ends the session, now or after the step under way. `finished` does not come any more. */
 void session_cut(struct session *session);
 /* Ends the session now. No step is under way. */

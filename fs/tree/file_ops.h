@@ -34,12 +34,12 @@ struct line_receipt {
     struct line_receipt *previous; /* The kind links the lines of one batch. */
 };
 
-enum { FILE_OFFSETS_MAX = 200 };
+enum { NEXT_OFFSETS_MAX = 200 };
 
 /* The offset at which a follower goes on, for each partition that its file shows. */
-struct file_offsets {
+struct next_offsets {
     uint32_t count;
-    int64_t next[FILE_OFFSETS_MAX];
+    int64_t next[NEXT_OFFSETS_MAX];
 };
 
 /* The arguments of one read(2) or write(2). */
@@ -84,7 +84,7 @@ struct file_ops {
     size_t (*held_bytes)(struct open_file *file);
     /* These two are for followers that were opened with node_op.offsets. The first tells where the
      * file begins. PENDING: read one byte, and ask again. TOO_LARGE: it has too many partitions. */
-    enum error (*first_offsets)(struct open_file *file, struct file_offsets *ret_offsets);
+    enum error (*first_offsets)(struct open_file *file, struct next_offsets *ret_offsets);
     /* NULL: a read fails by itself when retention has overtaken it. */
     int64_t (*log_start)(struct tree *tree, struct open_file *file);
 

@@ -141,7 +141,7 @@ struct node_op {
     enum need need;
     /* Opens a follower that must miss no record. Unless the count is 0, it begins at these offsets
      * and not where its name says. May be NULL. */
-    const struct file_offsets *offsets;
+    const struct next_offsets *offsets;
     int64_t retry_until_ms; /* Monotonic; 0: nothing was retried yet. */
 };
 

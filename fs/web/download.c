@@ -16,7 +16,7 @@
 enum {
     PIECE_BYTES = 64 << 10,
     WAITING_READ_BYTES = 4 << 10, /* A follower holds buffers of this size while it waits. */
-    HEARTBEAT_MS = 15000,
+    HEARTBEAT_MS = 5000,
 };
 
 static void download_go_on(struct transfer *transfer);
@@ -78,16 +78,31 @@ static bool text_send(struct transfer *transfer, struct text *text)
     return is_whole;
 }
 
-/* ---- events ---- */
+/* A read may wait for days, and its rule may be removed meanwhile. False: the transfer has ended.
+ */
+static bool rights_check(struct transfer *transfer)
+{
+    char reason[GUARD_REASON_BYTES];
+    if (session_check_rights(&transfer->session, reason))
+        return true;
+    transfer_fail(transfer, 403, reason);
+    return false;
+}
 
-/* Some clients take a comment with an empty line behind it for an event. */
+/* Proxies close a silent stream. The comment has no empty line, which some clients take for an
+ * event. */
 static void heartbeat_due(struct timer *timer)
 {
     struct transfer *transfer = container_of(timer, struct transfer, heartbeat);
-    if (!transfer->download.is_full)
+    const struct download *download = &transfer->download;
+    if (!rights_check(transfer))
+        return;
+    if (download->shows == SHOW_EVENTS && download->is_streaming && !download->is_full)
         stream_send(transfer, slice_of(":\n"));
     executor_timer_start(tree_executor(transfer->session.tree), timer, HEARTBEAT_MS);
 }
+
+/* ---- events ---- */
 
 /* `id` may be empty. False: the transfer has ended. */
 static bool events_prepare(struct transfer *transfer, struct slice id)
@@ -99,7 +114,7 @@ static bool events_prepare(struct transfer *transfer, struct slice id)
     if (format != &json_format && format != &parsed_format && !format_is_decoded(format))
         return transfer_reject(transfer, 406,
                                "events need a view in JSON: follow .json, .parsed or .decoded");
-    if (inode->index < 0 && topic != NULL && topic->partition_count > FILE_OFFSETS_MAX)
+    if (inode->index < 0 && topic != NULL && topic->partition_count > NEXT_OFFSETS_MAX)
         return transfer_reject(transfer, 400, EVENTS_WIDTH_REASON);
     struct events *events = transfer->events = memory_allocate(sizeof *events);
     if (events == NULL)
@@ -133,7 +148,7 @@ static bool events_begin(struct transfer *transfer)
 {
     struct text start = {0};
     struct open_file *file = transfer->session.file;
-    struct file_offsets *offsets = &transfer->events->offsets;
+    struct next_offsets *offsets = &transfer->events->offsets;
     enum error error = offsets->count > 0 ? ERROR_NONE : file->ops->first_offsets(file, offsets);
     if (error == ERROR_PENDING) {
         transfer->download.wanted_bytes = 1;
@@ -145,8 +160,6 @@ static bool events_begin(struct transfer *transfer)
     }
     transfer->write_failure = events_write_failure;
     stream_begin(transfer, HTTP_LENGTH_UNKNOWN);
-    transfer->heartbeat.fire = heartbeat_due;
-    executor_timer_start(tree_executor(transfer->session.tree), &transfer->heartbeat, HEARTBEAT_MS);
     events_write_mark(transfer->events, "start", &start);
     return text_send(transfer, &start);
 }
@@ -281,6 +294,8 @@ static void read_ended(struct transfer *transfer)
         download_end(transfer);
         return;
     }
+    if (transfer->session.file->inode->class->follows && !rights_check(transfer))
+        return;
     bool was_full = data.size == transfer->session.read_size;
     download->wanted_bytes = next_read_bytes(transfer, was_full ? data.size : 0);
     if (download->bytes_left > 0)
@@ -392,6 +407,8 @@ static void file_opened(struct transfer *transfer)
     if (is_head || has_size || (file->inode->class->follows && download->shows == SHOW_BYTES))
         stream_begin(transfer, has_size ? download->bytes_left : HTTP_LENGTH_UNKNOWN);
     download->wanted_bytes = next_read_bytes(transfer, 0);
+    transfer->heartbeat.fire = heartbeat_due;
+    executor_timer_start(tree_executor(transfer->session.tree), &transfer->heartbeat, HEARTBEAT_MS);
     quota_charge(transfer, 0);
     transfer_charge(transfer, 0);
     if (is_head)

@@ -5,16 +5,16 @@
 #include "fs/web/syntax.h"
 #include "schema/json_print.h"
 
-_Static_assert(UUID_TEXT_BYTES + sizeof ".all" + FILE_OFFSETS_MAX * sizeof "9223372036854775807" <=
+_Static_assert(UUID_TEXT_BYTES + sizeof ".all" + NEXT_OFFSETS_MAX * sizeof "9223372036854775807" <=
                    4096,
                "an id comes back in a header, and proxies limit those");
-_Static_assert(FILE_OFFSETS_MAX == 200, "EVENTS_WIDTH_REASON names it");
+_Static_assert(NEXT_OFFSETS_MAX == 200, "EVENTS_WIDTH_REASON names it");
 
 bool events_parse_id(struct slice id, struct events *ret_events)
 {
     char topic_id[UUID_TEXT_BYTES] = "";
     int64_t partition = -1;
-    struct file_offsets *offsets = &ret_events->offsets;
+    struct next_offsets *offsets = &ret_events->offsets;
     if (id.size < sizeof topic_id || id.data[sizeof topic_id - 1] != '.')
         return false;
     memcpy(topic_id, id.data, sizeof topic_id - 1);
@@ -24,7 +24,7 @@ bool events_parse_id(struct slice id, struct events *ret_events)
         return false;
     ret_events->partition = (int32_t)partition;
     for (offsets->count = 0; id.size > 0; offsets->count++) {
-        if (offsets->count == (partition < 0 ? FILE_OFFSETS_MAX : 1) || !prefix_take(&id, ".") ||
+        if (offsets->count == (partition < 0 ? NEXT_OFFSETS_MAX : 1) || !prefix_take(&id, ".") ||
             !decimal_take(&id, &offsets->next[offsets->count]))
             return false;
     }
@@ -78,11 +78,11 @@ enum error events_write_record(struct events *events, struct slice line, int64_t
                                struct text *out)
 {
     int64_t partition, offset;
-    struct file_offsets *offsets = &events->offsets;
+    struct next_offsets *offsets = &events->offsets;
     if (!place_read(line, &partition, &offset) || memchr(line.data, '\r', line.size) != NULL)
         return ERROR_MALFORMED;
     int64_t index = events->partition < 0 ? partition : 0;
-    if (index >= FILE_OFFSETS_MAX)
+    if (index >= NEXT_OFFSETS_MAX)
         return ERROR_TOO_LARGE;
     while (offsets->count <= index) /* The topic has got more partitions. */
         offsets->next[offsets->count++] = 0;

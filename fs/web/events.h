@@ -18,7 +18,7 @@
 struct events {
     struct uuid topic_id;
     int32_t partition; /* -1: all. */
-    struct file_offsets offsets;
+    struct next_offsets offsets;
 };
 
 bool events_parse_id(struct slice id, struct events *ret_events);

@@ -48,6 +48,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'topology_fuzz': group_dep,
         'typed_text_fuzz': secure_dep,
         'voters_fuzz': daemon_dep,
+        'web_request_fuzz': door_fixture_dep,
         'zookeeper_fuzz': daemon_dep,
     }
     foreach name, dependency : fuzz_targets

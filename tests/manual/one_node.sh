@@ -6,5 +6,5 @@ limit_seconds=300
 . "$source_root/tests/manual/guides.bash"
 
 needs kcat jq curl setpriv
-run_scenes user housekeeping node
+run_scenes user housekeeping node http
 finish

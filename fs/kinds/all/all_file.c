@@ -414,12 +414,12 @@ static size_t all_held_bytes(struct open_file *file)
     return appender_held_bytes(file) + (reader == NULL ? 0 : all_reader_held_bytes(reader));
 }
 
-static enum error all_first_offsets(struct open_file *file, struct file_offsets *ret_offsets)
+static enum error all_first_offsets(struct open_file *file, struct next_offsets *ret_offsets)
 {
     size_t given;
     struct range *rest = all_stream_rest(all_reader_stream(all_file_of(file)->all_reader), &given);
     enum error error = rest == NULL                     ? ERROR_OUT_OF_MEMORY
-                       : rest->count > FILE_OFFSETS_MAX ? ERROR_TOO_LARGE
+                       : rest->count > NEXT_OFFSETS_MAX ? ERROR_TOO_LARGE
                        : rest->skip > 0                 ? ERROR_PENDING
                                                         : ERROR_NONE;
     ret_offsets->count = error == ERROR_NONE ? rest->count : 0;

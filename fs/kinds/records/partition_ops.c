@@ -274,7 +274,7 @@ static size_t file_held_bytes(struct open_file *file)
     return appender_held_bytes(file) + read_memory_held_bytes(file);
 }
 
-static enum error file_first_offsets(struct open_file *file, struct file_offsets *ret_offsets)
+static enum error file_first_offsets(struct open_file *file, struct next_offsets *ret_offsets)
 {
     ret_offsets->count = 1;
     ret_offsets->next[0] = partition_file_of(file)->first_offset;

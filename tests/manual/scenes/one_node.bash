@@ -28,3 +28,7 @@ scene_user() {
 scene_housekeeping() {
     scene_user --override log.retention.check.interval.ms=500 --override log.cleaner.backoff.ms=500
 }
+
+scene_http() {
+    scene_node --override topicfs.files.listener=127.0.0.1:8082
+}
