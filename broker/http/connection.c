@@ -410,6 +410,8 @@ static struct bufferevent *tls_stream_new(struct http_server *server)
     if (session == NULL)
         return NULL;
     (void)SSL_clear_options(session, SSL_OP_ENABLE_KTLS);
+    /* After a partial write libevent goes on with its next buffer, and so sends the wrong bytes. */
+    (void)SSL_clear_mode(session, SSL_MODE_ENABLE_PARTIAL_WRITE);
     return bufferevent_openssl_socket_new(server->base, -1, session, BUFFEREVENT_SSL_ACCEPTING,
                                           BEV_OPT_CLOSE_ON_FREE);
 }

@@ -6,6 +6,7 @@
 #include <event2/buffer.h>
 #include <event2/bufferevent.h>
 #include <event2/bufferevent_ssl.h>
+#include <event2/http_struct.h>
 #include <openssl/ssl.h>
 #include <sys/eventfd.h>
 
@@ -51,7 +52,8 @@ void http_stream_abort(struct http_response *response)
 /* ---- HTTP/1.0 ----
  *
  * nginx speaks it to its servers by default. It has no chunks, so a plain close would pass for the
- * end of the body. Only a reset says that the response has failed. */
+ * end of the body. Only a reset says that the response has failed. Over TLS nginx takes even
+ * a reset for the end, but it decodes chunks, so there it gets an answer in HTTP/1.1. */
 
 static struct bufferevent *socket_of(const struct http_connection *connection)
 {
@@ -89,6 +91,8 @@ static bool send_head(struct http_connection *connection)
     const struct http_limits *limits = &connection->server->options.limits;
     const struct timeval stall = {.tv_sec = limits->request_seconds + limits->idle_seconds};
     bool is_unframed = call->request.is_http_1_0 && call->stream.length == HTTP_LENGTH_UNKNOWN;
+    if (is_unframed && connection->server->options.application.tls_new != NULL)
+        connection->unanswered->minor = 1;
     if ((is_unframed && !set_reset_on_close(connection, true)) ||
         !http_connection_add_headers(connection, call->stream.length))
         return false;

@@ -40,6 +40,7 @@ struct open_call {
     struct web *web;
     struct list link;
     struct request request; /* The login keeps the user here. */
+    char client_host[80];
     struct web_login login;
     struct timer login_check;
     bool is_streaming;
@@ -258,7 +259,8 @@ static struct open_call *call_new(struct web *web, const struct http_request *ht
         .http = http, .response = response, .request = &open->request, .done = login_done};
     list_init(&open->link);
     request_init(&open->request, listener->broker, api_find(API_METADATA), 0);
-    open->request.requester = (struct requester){.client_host = http->client,
+    (void)snprintf(open->client_host, sizeof open->client_host, "/%.*s", SLICE_PRINT(http->client));
+    open->request.requester = (struct requester){.client_host = slice_of(open->client_host),
                                                  .listener_name = listener->listener_name,
                                                  .peer_node_id = PEER_CLIENT};
     response->owner = open;
