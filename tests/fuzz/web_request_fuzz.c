@@ -88,7 +88,7 @@ static void serve(const struct http_request *http, uint8_t flags)
     struct client client = {.call = {.http = http, .response = &response},
                             .is_slow = (flags & IS_SLOW) != 0};
     client.call.requester.principal = slice_of("User:ann");
-    client.call.requester.client_host = slice_of("10.0.0.7");
+    client.call.requester.client_host = slice_of("/10.0.0.7");
     door_fixture_open(&door);
     fixture_append(door.broker, "orders", 0, 3, -1);
     files_serve_http(door.door, &client.call);

@@ -10,7 +10,7 @@ cluster_open 3
 cd "$TEST_DIR" || exit 1
 (umask 077 && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=node -keyout - > node.pem 2> /dev/null)
 cluster_start "listeners=PLAINTEXT://:$cluster_port,SASL_SSL://:9093" ssl.keystore.type=PEM "ssl.keystore.location=$PWD/node.pem" \
-    topicfs.files.listener=SASL_SSL://0.0.0.0:8082
+    topicfs.files.listener=SASL_SSL://:8082
 wait_for 60 append_line "$(mount_of 1)/.users/ann/password" secret
 make_placed t 1,2,3 2,3,1 3,1,2
 make_placed gone 2

@@ -4,7 +4,7 @@
 
 #include "base/memory.h"
 #include "fs/kinds/all/all_reader.h"
-#include "fs/kinds/all/all_stream.h"
+#include "fs/kinds/all/all_reader_state.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/partition_file.h"
@@ -417,7 +417,7 @@ static size_t all_held_bytes(struct open_file *file)
 static enum error all_first_offsets(struct open_file *file, struct next_offsets *ret_offsets)
 {
     size_t given;
-    struct range *rest = all_stream_rest(all_reader_stream(all_file_of(file)->all_reader), &given);
+    struct range *rest = all_stream_rest(all_file_of(file)->all_reader->stream, &given);
     enum error error = rest == NULL                     ? ERROR_OUT_OF_MEMORY
                        : rest->count > NEXT_OFFSETS_MAX ? ERROR_TOO_LARGE
                        : rest->skip > 0                 ? ERROR_PENDING

@@ -25,7 +25,6 @@ enum {
 };
 
 struct all_reader;
-struct all_stream;
 
 /* Takes the range and its places over. NULL: out of memory. Inside the
  * monitor, like the others but all_reader_read. */
@@ -36,7 +35,6 @@ struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, 
 /* Updates the hand-over store. */
 void all_reader_keep(struct all_reader *reader);
 size_t all_reader_held_bytes(const struct all_reader *reader);
-const struct all_stream *all_reader_stream(const struct all_reader *reader);
 /* No read is left. Accepts NULL. */
 void all_reader_close(struct all_reader *reader);
 
