@@ -51,7 +51,7 @@ compare() {
     local way differing='' words=("${@:2}")
     echo "$1" >> compared
     for user in stranger reader writer admin; do
-        for way in files http; do "by_$way" "${words[@]//OWN/by-$way}" | LC_ALL=C sed "s/by-$way/OWN/g" > "$way.out"; done
+        for way in files http; do "by_$way" "${words[@]//OWN/by-$way}" | LC_ALL=C sed -E 's/by-(files|http)/OWN/g' > "$way.out"; done
         diff -a files.out http.out || differing+=" $user"
     done
     [ "$1" = ack ] || ! grep -aqx refused http.out || differing+=" $(cat http.out)"
