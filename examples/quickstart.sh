@@ -11,6 +11,8 @@ cd "$(dirname "$0")/.."
 mount=/mnt/kafka
 stop=umount
 broker=127.0.0.1:9092
+page=127.0.0.1:8082
+options=(--override "topicfs.files.listener=$page" --override topicfs.files.anonymous=true)
 program=build/broker/daemon/topicfs
 scratch=$(mktemp -d)
 follower=
@@ -71,15 +73,30 @@ choose_mount_of_user() {
     fi
 }
 
+is_open() {
+    (: < "/dev/tcp/${1/://}") 2> /dev/null
+}
+
+has_page() (
+    exec 3<> "/dev/tcp/${page/://}" &&
+        printf 'GET /user HTTP/1.1\r\nHost: %s\r\nConnection: close\r\n\r\n' "$page" >&3 &&
+        timeout 5 grep -qx User:ANONYMOUS <&3
+)
+
 start_node() {
     # The mount of a killed node stays for a while, but its port is closed.
-    if (: < "/dev/tcp/${broker/://}") 2> /dev/null && mountpoint -q "$mount" 2> /dev/null; then
+    if is_open "$broker" && mountpoint -q "$mount" 2> /dev/null; then
         echo "a node runs at $mount already"
+        has_page 2> /dev/null || options=()
         return
     fi
+    if is_open "$page"; then
+        echo "another program has $page, so the node starts without the page of records"
+        options=()
+    fi
     [ -d "$mount" ] || mkdir -p "$mount" 2> /dev/null || true
-    "$program" "$mount" || refuse "the node did not start"
-    echo "started: $program $mount"
+    "$program" "$mount" "${options[@]}" || refuse "the node did not start"
+    echo "started: $program $mount" "${options[@]}"
 }
 
 # A web access log as a small site has it, the same at every run.
@@ -183,8 +200,9 @@ follow
 say "the node goes on running"
 echo "Look around:  ls $mount; tail -n 3 $mount/*/0; cat $mount/.help; kcat -L -b $broker"
 [ "$mount" = /mnt/kafka ] || echo "In the manual, read $mount for /mnt/kafka."
+[ ${#options[@]} -eq 0 ] || echo "In a browser: http://$page/"
 echo "Refused?      tail -n 1 $mount/.errors says why"
 echo "Stop it:      $stop $mount"
-echo "Start again:  $program $mount    # after a crash too: programs that have its files open go on"
+echo "Start again:  $program $mount ${options[*]}   # after a crash too: programs that have its files open go on"
 command -v topicfs > /dev/null ||
     printf 'Not in PATH:  export PATH=%q:"$PATH"    # or install the package of examples/package.sh\n' "$PWD/${program%/*}"

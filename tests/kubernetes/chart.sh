@@ -35,6 +35,11 @@ check_same 'an upgrade renders the same text as an install' all.out <(render -f 
 check_not 'no template depends on the cluster, on time or on chance' \
     grep -rE '\{\{.*\b(lookup|now|rand[A-Z]\w*|uuidv4|gen[A-Z]\w*|Capabilities|Revision)\b' "$chart/templates"
 check_equal 'the release owns no Secret and no claim' 0 "$(query '[the("Secret", "PersistentVolumeClaim")] | length' < all.out)"
+check_not 'the files are not served over HTTP by default' grep -qE 'files.listener|\b8082\b' default.out
+render -f all.yaml --set web.enabled=true,networkPolicy.enabled=true > web.out
+for line in topicfs.files.listener=CLIENTS://:8082 'web, containerPort: 8082' '8082, targetPort: web' '8082, protocol: TCP'; do
+    check "web.enabled gives $line" grep -qF "$line" web.out
+done
 pods='the("StatefulSet", "DaemonSet").spec.template'
 for type in NodePort LoadBalancer; do
     check_same "one node and five have the same pods with $type" \
@@ -127,6 +132,8 @@ image.tag image: {tag: 1.10}
 image.repository image: {repository: "topicfs:1"}
 fullnameOverride fullnameOverride: a.b
 registry.enabled registry: {enabled: "false"}
+web.enabled {web: {enabled: true}, logins: {enabled: true}}
+web.enabled {web: {enabled: true}, tls: {existingSecret: a}}
 logins.admin logins: {admin: "a;User:b"}
 tls.existingSecret tls: {existingSecret: "$(id)"}
 external.type external: {type: Ingress}

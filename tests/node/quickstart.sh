@@ -28,7 +28,10 @@ examples/quickstart.sh > "$2/first" 2>&1; echo $? > "$2/first.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.first"
 examples/quickstart.sh > "$2/second" 2>&1; echo $? > "$2/second.status"
 stop_and_wait; echo $? > "$2/stop.status"
-examples/quickstart.sh > "$2/third" 2>&1; echo $? > "$2/third.status"
+# In this run another program has the port of the page.
+python3 -c 'import socket, subprocess, sys
+with socket.create_server(("127.0.0.1", 8082)):
+    sys.exit(subprocess.call("examples/quickstart.sh"))' > "$2/third" 2>&1; echo $? > "$2/third.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.third"
 pid=$(cat /var/lib/topicfs/topicfs.pid) && kill -9 "$pid" && timeout 60 tail --pid="$pid" -f /dev/null
 examples/quickstart.sh > "$2/fourth" 2>&1; echo $? > "$2/fourth.status"
@@ -49,6 +52,8 @@ check 'topicfs is in the PATH, or it says how to put it there' \
     bash -c 'eval "$(sed -n "s/^Not in PATH://p" "$1")" && cd / && topicfs --version' - "$TEST_DIR/first"
 check_equal 'the way to stop it that it says stops it' 0 "$(cat "$TEST_DIR/stop.status")"
 check 'the second run used the node that ran' grep -q 'runs at /mnt/kafka already' "$TEST_DIR/second"
+check_equal 'each run names the page, unless its port is taken' 'first second fourth' \
+    "$(cd "$TEST_DIR" && grep -l '^In a browser: http://127.0.0.1:8082/' first second third fourth | xargs)"
 check_equal 'the first run left three greetings' 3 "$(wc -l < "$TEST_DIR/greetings.first")"
 check_equal 'what was there before the stop is there after it' "$(cat "$TEST_DIR/greetings.first")" \
     "$(head -n 3 "$TEST_DIR/greetings.third")"

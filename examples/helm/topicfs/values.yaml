@@ -95,7 +95,7 @@ clientCertificates:
 # Only the release's own pods and these peers of a NetworkPolicy reach the nodes. The port for clients outside stays open.
 networkPolicy:
   enabled: false
-  # These reach Kafka's ports and the registry. The default is the whole namespace, and [] is nobody.
+  # These reach Kafka's ports, the registry and port 8082. The default is the whole namespace, and [] is nobody.
   clients: [{podSelector: {}}]
   # These reach /metrics and the status page.
   monitoring: [{podSelector: {}}]
@@ -142,6 +142,10 @@ mirrors:
 # The schema registry has port 8081, with the clients' TLS and logins.
 registry:
   enabled: true
+
+# Port 8082 serves the files over HTTP, and the page of records. It needs TLS and logins.
+web:
+  enabled: false
 
 prometheus:
   # This annotates the pods, and opens /metrics and the status page to other pods even with logins.

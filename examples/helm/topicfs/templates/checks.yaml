@@ -29,6 +29,10 @@
   {{- end }}
 {{- end }}
 
+{{- if and (.Values.web).enabled (not (and $logins (include "topicfs.tlsSecret" .))) }}
+  {{- fail "web.enabled needs logins.enabled=true, and tls.existingSecret or tls.certManager.enabled" }}
+{{- end }}
+
 {{- if and .Values.files.enabled $logins }}
   {{- if not (and .Values.files.user (or .Values.logins.existingSecret (hasKey $users .Values.files.user))) }}
     {{- fail "files.user must name one of the users: the applications get its rights" }}

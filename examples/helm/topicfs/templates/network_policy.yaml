@@ -5,6 +5,7 @@
 {{- $ports := dict "clients" (list 9092) "monitoring" (list 9644) }}
 {{- if (.Values.clientCertificates).enabled }}{{ $_ := set $ports "clients" (append $ports.clients 9095) }}{{ end }}
 {{- if .Values.registry.enabled }}{{ $_ := set $ports "clients" (append $ports.clients 8081) }}{{ end }}
+{{- if (.Values.web).enabled }}{{ $_ := set $ports "clients" (append $ports.clients 8082) }}{{ end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

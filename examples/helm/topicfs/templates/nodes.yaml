@@ -122,6 +122,9 @@ spec:
             {{- if .Values.registry.enabled }}
             - {name: registry, containerPort: 8081}
             {{- end }}
+            {{- if (.Values.web).enabled }}
+            - {name: web, containerPort: 8082}
+            {{- end }}
           # No startup probe is needed: /livez succeeds during a long recovery.
           livenessProbe:
             httpGet: {path: /livez, port: http}

@@ -30,3 +30,6 @@ spec:
     {{- if .Values.registry.enabled }}
     - {name: registry, port: 8081, targetPort: registry}
     {{- end }}
+    {{- if (.Values.web).enabled }}
+    - {name: web, port: 8082, targetPort: web}
+    {{- end }}

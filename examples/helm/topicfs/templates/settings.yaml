@@ -23,6 +23,9 @@
 {{- $_ = set $own "log.dirs" "/var/lib/kafka/data" }}
 {{- $_ = set $own "topicfs.token.file" "/etc/topicfs-token/token" }}
 {{- $_ = set $own "topicfs.registry.listener" (ternary "CLIENTS://:8081" "none" .Values.registry.enabled) }}
+{{- if (.Values.web).enabled }}
+  {{- $_ = set $own "topicfs.files.listener" "CLIENTS://:8082" }}
+{{- end }}
 {{- if include "topicfs.tlsSecret" . }}
   {{- $_ = set $own "ssl.keystore.location" "/etc/topicfs-tls" }}
 {{- end }}
