@@ -9,6 +9,7 @@
 #include "secure/tls_context.h"
 #include "web/guards.h"
 #include "web/logins.h"
+#include "web/page.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -177,7 +178,7 @@ static void route(struct open_call *open)
     if (is_for_service(open->call.http))
         service->serve(service->context, &open->call);
     else
-        web_refuse(&open->call, 404, "there is no such page: the files are below /files/");
+        web_page_serve(&open->call);
 }
 
 static void login_refused(const char *fields)

@@ -5,26 +5,9 @@
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/registry_calls.sh
 . "$source_root/tests/registry_calls.sh"
-needs openssl basenc
+# shellcheck source=tests/http_logins.sh
+. "$source_root/tests/http_logins.sh"
 cd "$TEST_DIR" || exit 1
-
-# issue NAME [ISSUER]: NAME.pem has the key and the certificate.
-issue() {
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 60 -subj "/CN=$1" \
-        -addext subjectAltName=IP:127.0.0.1 ${2:+-CA "$2.crt" -CAkey "$2.key"} -keyout "$1.key" -out "$1.crt" 2> /dev/null
-    cat "$1.key" "$1.crt" > "$1.pem"
-}
-
-base64url() {
-    basenc --base64url -w 0 | tr -d =
-}
-
-# token USER SECONDS
-token() {
-    local signed
-    signed=$(printf '{"alg":"RS256","kid":"one"}' | base64url).$(printf '{"sub":"%s","iat":1,"exp":%d}' "$1" $((EPOCHSECONDS + $2)) | base64url)
-    echo "$signed.$(printf %s "$signed" | openssl dgst -sha256 -sign provider.key | base64url)"
-}
 
 as() {
     curl_options=(--cacert authority.crt "$@")
@@ -40,10 +23,7 @@ start_with() {
     find_registry https
 }
 
-issue authority && issue node authority && issue dora authority && issue stranger
-openssl genrsa -out provider.key 2048 2> /dev/null
-modulus=$(openssl rsa -in provider.key -noout -modulus | cut -d = -f 2 | basenc --base16 -d | base64url)
-echo "{\"keys\":[{\"kty\":\"RSA\",\"kid\":\"one\",\"e\":\"AQAB\",\"n\":\"$modulus\"}]}" > keys.json
+make_credentials
 choose_port
 start_with SASL_SSL
 for user in admin ann bob; do echo "secret-of-$user" > "$MOUNT/.users/$user/password"; done

@@ -15,7 +15,8 @@ class Browser:
     def __init__(self, folder: pathlib.Path) -> None:
         options = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--no-first-run",
                    "--disable-background-networking", "--disable-component-update", "--no-proxy-server",
-                   "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "--remote-debugging-pipe",
+                   "--host-resolver-rules=MAP other.example.com 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+                   "--remote-debugging-pipe",
                    "--disable-features=BackForwardCache,RenderDocument,ProactivelySwapBrowsingInstance",  # Fewer processes.
                    f"--user-data-dir={folder}/browser"]
         # The pipe is the descriptors 3 and 4.
@@ -83,7 +84,7 @@ class Browser:
         self.act(f"[...document.querySelectorAll('{within} a')].find(a => a.textContent == {json.dumps(words)}).click()")
 
     def value(self, script: str) -> typing.Any:
-        result = self.call("Runtime.evaluate", expression=script, returnByValue=True)
+        result = self.call("Runtime.evaluate", expression=script, returnByValue=True, awaitPromise=True)
         if "exceptionDetails" in result:
             raise RuntimeError(f"{script}: {result['result']}")
         return result["result"].get("value")

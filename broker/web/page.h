@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Serves the page of records. It is the files in page/, and reads all its data below /files/. */
+#ifndef BROKER_WEB_PAGE_H
+#define BROKER_WEB_PAGE_H
+
+#include "base/slice.h"
+
+struct web_call;
+
+struct web_page_file {
+    const char *name, *type;
+    const uint8_t *bytes;
+    size_t size;
+};
+
+/* embed.py makes this list. The last entry has no name. */
+extern const struct web_page_file web_page_files[];
+
+/* Ends the call. */
+void web_page_serve(struct web_call *call);
+
+#endif

@@ -1,0 +1,175 @@
+// SPDX-License-Identifier: Apache-2.0
+// Requests for the files. A path is a list of file names.
+
+const SILENCE_MS = 30000; // A living stream has a comment every 5 seconds.
+const RETRY_MS_MAX = 5000;
+
+// fetch refuses a relative address if the page's own has a password in it.
+export const base = location.origin + location.pathname.replace(/[^/]*$/, '');
+
+export class Refusal extends Error {
+    constructor(status, message) {
+        super(message);
+        this.status = status;
+    }
+}
+
+export function addressOf(path) {
+    // Names may come from a link, and the browser would resolve these to another file.
+    if (path.some(name => name === '.' || name === '..'))
+        throw new Refusal(404, 'There is no such name.');
+    return base + 'files/' + path.map(name => encodeURIComponent(name).replaceAll('%40', '@')).join('/');
+}
+
+export const topicFile = topic => topic.replace(/^\./, '%2E');
+
+// Undoes the escapes of a file name, where that gives printable text.
+export function shownName(name) {
+    try {
+        return decodeURIComponent(name).replace(/\p{C}/gu, encodeURIComponent);
+    } catch {
+        return name;
+    }
+}
+
+function connectionFailed(error) {
+    throw new Error('The connection to the node has failed.', {cause: error});
+}
+
+async function request(path, options) {
+    const response = await fetch(addressOf(path), {cache: 'no-store', ...options}).catch(connectionFailed);
+    if (response.ok)
+        return response;
+    const text = (await response.text()).trim();
+    const isPlain = response.headers.get('Content-Type')?.startsWith('text/plain');
+    throw new Refusal(response.status, isPlain && text || `The answer was ${response.status} ${response.statusText}.`);
+}
+
+// Yields the whole lines of each piece that arrives.
+async function* linesOf(response) {
+    const reader = response.body.getReader(), decoder = new TextDecoder();
+    let rest = '';
+    try {
+        for (let piece; !(piece = await reader.read().catch(connectionFailed)).done;) {
+            const lines = decoder.decode(piece.value, {stream: true}).split('\n');
+            lines[0] = rest + lines[0];
+            rest = lines.pop();
+            yield lines;
+        }
+    } finally {
+        reader.cancel().catch(() => {}); // A broken stream has thrown its error above.
+    }
+    if (rest !== '')
+        throw new Error('The answer ended within a line.');
+}
+
+export async function* readLines(path, signal) {
+    yield* linesOf(await request(path, {signal}));
+}
+
+export async function head(path, signal, count = Infinity) {
+    let found = [];
+    for await (const lines of readLines(path, signal)) {
+        found = found.concat(lines);
+        if (found.length >= count)
+            break;
+    }
+    return found.slice(0, count);
+}
+
+export async function read(path, signal) {
+    return (await request(path, {signal})).text();
+}
+
+export async function list(path, signal, count) {
+    const names = await head([...path, ''], signal, count);
+    return names.map(name => name.replace(/\/$/, '')).filter(name => !name.startsWith('.')).sort();
+}
+
+// Reads a file with tabs and a heading, as an object for each row.
+export async function readTable(path, signal) {
+    const [names, ...rows] = (await head(path, signal)).map(line => line.split('\t'));
+    return rows.map(row => Object.fromEntries(names.map((name, i) => [name, row[i] ?? ''])));
+}
+
+export function nullIfMissing(error) {
+    if (error.status !== 404)
+        throw error;
+    return null;
+}
+
+export async function change(method, path, body) {
+    try {
+        await request(path, {method, body});
+    } catch (error) {
+        if (!(error.status < 500))
+            error.message += ' Look whether the change was made before you repeat it.';
+        throw error;
+    }
+}
+
+// An id counts only when its event is whole.
+async function readEvents(response, place, onRecords) {
+    let event = {};
+    for await (const lines of linesOf(response)) {
+        const records = [];
+        for (const line of lines) {
+            if (line !== '') {
+                const [start, field] = /^([^:]*):? ?/.exec(line);
+                event[field] = line.slice(start.length);
+                continue;
+            }
+            if (event.event === 'failure') {
+                const {status, reason} = JSON.parse(event.data);
+                onRecords(records);
+                throw new Refusal(status, reason);
+            }
+            if (event.data && !event.event)
+                records.push(event.data);
+            place.id = event.id ?? place.id;
+            event = {};
+        }
+        onRecords(records);
+    }
+}
+
+// EventSource would give up at a proxy's 502, and hides the reason of a refusal.
+// onState gets null when the stream is open, and the error when it is broken.
+export async function follow(path, signal, onRecords, onState) {
+    const place = {id: ''};
+    for (let delay = 250; !signal.aborted; delay = Math.min(2 * delay, RETRY_MS_MAX)) {
+        const attempt = new AbortController(), abort = () => attempt.abort();
+        let silence = setTimeout(abort, SILENCE_MS);
+        signal.addEventListener('abort', abort);
+        try {
+            const headers = {Accept: 'text/event-stream', ...place.id && {'Last-Event-ID': place.id}};
+            const response = await request(path, {headers, signal: attempt.signal});
+            onState(null);
+            await readEvents(response, place, records => {
+                clearTimeout(silence);
+                silence = setTimeout(abort, SILENCE_MS);
+                delay = records.length > 0 ? 250 : delay;
+                onRecords(records);
+            });
+            onState(new Error('The stream has ended.'));
+        } catch (error) {
+            if (signal.aborted || (error.status < 500 && error.status !== 429))
+                throw error;
+            onState(error);
+        } finally {
+            clearTimeout(silence);
+            signal.removeEventListener('abort', abort);
+        }
+        await new Promise(resolve => setTimeout(resolve, delay));
+    }
+    signal.throwIfAborted();
+}
+
+// Runs a few at a time, because a node limits the open files of one user.
+export async function forEach(items, act) {
+    const waiting = items.values();
+    await Promise.all(Array.from({length: 4}, async () => {
+        for (const item of waiting)
+            await act(item);
+    }));
+}

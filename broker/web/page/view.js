@@ -1,0 +1,128 @@
+// SPDX-License-Identifier: Apache-2.0
+// The parts of a view. Strings become text nodes, and nothing is ever parsed as HTML.
+import {forEach, shownName} from './files.js';
+
+const NAMES_SHOWN = 50;
+
+// `kind` is a tag with its classes, such as 'p.notice.bad'. Null and false children are left out.
+export function element(kind, ...children) {
+    const [tag, ...classes] = kind.split('.');
+    const made = document.createElement(tag);
+    made.classList.add(...classes);
+    for (const child of children.flat()) {
+        if (child?.constructor === Object)
+            Object.assign(made, child);
+        else if (child != null && child !== false)
+            made.append(child);
+    }
+    return made;
+}
+
+export const hashOf = (view, query) => `#${view}?${new URLSearchParams(query)}`;
+export const link = (text, view, query) => element('a', {href: hashOf(view, query)}, text);
+export const badge = (text, tone = 'plain') => element(`span.badge.${tone}`, text);
+export const notice = (tone, ...text) => element(`p.notice.${tone}`, {role: tone === 'bad' ? 'alert' : 'status'}, text);
+export const button = (text, onclick) => element('button', {type: 'button', onclick}, text);
+export const submit = text => element('button.primary', {name: 'send'}, text);
+export const field = (text, control, size = 'plain') => element(`label.${size}`, element('span', text), control);
+export const isNumber = text => /^\d+$/.test(text);
+export const number = value => isNumber(value) ? BigInt(value).toLocaleString('en') : value;
+export const counted = (count, noun) => `${number(count)} ${noun}${Number(count) === 1 ? '' : 's'}`;
+export const sum = values => values.every(isNumber) ? values.reduce((total, value) => total + BigInt(value), 0n) : '-';
+
+export function time(ms) {
+    const date = new Date(Number(ms));
+    return date >= 0 ? date.toISOString().replace('T', ' ').slice(0, -1) : '-';
+}
+
+// Shows a view anew, also if it is the present one.
+export function go(view, query) {
+    if (location.hash !== hashOf(view, query))
+        history.pushState(null, '', hashOf(view, query));
+    dispatchEvent(new Event('hashchange'));
+}
+
+export function input(name, value, more) {
+    return element('input', {name, spellcheck: false, autocapitalize: 'off', autocomplete: 'off', ...more, value: value ?? ''});
+}
+
+// Each choice is a value and its text.
+export function select(name, choices, chosen) {
+    return element('select', {name}, choices.map(([value, text]) => element('option', {value, selected: value === chosen}, text)));
+}
+
+export function partitionField(partitions, textOfAll, chosen) {
+    return field('Partition', select('partition', [['all', textOfAll], ...partitions.map(name => [name, name])], chosen));
+}
+
+// A choice of a place in a partition. The fields for an offset or a time appear when they are needed.
+export function placeFields(text, choices, query) {
+    const place = select('place', [...choices, ['offset', 'An offset'], ['time', 'A time']], query.place);
+    const hourAgo = new Date(Date.now() - 3600000).toISOString().slice(0, 16);
+    const details = [
+        field('Offset', input('offset', query.offset, {required: true, pattern: '\\d+', inputMode: 'numeric', size: 12})),
+        field('Time (UTC)', input('time', query.time ?? hourAgo, {required: true, type: 'datetime-local', step: 1})),
+    ];
+    place.onchange = () => {
+        for (const label of details)
+            label.hidden = label.lastChild.disabled = label.lastChild.name !== place.value;
+    };
+    place.onchange();
+    return [field(text, place), ...details];
+}
+
+export const timeSelector = value => new Date(value + 'Z').toISOString();
+
+// `act` gets the values, and never runs twice at a time. Its result or error is shown below the form.
+export function form(fields, act) {
+    const outcome = element('div'), made = element('form', fields.flat());
+    made.oninput = () => outcome.replaceChildren();
+    made.onsubmit = async event => {
+        event.preventDefault();
+        if (made.ariaBusy)
+            return;
+        made.ariaBusy = 'true';
+        outcome.replaceChildren();
+        try {
+            outcome.append(await act(Object.fromEntries(new FormData(made))) ?? '');
+        } catch (error) {
+            outcome.append(notice('bad', error.message));
+        }
+        made.ariaBusy = null;
+    };
+    return element('div', made, outcome);
+}
+
+// A heading that begins with # is that of a column of numbers.
+export function table(headings, rows, textIfEmpty) {
+    if (rows.length === 0)
+        return element('p.card.dim', textIfEmpty);
+    const cell = (tag, value, i) => headings[i].startsWith('#') ? element(`${tag}.n`, number(value)) : element(tag, value);
+    return element('div.card', element('table',
+        element('thead', element('tr', headings.map((text, i) => cell('th', text.replace('#', ''), i)))),
+        element('tbody', rows.map(row => element('tr', row.map((value, i) => cell('td', value, i)))))));
+}
+
+// A table of names with a search. `describe` reads the other columns, only for the names that are shown.
+export function directory(names, headings, linkTo, describe) {
+    const search = input('search', '', {type: 'search'}), shown = element('div'), known = new Map();
+    const more = button('Show more', () => draw(count + NAMES_SHOWN));
+    let count;
+    function draw(wanted) {
+        const found = names.filter(name => shownName(name).toLowerCase().includes(search.value.toLowerCase()));
+        const rows = found.slice(0, wanted).map(name => ({name, cells: headings.slice(1).map(() => element('span'))}));
+        count = wanted;
+        more.hidden = found.length <= count;
+        shown.replaceChildren(table(headings, rows.map(row => [linkTo(row.name), ...row.cells]), 'There are none.'));
+        forEach(rows, async ({name, cells}) => {
+            if (!shown.contains(cells[0]))
+                return;
+            if (!known.has(name))
+                known.set(name, describe(name).catch(error => [element('span.badge.warn', {title: error.message}, 'not readable')]));
+            (await known.get(name)).forEach((value, i) => cells[i].append(value));
+        });
+    }
+    search.oninput = () => draw(NAMES_SHOWN);
+    draw(NAMES_SHOWN);
+    return element('div', element('p', field(`Search ${counted(names.length, 'name')}`, search)), shown, element('p', more));
+}

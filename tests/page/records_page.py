@@ -1,0 +1,80 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The page of records in Chromium."""
+
+import json
+import os
+import pathlib
+import urllib.parse
+
+from browser import Browser
+
+DEADLINE_MS = 60000 * int(os.environ.get("PATIENCE", "1"))
+IS_SETTLED = "document.querySelector('h1') && !document.querySelector('[aria-busy]') && !main().includes('Reading…')"
+
+
+class RecordsPage(Browser):
+    def __init__(self, folder: pathlib.Path, address: str) -> None:
+        super().__init__(folder)
+        self.call("Runtime.enable")
+        self.open(address)
+        self.until(IS_SETTLED)
+
+    def until(self, condition: str) -> None:
+        self.value(f"""new Promise((resolve, reject) => {{
+            const main = () => document.querySelector('main').textContent;
+            const look = () => ({condition}) && resolve(observer.disconnect());
+            const observer = new MutationObserver(look);
+            observer.observe(document, {{subtree: true, childList: true, attributes: true}});
+            setTimeout(() => reject(main().slice(0, 1000)), {DEADLINE_MS});
+            look();
+        }})""")
+
+    def shows(self, text: str) -> None:
+        self.until(f"main().includes({json.dumps(text)})")
+
+    def move(self, script: str) -> None:
+        self.value(f"new Promise(resolve => {{ addEventListener('hashchange', () => resolve()); {script} }})")
+        self.until(IS_SETTLED)
+
+    def view(self, path: str, **query: str) -> None:
+        self.move(f"history.replaceState(null, '', '#'); location.hash = '{path}?{urllib.parse.urlencode(query)}'")
+
+    def follow(self, words: str) -> None:
+        self.move(f"[...document.querySelectorAll('main a')].find(a => a.textContent == {json.dumps(words)}).click()")
+
+    def send(self, words: str, **values: str) -> None:
+        """Fills the fields, and presses the button with these words."""
+        self.value(f"""for (const [name, value] of Object.entries({json.dumps(values)})) {{
+            const field = Object.assign(document.querySelector(`main [name=${{name}}]`), {{value}});
+            ['input', 'change'].forEach(kind => field.dispatchEvent(new Event(kind, {{bubbles: true}})));
+        }}
+        [...document.querySelectorAll('button:not([hidden])')].find(b => b.textContent == {json.dumps(words)}).click()""")
+        self.until(IS_SETTLED)
+
+    def press(self, key: str) -> None:
+        code, text = {"Tab": (9, ""), "Enter": (13, "\r")}[key]
+        for kind in ("keyDown", "keyUp"):
+            self.call("Input.dispatchKeyEvent", type=kind, key=key, windowsVirtualKeyCode=code, text=text)
+
+    def tab_to(self, selector: str) -> None:
+        for _ in range(40):
+            self.press("Tab")
+            if self.value(f"document.activeElement.matches({json.dumps(selector)})"):
+                return
+        raise AssertionError(f"the keyboard does not reach {selector}")
+
+    def values(self) -> list[str]:
+        return self.texts("summary .value")
+
+
+def expect(words: str, wanted: object, found: object) -> None:
+    assert wanted == found, f"{words}: wanted {wanted!r}, found {found!r}"
+
+
+def numbers(*limits: int) -> list[str]:
+    return [str(number) for number in range(*limits)]
+
+
+def append(path: pathlib.Path, *lines: str) -> None:
+    with open(path, "a", encoding="utf-8") as file:
+        file.writelines(line + "\n" for line in lines)
