@@ -172,5 +172,6 @@ bool mirror_discovery_await(struct mirror_job *job, unsigned flags)
     if (mirror_job_check(job))
         findings_replace(job);
     mirror_findings_done(&discovery->next);
-    return !mirror_job_is_cancelled(job);
+    /* The caller walks through all topics again, so other threads get the monitor first. */
+    return mirror_job_pause_await(job, 0);
 }

@@ -91,9 +91,10 @@ static int64_t pass_rest_ms(const struct mirror_job_pass *run)
     return rest_ms < PASS_REST_MAX_MS ? rest_ms : PASS_REST_MAX_MS;
 }
 
-static void pass_ended(struct mirror_pass *pass)
+static void pass_ended(struct procedure *procedure)
 {
-    struct mirror_job_pass *run = container_of(pass, struct mirror_job_pass, pass);
+    struct mirror_job_pass *run = container_of(procedure, struct mirror_job_pass, pass.procedure);
+    const struct mirror_pass *pass = &run->pass;
     struct mirror_job *job = run->job;
     mirror_control_wake(job->control);
     if (mirror_job_is_cancelled(job))
@@ -161,11 +162,10 @@ void mirror_job_pass_start(struct mirror_job *job, enum mirror_pass_kind kind,
     run->pass.is_urgent = job->order != NULL;
     run->pass.switching = switching;
     run->pass.switching_count = count;
-    run->pass.done = pass_ended;
     run->pass.is_forced = job->order != NULL && job->order->body.is_without_source;
     run->pass.copies_topic = copies_topic;
     run->pass.is_compared = is_compared;
-    mirror_pass_start(&run->pass, &job->procedure);
+    mirror_pass_start(&run->pass, &job->procedure, pass_ended);
 }
 
 bool mirror_job_passes_await(struct mirror_job *job)

@@ -61,7 +61,7 @@ const struct ledger_entry *ledger_find(const struct ledger *ledger, char sign, u
 /* Whether a mirror of that cluster has switched nothing. Changes here then revoke nothing there. */
 bool ledger_stands_by(const struct catalog *catalog, const char *cluster_id);
 
-/* Sorts the entries, and collects the notes that differ for pass_changes_await. */
+/* Sorts the entries, and proposes the notes that differ with pass_note. */
 void ledger_store(struct pass_run *run, const char *cluster_id, struct ledger *ledger);
 
 #endif

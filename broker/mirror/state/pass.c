@@ -119,6 +119,7 @@ static void pass_run(struct procedure *self)
     else
         pass_schemas_await(&run);
     ASSERT(pass_is_over(&run) || list_empty(&run.changes));
+    ASSERT(run.notes_under_way == 0);
     results_complete(&run);
     client_gather_done(&run.gather);
     arena_done(&run.arena);
@@ -126,20 +127,14 @@ static void pass_run(struct procedure *self)
     pass->has_earlier_marks = false;
 }
 
-static void pass_ended(struct procedure *procedure)
-{
-    struct mirror_pass *pass = container_of(procedure, struct mirror_pass, procedure);
-    pass->done(pass);
-}
-
-void mirror_pass_start(struct mirror_pass *pass, struct procedure *parent)
+void mirror_pass_start(struct mirror_pass *pass, struct procedure *parent, procedure_function *done)
 {
     results_free(pass);
     pass->offsets_ms = pass->waited_ms = 0;
     if (parent != NULL)
-        procedure_start_child(&pass->procedure, parent, pass_run, pass_ended);
+        procedure_start_child(&pass->procedure, parent, pass_run, done);
     else
-        procedure_start(&pass->procedure, pass->mirrors->broker->executor, pass_run, pass_ended);
+        procedure_start(&pass->procedure, pass->mirrors->broker->executor, pass_run, done);
 }
 
 void mirror_pass_done(struct mirror_pass *pass)

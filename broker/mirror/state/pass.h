@@ -16,9 +16,9 @@ enum mirror_pass_kind {
     MIRROR_PASS_KINDS
 };
 
-/* Zero-initialised. Its pointers are borrowed until `done`. It can be started again then. */
+/* Zero-initialised. Its pointers are borrowed until it has ended. It can be started again then. */
 struct mirror_pass {
-    /* After a cancel `done` comes soon, and no write of the pass follows it. */
+    /* After a cancel it ends soon, and no write of the pass follows its end. */
     struct procedure procedure;
     enum mirror_pass_kind kind;
     struct mirrors *mirrors;
@@ -28,8 +28,7 @@ struct mirror_pass {
      * an ordinary pass, for all topics of the mirror that are not switched. */
     const struct uuid *switching;
     uint32_t switching_count;
-    bool is_urgent;                         /* An order waits for it. */
-    void (*done)(struct mirror_pass *pass); /* Once, never from inside. */
+    bool is_urgent; /* An order waits for it. */
 
     /* For the pass over groups. */
     bool is_forced; /* The topics switch without the source, and `source` is not used. */
@@ -57,7 +56,8 @@ struct mirror_pass {
 };
 
 /* The pass is cancelled with its parent, which may be NULL. */
-void mirror_pass_start(struct mirror_pass *pass, struct procedure *parent);
+void mirror_pass_start(struct mirror_pass *pass, struct procedure *parent,
+                       procedure_function *done);
 /* Between two passes over the groups of one switch. Offsets that differ in the second are an
  * obstacle. */
 void mirror_pass_keep_marks(struct mirror_pass *pass);

@@ -167,7 +167,7 @@ static void rule_add(struct pass_run *run, const struct wanted_rule *wanted)
                        &(struct catalog_pair){wanted->rule_text, slice_of(value)}, 1);
 }
 
-static bool rules_add_await(struct pass_run *run, enum acl_permission added)
+static void rules_add(struct pass_run *run, enum acl_permission added)
 {
     const struct security_work *work = run->work;
     for (const struct wanted_rule *wanted = work->wanted;
@@ -177,7 +177,6 @@ static bool rules_add_await(struct pass_run *run, enum acl_permission added)
         run->pass->count++;
         rule_add(run, wanted);
     }
-    return pass_changes_await(run);
 }
 
 /* In between nobody may get a right that he has neither before nor after. So a DENY comes first and
@@ -187,9 +186,10 @@ bool pass_rules_store_await(struct pass_run *run)
 {
     const struct security_work *work = run->work;
     if (work->lacks_denial)
-        return rules_add_await(run, ACL_DENY) && rules_remove_await(run, ACL_ALLOW);
-    return rules_add_await(run, ACL_DENY) && rules_add_await(run, ACL_ALLOW) &&
-           rules_remove_await(run, ACL_ALLOW) && rules_remove_await(run, ACL_DENY);
+        return rules_remove_await(run, ACL_ALLOW);
+    rules_add(run, ACL_ALLOW);
+    return pass_changes_await(run) && rules_remove_await(run, ACL_ALLOW) &&
+           rules_remove_await(run, ACL_DENY);
 }
 
 /* ---- reading ---- */
@@ -255,6 +255,7 @@ void pass_rules_read(struct pass_run *run, const struct describe_acls_response *
     }
     qsort(work->wanted, work->wanted_count, sizeof *work->wanted, by_text);
     operators_protect(run);
+    rules_add(run, ACL_DENY);
     if (work->lacks_denial)
         pass_fail(run, ERROR_INVALID_REQUEST,
                   "no ALLOW rule is copied while the source has a DENY rule that topicfs cannot "

@@ -59,54 +59,57 @@ bool pass_refresh_await(struct pass_run *run)
 
 /* ---- changes ---- */
 
+struct note_change {
+    struct proposal proposal;
+    struct pass_run *run;
+};
+
+static void note_ended(struct proposal *proposal)
+{
+    struct pass_run *run = container_of(proposal, struct note_change, proposal)->run;
+    (void)pass_check(run, proposal->outcome.error);
+    if (--run->notes_under_way == 0)
+        procedure_resume(&run->pass->procedure);
+}
+
+/* A forced switch may wait for a note on each topic, so all notes travel at once. */
+void pass_note(struct pass_run *run, struct catalog_note note, const char *value)
+{
+    const char *present = catalog_note_find(run->local->catalog, note);
+    if (pass_is_over(run) || slice_equals(slice_of(present), slice_of(value)))
+        return;
+    struct catalog_command command = catalog_note_command(note, -1, present, value);
+    struct note_change *change = pass_array(run, &run->arena, 1, sizeof *change);
+    if (change == NULL)
+        return;
+    *change = (struct note_change){.proposal.done = note_ended, .run = run};
+    run->notes_under_way++;
+    proposal_start(run->local, &command, PASS_WAIT_MS, &change->proposal);
+}
+
 /* A whole command takes kilobytes, and there may be one for each of many thousand rules. */
 struct pass_change {
     struct list link;
-    struct catalog_note note; /* Without a kind the change is a CONFIG_SET. */
-    const char *present, *value;
     enum catalog_resource resource;
     struct slice name;
     struct catalog_pair *pairs;
     uint32_t pair_count;
 };
 
-static void change_add(struct pass_run *run, struct pass_change change)
-{
-    struct pass_change *added = pass_array(run, &run->arena, 1, sizeof *added);
-    if (added == NULL)
-        return;
-    *added = change;
-    list_init(&added->link);
-    list_push(&run->changes, &added->link);
-}
-
-static const char *text_copy(struct pass_run *run, const char *text)
-{
-    return (const char *)pass_copy(run, slice_of(text)).data;
-}
-
-void pass_note(struct pass_run *run, struct catalog_note note, const char *value)
-{
-    const char *present = catalog_note_find(run->local->catalog, note);
-    if (slice_equals(slice_of(present), slice_of(value)))
-        return;
-    note.kind = text_copy(run, note.kind);
-    change_add(run, (struct pass_change){.note = note,
-                                         .present = text_copy(run, present),
-                                         .value = text_copy(run, value)});
-}
-
 void pass_configure(struct pass_run *run, enum catalog_resource resource, struct slice name,
                     const struct catalog_pair *pairs, uint32_t count)
 {
+    struct pass_change *change = pass_array(run, &run->arena, 1, sizeof *change);
     struct catalog_pair *copies = pass_array(run, &run->arena, count, sizeof *copies);
-    for (uint32_t i = 0; copies != NULL && i < count; i++)
+    if (change == NULL || copies == NULL)
+        return;
+    for (uint32_t i = 0; i < count; i++)
         copies[i] =
             (struct catalog_pair){pass_copy(run, pairs[i].key), pass_copy(run, pairs[i].value)};
-    change_add(run, (struct pass_change){.resource = resource,
-                                         .name = pass_copy(run, name),
-                                         .pairs = copies,
-                                         .pair_count = count});
+    *change = (struct pass_change){
+        .resource = resource, .name = pass_copy(run, name), .pairs = copies, .pair_count = count};
+    list_init(&change->link);
+    list_push(&run->changes, &change->link);
 }
 
 static enum error next_change_await(struct procedure *self, void *context, size_t index)
@@ -120,14 +123,14 @@ static enum error next_change_await(struct procedure *self, void *context, size_
                                       .pairs = change->pairs,
                                       .pair_count = change->pair_count};
     (void)index;
-    if (change->note.kind != NULL)
-        command = catalog_note_command(change->note, -1, change->present, change->value);
     return proposal_await(self, run->local, &command, PASS_WAIT_MS, NULL);
 }
 
 bool pass_changes_await(struct pass_run *run)
 {
     size_t count = 0;
+    if (run->notes_under_way > 0)
+        (void)operation_await(&run->pass->procedure, NULL, NULL);
     list_for_each(link, &run->changes) count++;
     return pass_check(
         run, each_await(&run->pass->procedure, count, PROPOSALS_AT_ONCE, next_change_await, run));

@@ -21,6 +21,7 @@ struct pass_run {
     struct arena arena; /* It ends with the pass, unless a reading takes it over. */
     struct client_gather gather;
     struct list changes; /* They wait for pass_changes_await. */
+    uint32_t notes_under_way;
     uint32_t left_out[PASS_FINDINGS];
 };
 
@@ -72,13 +73,13 @@ bool pass_stats_await(struct pass_run *run, struct client_stats *stats);
 /* Refreshes the source's catalog. A failure ends the pass. */
 bool pass_refresh_await(struct pass_run *run);
 
-/* These two only collect changes, so their caller may walk through the catalog. They copy the
- * texts. A note replaces the value that the catalog has now, unless that is equal. NULL: no note.
- */
+/* Replaces the value that the catalog has now, unless that is equal. NULL: no note. Call
+ * pass_changes_await before any other await, and before the pass returns. */
 void pass_note(struct pass_run *run, struct catalog_note note, const char *value);
+/* Only collects the change, so its caller may walk through the catalog. It copies the texts. */
 void pass_configure(struct pass_run *run, enum catalog_resource resource, struct slice name,
                     const struct catalog_pair *pairs, uint32_t count);
-/* Proposes the collected changes. A failure ends the pass. */
+/* Waits for the notes, and proposes the collected changes. A failure ends the pass. */
 bool pass_changes_await(struct pass_run *run);
 
 #endif

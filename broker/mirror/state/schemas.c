@@ -314,8 +314,10 @@ void pass_schemas_await(struct pass_run *run)
         return;
     }
     pass_note(run, mirror_note(NOTE_SCHEMAS, definition->name, kind), definition->cluster_id);
+    if (!pass_changes_await(run))
+        return;
     struct schema_work *work = run->work = pass_array(run, &run->arena, 1, sizeof *work);
-    if (work == NULL || !pass_changes_await(run))
+    if (work == NULL)
         return;
     work->run = run;
     if (subjects_list_await(run))

@@ -175,8 +175,8 @@ void pass_security_await(struct pass_run *run)
     else if (work->quotas != NULL)
         pass_quotas_copy(run, work->quotas->response);
     users_list(run);
-    if (work->wanted != NULL && !pass_rules_store_await(run))
+    if (!pass_changes_await(run))
         return;
-    if (pass_changes_await(run))
+    if (work->wanted == NULL || pass_rules_store_await(run))
         pass_revoked_follow_await(run);
 }

@@ -29,7 +29,8 @@ bool pass_was_changed_here(const struct security_work *work, uint64_t id);
 /* Removes what the source has revoked, and updates the ledger. */
 void pass_revoked_follow_await(struct pass_run *run);
 
-/* rules.c. The first sets `wanted`, and the second makes the copied rules equal to it. */
+/* rules.c. The first sets `wanted`, and collects the new DENY rules. Once these are stored, the
+ * second makes the other changes. */
 void pass_rules_read(struct pass_run *run, const struct describe_acls_response *response);
 bool pass_rules_store_await(struct pass_run *run);
 

@@ -1,115 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Passes from scripted brokers to a node: partial listings, delayed requests, expiry and faults. */
 #include "base/memory.h"
-#include "client/group_logs.h"
-#include "foreign/cluster_fixture.h"
 #include "group/group.h"
-#include "handle/broker_fixture.h"
 #include "handle/security/access.h"
 #include "handle/security/acls.h"
-#include "mirror/state/pass.h"
-#include "wire/api_describe_acls.h"
-#include "wire/api_list_groups.h"
-#include "wire/api_list_offsets.h"
-#include "wire/api_metadata.h"
+#include "mirror/state/pass_rig.h"
 #include "wire/api_mirror_offsets.h"
-#include "wire/api_offset_fetch.h"
 
 #include <cmocka.h>
 
 enum { END = 5000, DAY_MS = 86400000 };
-
-static struct rig {
-    struct broker_fixture *f;
-    struct cluster_fixture *far;
-    struct simulated_executor *unused_executor;
-    struct group_logs *logs;
-    struct mirrors mirrors;
-    struct mirror_source source;
-    struct mirror_definition definition;
-    struct mirror_pass pass;
-    struct uuid topic_id;
-    bool is_done;
-    /* The source has the groups g0, g1, ... with this offset, and this rule on the cluster. */
-    struct fake_topic *orders, *offsets_topic;
-    uint32_t group_count;
-    int64_t offset;
-    int64_t end; /* Of every partition. */
-    bool is_uncompared;
-    int32_t rights;
-    enum error list_error;
-    bool moves_coordinator;
-    struct describe_acls_response_acl_description rules[2];
-} rig;
-
-static void groups_list(struct arena *arena, struct list_groups_response *response)
-{
-    rig.offsets_topic->leader_epoch += rig.moves_coordinator;
-    response->error_code = error_to_kafka(rig.list_error);
-    response->groups = arena_allocate_array(arena, rig.group_count, sizeof *response->groups);
-    for (uint32_t i = 0; i < rig.group_count; i++)
-        response->groups[response->groups_count++] = (struct list_groups_response_listed_group){
-            arena_format(arena, "g%u", i), SLICE_EMPTY, slice_of("Empty"), slice_of("classic")};
-}
-
-static void offsets_give(struct arena *arena, const struct offset_fetch_request *request,
-                         struct offset_fetch_response *response)
-{
-    static struct offset_fetch_response_partitions partition;
-    static struct offset_fetch_response_topics topic = {.partitions = &partition,
-                                                        .partitions_count = 1};
-    partition.committed_offset = rig.offset;
-    partition.committed_leader_epoch = 70000;
-    topic.name = slice_of("orders");
-    response->groups = arena_allocate_array(arena, request->groups_count, sizeof *response->groups);
-    for (uint32_t i = 0; i < request->groups_count; i++)
-        response->groups[response->groups_count++] = (struct offset_fetch_response_group){
-            .group_id = request->groups[i].group_id, .topics = &topic, .topics_count = 1};
-}
-
-static void ends_give(struct arena *arena, const struct list_offsets_request *request,
-                      struct list_offsets_response *response)
-{
-    long countdown = memory_fault_pause();
-    response->topics = arena_allocate_array(arena, request->topics_count, sizeof *response->topics);
-    for (uint32_t i = 0; i < request->topics_count; i++) {
-        struct list_offsets_response_list_offsets_topic_response *topic =
-            &response->topics[response->topics_count++];
-        topic->name = request->topics[i].name;
-        topic->partitions = arena_allocate(arena, sizeof *topic->partitions);
-        topic->partitions_count = 1;
-        topic->partitions->offset = rig.end;
-        topic->partitions->leader_epoch = rig.orders->leader_epoch;
-    }
-    memory_fault_resume(countdown);
-}
-
-static void rules_give(struct describe_acls_response *response)
-{
-    static struct describe_acls_response_describe_acls_resource cluster = {
-        .resource_type = ACL_CLUSTER, .pattern_type = ACL_LITERAL, .acls = rig.rules};
-    cluster.resource_name = slice_of(ACL_CLUSTER_NAME);
-    cluster.acls_count = rig.rules[1].operation == 0 ? 1 : 2;
-    response->resources = &cluster;
-    response->resources_count = 1;
-}
-
-static enum error serve(struct cluster_fixture *far, struct fake_broker *broker, struct call *call,
-                        const void *request, void *response)
-{
-    (void)far;
-    if (call->api->key == API_METADATA)
-        ((struct metadata_response *)response)->cluster_authorized_operations = rig.rights;
-    else if (call->api->key == API_LIST_GROUPS && broker->id == 1)
-        groups_list(&call->arena, response);
-    else if (call->api->key == API_OFFSET_FETCH)
-        offsets_give(&call->arena, request, response);
-    else if (call->api->key == API_LIST_OFFSETS)
-        ends_give(&call->arena, request, response);
-    else if (call->api->key == API_DESCRIBE_ACLS)
-        rules_give(response);
-    return ERROR_NONE;
-}
 
 static void note_set(struct catalog_note note, const char *text)
 {
@@ -141,9 +41,9 @@ static void time_pass(int64_t ms)
     simulated_executor_run_for(rig.f->executor, ms);
 }
 
-static void pass_ended(struct mirror_pass *pass)
+static void pass_ended(struct procedure *procedure)
 {
-    (void)pass;
+    (void)procedure;
     rig.is_done = true;
 }
 
@@ -166,7 +66,7 @@ static void pass_begin(bool is_last)
     rig.is_done = false;
     rig.pass.switching = is_last ? &rig.topic_id : NULL;
     rig.pass.switching_count = is_last;
-    mirror_pass_start(&rig.pass, NULL);
+    mirror_pass_start(&rig.pass, NULL, pass_ended);
 }
 
 static enum error pass(bool is_last)
@@ -207,7 +107,7 @@ static void source_open(void)
     rig.unused_executor = rig.far->executor;
     rig.far->executor = rig.f->executor;
     rig.far->options.executor = rig.f->broker.executor;
-    rig.far->serve = serve;
+    rig.far->serve = rig_serve;
     rig.orders = fake_topic_add(rig.far, "orders", 1);
     rig.offsets_topic = fake_topic_add(rig.far, "__consumer_offsets", 2);
     assert_int_equal(cluster_fixture_open(rig.far, KAFKA_NEWEST), ERROR_NONE);
@@ -228,8 +128,7 @@ static int setup(void **state)
                                 .definition = &rig.definition,
                                 .copies_topic = copies_topic,
                                 .is_compared = is_compared,
-                                .is_urgent = true,
-                                .done = pass_ended}};
+                                .is_urgent = true}};
     fixture_set(f, "offsets.topic.num.partitions", "1");
     fixture_raise_level(f);
     assert_true(group_coordinator_change_over(f->broker.groups));
@@ -494,6 +393,31 @@ static void thousands_of_groups_take_few_requests(void **state)
     assert_in_range(rig.far->request_count - before, 30, 45);
 }
 
+static bool has_many_proposals(void *least)
+{
+    int count = 0;
+    list_for_each(link, &rig.f->broker.proposals) count++;
+    return count >= *(int *)least;
+}
+
+static void the_notes_of_all_topics_travel_at_once(void **state)
+{
+    int count = 50;
+    char name[16];
+    for (int i = 0; i < count; i++) {
+        (void)snprintf(name, sizeof name, "t%d", i);
+        rig.topic_id = fixture_topic(*state, name, 1)->id;
+        topic_mark(1, false);
+        note_set((struct catalog_note){NOTE_REPEATED, rig.topic_id, -1}, "1 gone");
+    }
+    note_set((struct catalog_note){NOTE_OFFSETS, rig.topic_id, -1}, OFFSETS_REWOUND);
+    rig.pass.is_forced = true;
+    pass_begin(true);
+    assert_true(simulated_executor_run_until(rig.f->executor, has_many_proposals, &count, 60000));
+    assert_true(simulated_executor_run_until(rig.f->executor, is_set, &rig.is_done, 60000));
+    assert_int_equal(rig.pass.error, ERROR_NONE);
+}
+
 static void a_pass_without_memory_fails_or_copies(void **state)
 {
     (void)state;
@@ -584,6 +508,7 @@ int main(void)
         TEST(a_copy_ages_only_after_the_switch),
         TEST(a_deleted_group_is_removed_after_a_while),
         TEST(thousands_of_groups_take_few_requests),
+        TEST(the_notes_of_all_topics_travel_at_once),
         TEST(a_pass_without_memory_fails_or_copies),
         TEST(a_cancelled_pass_ends_soon),
         TEST(offsets_wait_for_the_ends_of_their_reading),
