@@ -15,7 +15,8 @@
 
 enum {
     PIECE_BYTES = 64 << 10,
-    WAITING_READ_BYTES = 4 << 10, /* A follower holds buffers of this size while it waits. */
+    WAITING_READ_BYTES = 2 << 10,     /* A follower holds buffers of this size while it waits. */
+    READ_BYTES_MAX = (512 << 10) - 1, /* A text with one more byte takes twice the memory. */
     HEARTBEAT_MS = 5000,
 };
 
@@ -281,8 +282,8 @@ static size_t next_read_bytes(const struct transfer *transfer, size_t got)
 {
     const struct open_file *file = transfer->session.file;
     size_t least = file->inode->class->follows ? WAITING_READ_BYTES : PIECE_BYTES;
-    if (file->ops->changes_by_reading || 4 * got > FILES_DATA_BYTES_MAX)
-        return FILES_DATA_BYTES_MAX;
+    if (file->ops->changes_by_reading || 4 * got > READ_BYTES_MAX)
+        return READ_BYTES_MAX;
     return 4 * got > least ? 4 * got : least;
 }
 
@@ -306,9 +307,14 @@ static void read_ended(struct transfer *transfer)
     } else {
         text_add_bytes(&download->unsent, data.data, data.size);
     }
+    if (was_full) { /* A new buffer for each read would cost a fault for each of its pages. */
+        transfer->session.output = transfer->data;
+        transfer->session.output.size = 0;
+        transfer->data = (struct text){0};
+    }
     text_done(&transfer->data);
     quota_charge(transfer, data.size);
-    transfer_charge(transfer, data.size); /* The stream holds a copy. */
+    transfer_charge(transfer, 2 * data.size); /* The stream holds a copy. */
     if (download->unsent.failed)
         transfer_lacks_memory(transfer);
     else

@@ -54,6 +54,8 @@ check_status 'nor does HEAD' 405 get .groups/work/orders/take -I
 check_equal 'POST takes one record' one "$(post .groups/work/orders/take '')"
 check_equal 'or several' 'two three' "$(post '.groups/work/orders/take?lines=2' '' | xargs)"
 check_status 'a claim is only a stream' '400 keep the stream open' post '.groups/work/orders/claim?lines=1' ''
+check_status 'a transaction is no queue' 400 post .tx ''
+check_status 'nor is ack' 400 post .groups/work/orders/ack ''
 
 # ---- Confluent's route ----
 produce_as() { http "/topics/$2" -H "Content-Type: application/vnd.kafka.$1.v2+json" --data-binary "$3" "${@:4}"; }
@@ -76,6 +78,7 @@ check_same 'offsets are right across batches' told \
     <(get logs/.json/all | jq -sc 'map(select(.key | length > 99)) | sort_by(.key)[] | [.partition, .offset]')
 check 'the answer fits the buffer of Fluent Bit' test "$(produce_as json logs @records -i -A Fluent-Bit | wc -c)" -lt 4000
 check_equal 'whose records are all stored' 40004 "$(count logs/.all)"
+check_equal 'a long listing is whole' 20001 "$(get logs/.keys -H 'Accept: application/json' | jq 'unique | length')"
 
 # ---- ranges ----
 table=large/.parquet/$(get large/.parquet | head -n 1)

@@ -8,6 +8,7 @@ start_http_node topicfs.files.anonymous=true log.retention.check.interval.ms=200
     socket.request.max.bytes=1000000
 cd "$TEST_DIR" || exit 1
 mkdir "$MOUNT"/{t,wide,large}
+put large/.config/segment.bytes 4000000 # A reader keeps its open segment through retention.
 put t/.config/partitions 3
 now=$((EPOCHSECONDS * 1000))
 add() { post "t/.json/$1" "{\"ts\":$((now + $2)),\"payload\":\"$2\"}"; }
@@ -40,6 +41,9 @@ check 'a new partition is followed' wait_for 10 grep -q '^id: .*all.3.4.1.1$' li
 check_equal 'also from an older id' '7 8 9' "$(after "${id[3]}" all 3)"
 check_status 'a range ends' '200 event: end' events t/.follow/.json/0@0:2
 
+put .schemas/wide-value/new '{"schemaType":"JSON","schema":"{}"}'
+put wide/.blob/0 '\0\0\0\0\01{"a":\r\n1}'
+check_status 'a line break in a record does not end its event' '200 "payload":{"a":1}' events wide/.follow/.decoded/0@0:1
 check_status 'events need JSON' '406 .json' events t/.follow/0
 check_status 'an id is for one file' '400 not the id' events "t/.follow/.json/0?after=$single"
 check_status 'and needs events' '400 text/event-stream' get "t/.follow/.json/1?after=$single"
@@ -67,10 +71,13 @@ stall() {
 }
 stall large/.follow/.json/all@start
 overtaken=$socket
+stall large/.follow/.json/0@start
 check_equal 'another reader passes a stalled one' 64000 "$(get large/0 | wc -l)"
 put large/.config/retention.ms 0
 wait_for 20 is_empty large
 check 'which had not read ahead, and is told that it misses records' grep -aq '^event: failure' <&$overtaken
+post large/0 later
+check 'so is the reader of one partition' grep -aq '^data: {"status":410' <&$socket
 put large/.config/retention.ms -1
 yes "$(printf '%01023d' 0)" | head -n 32000 >> "$MOUNT/large/0"
 for _ in {1..20}; do stall large/0; done

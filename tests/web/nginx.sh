@@ -14,6 +14,7 @@ cluster_start "listeners=PLAINTEXT://:$cluster_port,SASL_SSL://:9093" ssl.keysto
 wait_for 60 append_line "$(mount_of 1)/.users/ann/password" secret
 make_placed t 1,2,3 2,3,1 3,1,2
 make_placed gone 2
+start_http_node # A fourth node has no TLS, and tells nginx of a failure in another way.
 
 # Node 1 gets every request while it lives.
 cat > nginx.conf << CONF
@@ -23,6 +24,7 @@ http {
     access_log off;
     upstream nodes { server $cluster_net.1:8082; server $cluster_net.2:8082 backup; server $cluster_net.3:8082 backup; }
     server { listen unix:nginx.socket; location / { proxy_pass https://nodes; } }
+    server { listen unix:plain.socket; location / { proxy_pass $URL; } }
 }
 CONF
 setpriv --pdeathsig KILL nginx -e "$PWD/nginx.log" -c "$PWD/nginx.conf" &
@@ -73,5 +75,14 @@ check_same 'from the start nothing is missing or repeated' <(get t/0; get t/1; g
 check_same 'nor from the end' <(get t/0@10; get t/1@10; get t/2) seen.all
 check_same 'nor in one partition' <(get t/0@5) seen.0@-5
 check_same 'nor in one that had sent nothing' <(get t/2) seen.2
+
+curl_options=(--unix-socket plain.socket -u ann:secret)
+echo secret > "$MOUNT/.users/ann/password"
+put t/ '' && add 0 1 1
+get t/.follow/0@start > plain 2> /dev/null &
+wait_for 10 grep -qs 0-1 plain
+kill_node
+wait $!
+check_equal 'without TLS a kill fails in curl too' 18 $?
 kill $proxy
 finish

@@ -381,6 +381,8 @@ static void read_start(struct read_op *read, const struct feed *feed, struct fus
     read->used = used;
     read->feed.wanted = feed->wanted;
     read->feed.text.is_cold = feed->text.is_cold;
+    if (open_file_follows(feed->file))
+        block_give(read); /* The walk may queue behind those of many other followers. */
     monitor_enter(tree->monitor);
     op_enter(&read->op);
     if (feed->starved)
