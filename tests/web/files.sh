@@ -55,7 +55,7 @@ check_equal 'POST takes one record' one "$(post .groups/work/orders/take '')"
 check_equal 'or several' 'two three' "$(post '.groups/work/orders/take?lines=2' '' | xargs)"
 check_status 'a claim is only a stream' '400 keep the stream open' post '.groups/work/orders/claim?lines=1' ''
 check_status 'a transaction is no queue' 400 post .tx ''
-check_status 'nor is ack' 400 post .groups/work/orders/ack ''
+check_status 'nor is ack' 403 post .groups/work/orders/ack ''
 
 # ---- Confluent's route ----
 produce_as() { http "/topics/$2" -H "Content-Type: application/vnd.kafka.$1.v2+json" --data-binary "$3" "${@:4}"; }
