@@ -75,6 +75,8 @@ check_equal 'the lint takes the changed files' 'lint fs/kinds/acls.c' "$(SINCE=H
 check_not 'a known change has no spare tests' grep -q '^spare' <(SINCE=HEAD^ tests/run.sh --list ci 2> /dev/null)
 check 'an unknown change fills the time, first with what was touched since the release' \
     grep -qE '^spare (cluster|mount|foreign|readme|programs|clients)/' <(tests/run.sh --list ci 2> /dev/null | grep -m 1 '^spare')
+echo >> tests/mount/append.sh # A change in fs/ touches too many tests for one run.
+commit small
 mkdir -p "$XDG_CACHE_HOME/topicfs-tests"
 git rev-parse HEAD HEAD^ > "$XDG_CACHE_HOME/topicfs-tests/passed-commits"
 check_equal 'the change begins at the last earlier commit that passed here' "$(SINCE=HEAD^ chosen ci)" "$(chosen ci)"
