@@ -261,13 +261,19 @@ static struct lane *lane_find(struct verifying *verifying, size_t bytes)
     return NULL;
 }
 
+/* If this is inlined, GCC misses that the waiter leaves the list again, and warns. */
+__attribute__((noinline)) static void waiter_add(struct list *waiters, struct lane_waiter *waiter)
+{
+    list_push(waiters, &waiter->link);
+}
+
 /* The caller completes the lane, which begins at the next await. NULL: the run was given up. */
 static struct lane *lane_start_await(struct procedure *self, struct verifying *verifying,
                                      size_t bytes, const char *key)
 {
     struct lane_waiter waiter = {.procedure = self};
     struct lane *lane = NULL;
-    list_push(&verifying->lane_waiters, &waiter.link);
+    waiter_add(&verifying->lane_waiters, &waiter);
     while (procedure_error(self) == ERROR_NONE && (lane = lane_find(verifying, bytes)) == NULL)
         (void)signal_await(self, PROCEDURE_FOREVER);
     list_remove(&waiter.link);
