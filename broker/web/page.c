@@ -20,6 +20,11 @@ static const struct web_page_file *file_find(const struct http_request *http)
     return NULL;
 }
 
+bool web_page_is_constant(const struct http_request *http)
+{
+    return http->method == HTTP_METHOD_GET && file_find(http) != NULL;
+}
+
 void web_page_serve(struct web_call *call)
 {
     struct http_response *response = call->response;

@@ -5,6 +5,7 @@
 
 #include "base/slice.h"
 
+struct http_request;
 struct web_call;
 
 struct web_page_file {
@@ -15,6 +16,9 @@ struct web_page_file {
 
 /* embed.py makes this list. The last entry has no name. */
 extern const struct web_page_file web_page_files[];
+
+/* Whether the request reads one of these files. They are the same for every caller. */
+bool web_page_is_constant(const struct http_request *http);
 
 /* Ends the call. */
 void web_page_serve(struct web_call *call);

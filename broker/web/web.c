@@ -268,7 +268,22 @@ static struct open_call *call_new(struct web *web, const struct http_request *ht
     return open;
 }
 
-/* False: the response has its refusal. Other sites may link to the page, which holds no data. */
+/* Returns NULL if the request may pass. Other sites may link to the page, which holds no data. */
+static const char *site_refusal(const struct http_request *http)
+{
+    if (!web_is_from_other_site(http) || (http->segment_count == 0 && web_is_navigation(http)))
+        return NULL;
+    if (!slice_is_null(http_request_header(http, "Sec-Fetch-Site")))
+        return "requests from the pages of other sites are refused";
+    /* Browsers omit that header over plain HTTP, so our own page looks foreign behind a proxy that
+     * replaces Host. The page must still load, or nobody would see the remedy. */
+    if (web_page_is_constant(http))
+        return NULL;
+    return "requests from the pages of other sites are refused, and Origin differs from Host. "
+           "A proxy must pass Host on. For nginx, add: proxy_set_header Host $http_host;";
+}
+
+/* False: the response has its refusal. */
 static bool guards_pass(const struct http_request *http, struct http_response *response)
 {
     struct slice coding = http_request_header(http, "Transfer-Encoding");
@@ -278,8 +293,9 @@ static bool guards_pass(const struct http_request *http, struct http_response *r
         http_response_header(response, "Connection", "close");
         return false;
     }
-    if (web_is_from_other_site(http) && (http->segment_count > 0 || !web_is_navigation(http))) {
-        http_response_refuse(response, 403, "requests from the pages of other sites are refused");
+    const char *refusal = site_refusal(http);
+    if (refusal != NULL) {
+        http_response_refuse(response, 403, refusal);
         return false;
     }
     return true;

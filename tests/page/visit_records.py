@@ -115,6 +115,36 @@ def write_records(page: RecordsPage) -> None:
     page.follow("Keys")
     page.send("Look up", key="k")
     page.shows("This key has no value")
+    page.send("Show its history")
+    expect("a deleted key's history", ["null", "two\nlines"], page.values())
+    page.send("Look up", key="never")
+    page.send("Show its history")
+    page.shows("No record with this key")
+
+
+def use_plain_json(page: RecordsPage) -> None:
+    (MOUNT / "plain").mkdir()
+    escaped = json.dumps({"name": 'MÜLLER 😀 "a/b"'}).replace("/", "\\/")
+    nested = json.dumps({"name": escaped})
+    append(MOUNT / "plain/0", escaped, nested, '{"name": "Muller"}')
+    for text in ("Müller", '😀 "a/b"', "M\\u00dc"):
+        page.view("topics/records", name="plain", filter=text)
+        expect(f"the filter finds {text}", [nested, escaped], page.values())
+    (MOUNT / ".schemas/plain-value/new").write_text((MOUNT / "plain/.inferred").read_text())
+    (MOUNT / ".schemas/plain-key/new").write_text('{"type": "string"}\n')
+    append(MOUNT / "plain/.json/0", '{"key": "k", "payload": null}')
+    page.follow("Write")
+    page.send("Write the record", partition="0", key="k", value=escaped)
+    expect("a schema alone changes no format", escaped, (MOUNT / "plain/.keys/k").read_text())
+    page.send("Write the record", valueFormat="schema")
+    append(MOUNT / "plain/.json/0", '{"payload": null}')
+    page.view("topics/write", name="plain")
+    expect("the newest records do", ["Text", "JSON for the schema"], page.texts("[name$=Format] :checked"))
+    page.call("Network.setBlockedURLs", urls=["*all@-*"])
+    page.view("topics/write", name="plain")
+    page.send("Write the record", value=escaped)
+    page.shows("Choose what the value is")
+    page.call("Network.setBlockedURLs", urls=[])
 
 
 def read_odd_records(page: RecordsPage) -> None:
@@ -200,7 +230,8 @@ def main() -> None:
     fill()
     page = RecordsPage(FOLDER, URL)
     try:
-        for step in (read_records, use_keyboard, write_records, read_odd_records, rewind, check_own_conduct, come_from_other_sites):
+        for step in (read_records, use_keyboard, write_records, use_plain_json, read_odd_records, rewind,
+                     check_own_conduct, come_from_other_sites):
             step(page)
     finally:
         page.close()

@@ -50,6 +50,15 @@ for header in 'Origin: http://example.com' 'Origin: null' "Origin: ${URL}0" 'Sec
     check_status "$header reads nothing" '403 other sites' get orders/0 -H "$header" -H 'Sec-Fetch-Dest: document'
     check_status 'and writes nothing, even with a login' '403 other sites' post orders/0 'two\n' -H "$header" -u ann:secret
 done
+proxied=(--http1.0 -H 'Origin: http://example.com:8090' -u ann:secret)
+check_status 'the page loads behind a proxy that replaces Host' '200 import' http /main.js "${proxied[@]}"
+check_status 'but only with a login' 401 http /main.js "${proxied[@]:0:3}"
+check_status 'and not for another site' '403 other sites' http /main.js "${proxied[@]}" -H 'Sec-Fetch-Site: cross-site'
+for path in /user /files /files/main.js /main.js/../files/orders/0; do
+    check_status "$path is no file of the page" '403 other sites' http $path "${proxied[@]}"
+done
+check_status 'a refusal names the remedy' "403 proxy_set_header Host \$http_host" post orders/0 'two\n' "${proxied[@]}"
+check_status 'which works' '200 one' get orders/0 "${proxied[@]}" -H 'Host: example.com:8090'
 check_status 'the own origin passes' '200 one' get orders/0 -H "Origin: $URL"
 check_status 'also that of a proxy' '200 one' get orders/0 -u ann:secret -H 'Origin: https://example.com' -H 'X-Forwarded-Host: example.com'
 

@@ -33,7 +33,9 @@ async function findFile(name, key, signal) {
 }
 
 async function historyOf(name, file, signal) {
-    const lines = await head([name, '.keys', '.history', file], signal);
+    const lines = await head([name, '.keys', '.history', file], signal).catch(nullIfMissing);
+    if (lines === null)
+        return notice('warn', 'No record with this key was found.');
     return element('div',
         element('p.dim', counted(lines.length, 'record'), lines.length > SHOWN_MAX ? `. These are the last ${SHOWN_MAX}.` : '.'),
         recordTable(element('div', lines.slice(-SHOWN_MAX).reverse().map(line => rowOf(line)))));
@@ -55,12 +57,13 @@ export async function keys(main, {name, key, file}, signal) {
     file ??= await findFile(name, key, signal);
     const line = file && await latest(name, file, signal);
     if (line) {
-        main.append(recordTable(element('div', rowOf(line, true))),
-            form([element('button', 'Show its history')], () => historyOf(name, file, signal)));
+        main.append(recordTable(element('div', rowOf(line, true))));
     } else {
         await list([name], signal); // A missing topic gives the same status as a missing key.
         main.append(notice('warn', 'This key has no value.'),
-            element('p.dim', 'Keys are compared byte for byte. If they have a schema, ',
+            element('p.dim', file ? 'Keys are compared byte for byte. If they have a schema, ' : 'For the history of such a long key, ',
                 link('search the decoded records', 'topics/records', {name, filter: key ?? ''}), '.'));
     }
+    if (file)
+        main.append(form([element('button', 'Show its history')], () => historyOf(name, file, signal)));
 }

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // A line of .decoded, and its row on the page.
-import {indented, membersOf} from './json.js';
+import {indented, membersOf, unescaped} from './json.js';
 import {badge, button, element, number, time} from './view.js';
 
 const SUMMARY_LENGTH = 300, DETAIL_LENGTH = 100000;
+const ESCAPE_LEVELS = 3; // A string in JSON often holds JSON again.
 
 // `name` is key or payload.
 function partOf(members, name) {
@@ -26,9 +27,15 @@ export function recordOf(line) {
     };
 }
 
-// Gives a test of whether a line's key, value or headers have the text, in any case.
+function contains(text, wanted, levels = ESCAPE_LEVELS) {
+    if (text.toLowerCase().includes(wanted))
+        return true;
+    return levels > 0 && text.includes('\\') && contains(unescaped(text), wanted, levels - 1);
+}
+
+// Gives a test of whether a line's key, value or headers have the text, in any case, escaped or not.
 export function filterOf(text) {
-    const wanted = text.toLowerCase(), has = part => part.text.toLowerCase().includes(wanted);
+    const wanted = text.toLowerCase(), has = part => contains(part.text, wanted);
     return line => {
         if (wanted === '')
             return true;

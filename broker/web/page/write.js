@@ -1,16 +1,40 @@
 // SPDX-License-Identifier: Apache-2.0
 // Writes one record, as a line of .decoded.
-import {change, nullIfMissing, read} from './files.js';
+import {change, nullIfMissing, read, readLines} from './files.js';
 import {oneLine} from './json.js';
+import {recordOf} from './record.js';
 import {partitionsOf} from './records.js';
 import {element, field, form, input, link, notice, partitionField, select, submit} from './view.js';
 
-async function formatsOf(subject, signal) {
-    const schema = await read(['.schemas', subject, 'latest'], signal).catch(nullIfMissing);
-    return [...schema === null ? [] : [['schema', 'JSON for the schema']], ['text', 'Text']];
+const SAMPLE_RECORDS = 20, SAMPLE_MS = 10000;
+const SCHEMA = ['schema', 'JSON for the schema'], TEXT = ['text', 'Text'], TOMBSTONE = ['null', 'Null (a tombstone)'];
+
+const hasSchema = async (subject, signal) => await read(['.schemas', subject, 'latest'], signal).catch(nullIfMissing) !== null;
+
+// A null has no format, and bytes that could not be decoded may have any.
+const showsFormat = (record, part) => record[part].mark !== 'null' && !(record[part].mark === 'base64' && record.problem);
+
+// A schema may only describe plain JSON, whose readers would fail on a schema's id. So the newest records decide.
+async function usualFormats(name) {
+    const usual = {key: 'schema', value: 'schema'};
+    try {
+        for await (const lines of readLines([name, '.decoded', `all@-${SAMPLE_RECORDS}`], AbortSignal.timeout(SAMPLE_MS))) {
+            for (const record of lines.map(recordOf)) {
+                for (const part of ['key', 'value'].filter(each => showsFormat(record, each)))
+                    usual[part] = record[part].schema > 0 ? 'schema' : 'text';
+            }
+        }
+    } catch (error) {
+        return {error}; // A user may have the right to write but not to read.
+    }
+    return usual;
 }
 
+const formatsWithSchema = usual => [...usual.error ? [['', 'Choose…']] : [], SCHEMA, TEXT];
+
 function memberOf(name, format, text) {
+    if (format === '')
+        throw new Error(`Choose what the ${name === 'key' ? 'key' : 'value'} is.`);
     if (format === 'null')
         return `"${name}":null`;
     return format === 'schema' ? `"${name}":${oneLine(text)}` : `"${name}_schema_id":0,"${name}":${JSON.stringify(text)}`;
@@ -26,13 +50,16 @@ function headersOf(text) {
 }
 
 export async function write(main, {name}, signal) {
-    const [partitions, keyFormats, valueFormats] = await Promise.all(
-        [partitionsOf(name, signal), formatsOf(`${name}-key`, signal), formatsOf(`${name}-value`, signal)]);
+    const [partitions, keyHasSchema, valueHasSchema] = await Promise.all(
+        [partitionsOf(name, signal), hasSchema(`${name}-key`, signal), hasSchema(`${name}-value`, signal)]);
+    const usual = keyHasSchema || valueHasSchema ? await usualFormats(name) : {};
+    if (usual.error)
+        main.append(notice('warn', 'Choose the format yourself, because the newest records could not be read: ', usual.error.message));
     main.append(form([
         partitionField(partitions, 'By the key'),
         field('Key', input('key', '', {placeholder: 'None'}), 'grow'),
-        keyFormats.length > 1 && field('The key is', select('keyFormat', keyFormats)),
-        field('The value is', select('valueFormat', [...valueFormats, ['null', 'Null (a tombstone)']])),
+        keyHasSchema && field('The key is', select('keyFormat', formatsWithSchema(usual), usual.key)),
+        field('The value is', select('valueFormat', [...valueHasSchema ? formatsWithSchema(usual) : [TEXT], TOMBSTONE], usual.value)),
         field('Value', element('textarea', {name: 'value', rows: 8, spellcheck: false}), 'whole'),
         field('Headers, one a line', element('textarea', {name: 'headers', rows: 2, spellcheck: false, placeholder: 'name: value'}), 'whole'),
         submit('Write the record'),
