@@ -420,9 +420,12 @@ void client_consumer_supply(struct client_consumer *consumer,
 /* The offset `next` is out of range. False: the consumer has failed. */
 static bool move_to_start(struct client_consumer *consumer)
 {
+    bool is_start = consumer->next < 0 || (consumer->next == 0 && !consumer->fails_at_zero);
+    bool must_stay = consumer->fails_below_start && !is_start;
+    consumer->is_overtaken = must_stay && consumer->next < consumer->fetch.log_start;
     if (consumer->next >= consumer->fetch.log_start && consumer->fails_behind_end)
         consumer->error = ERROR_STALE;
-    else if (consumer->next > 0 && consumer->fails_below_start)
+    else if (must_stay)
         consumer->error = ERROR_STORAGE;
     else
         consumer->next = consumer->fetch.log_start;

@@ -63,6 +63,7 @@ struct client_consumer {
     /* Without these it goes on at the log's start when `next` is out of range. */
     bool fails_below_start; /* With STORAGE: the next record was deleted. */
     bool fails_behind_end;  /* With STALE: the log was cut, and its records would come again. */
+    bool fails_at_zero;     /* Without it, fails_below_start takes offset 0 for the log's start. */
     int64_t next;           /* The offset to fetch from; -1: the log's start. */
     int64_t end;            /* Records from this offset on are not wanted; INT64_MAX: all are. */
     int32_t fetch_bytes;    /* The size of one Fetch. */
@@ -86,6 +87,7 @@ struct client_consumer {
     enum error error;       /* Final. STALE: the topic was deleted, or its log was cut. */
     int64_t cut_offset;     /* With STALE: the log has lost its records from here on. Else -1. */
     uint64_t fetched_bytes; /* From other brokers. The owner may use it unless it is busy. */
+    bool is_overtaken;      /* The error comes from fails_below_start. */
     bool is_held;           /* It fetches nothing until the owner clears this. */
     struct client_damage damage; /* Explains `error`, if the records are damaged. */
 

@@ -253,6 +253,19 @@ static void download_end(struct transfer *transfer)
         transfer_answer(transfer, 200);
 }
 
+static void ack_call(struct session *session)
+{
+    const struct file_io io = {.bytes = slice_of("ack\n"), .waits = true};
+    session->file->ops->write(session->tree, session_as_request(session), session->file, &io);
+}
+
+/* The answer ends only after the commit, so the client's next request gets the next record. */
+static void last_record_ack(struct transfer *transfer)
+{
+    transfer->then = download_end;
+    session_compute(&transfer->session, ack_call);
+}
+
 /* Returns the part of a read that `lines` allows. A read of a queue has one record, which must not
  * be cut at a newline in its value. */
 static struct slice lines_take(struct transfer *transfer, struct slice data)
@@ -344,7 +357,9 @@ static void download_go_on(struct transfer *transfer)
     download->awaits_room = download->is_full;
     if (download->is_full)
         return;
-    if (download->lines_left == 0 || download->bytes_left == 0)
+    if (download->lines_left == 0 && download->acks_last)
+        last_record_ack(transfer);
+    else if (download->lines_left == 0 || download->bytes_left == 0)
         download_end(transfer);
     else
         transfer_delay(transfer, download->owed_ms, read_begin);
@@ -446,6 +461,7 @@ bool download_queue(struct transfer *transfer)
         return transfer_reject(transfer, 400,
                                "a claim ends with its request: leave out lines, and keep the "
                                "stream open until the work is done");
+    transfer->download.acks_last = prefix_take(&name, "next");
     transfer->session.action = FILES_OPEN;
     transfer->then = file_opened;
     return true;
@@ -481,6 +497,8 @@ static bool path_found(struct transfer *transfer)
 
 void download_begin(struct transfer *transfer)
 {
+    static const struct next_offsets as_named = {0};
+    transfer->session.offsets = &as_named; /* A plain follower must miss no record either. */
     transfer->found = path_found;
     transfer_act(transfer, FILES_OPEN, file_opened);
 }

@@ -25,6 +25,7 @@ struct download {
     struct text unsent;             /* Names and lines that are not formatted yet, */
     size_t unsent_at;               /* from here on. */
     bool has_names;
+    bool acks_last;    /* `next` settles a record at the following read, and the last has none. */
     bool is_streaming; /* Before that the answer is gathered in the response. */
     bool is_full, awaits_room;
 };

@@ -44,6 +44,9 @@ check_equal 'HTML stays text' 'text/plain; charset=utf-8' "$(get orders/0@3:4 -o
 check 'a large body is stored' get large/0 --data-binary @lines
 check_same 'and read' lines <(get large/0)
 check_status 'a transaction needs its commit' '400 commit' post .tx '{"topic":"again","payload":"never"}\n'
+record='{"topic":"again","payload":"once"}'
+check_status 'its failure names an earlier commit' '400 1 earlier transaction is committed' post .tx "$record\ncommit\n$record\n"
+check_status 'so does a wrong line' '400 2 earlier transactions are' post .tx "$record\ncommit\n$record\nabort\n$record\ncommit\nwrong\n"
 put .schemas/again-value/new '"long"'
 check_status 'a line is checked against its schema' '400 line 2' post again/.decoded/0 '{"payload":1}\n{"payload":"x"}'
 check 'a right one waits for it' post again/.decoded/0 '{"payload":7}'
@@ -53,6 +56,12 @@ for name in next take claim.json; do check_status "GET does not read $name" '405
 check_status 'nor does HEAD' 405 get .groups/work/orders/take -I
 check_equal 'POST takes one record' one "$(post .groups/work/orders/take '')"
 check_equal 'or several' 'two three' "$(post '.groups/work/orders/take?lines=2' '' | xargs)"
+for type in classic share; do
+    put .groups/$type/ ''
+    [ $type = classic ] || put .groups/$type/.type $type
+    check_equal "next settles its last record in a $type group" 'one two three <b>' \
+        "$(for lines in 1 2 1; do post ".groups/$type/orders/next?lines=$lines" ''; done | xargs)"
+done
 check_status 'a claim is only a stream' '400 keep the stream open' post '.groups/work/orders/claim?lines=1' ''
 check_status 'a transaction is no queue' 400 post .tx ''
 check_status 'nor is ack' 403 post .groups/work/orders/ack ''

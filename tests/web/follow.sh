@@ -53,7 +53,6 @@ put wide/.config/partitions 201
 check_status 'a wide topic is followed by partition' '400 200 partitions' events wide/.follow/.json/all
 check 'a silent stream gets comments' wait_for 15 grep -qx : live.1
 
-is_empty() { [ -z "$(get "$1/.all?lines=1")" ]; }
 put t/.config/retention.ms 0
 wait_for 20 is_empty t
 check_status 'an id that retention has passed is refused' '410 retention' events "t/.follow/.json/all?after=${id[0]}"

@@ -10,10 +10,11 @@ cluster_open 3
 cd "$TEST_DIR" || exit 1
 (umask 077 && openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=node -keyout - > node.pem 2> /dev/null)
 cluster_start "listeners=PLAINTEXT://:$cluster_port,SASL_SSL://:9093" ssl.keystore.type=PEM "ssl.keystore.location=$PWD/node.pem" \
-    topicfs.files.listener=SASL_SSL://:8082
+    topicfs.files.listener=SASL_SSL://:8082 log.retention.check.interval.ms=200
 wait_for 60 append_line "$(mount_of 1)/.users/ann/password" secret
 make_placed t 1,2,3 2,3,1 3,1,2
 make_placed gone 2
+make_placed brief 2
 start_http_node # A fourth node has no TLS, and tells nginx of a failure in another way.
 
 # Node 1 gets every request while it lives.
@@ -31,6 +32,13 @@ setpriv --pdeathsig KILL nginx -e "$PWD/nginx.log" -c "$PWD/nginx.conf" &
 proxy=$!
 wait_for 10 test -S nginx.socket
 URL=http://localhost curl_options=(--unix-socket nginx.socket -u ann:secret)
+
+yes "$(printf '%09999d' 0)" | head -n 3200 >> "$(mount_of 2)/brief/0"
+hold brief curl -sk --noproxy '*' -u ann:secret "https://$cluster_net.1:8082/files/brief/0"
+put brief/.config/retention.ms 0
+wait_for 20 is_empty brief
+check_not 'retention fails a read at a node without a replica' resume brief
+check_status 'which says why' '200 retention or a deletion' get .errors
 
 seq 100000 > lines
 check 'a body is stored at another node' get gone/0 --data-binary @lines

@@ -29,3 +29,18 @@ check_status() {
 whole_events() { awk '{ held = held $0 "\n" } /^$/ { printf "%s", held; held = "" }'; }
 ids() { whole_events | sed -n 's/^id: //p'; }
 payloads() { whole_events | sed -n 's/^data: //p' | jq -r '.payload // empty'; }
+
+# hold NAME COMMAND...: the command's output stalls behind its first byte. `resume NAME` reads the rest into NAME.out,
+# and has the command's status.
+declare -A held_pipes held_pids
+hold() {
+    local pipe
+    mkfifo "$1.pipe"
+    "${@:2}" > "$1.pipe" 2> "$1.err" &
+    held_pids[$1]=$!
+    exec {pipe}< "$1.pipe"
+    held_pipes[$1]=$pipe
+    head -c 1 <&$pipe > "$1.out"
+}
+resume() { cat <&"${held_pipes[$1]}" >> "$1.out" && wait "${held_pids[$1]}"; }
+is_empty() { get "$1/.all?lines=1" > "$TEST_DIR/first" && [ ! -s "$TEST_DIR/first" ]; }

@@ -325,7 +325,8 @@ static void open_ranged(struct node_op *op)
     enum error error;
     struct open_file *file = op->file;
     struct range *range = range_new(op, file->inode, &error);
-    all_file_of(file)->must_miss_nothing = op->offsets != NULL;
+    all_file_of(file)->must_miss_nothing = reader_must_miss_nothing(
+        op, file->inode->class->follows && range != NULL && !range->has_end);
     if (range != NULL && op->offsets != NULL && op->offsets->count > 0 &&
         (error = range_resume(op, range)) != ERROR_NONE) {
         memory_free(range);

@@ -14,7 +14,7 @@ extern const struct file_ops blob_file_ops; /* blob_file.c */
 struct all_file {
     struct appender appender;
     struct all_reader *all_reader; /* NULL: it is not read. */
-    bool must_miss_nothing;        /* See node_op.offsets. */
+    bool must_miss_nothing;        /* See reader_must_miss_nothing. */
 };
 
 static inline struct all_file *all_file_of(const struct open_file *file)

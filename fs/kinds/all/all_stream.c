@@ -206,6 +206,10 @@ static void consumer_arrived(struct client_consumer *consumer)
     if (client_error_is_damage(consumer->error))
         stream->owner->reason = reason_of_damage(stream->tree, &consumer->topic_id,
                                                  &consumer->damage, stream->owner->text);
+    if (consumer->is_overtaken && stream->owner->fails_below_start) {
+        stream->error = ERROR_STALE;
+        stream->owner->reason = OVERTAKEN_REASON;
+    }
     if (consumer->cut_offset >= 0)
         stream->owner->reason = reason_of_cut(stream->inode, consumer->partition,
                                               consumer->cut_offset, stream->owner->text);
@@ -367,6 +371,7 @@ static struct client_consumer *consumer_new(struct all_stream *stream, uint32_t 
     consumer->checks_place = true;
     consumer->fails_below_start =
         stream->tree->options.fails_below_start || stream->owner->fails_below_start;
+    consumer->fails_at_zero = stream->owner->fails_below_start;
     consumer->fails_behind_end = !tree_can(stream->tree)->tells_setbacks;
     consumer->write_line = format == NULL ? NULL : format->write;
     consumer->try_line = format_is_decoded(format) ? line_decode : NULL;

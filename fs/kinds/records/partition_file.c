@@ -148,6 +148,11 @@ enum error partition_file_extent(struct tree *tree, struct inode *inode, uint64_
     return ERROR_NONE;
 }
 
+bool reader_must_miss_nothing(const struct node_op *op, bool follows)
+{
+    return op->offsets != NULL || (op->op.tree->guard.visitors != NULL && !follows);
+}
+
 void partition_file_connect(struct tree *tree, struct open_file *file)
 {
     source_cursor_open(&partition_file_of(file)->cursor, source_of(tree, file->inode),

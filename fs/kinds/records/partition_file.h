@@ -22,6 +22,7 @@ struct partition_file {
     struct polled *polled; /* See poll.h. NULL: it was not polled. */
     struct source_cursor cursor;
     struct holder holder;
+    bool must_miss_nothing; /* See reader_must_miss_nothing. */
     bool has_met_end;       /* Noted only where followers wait through watches. */
     int64_t read_to_offset; /* With has_met_end: no record before it is left to read. */
 
@@ -46,6 +47,10 @@ static inline bool open_file_follows(const struct open_file *file)
 {
     return file->inode->class->follows && partition_file_of(file)->limit_offset == INT64_MAX;
 }
+
+/* Whether the file that the op opens fails when its next record was deleted. Readers on a mount,
+ * and followers of `topicfs files`, go on at the log's start instead. */
+bool reader_must_miss_nothing(const struct node_op *op, bool follows);
 
 /* Opens a new file's cursor. Inside the monitor. */
 void partition_file_connect(struct tree *tree, struct open_file *file);

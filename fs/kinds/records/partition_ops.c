@@ -118,6 +118,8 @@ static void open_looked(struct node_op *op)
         error = partition_file_open(tree, file);
     if (error == ERROR_NONE)
         error = partition_file_extent(tree, inode, &end);
+    partition_file_of(file)->must_miss_nothing =
+        reader_must_miss_nothing(op, open_file_follows(file));
     if (error == ERROR_NONE && op->offsets != NULL && op->offsets->count > 0) {
         const struct partition_offsets log = inode_extent(tree, inode).offsets;
         error = view_offset_check(op, inode->index, op->offsets->next[0], log.log_start_offset,

@@ -6,10 +6,29 @@
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/growth.h"
 #include "fs/kinds/records/read_op.h"
+#include "fs/kinds/records/reason.h"
 #include "handle/broker.h"
 
 #include <stdio.h>
 #include <time.h>
+
+bool feed_needs_wanted(const struct feed *feed)
+{
+    bool has_begun = feed->wanted.text != feed->text.base || open_file_follows(feed->file);
+    return partition_file_of(feed->file)->must_miss_nothing && has_begun &&
+           feed->wanted.anchor.offset < feed->text.limit_offset;
+}
+
+/* Compaction can move a reader to the start of the text too, but it leaves the start offset. */
+static bool is_overtaken(const struct feed *feed)
+{
+    if (!feed->batches.below_start || !feed_needs_wanted(feed))
+        return false;
+    monitor_enter(feed->tree->monitor);
+    int64_t start = inode_extent(feed->tree, feed->file->inode).offsets.log_start_offset;
+    monitor_leave(feed->tree->monitor);
+    return feed->wanted.anchor.offset < start;
+}
 
 static enum error feed_locate(struct text_source *text, const struct source_point *at,
                               struct source_batches *ret_batches)
@@ -24,6 +43,11 @@ static enum error feed_locate(struct text_source *text, const struct source_poin
     feed->has_batches = false;
     feed->wanted = *at;
     feed->starved = error == ERROR_PENDING && !text->is_cold;
+    feed->is_overtaken = error == ERROR_NONE && is_overtaken(feed);
+    if (feed->is_overtaken) {
+        batch_window_close(&feed->batches.window);
+        return ERROR_STALE;
+    }
     *ret_batches = feed->batches;
     feed->batches.window = (struct batch_window){0};
     return feed->starved ? ERROR_LEADER_NOT_AVAILABLE : error;
@@ -247,6 +271,7 @@ void partition_file_read(struct tree *tree, struct fuse_req *request, struct ope
         reply_refusal(tree, request, file->inode, "read", NULL, ERROR_STORAGE,
                       "a batch on the disk is damaged; the records before it can be read");
     } else {
-        reply_refusal(tree, request, file->inode, "read", NULL, error, NULL);
+        reply_refusal(tree, request, file->inode, "read", NULL, error,
+                      feed.is_overtaken ? OVERTAKEN_REASON : NULL);
     }
 }

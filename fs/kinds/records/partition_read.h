@@ -26,7 +26,11 @@ struct feed {
     struct source_batches
         batches;            /* For `wanted`. Their numbers stay when the reader takes them. */
     bool has_awaited_marks; /* See marks_file_load. */
+    bool is_overtaken;      /* The read fails with STALE, because its next record was deleted. */
 };
+
+/* Whether the read has to fail if the record at `wanted` was deleted. */
+bool feed_needs_wanted(const struct feed *feed);
 
 void feed_init(struct feed *feed, struct tree *tree, struct open_file *file);
 

@@ -129,6 +129,11 @@ static void source_answered(struct source_read *source)
     read->feed.has_batches = read->has_asked = true;
     if (read->count != NULL && read->count->budget != NULL)
         read->count->budget->bytes += source->batches.window.slice.size;
+    if (source->has_skipped && feed_needs_wanted(&read->feed)) {
+        source_read_end(source);
+        read_fail(read, ERROR_STALE, OVERTAKEN_REASON);
+        return;
+    }
     if (!source->has_skipped || !read->op.tree->options.fails_below_start || read->count != NULL ||
         read->position + read->used == 0) {
         read_walk(read);
@@ -274,7 +279,9 @@ static void read_go_on(struct read_op *read)
     read_memory_count(read->op.tree, read->file, is_at_end);
     if (client_error_is_damage(read->error))
         source_read_blame(&read->source, feed->text.failed_offset);
-    if (more && is_overgrown(read))
+    if (feed->is_overtaken)
+        read_fail(read, ERROR_STALE, OVERTAKEN_REASON);
+    else if (more && is_overgrown(read))
         read_end(read, ERROR_TOO_LARGE);
     else if (more && feed->text.schemas.wanted_count > 0)
         schemas_fetch(read);

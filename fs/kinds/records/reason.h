@@ -6,6 +6,10 @@
 
 #include "fs/sources/failures.h"
 
+#define OVERTAKEN_REASON                                                                           \
+    "retention or a deletion removed records before they were read, so the result is incomplete: " \
+    "read the file again"
+
 /* NULL: the error's own text says it all. Returns `out` else. */
 const char *reason_of(struct tree *tree, const struct inode *inode, enum error error,
                       char out[REASON_BYTES]);

@@ -131,12 +131,14 @@ static void tx_fsync(struct tree *tree, struct fuse_req *request, struct open_fi
 static void tx_conclude(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
     struct tx *tx = *tx_at(file);
+    char whole[REASON_BYTES];
     monitor_enter(tree->monitor);
     bool is_unfinished = tx_is_unfinished(tx) || tx->broken != ERROR_NONE;
+    const char *reason =
+        tx_reason_with_commits(tx, ERROR_INVALID_REQUEST, unfinished_reason(tx), whole);
     monitor_leave(tree->monitor);
     if (is_unfinished && !tx_awaits_newline(tx))
-        reply_refusal(tree, request, file->inode, "close", NULL, ERROR_INVALID_REQUEST,
-                      unfinished_reason(tx));
+        reply_refusal(tree, request, file->inode, "close", NULL, ERROR_INVALID_REQUEST, reason);
     else
         tx_fsync(tree, request, file);
 }

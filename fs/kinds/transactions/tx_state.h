@@ -44,6 +44,7 @@ struct tx {
     bool is_cutting_again;     /* The first write's steps are not to be looked at. */
     bool is_paused;            /* The first step waits for the last line of a closed file. */
     struct timer pause;
+    uint64_t commit_count; /* Empty transactions are not counted. */
     bool is_closing;
     bool is_used;            /* Something may have been sent with its transactional id. */
     bool has_late_line;      /* The last line is carried out after the last close(2). */
@@ -87,6 +88,11 @@ bool tx_number_is_taken(const struct tree *tree, uint64_t number);
 void tx_end(struct tx *tx);
 /* Aborts what is open; writes wait for that. */
 void tx_abort(struct tx *tx);
+
+/* A client of the door gets one result for all its lines, so a failure has to name the earlier
+ * commits. Returns `reason` or `out`. */
+const char *tx_reason_with_commits(const struct tx *tx, enum error error, const char *reason,
+                                   char out[REASON_BYTES]);
 
 /* A write without steps; `request` may be NULL. NULL: out of memory. Any thread. */
 struct write_op *write_op_new(struct tx *tx, struct fuse_req *request, const char *verb,

@@ -76,10 +76,24 @@ void tx_abort(struct tx *tx)
     client_transaction_abort(&tx->producer, tx->tree->options.write_timeout_ms);
 }
 
+const char *tx_reason_with_commits(const struct tx *tx, enum error error, const char *reason,
+                                   char out[REASON_BYTES])
+{
+    if (tx->commit_count == 0 || tx->tree->guard.visitors == NULL)
+        return reason;
+    (void)snprintf(out, REASON_BYTES,
+                   "%llu earlier %s committed, and must not be sent again; after that: %s",
+                   (unsigned long long)tx->commit_count,
+                   tx->commit_count == 1 ? "transaction is" : "transactions are",
+                   reason != NULL ? reason : error_text(error));
+    return out;
+}
+
 /* The first write failed, and its transaction with it. */
 static void fail(struct tx *tx, enum error error, const char *reason)
 {
     struct write_op *write = first_write(tx);
+    char whole[REASON_BYTES];
     bool is_in_doubt = tx->last.outcome == KEPT_TX_COMMITTING && tx->producer.is_in_doubt;
     /* The kernel turns the failure of a later piece into a short count. The writer then repeats
      * that piece, which must not be committed as a transaction of its own. */
@@ -89,7 +103,8 @@ static void fail(struct tx *tx, enum error error, const char *reason)
     tx->has_late_line = tx->has_late_line && write->op.fuse != NULL;
     atomic_store(&tx->drops_line, true);
     result_note(tx, is_in_doubt ? KEPT_TX_IN_DOUBT : KEPT_TX_FAILED);
-    write_end(tx, error, is_in_doubt ? TX_DOUBT_REASON : reason);
+    write_end(tx, error,
+              tx_reason_with_commits(tx, error, is_in_doubt ? TX_DOUBT_REASON : reason, whole));
     if (tx->reader != NULL)
         worker_go_back(tx->reader);
     if (must_abort(tx))
@@ -193,6 +208,8 @@ static bool is_refused_by_queue(const struct tx *tx, enum error error)
 static void step_done(struct client_transaction *producer, enum error error)
 {
     struct tx *tx = container_of(producer, struct tx, producer);
+    if (error == ERROR_NONE && producer->call == TRANSACTION_COMMIT)
+        tx->commit_count++;
     if (tx->is_aborting)
         tx->is_aborting = false;
     else if (is_refused_by_queue(tx, error))

@@ -1,0 +1,44 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A read that loses records to retention fails and says why. Compaction and a start below the log's are no failure.
+. "$(dirname "$0")/../harness.sh"
+. "$source_root/tests/web/requests.bash"
+
+start_http_node topicfs.files.anonymous=true log.retention.check.interval.ms=200 log.cleaner.backoff.ms=200 \
+    log.segment.bytes=2000000 # A reader keeps its open segment.
+cd "$TEST_DIR" || exit 1
+files() { "$TOPICFS" files -b "$BOOTSTRAP" "$@"; }
+fill() { yes "$(printf 'key\t%09999d' 0)" | head -n 3200 >> "$MOUNT/$1/.kv/0"; }
+mkdir "$MOUNT"/{t,keyed}
+
+fill t
+paths=(0 .json/0 .raw/0 0@0:3200 .all .follow/0@start .follow/all@start)
+for i in "${!paths[@]}"; do hold "http$i" get "t/${paths[i]}"; done
+for name in 0 .all; do hold "command$name" files cat t/$name; done
+hold mount cat "$MOUNT/t/0"
+hold follower timeout $((60 * ${PATIENCE:-1})) "$TOPICFS" files -b "$BOOTSTRAP" cat t/.follow/0@start
+put t/.config/retention.ms 0
+wait_for 20 is_empty t
+for name in 0 .all; do
+    check_not "topicfs files cat $name does not end early with success" resume "command$name"
+    check 'and says why' grep -q 'retention or a deletion' "command$name.err"
+done
+put t/.config/retention.ms -1
+post t/0 later
+for i in "${!paths[@]}"; do
+    check_not "GET ${paths[i]} fails" resume "http$i"
+    check_not 'before the gap' grep -aq later "http$i.out"
+    check 'with the reason in .errors' grep -q "t/${paths[i]}.*retention or a deletion" <(get .errors)
+done
+check 'a reader on the mount goes on' resume mount
+check 'so does a follower of topicfs files' grep -qx later <&"${held_pipes[follower]}"
+for name in 0 0@0 0@0:9999 .all .follow/0@0; do check_equal "$name begins at the new start" later "$(get "t/$name?lines=1")"; done
+
+fill keyed
+for name in 0 .all; do hold "keyed$name" get keyed/$name; done
+put keyed/.config/cleanup.policy compact
+is_compacted() { [ "$(get 'keyed/.json/0?lines=1' | jq .offset)" -gt 2800 ]; }
+check 'compaction passes two readers' wait_for 30 is_compacted
+for name in 0 .all; do check "and the one of $name goes on" resume "keyed$name"; done
+stop_node
+finish
