@@ -119,7 +119,7 @@ static struct coroutine *stack_map(void)
         (void)munmap(mapping, MAPPING_BYTES);
         return NULL;
     }
-    struct coroutine *coroutine = (struct coroutine *)(void *)(mapping + MAPPING_BYTES) - 1;
+    struct coroutine *coroutine = (struct coroutine *)(mapping + MAPPING_BYTES) - 1;
     context_make(&coroutine->own, mapping + GUARD_BYTES, COROUTINE_STACK_BYTES - sizeof *coroutine);
     return coroutine;
 }

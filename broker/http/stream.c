@@ -74,6 +74,7 @@ void http_unframed_end(struct http_connection *connection, bool is_whole)
     if (!is_whole) {
         /* This resets it now. evhttp would shut the socket down in good order before its close. */
         const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
+        /* NOLINTNEXTLINE(bugprone-unused-return-value): the connection is closed in any case. */
         (void)connect(bufferevent_getfd(socket_of(connection)), &nowhere, sizeof nowhere);
         return;
     }

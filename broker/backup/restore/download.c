@@ -236,6 +236,7 @@ static bool wave_join(struct restore_wave *wave, size_t *capacity, struct copy *
             copy->bytes_done += extents[i].extent.size;
             continue;
         }
+        ASSERT(wave->items != NULL);
         wave->items[wave->count++] = (struct wave_item){order, copy, &extents[i]};
         copy->planned++;
     }

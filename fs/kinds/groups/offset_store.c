@@ -3,6 +3,7 @@
  * after each of them is known to be in its partition.
  *
  *   the text --> committed so far (+N, -N) --> the leaders: start, end, time --> commit */
+#include "base/assertion.h"
 #include "fs/formats/selector.h"
 #include "fs/kinds/groups/group_files.h"
 #include "fs/kinds/records/leader_stats.h"
@@ -113,6 +114,7 @@ static enum error offset_resolve(const struct node_op *op, const struct selector
                                  const struct text_stat_response_partition_answer *stat,
                                  int64_t *offset_now)
 {
+    ASSERT(stat != NULL);
     int64_t start = stat->log_start_offset, end = stat->high_watermark;
     int64_t offset = tree_end_offset(op->op.tree, end, stat->last_stable_offset);
     int64_t committed = *offset_now < 0 ? start : *offset_now;
