@@ -64,6 +64,7 @@ def test_recipes(table: dict[str, set[str]]) -> None:
         if kind in ("value", "transaction", "ack"):
             tried.add("conclude")  # Only `topicfs files` calls it: tests/mount/door.sh.
         tried.add("held_bytes")  # The same: tests/mount/door_memory.sh.
+        tried |= {"first_offsets", "log_start"}  # Only events over HTTP use them: tests/web/follow.sh.
         if kind in ("partition", "all"):
             tried.add("write_refused")  # It needs a rule that changes within a line: tests/fs/guard_test.c.
         if kind == "key":
