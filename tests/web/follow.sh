@@ -75,7 +75,6 @@ check_equal 'another reader passes a stalled one' 64000 "$(get large/0 | wc -l)"
 put large/.config/retention.ms 0
 wait_for 20 is_empty large
 check 'which had not read ahead, and is told that it misses records' grep -aq '^event: failure' <&$overtaken
-post large/0 later
 check 'so is the reader of one partition' grep -aq '^data: {"status":410' <&$socket
 put large/.config/retention.ms -1
 yes "$(printf '%01023d' 0)" | head -n 32000 >> "$MOUNT/large/0"
