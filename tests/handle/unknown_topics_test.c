@@ -13,19 +13,20 @@
 
 #include <cmocka.h>
 
-struct naming {
+struct named_request {
     struct exchange exchange;
     void *body;
 };
 
-static void *begin(struct broker_fixture *f, struct naming *naming, int16_t key, int16_t version)
+static void *begin(struct broker_fixture *f, struct named_request *naming, int16_t key,
+                   int16_t version)
 {
     naming->body = exchange_begin(f, &naming->exchange, key, version);
     naming->exchange.request.body = naming->body;
     return naming->body;
 }
 
-static void assert_unknown(struct naming *naming, bool expected)
+static void assert_unknown(struct named_request *naming, bool expected)
 {
     assert_int_equal(unknown_topics_named(&naming->exchange.request), expected);
     naming->exchange.request.body = NULL;
@@ -38,7 +39,7 @@ static void records_are_of_partitions(void **state)
 {
     struct broker_fixture *f = *state;
     struct uuid id = fixture_topic(f, "orders", 2)->id;
-    struct naming naming;
+    struct named_request naming;
     for (int32_t index = 1; index <= 2; index++) {
         struct produce_request *produce = begin(f, &naming, API_PRODUCE, 13);
         struct produce_request_partition_produce_data data = {.index = index};
@@ -67,7 +68,7 @@ static void records_are_of_partitions(void **state)
 static void others_are_of_topics(void **state)
 {
     struct broker_fixture *f = *state;
-    struct naming naming;
+    struct named_request naming;
     static const char *const names[] = {"orders", "gone"};
     (void)fixture_topic(f, "orders", 1);
     for (int i = 0; i < 2; i++) {

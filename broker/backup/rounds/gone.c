@@ -12,7 +12,7 @@
 
 enum { GONE_MAX = 100000 };
 
-struct naming {
+struct live_walk {
     const struct catalog *catalog;
     const struct checkpoint *base;
     struct checkpoint *next;
@@ -34,7 +34,7 @@ static const struct checkpoint_gone *live_find(const struct checkpoint *checkpoi
 
 static bool live_add(void *context, const struct catalog_topic *topic)
 {
-    struct naming *naming = context;
+    struct live_walk *naming = context;
     struct checkpoint *next = naming->next;
     if (topic->internal || restore_has_topic(naming->catalog, topic))
         return true;
@@ -91,7 +91,7 @@ void gone_add(const struct rounds *rounds, const struct checkpoint *saved,
 enum error gone_fill(const struct rounds *rounds, const struct checkpoint *base,
                      struct checkpoint *next)
 {
-    struct naming naming = {.catalog = rounds->broker->catalog, .base = base, .next = next};
+    struct live_walk naming = {.catalog = rounds->broker->catalog, .base = base, .next = next};
     next->live = memory_allocate_array(catalog_topic_count(naming.catalog), sizeof *next->live);
     if (next->live == NULL)
         return ERROR_OUT_OF_MEMORY;

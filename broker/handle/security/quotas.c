@@ -101,12 +101,12 @@ void quotas_free(struct quotas *quotas)
 
 /* ---- whose quota counts ---- */
 
-enum naming { ABSENT, NAMED, DEFAULT };
+enum part_form { ABSENT, NAMED, DEFAULT };
 
 /* Kafka's order: the first entity that has the key. */
 static const struct {
-    enum naming user;
-    enum naming client_id;
+    enum part_form user;
+    enum part_form client_id;
 } precedence[] = {
     {NAMED, NAMED},     {NAMED, DEFAULT},  {NAMED, ABSENT}, {DEFAULT, NAMED},
     {DEFAULT, DEFAULT}, {DEFAULT, ABSENT}, {ABSENT, NAMED}, {ABSENT, DEFAULT},
@@ -146,7 +146,7 @@ static bool rate_of(const struct quotas *quotas, const struct quota_entity *enti
 }
 
 /* False: it can have no quota by its name. */
-static bool name_part(struct quota_entity *entity, enum quota_part part, enum naming naming,
+static bool name_part(struct quota_entity *entity, enum quota_part part, enum part_form naming,
                       struct slice name)
 {
     entity->has[part] = naming != ABSENT;
