@@ -26,6 +26,12 @@ LISTENER_SECRET("oauthbearer.sasl.jaas.config",
 LISTENER_TEXT(STRING, "sasl.oauthbearer.jwks.endpoint.url", NULL, NULL,
               "Where the public keys are that tokens of OAUTHBEARER are checked with: "
               "file:///PATH, read again when it changes, or https://..., fetched by curl(1)."),
+LISTENER_TEXT(BOOLEAN, "topicfs.oauthbearer.jwks.http.enable", "false", BOOLEANS,
+              "Whether the keys may come from another machine by http://. Anybody who can change "
+              "that traffic can then log in as any user."),
+LISTENER_NUMBER(LONG, "topicfs.oauthbearer.jwks.saved.max.ms", "86400000", 0, INT64_MAX,
+                "A node that starts while the provider is away uses the keys that it has saved, "
+                "until so many milliseconds after it fetched them; 0: it saves none."),
 LISTENER_TEXT(STRING, "topicfs.oauthbearer.jwks.token.file", NULL, NULL,
               "The node sends the token in this file when it fetches the keys, as the API server "
               "of Kubernetes demands. The file is read for each fetch."),
@@ -63,7 +69,7 @@ LISTENER_TEXT(BOOLEAN, "topicfs.oauthbearer.groups.required", "true", BOOLEANS,
 LISTENER_TEXT(STRING, "sasl.oauthbearer.sub.claim.name", "sub", NULL,
               "Which claim of a token has the user's name."),
 LISTENER_TEXT(STRING, "sasl.oauthbearer.scope.claim.name", "scope", NULL,
-              "Which claim of a token has its scope; it may be missing, but not empty."),
+              "Which claim of a token has its scope; the scope decides nothing here."),
 LISTENER_NUMBER(LONG, "connections.max.reauth.ms", "0", 0, INT64_MAX,
                 "Milliseconds after which a client has to prove again who it is, on the same "
                 "connection; 0: never."),

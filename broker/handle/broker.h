@@ -11,6 +11,7 @@
 #include "catalog/catalog.h"
 #include "handle/cluster/cluster_cause.h"
 #include "handle/cluster/disk_level.h"
+#include "handle/cluster/naming.h"
 #include "handle/cluster/token_ids.h"
 #include "partition/partition.h"
 
@@ -37,6 +38,7 @@ struct replica_sessions;
 struct request;
 struct share_leader;
 struct share_state;
+struct token_listener;
 struct transaction_coordinator;
 struct write_checks;
 
@@ -123,6 +125,9 @@ struct broker {
     bool audit_topic_pending;
     const char *certificate_listener; /* Whose certificate ends first; NULL: no listener has TLS. */
     int64_t certificate_ends_ms;
+    const struct token_listener *token_listeners; /* The listeners that take OAuth tokens. */
+    uint32_t token_listener_count;
+    struct naming naming;
     struct token_ids tokens;
     int64_t retiring_since_ms; /* Wall clock; only with tokens.retiring. */
     struct shortage_watch shortages[SHORTAGE_KINDS];

@@ -38,6 +38,7 @@ enum health_audience {
     X(NO_CONTROLLER, "no controller", ALL)                                                         \
     X(NO_LEASE, "no lease", ALL)                                                                   \
     X(NO_MAJORITY, "no majority", ALL)                                                             \
+    X(NO_TOKEN_KEYS, "no token keys", OPERATORS)                                                   \
     X(NODE_DOWN, "node down", ALL)                                                                 \
     X(NOT_MOUNTED, "not mounted", OPERATORS)                                                       \
     X(NOT_REACHED, "not reached", ALL)                                                             \
@@ -49,6 +50,7 @@ enum health_audience {
     X(REPLICAS_MISSING, "replicas missing", OPERATORS)                                             \
     X(RESTORING, "restoring", OPERATORS)                                                           \
     X(SET_ASIDE, "set aside", ALL)                                                                 \
+    X(SETTINGS_DIFFER, "settings differ", OPERATORS)                                               \
     X(STALE_METADATA, "stale metadata", ALL)                                                       \
     X(STOPPING, "stopping", ALL)                                                                   \
     X(TOKEN_CHANGE, "token change", OPERATORS)                                                     \

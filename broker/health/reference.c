@@ -49,6 +49,8 @@ static const struct entry health_lines[] = {
     {"no majority", "Half of the voters or more are not reached, or have an old disk: writes wait. "
                     "Start the nodes that the line names. If they are gone for good, see AFTER A "
                     "DISASTER in topicfs-cluster(7)."},
+    {"no token keys", "This node cannot fetch the keys of the OAuth provider and has no recent "
+                      "copy, so no token logs in. Mend that before you restart another node."},
     {"node down", "A node does not answer. Start it; if it is gone for good, drain and remove it. "
                   "A node that another has replaced at its address is removed by itself."},
     {"not mounted", "The port serves without the mount. See the report not_mounted."},
@@ -74,6 +76,9 @@ static const struct entry health_lines[] = {
      "A node had records or metadata that the cluster has lost, or a damaged journal, "
      "and keeps them in the directory set-aside. topicfs set-aside restores them, and the "
      "line stays until it discards them: see \"Records are set aside\" in topicfs-cluster(7)."},
+    {"settings differ",
+     "Two nodes name users or groups differently, or only one enforces access rules. So a DENY "
+     "rule may miss its client. Give all nodes the same value of the key in the line."},
     {"stale metadata", "This node is behind the metadata log and takes no writes until it has "
                        "caught up. If it lasts, check its disk and its network."},
     {"stopping", "This node is about to end. Nothing to do."},

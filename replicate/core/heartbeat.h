@@ -14,6 +14,7 @@
 
 #include "catalog/catalog.h"
 #include "handle/cluster/cluster_cause.h"
+#include "handle/cluster/naming.h"
 #include "handle/cluster/token_ids.h"
 #include "replicate/core/quorum.h"
 #include "wire/call.h"
@@ -44,6 +45,7 @@ struct heartbeat_options {
     int64_t session_timeout_ms; /* broker.session.timeout.ms */
     const char *version;        /* Of the program; borrowed. */
     struct token_ids tokens;
+    struct naming *naming; /* May be NULL. */
     /* Of the data directory's disk; may be NULL. Must not block. */
     void (*disk)(void *context, int64_t *ret_total_bytes, int64_t *ret_free_bytes);
     enum write_obstacle (*obstacle)(void *context); /* For each beat; may be NULL. */

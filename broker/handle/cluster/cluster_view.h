@@ -13,6 +13,7 @@
 
 #include "catalog/catalog.h"
 #include "handle/cluster/disk_level.h"
+#include "handle/cluster/naming.h"
 #include "handle/cluster/token_ids.h"
 #include "partition/obstacle.h"
 
@@ -38,6 +39,7 @@ struct cluster_node_report {
     int64_t heard_ms; /* Wall clock of the controller. */
     bool has_set_aside;
     struct token_ids tokens;
+    struct naming naming;
 };
 
 struct cluster_node_view {
