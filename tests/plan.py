@@ -27,6 +27,8 @@ MARKS = {"quick", "ci", "rare", "all", "long", "heavy", "idle"}
 # A commit runs one in so many of the tests that its change does not touch.
 ROTATION = 8
 TOUCHED_MAX = 180  # More tests do not fit into a run of CI.
+# The scripts that take a release, and the first data format that has their subject.
+UPGRADES = {"node/upgrade": 1, "cluster/upgrade": 1, "mirror/upgrade": 5}
 # The README names these, Debian 12 and 13.
 DEBIANS = ("bookworm", "trixie")
 # A change to one of these may change the verdict on any file.
@@ -77,8 +79,8 @@ def git(*arguments: str) -> str | None:
     return done.stdout.strip() if done.returncode == 0 else None
 
 
-def releases() -> list[str]:
-    return [row[0] for row in read_table(TESTS / "releases.txt")]
+def releases(from_format: int = 1) -> list[str]:
+    return [row[0] for row in read_table(TESTS / "releases.txt") if int(row[2]) >= from_format]
 
 
 def planted_modules(folder: pathlib.Path) -> list[str]:
@@ -88,8 +90,8 @@ def planted_modules(folder: pathlib.Path) -> list[str]:
 
 def script_tests(name: str) -> list[Test]:
     """A script that takes an argument is one test for each: NAME@ARGUMENT."""
-    if name.endswith("/upgrade"):
-        *older, last = releases()
+    if name in UPGRADES:
+        *older, last = releases(UPGRADES[name])
         return [Test(f"{name}@{last}", {"ci"}), *(Test(f"{name}@{one}", {"rare"}) for one in older)]
     if name == "debian/fresh":
         return [Test(f"{name}@{codename}") for codename in DEBIANS]

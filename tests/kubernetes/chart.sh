@@ -105,9 +105,12 @@ check_equal "the user's issuer signs everything" 'company company' \
 
 # With --reuse-values, Helm takes even the defaults from the installed chart.
 cp -r "$chart" reused
-git -C "$source_root" show 56603a3b:examples/helm/topicfs/values.yaml > reused/values.yaml
-check_same 'the reused values of 56603a3b render the same' all.out <(helm template topicfs reused -f all.yaml)
-check_same 'and take the new values' secure.out <(helm template topicfs reused -f secure.yaml)
+mapfile -t releases_with_chart < <(awk '/^56603a3b/, 0 { print $1 }' "$source_root/tests/releases.txt")
+for release in "${releases_with_chart[@]}"; do
+    git -C "$source_root" show "$release:examples/helm/topicfs/values.yaml" > reused/values.yaml
+    check_same "the reused values of $release render the same" all.out <(helm template topicfs reused -f all.yaml)
+    check_same 'and take the new values' secure.out <(helm template topicfs reused -f secure.yaml)
+done
 
 # ---- wrong values ----
 

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A mirror that release 56603a3b has started goes on copying while its three nodes are upgraded one by one, and then switches.
+# A mirror that a release has started goes on copying while its three nodes are upgraded one by one, and then switches.
+# Usage: upgrade.sh RELEASE
 limit_seconds=240
 . "$(dirname "$0")/../clients/connect.sh"
 # shellcheck source=tests/mirror/mirror.bash
 . "$(dirname "$0")/mirror.bash"
-release=56603a3b . "$source_root/tests/released.sh"
+release=${1:-} . "$source_root/tests/released.sh"
 
 mount=yes site_start old num.partitions=3 offsets.topic.num.partitions=1
 old=$TEST_DIR/old/mount

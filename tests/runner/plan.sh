@@ -32,7 +32,7 @@ touched_by() {
 
 git init -q . && commit release
 release=$(git rev-parse --short HEAD)
-echo "$release 9.9.9 4" >> tests/releases.txt
+echo "$release 9.9.9 99" >> tests/releases.txt
 commit 'after the release'
 all=$TEST_DIR/all quick=$TEST_DIR/quick
 chosen all > "$all"

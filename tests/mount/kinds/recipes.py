@@ -198,8 +198,8 @@ RECIPES: dict[str, list[Sample]] = {
     ],
 }
 
-# The last release lacks these kinds and directories, and the test of the upgrade begins with it.
-UNRELEASED = {"key", "table", ".mirrors", ".inferred", ".parquet-portable"}
+# List here the kinds and directories that the last release lacks, because the test of the upgrade begins with it.
+UNRELEASED: set[str] = set()
 
 # Directories have no table of operations, but their changes are writes too.
 NAMES: list[Sample] = [
