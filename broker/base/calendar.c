@@ -142,3 +142,79 @@ bool calendar_parse(struct slice text, struct calendar_time *ret_time)
                         clock + second + (is_east ? -offset : offset);
     return text.size == 0;
 }
+
+/* ---- shorter and longer forms, which are completed to RFC 3339 ---- */
+
+enum { MINUTES_BYTES = sizeof "10:30" - 1, TEXT_BYTES_MAX = 48 };
+
+/* Java adds "[Europe/Paris]" behind the offset, and Ruby and BigQuery write " UTC". */
+static struct slice without_zone_name(struct slice text, bool *ret_is_utc)
+{
+    *ret_is_utc = slice_ends_with(text, " UTC");
+    if (*ret_is_utc)
+        return slice_from(text.data, text.size - strlen(" UTC"));
+    const uint8_t *name = slice_ends_with(text, "]") ? memchr(text.data, '[', text.size) : NULL;
+    return name == NULL ? text : slice_from(text.data, (size_t)(name - text.data));
+}
+
+static bool has_offset(const uint8_t *at, const uint8_t *end)
+{
+    while (at < end && *at != '+' && *at != '-' && *at != 'Z' && *at != 'z')
+        at++;
+    return at < end;
+}
+
+static enum calendar_form complete(struct slice text, struct calendar_time *ret_time)
+{
+    char room[TEXT_BYTES_MAX + sizeof "1970-01-01T:00Z"];
+    char *out = room;
+    bool is_utc;
+    size_t written_size = text.size;
+    text = without_zone_name(text, &is_utc);
+    if (text.size < MINUTES_BYTES || text.size > TEXT_BYTES_MAX)
+        return CALENDAR_NONE;
+    enum calendar_form form = text.data[2] == ':' ? CALENDAR_CLOCK : CALENDAR_INSTANT;
+    size_t head = MINUTES_BYTES + (form == CALENDAR_CLOCK ? 0 : CALENDAR_DATE_BYTES + 1);
+    if (text.size >= head) {
+        bool is_zoned = has_offset(text.data + head, text.data + text.size);
+        if (!is_zoned && !is_utc && text.size != written_size)
+            return CALENDAR_NONE;
+        out = mempcpy(stpcpy(out, form == CALENDAR_CLOCK ? "1970-01-01T" : ""), text.data, head);
+        out = stpcpy(out, text.size > head && text.data[head] == ':' ? "" : ":00");
+        out = stpcpy(mempcpy(out, text.data + head, text.size - head), is_zoned ? "" : "Z");
+        if (form == CALENDAR_INSTANT && !is_zoned && !is_utc)
+            form = CALENDAR_LOCAL;
+    } else if (text.size - slice_ends_with(text, "Z") == CALENDAR_DATE_BYTES) {
+        form = CALENDAR_DATE;
+        out = stpcpy(mempcpy(out, text.data, CALENDAR_DATE_BYTES), "T00:00:00Z");
+    }
+    if (out == room || !calendar_parse(slice_from(room, (size_t)(out - room)), ret_time))
+        return CALENDAR_NONE;
+    if (form == CALENDAR_CLOCK)
+        ret_time->seconds = (ret_time->seconds + DAY_SECONDS) % DAY_SECONDS;
+    return form;
+}
+
+enum calendar_form calendar_parse_any(struct slice text, struct calendar_time *ret_time)
+{
+    return calendar_parse(text, ret_time) ? CALENDAR_INSTANT : complete(text, ret_time);
+}
+
+enum calendar_form calendar_parse_typed(struct slice text, int64_t *ret_ms)
+{
+    enum { SECONDS_AT = sizeof "2026-08-23T10:30" - 1 };
+    uint8_t room[TEXT_BYTES_MAX];
+    struct calendar_time time;
+    bool is_leap_second = text.size >= SECONDS_AT + 3 && text.size <= sizeof room &&
+                          memcmp(text.data + SECONDS_AT, ":60", 3) == 0;
+    if (is_leap_second) {
+        text.data = memcpy(room, text.data, text.size);
+        room[SECONDS_AT + 1] = '5';
+        room[SECONDS_AT + 2] = '9';
+    }
+    enum calendar_form form = calendar_parse_any(text, &time);
+    if (form == CALENDAR_NONE || form == CALENDAR_CLOCK)
+        return CALENDAR_NONE;
+    *ret_ms = (time.seconds + is_leap_second) * 1000 + time.nanoseconds / 1000000;
+    return form == CALENDAR_DATE ? CALENDAR_INSTANT : form;
+}

@@ -18,4 +18,20 @@ size_t calendar_print(struct calendar_time time, int decimals, char out[CALENDAR
 /* Takes that form, also with an offset such as "+02:00", "+0200" or "+02" for the Z. */
 bool calendar_parse(struct slice text, struct calendar_time *ret_time);
 
+enum calendar_form {
+    CALENDAR_NONE,
+    CALENDAR_INSTANT,
+    CALENDAR_LOCAL, /* A date and a time without a zone. It is read as if it were in UTC. */
+    CALENDAR_DATE,
+    CALENDAR_CLOCK, /* A time of day. It lies on the first day of 1970. */
+};
+
+/* Also takes ISO 8601 without seconds, zone, time or date, and a zone's name behind the offset.
+ * The bytes of Parquet files depend on what it takes. */
+enum calendar_form calendar_parse_any(struct slice text, struct calendar_time *ret_time);
+
+/* Reads a time that a user gives, in milliseconds since 1970. Returns NONE, INSTANT or LOCAL: a
+ * date is its midnight in UTC, and a leap second is the next second. */
+enum calendar_form calendar_parse_typed(struct slice text, int64_t *ret_ms);
+
 #endif

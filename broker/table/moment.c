@@ -1,66 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Completes each form to RFC 3339, which the calendar then checks. */
+/* The calendar reads and checks each form. */
 #include "table/moment.h"
 
 #include "schema/number.h"
 
 #include <stdio.h>
 
-enum { MINUTES_BYTES = sizeof "10:30" - 1, TEXT_BYTES_MAX = 48 };
-
-/* Java adds "[Europe/Paris]" behind the offset, and Ruby and BigQuery write " UTC". */
-static struct slice without_zone_name(struct slice text, bool *ret_is_utc)
-{
-    *ret_is_utc = slice_ends_with(text, " UTC");
-    if (*ret_is_utc)
-        return slice_from(text.data, text.size - strlen(" UTC"));
-    const uint8_t *name = slice_ends_with(text, "]") ? memchr(text.data, '[', text.size) : NULL;
-    return name == NULL ? text : slice_from(text.data, (size_t)(name - text.data));
-}
-
-static bool has_offset(const uint8_t *at, const uint8_t *end)
-{
-    while (at < end && *at != '+' && *at != '-' && *at != 'Z' && *at != 'z')
-        at++;
-    return at < end;
-}
-
-static struct moment complete(struct slice text)
-{
-    char room[TEXT_BYTES_MAX + sizeof "1970-01-01T:00Z"];
-    char *out = room;
-    bool is_utc;
-    size_t written_size = text.size;
-    text = without_zone_name(text, &is_utc);
-    if (text.size < MINUTES_BYTES || text.size > TEXT_BYTES_MAX)
-        return (struct moment){0};
-    struct moment moment = {.kind = text.data[2] == ':' ? COLUMN_TIME : COLUMN_TIMESTAMP};
-    size_t head = MINUTES_BYTES + (moment.kind == COLUMN_TIME ? 0 : CALENDAR_DATE_BYTES + 1);
-    if (text.size >= head) {
-        bool is_zoned = has_offset(text.data + head, text.data + text.size);
-        if (!is_zoned && !is_utc && text.size != written_size)
-            return (struct moment){0};
-        out =
-            mempcpy(stpcpy(out, moment.kind == COLUMN_TIME ? "1970-01-01T" : ""), text.data, head);
-        out = stpcpy(out, text.size > head && text.data[head] == ':' ? "" : ":00");
-        out = stpcpy(mempcpy(out, text.data + head, text.size - head), is_zoned ? "" : "Z");
-        if (moment.kind == COLUMN_TIMESTAMP && !is_zoned && !is_utc)
-            moment.kind = COLUMN_LOCAL_TIMESTAMP;
-    } else if (text.size - slice_ends_with(text, "Z") == CALENDAR_DATE_BYTES) {
-        moment.kind = COLUMN_DATE;
-        out = stpcpy(mempcpy(out, text.data, CALENDAR_DATE_BYTES), "T00:00:00Z");
-    }
-    if (out == room || !calendar_parse(slice_from(room, (size_t)(out - room)), &moment.time))
-        return (struct moment){0};
-    if (moment.kind == COLUMN_TIME)
-        moment.time.seconds = (moment.time.seconds + MOMENT_DAY_SECONDS) % MOMENT_DAY_SECONDS;
-    return moment;
-}
-
 struct moment moment_of_text(struct slice text)
 {
-    struct moment moment = {.kind = COLUMN_TIMESTAMP};
-    return calendar_parse(text, &moment.time) ? moment : complete(text);
+    static const enum column_kind kinds[] = {[CALENDAR_INSTANT] = COLUMN_TIMESTAMP,
+                                             [CALENDAR_LOCAL] = COLUMN_LOCAL_TIMESTAMP,
+                                             [CALENDAR_DATE] = COLUMN_DATE,
+                                             [CALENDAR_CLOCK] = COLUMN_TIME};
+    struct calendar_time time;
+    enum calendar_form form = calendar_parse_any(text, &time);
+    return form == CALENDAR_NONE ? (struct moment){0} : (struct moment){kinds[form], time};
 }
 
 struct moment moment_of_parts(enum column_kind kind, const int32_t parts[MOMENT_PARTS])

@@ -58,12 +58,11 @@ static void named_partitions_add(struct tool *tool, const struct metadata_respon
 /* A time without a zone is UTC, as in Kafka. */
 static int64_t datetime_ms(struct tool *tool, const char *text)
 {
-    struct calendar_time time;
-    if (!calendar_parse(slice_of(text), &time) &&
-        !calendar_parse(slice_of(tool_format(tool, "%sZ", text)), &time))
+    int64_t ms = 0;
+    if (calendar_parse_typed(slice_of(text), &ms) == CALENDAR_NONE)
         tool_fail(tool, "--to-datetime takes a time such as 2026-08-23T10:00:00.000, not '%s'",
                   text);
-    return time.seconds < 0 ? 0 : time.seconds * 1000 + time.nanoseconds / 1000000;
+    return ms < 0 ? 0 : ms;
 }
 
 static int64_t duration_ago_ms(struct tool *tool, const char *text)

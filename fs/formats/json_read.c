@@ -5,8 +5,8 @@
 #include "fs/formats/json.h"
 
 #include "base/base64.h"
+#include "base/calendar.h"
 #include "base/typed_text.h"
-#include "fs/formats/selector.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -356,26 +356,18 @@ static enum error place_read(struct json_reader *reader, const struct field *fie
 
 static enum error time_refuse(struct json_reader *reader)
 {
-    return record_input_refuse(reader->input, "ts is a whole number of milliseconds since 1970, or "
-                                              "a time in UTC such as \"2026-08-23T10:00:00Z\"");
+    return record_input_refuse(
+        reader->input, "ts is a whole number of milliseconds since 1970, or "
+                       "a time such as \"2026-08-23T10:00:00Z\", with Z for UTC or an offset");
 }
 
-/* A date as selectors have it. */
 static enum error date_read(struct json_reader *reader, int64_t *ret_ms)
 {
-    char text[TIME_BYTES_MAX];
     struct slice date;
-    struct selector selector;
     enum error error = string_read(reader, &date);
-    if (error != ERROR_NONE)
-        return error;
-    int size = snprintf(text, sizeof text, "@%.*s", SLICE_PRINT(date));
-    bool is_date = date.size > 4 && date.data[4] == '-' && (size_t)size == date.size + 1 &&
-                   (size_t)size < sizeof text;
-    if (!is_date || !selector_parse(text, 0, &selector))
+    if (error == ERROR_NONE && calendar_parse_typed(date, ret_ms) != CALENDAR_INSTANT)
         return time_refuse(reader);
-    *ret_ms = selector.value;
-    return ERROR_NONE;
+    return error;
 }
 
 /* A whole number, or one with a fraction or an exponent, as jq's now*1000 gives. */

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Parsing places in a partition: decimal numbers, words, durations and RFC 3339 times in UTC. */
+/* Parsing places in a partition: decimal numbers, words, durations and times. */
 #include "fs/formats/selector.h"
 
-#include <stdio.h>
+#include "base/calendar.h"
+
 #include <string.h>
 
-enum { SELECTOR_BYTES_MAX = 64 };
+enum { SELECTOR_BYTES_MAX = 128 };
 
 static const char *read_digits(const char *at, int64_t *ret_value)
 {
@@ -37,60 +38,13 @@ static bool duration_parse(const char *text, int64_t *ret_ms)
     return false;
 }
 
-/* Days from 1970-01-01 in the proleptic Gregorian calendar. */
-static int64_t days_of_date(int64_t year, int64_t month, int64_t day)
+/* A time without a zone is refused, because the node does not know the writer's zone. */
+static bool date_parse(const char *text, int64_t *ret_ms)
 {
-    year -= month <= 2;
-    int64_t era = (year >= 0 ? year : year - 399) / 400;
-    int64_t year_of_era = year - era * 400;
-    int64_t day_of_year = (153 * (month + (month > 2 ? -3 : 9)) + 2) / 5 + day - 1;
-    int64_t day_of_era = year_of_era * 365 + year_of_era / 4 - year_of_era / 100 + day_of_year;
-    return era * 146097 + day_of_era - 719468;
-}
-
-/* Exactly `count` digits, then `end` (any when '\0'). */
-static bool fixed_digits(const char **at, int count, int64_t *ret_value)
-{
-    int64_t value = 0;
-    for (int i = 0; i < count; i++, (*at)++) {
-        if (**at < '0' || **at > '9')
-            return false;
-        value = value * 10 + (**at - '0');
-    }
-    *ret_value = value;
-    return true;
-}
-
-static bool skip_character(const char **at, char wanted)
-{
-    if (**at != wanted)
+    if (calendar_parse_typed(slice_of(text), ret_ms) != CALENDAR_INSTANT)
         return false;
-    (*at)++;
-    return true;
-}
-
-/* 2026-08-23, 2026-08-23T10:00:00Z, 2026-08-23T10:00:00.123Z: UTC. */
-static bool date_parse(const char *at, int64_t *ret_ms)
-{
-    int64_t year, month, day, hour = 0, minute = 0, second = 0, milliseconds = 0;
-    if (!fixed_digits(&at, 4, &year) || !skip_character(&at, '-') ||
-        !fixed_digits(&at, 2, &month) || !skip_character(&at, '-') || !fixed_digits(&at, 2, &day))
-        return false;
-    if (month < 1 || month > 12 || day < 1 ||
-        days_of_date(year, month, day) >= days_of_date(year + month / 12, month % 12 + 1, 1))
-        return false;
-    if (*at != '\0') {
-        if (!skip_character(&at, 'T') || !fixed_digits(&at, 2, &hour) ||
-            !skip_character(&at, ':') || !fixed_digits(&at, 2, &minute) ||
-            !skip_character(&at, ':') || !fixed_digits(&at, 2, &second))
-            return false;
-        if (*at == '.' && (!skip_character(&at, '.') || !fixed_digits(&at, 3, &milliseconds)))
-            return false;
-        if (!skip_character(&at, 'Z') || *at != '\0' || hour > 23 || minute > 59 || second > 60)
-            return false;
-    }
-    *ret_ms = ((days_of_date(year, month, day) * 24 + hour) * 60 + minute) * 60000 + second * 1000 +
-              milliseconds;
+    if (*ret_ms < 0) /* In ListOffsets a negative time means the start or the end. */
+        *ret_ms = 0;
     return true;
 }
 

@@ -3,6 +3,7 @@
 #include "fs/formats/selector.h"
 
 #include <cmocka.h>
+#include <stdio.h>
 
 static const int64_t now_ms = 1795435200000; /* 2026-11-23T12:00:00Z */
 
@@ -61,12 +62,12 @@ static void anything_else_is_refused(void **state)
         "--1",
         "+-1",
         "@2026-1-1",
-        "@2026-11-23T12:00Z",
+        "@2026-11-23T12:00:00",
         "start ",
         "START",
         "9223372036854775808",
         "@2026-11-23T24:00:00Z",
-        "@2026-11-23T12:00:00.1Z",
+        "@12:00:00Z",
         "0x10",
         "@2026-11-23T12:00:00Zx",
     };
@@ -120,10 +121,31 @@ static void a_name_holds_a_place_or_a_range(void **state)
     assert_false(selector_parse_range("+1", now_ms, &from, &to, &has_end));
 }
 
+static void times_are_taken_as_programs_print_them(void **state)
+{
+    (void)state;
+    static const char *const times[] = {
+        "2026-11-23T17:30:00+05:30", "2026-11-23T07:00-05:00",
+        "2026-11-23 12:00:00Z",      "2026-11-23T12:00:00,000000999+00:00",
+        "2026-11-23T13:00:00+0100",  "2026-11-23 13:00:00+01",
+        "2026-11-23 12:00:00 UTC",   "2026-11-23T11:59:60Z",
+    };
+    for (size_t i = 0; i < sizeof times / sizeof times[0]; i++) {
+        char text[128];
+        (void)snprintf(text, sizeof text, "@%s", times[i]);
+        assert_place(text, SELECTOR_TIME, now_ms);
+        (void)snprintf(text, sizeof text, "%s:%s", times[i], times[i]);
+        assert_range(text, SELECTOR_TIME, now_ms, SELECTOR_TIME, now_ms);
+    }
+    assert_range("2026-11-23T17:30:00+05:30:15", SELECTOR_TIME, now_ms, SELECTOR_OFFSET, 15);
+    assert_place("@1970-01-01T00:00:00+01:00", SELECTOR_TIME, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(an_offset_file_takes_numbers_words_and_times),
+        cmocka_unit_test(times_are_taken_as_programs_print_them),
         cmocka_unit_test(anything_else_is_refused),
         cmocka_unit_test(a_name_holds_a_place_or_a_range),
     };

@@ -18,7 +18,7 @@ const char *backup_command_checkpoint(struct tool *tool, const char *typed)
     char text[CALENDAR_TEXT_BYTES];
     /* A number is rather the beginning of a name than milliseconds since 1970. */
     if (strchr(typed, '-') == NULL ||
-        !selector_parse(tool_format(tool, "@%s", typed), wall_clock_ms(), &time) || time.value < 0)
+        !selector_parse(tool_format(tool, "@%s", typed), wall_clock_ms(), &time))
         return typed;
     struct calendar_time when = {time.value / 1000, (int32_t)(time.value % 1000) * 1000000};
     return tool_format(tool, "%.*s", (int)calendar_print(when, 3, text), text);
