@@ -10,7 +10,16 @@ cd "${1:-/mnt/kafka}"
 mkdir -p orders results
 exec 5<> .tx
 echo '{"group":"results","topic":"orders"}' >&5
-while read -r order <&5; do
-    { jq -c '{topic: "results", key, payload: "done: \(.payload)"}' <<< "$order" >&5 && echo commit >&5; } ||
-        echo abort >&5 # The order is read again.
+# The line is edited, not built anew, so binary keys (key_b64) and headers stay. A binary or null value passes unchanged.
+result='.topic = "results" | del(.partition, .offset, .ts) | if .payload then .payload = "done: " + .payload else . end'
+failures=0
+while [ "$failures" -lt 10 ] && read -r order <&5; do
+    if jq -c "$result" <<< "$order" >&5 && echo commit >&5; then
+        failures=0
+    else # The order is read again. That helps after a rebalance or a restart, but not if its result is refused.
+        failures=$((failures + 1))
+        echo abort >&5
+    fi
 done
+echo "$0: stopped, and no order is lost. The last error: $(tail -n 1 .errors | cut -f 5)" >&2
+exit 1

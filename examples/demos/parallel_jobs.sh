@@ -7,7 +7,8 @@ set -e && cd "${1:-/mnt/kafka}"
 mkdir numbers squares .groups/squaring-demo
 seq 20 >> numbers/0
 queue=.groups/squaring-demo/numbers
-xargs -P 4 -n 2 sh -c 'echo $(($2 * $2)) >> squares/0 && echo "$1" > "$0/ack"' $queue < $queue/claim &
+job='square=$(jq ".payload | tonumber | . * ." <<< "$1") && echo "$square" >> squares/0 && echo "$1" > "$0/ack"'
+xargs -P 4 -d '\n' -n 1 bash -c "$job" $queue < $queue/claim.json &
 until [ "$(cat $queue/0 2> /dev/null)" = 20 ]; do sleep 0.1; done
 kill $!
 wait

@@ -6,11 +6,11 @@ set -e && cd "${1:-/mnt/kafka}"
 mkdir chores started finished .groups/queue-demo
 echo share > .groups/queue-demo/.type
 seq -f 'job %g' 200 >> chores/0
-next=.groups/queue-demo/chores/next
-while read -r job; do echo "$job" >> started/0 && kill -STOP $BASHPID; done < $next &
+next=.groups/queue-demo/chores/next.json
+while read -r job; do echo "$job" >> started/.json/0 || exit; kill -STOP $BASHPID; done < $next &
 echo "the first shell hangs in $(head -n 1 started/.follow/0@start)"
 for _ in 2 3 4; do
-    while read -r job; do echo "$job" >> finished/0; done < $next &
+    while read -r job; do echo "$job" >> finished/.json/0 || exit; done < $next &
 done
 echo "the others do $(head -n 199 finished/.follow/0@start | sort -u | wc -l) jobs"
 kill -9 %1

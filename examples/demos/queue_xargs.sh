@@ -8,10 +8,11 @@ mkdir edges cubes .groups/cubing-demo
 echo share > .groups/cubing-demo/.type
 seq 100 >> edges/0
 export queue=.groups/cubing-demo/edges
-export job='[ $1 = 7 ] && mkdir .groups/killed-demo 2> /dev/null && kill -9 $$; echo $(($1 * $1 * $1)) >> cubes/0'
+export job='set -e; edge=$(jq ".payload | tonumber" <<< "$1")
+    [ $edge = 7 ] && mkdir .groups/killed-demo 2> /dev/null && kill -9 $$; echo $((edge ** 3)) >> cubes/0'
 work() {
-    exec setsid xargs -P 4 -n 2 sh -c \
-        'if sh -c "$job" job "$1"; then echo "ack $0"; else echo "release $0"; fi > $queue/ack' < $queue/claim
+    exec setsid xargs -P 4 -d '\n' -n 1 bash -c \
+        'if bash -c "$job" job "$0"; then echo "ack $0"; else echo "release $0"; fi > $queue/ack' < $queue/claim.json
 }
 work &
 head -n 30 cubes/.follow/0@start > /dev/null

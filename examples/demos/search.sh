@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Searches topics: how many errors, what happened to an order, the last error.
+# Searches topics: how many errors, what happened to an order, the last error. Without -a, grep hides matches after binary data.
 set -e && cd "${1:-/mnt/kafka}"
 
 mkdir shop bank
 printf '%s\n' "order-42 placed" "ERROR no stock for order-41" "order-42 sent" >> shop/0
 printf '%s\n' "ERROR card refused" "order-42 paid" "ERROR bank is closed" >> bank/0
-grep -c ERROR {shop,bank}/0
-grep order-42 {shop,bank}/[0-9]*
-tac bank/0 | grep -m 1 ERROR
+grep -a -c ERROR {shop,bank}/0
+grep -a order-42 {shop,bank}/[0-9]*
+tac bank/0 | grep -a -m 1 ERROR
 rmdir shop bank
 
 # It prints:

@@ -7,7 +7,7 @@ mkdir jobs results .groups/workers-demo
 echo 4 > jobs/.config/partitions
 for partition in 0 1 2 3; do seq -f "job $partition-%g" 50 >> jobs/$partition; done
 for worker in 1 2 3 4; do
-    while read -r job; do echo "$job done" >> results/0; done < .groups/workers-demo/jobs/next &
+    while read -r job; do echo "$job" >> results/.json/0 || exit; done < .groups/workers-demo/jobs/next.json &
 done
 head -n 20 results/.follow/0@start > /dev/null
 kill -9 %4

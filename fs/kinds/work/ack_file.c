@@ -204,12 +204,12 @@ static void line_apply(struct ack_op *ack, const struct kept_ack_line *line)
     if (line->size == sizeof line->head ||
         !line_parse(typed_without_comment(text), &outcome, &id)) {
         if (ack_fails(ack, ERROR_INVALID_REQUEST))
-            (void)snprintf(
-                ack->reason, sizeof ack->reason, "%s",
-                typed_is_utf16(head)
-                    ? TYPED_UTF16_PROBLEM
-                    : "write one PARTITION:OFFSET a line, such as 0:17, as it stands "
-                      "before the tab in claim; for values with newlines read claim.json");
+            (void)snprintf(ack->reason, sizeof ack->reason, "%s",
+                           typed_is_utf16(head)
+                               ? TYPED_UTF16_PROBLEM
+                               : "write one PARTITION:OFFSET a line, such as 0:17, as it stands "
+                                 "before the tab in claim; for values with newlines read "
+                                 "claim.json, and write its lines");
         return;
     }
     struct worker *worker = reader_find(ack->op.tree, ack->op.inode, id);
@@ -231,6 +231,26 @@ static void line_apply(struct ack_op *ack, const struct kept_ack_line *line)
     }
 }
 
+static bool head_drop_end(struct kept_ack_line *line, const char *end)
+{
+    bool has_end = slice_ends_with(slice_from(line->head, line->size), end);
+    if (has_end)
+        line->size -= (uint8_t)strlen(end);
+    return has_end;
+}
+
+/* A line of claim.json is reduced to its id while it comes, because it may have any length. */
+static void head_add(struct kept_ack_line *line, uint8_t byte)
+{
+    if (byte != '"' && slice_ends_with(slice_from(line->head, line->size), "{\"topic\":\""))
+        return;
+    line->head[line->size++] = byte;
+    (void)head_drop_end(line, "{\"topic\":\"\",\"partition\":");
+    if (head_drop_end(line, ",\"offset\":"))
+        line->head[line->size++] = ':';
+    line->is_skipping = head_drop_end(line, ",\"tstype\"");
+}
+
 /* A tab ends the id, so that a whole line of `claim` can be written back. */
 static void lines_apply(struct ack_op *ack, struct kept_ack_line *line, struct slice bytes)
 {
@@ -241,7 +261,7 @@ static void lines_apply(struct ack_op *ack, struct kept_ack_line *line, struct s
         } else if (bytes.data[i] == '\t' || line->size == sizeof line->head) {
             line->is_skipping = true;
         } else if (!line->is_skipping) {
-            line->head[line->size++] = bytes.data[i];
+            head_add(line, bytes.data[i]);
         }
     }
     line->may_be_cut = line->size > 0 && !line->is_skipping && bytes.size % BUFFER_UNIT_BYTES == 0;
