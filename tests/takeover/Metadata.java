@@ -98,7 +98,8 @@ public class Metadata {
         }
         admin.describeConfigs(resources).all().get().forEach((resource, config) -> {
             for (var entry : config.entries())
-                if (entry.source().name().startsWith("DYNAMIC"))
+                // Kafka 4 stores this default by itself. A node has the same value without storing it.
+                if (entry.source().name().startsWith("DYNAMIC") && !(entry.name() + "=" + entry.value()).equals("min.insync.replicas=1"))
                     lines.add("setting " + resource.type() + " " + resource.name() + " " + entry.name() + "=" + entry.value() + " " + entry.source());
         });
         for (var rule : admin.describeAcls(AclBindingFilter.ANY).values().get()) lines.add("rule " + rule);

@@ -85,6 +85,22 @@ for _ in 1 2; do
     stop_node
 done
 
+# ---- defaults that differ ----
+named_keys() { sed -En 's/^note: (by default.* set|one node does not need) ([a-z.]*)=.*/\2/p' "$data/topicfs.takeover" | xargs; }
+check_defaults() {
+    start_node node.id=1 topicfs.takeover.accept=rules "${@:3}"
+    check_equal "$1" "$2" "$(named_keys)"
+    stop_node
+}
+kafka_left
+check_defaults "Kafka 3's other defaults are named" 'log.retention.ms topicfs.trash.retention.ms log.message.timestamp.after.max.ms'
+check 'also in the log' grep -q 'takeover_differs.*for ever.*log.retention.ms=604800000' "$NODE_LOG"
+kafka_left kafka_4 retention
+check_defaults 'a dynamic setting is no default' topicfs.trash.retention.ms
+kafka_left kafka_4
+check_defaults 'nor is a key in another unit, but a factor of 1 is named' offsets.topic.replication.factor \
+    log.retention.hours=168 topicfs.trash.retention.ms=0 offsets.topic.replication.factor=1
+
 # ---- refusals ----
 while IFS='|' read -r variant kind pattern; do
     kafka_left "$variant"

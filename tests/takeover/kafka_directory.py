@@ -123,6 +123,8 @@ VARIANTS = {
     "tiered": [setting(TOPIC, "ledger", "remote.storage.enable", "true"), setting(TOPIC, "ledger", "local.retention.ms", "1")],
     "unknown_policy": [setting(TOPIC, "clicks", "cleanup.policy", "archive")],
     "keystore": [setting(BROKER, "1", "listener.name.outside.ssl.keystore.password", "hunter2")],
+    "kafka_4": [feature(30), setting(BROKER, "", "min.insync.replicas", "1")],
+    "retention": [setting(BROKER, "", "log.retention.ms", "86400000")],
     "long_rule": [rule("x" * 600, "ann")],
     "odd_user": [password("eve", b"secret", 20000)],
     "host_quota": [quota("ip", "localhost", "connection_creation_rate", 5)],

@@ -44,7 +44,7 @@ take_over() {
     check_equal 'ann reads with her password' 100 "$(as_user ann SCRAM-SHA-512 | wc -l)"
     seq 5 | kcat -P -b "$BOOTSTRAP" -t clicks -p 0 -X enable.idempotence=true
     check_equal "a new producer is not taken for one of Kafka's" 105 "$(count clicks)"
-    check_not 'nothing differs' grep -E 'event=(takeover_differs|stray_directory)' "$NODE_LOG"
+    check_not 'only defaults differ' grep -P 'event=(takeover_differs(?!.*note: by default)|stray_directory)' "$NODE_LOG"
 }
 
 for version in 3.9 4.4; do

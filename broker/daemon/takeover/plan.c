@@ -142,9 +142,11 @@ enum error takeover_survey(const struct takeover_source *source, struct takeover
     if (takeover->error == ERROR_NONE)
         plan_rights(takeover, &image);
     takeover->producer_id_next = image.producer_id_next + PRODUCER_ID_GAP;
-    kraft_image_done(&image);
     if (takeover->note_count > NOTES_MAX)
         text_add(&takeover->notes, "note: and %u more\n", takeover->note_count - NOTES_MAX);
+    if (takeover->error == ERROR_NONE)
+        plan_defaults(takeover, &image);
+    kraft_image_done(&image);
     if (!plan_holds(takeover, takeover->notes.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE)) {
         enum error error = takeover->error;
         takeover_free(takeover);

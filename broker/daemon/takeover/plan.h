@@ -83,6 +83,11 @@ struct takeover_step *plan_topic_settings(struct takeover *takeover, const char 
 /* Of brokers and groups. */
 void plan_settings(struct takeover *takeover, const struct kraft_image *image);
 
+/* ---- defaults.c ---- */
+
+/* Adds only notes. Call it after plan_settings. */
+void plan_defaults(struct takeover *takeover, const struct kraft_image *image);
+
 /* ---- rights.c ---- */
 
 /* Access rules, users, quotas and tokens. */

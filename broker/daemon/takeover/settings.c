@@ -179,6 +179,16 @@ struct takeover_step *plan_topic_settings(struct takeover *takeover, const char 
     return step;
 }
 
+/* Kafka 4 copies its default of 1 into the metadata by itself (KIP-966). Kept, it would pass for
+ * the operator's choice when the cluster grows. */
+static void implied_minimum_drop(struct transfer *transfer)
+{
+    static const char key[] = "min.insync.replicas";
+    if (config_node_number(transfer->to, key) == 1 &&
+        config_node_number(transfer->takeover->source.config, key) == 1)
+        (void)config_set_remove(transfer->to, key);
+}
+
 static void resource_plan(struct takeover *takeover, const struct kraft_entry *entry)
 {
     bool is_node = entry->resource_type == CATALOG_RESOURCE_NODE;
@@ -190,7 +200,11 @@ static void resource_plan(struct takeover *takeover, const struct kraft_entry *e
     else
         (void)snprintf(transfer.owner, sizeof transfer.owner, "%s %.*s",
                        is_node ? "broker" : "group", SLICE_PRINT(entry->name));
-    if (transfer_run(&transfer) && config_set_count(transfer.to) > 0)
+    if (!transfer_run(&transfer))
+        return;
+    if (is_node && entry->name.size == 0)
+        implied_minimum_drop(&transfer);
+    if (config_set_count(transfer.to) > 0)
         (void)plan_add(takeover, (enum catalog_resource)entry->resource_type, entry->name,
                        transfer.to);
     config_set_free(transfer.to);
