@@ -13,6 +13,7 @@ catalog_sources = files(
     'deletions.c',
     'election.c',
     'fields.c',
+    'growth.c',
     'hash.c',
     'image.c',
     'image_topic.c',

@@ -14,7 +14,9 @@ enum {
     /* A broker whose configuration has default.replication.factor or min.insync.replicas. A
      * separate controller does not see that file, and must not replace these values by its
      * defaults. */
-    ROLES_OWN_DEFAULTS = 4
+    ROLES_OWN_DEFAULTS = 4,
+    /* Of those two keys it has only min.insync.replicas. Bit 8 is in unclean.h. */
+    ROLES_ONLY_MINIMUM = 16
 };
 
 enum { ROLES_NOTE_BYTES = 32 };

@@ -81,6 +81,7 @@ struct controller {
     bool changing; /* A change of the quorum's members is under way. */
     struct quorum_change change;
     bool defaulting, electing, levelling, regrowing;
+    bool was_small;      /* defaults.c: the topics may be from before the third broker. */
     bool image_changing; /* images.c: this one is under way. */
     struct quorum_change image_change;
     bool placements_changed; /* Since moves were planned. */
@@ -171,6 +172,8 @@ bool level_holds_start(struct controller *controller, struct session *session);
 
 /* ---- defaults.c ---- */
 
+/* Leadership begins. Notes the cluster's size before another node can register. */
+void defaults_begin(struct controller *controller);
 /* Once the cluster has three nodes, topics get replicas. */
 void defaults_keep(struct controller *controller);
 /* How many replicas every topic is to have, those from before included. 0: as each was made. */

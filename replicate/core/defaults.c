@@ -1,24 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How many replicas topics have in a cluster that grows to three nodes:
  *
- *   nobody set a default, three nodes serve --> mark, where topics have fewer
- *       --> defaults: 3 replicas, 2 in sync --> those topics get as many (balance.c) --> no mark
+ *   a small cluster gets another broker --> mark, if topics have fewer replicas than the default
+ *       --> three brokers serve --> defaults that nobody has set: 3 replicas, 2 in sync
+ *       --> the topics get their replicas (balance.c) --> no mark
  *
  * The mark is a feature in the catalog, so another controller goes on where this one ended. While
  * it is there a topic with fewer replicas is one from before: afterwards each keeps what it is
- * given. The defaults end when the operator shrinks the cluster below three nodes. */
+ * given. The defaults end when the operator shrinks the cluster below three nodes.
+ *
+ * Releases up to 0.4.0 did none of this if either default was set. Such a cluster gets the default
+ * for new topics but no mark, because an upgrade must not start to copy data. */
 #include "base/assertion.h"
 #include "base/report.h"
+#include "catalog/growth.h"
 #include "catalog/roles.h"
-#include "catalog/survivors.h"
 #include "handle/cluster/reassignment.h"
 #include "replicate/core/controller_state.h"
 
-enum { DEFAULT_NODES = 3, DEFAULT_REPLICAS = 3 };
-
-static const char mark[] = "topicfs.replicas";
-static const char factor_key[] = "default.replication.factor";
-static const char insync_key[] = "min.insync.replicas";
+enum { DEFAULT_REPLICAS = 3 };
 
 struct shortage {
     const struct catalog *catalog;
@@ -76,75 +76,62 @@ static void decide(struct controller *controller, const struct catalog_command *
     controller->defaulting = controller_decide(controller, command, -1, decided) == ERROR_NONE;
 }
 
-static bool is_marked(const struct controller *controller)
-{
-    return catalog_feature_level(controller->options.catalog, slice_of(mark)) != 0;
-}
-
 static void set_mark(struct controller *controller, int16_t level)
 {
     struct catalog_command command = {
-        .kind = CATALOG_FEATURE_SET, .feature = slice_of(mark), .feature_level = level};
+        .kind = CATALOG_FEATURE_SET, .feature = slice_of(GROWTH_MARK), .feature_level = level};
     decide(controller, &command);
 }
 
 struct brokers {
     const struct catalog *catalog;
     uint32_t serving;
-    bool have_own_defaults;
+    bool have_own_factor, have_own_minimum;
 };
 
 static void count_broker(void *context, const struct catalog_node *node)
 {
     struct brokers *brokers = context;
+    int16_t roles = roles_of(brokers->catalog, node->id);
     brokers->serving += !node->fenced && roles_is_broker(brokers->catalog, node->id);
-    if ((roles_of(brokers->catalog, node->id) & ROLES_OWN_DEFAULTS) != 0)
-        brokers->have_own_defaults = true;
+    if ((roles & ROLES_ONLY_MINIMUM) != 0)
+        brokers->have_own_minimum = true;
+    else if ((roles & ROLES_OWN_DEFAULTS) != 0)
+        brokers->have_own_factor = true;
 }
 
-static bool anyone_set(const struct controller *controller, const char *key)
+static struct brokers brokers_of(const struct controller *controller)
 {
-    const struct config_set *dynamic = catalog_node_config(controller->options.catalog, -1);
-    return config_set_get(controller->options.static_config, key) != NULL ||
-           config_set_get(dynamic, key) != NULL;
+    struct brokers brokers = {.catalog = controller->options.catalog};
+    catalog_node_each(brokers.catalog, count_broker, &brokers);
+    return brokers;
 }
 
-/* A topic was being made meanwhile, with the defaults from before. */
-static void defaults_set(struct controller *controller, int32_t node_id,
-                         const struct catalog_outcome *outcome)
+/* The cluster's value, or else that of this node's configuration. 0: nobody has set it. */
+static int64_t chosen(const struct controller *controller, const char *key)
 {
-    decided(controller, node_id, outcome);
-    if (outcome->error == ERROR_NONE && !is_marked(controller) &&
-        any_short(controller->options.catalog, DEFAULT_REPLICAS))
-        set_mark(controller, 1);
+    const struct config_set *config = catalog_node_config(controller->options.catalog, -1);
+    if (config_set_get(config, key) == NULL)
+        config = controller->options.static_config;
+    return config_set_get(config, key) == NULL ? 0 : config_node_number(config, key);
 }
 
 /* The eligible leader replicas go by the cluster-wide min.insync.replicas (KIP-966), so it has to
  * be agreed rather than each node's own default. */
-static void set_defaults(struct controller *controller)
+static void set_defaults(struct controller *controller, bool sets_factor, bool sets_minimum)
 {
-    struct catalog_pair pairs[] = {
-        {.key = slice_of(factor_key), .value = slice_of("3")},
-        {.key = slice_of(insync_key), .value = slice_of("2")},
-    };
+    struct catalog_pair pairs[2];
     struct catalog_command command = {.kind = CATALOG_CONFIG_SET,
                                       .resource = CATALOG_RESOURCE_NODE,
                                       .resource_name = SLICE_EMPTY,
-                                      .pairs = pairs,
-                                      .pair_count = 2};
-    controller->defaulting =
-        controller_decide(controller, &command, -1, defaults_set) == ERROR_NONE;
-}
-
-static bool look_for_more(void *context, const struct catalog_topic *topic)
-{
-    struct shortage *more = context;
-    struct catalog_partition partition;
-    more->found = survivors_replicas_owed(more->catalog, topic) > more->wanted;
-    for (int32_t i = 0; !more->found && catalog_partition_find(more->catalog, topic, i, &partition);
-         i++)
-        more->found = partition.replica_count > more->wanted;
-    return !more->found;
+                                      .pairs = pairs};
+    if (sets_factor)
+        pairs[command.pair_count++] =
+            (struct catalog_pair){slice_of(GROWTH_FACTOR_KEY), slice_of("3")};
+    if (sets_minimum)
+        pairs[command.pair_count++] =
+            (struct catalog_pair){slice_of(GROWTH_MINIMUM_KEY), slice_of("2")};
+    decide(controller, &command);
 }
 
 /* A node was removed, and every topic fits the few that are left. A cluster that waits for a
@@ -153,16 +140,13 @@ static bool has_shrunk(struct controller *controller)
 {
     const struct catalog *catalog = controller->options.catalog;
     struct quorum_member members[QUORUM_MEMBERS_MAX];
-    struct shortage more = {.catalog = catalog, .wanted = roles_broker_count(catalog)};
     const struct session *removed = controller->sessions;
     while (removed != NULL && session_away_ms(controller, removed->node_id) != INT64_MAX)
         removed = removed->hh.next;
-    if (removed == NULL || more.wanted >= DEFAULT_NODES ||
-        quorum_members(controller->options.quorum, members, QUORUM_MEMBERS_MAX) >
-            catalog_node_count(catalog))
-        return false;
-    catalog_held_each(catalog, look_for_more, &more);
-    return !more.found;
+    return removed != NULL &&
+           quorum_members(controller->options.quorum, members, QUORUM_MEMBERS_MAX) <=
+               catalog_node_count(catalog) &&
+           growth_fits_few_brokers(catalog);
 }
 
 static bool cluster_has(const struct controller *controller, const char *key, const char *value)
@@ -174,50 +158,88 @@ static bool cluster_has(const struct controller *controller, const char *key, co
 /* With the default of three replicas no topic could be made. An operator's own minimum stays. */
 static void unset_defaults(struct controller *controller)
 {
-    struct catalog_pair pairs[] = {{.key = slice_of(factor_key), .value = SLICE_NULL},
-                                   {.key = slice_of(insync_key), .value = SLICE_NULL}};
+    struct catalog_pair pairs[] = {{.key = slice_of(GROWTH_FACTOR_KEY), .value = SLICE_NULL},
+                                   {.key = slice_of(GROWTH_MINIMUM_KEY), .value = SLICE_NULL}};
     struct catalog_command command = {.kind = CATALOG_CONFIG_SET,
                                       .resource = CATALOG_RESOURCE_NODE,
                                       .resource_name = SLICE_EMPTY,
                                       .pairs = pairs,
                                       .pair_count =
-                                          cluster_has(controller, insync_key, "2") ? 2 : 1};
+                                          cluster_has(controller, GROWTH_MINIMUM_KEY, "2") ? 2 : 1};
     decide(controller, &command);
+}
+
+void defaults_begin(struct controller *controller)
+{
+    controller->was_small = growth_is_ahead(controller->options.catalog) &&
+                            roles_broker_count(controller->options.catalog) > 0;
 }
 
 void defaults_keep(struct controller *controller)
 {
-    if (!controller->defaulting && cluster_has(controller, factor_key, "3") &&
+    const struct catalog *catalog = controller->options.catalog;
+    if (!controller->defaulting && cluster_has(controller, GROWTH_FACTOR_KEY, "3") &&
         has_shrunk(controller))
         unset_defaults(controller);
-    struct brokers brokers = {.catalog = controller->options.catalog};
-    catalog_node_each(brokers.catalog, count_broker, &brokers);
-    if (controller->defaulting || brokers.serving < DEFAULT_NODES || brokers.have_own_defaults ||
-        anyone_set(controller, factor_key) || anyone_set(controller, insync_key))
+    if (roles_broker_count(catalog) < GROWTH_BROKERS)
+        defaults_begin(controller);
+    struct brokers brokers = brokers_of(controller);
+    if (controller->defaulting || brokers.have_own_factor)
         return;
-    if (!is_marked(controller) && any_short(controller->options.catalog, DEFAULT_REPLICAS))
+    int16_t factor = (int16_t)chosen(controller, GROWTH_FACTOR_KEY);
+    bool lacks_factor = factor == 0, is_complete = brokers.serving >= GROWTH_BROKERS;
+    bool lacks_minimum = chosen(controller, GROWTH_MINIMUM_KEY) == 0 && !brokers.have_own_minimum;
+    if (lacks_factor)
+        factor = DEFAULT_REPLICAS;
+    /* In every release three brokers have one of the defaults, so this cluster has just grown. */
+    controller->was_small |= is_complete && lacks_factor && lacks_minimum;
+    if (controller->was_small && !growth_is_marked(catalog) && any_short(catalog, factor)) {
         set_mark(controller, 1);
-    else
-        set_defaults(controller);
+        return;
+    }
+    if (!is_complete)
+        return;
+    if (lacks_factor || (lacks_minimum && factor >= DEFAULT_REPLICAS && growth_is_marked(catalog)))
+        set_defaults(controller, lacks_factor, lacks_minimum);
+    else /* Not earlier: a topic may have been made while the defaults were on their way. */
+        controller->was_small = false;
 }
 
 int16_t defaults_factor_for_all(const struct controller *controller)
 {
-    if (!is_marked(controller))
+    if (!growth_is_marked(controller->options.catalog) ||
+        brokers_of(controller).serving < GROWTH_BROKERS)
         return 0;
-    return (int16_t)config_node_number(catalog_node_config(controller->options.catalog, -1),
-                                       factor_key);
+    return (int16_t)chosen(controller, GROWTH_FACTOR_KEY);
+}
+
+static bool minimum_raise(void *context, const struct catalog_topic *topic)
+{
+    struct controller *controller = context;
+    const char *minimum = growth_minimum_of(topic, *controller->options.config);
+    if (minimum == NULL)
+        return true;
+    struct catalog_pair pair = {slice_of(GROWTH_MINIMUM_KEY), slice_of(minimum)};
+    struct catalog_command command = {.kind = CATALOG_CONFIG_SET,
+                                      .resource = CATALOG_RESOURCE_TOPIC,
+                                      .resource_name = slice_of(topic->name),
+                                      .pairs = &pair,
+                                      .pair_count = 1};
+    decide(controller, &command);
+    return false;
 }
 
 void defaults_look_for_end(struct controller *controller, int16_t factor)
 {
-    if (controller->defaulting || !anyone_set(controller, factor_key) ||
-        any_short(controller->options.catalog, factor))
+    if (controller->defaulting || any_short(controller->options.catalog, factor))
+        return;
+    catalog_topic_each(controller->options.catalog, minimum_raise, controller);
+    if (controller->defaulting)
         return;
     report(REPORT_NOTICE, "topics_replicated", "", "replicas=%d", factor);
     if (controller->options.view != NULL)
         cluster_view_note(controller->options.view,
                           "the cluster has grown to %d nodes: its topics have %d replicas now",
-                          DEFAULT_NODES, factor);
+                          GROWTH_BROKERS, factor);
     set_mark(controller, 0);
 }

@@ -303,6 +303,7 @@ void upkeep_timer_fired(struct timer *timer)
 
 void upkeep_begin(struct controller *controller)
 {
+    defaults_begin(controller);
     controller->placements_changed = true;
     controller->leaders_due_ms = controller_now_ms(controller) + RETURNED_SETTLES_MS;
     upkeep_soon(controller);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* How many replicas topics have in a cluster that grows. */
 #include "base/memory.h"
+#include "catalog/roles.h"
 #include "replicate/controller_fixture.h"
 
 #include <cmocka.h>
@@ -104,13 +105,72 @@ static void the_third_node_brings_replicas_of_old_topics(void **state)
     assert_replicas(control, "single", 1);
 }
 
-/* An operator's own choice stays, in the file or altered, of either key. */
-static void a_default_of_the_operator_stays(void **state)
+static void grow_with(struct control *control, const char *key, const char *value)
+{
+    static const char *const replicas[] = {"0"};
+    control_set(control, key, value);
+    cluster_topic(&control->cluster, "orders", replicas, 1);
+    control_live_and_catch_up(control, 3000);
+    assert_replicas(control, "orders", 1);
+    (void)cluster_register(&control->cluster, 5, false);
+    live_with(control, 5, 5000);
+}
+
+static void a_chosen_minimum_stays_and_topics_grow(void **state)
+{
+    grow_with(*state, "min.insync.replicas", "1");
+    assert_replicas(*state, "orders", 3);
+    assert_string_equal(cluster_default(*state, "default.replication.factor"), "3");
+    assert_null(cluster_default(*state, "min.insync.replicas"));
+}
+
+static void old_topics_get_a_chosen_factor(void **state)
+{
+    grow_with(*state, "default.replication.factor", "2");
+    assert_replicas(*state, "orders", 2);
+    assert_null(cluster_default(*state, "default.replication.factor"));
+    assert_null(cluster_default(*state, "min.insync.replicas"));
+}
+
+static void a_chosen_factor_of_one_stays(void **state)
+{
+    grow_with(*state, "default.replication.factor", "1");
+    assert_replicas(*state, "orders", 1);
+}
+
+static void broker_join(struct control *control, int16_t roles)
+{
+    char name[ROLES_NOTE_BYTES];
+    struct catalog_command command = {
+        .kind = CATALOG_FEATURE_SET, .feature = roles_note(5, name), .feature_level = roles};
+    assert_int_equal(cluster_apply(&control->cluster, &command).error, ERROR_NONE);
+    (void)cluster_register(&control->cluster, 5, false);
+    live_with(control, 5, 3000);
+    assert_null(cluster_default(control, "min.insync.replicas"));
+}
+
+static void the_factor_of_a_separate_broker_stays(void **state)
+{
+    broker_join(*state, ROLES_BROKER_ONLY | ROLES_OWN_DEFAULTS);
+    assert_null(cluster_default(*state, "default.replication.factor"));
+}
+
+static void the_minimum_of_a_separate_broker_is_no_factor(void **state)
+{
+    broker_join(*state, ROLES_BROKER_ONLY | ROLES_OWN_DEFAULTS | ROLES_ONLY_MINIMUM);
+    assert_string_equal(cluster_default(*state, "default.replication.factor"), "3");
+}
+
+/* As release 0.4.0 leaves a cluster that has grown. */
+static void an_upgrade_moves_no_data(void **state)
 {
     struct control *control = *state;
-    control_set(control, "min.insync.replicas", "1");
-    control_live(control, 3000);
-    assert_null(cluster_default(control, "default.replication.factor"));
+    static const char *const replicas[] = {"0"};
+    control_set(control, "min.insync.replicas", "2");
+    cluster_topic(&control->cluster, "orders", replicas, 1);
+    control_live_and_catch_up(control, 5000);
+    assert_replicas(control, "orders", 1);
+    assert_string_equal(cluster_default(control, "default.replication.factor"), "3");
 }
 
 static void an_altered_default_stays(void **state)
@@ -151,14 +211,19 @@ static void the_defaults_end_when_the_cluster_has_shrunk(void **state)
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+#define TEST_OF_TWO(name) cmocka_unit_test_setup_teardown(name, setup_two, teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(the_third_node_brings_replication, setup_two, teardown),
-        cmocka_unit_test_setup_teardown(the_third_node_brings_replicas_of_old_topics, setup_two,
-                                        teardown),
-        TEST(a_default_of_the_operator_stays),
+        TEST_OF_TWO(the_third_node_brings_replication),
+        TEST_OF_TWO(the_third_node_brings_replicas_of_old_topics),
+        TEST_OF_TWO(a_chosen_minimum_stays_and_topics_grow),
+        TEST_OF_TWO(old_topics_get_a_chosen_factor),
+        TEST_OF_TWO(a_chosen_factor_of_one_stays),
+        TEST_OF_TWO(the_factor_of_a_separate_broker_stays),
+        TEST_OF_TWO(the_minimum_of_a_separate_broker_is_no_factor),
+        TEST(an_upgrade_moves_no_data),
         TEST(an_altered_default_stays),
         TEST(the_defaults_end_when_the_cluster_has_shrunk),
     };

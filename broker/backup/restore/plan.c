@@ -2,6 +2,7 @@
 /* Reads the running job's checkpoint, and lists the job's partitions. */
 #include "backup/restore/state.h"
 #include "base/memory.h"
+#include "catalog/growth.h"
 
 struct topic_walk {
     const struct catalog *image;
@@ -108,6 +109,7 @@ static enum error plan_load_await(struct procedure *self, struct restorer *resto
         error = checkpoint_image_open(self->executor, plan->checkpoint, &plan->image, failure);
     if (error != ERROR_NONE)
         return error;
+    plan->is_of_small_cluster = growth_is_ahead(plan->image) || growth_is_marked(plan->image);
     plan->extents = (struct checkpoint_extents){.bucket = bucket, .checkpoint = plan->checkpoint};
     error = checkpoint_extents_await(self, &plan->extents, failure);
 

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "catalog/deletions.h"
+#include "catalog/growth.h"
 #include "catalog/placement.h"
 #include "catalog/survivors.h"
 #include "handle/security/access.h"
@@ -35,6 +36,7 @@ static void topic_pair_add(void *context, const char *key, const char *value)
 struct topic_shape {
     uint32_t replicas;
     int32_t leader_epoch; /* The highest. */
+    bool is_placed;
 };
 
 static struct topic_shape shape_of(const struct catalog *image, const struct catalog_topic *topic)
@@ -47,8 +49,28 @@ static struct topic_shape shape_of(const struct catalog *image, const struct cat
             shape.replicas = replicas;
         if (partition.leader_epoch > shape.leader_epoch)
             shape.leader_epoch = partition.leader_epoch;
+        shape.is_placed |= partition.placed;
     }
     return shape;
+}
+
+/* The topics of a small cluster come back as if that cluster had grown to this one. */
+static bool is_growth(const struct restorer *restorer)
+{
+    return restorer->plan.is_of_small_cluster &&
+           catalog_placeable_count(restorer->broker->catalog) >= GROWTH_BROKERS;
+}
+
+static uint32_t replicas_for(const struct restorer *restorer, const struct catalog_topic *source,
+                             struct topic_shape shape)
+{
+    const char *key = source->internal ? "offsets.topic.replication.factor" : GROWTH_FACTOR_KEY;
+    uint32_t usual = (uint32_t)config_node_number(restorer->broker->config, key);
+    uint32_t nodes = catalog_placeable_count(restorer->broker->catalog);
+    uint32_t replicas = shape.replicas;
+    if (is_growth(restorer) && !shape.is_placed && replicas < usual)
+        replicas = usual < CATALOG_REPLICAS_MAX ? usual : CATALOG_REPLICAS_MAX;
+    return replicas < nodes ? replicas : nodes;
 }
 
 /* A restore of a partition that was behind succeeds, so only this says that records are missing. */
@@ -70,8 +92,7 @@ static bool partitions_propose(struct restorer *restorer, const struct catalog_t
 {
     struct broker *broker = restorer->broker;
     struct topic_shape shape = shape_of(restorer->plan.image, source);
-    uint32_t nodes = catalog_placeable_count(broker->catalog);
-    uint32_t replicas = shape.replicas < nodes ? shape.replicas : nodes;
+    uint32_t replicas = replicas_for(restorer, source, shape);
     command->expected_count = made == NULL ? 0 : made->partition_count;
     uint32_t count = source->partition_count - command->expected_count;
     if (count > CATALOG_COMMAND_PARTITIONS_MAX)
@@ -170,6 +191,9 @@ bool prepare_topic(void *context, const struct catalog_topic *source)
         return false;
     struct pairs pairs = {.count = 0};
     config_set_each(source->config, topic_pair_add, &pairs);
+    const char *minimum = growth_minimum_of(source, restorer->broker->config);
+    if (minimum != NULL && is_growth(restorer))
+        pair_add(&pairs, GROWTH_MINIMUM_KEY, minimum);
     if ((job->flags & RESTORE_BY_REFERENCE) != 0) {
         pair_add(&pairs, "retention.ms", "-1");
         pair_add(&pairs, "retention.bytes", "-1");

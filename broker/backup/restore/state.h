@@ -38,6 +38,7 @@ struct restore_plan {
     struct checkpoint_extents origin_extents;
     struct origin origin;
     struct catalog *image;
+    bool is_of_small_cluster; /* Its topics are from before a third broker: catalog/growth.h. */
     struct restore_entry *entries;
     uint32_t entry_count;
     struct failure failure; /* Of the last load. */

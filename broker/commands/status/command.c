@@ -7,7 +7,7 @@
 
 #include <inttypes.h>
 
-enum { FAULTS_SHOWN = 20, COLUMNS = 9 };
+enum { FAULTS_SHOWN = 20, TOPICS_SHOWN = 10, COLUMNS = 9 };
 
 /* ---- text ---- */
 
@@ -27,6 +27,22 @@ static void health_print(const struct status *status)
     }
     if (count > FAULTS_SHOWN)
         tool_print("%-12s and %u more: topicfs files cat .health\n", "", count - FAULTS_SHOWN);
+}
+
+/* This is no fault, because an operator may want it. */
+static void unreplicated_print(const struct status *status)
+{
+    uint32_t count = status->unreplicated_count;
+    if (count == 0)
+        return;
+    tool_print("%-12s", "one replica");
+    for (uint32_t i = 0; i < count && i < TOPICS_SHOWN; i++)
+        tool_print("%s %s", i == 0 ? "" : ",", status->unreplicated[i]);
+    if (count > TOPICS_SHOWN)
+        tool_print(", and %u more, which --json lists", count - TOPICS_SHOWN);
+    tool_print(
+        "\n%-12s to survive a lost disk: topicfs files write %s/.config/replication.factor 3\n", "",
+        count == 1 ? status->unreplicated[0] : "TOPIC");
 }
 
 static const char *backup_text(struct tool *tool, const struct status *status)
@@ -86,6 +102,7 @@ static void status_print(struct tool *tool, const struct status *status)
     labelled_print("cluster", slice_of(status->cluster_id));
     tool_print("%-12s %" PRId64 " with %" PRId64 " partition%s\n", "topics", status->topics,
                status->partitions, plural(status->partitions));
+    unreplicated_print(status);
     labelled_print("backup", slice_of(backup_text(tool, status)));
     if (status->work == NULL)
         labelled_print("in progress", slice_of("nothing"));
@@ -124,6 +141,10 @@ static void status_output(const struct tool *tool, const struct status *status)
     output_number(&json, "controller", status->controller);
     output_number(&json, "topics", status->topics);
     output_number(&json, "partitions", status->partitions);
+    output_open(&json, "topics_with_one_replica", '[');
+    for (uint32_t i = 0; i < status->unreplicated_count; i++)
+        output_text(&json, NULL, status->unreplicated[i]);
+    output_close(&json, ']');
     if (status->backup_url == NULL) {
         output_text(&json, "backup", NULL);
     } else {

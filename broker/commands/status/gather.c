@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the files that describe the cluster, and asks for moves, a restore and mirrors. */
+/* Reads the files that describe the cluster, and asks for replicas, moves, a restore and mirrors.
+ */
 #include "commands/status/gather.h"
 
+#include "catalog/growth.h"
 #include "commands/backup/command.h"
 #include "commands/json_output.h"
 #include "handle/cluster/backup_request.h"
@@ -164,6 +166,42 @@ static void nodes_read(struct status *status)
     qsort(status->nodes, status->node_count, sizeof *status->nodes, node_compare);
 }
 
+/* ---- topics ---- */
+
+static bool is_unreplicated(const struct metadata_response_topic *topic)
+{
+    for (uint32_t i = 0; i < topic->partitions_count; i++) {
+        if (topic->partitions[i].replica_nodes_count == 1)
+            return true;
+    }
+    return false;
+}
+
+static int name_compare(const void *left, const void *right)
+{
+    return strcmp(*(const char *const *)left, *(const char *const *)right);
+}
+
+static void unreplicated_find(struct status *status)
+{
+    struct tool *tool = status->session.tool;
+    if (status->node_count < GROWTH_BROKERS)
+        return;
+    const struct metadata_response *metadata =
+        ask(&status->session, API_METADATA, &(struct metadata_request){.topics = NULL});
+    if (metadata->brokers_count < GROWTH_BROKERS || metadata->topics_count == 0)
+        return;
+    status->unreplicated =
+        tool_allocate(tool, metadata->topics_count, sizeof *status->unreplicated);
+    for (uint32_t i = 0; i < metadata->topics_count; i++) {
+        if (is_unreplicated(&metadata->topics[i]))
+            status->unreplicated[status->unreplicated_count++] =
+                tool_format(tool, "%.*s", SLICE_PRINT(metadata->topics[i].name));
+    }
+    qsort(status->unreplicated, status->unreplicated_count, sizeof *status->unreplicated,
+          name_compare);
+}
+
 /* ---- work in progress ---- */
 
 static void work_add(struct status *status, const char *kind, const char *text)
@@ -279,6 +317,7 @@ void status_gather(struct status *status)
     status->topics = number_of(file_read(status, ".cluster/topics"));
     status->partitions = number_of(file_read(status, ".cluster/partitions"));
     nodes_read(status);
+    unreplicated_find(status);
     node_work_find(status);
     moves_find(status);
     backup_read(status);

@@ -28,6 +28,9 @@ struct status {
     struct status_node *nodes;
     uint32_t node_count;
     struct status_work *work;
+    /* The topics that have a partition with one replica, on three brokers or more. Sorted. */
+    const char **unreplicated;
+    uint32_t unreplicated_count;
 };
 
 /* The session is open. A refusal ends the process. */

@@ -37,9 +37,11 @@ static int16_t roles_read(const struct settings *settings)
         return ROLES_CONTROLLER_ONLY;
     if (settings_has_role(settings, "controller"))
         return 0;
-    bool has_defaults = config_set_get(settings->config, "default.replication.factor") != NULL ||
-                        config_set_get(settings->config, "min.insync.replicas") != NULL;
-    return (int16_t)(ROLES_BROKER_ONLY | (has_defaults ? ROLES_OWN_DEFAULTS : 0));
+    if (config_set_get(settings->config, "default.replication.factor") != NULL)
+        return ROLES_BROKER_ONLY | ROLES_OWN_DEFAULTS;
+    if (config_set_get(settings->config, "min.insync.replicas") != NULL)
+        return ROLES_BROKER_ONLY | ROLES_OWN_DEFAULTS | ROLES_ONLY_MINIMUM;
+    return ROLES_BROKER_ONLY;
 }
 
 static uint32_t element_count(const struct settings *settings, const char *key)
