@@ -32,6 +32,7 @@ base_sources = files(
     'report_output.c',
     'series.c',
     'shortage.c',
+    'size.c',
     'storage.c',
     'storage_directory.c',
     'syncfs.c',

@@ -2,7 +2,8 @@
 /* Mount options: one table of rows, a value each. */
 #include "fs/tree/options.h"
 
-#include <ctype.h>
+#include "base/size.h"
+
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -79,26 +80,11 @@ static bool timeout_parse(const char *text, struct mount_options *options)
     return true;
 }
 
-/* A number of bytes, perhaps with K, M, G or T behind it. */
-static bool cache_size_parse(const char *text, struct mount_options *options)
-{
-    static const char units[] = "KMGT";
-    char *end;
-    if (*text < '0' || *text > '9')
-        return false;
-    long long count = strtoll(text, &end, 10);
-    const char *unit = *end == '\0' ? NULL : strchr(units, toupper((unsigned char)*end));
-    int shift = unit == NULL ? 0 : 10 * (int)(unit - units + 1);
-    if (end[unit != NULL] != '\0' || count > (INT64_MAX / 4) >> shift)
-        return false;
-    options->cache_bytes = count << shift;
-    return options->cache_bytes >= CACHE_BYTES_MIN;
-}
-
 static bool option_apply(const char *option, struct mount_options *options)
 {
     if (strncmp(option, "cache_size=", 11) == 0)
-        return cache_size_parse(option + 11, options);
+        return size_parse(option + 11, &options->cache_bytes) &&
+               options->cache_bytes >= CACHE_BYTES_MIN;
     if (strncmp(option, "timeo=", 6) == 0)
         return timeout_parse(option + 6, options);
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The line that says how far a command is. */
 #include "commands/backup/progress.h"
+#include "commands/pipe/progress.h"
 
 #include <cmocka.h>
 
@@ -25,8 +26,28 @@ static void the_time_left_follows_from_what_was_seen(void **state)
     assert_string_equal(line, "preparing");
 }
 
+static void a_pipe_shows_the_rate_of_the_last_seconds(void **state)
+{
+    struct pipe_progress progress = {0};
+    struct pipe_counts counts = {.lag = -1};
+    char line[PROGRESS_BYTES];
+    (void)state;
+    pipe_progress_text(&progress, 1000, &counts, line);
+    assert_string_equal(line, "0 in, 0 out, 0 dead, waiting for partitions");
+    counts = (struct pipe_counts){.read = 1, .lag = -1, .partitions = 1};
+    pipe_progress_text(&progress, 3000, &counts, line);
+    assert_string_equal(line, "1 in, 0 out, 0 dead, 0.5 records/s, lag unknown, 1 partition");
+    counts = (struct pipe_counts){1500, 20, 1, 80, 6};
+    pipe_progress_text(&progress, 6000, &counts, line);
+    assert_string_equal(line, "1500 in, 20 out, 1 dead, 300 records/s, lag 80, 6 partitions");
+    for (int64_t i = 1; i < PIPE_PROGRESS_SAMPLES; i++)
+        pipe_progress_text(&progress, 6000 + i * PIPE_PROGRESS_MS, &counts, line);
+    assert_string_equal(line, "1500 in, 20 out, 1 dead, 0 records/s, lag 80, 6 partitions");
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(the_time_left_follows_from_what_was_seen)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(the_time_left_follows_from_what_was_seen),
+                                       cmocka_unit_test(a_pipe_shows_the_rate_of_the_last_seconds)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -82,13 +82,19 @@ void progress_text(struct progress *progress, int64_t now_ms, const char *head, 
 void progress_show(struct progress *progress, const char *head, int64_t bytes, int64_t total_bytes)
 {
     char line[PROGRESS_BYTES];
-    struct winsize window = {0};
-    bool is_terminal = ioctl(STDERR_FILENO, TIOCGWINSZ, &window) == 0;
+    bool is_terminal = isatty(STDERR_FILENO);
     int64_t now_ms = clock_now_ms();
     progress_text(progress, now_ms, head, bytes, total_bytes, line);
     if (now_ms - progress->shown_ms < (is_terminal ? TERMINAL_MS : LINES_MS))
         return;
     progress->shown_ms = now_ms;
+    progress_print(progress, line);
+}
+
+void progress_print(struct progress *progress, const char *line)
+{
+    struct winsize window = {0};
+    bool is_terminal = ioctl(STDERR_FILENO, TIOCGWINSZ, &window) == 0;
     progress->is_on_screen = is_terminal;
     (void)fflush(stdout);
     if (is_terminal) /* A line that wraps cannot be rewritten. */

@@ -21,6 +21,8 @@ struct progress {
 void progress_text(struct progress *progress, int64_t now_ms, const char *head, int64_t bytes,
                    int64_t total_bytes, char ret_line[PROGRESS_BYTES]);
 void progress_show(struct progress *progress, const char *head, int64_t bytes, int64_t total_bytes);
+/* Shows a line of the caller's own, at once. */
+void progress_print(struct progress *progress, const char *line);
 /* Wipes the line from a terminal, before other output. */
 void progress_clear(struct progress *progress);
 

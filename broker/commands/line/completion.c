@@ -80,6 +80,8 @@ void line_print_completions(struct command_line *line, const char *word)
     const char *sign = strchr(word, '=');
     if (line->unfilled != OPTION_NONE)
         values_offer(&line->tool, line->unfilled, word, word);
+    else if (row->takes_program && line->has_ended_options)
+        head_print(OFFER_FILES, 0);
     else if (word[0] != '-' || line->has_ended_options ||
              (row->takes_text && line->operand_count == 1))
         operands_offer(line, word);

@@ -47,7 +47,7 @@ static void option_print(struct tool *tool, const struct command_row *row, enum 
     if (option->name != NULL)
         head = tool_format(tool, "%s%c --%s", head, has_letter ? ',' : ' ', option->name);
     if (option->value != NULL)
-        head = tool_format(tool, "%s %s", head, option->value);
+        head = tool_format(tool, option->may_lack_value ? "%s[=%s]" : "%s %s", head, option->value);
     char **kinds = tool_split(tool, option->kinds == NULL ? "" : option->kinds, ',', &count);
     for (uint32_t i = 0; i < count; i++)
         text = tool_format(tool, "%s%c %s", text, i == 0 ? ':' : ',', kinds[i]);

@@ -174,7 +174,7 @@ static void long_option_read(struct command_line *line, char *word)
     char *sign = strchr(word, '=');
     if (id == OPTION_NONE)
         return;
-    if (sign == NULL && option->value != NULL)
+    if (sign == NULL && option->value != NULL && !option->may_lack_value)
         line->unfilled = id;
     else if (sign != NULL && option->value == NULL && id != OPTION_HELP)
         problem_note(line, tool_format(&line->tool, "--%s takes no value", option->name));
@@ -202,7 +202,7 @@ static void letters_read(struct command_line *line, char *letters)
 /* Reads all words by the row line->verb. The first `names` operands have led to that row. */
 static void words_read(struct command_line *line, int count, char **words, uint32_t names)
 {
-    line->option_count = line->operand_count = 0;
+    line->option_count = line->operand_count = line->program_count = 0;
     line->problem = line->early_problem = NULL;
     line->unfilled = OPTION_NONE;
     line->has_ended_options = false;
@@ -219,6 +219,10 @@ static void words_read(struct command_line *line, int count, char **words, uint3
                 option_add(line, word[0] == 'h' ? OPTION_HELP : OPTION_VERSION, NULL);
             /* In `files -- ls -l` the verb has options of its own. */
             line->has_ended_options &= strcmp(line->command->name, "files") != 0;
+        } else if (line->has_ended_options && line->verb->takes_program) {
+            line->program = words + i;
+            line->program_count = (uint32_t)(count - i);
+            return;
         } else if (is_operand) {
             line->operands[line->operand_count++] = word;
         } else if (strcmp(word, "--") == 0) {
@@ -274,7 +278,8 @@ static bool name_take(struct command_line *line)
     const char *word = line->operands[0];
     if (strcmp(word, "help") == 0 || strcmp(word, "version") == 0)
         return row->verbs != NULL || row->operands_max == 0 ||
-               (row == line->command && line->operand_count + line->option_count == 1);
+               (row == line->command &&
+                line->operand_count + line->option_count + line->program_count == 1);
     const struct command_row *verb = verb_find(row, word);
     if (verb != NULL)
         verb_enter(line, verb);
@@ -393,7 +398,8 @@ static void options_check(struct command_line *line)
         line_fail(line, "no value follows %s", option_text(line, line->unfilled));
     for (uint32_t i = 0; i < line->option_count; i++) {
         const struct given_option *given = &line->options[i];
-        if (is_seen[given->id] && line->command->refuses_repeats && given->id != OPTION_PROPERTY)
+        if (is_seen[given->id] && line->command->refuses_repeats && given->id != OPTION_PROPERTY &&
+            given->id != OPTION_SKIP)
             line_fail(line, "%s is given twice", option_text(line, given->id));
         is_seen[given->id] = true;
         if (given->value != NULL)
@@ -429,8 +435,12 @@ void line_check(struct command_line *line)
             names = tool_format(&line->tool, "%s, %s", names, row->name);
         line_fail(line, "no command is given; there are%s", names + 1);
     }
+    /* Without "--", the program's own options would be called unknown. */
+    if (verb->takes_program && !line->has_ended_options && line->operand_count > verb->operands_max)
+        line_fail(line, "put -- before the program");
     options_check(line);
-    if (line->operand_count < verb->operands_min)
+    if (line->operand_count < verb->operands_min ||
+        (verb->takes_program && line->program_count == 0))
         line_fail(line, "%s", verb->missing);
     if (line->operand_count > verb->operands_max)
         line_fail(line, "a word too many: %s", line->operands[verb->operands_max]);

@@ -22,7 +22,8 @@ struct command_line {
     const struct command_row *verb;    /* Without a verb it is `command`. */
     struct given_option *options;
     char **operands;
-    uint32_t option_count, operand_count;
+    char **program; /* See takes_program. */
+    uint32_t option_count, operand_count, program_count;
     const char *problem;       /* The first mistake in the options. */
     const char *early_problem; /* An unknown option, whose value may be the first operand. */
     enum option_id unfilled;   /* The last word is this option, and lacks its value. */

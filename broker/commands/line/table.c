@@ -9,6 +9,7 @@
 #include "commands/mirror/command.h"
 #include "commands/mount/run.h"
 #include "commands/node_command.h"
+#include "commands/pipe/child.h"
 #include "commands/set_aside/command.h"
 #include "commands/set_aside/state.h"
 #include "commands/status/command.h"
@@ -70,6 +71,38 @@ const struct option_row option_rows[OPTION_COUNT] = {
         .help = "Print only the first lines"},
     [OPTION_MAY_EXIST] = {.letter = 'p', .help = "Succeed if it exists"},
     [OPTION_RECURSIVE] = {.letter = 'r', .help = "Also remove a directory"},
+
+    [OPTION_GROUP] = {"group", "NAME", .yields = true,
+        .help = "Share the work and keep the offsets in this group (default: IN:OUT)"},
+    [OPTION_VIEW] = {"view", "VIEW", .hints = "parsed,json,kv,decoded,values", .yields = true,
+        .help = "Read and write the lines of this view: parsed (default), json, kv, decoded or "
+                "values"},
+    [OPTION_DROP_KEYS] = {"drop-keys", .yields = true,
+        .help = "Drop the keys and headers that the view cannot show"},
+    [OPTION_DEAD] = {"dead", "TOPIC", .yields = true,
+        .help = "Send a record that fails to this topic, and go on"},
+    [OPTION_DEAD_LIMIT] = {"dead-limit", "NUMBER", .min = 1, .max = INT32_MAX, .yields = true,
+        .help = "Stop if more records than this fail in a row (default: 10)"},
+    [OPTION_SKIP] = {"skip", "PARTITION@OFFSET", .yields = true, .help = "Leave out this record"},
+    [OPTION_OK] = {"ok", "STATUS,...", .yields = true,
+        .help = "Take these exit statuses for success (default: 0; grep needs 0,1)"},
+    [OPTION_STDERR] = {"stderr", "fail|log", .hints = "fail,log", .yields = true,
+        .help = "Let text on standard error fail a run (default), or only show it"},
+    [OPTION_LIMIT] = {"limit", "DURATION", .yields = true,
+        .help = "Fail a run that takes longer (default: 60s)"},
+    [OPTION_STATE] = {"state", "TOPIC", .yields = true,
+        .help = "Keep a value for each key in this topic, which the program finds in $STATE"},
+    [OPTION_STATE_MEMORY] = {"state-memory", "SIZE", .yields = true,
+        .help = "Stop if the state needs more memory (default: 1G)"},
+    [OPTION_EACH] = {"each", .yields = true,
+        .help = "Run the program for each record, with the bare value as its input"},
+    [OPTION_JOBS] = {"jobs", "NUMBER", .min = 1, .max = CHILD_RUNS_MAX, .yields = true,
+        .help = "Run so many programs at a time (default: one for each processor)"},
+    [OPTION_DRY_RUN] = {"dry-run", "RECORDS", .min = 1, .max = 1000000, .may_lack_value = true,
+        .yields = true, .help = "Print the output for 10 records or so many, and store nothing"},
+    [OPTION_FROM] = {"from", "start|end|TIME", .hints = "start,end", .yields = true,
+        .help = "Begin a new group here, such as at -2h (default: start)"},
+    [OPTION_UNTIL_END] = {"until-end", .yields = true, .help = "Exit when the pipe has caught up"},
 
     [OPTION_CHECKPOINT] = {"checkpoint", "NAME|TIME",
         .help = "Take this checkpoint, or the newest whole one until a time such as "

@@ -17,6 +17,10 @@ enum option_id {
     OPTION_MOUNT, OPTION_MOUNT_BROKERS, OPTION_MOUNT_FILE, OPTION_MOUNT_CONFIG, OPTION_FSTAB,
     /* files */
     OPTION_LONG, OPTION_LINES, OPTION_MAY_EXIST, OPTION_RECURSIVE,
+    /* pipe */
+    OPTION_GROUP, OPTION_VIEW, OPTION_DROP_KEYS, OPTION_DEAD, OPTION_SKIP, OPTION_OK, OPTION_STDERR,
+    OPTION_LIMIT, OPTION_STATE, OPTION_STATE_MEMORY, OPTION_EACH, OPTION_JOBS, OPTION_DRY_RUN,
+    OPTION_FROM, OPTION_UNTIL_END, OPTION_DEAD_LIMIT,
     /* backup */
     OPTION_CHECKPOINT, OPTION_GENERATION, OPTION_TOPIC, OPTION_AS, OPTION_OFFLINE, OPTION_PARTITION,
     OPTION_SKIP_DAMAGED, OPTION_KEEP_EXPIRED, OPTION_RESTORE_ACCEPT, OPTION_CANCEL, OPTION_GIVE_UP,
@@ -49,9 +53,10 @@ struct option_row {
     /* An abbreviation that also fits another option means the other. Set it in a new row, so that
      * the abbreviations in scripts keep their meaning. */
     bool yields;
+    bool may_lack_value; /* So a value must follow an equals sign. */
 };
 
-enum { COMMAND_OPTIONS_MAX = 22, OPERANDS_ANY = INT32_MAX };
+enum { COMMAND_OPTIONS_MAX = 24, OPERANDS_ANY = INT32_MAX };
 
 struct aside_command;
 struct backup_command;
@@ -74,8 +79,9 @@ struct command_row {
     enum option_id options[COMMAND_OPTIONS_MAX];
     uint32_t operands_min, operands_max;
     enum offer offer;
-    bool changes;    /* For files and mirror: a lost answer leaves the outcome unknown. */
-    bool takes_text; /* The second operand may begin with a hyphen. */
+    bool changes;       /* For files and mirror: a lost answer leaves the outcome unknown. */
+    bool takes_text;    /* The second operand may begin with a hyphen. */
+    bool takes_program; /* The words behind "--" are a program and its arguments. */
     /* These hold for a command's verbs too. With an unset variable, --topic "$T" must not mean
      * every topic. */
     bool refuses_empty, refuses_repeats;

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The command line of `topicfs pipe`, checked and with its defaults filled in. */
+#ifndef BROKER_COMMANDS_PIPE_OPTIONS_H
+#define BROKER_COMMANDS_PIPE_OPTIONS_H
+
+#include "commands/line/line.h"
+#include "commands/pipe/child.h"
+#include "daemon/client_link.h"
+
+/* In the order of the hints of --view. */
+enum pipe_view {
+    PIPE_VIEW_PARSED,
+    PIPE_VIEW_JSON,
+    PIPE_VIEW_KV,
+    PIPE_VIEW_DECODED,
+    PIPE_VIEW_VALUES
+};
+
+enum pipe_from { PIPE_FROM_START, PIPE_FROM_END, PIPE_FROM_TIME };
+
+struct pipe_skip {
+    int32_t partition;
+    int64_t offset;
+};
+
+struct pipe_options {
+    struct tool *tool;
+    struct client_properties client; /* Finished, with at least one broker. */
+    struct child_runner *runner;     /* Runs `program`. */
+    struct child_program program;
+
+    /* Valid names that differ. `dead` and `state` may be NULL, and so may `output` with `each`,
+     * `state` or `dry_run`. */
+    const char *input, *output, *dead, *state;
+    const char *group;
+    enum pipe_view view; /* With `each` it is PIPE_VIEW_VALUES. */
+    bool drops_keys, each, until_end;
+    uint32_t jobs;       /* The most programs at a time. */
+    uint32_t dry_run;    /* The number of records to show. 0: it is a real run. */
+    uint32_t dead_limit; /* The most dead letters in a row. */
+    int64_t state_memory_bytes;
+    /* The start of a partition for which the group has no offset. */
+    enum pipe_from from;
+    bool has_from;
+    int64_t from_ms;
+    struct pipe_skip *skips;
+    size_t skip_count;
+};
+
+/* Fills all but `client` and `runner`. Exits after a command line that makes no sense. */
+void pipe_options_parse(struct command_line *line, struct pipe_options *ret_options);
+
+#endif

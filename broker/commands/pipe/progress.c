@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Commits come in bursts, so the rate is a mean over several seconds. */
+#include "commands/pipe/progress.h"
+
+#include "base/clock.h"
+
+#include <inttypes.h>
+#include <unistd.h>
+
+#define TOTALS "%" PRId64 " in, %" PRId64 " out, %" PRId64 " dead"
+
+static double rate_sample(struct pipe_progress *progress, int64_t now_ms, int64_t read)
+{
+    struct pipe_sample *samples = progress->samples;
+    samples[progress->sample_count++ % PIPE_PROGRESS_SAMPLES] = (struct pipe_sample){now_ms, read};
+    uint64_t count = progress->sample_count;
+    struct pipe_sample oldest =
+        samples[count < PIPE_PROGRESS_SAMPLES ? 0 : count % PIPE_PROGRESS_SAMPLES];
+    return now_ms > oldest.ms ? 1000 * (double)(read - oldest.read) / (double)(now_ms - oldest.ms)
+                              : 0;
+}
+
+void pipe_progress_text(struct pipe_progress *progress, int64_t now_ms,
+                        const struct pipe_counts *counts, char ret_line[PROGRESS_BYTES])
+{
+    char lag[AMOUNT_BYTES] = "unknown";
+    double rate = rate_sample(progress, now_ms, counts->read);
+    if (counts->lag >= 0)
+        (void)snprintf(lag, sizeof lag, "%" PRId64, counts->lag);
+    if (counts->partitions == 0)
+        (void)snprintf(ret_line, PROGRESS_BYTES, TOTALS ", waiting for partitions", counts->read,
+                       counts->written, counts->dead);
+    else
+        (void)snprintf(ret_line, PROGRESS_BYTES, TOTALS ", %.*f records/s, lag %s, %u partition%s",
+                       counts->read, counts->written, counts->dead, rate > 0 && rate < 10, rate,
+                       lag, counts->partitions, plural(counts->partitions));
+}
+
+/* A job in the background would write over the user's prompt. */
+static bool is_watched(void)
+{
+    return tcgetpgrp(STDERR_FILENO) == getpgrp();
+}
+
+void pipe_progress_show(struct pipe_progress *progress, const struct pipe_counts *counts)
+{
+    char line[PROGRESS_BYTES];
+    pipe_progress_text(progress, clock_now_ms(), counts, line);
+    if (is_watched())
+        progress_print(&progress->screen, line);
+    else
+        progress->screen.is_on_screen = false;
+}
+
+void pipe_progress_clear(struct pipe_progress *progress)
+{
+    progress_clear(&progress->screen);
+}
+
+void pipe_progress_end(struct pipe_progress *progress, const struct pipe_counts *counts)
+{
+    progress_clear(&progress->screen);
+    if (is_watched())
+        (void)fprintf(stderr, TOTALS "\n", counts->read, counts->written, counts->dead);
+}
