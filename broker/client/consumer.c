@@ -94,6 +94,8 @@ static enum error record_add(struct decoder *decoder, const struct record *recor
     struct client_consumer *consumer = decoder->consumer;
     struct text *line = &decoder->line;
     struct client_record *made;
+    if (consumer->take != NULL)
+        return consumer->take(consumer, &decoder->at, record);
     if (consumer->try_line == NULL) {
         made = client_record_make(&decoder->at, record, decoder->write_line, line);
     } else {
@@ -131,7 +133,7 @@ static enum error batch_decode(struct decoder *decoder, const struct batch_heade
         if (error == ERROR_NONE)
             consumer->decoded_to = record.offset + 1;
     }
-    while (error == ERROR_PENDING && record_walk_next(&walk, &record) &&
+    while (error == ERROR_PENDING && consumer->take == NULL && record_walk_next(&walk, &record) &&
            record.offset < consumer->end)
         (void)consumer->try_line(consumer, &decoder->at, &record, &decoder->line);
     if (error == ERROR_NONE)
@@ -298,7 +300,7 @@ static enum error fetch_prepare(struct client_request *request, int32_t wait_ms)
     struct client_consumer *consumer = container_of(request, struct client_consumer, request);
     enum error error = consumer->decode_error;
     consumer->decode_error = ERROR_NONE;
-    consumer->fetch.wait_ms = wait_ms;
+    consumer->fetch.wait_ms = consumer->take == NULL ? wait_ms : 0;
     if (consumer->fetch.refusals > REFUSALS_MAX)
         return ERROR_PENDING;
     if (error == ERROR_NONE && consumer->checks_place)
@@ -388,13 +390,15 @@ static void decode_done(struct work *work)
         executor_work_as(consumer->broker->executor, WORK_COLD, work);
         return;
     }
+    bool has_given = consumer->take != NULL && (consumer->decode_error == ERROR_NONE ||
+                                                consumer->decoded_to > consumer->next);
     consumer->is_decoding = false;
     supplier_stop(consumer);
     consumer->next = consumer->decoded_to;
     client_place_note(&consumer->place, consumer->next, consumer->decoded_epoch,
                       consumer->sender.leader_epoch);
     list_move(&consumer->decoded, &consumer->records);
-    consumer->is_held = consumer->decode_error == ERROR_PENDING;
+    consumer->is_held = has_given || consumer->decode_error == ERROR_PENDING;
     /* After records, the next Fetch meets the error again. */
     if (consumer->is_held || !list_empty(&consumer->records))
         consumer->decode_error = ERROR_NONE;
@@ -409,6 +413,7 @@ void client_consumer_supply(struct client_consumer *consumer,
 {
     consumer->awaits_supplier = false;
     consumer->batches = batches;
+    consumer->stable_end = batches->last_stable_offset;
     consumer->sender = sender;
     consumer->is_decoding = true;
     consumer->decoded_to = consumer->next;

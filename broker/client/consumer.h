@@ -76,6 +76,10 @@ struct client_consumer {
      * shown the rest of the batch, and `is_held` is set. */
     enum error (*try_line)(struct client_consumer *consumer, const struct record_place *place,
                            const struct record *record, struct text *line);
+    /* Optional, in place of lines: the owner takes each record on a thread of the pool. No Fetch
+     * waits then, and each ends with `is_held`. PENDING: the owner has no room for this record. */
+    enum error (*take)(struct client_consumer *consumer, const struct record_place *place,
+                       const struct record *record);
     /* There are records now, or an error, or `end` is reached, or it is held. Never from inside a
      * call. */
     void (*arrived)(struct client_consumer *consumer);
@@ -86,6 +90,7 @@ struct client_consumer {
     struct list records;    /* struct client_record: fetched, and not taken by the owner yet. */
     enum error error;       /* Final. STALE: the topic was deleted, or its log was cut. */
     int64_t cut_offset;     /* With STALE: the log has lost its records from here on. Else -1. */
+    int64_t stable_end;     /* Where the committed records ended at the last Fetch. */
     uint64_t fetched_bytes; /* From other brokers. The owner may use it unless it is busy. */
     bool is_overtaken;      /* The error comes from fails_below_start. */
     bool is_held;           /* It fetches nothing until the owner clears this. */

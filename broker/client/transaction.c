@@ -321,7 +321,8 @@ static enum error offset_send(struct client_transaction *transaction)
     partition->committed_offset = transaction->offset.offset;
     if (transaction->offset.has_epoch)
         partition->committed_leader_epoch = transaction->offset.epoch;
-    partition->committed_metadata = SLICE_EMPTY;
+    partition->committed_metadata =
+        slice_is_null(transaction->offset.metadata) ? SLICE_EMPTY : transaction->offset.metadata;
     txn_offset_commit_request_topic_init(topic);
     topic->name = transaction->offset.topic;
     topic->partitions = partition;

@@ -39,6 +39,7 @@ struct transaction_offset {
     struct slice topic;
     int32_t partition;
     int64_t offset;
+    struct slice metadata; /* May be null. */
     bool has_epoch;
     int32_t epoch; /* As in struct client_place. */
     /* These two are NULL unless a member of the group commits. `member` runs before each attempt,

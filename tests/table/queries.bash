@@ -2,6 +2,7 @@
 # DuckDB over TOPIC/.parquet, for the scripts of several suites. Read it after the harness: it puts duckdb on the PATH.
 # shellcheck shell=bash disable=SC2154 source=/dev/null # The harness sets the variables.
 . "$source_root/tests/clients/cache.sh"
+. "$source_root/tests/delete_records.bash"
 
 fetch_duckdb() {
     python3 -m venv "$1/venv" &&
@@ -23,16 +24,3 @@ table_sums() { (cd "$1/.parquet" && sha256sum -- *); }
 order_schema() { echo "{\"type\":\"record\",\"name\":\"Order\",\"fields\":[{\"name\":\"id\",\"type\":\"long\"}${1:-}]}"; }
 # orders FIRST LAST [DAY]: lines for .decoded or .parsed. Each later day of April 2026 ends a file.
 orders() { seq "$1" "$2" | sed "s/.*/{\"ts\":$((1775001600000 + ${3:-0} * 86400000)),\"key\":\"k&\",\"payload\":{\"id\":&}}/"; }
-
-# delete_records HOST:PORT TOPIC OFFSET: moves the start of partition 0.
-delete_records() {
-    python3 - "$@" << 'PYTHON'
-import socket, struct, sys
-host, port = sys.argv[1].split(":")
-topic = sys.argv[2].encode()
-request = struct.pack(f">hhihih{len(topic)}siiqi", 21, 0, 1, 0, 1, len(topic), topic, 1, 0, int(sys.argv[3]), 60000)
-with socket.create_connection((host, int(port))) as link, link.makefile("rb") as answers:
-    link.sendall(struct.pack(">i", len(request)) + request)
-    sys.exit(answers.read(int.from_bytes(answers.read(4), "big"))[-2:] != b"\0\0")
-PYTHON
-}

@@ -10,6 +10,7 @@
 #include "commands/mount/run.h"
 #include "commands/node_command.h"
 #include "commands/pipe/child.h"
+#include "commands/pipe/command.h"
 #include "commands/set_aside/command.h"
 #include "commands/set_aside/state.h"
 #include "commands/status/command.h"
@@ -305,6 +306,18 @@ static const struct command_row commands[] = {
      .missing = "the cluster's address and a mount point are needed", .offer = OFFER_DIRECTORIES,
      .options = {OPTION_FOREGROUND, OPTION_MOUNT, OPTION_MOUNT_BROKERS, OPTION_MOUNT_FILE,
                  OPTION_MOUNT_CONFIG, OPTION_PROPERTY, OPTION_FSTAB, ALWAYS}},
+    {"pipe", "IN [OUT] -- PROGRAM [ARGUMENT...]",
+     "Passes a topic through a program into another, exactly once",
+     "The program runs once for each batch, and reads and writes a record a line:\n"
+     "topicfs pipe orders paid -- jq -c 'select(.payload.paid)'\n"
+     "Start the same command again to share the work. See topicfs-pipe(1).",
+     .run = pipe_command_run, .is_daemon = true, .takes_program = true, .refuses_empty = true,
+     .refuses_repeats = true, .operands_min = 1, .operands_max = 2,
+     .missing = "name the topics, and behind -- the program",
+     .options = {OPTION_VIEW, OPTION_DROP_KEYS, OPTION_EACH, OPTION_JOBS, OPTION_STATE,
+                 OPTION_STATE_MEMORY, OPTION_DEAD, OPTION_DEAD_LIMIT, OPTION_SKIP, OPTION_OK,
+                 OPTION_STDERR, OPTION_LIMIT, OPTION_DRY_RUN, OPTION_FROM, OPTION_UNTIL_END,
+                 OPTION_GROUP, OPTION_BROKERS, OPTION_CLIENT_FILE, OPTION_PROPERTY, ALWAYS}},
     {"backup", NULL, "Checks the backup, and restores from it",
      "topicfs mount URL DIRECTORY shows a backup as files. See topicfs-backup(7).",
      backup_verbs, .run = backup_command_run, .refuses_empty = true, .options = {ALWAYS}},

@@ -1,0 +1,205 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Halves a batch until its failing record is alone, and commits the good pieces in order. */
+#include "commands/pipe/batch.h"
+
+#include "base/memory.h"
+#include "commands/pipe/commit.h"
+#include "commands/pipe/dead_letter.h"
+#include "commands/pipe/jobs.h"
+#include "commands/pipe/messages.h"
+#include "commands/pipe/transform.h"
+
+#include <sys/param.h>
+
+/* ---- the order of a partition's batches ---- */
+
+static struct pipe_batch *batch_of(struct list *link)
+{
+    return container_of(link, struct pipe_batch, link);
+}
+
+static bool is_oldest(const struct pipe_batch *batch)
+{
+    return batch->partition->batches.next == &batch->link;
+}
+
+static void partition_wake(struct pipe_partition *partition)
+{
+    procedure_signal(&partition->feeder);
+    list_for_each(link, &partition->batches) procedure_signal(&batch_of(link)->procedure);
+}
+
+void pipe_batch_advance(struct pipe_batch *batch, enum batch_stage stage)
+{
+    if (batch->stage >= stage)
+        return;
+    batch->stage = stage;
+    partition_wake(batch->partition);
+}
+
+enum error pipe_batch_turn_await(struct procedure *self, struct pipe_batch *batch)
+{
+    enum error error = procedure_error(self);
+    while (error == ERROR_NONE && !is_oldest(batch) &&
+           batch_of(batch->link.previous)->stage != BATCH_RUN)
+        error = signal_await(self, PROCEDURE_FOREVER);
+    return error;
+}
+
+static enum error oldest_await(struct procedure *self, const struct pipe_batch *batch)
+{
+    enum error error = procedure_error(self);
+    while (error == ERROR_NONE && !is_oldest(batch))
+        error = signal_await(self, PROCEDURE_FOREVER);
+    return error;
+}
+
+/* ---- pieces ---- */
+
+static struct piece piece_of(struct pipe_batch *batch, uint32_t first, uint32_t count)
+{
+    const struct pipe_worker *worker = batch->partition->worker;
+    struct piece piece = {.batch = batch,
+                          .first = first,
+                          .count = count,
+                          .changes.seed = executor_random(batch->procedure.executor)};
+    piece.output = (struct outbox){.codec = worker->codec, .source = batch->partition->index};
+    piece.dead = piece.changelog = piece.output;
+    piece.output.topic = worker->output;
+    piece.dead.topic = worker->dead;
+    piece.changelog.topic = worker->state;
+    piece.changelog.ignores_keys = true;
+    return piece;
+}
+
+static void piece_done(struct piece *piece)
+{
+    outbox_done(&piece->output);
+    outbox_done(&piece->changelog);
+    outbox_done(&piece->dead);
+    text_done(&piece->printed);
+    key_table_done(&piece->changes);
+}
+
+/* It may lower the piece's count. */
+static enum error piece_try_await(struct procedure *self, struct piece *piece)
+{
+    const struct pipe_options *options = piece->batch->partition->worker->options;
+    /* The state in memory is the committed one, so a run has to wait for the last commit. */
+    enum error error = options->state == NULL ? ERROR_NONE : oldest_await(self, piece->batch);
+    if (error == ERROR_NONE && piece->count > 0)
+        error = options->each ? pipe_jobs_await(self, piece) : pipe_transform_await(self, piece);
+    if (error == ERROR_NONE)
+        error = oldest_await(self, piece->batch);
+    return error == ERROR_NONE ? pipe_commit_await(self, piece) : error;
+}
+
+static enum error give_up_await(struct procedure *self, const struct piece *failed, uint32_t tries)
+{
+    struct piece letter = piece_of(failed->batch, failed->first, 1);
+    enum error error = oldest_await(self, failed->batch);
+    if (error == ERROR_NONE)
+        error = pipe_dead_letter_await(self, &letter, failed->cause, tries);
+    piece_done(&letter);
+    return error;
+}
+
+struct search {
+    uint32_t next;        /* The records before it are committed. */
+    uint32_t width;       /* Of the next piece. */
+    uint32_t suspect_end; /* A record before it has failed. */
+    uint32_t tries;       /* Of the next record alone. */
+};
+
+static enum error step_await(struct procedure *self, struct pipe_batch *batch,
+                             struct search *search)
+{
+    struct pipe_worker *worker = batch->partition->worker;
+    uint32_t width = MIN(search->width, worker->pace.records);
+    struct piece piece =
+        piece_of(batch, search->next, MIN(width, batch->inbox.count - search->next));
+    enum error error = piece_try_await(self, &piece);
+    piece_done(&piece);
+    if (error == ERROR_NONE) {
+        search->next += piece.count;
+        search->tries = 0;
+        search->width = search->next < search->suspect_end
+                            ? (search->suspect_end - search->next + 1) / 2
+                            : width * PACE_GROWTH;
+        return ERROR_NONE;
+    }
+    if (error == ERROR_OUT_OF_MEMORY)
+        return pipe_fail(worker, "out of memory");
+    if (error != ERROR_INVALID_RECORD)
+        return error;
+    if (piece.count > 1) {
+        search->suspect_end = search->next + piece.count;
+        search->width = piece.count / 2;
+        return ERROR_NONE;
+    }
+    if (piece.tries == 0 && ++search->tries < PIPE_TRIES) {
+        search->width = 1;
+        return pause_await(self, pipe_retry_ms(search->tries));
+    }
+    *search = (struct search){.next = search->next + 1, .width = search->width};
+    return give_up_await(self, &piece, piece.tries == 0 ? PIPE_TRIES : piece.tries);
+}
+
+/* ---- its life ---- */
+
+static void batch_run(struct procedure *self)
+{
+    struct pipe_batch *batch = container_of(self, struct pipe_batch, procedure);
+    struct search search = {.width = batch->inbox.count};
+    enum error error;
+    do
+        error = step_await(self, batch, &search);
+    while (error == ERROR_NONE && search.next < batch->inbox.count);
+    batch->is_committed = error == ERROR_NONE;
+}
+
+static void batch_ended(struct procedure *self)
+{
+    struct pipe_batch *batch = container_of(self, struct pipe_batch, procedure);
+    struct pipe_partition *partition = batch->partition;
+    if (!batch->is_committed) {
+        procedure_cancel(&partition->feeder);
+        for (struct list *link = batch->link.next; link != &partition->batches; link = link->next)
+            procedure_cancel(&batch_of(link)->procedure);
+    }
+    list_remove(&batch->link);
+    partition->batch_count--;
+    pipe_batch_free(batch);
+    partition_wake(partition);
+}
+
+struct pipe_batch *pipe_batch_new_await(struct procedure *self, struct pipe_partition *partition)
+{
+    if (gate_enter_await(self, &partition->worker->batches) != ERROR_NONE)
+        return NULL;
+    struct pipe_batch *batch = memory_allocate(sizeof *batch);
+    if (batch == NULL) {
+        gate_leave(&partition->worker->batches);
+        (void)pipe_fail(partition->worker, "out of memory");
+        return NULL;
+    }
+    batch->partition = partition;
+    return batch;
+}
+
+void pipe_batch_start(struct pipe_batch *batch, int64_t end)
+{
+    struct pipe_partition *partition = batch->partition;
+    batch->end = end;
+    list_push(&partition->batches, &batch->link);
+    partition->batch_count++;
+    procedure_start_child(&batch->procedure, &partition->procedure, batch_run, batch_ended);
+}
+
+void pipe_batch_free(struct pipe_batch *batch)
+{
+    gate_leave(&batch->partition->worker->batches);
+    pipe_jobs_free(batch->jobs);
+    inbox_done(&batch->inbox);
+    memory_free(batch);
+}

@@ -1,0 +1,60 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The records of one Fetch, from their run to their commit. Inside the monitor. */
+#ifndef BROKER_COMMANDS_PIPE_BATCH_H
+#define BROKER_COMMANDS_PIPE_BATCH_H
+
+#include "commands/pipe/inbox.h"
+#include "commands/pipe/outbox.h"
+#include "commands/pipe/partition.h"
+
+enum { PIPE_TRIES = 3 };
+
+enum batch_stage {
+    BATCH_FETCHED,
+    BATCH_RUNNING, /* The next batch may be fetched. */
+    BATCH_RUN      /* The next batch may run. */
+};
+
+struct pipe_batch {
+    struct list link;
+    struct pipe_partition *partition;
+    struct procedure procedure;
+    struct inbox inbox;
+    uint32_t records_max;
+    int64_t end; /* The offset behind it. */
+    enum batch_stage stage;
+    bool is_committing, is_committed;
+    struct pipe_jobs *jobs; /* With --each. */
+};
+
+/* Consecutive records of a batch, and what one transaction stores for them. It is the whole batch
+ * unless a record fails. A function that returns INVALID_RECORD for a piece sets its cause. */
+struct piece {
+    struct pipe_batch *batch;
+    uint32_t first, count;
+    struct outbox output, changelog, dead;
+    struct text printed;      /* For the worker's standard output. */
+    struct key_table changes; /* The new state of each of its keys. */
+    uint32_t ruled_out;       /* See partitioners_ruled_out. */
+    bool has_run;             /* The program has accepted a record. */
+    uint32_t tries;           /* Not 0: its one record has failed for good, after so many. */
+    char cause[CHILD_CAUSE_BYTES];
+};
+
+/* Waits until the worker has room for a batch. NULL: it was cancelled, or the worker has failed. */
+struct pipe_batch *pipe_batch_new_await(struct procedure *self, struct pipe_partition *partition);
+/* The batch frees itself. If it fails, it cancels the feeder and the later batches. */
+void pipe_batch_start(struct pipe_batch *batch, int64_t end);
+void pipe_batch_free(struct pipe_batch *batch);
+
+void pipe_batch_advance(struct pipe_batch *batch, enum batch_stage stage);
+/* Waits until the batch before it has run. */
+enum error pipe_batch_turn_await(struct procedure *self, struct pipe_batch *batch);
+
+/* The pause after so many failed tries of one record. */
+static inline int64_t pipe_retry_ms(uint32_t tries)
+{
+    return INT64_C(100) * tries * tries;
+}
+
+#endif

@@ -1,0 +1,216 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Produce, TxnOffsetCommit with the member's generation, EndTxn. */
+#include "commands/pipe/commit.h"
+
+#include "commands/pipe/messages.h"
+#include "commands/pipe/state.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+static struct pipe_partition *partition_of(struct client_transaction *transaction)
+{
+    return container_of(transaction, struct pipe_partition, transaction);
+}
+
+static void call_ended(struct client_transaction *transaction, enum error error)
+{
+    partition_of(transaction)->commit_error = error;
+    procedure_resume(partition_of(transaction)->committer);
+}
+
+static void transaction_cancel(void *transaction)
+{
+    client_transaction_cancel(transaction);
+}
+
+static enum error call_await(struct procedure *self, struct pipe_partition *partition)
+{
+    partition->committer = self;
+    enum error error = operation_await(self, transaction_cancel, &partition->transaction);
+    return error != ERROR_NONE ? error : partition->commit_error;
+}
+
+void pipe_transaction_init(struct pipe_partition *partition)
+{
+    static const bool never = false; /* A stop cancels the calls that take too long. */
+    struct client_transaction *transaction = &partition->transaction;
+    const struct pipe_options *options = partition->worker->options;
+    transaction->broker = partition->worker->broker;
+    transaction->is_stopping = &never;
+    transaction->done = call_ended;
+    if (options->dry_run == 0)
+        (void)snprintf(transaction->id, sizeof transaction->id, "%s.%d", options->group,
+                       partition->index);
+}
+
+enum error pipe_fence_await(struct procedure *self, struct pipe_partition *partition,
+                            int64_t timeout_ms)
+{
+    client_transaction_abort(&partition->transaction, timeout_ms);
+    return pipe_judge(partition->worker, call_await(self, partition), "begin a transaction for",
+                      partition->worker->input.name, "READ");
+}
+
+/* ---- records ---- */
+
+static bool is_refusal(enum error error)
+{
+    return error == ERROR_MESSAGE_TOO_LARGE || error == ERROR_RECORD_LIST_TOO_LARGE ||
+           error == ERROR_INVALID_RECORD || error == ERROR_INVALID_TIMESTAMP ||
+           error == ERROR_TOO_LARGE;
+}
+
+static enum error outbox_send_await(struct procedure *self, struct piece *piece,
+                                    const struct outbox *outbox)
+{
+    struct pipe_partition *partition = piece->batch->partition;
+    const struct text *refusal = &partition->transaction.refusal;
+    enum error error = ERROR_NONE;
+    for (const struct parcel *one = outbox->first; one != NULL && error == ERROR_NONE;
+         one = one->next) {
+        const struct transaction_batch batch = {outbox->topic.id, one->partition, one->batch};
+        client_transaction_send(&partition->transaction, &batch, PIPE_REQUEST_MS);
+        error = call_await(self, partition);
+    }
+    if (error == ERROR_POLICY_VIOLATION && refusal->size > 0)
+        return pipe_fail(partition->worker, "cannot write to %s: %s", outbox->topic.name,
+                         refusal->bytes);
+    if (!is_refusal(error))
+        return pipe_judge(partition->worker, error, "write to", outbox->topic.name, "WRITE");
+    (void)snprintf(piece->cause, sizeof piece->cause, "cannot write to %s: %s", outbox->topic.name,
+                   refusal->size > 0 ? refusal->bytes : error_text(error));
+    error = pipe_fence_await(self, partition, PIPE_REQUEST_MS);
+    return error == ERROR_NONE ? ERROR_INVALID_RECORD : error;
+}
+
+/* ---- the offset ---- */
+
+/* The partition is cancelled as soon as another member may have had it. */
+static bool member_tell(struct client_transaction *transaction, int32_t *ret_generation,
+                        struct slice *ret_member_id)
+{
+    const struct pipe_partition *partition = partition_of(transaction);
+    const struct client_member *member = &partition->worker->member;
+    *ret_generation = member->generation;
+    *ret_member_id = member->member_id;
+    return client_member_is_settled(member) && procedure_error(&partition->procedure) == ERROR_NONE;
+}
+
+static void member_refused(struct client_transaction *transaction)
+{
+    client_member_doubt(&partition_of(transaction)->worker->member);
+}
+
+static enum error checkpoint_commit_await(struct procedure *self, struct pipe_partition *partition,
+                                          const struct pipe_checkpoint *checkpoint)
+{
+    struct pipe_worker *worker = partition->worker;
+    char metadata[CHECKPOINT_TEXT_BYTES];
+    const struct transaction_offset offset = {.group = worker->member.group,
+                                              .topic = worker->member.topic,
+                                              .partition = partition->index,
+                                              .offset = checkpoint->offset,
+                                              .metadata = checkpoint_metadata(checkpoint, metadata),
+                                              .member = member_tell,
+                                              .refused = member_refused};
+    client_transaction_send_offset(&partition->transaction, &offset, PIPE_REQUEST_MS);
+    enum error error = call_await(self, partition);
+    if (error == ERROR_NONE) {
+        client_transaction_commit(&partition->transaction, PIPE_REQUEST_MS);
+        error = call_await(self, partition);
+    }
+    if (error == ERROR_NONE)
+        partition->committed = *checkpoint;
+    return pipe_judge(worker, error, "commit an offset of", worker->input.name, "READ");
+}
+
+enum error pipe_start_commit_await(struct procedure *self, struct pipe_partition *partition,
+                                   int64_t offset)
+{
+    struct pipe_checkpoint start = partition->committed;
+    start.offset = offset;
+    start.first_partitions = partition->worker->first_partitions;
+    return checkpoint_commit_await(self, partition, &start);
+}
+
+/* ---- a piece ---- */
+
+static struct pipe_checkpoint checkpoint_after(const struct piece *piece)
+{
+    const struct pipe_batch *batch = piece->batch;
+    struct pipe_checkpoint next = batch->partition->committed;
+    uint32_t end = piece->first + piece->count;
+    next.offset = end == batch->inbox.count ? batch->end : inbox_record(&batch->inbox, end).offset;
+    next.dead_in_row = piece->has_run ? 0 : next.dead_in_row + (uint32_t)piece->dead.record_count;
+    next.ruled_out |= piece->ruled_out;
+    next.has_state |= piece->changelog.record_count > 0;
+    return next;
+}
+
+static enum error store_await(struct procedure *self, struct piece *piece)
+{
+    struct pipe_partition *partition = piece->batch->partition;
+    const struct pipe_checkpoint next = checkpoint_after(piece);
+    const struct outbox *outboxes[] = {&piece->output, &piece->changelog, &piece->dead};
+    bool rules_out_more = next.ruled_out != partition->committed.ruled_out;
+    enum error error =
+        rules_out_more ? pipe_placement_check_await(self, partition, next.ruled_out) : ERROR_NONE;
+    for (size_t i = 0; i < sizeof outboxes / sizeof outboxes[0] && error == ERROR_NONE; i++)
+        error = outbox_send_await(self, piece, outboxes[i]);
+    if (error == ERROR_NONE)
+        error = checkpoint_commit_await(self, partition, &next);
+    /* Of two partitions that commit at the same time, at least one sees the other now. */
+    if (error == ERROR_NONE && rules_out_more)
+        error = pipe_placement_check_await(self, partition, next.ruled_out);
+    return error;
+}
+
+struct printing {
+    const struct text *text;
+    int error_number;
+};
+
+static void print(void *context)
+{
+    struct printing *printing = context;
+    if (fwrite(printing->text->bytes, printing->text->size, 1, stdout) != 1 || fflush(stdout) != 0)
+        printing->error_number = errno;
+}
+
+static enum error print_await(struct procedure *self, struct pipe_worker *worker,
+                              const struct text *text)
+{
+    struct printing printing = {.text = text};
+    pipe_progress_clear(&worker->progress);
+    enum error error = work_await(self, WORK_COLD, print, &printing);
+    if (printing.error_number != 0)
+        return pipe_fail(worker, "cannot write to standard output: %s",
+                         strerror(printing.error_number));
+    return error;
+}
+
+enum error pipe_commit_await(struct procedure *self, struct piece *piece)
+{
+    struct pipe_partition *partition = piece->batch->partition;
+    struct pipe_worker *worker = partition->worker;
+    enum error error =
+        piece->printed.size > 0 ? print_await(self, worker, &piece->printed) : ERROR_NONE;
+    piece->batch->is_committing = true;
+    if (error == ERROR_NONE && worker->options->dry_run > 0)
+        partition->committed = checkpoint_after(piece);
+    else if (error == ERROR_NONE)
+        error = store_await(self, piece);
+    piece->batch->is_committing = false;
+    if (error != ERROR_NONE)
+        return error;
+    if (piece->has_run)
+        worker->dead_in_row = 0;
+    worker->counts.read += piece->count;
+    worker->counts.written +=
+        (worker->output.name != NULL ? piece->output : piece->changelog).record_count;
+    worker->counts.dead += piece->dead.record_count;
+    if (worker->options->until_end && partition->committed.offset >= partition->reader.end)
+        procedure_signal(&worker->procedure);
+    return piece->changes.count > 0 ? pipe_state_apply_await(self, piece) : ERROR_NONE;
+}

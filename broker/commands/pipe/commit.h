@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The transactions of a partition. Errors have been through pipe_judge. Inside the monitor. */
+#ifndef BROKER_COMMANDS_PIPE_COMMIT_H
+#define BROKER_COMMANDS_PIPE_COMMIT_H
+
+#include "commands/pipe/batch.h"
+
+enum { PIPE_GROUP_BYTES_MAX = TRANSACTION_ID_BYTES - sizeof ".2147483647" };
+
+void pipe_transaction_init(struct pipe_partition *partition);
+
+/* Ends the partition's open transaction, whichever worker has begun it. */
+enum error pipe_fence_await(struct procedure *self, struct pipe_partition *partition,
+                            int64_t timeout_ms);
+
+enum error pipe_start_commit_await(struct procedure *self, struct pipe_partition *partition,
+                                   int64_t offset);
+
+/* Stores the piece's records with the offset behind it. A dry run only prints. INVALID_RECORD: a
+ * broker refuses a record, and the transaction is aborted. After other errors it is in doubt. */
+enum error pipe_commit_await(struct procedure *self, struct piece *piece);
+
+#endif

@@ -1,0 +1,15 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* --each: a run of the program for each record, several at a time. Inside the monitor. */
+#ifndef BROKER_COMMANDS_PIPE_JOBS_H
+#define BROKER_COMMANDS_PIPE_JOBS_H
+
+#include "commands/pipe/batch.h"
+
+/* Fills the piece, and ends it before a failed job. The batch keeps the results, so that a failure
+ * repeats no other job. */
+enum error pipe_jobs_await(struct procedure *self, struct piece *piece);
+
+/* Accepts NULL. */
+void pipe_jobs_free(struct pipe_jobs *jobs);
+
+#endif

@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What a worker says on standard error, and which errors end it. Inside the monitor. */
+#ifndef BROKER_COMMANDS_PIPE_MESSAGES_H
+#define BROKER_COMMANDS_PIPE_MESSAGES_H
+
+#include "commands/pipe/worker.h"
+
+void pipe_say(struct pipe_worker *worker, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* For trouble that is retried: at most one line in a few seconds. */
+void pipe_warn(struct pipe_worker *worker, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Stops the worker with status 1. Only the first failure is printed. Returns INTERRUPTED. */
+enum error pipe_fail(struct pipe_worker *worker, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* Judges the result of a request to `verb` a topic, for which the user needs `right`. An error that
+ * may pass is returned after a warning, and any other goes to pipe_fail. */
+enum error pipe_judge(struct pipe_worker *worker, enum error error, const char *verb,
+                      const char *topic, const char *right);
+
+#endif

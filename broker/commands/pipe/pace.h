@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* How many records a run gets: enough to pay for the program's start, and few enough to end soon.
+ * Pure. */
+#ifndef BROKER_COMMANDS_PIPE_PACE_H
+#define BROKER_COMMANDS_PIPE_PACE_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+enum { PACE_BYTES_MAX = 2 << 20, PACE_RECORDS_MAX = 1 << 16, PACE_GROWTH = 8 };
+
+struct pace {
+    uint32_t records;
+    uint32_t records_min;
+    size_t record_bytes; /* The mean of the last batch. */
+    int64_t limit_us;
+    int64_t fastest_us; /* The program's start takes no longer. */
+};
+
+struct pace pace_begin(uint32_t records, uint32_t records_min, int64_t limit_ms);
+/* After a good run. */
+void pace_note(struct pace *pace, uint32_t records, int64_t took_us);
+int32_t pace_fetch_bytes(const struct pace *pace);
+
+#endif

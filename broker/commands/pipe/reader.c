@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Awaits around the client's consumer and the cluster's watches. */
+#include "commands/pipe/reader.h"
+
+#include "client/await.h"
+#include "commands/pipe/messages.h"
+#include "wire/api_list_offsets.h"
+
+enum { WATCH_MS = 10000, FRUITLESS_PAUSE_MS = 100 };
+
+struct fetching {
+    struct client_consumer consumer;
+    struct procedure *waiter;
+    pipe_taker *take;
+    void *context;
+    enum error take_error;
+    bool has_arrived;
+};
+
+static void consumer_init(struct client_consumer *consumer, const struct pipe_reader *reader)
+{
+    client_consumer_init(consumer, reader->worker->broker, SLICE_NULL);
+    consumer->topic_id = reader->topic->id;
+    consumer->topic = slice_of(reader->topic->name);
+    consumer->partition = reader->partition;
+    consumer->next = reader->next;
+    consumer->place = reader->place;
+    consumer->checks_place = true;
+    consumer->fails_below_start = consumer->fails_at_zero = consumer->fails_behind_end = true;
+}
+
+static enum error record_take(struct client_consumer *consumer, const struct record_place *place,
+                              const struct record *record)
+{
+    struct fetching *fetching = consumer->owner;
+    enum error error = fetching->take(fetching->context, place, record);
+    if (error == ERROR_NONE || error == ERROR_PENDING)
+        return error;
+    fetching->take_error = error;
+    return ERROR_PENDING;
+}
+
+static void arrived(struct client_consumer *consumer)
+{
+    struct fetching *fetching = consumer->owner;
+    fetching->has_arrived = true;
+    procedure_signal(fetching->waiter);
+}
+
+static void ended(struct client_consumer *consumer)
+{
+    procedure_resume(((struct fetching *)consumer->owner)->waiter);
+}
+
+static void flag_await(struct procedure *self, const bool *flag, int64_t timeout_ms)
+{
+    int64_t until_ms = executor_monotonic_ms(self->executor) + timeout_ms;
+    while (!*flag && timeout_ms > 0 && signal_await(self, timeout_ms) == ERROR_NONE)
+        timeout_ms = until_ms - executor_monotonic_ms(self->executor);
+}
+
+static void silence_warn(const struct pipe_reader *reader)
+{
+    struct text reason = {0};
+    const struct client_target leader = client_to_leader(reader->topic->id, reader->partition);
+    (void)client_trouble_add(reader->worker->broker, &leader, &reason);
+    pipe_warn(reader->worker, "cannot read %s/%d yet, trying again: %s", reader->topic->name,
+              reader->partition, reason.size > 0 ? reason.bytes : "no leader answers");
+    text_done(&reason);
+}
+
+static enum error fetch_judge(const struct pipe_reader *reader, const struct fetching *fetching)
+{
+    const char *name = reader->topic->name;
+    enum error error = fetching->take_error;
+    if (error == ERROR_NONE && fetching->has_arrived)
+        error = fetching->consumer.error;
+    if (!fetching->has_arrived && reader->worker->options->dry_run > 0)
+        error = ERROR_REQUEST_TIMED_OUT;
+    else if (!fetching->has_arrived)
+        silence_warn(reader);
+    if (fetching->consumer.is_overtaken)
+        return ERROR_OFFSET_OUT_OF_RANGE;
+    if (error != ERROR_STALE)
+        return pipe_judge(reader->worker, error, "read", name, "READ");
+    pipe_topics_check(reader->worker);
+    return pipe_fail(reader->worker,
+                     "%s/%d has lost records before offset %lld, which this pipe has read: set the "
+                     "offsets of the group %s, or name a new group",
+                     name, reader->partition, (long long)reader->next,
+                     reader->worker->options->group);
+}
+
+/* It has a deadline, so that partitions without a leader do not keep all the room for batches. */
+enum error pipe_fetch_await(struct procedure *self, struct pipe_reader *reader, int32_t bytes,
+                            pipe_taker *take, void *context)
+{
+    struct fetching fetching = {.waiter = self, .take = take, .context = context};
+    struct client_consumer *consumer = &fetching.consumer;
+    consumer_init(consumer, reader);
+    consumer->owner = &fetching;
+    consumer->fetch_bytes = bytes;
+    consumer->take = record_take;
+    consumer->arrived = arrived;
+    consumer->ended = ended;
+    client_consumer_fetch(consumer);
+    flag_await(self, &fetching.has_arrived, PIPE_REQUEST_MS);
+    client_consumer_end(consumer);
+    if (operation_await(self, NULL, NULL) != ERROR_NONE)
+        return procedure_error(self);
+    reader->was_fruitless = consumer->next == reader->next;
+    reader->next = consumer->next;
+    reader->place = consumer->place;
+    reader->end = consumer->stable_end;
+    return fetch_judge(reader, &fetching);
+}
+
+struct watching {
+    struct foreign_watch watch;
+    struct procedure *waiter;
+    bool is_woken;
+};
+
+static void woken(struct foreign_watch *watch)
+{
+    struct watching *watching = container_of(watch, struct watching, watch);
+    watching->is_woken = true;
+    procedure_signal(watching->waiter);
+}
+
+enum error pipe_news_await(struct procedure *self, struct pipe_reader *reader)
+{
+    struct broker *broker = reader->worker->broker;
+    struct watching watching = {.watch = {.topic_id = reader->topic->id,
+                                          .partition = reader->partition,
+                                          .offset = reader->next,
+                                          .woken = woken},
+                                .waiter = self};
+    if (reader->next < reader->end && !reader->was_fruitless)
+        return procedure_error(self);
+    int64_t rested_ms = executor_monotonic_ms(self->executor) + FRUITLESS_PAUSE_MS;
+    enum error error = client_backend(broker)->watch_start(broker, &watching.watch);
+    if (error != ERROR_NONE)
+        return pipe_judge(reader->worker, error, "read", reader->topic->name, "READ");
+    flag_await(self, &watching.is_woken, WATCH_MS);
+    client_backend(broker)->watch_stop(&watching.watch);
+    /* A watch that is woken for nothing must not make a busy loop. */
+    int64_t pause_ms = rested_ms - executor_monotonic_ms(self->executor);
+    return reader->was_fruitless && pause_ms > 0 ? pause_await(self, pause_ms)
+                                                 : procedure_error(self);
+}
+
+enum error pipe_offset_await(struct procedure *self, const struct pipe_reader *reader,
+                             int64_t which, int64_t *ret_offset)
+{
+    struct client_consumer consumer;
+    struct client_request request;
+    consumer_init(&consumer, reader);
+    enum error error = client_offset_request_init(&request, &consumer, which);
+    if (error == ERROR_NONE) {
+        ((struct list_offsets_request *)request.body)->isolation_level = 0;
+        error = client_request_await(self, &request, PIPE_REQUEST_MS);
+    }
+    if (error == ERROR_NONE)
+        *ret_offset = client_offset_found(&request);
+    if (error == ERROR_NONE && which < 0 && *ret_offset < 0)
+        error = ERROR_OFFSET_NOT_AVAILABLE;
+    client_request_done(&request);
+    return pipe_judge(reader->worker, error, "read", reader->topic->name, "READ");
+}

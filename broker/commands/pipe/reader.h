@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the committed records of one partition, a Fetch at a time. It holds no records while it
+ * waits for new ones. Errors have been through pipe_judge. Inside the monitor. */
+#ifndef BROKER_COMMANDS_PIPE_READER_H
+#define BROKER_COMMANDS_PIPE_READER_H
+
+#include "client/consumer.h"
+#include "commands/pipe/worker.h"
+
+struct pipe_reader {
+    struct pipe_worker *worker;
+    const struct pipe_topic *topic;
+    int32_t partition;
+    int64_t next;
+    int64_t end; /* Of the committed records, at the last Fetch. */
+    struct client_place place;
+    bool was_fruitless; /* The last Fetch has not moved `next`. */
+};
+
+/* As client_consumer.take, but any error other than PENDING ends the call. */
+typedef enum error pipe_taker(void *context, const struct record_place *place,
+                              const struct record *record);
+
+/* It may give no record. OFFSET_OUT_OF_RANGE, which is not judged: `next` is deleted. */
+enum error pipe_fetch_await(struct procedure *self, struct pipe_reader *reader, int32_t bytes,
+                            pipe_taker *take, void *context);
+
+/* Waits until a Fetch is likely to give more. */
+enum error pipe_news_await(struct procedure *self, struct pipe_reader *reader);
+
+/* `which` is a time or a CLIENT_OFFSET_. Open transactions count, since committed records may lie
+ * behind them. The offset is -1 if no record is that late. */
+enum error pipe_offset_await(struct procedure *self, const struct pipe_reader *reader,
+                             int64_t which, int64_t *ret_offset);
+
+#endif

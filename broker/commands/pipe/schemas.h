@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Fetches the schemas for --view decoded. Inside the monitor. */
+#ifndef BROKER_COMMANDS_PIPE_SCHEMAS_H
+#define BROKER_COMMANDS_PIPE_SCHEMAS_H
+
+#include "commands/pipe/batch.h"
+#include "commands/pipe/view.h"
+
+/* Answers all that the lines want. It waits for a registry that is down, since that is no fault of
+ * a record. OUT_OF_MEMORY, INTERRUPTED. */
+enum error pipe_schemas_await(struct procedure *self, const struct pipe_batch *batch,
+                              struct pipe_lines *lines);
+
+#endif

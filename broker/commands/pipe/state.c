@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Loads the state, bounds its memory, and refuses what would make an aggregate wrong. */
+#include "commands/pipe/state.h"
+
+#include "commands/pipe/messages.h"
+#include "record/partitioner.h"
+
+#include <stdlib.h>
+#include <zlib.h>
+
+/* ---- where keys lie ---- */
+
+static int32_t librdkafka_partition(struct slice key, uint32_t count)
+{
+    return (int32_t)(crc32(0, key.data, (uInt)key.size) % count);
+}
+
+/* FNV-1a, taken as a signed number. */
+static int32_t sarama_partition(struct slice key, uint32_t count)
+{
+    uint32_t hash = 2166136261U;
+    for (size_t i = 0; i < key.size; i++)
+        hash = (hash ^ key.data[i]) * 16777619U;
+    return abs((int32_t)hash % (int32_t)count);
+}
+
+/* Checkpoints store a bit for each, so their order stays. */
+static int32_t (*const partitioners[])(struct slice, uint32_t) = {
+    partition_of_key, librdkafka_partition, sarama_partition};
+enum { PARTITIONERS = sizeof partitioners / sizeof partitioners[0] };
+
+uint32_t partitioners_ruled_out(uint32_t ruled_out, struct slice key,
+                                const struct pipe_partition *partition)
+{
+    uint32_t count = partition->worker->end_count;
+    for (uint32_t i = 0; i < PARTITIONERS && count > 1; i++) {
+        if ((ruled_out & 1U << i) == 0 && partitioners[i](key, count) != partition->index)
+            ruled_out |= 1U << i;
+    }
+    return ruled_out;
+}
+
+enum error pipe_placement_check_await(struct procedure *self, struct pipe_partition *partition,
+                                      uint32_t ruled_out)
+{
+    const char *name = partition->worker->input.name;
+    struct checkpoint_sum sum;
+    enum error error = checkpoint_sum_await(self, partition->worker, &sum);
+    if (error != ERROR_NONE || (ruled_out | sum.ruled_out) != (1U << PARTITIONERS) - 1)
+        return error;
+    return pipe_fail(
+        partition->worker,
+        "a key of %s may be in two partitions, and would get two partial values: its producers "
+        "choose partitions in different ways, or the partition count has changed. Aggregate a copy "
+        "into a new state topic. This makes the copy: topicfs pipe %s %s.by-key --view json -- cat",
+        name, name, name);
+}
+
+/* ---- memory ---- */
+
+static bool is_over_limit(struct pipe_worker *worker)
+{
+    return atomic_load(&worker->state_bytes) > worker->options->state_memory_bytes;
+}
+
+static enum error limit_check(struct pipe_worker *worker)
+{
+    if (!is_over_limit(worker))
+        return ERROR_NONE;
+    return pipe_fail(worker,
+                     "the state %s needs more than %lld bytes of memory: raise --state-memory, or "
+                     "start more workers",
+                     worker->state.name, (long long)worker->options->state_memory_bytes);
+}
+
+/* On a thread of the pool. */
+static enum error value_set(struct pipe_partition *partition, struct slice key, struct slice value)
+{
+    int64_t before = (int64_t)partition->state.bytes;
+    enum error error = ERROR_NONE;
+    if (slice_is_null(value))
+        key_table_remove(&partition->state, key);
+    else
+        error = key_table_put(&partition->state, key, value);
+    atomic_fetch_add(&partition->worker->state_bytes, (int64_t)partition->state.bytes - before);
+    return error;
+}
+
+void pipe_state_drop(struct pipe_partition *partition)
+{
+    atomic_fetch_sub(&partition->worker->state_bytes, (int64_t)partition->state.bytes);
+    key_table_done(&partition->state);
+}
+
+static enum error changes_apply(void *context)
+{
+    const struct piece *piece = context;
+    struct slice key, value;
+    enum error error = ERROR_NONE;
+    for (size_t at = 0; error == ERROR_NONE && key_table_next(&piece->changes, &at, &key, &value);)
+        error = value_set(piece->batch->partition, key, value);
+    return error;
+}
+
+enum error pipe_state_apply_await(struct procedure *self, struct piece *piece)
+{
+    const struct pipe_partition *partition = piece->batch->partition;
+    struct pipe_worker *worker = partition->worker;
+    if (piece->output.record_count > 0 && !worker->has_noted_state) {
+        worker->has_noted_state = true;
+        if (!partition->committed.has_state)
+            pipe_say(worker,
+                     "the program has written nothing to $STATE. If it prints the new values, "
+                     "leave out the topic %s",
+                     worker->output.name);
+    }
+    enum error error = work_result_await(self, WORK_REQUEST, changes_apply, piece);
+    return error == ERROR_NONE ? limit_check(worker) : error;
+}
+
+/* ---- loading ---- */
+
+static enum error record_take(void *context, const struct record_place *place,
+                              const struct record *record)
+{
+    struct pipe_partition *partition = context;
+    (void)place;
+    if (is_over_limit(partition->worker))
+        return ERROR_PENDING;
+    if (slice_is_null(record->key))
+        return ERROR_NONE;
+    if (!slice_is_null(record->value))
+        partition->committed.ruled_out =
+            partitioners_ruled_out(partition->committed.ruled_out, record->key, partition);
+    return value_set(partition, record->key, record->value);
+}
+
+static enum error read_await(struct procedure *self, struct pipe_partition *partition,
+                             struct pipe_reader *reader, int64_t end)
+{
+    struct pipe_worker *worker = partition->worker;
+    enum error error = pipe_offset_await(self, reader, CLIENT_OFFSET_EARLIEST, &reader->next);
+    while (error == ERROR_NONE && reader->next < end) {
+        error = gate_enter_await(self, &worker->batches);
+        if (error != ERROR_NONE)
+            break;
+        error = pipe_fetch_await(self, reader, PACE_BYTES_MAX, record_take, partition);
+        gate_leave(&worker->batches);
+        if (error == ERROR_NONE)
+            error = limit_check(worker);
+        if (error == ERROR_NONE && reader->next < end)
+            error = pipe_news_await(self, reader);
+    }
+    return error;
+}
+
+enum error pipe_state_load_await(struct procedure *self, struct pipe_partition *partition)
+{
+    struct pipe_worker *worker = partition->worker;
+    const struct pipe_options *options = worker->options;
+    struct pipe_reader reader = {
+        .worker = worker, .topic = &worker->state, .partition = partition->index};
+    int64_t end = 0;
+    enum error error = pipe_offset_await(self, &reader, CLIENT_OFFSET_LATEST, &end);
+    if (error == ERROR_NONE)
+        error = read_await(self, partition, &reader, end);
+    if (error != ERROR_NONE)
+        return error;
+    if (partition->committed.has_state && end == 0)
+        return pipe_fail(worker,
+                         "the state %s is empty, but the group %s has stored values before: name "
+                         "the former state topic, or a new group to begin again",
+                         options->state, options->group);
+    if (partition->committed.offset < 0 && partition->state.count > 0 && !options->has_from)
+        return pipe_fail(
+            worker,
+            "the state %s has values, but the group %s has no offset, so records might count "
+            "twice: name a new state topic, or say with --from where to go on",
+            options->state, options->group);
+    return pipe_placement_check_await(self, partition, partition->committed.ruled_out);
+}

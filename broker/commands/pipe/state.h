@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A partition's committed state, in memory. Errors have been through pipe_judge. */
+#ifndef BROKER_COMMANDS_PIPE_STATE_H
+#define BROKER_COMMANDS_PIPE_STATE_H
+
+#include "commands/pipe/batch.h"
+
+/* After the fence: reads the partition of the state topic to its end. */
+enum error pipe_state_load_await(struct procedure *self, struct pipe_partition *partition);
+/* After the piece's commit. */
+enum error pipe_state_apply_await(struct procedure *self, struct piece *piece);
+void pipe_state_drop(struct pipe_partition *partition);
+
+/* Adds to `ruled_out` a bit for each common partitioner that would put the key elsewhere. While one
+ * of them explains all keys of a topic, no key can be in two partitions. Any thread. */
+uint32_t partitioners_ruled_out(uint32_t ruled_out, struct slice key,
+                                const struct pipe_partition *partition);
+
+/* Fails the worker if these bits and those of the group's checkpoints leave no partitioner. */
+enum error pipe_placement_check_await(struct procedure *self, struct pipe_partition *partition,
+                                      uint32_t ruled_out);
+
+#endif

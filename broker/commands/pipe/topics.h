@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds, creates and checks the topics of a pipe. Inside the monitor. */
+#ifndef BROKER_COMMANDS_PIPE_TOPICS_H
+#define BROKER_COMMANDS_PIPE_TOPICS_H
+
+#include "base/procedure.h"
+#include "base/uuid.h"
+
+struct pipe_worker;
+
+struct pipe_topic {
+    const char *name; /* NULL: the pipe has no such topic. */
+    struct uuid id;
+    uint32_t partition_count;
+    int64_t upkeep_ms;
+};
+
+/* Errors have been through pipe_judge. It may be repeated. */
+enum error pipe_topics_open_await(struct procedure *self, struct pipe_worker *worker);
+
+/* Follows new partitions. The worker fails if a topic is gone, or the state no longer fits. */
+void pipe_topics_check(struct pipe_worker *worker);
+
+#endif

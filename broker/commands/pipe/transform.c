@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* records --> lines and $STATE --> the program --> records and changes of the state
+ *
+ * Both conversions run on the pool. They go on where they were after a wait for schemas. */
+#include "commands/pipe/transform.h"
+
+#include "base/report.h"
+#include "commands/pipe/program.h"
+#include "commands/pipe/schemas.h"
+#include "commands/pipe/state.h"
+
+#include <stdio.h>
+
+enum { INPUT_BYTES_MAX = 16 << 20, SHOWN_KEY_BYTES = 100 };
+
+struct transform {
+    struct piece *piece;
+    const struct pipe_partition *partition;
+    const struct pipe_options *options;
+    struct pipe_lines lines;
+    uint32_t shown; /* The records in `input`. */
+    struct text input, state;
+    struct child_run run;
+    size_t output_taken, state_taken;
+    int64_t now_ms;
+};
+
+/* ---- the input ---- */
+
+static enum error key_show(struct transform *transform, struct slice key)
+{
+    struct piece *piece = transform->piece;
+    struct slice value;
+    if (key_table_find(&piece->changes, key, &value))
+        return ERROR_NONE;
+    if (key_table_find(&transform->partition->state, key, &value))
+        pipe_lines_write_state(&transform->lines, key, value, &transform->state);
+    else
+        piece->ruled_out = partitioners_ruled_out(piece->ruled_out, key, transform->partition);
+    return transform->state.failed ? ERROR_OUT_OF_MEMORY
+                                   : key_table_put(&piece->changes, key, value);
+}
+
+static enum error record_show(struct transform *transform, uint32_t index)
+{
+    const struct inbox *inbox = &transform->piece->batch->inbox;
+    const struct record record = inbox_record(inbox, index);
+    const struct record_place place = {transform->options->input, transform->partition->index,
+                                       inbox_has_append_time(inbox, index)};
+    bool has_state = transform->options->state != NULL;
+    const char *problem = has_state ? pipe_lines_key_problem(&transform->lines, &record) : NULL;
+    if (problem != NULL)
+        return record_input_refuse(&transform->lines.input, "%s", problem);
+    enum error error = pipe_lines_write(&transform->lines, &place, &record, &transform->input);
+    return error == ERROR_NONE && has_state ? key_show(transform, record.key) : error;
+}
+
+static enum error input_make(void *context)
+{
+    struct transform *transform = context;
+    struct piece *piece = transform->piece;
+    enum error error = ERROR_NONE;
+    while (error == ERROR_NONE && transform->shown < piece->count &&
+           transform->input.size + transform->state.size < INPUT_BYTES_MAX) {
+        error = record_show(transform, piece->first + transform->shown);
+        transform->shown += error == ERROR_NONE;
+    }
+    if (error != ERROR_NONE && error != ERROR_MALFORMED)
+        return error;
+    piece->count = transform->shown;
+    if (piece->count > 0)
+        return ERROR_NONE;
+    piece->count = piece->tries = 1;
+    (void)snprintf(piece->cause, sizeof piece->cause, "%s", transform->lines.input.reason);
+    return ERROR_INVALID_RECORD;
+}
+
+/* ---- the output ---- */
+
+static enum error change_take(struct transform *transform)
+{
+    struct record_input *input = &transform->lines.input;
+    struct slice key = input->record.key, former;
+    char shown[SHOWN_KEY_BYTES];
+    if (slice_is_null(key))
+        return record_input_refuse(input, "a value of the state needs a key");
+    if (!key_table_find(&transform->piece->changes, key, &former))
+        return record_input_refuse(
+            input,
+            "no record of this run has the key \"%s\", so another worker may own it: to aggregate "
+            "by a field, let a first pipe make it the key",
+            report_escape(key.data, key.size, shown, sizeof shown));
+    return key_table_put(&transform->piece->changes, key, input->record.value);
+}
+
+static enum error line_take(struct transform *transform, struct slice line, bool is_state)
+{
+    struct record_input *input = &transform->lines.input;
+    enum error error = pipe_lines_read(&transform->lines, line, is_state);
+    if (error != ERROR_NONE)
+        return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    if (is_state)
+        return change_take(transform);
+    if (!input->has_timestamp)
+        input->record.timestamp = transform->now_ms;
+    return outbox_add(&transform->piece->output, input->record);
+}
+
+static enum error lines_take(struct transform *transform, const struct text *text, size_t *taken,
+                             bool is_state)
+{
+    struct piece *piece = transform->piece;
+    enum error error = ERROR_NONE;
+    while (error == ERROR_NONE && *taken < text->size) {
+        const char *line = text->bytes + *taken, *end = memchr(line, '\n', text->size - *taken);
+        error = end == NULL
+                    ? record_input_refuse(&transform->lines.input, "it has no newline")
+                    : line_take(transform, slice_from(line, (size_t)(end - line)), is_state);
+        if (error == ERROR_NONE)
+            *taken += (size_t)(end - line) + 1;
+    }
+    if (error != ERROR_MALFORMED)
+        return error;
+    (void)snprintf(piece->cause, sizeof piece->cause, "a line of %s is refused: %s",
+                   text == &transform->run.output ? "the program's output" : "$STATE",
+                   transform->lines.input.reason);
+    return ERROR_INVALID_RECORD;
+}
+
+static enum error changelog_make(struct transform *transform)
+{
+    struct piece *piece = transform->piece;
+    struct record record = {.timestamp = transform->now_ms, .headers = SLICE_EMPTY};
+    enum error error = ERROR_NONE;
+    size_t at = 0;
+    while (error == ERROR_NONE &&
+           key_table_next(&piece->changes, &at, &record.key, &record.value)) {
+        struct slice former;
+        bool had_value = key_table_find(&transform->partition->state, record.key, &former);
+        if (had_value == slice_is_null(record.value) ||
+            (had_value && !slice_equals(former, record.value)))
+            error = outbox_add(&piece->changelog, record);
+    }
+    return error == ERROR_NONE ? outbox_finish(&piece->changelog) : error;
+}
+
+static enum error output_take(void *context)
+{
+    struct transform *transform = context;
+    const struct pipe_options *options = transform->options;
+    const struct text *state = &transform->run.new_state;
+    enum error error = ERROR_NONE;
+    if (state->size > 0 &&
+        !slice_equals(slice_from(state->bytes, state->size), transform->run.state))
+        error = lines_take(transform, state, &transform->state_taken, true);
+    if (error == ERROR_NONE && (options->output != NULL || options->state != NULL))
+        error = lines_take(transform, &transform->run.output, &transform->output_taken,
+                           options->output == NULL);
+    if (error == ERROR_NONE)
+        error = changelog_make(transform);
+    return error == ERROR_NONE ? outbox_finish(&transform->piece->output) : error;
+}
+
+/* ---- the run ---- */
+
+static enum error convert_await(struct procedure *self, struct transform *transform,
+                                enum error (*convert)(void *context))
+{
+    for (;;) {
+        enum error error = work_result_await(self, WORK_REQUEST, convert, transform);
+        if (error != ERROR_PENDING)
+            return error;
+        error = pipe_schemas_await(self, transform->piece->batch, &transform->lines);
+        if (error != ERROR_NONE)
+            return error;
+    }
+}
+
+static enum error program_await(struct procedure *self, struct transform *transform)
+{
+    struct piece *piece = transform->piece;
+    struct child_run *run = &transform->run;
+    struct pace *pace = &transform->partition->worker->pace;
+    run->input = slice_from(transform->input.bytes, transform->input.size);
+    run->state = slice_from(transform->state.bytes, transform->state.size);
+    enum error error = pipe_batch_turn_await(self, piece->batch);
+    if (error == ERROR_NONE)
+        error = pipe_program_await(self, piece->batch, piece->first, run);
+    if (error == ERROR_INVALID_RECORD)
+        memcpy(piece->cause, run->cause, sizeof piece->cause);
+    if (run->outcome == CHILD_TOO_SLOW) /* Each halving would take the whole limit again. */
+        pace->records = 1;
+    if (error != ERROR_NONE)
+        return error;
+    piece->has_run = true;
+    pace_note(pace, piece->count, run->took_us);
+    if (piece->first + piece->count == piece->batch->inbox.count)
+        pipe_batch_advance(piece->batch, BATCH_RUN);
+    return ERROR_NONE;
+}
+
+enum error pipe_transform_await(struct procedure *self, struct piece *piece)
+{
+    const struct pipe_partition *partition = piece->batch->partition;
+    const struct pipe_options *options = partition->worker->options;
+    struct transform transform = {.piece = piece, .partition = partition, .options = options};
+    pipe_lines_init(&transform.lines, options);
+    enum error error = convert_await(self, &transform, input_make);
+    if (error == ERROR_NONE)
+        error = program_await(self, &transform);
+    text_done(&transform.input);
+    transform.now_ms = executor_wall_clock_ms(self->executor);
+    if (error == ERROR_NONE)
+        error = convert_await(self, &transform, output_take);
+    if (options->dry_run > 0) {
+        piece->printed = transform.run.output;
+        transform.run.output = (struct text){0};
+    }
+    child_run_done(&transform.run);
+    text_done(&transform.state);
+    pipe_lines_done(&transform.lines);
+    return error;
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One process of a pipe: its membership of the group, and all that its partitions share. Inside the
+ * monitor. */
+#ifndef BROKER_COMMANDS_PIPE_WORKER_H
+#define BROKER_COMMANDS_PIPE_WORKER_H
+
+#include "client/member.h"
+#include "commands/pipe/gate.h"
+#include "commands/pipe/options.h"
+#include "commands/pipe/pace.h"
+#include "commands/pipe/progress.h"
+#include "commands/pipe/topics.h"
+#include "record/codec.h"
+#include "schema/envelope.h"
+
+enum { PIPE_REQUEST_MS = 30000, PIPE_SURE_TAGS = 64 };
+
+struct pipe_worker {
+    /* The owner sets these two, and zeroes the rest. */
+    const struct pipe_options *options;
+    struct broker *broker;
+
+    struct procedure procedure;
+    bool is_stopping, has_failed, has_caught_up;
+    struct pipe_topic input, output, dead, state;
+    enum codec codec;
+    int64_t *ends; /* Of the input's partitions at the start, if an option needs them. */
+    uint32_t end_count;
+    uint32_t first_partitions; /* The input had so many when the group began. */
+    struct client_member member;
+    struct list partitions; /* struct pipe_partition: all that it has ever had. */
+    struct gate batches, programs;
+    struct pace pace;
+    uint32_t dead_in_row; /* In all partitions together. */
+    uint32_t dry_records_left;
+    atomic_int_fast64_t state_bytes;
+    struct schema_tag sure_tags[2][PIPE_SURE_TAGS]; /* That values and keys have surely named. */
+    bool has_noted_from, has_noted_state;
+    int64_t quiet_until_ms;
+    struct pipe_counts counts;
+    struct pipe_progress progress;
+};
+
+/* `done` gets its procedure, when it has left the group and freed its memory. */
+void pipe_worker_start(struct pipe_worker *worker, struct executor *executor,
+                       procedure_function *done);
+
+/* No further program starts. Commits that are under way get a few seconds. */
+void pipe_worker_stop(struct pipe_worker *worker);
+
+#endif

@@ -1,0 +1,36 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Avro and Protobuf come and go as JSON. A registry that is down makes no dead letters.
+# shellcheck disable=SC2016 # The programs expand them.
+. "$(dirname "$0")/../harness.sh"
+. "$source_root/tests/pipe/pipes.bash"
+
+choose_port && closed=$PORT
+choose_port && registry_port=$PORT
+choose_port
+pipes_begin "topicfs.registry.listener=127.0.0.1:$registry_port"
+decoded=(--view decoded -X "schema.registry.url=http://127.0.0.1:$registry_port")
+topic avro
+topic proto
+echo '{"type":"record","name":"Price","fields":[{"name":"cents","type":"long"}]}' > "$MOUNT/.schemas/avro-value/new"
+echo 'syntax = "proto3"; message Price { int32 total = 1; }' > "$MOUNT/.schemas/proto-value/new"
+# The second has 8 bytes, as a plain number has.
+printf '{"key":"k","payload":{"cents":%s}}\n' 5 10000 7 >> "$MOUNT/avro/.decoded/0"
+
+check_error 'it needs a registry' schema.registry.url pipe avro copy --view decoded -- cat
+check 'jq filters Avro' pipe avro copy "${decoded[@]}" -- jq -c 'select(.payload.cents > 5)'
+check_equal 'into the same bytes' "$(records avro | sed 1d)" "$(records copy)"
+check "a line without an id gets the output's schema" pipe avro proto "${decoded[@]}" -- jq -c '{key, payload: {total: .payload.cents}}'
+check_equal 'here Protobuf' '5 10000 7' "$(jq .payload.total "$MOUNT/proto/.decoded/0" | xargs)"
+pipe proto --state sums "${decoded[@]}" -- jq -sc --slurpfile old /dev/fd/3 '{key: "k", payload: ($old[0].payload + (map(.payload.total) | add))}'
+check_equal 'the state is plain JSON' k=10012 "$(totals sums)"
+check_error 'an output must fit its schema' 'does not fit schema' pipe avro misfit "${decoded[@]}" -- jq -c '.payload.cents = "x"'
+
+echo '{"payload_b64":"AAAAAGMC"}' >> "$MOUNT/avro/.json/0"
+check_error 'an unknown schema fails its record' 'offset 3: the value cannot be decoded' pipe avro copy "${decoded[@]}" -- cat
+
+worker_start avro later --dead dead --view decoded -X "schema.registry.url=http://127.0.0.1:$closed" -- cat
+check 'a worker waits for a registry that is down' wait_for 30 grep -q 'schema yet, trying again' workers.log
+check 'until it is stopped' worker_stop "$WORKER"
+check_empty 'and stores nothing' cat "$MOUNT"/{later,dead}/0
+finish

@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Aggregates by key go on across restarts, and a pipe refuses whatever would make one wrong.
+# shellcheck disable=SC2016 # The programs expand them.
+. "$(dirname "$0")/../harness.sh"
+. "$source_root/tests/pipe/pipes.bash"
+
+pipes_begin
+count=(jq -sc --slurpfile old /dev/fd/3 '$old + map(.payload = 1) | group_by(.key)[] | {key: .[0].key, payload: map(.payload) | add}')
+# send TOPIC PARTITIONER
+send() { seq 300 | awk '{print "k" $1 % 3 ":" $1 % 3}' | kcat -P -b "$BOOTSTRAP" -t "$1" -K : -X "partitioner=$2"; }
+topic in 5
+for round in 1 2; do
+    send in consistent_random
+    check 'jq counts' pipe in --state counts -- "${count[@]}"
+    check_equal '.keys has the count' ${round}00 "$(cat "$MOUNT/counts/.keys/k1")"
+    check 'awk sums' pipe in --state sums --view kv -- "${awk_sum[@]}"
+    check_equal 'each key' "k0=0 k1=${round}00 k2=$((round * 200))" "$(totals sums)"
+    pipe in firsts --state seen --view kv -- awk -F '\t' '!seen[$1]++ && new {print; print >> ENVIRON["STATE"]}' /dev/fd/3 new=1 -
+    check_equal 'with an output, the program writes $STATE' '0 1 2' "$(sort "$MOUNT/firsts/.all" | xargs)"
+done
+check_equal 'an unchanged value is not written again' 3 "$(wc -l < "$MOUNT/seen/.all")"
+
+echo k1:0 | kcat -P -b "$BOOTSTRAP" -t in -K :
+pipe in --state counts -- sh -c 'cp "$STATE" given; jq -c "{key, payload: null}"'
+check_equal 'a run gets only its own keys' '{"key":"k1","payload":200}' "$(cat given)"
+send in consistent_random
+pipe in --state counts -- "${count[@]}"
+check_equal 'null has removed a key' 'k0=300 k1=100 k2=300' "$(totals counts)"
+
+check_error 'a foreign key is refused' 'make it the key' pipe in --state other -- jq -c '{key: "all", payload: 1}'
+check_error 'a new group would count twice' 'count twice' pipe in --state counts --group new -- "${count[@]}"
+check_error 'a lost state would count from zero' 'is empty' pipe in --state lost --group in:counts -- "${count[@]}"
+check_error 'the state must be compacted' cleanup.policy pipe in --state firsts -- "${count[@]}"
+
+send in murmur2
+check_error 'keys in two partitions stop the pipe' 'in.by-key --view json -- cat' pipe in --state counts -- "${count[@]}"
+check_error 'also after a restart' 'two partitions' pipe in --state counts -- "${count[@]}"
+pipe in in.by-key --view json -- cat
+pipe in.by-key --state mended -- "${count[@]}"
+check_equal 'the remedy works' 'k0=400 k1=401 k2=400' "$(totals mended)"
+echo 6 > "$MOUNT/in.by-key/.config/partitions"
+check_error 'a changed partition count is refused' 'same count' pipe in.by-key --state mended -- "${count[@]}"
+topic go 5
+send go fnv1a
+check "Sarama's partitioner is known too" pipe go --state go.counts -- "${count[@]}"
+
+topic mixed
+printf '%s\t%s\n' a 1 a bad '\N' 2 a 4 >> "$MOUNT/mixed/.kv/0"
+pipe mixed --state partial --dead dead --view kv -- awk '{n += $2} /bad/ {bad = 1} END {print "a\t" n >> ENVIRON["STATE"]; exit bad}' /dev/fd/3 -
+check_equal 'failed runs leave no trace in the state' 'a=5, bad 2' "$(totals partial), $(values dead)"
+
+topic many
+seq -f $'%g\t1' 50000 >> "$MOUNT/many/.kv/0"
+check_error 'the memory has a limit' 'raise --state-memory' pipe many --state big --state-memory 1M --view kv -- "${awk_sum[@]}"
+seq -f $'%g\t1' 50000 >> "$MOUNT/many/.kv/0"
+pipe many --state big --view kv -- "${awk_sum[@]}"
+check_equal 'with more it goes on' 50000 "$(totals big | tr ' ' '\n' | grep -c '=2$')"
+finish
