@@ -306,6 +306,7 @@ static void fetched_tell(struct member *member, const struct share_fetch_respons
                    data->acquired_records[k].delivery_count);
         records_count(member, data->records.data);
         member->leader_id = data->current_leader.leader_id;
+        assert_int_not_equal(member->leader_id, 0); /* There is no such node. */
     }
     member->endpoint_id = answer->node_endpoints_count > 0 ? answer->node_endpoints->node_id : -1;
     if (answer->error_code != 0)
@@ -322,6 +323,7 @@ static void acknowledged_tell(struct member *member,
         if (data->error_code != 0)
             APPEND(member->text, " %d:ack=%s", data->partition_index, name_of(data->error_code));
         member->leader_id = data->current_leader.leader_id;
+        assert_int_not_equal(member->leader_id, 0); /* There is no such node. */
     }
     member->endpoint_id = answer->node_endpoints_count > 0 ? answer->node_endpoints->node_id : -1;
     if (answer->error_code != 0)

@@ -139,6 +139,7 @@ static void fill_partition(const struct describe_quorum_request_topic_data *aske
     if (!slice_equals_text(asked->topic_name, metadata_topic) || index != 0)
         error = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     describe_quorum_response_partition_data_init(answer);
+    answer->leader_id = answer->leader_epoch = -1;
     answer->error_message = SLICE_NULL;
     if (error == ERROR_NONE)
         *answer = described->answer;

@@ -41,6 +41,7 @@ static bool response_fill(struct share_exchange *exchange)
         response->responses[i].partitions_count = body->topics[i].partitions_count;
         for (uint32_t k = 0; k < body->topics[i].partitions_count; k++, part++, data++) {
             share_acknowledge_response_partition_data_init(data);
+            data->current_leader.leader_id = data->current_leader.leader_epoch = -1;
             data->partition_index = part->place.partition;
             data->error_code = error_to_kafka(part->error);
             share_part_hint(part, &endpoints, &data->current_leader.leader_id,

@@ -90,6 +90,7 @@ static bool sorted_fill(struct request *request, const struct share_part **parts
         }
         if (i == 0 || by_place(&parts[i - 1], &parts[i]) != 0) {
             share_fetch_response_partition_data_init(next);
+            next->current_leader.leader_id = next->current_leader.leader_epoch = -1;
             next->partition_index = parts[i]->place.partition;
             next->records.data = SLICE_EMPTY;
             next++;

@@ -23,6 +23,7 @@ EXPECTED = {
     r"(patterns are those|a full consumer group|start offsets of a share).*Epoch: (2 instead of 1|3 instead of 2)$":
         "first_epoch",
     r".*join_group 9\.ProtocolName: '' instead of None": "refused_join",
+    r".* share_(fetch|acknowledge) .*CurrentLeader\.Leader(Id|Epoch): -1 instead of 0$": "no_leader_hint",
     r"offsets are committed and read.*ErrorCode: 25 instead of -1": "unexpected_error",
     r"start offsets of a share.* \.14 describe_share_group_offsets": "unexpected_error",
     r"share fetches that name no.* \.08 share_acknowledge 2\.Responses: .* instead of \[\]": "empty_group_id",
