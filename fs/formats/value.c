@@ -84,6 +84,27 @@ bool value_schema_is_due(struct value *value)
     return true;
 }
 
+size_t value_due_size(struct value *value, enum value_kind kind, size_t piece_size)
+{
+    enum { BUFFER_UNIT_BYTES = 4096 };
+    struct slice text = slice_from(value->text.bytes, value->text.size), found;
+    if (value_is_line(value) || typed_is_utf16(text))
+        return kind != VALUE_SCHEMA || value_schema_is_due(value) ? text.size : 0;
+    if (kind == VALUE_SCHEMA || text.size == 0)
+        return 0;
+    const uint8_t *newline = memrchr(text.data, '\n', text.size);
+    size_t ended = newline == NULL ? 0 : (size_t)(newline + 1 - text.data);
+    struct slice rest = slice_from(text.data + ended, text.size - ended);
+    /* Two bytes may be the start of a byte order mark. */
+    bool may_be_mark = rest.size <= 2 && rest.data[0] == 0xef;
+    if (kind == VALUE_DOCUMENT ? typed_has_inner_return(typed_without_mark(rest))
+                               : !may_be_mark && value_find(text, kind, &found) != NULL)
+        return text.size;
+    /* More follows a full buffer, and a check for each would cost the square of the size. */
+    bool has_new_line = piece_size > rest.size && piece_size % BUFFER_UNIT_BYTES != 0;
+    return kind == VALUE_DOCUMENT && has_new_line ? ended : 0;
+}
+
 const char *value_find(struct slice text, enum value_kind kind, struct slice *ret_value)
 {
     struct slice line = SLICE_EMPTY;

@@ -70,6 +70,10 @@ static inline bool value_is_line(const struct value *value)
  * check for each line would cost the square of its size. */
 bool value_schema_is_due(struct value *value);
 
+/* How many bytes to check now that a piece of that size was added. Shells ignore the result of
+ * close(2), so the write must refuse all that is known to be wrong. */
+size_t value_due_size(struct value *value, enum value_kind kind, size_t piece_size);
+
 /* Finds the value in written text; it is null when the text has only comments. Returns NULL, or why
  * the text is no value. */
 const char *value_find(struct slice text, enum value_kind kind, struct slice *ret_value);

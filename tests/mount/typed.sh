@@ -28,6 +28,8 @@ put() { # FILE FORM LINE...
 }
 # The shell's own echo, which ignores the result of close(2).
 say() { echo "$2" > "$1"; }
+# One write without a newline. The shell holds the file open, and ignores its own close.
+type_in() { { printf %s "$2" > "$TEST_DIR/saved" && cat "$TEST_DIR/saved"; } > "$1"; }
 reason_has() { grep -v 'event=' .errors | tail -n 1 | grep -qF -- "$1"; }
 records() { jq -ac '[.key, .payload]' "$1/.json/all" | sort | tr -d '\n'; }
 has_records() { [ "$(records "$1")" = "$2" ]; }
@@ -100,6 +102,9 @@ for file in orders/.kv/0 orders/.kv/all orders/.json/0 orders/.json/all .tx; do
     check_not "$file refuses the write of lines that end with CR alone" put "$file" cr "$line" "$line" 2> /dev/null
     return_is_named() { [ "$(grep -c 'carriage return inside' .errors)" -gt "$before" ]; }
     check "$file reports lines that end with CR alone" wait_for 10 return_is_named
+done
+for text in $'# a week\r7d\r' $'7d\n8d'; do
+    check_error "the write refuses the setting ${text@Q}" 'write error' type_in orders/.config/retention.ms "$text"
 done
 check_equal 'and no record came of it' 100 "$(wc -l < orders/0)"
 say_unended() { printf '%s\n%s' "$2" "$3" >> "$1"; }
@@ -212,6 +217,9 @@ for form in "${forms[@]}"; do
     check "$form: JAAS" logs_in '# secret' -X security.protocol=SASL_SSL -X sasl.mechanisms=PLAIN \
         -X enable.ssl.certificate.verification=false
     check "$form: a PEM file" grep -q 'CN *= *node' <(openssl s_client -connect "$users" < /dev/null 2>&1)
+    rule='TOPIC LITERAL never ALLOW READ * User:eve'
+    check_error "$form: the write refuses rules with CR alone" 'write error' type_in "$MOUNT/.acls" "$(saved cr "$rule" "$rule")"
+    check_error "$form: and a wrong rule before the last line" 'write error' type_in "$MOUNT/.acls" "$(saved "$form" wrong "$rule")"
     check_not "$form: no warning about a plain token" grep -q token_file_edited "$NODE_LOG"
     if [ "$(id -u)" -eq 0 ]; then
         echo x >> "$MOUNT/$form/0"

@@ -5,7 +5,6 @@
  * which close is the last (fs/tree/late.h).
  *
  *   write "6048" -> kept      write "00000\n" -> kept, checked      close -> stored: 604800000 */
-#include "base/typed_text.h"
 #include "fs/kinds/values/small_file.h"
 #include "fs/process/writer.h"
 #include "fs/tree/kept.h"
@@ -267,12 +266,15 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
     state_of(file)->value.is_lost = false;
     state_of(file)->is_within_line = ends_within_line(piece);
     enum error error = value_add(&state_of(file)->value, position, io->appends, piece);
-    /* UTF-16 need not end in a newline byte, and is refused here all the same. */
-    bool is_line = error == ERROR_NONE &&
-                   (value_is_line(&state_of(file)->value) || typed_is_utf16(written(file))) &&
-                   (!is_schema(file) || value_schema_is_due(&state_of(file)->value));
+    size_t due_size =
+        error == ERROR_NONE
+            ? value_due_size(&state_of(file)->value, file->inode->class->value_kind, piece.size)
+            : 0;
+    bool is_line = due_size > 0;
     state_of(file)->awaits_schema = false;
-    struct text input = is_line ? copy_value(file) : (struct text){0};
+    struct text input = {0};
+    if (is_line)
+        text_add_bytes(&input, written(file).data, due_size);
     if (is_order && is_line) /* No close may carry it out again, in the next program either. */
         value_reset(&state_of(file)->value);
     else
