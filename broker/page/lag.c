@@ -179,7 +179,7 @@ static enum error probe_lags(struct picture *picture, struct monitor *monitor,
 
 enum error lag_take(struct picture *picture, struct monitor *monitor, struct broker *broker)
 {
-    enum error error = picture->scope.with_details ? readings_find(picture) : ERROR_NONE;
+    enum error error = readings_find(picture);
     each_read(picture, want_end);
     if (error == ERROR_NONE)
         error = ask_leaders(picture, monitor, broker);
@@ -190,7 +190,7 @@ enum error lag_take(struct picture *picture, struct monitor *monitor, struct bro
     each_read(picture, choose_others);
     if (error == ERROR_NONE)
         error = probe_lags(picture, monitor, broker);
-    if (error == ERROR_NONE && picture->scope.with_details)
+    if (error == ERROR_NONE)
         readings_sum(picture);
     return error;
 }

@@ -156,26 +156,8 @@ static void add_partitions(struct text *text, const struct picture *picture)
 
 /* ---- groups ---- */
 
-struct offset_sum {
-    int64_t committed, lag;
-    bool lag_known;
-};
-
-/* Adds up the offsets of the topic at `first`; gives where the next topic begins. */
-static uint32_t topic_sum(const struct picture_group *group, uint32_t first,
-                          struct offset_sum *ret_sum)
-{
-    uint32_t i = first;
-    *ret_sum = (struct offset_sum){.lag_known = true};
-    for (; i < group->offset_count &&
-           slice_equals(group->offsets[i].topic, group->offsets[first].topic);
-         i++) {
-        ret_sum->committed += group->offsets[i].committed;
-        ret_sum->lag += group->offsets[i].lag;
-        ret_sum->lag_known = ret_sum->lag_known && group->offsets[i].lag >= 0;
-    }
-    return i;
-}
+/* Samples of partitions without a commit. Beyond them such partitions count only in the sums. */
+enum { UNCOMMITTED_SAMPLES_MAX = 100000 };
 
 enum group_value {
     GROUP_OFFSET,
@@ -204,13 +186,55 @@ static void add_group_sample(struct text *text, const char *name, const struct p
     text_done(&labels);
 }
 
-static void add_group(struct text *text, const char *name, enum group_value kind,
-                      const struct picture_group *group)
+static void add_uncommitted(struct text *text, const char *name, const struct picture *picture,
+                            const struct picture_group *group)
 {
-    struct offset_sum sum;
+    uint32_t at = 0;
+    for (uint32_t i = 0; i < group->reading_count; i++) {
+        const struct picture_topic *topic = &picture->topics[group->readings[i].topic];
+        for (uint32_t k = 0; k < topic->partition_count; k++) {
+            const struct picture_offset place = {.topic = topic->name, .partition = (int32_t)k};
+            int64_t lag = picture_partition_records(&picture->partitions[topic->first + k]);
+            while (at < group->offset_count &&
+                   picture_offset_compare(&group->offsets[at], &place) < 0)
+                at++;
+            if (lag > 0 && (at == group->offset_count ||
+                            picture_offset_compare(&group->offsets[at], &place) > 0))
+                add_group_sample(text, name, group, &place, true, lag);
+        }
+    }
+}
+
+static void add_all_uncommitted(struct text *text, const char *name, const struct picture *picture)
+{
+    uint32_t left = UNCOMMITTED_SAMPLES_MAX;
+    for (uint32_t i = 0; i < picture->group_count; i++) {
+        const struct picture_group *group = &picture->groups[i];
+        if (group->lag.uncommitted_records == 0 || group->lag.uncommitted > left)
+            continue;
+        left -= group->lag.uncommitted;
+        add_uncommitted(text, name, picture, group);
+    }
+}
+
+static void add_offset_sums(struct text *text, const char *name, const struct picture_group *group)
+{
+    for (uint32_t i = 0; i < group->offset_count;) {
+        const struct picture_offset *first = &group->offsets[i];
+        int64_t sum = 0;
+        for (; i < group->offset_count && slice_equals(group->offsets[i].topic, first->topic); i++)
+            sum = saturated_sum(sum,
+                                group->offsets[i].committed < 0 ? 0 : group->offsets[i].committed);
+        add_group_sample(text, name, group, first, false, sum);
+    }
+}
+
+static void add_group(struct text *text, const char *name, enum group_value kind,
+                      const struct picture *picture, const struct picture_group *group)
+{
     switch (kind) {
     case GROUP_MEMBERS:
-        add_group_sample(text, name, group, NULL, false, group->member_count);
+        add_group_sample(text, name, group, NULL, false, group->listed_members);
         break;
     case GROUP_EPOCH:
         add_group_sample(text, name, group, NULL, false, group->epoch < 0 ? 0 : group->epoch);
@@ -225,12 +249,14 @@ static void add_group(struct text *text, const char *name, enum group_value kind
         }
         break;
     case GROUP_OFFSET_SUM:
+        add_offset_sums(text, name, group);
+        break;
     case GROUP_LAG_SUM:
-        for (uint32_t i = 0, next; i < group->offset_count; i = next) {
-            next = topic_sum(group, i, &sum);
-            if (kind == GROUP_OFFSET_SUM || sum.lag_known)
-                add_group_sample(text, name, group, &group->offsets[i], false,
-                                 kind == GROUP_LAG_SUM ? sum.lag : sum.committed);
+        for (uint32_t i = 0; i < group->reading_count && !group->lacks_offsets; i++) {
+            const struct picture_reading *reading = &group->readings[i];
+            const struct picture_offset place = {.topic = picture->topics[reading->topic].name};
+            if (reading->lag.unknown == 0)
+                add_group_sample(text, name, group, &place, false, reading->lag.records);
         }
         break;
     }
@@ -262,7 +288,9 @@ static void add_groups(struct text *text, const struct picture *picture, unsigne
             continue;
         series_begin(text, families[f].name, families[f].type, families[f].help);
         for (uint32_t i = 0; i < picture->group_count; i++)
-            add_group(text, families[f].name, families[f].kind, &picture->groups[i]);
+            add_group(text, families[f].name, families[f].kind, picture, &picture->groups[i]);
+        if (families[f].kind == GROUP_LAG)
+            add_all_uncommitted(text, families[f].name, picture);
     }
 }
 

@@ -160,6 +160,7 @@ static void add_group(void *context, const struct group_view *group)
                                .state = group->state,
                                .epoch = group->generation_id,
                                .coordinator = picture->node_id,
+                               .listed_members = group->member_count,
                                .member_count = group->member_count};
 }
 
@@ -208,7 +209,7 @@ static void add_offset(void *context, const struct group_offset *offset)
                                                                     .lag = -1};
 }
 
-static int compare_offsets(const void *left, const void *right)
+int picture_offset_compare(const void *left, const void *right)
 {
     const struct picture_offset *a = left, *b = right;
     int order = slice_compare(a->topic, b->topic);
@@ -234,7 +235,7 @@ static bool take_group(struct picture *picture, struct broker *broker, struct pi
     group->lacks_offsets =
         group->type == GROUP_SHARE ||
         group_offset_each(broker->groups, group->name, add_offset, &taking) != ERROR_NONE;
-    if (!picture->scope.with_details || group->member_count == 0)
+    if (group->member_count == 0)
         return !taking.failed;
     group->member_count = 0; /* Members may have come or gone since the groups were listed. */
     /* The members of the other types come with remote_members_take. */
@@ -280,7 +281,8 @@ static void sort_groups(struct picture *picture)
         if (group->lacks_offsets || group->lacks_members)
             picture->groups_missing = true;
         if (group->offset_count > 0)
-            qsort(group->offsets, group->offset_count, sizeof *group->offsets, compare_offsets);
+            qsort(group->offsets, group->offset_count, sizeof *group->offsets,
+                  picture_offset_compare);
     }
 }
 
@@ -562,7 +564,7 @@ enum error picture_take(struct monitor *monitor, struct broker *broker, struct p
         error = take_offsets(picture, monitor, broker);
     if (error == ERROR_NONE && scope.whole && !scope.without_groups)
         error = remote_groups_take(picture, monitor, broker);
-    if (error == ERROR_NONE && scope.with_details)
+    if (error == ERROR_NONE)
         error = remote_members_take(picture, monitor, broker);
     if (error == ERROR_NONE)
         error = shares_take(picture, monitor, broker);

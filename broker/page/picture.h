@@ -39,7 +39,7 @@ struct picture_topic {
     uint32_t first; /* Of its partitions. */
     uint32_t partition_count;
     bool is_internal;
-    bool is_read; /* Details, from here on: by some group. */
+    bool is_read; /* By some group. */
     uint32_t group_count;
     uint32_t unknown_ends, unknown_sizes; /* Partitions that the two sums leave out. */
     int64_t records, bytes;
@@ -110,15 +110,16 @@ struct picture_group {
     struct slice name;
     enum group_type type;
     const char *state;
-    int32_t epoch; /* Or generation. Only for the groups of this node. */
+    int32_t epoch;           /* Or generation. Only for the groups of this node. */
+    uint32_t listed_members; /* Only for those too. It is known even with `lacks_members`. */
     uint32_t member_count;
     struct picture_offset *offsets; /* By topic and partition. */
     uint32_t offset_count;
     uint32_t offset_room;
     int32_t coordinator;
     bool lacks_offsets, lacks_members; /* The coordinator did not answer. */
-    struct picture_member *members;    /* Details, from here on. */
-    struct picture_reading *readings;  /* By topic. */
+    struct picture_member *members;
+    struct picture_reading *readings; /* By topic. */
     uint32_t reading_count;
     struct picture_lag lag;
 };
@@ -189,6 +190,9 @@ struct picture_topic *picture_topic_find(const struct picture *picture, struct s
 struct picture_partition *picture_partition_find(const struct picture *picture, struct slice topic,
                                                  int32_t index);
 struct picture_node *picture_node_find(const struct picture *picture, int32_t id);
+
+/* The order of a group's offsets. */
+int picture_offset_compare(const void *left, const void *right);
 
 /* The records that are kept; -1: not known. */
 int64_t picture_partition_records(const struct picture_partition *partition);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Alerts for a topicfs cluster. What each means and what to do about it: topicfs-cluster(7).
+# Alerts for a topicfs cluster. What each means and what to do about it: ../manual/guides/prometheus.md.
 groups:
   - name: topicfs
     rules:
@@ -81,6 +81,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'Group {{ $labels.consumergroup }} falls behind in {{ $labels.topic }}: {{ $value }} records'
+      - alert: TopicfsGroupStuck
+        expr: (kafka_consumergroup_lag_sum > 0 unless changes(kafka_consumergroup_current_offset_sum[15m]) > 0) and ignoring (topic) kafka_consumergroup_members > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Group {{ $labels.consumergroup }} has members, but commits none of {{ $value }} records in {{ $labels.topic }}'
       - alert: TopicfsSlowWrites
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(topicfs_kafka_request_latency_seconds_bucket{request="produce"}[5m]))) > 1
         for: 10m

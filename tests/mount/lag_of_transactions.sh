@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # Transaction markers and aborted records at the end of a partition are no lag: in .lag, the metrics and the status page.
+# Nor are removed records. Those of a partition without a commit are.
 . "$(dirname "$0")/../harness.sh"
-needs curl python3
+needs curl kcat python3
 
 start_node topicfs.http.listener=127.0.0.1:0
 mkdir "$MOUNT/orders" "$MOUNT"/.groups/{ahead,behind}
@@ -41,5 +42,25 @@ check 'nor after a restart' wait_for 10 lags_are behind '0 0 0'
 
 printf '{"topic":"orders","payload":null}\n' >> "$MOUNT/orders/.json/0"
 check 'a record without a value is lag' wait_for 10 lags_are ahead '2 2 2'
+
+mkdir "$MOUNT/fresh"
+touch "$MOUNT/fresh/1"
+seq 7 >> "$MOUNT/fresh/1"
+kcat -q -b "$BOOTSTRAP" -G stuck -X auto.offset.reset=earliest -X enable.auto.offset.store=false fresh > /dev/null &
+check 'a member that has never committed lags by all records' wait_for 30 lags_are stuck '7 7 7'
+check_equal 'and is named for each partition' 'fresh 0 - 0 0 rdkafka fresh 1 - 7 7 rdkafka' \
+    "$(sed '1d; s/rdkafka.*/rdkafka/' "$MOUNT/.groups/stuck/.lag" | xargs)"
+kill $!
+echo 0 > "$MOUNT/.groups/ahead/fresh/0"
+check 'a partition beside a committed one counts too' grep -qx $'fresh\t1\t-\t7\t7\t-' "$MOUNT/.groups/ahead/.lag"
+check 'also in the sum' grep -qxF 'kafka_consumergroup_lag_sum{consumergroup="ahead",topic="fresh"} 7' "$MOUNT/.metrics"
+
+stop_node
+start_node topicfs.http.listener=127.0.0.1:0 log.retention.check.interval.ms=100
+echo 1 > "$MOUNT/orders/.config/retention.ms"
+check 'retention removes all records' wait_for 60 test ! -s "$MOUNT/orders/0"
+echo -1 > "$MOUNT/orders/.config/retention.ms"
+append_line "$MOUNT/orders/0" new
+check_equal 'which are no lag' '1 1 1' "$(lags_of behind)"
 stop_node
 finish

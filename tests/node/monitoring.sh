@@ -69,8 +69,14 @@ fires() {
 }
 no_alert() { ! finds 'ALERTS{severity="critical"}'; }
 check 'a node that runs is no reason for a critical alert' wait_for 20 no_alert
+mkdir "$MOUNT/unread" "$MOUNT/.groups/stuck"
+append_line "$MOUNT/unread/0" first
+exec 5< "$MOUNT/.groups/stuck/unread/next"
+read -r _ <&5
+check 'a consumer that is stuck in its first record gets a warning' wait_for 30 finds 'ALERTS{alertname="TopicfsGroupStuck",consumergroup="stuck"}'
+exec 5<&-
 stop_node
-check 'one that does not is' wait_for 30 fires TopicfsNodeDown
+check 'a node that has stopped is critical' wait_for 30 fires TopicfsNodeDown
 kill "$prometheus_pid"
 wait "$prometheus_pid"
 finish

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* .groups/GROUP/.lag: what the group has committed, beside the ends of the partitions and the
- * members that read them.
+ * members that read them. A partition without a commit counts from its first record.
  *
  *   coordinator: committed offsets, members --> leaders of the partitions: ends --> lines */
 #include "fs/kinds/groups/group_files.h"
@@ -87,15 +87,132 @@ static bool assignments_read(struct assignments *all, const group_description *g
     return true;
 }
 
+/* ---- rows ---- */
+
+struct row {
+    struct assigned place; /* Without a member. It comes first, for compare_assigned. */
+    bool has_commit;
+    int64_t committed;
+    int64_t share_lag; /* The lag that the coordinator has given, or -1. */
+};
+
+struct rows {
+    struct row *each;
+    uint32_t count;
+};
+
+/* The commits, and a row without a partition for each assigned topic, sorted. */
+static bool known_rows_make(struct node_op *op, const group_offsets *offsets,
+                            const group_offsets *assigned, struct rows *ret_rows)
+{
+    const int64_t *share_lags =
+        offsets->topics_count == 0 ? NULL : client_group_share_lags(&op->request);
+    uint32_t room = assigned->topics_count, count = 0;
+    for (uint32_t i = 0; i < offsets->topics_count; i++)
+        room += offsets->topics[i].partitions_count;
+    struct row *each = node_op_allocate(op, room, sizeof *each);
+    if (each == NULL)
+        return false;
+    for (uint32_t i = 0; i < offsets->topics_count; i++) {
+        const struct offset_fetch_response_topics *topic = &offsets->topics[i];
+        for (uint32_t k = 0; k < topic->partitions_count; k++, count++)
+            each[count] = (struct row){
+                .place = {.topic = topic->name, .partition = topic->partitions[k].partition_index},
+                .has_commit = true,
+                .committed = topic->partitions[k].committed_offset,
+                .share_lag = share_lags == NULL ? -1 : share_lags[count]};
+    }
+    for (uint32_t i = 0; i < assigned->topics_count; i++)
+        each[count++].place = (struct assigned){.topic = assigned->topics[i].name, .partition = -1};
+    qsort(each, count, sizeof *each, compare_assigned);
+    *ret_rows = (struct rows){each, count};
+    return true;
+}
+
+static void row_add(struct rows *rows, struct row row)
+{
+    if (rows->each != NULL)
+        rows->each[rows->count] = row;
+    rows->count++;
+}
+
+/* Adds the commits and all other partitions of the known topics. Without room it only counts. */
+static void rows_complete(const struct node_op *op, struct rows known, struct rows *rows)
+{
+    struct tree *tree = op->op.tree;
+    const struct row *row = known.each, *end = known.each + known.count;
+    while (row < end) {
+        struct row next = {.place.topic = row->place.topic, .share_lag = -1};
+        const struct catalog_topic *topic =
+            catalog_topic_find(tree->broker->catalog, row->place.topic);
+        bool is_seen = topic != NULL && guard_sees_topic(tree, op->op.caller, topic);
+        int32_t count = is_seen ? (int32_t)topic->partition_count : 0;
+        for (; row < end && slice_equals(row->place.topic, next.place.topic); row++) {
+            for (; next.place.partition < count && next.place.partition <= row->place.partition;
+                 next.place.partition++)
+                if (next.place.partition < row->place.partition)
+                    row_add(rows, next);
+            if (row->has_commit)
+                row_add(rows, *row);
+        }
+        for (; next.place.partition < count; next.place.partition++)
+            row_add(rows, next);
+    }
+}
+
+/* Each assigned topic with its highest partition. */
+static bool assigned_topics_make(struct node_op *op, const struct assignments *all,
+                                 group_offsets *ret_topics)
+{
+    *ret_topics =
+        (group_offsets){.topics = node_op_allocate(op, all->count, sizeof *ret_topics->topics)};
+    if (ret_topics->topics == NULL)
+        return false;
+    for (uint32_t i = 0; i < all->count; i++) {
+        if (i + 1 < all->count && slice_equals(all->each[i].topic, all->each[i + 1].topic))
+            continue;
+        struct offset_fetch_response_topics *topic =
+            &ret_topics->topics[ret_topics->topics_count++];
+        topic->name = all->each[i].topic;
+        topic->partitions = node_op_allocate(op, 1, sizeof *topic->partitions);
+        if (topic->partitions == NULL)
+            return false;
+        topic->partitions[topic->partitions_count++].partition_index = all->each[i].partition;
+    }
+    return true;
+}
+
+static bool rows_await(struct node_op *op, const struct assignments *all, struct rows *ret_rows)
+{
+    group_offsets assigned;
+    struct rows known, counted = {0};
+    const group_offsets *offsets = group_fetch_await(op, SLICE_NULL, -1);
+    if (offsets == NULL || !assigned_topics_make(op, all, &assigned) ||
+        !group_topics_refresh_await(op, offsets) || !group_topics_refresh_await(op, &assigned) ||
+        !known_rows_make(op, offsets, &assigned, &known))
+        return false;
+    rows_complete(op, known, &counted);
+    *ret_rows = (struct rows){.each = node_op_allocate(op, counted.count, sizeof *ret_rows->each)};
+    if (ret_rows->each == NULL)
+        return false;
+    rows_complete(op, known, ret_rows);
+    return true;
+}
+
 /* ---- lines ---- */
+
+static const struct assigned *member_find(const struct assignments *all, struct assigned wanted)
+{
+    return all->count == 0
+               ? NULL
+               : bsearch(&wanted, all->each, all->count, sizeof *all->each, compare_assigned);
+}
 
 /* A partition of a share group may have several. */
 static void add_members(struct text *text, const struct assignments *all, struct assigned wanted)
 {
     char member[256];
-    const struct assigned *found = all->count == 0 ? NULL
-                                                   : bsearch(&wanted, all->each, all->count,
-                                                             sizeof *all->each, compare_assigned);
+    const struct assigned *found = member_find(all, wanted);
     if (found == NULL) {
         text_add(text, "\t-\n");
         return;
@@ -109,73 +226,69 @@ static void add_members(struct text *text, const struct assignments *all, struct
     text_add(text, "\n");
 }
 
-/* `share_lag` is the lag that the coordinator has given, or -1. */
-static void add_lag(const struct tree *tree, struct text *text, int64_t committed,
-                    const struct client_stat *stat, int64_t share_lag)
+/* Records that retention has removed are no lag. */
+static int64_t lag_of(const struct row *row, const struct client_stat *stat, int64_t end)
 {
-    if (stat->answer == NULL) {
-        text_add(text, "\t-\t-");
-        return;
-    }
-    /* A client may commit what is no offset: then all of it is to come. */
-    int64_t end =
-        tree_end_offset(tree, stat->answer->high_watermark, stat->answer->last_stable_offset);
-    int64_t lag = share_lag >= 0 ? share_lag : end - (committed < 0 ? 0 : committed);
-    if (lag < 0 || client_stat_is_read_up(stat))
-        lag = 0;
-    text_add(text, "\t%lld\t%lld", (long long)end, (long long)lag);
+    int64_t start = stat->answer->log_start_offset < 0 ? 0 : stat->answer->log_start_offset;
+    int64_t lag = row->share_lag >= 0 ? row->share_lag
+                                      : end - (row->committed > start ? row->committed : start);
+    return lag < 0 || client_stat_is_read_up(stat) ? 0 : lag;
 }
 
-static void lines_write_await(struct node_op *op, const group_offsets *offsets,
-                              const struct assignments *all)
+static void add_cell(struct text *text, bool is_known, int64_t number)
 {
-    const struct client_stat *stat = leader_stats_of(op)->each;
-    const int64_t *share_lag =
-        offsets->topics_count == 0 ? NULL : client_group_share_lags(&op->request);
+    if (is_known)
+        text_add(text, "\t%lld", (long long)number);
+    else
+        text_add(text, "\t-");
+}
+
+static void add_line(struct node_op *op, const struct row *row, const struct client_stat *stat,
+                     const struct assignments *all)
+{
+    int64_t end = -1, lag = -1;
+    if (stat->answer != NULL) {
+        end = tree_end_offset(op->op.tree, stat->answer->high_watermark,
+                              stat->answer->last_stable_offset);
+        lag = lag_of(row, stat, end);
+    }
+    if (!row->has_commit && lag == 0 && member_find(all, row->place) == NULL)
+        return;
+    text_add(&op->text, "%.*s\t%d", SLICE_PRINT(row->place.topic), row->place.partition);
+    add_cell(&op->text, row->has_commit, row->committed);
+    add_cell(&op->text, stat->answer != NULL, end);
+    add_cell(&op->text, stat->answer != NULL, lag);
+    add_members(&op->text, all, row->place);
+}
+
+static void lines_write_await(struct node_op *op, struct rows rows, const struct assignments *all)
+{
+    const struct client_stat *stats = leader_stats_of(op)->each;
     uint32_t turn_lines = executor_turn_size(tree_executor(op->op.tree), TURN_LINES);
-    uint32_t line = 0, turn_end = turn_lines;
     text_add(&op->text, "topic\tpartition\tcommitted\tend\tlag\tmember\n");
-    for (uint32_t i = 0; i < offsets->topics_count; i++) {
-        if (line >= turn_end) {
-            if (!node_op_pause_await(op, 0))
-                return;
-            turn_end = line + turn_lines;
-        }
-        const struct offset_fetch_response_topics *topic = &offsets->topics[i];
-        for (uint32_t k = 0; k < topic->partitions_count; k++, line++) {
-            int32_t index = topic->partitions[k].partition_index;
-            int64_t committed = topic->partitions[k].committed_offset;
-            text_add(&op->text, "%.*s\t%d\t%lld", SLICE_PRINT(topic->name), index,
-                     (long long)committed);
-            add_lag(op->op.tree, &op->text, committed, stat++,
-                    share_lag == NULL ? -1 : share_lag[line]);
-            add_members(&op->text, all,
-                        (struct assigned){.topic = topic->name, .partition = index});
-        }
+    for (uint32_t i = 0; i < rows.count; i++) {
+        if (i > 0 && i % turn_lines == 0 && !node_op_pause_await(op, 0))
+            return;
+        add_line(op, &rows.each[i], &stats[i], all);
     }
     node_op_done(op, ERROR_NONE);
 }
 
 /* ---- requests ---- */
 
-static bool ends_await(struct node_op *op, const group_offsets *offsets)
+static bool ends_await(struct node_op *op, struct rows rows)
 {
-    uint32_t count = 0;
-    for (uint32_t i = 0; i < offsets->topics_count; i++)
-        count += offsets->topics[i].partitions_count;
-    struct client_stats *stats = leader_stats_make(op, count);
+    struct client_stats *stats = leader_stats_make(op, rows.count);
     if (stats == NULL)
         return false;
-    struct client_stat *stat = stats->each;
-    for (uint32_t i = 0; i < offsets->topics_count; i++) {
-        const struct offset_fetch_response_topics *topic = &offsets->topics[i];
-        const struct catalog_topic *known =
-            catalog_topic_find(op->op.tree->broker->catalog, topic->name);
-        for (uint32_t k = 0; k < topic->partitions_count; k++, stat++) {
-            stat->topic_id = known == NULL ? UUID_ZERO : known->id;
-            stat->index = topic->partitions[k].partition_index;
-            stat->places[0].value = topic->partitions[k].committed_offset;
-        }
+    const struct catalog_topic *known = NULL;
+    for (uint32_t i = 0; i < rows.count; i++) {
+        const struct row *row = &rows.each[i];
+        if (i == 0 || !slice_equals(row->place.topic, row[-1].place.topic))
+            known = catalog_topic_find(op->op.tree->broker->catalog, row->place.topic);
+        stats->each[i].topic_id = known == NULL ? UUID_ZERO : known->id;
+        stats->each[i].index = row->place.partition;
+        stats->each[i].places[0].value = row->committed;
     }
     stats->place_count = 1;
     return leader_stats_await(op, group_read_wait_ms(op->op.tree));
@@ -188,9 +301,9 @@ static void lag_render_run(struct node_op *op)
     if (group == NULL)
         return;
     if (assignments_read(&all, group)) {
-        const group_offsets *offsets = group_fetch_await(op, SLICE_NULL, -1);
-        if (offsets != NULL && group_topics_refresh_await(op, offsets) && ends_await(op, offsets))
-            lines_write_await(op, offsets, &all);
+        struct rows rows;
+        if (rows_await(op, &all, &rows) && ends_await(op, rows))
+            lines_write_await(op, rows, &all);
     } else {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
     }
