@@ -26,6 +26,7 @@ fs_sources = files(
     'kernel/device.c',
     'kernel/keeper.c',
     'kernel/libfuse_ops.c',
+    'kernel/mistakes.c',
     'kernel/mount.c',
     'kernel/mount_point.c',
     'kernel/mounter.c',

@@ -74,8 +74,16 @@ void client_produce_refusal(const struct client_request *request, struct text *r
 {
     const struct produce_response_partition_produce_response *answer =
         client_produce_answer(request);
-    if (answer != NULL && answer->error_message.size > 0)
-        text_add(reason, "%.*s", SLICE_PRINT(answer->error_message));
+    if (answer == NULL || answer->error_message.size == 0)
+        return;
+    struct slice whole = answer->error_message;
+    text_add(reason, "%.*s", SLICE_PRINT(whole));
+    /* That message may only say that records were refused. */
+    struct slice first = answer->record_errors_count > 0
+                             ? answer->record_errors[0].batch_index_error_message
+                             : SLICE_EMPTY;
+    if (first.size > 0 && memmem(whole.data, whole.size, first.data, first.size) == NULL)
+        text_add(reason, ": %.*s", SLICE_PRINT(first));
 }
 
 static enum error sync_prepare(struct client_request *request, int32_t wait_ms)

@@ -3,6 +3,7 @@
 #include "fs/kernel/ops.h"
 
 #include "base/assertion.h"
+#include "fs/kernel/mistakes.h"
 #include "fs/kernel/request_buffers.h"
 #include "fs/process/writer.h"
 #include "fs/tree/own_inode.h"
@@ -145,9 +146,15 @@ static struct node_op *name_op(fuse_req_t request, fuse_ino_t parent, const char
     return call_on_name(tree, request, inode_of(tree, parent), name, verb, reply);
 }
 
+static bool reply_lookup(struct op *op)
+{
+    mistake_note_lookup(op);
+    return reply_entry(op);
+}
+
 static void ops_lookup(fuse_req_t request, fuse_ino_t parent, const char *name)
 {
-    struct node_op *op = name_op(request, parent, name, NULL, reply_entry);
+    struct node_op *op = name_op(request, parent, name, NULL, reply_lookup);
     if (op == NULL)
         return;
     op->creation = restore_creation(op->op.inode, fuse_req_ctx(request)->pid);

@@ -2,6 +2,7 @@
 /* Operations on files: each is checked against the access rules, and passed to the file_ops. */
 #include "fs/kernel/ops.h"
 
+#include "fs/kernel/mistakes.h"
 #include "fs/kernel/receivers.h"
 #include "fs/process/writer.h"
 #include "fs/tree/flock.h"
@@ -95,6 +96,11 @@ static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
         caller->uid != 0) {
         ops_refuse(request, number, "open", NULL, ERROR_CLUSTER_AUTHORIZATION_FAILED,
                    "only the node's own user may read this");
+        return;
+    }
+    const char *mistake = mistake_of_open(inode, caller->pid);
+    if (mistake != NULL) {
+        ops_refuse(request, number, "open", NULL, ERROR_INVALID_REQUEST, mistake);
         return;
     }
     struct node_op *op = node_op_new(tree, request, inode, "open", reply_open);

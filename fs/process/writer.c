@@ -158,7 +158,7 @@ enum close_kind writer_close_kind(pid_t closer, pid_t opener, uint64_t inode_num
     return parent == 0 || parent == opener ? kind : descriptors_look(parent, inode_number, kind);
 }
 
-enum creation writer_creation(pid_t thread)
+enum proc_verdict writer_system_call(pid_t thread)
 {
     const struct proc_question question = {.topic = PROC_SYSTEM_CALL, .thread = thread};
     enum proc_verdict verdict = inspector_ask(&question);
@@ -166,6 +166,12 @@ enum creation writer_creation(pid_t thread)
         (void)nanosleep(&(struct timespec){.tv_nsec = (long)tries * ASLEEP_WAIT_NS}, NULL);
         verdict = inspector_ask(&question);
     }
+    return verdict;
+}
+
+enum creation writer_creation(pid_t thread)
+{
+    enum proc_verdict verdict = writer_system_call(thread);
     if (verdict == PROC_CREATES_FILE)
         return CREATION_FILE;
     if (verdict == PROC_CREATES_DIRECTORY)

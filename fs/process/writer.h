@@ -3,6 +3,8 @@
 #ifndef FS_WRITER_H
 #define FS_WRITER_H
 
+#include "fs/process/proc.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -41,6 +43,7 @@ enum creation { CREATION_NONE, CREATION_FILE, CREATION_DIRECTORY, CREATION_UNKNO
 /* For a thread that waits for the node. Outside the monitor: on a busy machine it takes a while
  * until the thread sleeps. */
 enum creation writer_creation(pid_t thread);
+enum proc_verdict writer_system_call(pid_t thread);
 
 /* Whether a signal is ending it, from the text of /proc/PID/stat (proc(5)). Pure. */
 bool writer_stat_killed(const char *stat);

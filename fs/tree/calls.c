@@ -26,17 +26,23 @@ struct node_op *call_on_name(struct tree *tree, struct fuse_req *request, struct
     return op;
 }
 
+static const char *move_reason(const struct tree *tree, const struct inode *directory)
+{
+    if (directory->class->scope == SCOPE_TOPIC)
+        return "partitions are not rotated: retention removes old records, echo MILLISECONDS "
+               "> .config/retention.ms; have the program append without rotating (Python: "
+               "FileHandler), and leave the file out of logrotate";
+    if (directory == tree->root)
+        return "a topic keeps its name. Copy it with keys, headers and times: mkdir NEW; cp -r "
+               "OLD/.config NEW/; cp OLD/.json/* NEW/.json/";
+    return "this name cannot be changed: write to the new name, or copy with cp -r";
+}
+
 void call_refuse_move(struct tree *tree, struct fuse_req *request, const struct inode *directory,
                       const char *name)
 {
-    bool is_partition = directory->class->scope == SCOPE_TOPIC;
-    reply_refusal(
-        tree, request, directory, "rename", name, ERROR_NOT_PERMITTED,
-        is_partition
-            ? "partitions are not rotated: retention removes old records, echo MILLISECONDS "
-              "> .config/retention.ms; have the program append without rotating (Python: "
-              "FileHandler), and leave the file out of logrotate"
-            : "topics and groups keep their names: make a new topic, and cat the records into it");
+    reply_refusal(tree, request, directory, "rename", name, ERROR_NOT_PERMITTED,
+                  move_reason(tree, directory));
 }
 
 /* True: the caller may not open it this way, and the op is complete. */

@@ -36,7 +36,7 @@ bool range_name_check(struct node_op *op, const char *text)
     if (!selector_parse_range(text, now_ms, &from, &to, &has_end))
         node_op_fail(op, ERROR_NOT_FOUND,
                      "not a selector for all partitions: use @-N from the end, @start, @end, @-1h, "
-                     "@2026-08-23T10:00:00Z, or from one time to another: @-2h:-1h");
+                     "@2026-08-23T10:00:00Z with its zone, or from one time to another: @-2h:-1h");
     else if (from.kind == SELECTOR_OFFSET || (has_end && to.kind == SELECTOR_OFFSET))
         node_op_fail(op, ERROR_NOT_FOUND,
                      "each partition counts its own offsets: name a time (@-1h) or a number of "

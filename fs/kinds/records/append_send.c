@@ -132,7 +132,8 @@ void append_refuse(struct append_op *op, enum error error)
     topic_settings_doubt(op->op.tree, &op->topic_id, error);
     executor_timer_stop(tree_executor(op->op.tree), &op->grace);
     if (reason[0] == '\0' && error == ERROR_INVALID_RECORD)
-        reason = "the topic is compacted: its records need a key, and a line has none";
+        reason = "the topic is compacted: its records need a key, and a line has none: write KEY, "
+                 "a tab and the value to .kv/all";
     else if (reason[0] == '\0')
         reason = reason_of_records(op->op.tree, op->op.inode, op->route.partition, error, found);
     (void)snprintf(outcome.reason, sizeof outcome.reason, "%s",

@@ -47,7 +47,7 @@ void partition_lookup(struct node_op *op, const struct inode_class *whole,
         op->op.verb = "open"; /* A name that nobody makes by mistake: who uses it wants to know. */
         node_op_fail(op, ERROR_NOT_FOUND,
                      "not a selector: use %s@N, @-N from the end, @start, @end, @-1h, "
-                     "@2026-08-23T10:00:00Z, or from one to another: @N:M",
+                     "@2026-08-23T10:00:00Z with its zone, or from one to another: @N:M",
                      digits);
         return;
     }
@@ -126,7 +126,8 @@ void partition_make(struct node_op *op, const struct inode_class *whole)
     }
     if (!name_to_partition(op->name, &index)) {
         node_op_fail(op, ERROR_NOT_PERMITTED,
-                     "a topic holds partitions 0, 1, 2, ... and no other files");
+                     "a topic holds partitions 0, 1, 2, ... and no other files: the whole topic is "
+                     ".all, or all in a view");
         return;
     }
     if ((uint32_t)index < topic->partition_count) {

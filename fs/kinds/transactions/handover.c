@@ -136,7 +136,7 @@ enum error tx_resume_file(struct tree *tree, struct open_file *file, struct tx *
             .request = was.request, .accepted = was.accepted, .outcome = was.outcome};
     if (was.is_begun || slice_is_null(names)) {
         tx->broken = ERROR_INVALID_TXN_STATE;
-        tx->broken_reason = TX_RESTART_REASON;
+        memcpy(tx->broken_reason, TX_RESTART_REASON, sizeof TX_RESTART_REASON);
     }
     enum error error = id_resume(tx);
     if (error == ERROR_NONE && line.size > 0) {

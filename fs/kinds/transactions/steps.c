@@ -120,9 +120,10 @@ static enum error partition_choose(struct cutter *cutter, const struct json_plac
 {
     struct slice key = cutter->input->record.key;
     if (place->partition >= topic->partition_count)
-        return refuse(cutter, ERROR_UNKNOWN_TOPIC_OR_PARTITION, "%.*s has no partition %lld",
-                      (int)place->topic.size, (const char *)place->topic.data,
-                      (long long)place->partition);
+        return refuse(
+            cutter, ERROR_UNKNOWN_TOPIC_OR_PARTITION,
+            "%.*s has no partition %lld: leave the field partition out, and the key chooses one",
+            (int)place->topic.size, (const char *)place->topic.data, (long long)place->partition);
     if (place->partition >= 0)
         *ret_partition = (int32_t)place->partition;
     else if (slice_is_null(key))

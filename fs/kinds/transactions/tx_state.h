@@ -36,13 +36,13 @@ struct tx {
     struct principal *caller;
     uint32_t number; /* Part of the transactional id. */
     struct client_transaction producer;
-    struct worker *reader;     /* NULL: it only writes. */
-    struct list writes;        /* struct write_op; the first one is under way. */
-    enum error broken;         /* Not NONE: lines are refused until `commit` or `abort`. */
-    const char *broken_reason; /* Static. */
-    bool is_aborting;          /* By itself, for no write. */
-    bool is_cutting_again;     /* The first write's steps are not to be looked at. */
-    bool is_paused;            /* The first step waits for the last line of a closed file. */
+    struct worker *reader; /* NULL: it only writes. */
+    struct list writes;    /* struct write_op; the first one is under way. */
+    enum error broken;     /* Not NONE: lines are refused until `commit` or `abort`. */
+    char broken_reason[REASON_BYTES];
+    bool is_aborting;      /* By itself, for no write. */
+    bool is_cutting_again; /* The first write's steps are not to be looked at. */
+    bool is_paused;        /* The first step waits for the last line of a closed file. */
     struct timer pause;
     uint64_t commit_count; /* Empty transactions are not counted. */
     bool is_closing;

@@ -98,8 +98,13 @@ static void fail(struct tx *tx, enum error error, const char *reason)
     /* The kernel turns the failure of a later piece into a short count. The writer then repeats
      * that piece, which must not be committed as a transaction of its own. */
     tx->broken = write->steps.ends && !write->follows_piece ? ERROR_NONE : error;
-    tx->broken_reason =
-        is_in_doubt ? TX_DOUBT_REASON : "the transaction was aborted for an earlier reason";
+    if (is_in_doubt)
+        memcpy(tx->broken_reason, TX_DOUBT_REASON, sizeof TX_DOUBT_REASON);
+    else if (reason != tx->broken_reason) /* Users read only the last line of .errors. */
+        (void)snprintf(
+            tx->broken_reason, sizeof tx->broken_reason,
+            "an earlier line has aborted the transaction; write abort, and begin again: %.900s",
+            reason != NULL ? reason : error_text(error));
     tx->has_late_line = tx->has_late_line && write->op.fuse != NULL;
     atomic_store(&tx->drops_line, true);
     result_note(tx, is_in_doubt ? KEPT_TX_IN_DOUBT : KEPT_TX_FAILED);
@@ -169,7 +174,8 @@ static void reader_open(struct tx *tx, const struct step *step)
         fail(tx, ERROR_INVALID_REQUEST,
              "this open file already reads a topic: open .tx again to read another");
     else if (topic == NULL || !guard_sees_topic(tree, tx->caller, topic))
-        fail(tx, ERROR_UNKNOWN_TOPIC_OR_PARTITION, NULL);
+        fail(tx, ERROR_UNKNOWN_TOPIC_OR_PARTITION,
+             "there is no such topic to read: mkdir makes one");
     else if (worker_open_tx(tree, tx->inode, tx->caller, step->group, topic, tx->file,
                             &tx->reader) != ERROR_NONE)
         fail(tx, ERROR_OUT_OF_MEMORY, NULL);
