@@ -52,6 +52,14 @@ static inline bool survivors_missed(const struct catalog *other, int64_t term, i
            (catalog_applied_term(other) == term && catalog_applied_index(other) > index);
 }
 
+/* Whether such a newer catalog, saved at `saved_ms`, shows that the topic was deleted for good. */
+static inline bool survivors_missed_deletion(const struct catalog *other, int64_t saved_ms,
+                                             const struct catalog_topic *topic)
+{
+    return !topic->internal && topic->created_ms < saved_ms &&
+           catalog_held_find_id(other, &topic->id) == NULL;
+}
+
 /* For a node that serves reads without a quorum: its partitions have no leader. Leader epochs stay,
  * because clients ignore metadata with a lower epoch than they have seen. The catalog must have no
  * watchers. OUT_OF_MEMORY. */

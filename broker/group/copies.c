@@ -84,6 +84,23 @@ bool group_has_copies(struct group_coordinator *coordinator, struct slice group_
     return entry != NULL;
 }
 
+bool group_has_left_overs(struct group_coordinator *coordinator, struct slice group_id,
+                          const struct copied_topics *topics)
+{
+    const struct group *group = group_find(coordinator, group_id);
+    for (const struct group_offset_entry *entry = group == NULL ? NULL : group->offsets;
+         entry != NULL; entry = entry->hh.next) {
+        struct slice name = slice_of(entry->topic);
+        struct mirrored_topic mirror;
+        if (offset_is_committed(entry) &&
+            bsearch(&name, topics->names, topics->count, sizeof name, by_name) != NULL &&
+            mirror_find(group, name, &mirror) && mirror.turn > 1 &&
+            mirror.turn != entry->committed.stamp.mirror_turn)
+            return true;
+    }
+    return false;
+}
+
 /* ---- deciding ---- */
 
 static int by_partition(const void *left, const void *right)

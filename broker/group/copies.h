@@ -42,6 +42,9 @@ bool group_copy_start(struct group_coordinator *coordinator, struct group_copy *
 /* Whether the group has a copied offset in one of the topics. */
 bool group_has_copies(struct group_coordinator *coordinator, struct slice group_id,
                       const struct copied_topics *topics);
+/* Whether it has an offset from before the mirror adopted one of them. */
+bool group_has_left_overs(struct group_coordinator *coordinator, struct slice group_id,
+                          const struct copied_topics *topics);
 
 void copied_topics_sort(struct copied_topics *topics);
 

@@ -5,6 +5,7 @@
 #ifndef BROKER_MIRROR_MISSED_H
 #define BROKER_MIRROR_MISSED_H
 
+#include "catalog/mirror_notes.h"
 #include "catalog/notes.h"
 
 enum { MIRROR_MISSED_BYTES = 240 }; /* For the note, and for a sentence about it. */
@@ -20,7 +21,8 @@ struct mirror_missed {
 
 static inline struct catalog_note mirror_missed_note(const struct uuid *topic_id, int32_t partition)
 {
-    return (struct catalog_note){.kind = "missed", .topic_id = *topic_id, .partition = partition};
+    return (struct catalog_note){
+        .kind = NOTE_MISSED, .topic_id = *topic_id, .partition = partition};
 }
 
 struct mirror_missed mirror_missed_of(const struct catalog *catalog, const struct uuid *topic_id,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The plan of a recovery in words. */
+#include "catalog/mirroring.h"
 #include "catalog/survivors.h"
 #include "replicate/recovery/recovery.h"
 
@@ -138,6 +139,15 @@ static void partitions_describe(struct description *description, enum survivors_
         text_add(description->text, "  none\n");
 }
 
+/* A mirror that was switched without this node would close its topics, and copy old rules. */
+static void mirror_describe(void *context, const char *kind, const char *value)
+{
+    (void)value;
+    if (strncmp(kind, NOTE_MIRROR, strlen(NOTE_MIRROR)) == 0)
+        text_add(context, "That holds for the mirror %s too: check its state after the start.\n",
+                 kind + strlen(NOTE_MIRROR));
+}
+
 void recovery_describe(const struct recovery *recovery, struct text *text)
 {
     struct description description = {.recovery = recovery, .text = text};
@@ -153,7 +163,9 @@ void recovery_describe(const struct recovery *recovery, struct text *text)
                         "Partitions with no replica on a survivor (they start empty):");
     text_add(text,
              "\nIf the cluster went on after this metadata was written, any partition may "
-             "lack records.\nNewer topics and settings are then lost, and removed users, "
-             "passwords and access\nrules may be back%s.\n",
-             recovery->refills ? ", unless the backup has them" : "");
+             "lack records.\nNewer topics and settings are then lost, and removed topics, records, "
+             "groups,\n"
+             "schemas, quotas, users, passwords and access rules may be back%s.\n",
+             recovery->refills ? ",\nunless the backup has the change" : "");
+    config_set_each(catalog_cluster_notes(recovery->catalog), mirror_describe, text);
 }

@@ -337,10 +337,10 @@ controller() {
     cat "$(mount_of "$(living)")/.cluster/controller"
 }
 
-# Plans a recovery on node $1, which is stopped, and carries it out. The plan is left in $TEST_DIR/plan.
+# Plans a recovery on node $1, which is stopped, and carries it out with the further options. The plan is left in $TEST_DIR/plan.
 member_recover() {
     local command=(in_node "$1" "$TOPICFS" recover --override "topicfs.nodes=$cluster_list"
-        --override "topicfs.token.file=$TEST_DIR/token" --override "log.dirs=$TEST_DIR/$1/data")
+        --override "topicfs.token.file=$TEST_DIR/token" --override "log.dirs=$TEST_DIR/$1/data" "${@:2}")
     {
         "${command[@]}" > "$TEST_DIR/plan" && "${command[@]}" "$(grep -o -- '--confirm=.*' "$TEST_DIR/plan")" > /dev/null
     } 2>> "$TEST_DIR/$1/node.log"

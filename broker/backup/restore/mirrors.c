@@ -14,18 +14,40 @@ static bool topic_carry(void *context, const struct catalog_topic *saved)
         return true;
     for (int32_t i = -1; i < (int32_t)made->partition_count; i++) {
         struct catalog_note note = mirrored_note(&saved->id, i);
-        if (!control_note(restorer, note, catalog_note_find(image, note)))
+        struct catalog_note missed = {NOTE_MISSED, saved->id, i};
+        const char *sign = catalog_note_find(image, missed);
+        if (!control_note(restorer, note, catalog_note_find(image, note)) ||
+            (sign != NULL && !control_note(restorer, missed, sign)))
             return false;
     }
     return true;
 }
 
+static bool has_prefix(const char *kind, const char *prefix)
+{
+    return strncmp(kind, prefix, strlen(prefix)) == 0;
+}
+
+static bool is_carried(const char *kind)
+{
+    return has_prefix(kind, NOTE_MIRROR) || has_prefix(kind, NOTE_LEDGER) ||
+           has_prefix(kind, NOTE_MIRROR_OPENED);
+}
+
 static void definition_carry(void *context, const char *kind, const char *value)
 {
-    if (strncmp(kind, NOTE_MIRROR, strlen(NOTE_MIRROR)) == 0 ||
-        strncmp(kind, NOTE_LEDGER, strlen(NOTE_LEDGER)) == 0 ||
-        strncmp(kind, NOTE_MIRROR_OPENED, strlen(NOTE_MIRROR_OPENED)) == 0)
+    if (is_carried(kind))
         (void)control_note(context, catalog_cluster_note(kind), value); /* Or in the next step. */
+}
+
+static void definition_remove(void *context, const char *kind, const char *value)
+{
+    struct restorer *restorer = context;
+    struct catalog_note note = catalog_cluster_note(kind);
+    (void)value;
+    if ((is_carried(kind) || has_prefix(kind, NOTE_CONTACT)) &&
+        catalog_note_find(restorer->plan.image, note) == NULL)
+        (void)control_note(restorer, note, NULL);
 }
 
 void prepare_mirrors(struct restorer *restorer)
@@ -33,6 +55,11 @@ void prepare_mirrors(struct restorer *restorer)
     if ((restorer->job.flags & RESTORE_BY_REFERENCE) != 0) /* It is only read. */
         return;
     restore_topic_each(restorer->plan.image, &restorer->job, topic_carry, restorer);
-    if (control_is_settled(restorer))
-        config_set_each(catalog_cluster_notes(restorer->plan.image), definition_carry, restorer);
+    if (!control_is_settled(restorer))
+        return;
+    config_set_each(catalog_cluster_notes(restorer->plan.image), definition_carry, restorer);
+    /* Survivors have the mirrors that were removed without them. A new cluster has its own. */
+    if (restorer->job.kind == RESTORE_OF_SURVIVORS)
+        config_set_each(catalog_cluster_notes(restorer->broker->catalog), definition_remove,
+                        restorer);
 }

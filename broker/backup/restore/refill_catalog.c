@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The lost nodes may have changed the metadata without the survivors. If the checkpoint is newer
- * than the survivors' metadata, they take its topics, settings, users and rules. A topic that the
- * checkpoint lacks stays, unless a later one has its name. */
+ * than the survivors' metadata, they take its topics, settings, users, rules and mirrors, and
+ * remove those that it lacks. */
 #include "backup/restore/state.h"
+#include "catalog/deletions.h"
 #include "catalog/survivors.h"
 
 #include <stdlib.h>
@@ -95,6 +96,29 @@ static void resources_follow(struct restorer *restorer)
 
 /* ---- topics ---- */
 
+/* The note of a deleted `_schemas` keeps its ids from being given again. */
+static void deletions_follow(struct restorer *restorer)
+{
+    for (const struct state_topic *state = state_topics; state->name != NULL; state++) {
+        struct catalog_note note = catalog_cluster_note(state->name);
+        if (deletion_time_ms(restorer->plan.image, state->name) >
+                deletion_time_ms(restorer->broker->catalog, state->name) &&
+            catalog_topic_find(restorer->plan.image, slice_of(state->name)) == NULL)
+            (void)control_note(restorer, note, catalog_note_find(restorer->plan.image, note));
+    }
+}
+
+/* It goes into the trash, so that the operator has the last word. */
+static bool deleted_trash(void *context, const struct catalog_topic *topic)
+{
+    struct restorer *restorer = context;
+    struct catalog_command command = {
+        .kind = CATALOG_TOPIC_TRASH, .topic_id = topic->id, .deleted_by = SLICE_EMPTY};
+    return !survivors_missed_deletion(restorer->plan.image, restorer->job.checkpoint.time_ms,
+                                      topic) ||
+           control_propose(restorer, &command);
+}
+
 /* A topic that has lost its name goes into the trash, and from there to any new name. */
 static bool name_free(void *context, const struct catalog_topic *saved)
 {
@@ -169,6 +193,8 @@ void refill_catalog(struct restorer *restorer)
     int64_t term = strtoll(position, &rest, 10);
     if (!survivors_missed(image, term, strtoll(rest, NULL, 10)))
         return;
+    deletions_follow(restorer);
+    catalog_topic_each(restorer->broker->catalog, deleted_trash, restorer);
     restore_topic_each(image, &restorer->job, name_free, restorer);
     if (!control_is_settled(restorer))
         return;

@@ -12,6 +12,7 @@ struct comparison {
     struct text *text;
     struct offline offline;
     struct checkpoint *checkpoint;
+    const struct catalog *image;  /* The checkpoint's. */
     struct checkpoint_table ends; /* The high watermarks that this node has written down. */
     bool has_newer_metadata;
     uint32_t count;
@@ -47,6 +48,15 @@ static bool topic_compare(void *context, const struct catalog_topic *saved)
     return true;
 }
 
+static bool deletion_describe(void *context, const struct catalog_topic *topic)
+{
+    const struct comparison *comparison = context;
+    if (survivors_missed_deletion(comparison->image, comparison->checkpoint->name.time_ms, topic))
+        text_add(comparison->text, "  %s: its deletion, so the topic goes into the trash\n",
+                 topic->name);
+    return true;
+}
+
 static enum error checkpoint_compare(struct comparison *comparison, struct failure *failure)
 {
     const struct recovery *recovery = comparison->recovery;
@@ -64,8 +74,12 @@ static enum error checkpoint_compare(struct comparison *comparison, struct failu
             "\nThe backup's newest checkpoint is %s of %s.\nIt has this beyond the node's disk:\n",
             checkpoint->name.text, text_time(checkpoint->name.time_ms, time));
         catalog_topic_each(image, topic_compare, comparison);
+        comparison->image = image;
+        if (comparison->has_newer_metadata && recovery->refills)
+            catalog_topic_each(recovery->catalog, deletion_describe, comparison);
         if (comparison->has_newer_metadata)
-            text_add(comparison->text, "  newer metadata: settings, users and access rules\n");
+            text_add(comparison->text,
+                     "  newer metadata: settings, users, access rules and mirrors\n");
         else if (comparison->count == 0)
             text_add(comparison->text, "  nothing\n");
     }

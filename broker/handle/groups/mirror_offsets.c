@@ -362,9 +362,11 @@ static bool holder_add(const struct taking *taking, struct slice group_id)
 {
     struct request *request = taking->request;
     struct mirror_offsets_response *response = request->response;
-    if (!group_has_copies(request->broker->groups, group_id, &taking->topics))
+    bool has_copies = group_has_copies(request->broker->groups, group_id, &taking->topics);
+    if (!has_copies && !group_has_left_overs(request->broker->groups, group_id, &taking->topics))
         return true;
     struct slice id = arena_copy(&request->arena, group_id);
+    response->groups[response->groups_count].is_left_over = !has_copies;
     response->groups[response->groups_count++].group_id = id;
     return !slice_is_null(id);
 }

@@ -12,6 +12,7 @@
 #ifndef BROKER_MIRROR_CONTROL_JOB_H
 #define BROKER_MIRROR_CONTROL_JOB_H
 
+#include "catalog/mirror_notes.h"
 #include "client/await.h"
 #include "client/stats.h"
 #include "mirror/control/discovery.h"
@@ -216,8 +217,6 @@ bool mirror_has_planned_switch(const struct mirror_job *job);
 bool mirror_late_is_unchecked(const struct mirror_job *job, struct mirror_lines *lines);
 
 /* ---- losses.c: what a switch without the source may have left behind ---- */
-
-#define NOTE_CONTACT "contact."
 
 /* The catalog keeps `records_ms`, `groups_ms` and `late_records` for the next controller. */
 void mirror_contact_load(struct mirror_job *job);

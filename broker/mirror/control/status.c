@@ -201,6 +201,39 @@ void mirror_status_measure(struct mirror_job *job, struct mirror_summary *ret_su
 
 /* ---- the status ---- */
 
+/* The last switch of a topic that the mirror has adopted; 0: there is none. */
+static int64_t adopted_switch_ms(const struct mirror_job *job)
+{
+    struct mirrored_topic note;
+    int64_t latest_ms = 0;
+    for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
+        if (note.turn > 1 && note.switched_ms > latest_ms)
+            latest_ms = note.switched_ms;
+    return latest_ms;
+}
+
+/* Nothing tells a topic that the standby has deleted from one that it never got, so both stay. */
+static void left_topics_show(const struct mirror_job *job, struct mirror_lines *lines)
+{
+    const struct catalog *catalog = job->broker->catalog;
+    int64_t switched_ms = job->discovery.found.count > 0 ? adopted_switch_ms(job) : 0;
+    struct mirrored_topic note;
+    for (const struct catalog_topic *topic = catalog_topic_next(catalog, SLICE_NULL);
+         switched_ms > 0 && topic != NULL;
+         topic = catalog_topic_next(catalog, slice_of(topic->name))) {
+        struct slice name = slice_of(topic->name);
+        const struct found_topic *found = mirror_found(&job->discovery.found, name);
+        bool is_copy = mirrored_topic_find(catalog, &topic->id, &note) && !note.is_switched;
+        if (topic->created_ms < switched_ms && !is_copy &&
+            (found == NULL || found->partition_count == 0) &&
+            !slice_equals_text(name, REGISTRY_TOPIC) && mirror_wants_topic(job, name))
+            mirror_line(
+                lines,
+                "the source lacks topic %s, which stays here: delete it if it was deleted there",
+                topic->name);
+    }
+}
+
 /* True: late writes may be unknown. */
 static bool remarks_show(const struct mirror_job *job, struct text *text)
 {
@@ -214,6 +247,7 @@ static bool remarks_show(const struct mirror_job *job, struct text *text)
     if (!job->definition.is_paused && !job->has_looked)
         mirror_line(&lines, "the source has not answered this controller yet");
     mirror_misses_show(job, &lines);
+    left_topics_show(job, &lines);
     for (size_t i = 0; i < MIRROR_PASS_KINDS; i++)
         mirror_lines_add(&lines, &job->passes[i].remarks);
     for (uint32_t i = 0; i < findings->count; i++) {

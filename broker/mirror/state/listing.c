@@ -59,9 +59,18 @@ static void holders_add(struct pass_run *run, const struct mirror_offsets_respon
     for (uint32_t i = 0; i < response->groups_count; i++) {
         struct slice id = response->groups[i].group_id;
         struct pass_group *listed = group_among(work->groups, listed_count, id);
+        bool is_chosen = mirror_patterns_match(run->pass->definition->groups, id);
+        if (response->groups[i].is_left_over) {
+            if (listed == NULL && is_chosen)
+                pass_tell(run, PASS_REMARK,
+                          "the source lacks group %.*s, which stays here: delete it if it was "
+                          "deleted there",
+                          SLICE_PRINT(id));
+            continue;
+        }
         if (listed != NULL && listed->type != GROUP_SHARE)
             listed->has_copies = true;
-        else if (mirror_patterns_match(run->pass->definition->groups, id))
+        else if (is_chosen)
             work->groups[work->group_count++] = (struct pass_group){.id = pass_copy(run, id),
                                                                     .node_id = PASS_UNLISTED,
                                                                     .is_empty = true,
