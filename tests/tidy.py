@@ -57,7 +57,7 @@ MAY_INCLUDE: dict[str, set[str]] = {
     "registry": {"base", "record", "schema", "wire", "catalog", "secure", "handle", "client", "http", "web"},
     "mirror": {"base", "record", "wire", "log", "partition", "catalog", "group", "secure", "handle",
                "client", "foreign", "schema", "registry"},
-    "aside": {"base", "record", "wire", "log", "partition", "catalog", "handle", "client"},
+    "aside": {"base", "record", "wire", "log", "partition", "catalog", "handle", "client", "schema", "registry"},
     # The controller implements what handlers ask of the cluster: handle/nodes/membership.h.
     "replicate": {"base", "record", "wire", "partition", "catalog", "secure", "handle", "transport"},
     "health": {"base", "catalog", "partition", "share", "handle"},

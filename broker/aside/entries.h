@@ -25,6 +25,13 @@ enum aside_kind {
     ASIDE_KINDS
 };
 
+/* What the catalog says about the place where a tail was cut off. These are on the wire too. */
+enum aside_cut {
+    ASIDE_CUT_BY_REPLICA, /* Nothing. A replica cuts its log where it parts from the leader's. */
+    ASIDE_CUT_AT_FORK,    /* A mirror's source never had a record of the tail. */
+    ASIDE_CUT_WHOLE       /* A rewind may have taken the whole log, with the common records. */
+};
+
 enum { ASIDE_NOTE_BYTES_MAX = 512 };
 
 /* All is borrowed for the call. */

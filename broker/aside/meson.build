@@ -1,16 +1,20 @@
 aside_library = static_library('aside', files(
     'cursor.c',
+    'cuts.c',
     'entries.c',
     'fork.c',
     'head.c',
+    'jobs.c',
     'match.c',
     'plan.c',
     'put_back.c',
     'serve_entries.c',
+    'serve_schema.c',
     'service.c',
     'survey.c',
     'table.c',
+    'versions.c',
 ),
-    include_directories: root_include, dependencies: client_dep)
+    include_directories: root_include, dependencies: [client_dep, registry_dep])
 aside_dep = declare_dependency(link_with: aside_library, include_directories: root_include,
-    dependencies: client_dep)
+    dependencies: [client_dep, registry_dep])

@@ -60,7 +60,8 @@ static uint8_t fate_of(const struct aside_plan *plan, const struct aside_cursor 
         return fate;
     /* Earlier releases do not say where the log of a tail began. It may be inside the first batch.
      */
-    if (cursor->batch.base_offset == aside_log_start(question->copy) &&
+    if (!question->has_exact_start &&
+        cursor->batch.base_offset == aside_log_start(question->copy) &&
         cursor->record.offset < question->own->start_offset &&
         question->own->start_offset < cursor->next_offset)
         return fate | FATE_UNCOMPARED;
@@ -162,7 +163,9 @@ static enum error own_survey(struct aside_plan *plan, struct aside_survey *ret_s
     enum error error = aside_survey_make(question->own, *ret_from, question->origin, ret_survey);
     if (error != ERROR_NONE || plan->fork.is_detached)
         return error;
-    aside_survey_decide(&plan->survey, ret_survey);
+    /* After retention the first marker that is left may end a later transaction. */
+    if (question->own->start_offset <= *ret_from)
+        aside_survey_decide(&plan->survey, ret_survey);
     plan->is_unsettled = is_unsettled(plan, ret_survey);
     error = aside_head_find(plan, ret_survey);
     int64_t lowest = plan->fork.offset;

@@ -16,6 +16,7 @@ enum aside_fate {
     FATE_UNDECIDED = 1,  /* No log has the marker of its transaction. */
     FATE_NEWER = 2,      /* The compacted target has a newer value of its key. */
     FATE_UNCOMPARED = 4, /* The topic may have had it, and lost it to retention or compaction. */
+    FATE_RESULT = 128,   /* A job has made it, and would make it again. See jobs.h. */
     /* These never go back. */
     FATE_ABORTED = 8,
     FATE_PRESENT = 16, /* The target has it, or if it is compacted a later one with its key. */
@@ -24,12 +25,19 @@ enum aside_fate {
     FATE_IN_GAP = 64,    /* The topic has no record at its offset. */
 };
 
+/* `included` has the flags that the operator has asked for. */
+static inline bool aside_goes_back(unsigned fate, unsigned included)
+{
+    return (fate & ~(included | FATE_NAMES_KEY | FATE_IN_GAP)) == 0;
+}
+
 struct aside_question {
     struct aside_log *copy;
     struct aside_log *own;    /* The partition that the copy came from; NULL: it is gone. */
     struct aside_log *target; /* `own`, another partition, or NULL for one that is not made yet. */
     int64_t origin;           /* aside_origin of the copy. */
     bool is_tail;             /* The copy was cut off a log, and is no whole log. */
+    bool has_exact_start;     /* No record of its first batch was deleted before the cut. */
     bool own_is_compacted, target_is_compacted;
     int64_t tombstones_kept_ms; /* `own` may have lost the tombstones from before this time. */
     uint32_t table_rows_max;    /* More keys are compared in several passes. 0: the default. */
@@ -38,6 +46,7 @@ struct aside_question {
 /* Each record from the fork on is counted once. */
 struct aside_counts {
     uint64_t missing, present, aborted, undecided, newer, uncompared;
+    uint64_t results; /* So many of the unrestored ones also have FATE_RESULT. */
 };
 
 static inline uint64_t aside_unrestored(const struct aside_counts *counts)
@@ -88,7 +97,7 @@ bool aside_records_next(struct aside_records *records);
 enum error aside_records_done(struct aside_records *records);
 
 struct aside_writer {
-    unsigned included; /* Of FATE_UNDECIDED, FATE_NEWER and FATE_UNCOMPARED. */
+    unsigned included; /* Of FATE_UNDECIDED, FATE_NEWER, FATE_UNCOMPARED and FATE_RESULT. */
     size_t batch_bytes_max;
     /* Produces a copy of the batch to the target with acks=all, and gives its base offset. */
     enum error (*append)(struct aside_writer *writer, struct slice batch, int64_t *ret_offset);

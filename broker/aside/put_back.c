@@ -77,8 +77,6 @@ enum error aside_put_back(const struct aside_plan *plan, struct aside_writer *wr
     struct putting putting = {.plan = plan, .writer = writer};
     struct batch_options options = batch_options_default();
     struct aside_records records;
-    unsigned withheld = FATE_ABORTED | FATE_PRESENT |
-                        ((FATE_UNDECIDED | FATE_NEWER | FATE_UNCOMPARED) & ~writer->included);
     enum error error = ERROR_NONE;
     options.producer_id = plan->producer_id;
     options.producer_epoch = 0;
@@ -87,7 +85,7 @@ enum error aside_put_back(const struct aside_plan *plan, struct aside_writer *wr
     codec_context_init(&putting.codecs);
     aside_records_init(&records, plan);
     while (error == ERROR_NONE && aside_records_next(&records)) {
-        if ((*records.fate & withheld) == 0)
+        if (aside_goes_back(*records.fate, writer->included))
             error = record_add(&putting, &records.cursor);
     }
     enum error read_error = aside_records_done(&records);

@@ -115,6 +115,7 @@ static void serving_done(struct work *work)
         if (search.entry->kind == ASIDE_TAIL && (named == NULL || topic_try(&search, named)))
             catalog_topic_each(catalog, topic_try, &search);
     }
+    aside_cuts_tell(serving->request);
     set_aside_request_answer(serving->request, serving->error,
                              serving->error == ERROR_INVALID_UPDATE_VERSION
                                  ? slice_of("it has changed since it was listed")

@@ -113,6 +113,8 @@ static bool answer_keep(struct request *request, const struct set_aside_response
         for (uint32_t j = 0; is_kept && j < entry->segments_count; j++)
             entry->segments[j] = answer->entries[i].segments[j];
     }
+    if (is_kept) /* The other node may run a release that does not tell them. */
+        aside_cuts_tell(request);
     return is_kept;
 }
 
@@ -374,6 +376,8 @@ void aside_serve(struct request *request)
     const char *obstacle = NULL;
     if (body->action == SET_ASIDE_NODES)
         set_aside_request_answer(request, nodes_tell(request), SLICE_NULL);
+    else if (body->action == SET_ASIDE_SCHEMA)
+        aside_serve_schema(request);
     else if (body->action >= SET_ASIDE_TOPIC)
         topic_serve(request);
     else if (body->node_id == request->broker->node_id)

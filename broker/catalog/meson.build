@@ -14,6 +14,7 @@ catalog_sources = files(
     'election.c',
     'fields.c',
     'growth.c',
+    'fork_note.c',
     'hash.c',
     'image.c',
     'image_topic.c',

@@ -65,6 +65,8 @@ commands_sources = files(
     'set_aside/discard.c',
     'set_aside/forks.c',
     'set_aside/restore.c',
+    'set_aside/results.c',
+    'set_aside/schemas.c',
     'set_aside/show.c',
     'status/command.c',
     'status/gather.c',

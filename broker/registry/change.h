@@ -110,6 +110,7 @@ void step_delete_context(struct change *change);
 
 /* import.c */
 void step_import_subjects(struct change *change);
+void step_import_lost(struct change *change);
 /* Ends the change and returns true, if a mirror forbids its write. */
 bool change_refuse_if_mirrored(struct change *change);
 /* The leader epoch in which the topic was switched without its source; 0: it was not. */

@@ -262,3 +262,24 @@ void step_import_subjects(struct change *change)
     else
         change_finish(change);
 }
+
+/* It never replaces a version, or gives an id another meaning. */
+void step_import_lost(struct change *change)
+{
+    const struct schema_record *record = change->import->lost;
+    const struct registry_version *there = registry_version_find(
+        registry_subject_find(change->registry, record->subject), record->version, true);
+    const struct registry_schema *of_id =
+        schema_find_id(change->registry, context_of(record->subject), record->id);
+    if (of_id != NULL && !schema_is_of_record(of_id, record)) {
+        change_refuse(change, CODE_OTHER_ID, "the id %d means another schema by now", record->id);
+    } else if (there != NULL && there->schema != of_id) {
+        change_refuse(change, CODE_OTHER_ID, "the subject has got a version %d meanwhile",
+                      record->version);
+    } else if (there != NULL) {
+        change_finish(change);
+    } else {
+        change_add(change, record, NULL);
+        change_write(change);
+    }
+}

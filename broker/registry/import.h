@@ -8,6 +8,8 @@
 
 #include "registry/registry.h"
 
+struct schema_record;
+
 struct exported_version {
     int32_t number, id;
     bool is_deleted;
@@ -47,6 +49,8 @@ bool registry_version_is_imported(const struct registry_version *version, const 
 /* One write. Of the request only `done`, `error` and `message` count. */
 struct registry_import {
     struct registry_request request;
+    /* Not NULL: it stores only this version, which was set aside, and needs no mirror. */
+    const struct schema_record *lost;
     const char *mirror;
     const struct registry_export *exports; /* Those with an error are passed over. */
     uint32_t export_count;

@@ -188,6 +188,8 @@ static void change_decide(struct change *change)
 {
     if (change->only_fences)
         change_write(change);
+    else if (change->import != NULL && change->import->lost != NULL)
+        step_import_lost(change);
     else if (change->import != NULL)
         step_import_subjects(change);
     else if (change->request->action <= REGISTRY_CHECK)

@@ -5,7 +5,7 @@
  *   7:a   7C   7A    a record of producer 7's transaction, its commit, its abort
  *   _                an offset without a record
  *   @2               the leader epoch from here on */
-#include "aside/plan.h"
+#include "aside/jobs.h"
 
 #include "base/list.h"
 #include "base/memory.h"
@@ -367,6 +367,57 @@ static void no_evidence_is_not_a_fork(void **state)
     scene_close(&scene);
 }
 
+static void an_expired_marker_decides_nothing(void **state)
+{
+    struct scene scene;
+    (void)state;
+    scene_open(&scene, "_ 7:u", "_ _ _ @1 7C", TAIL);
+    scene.live.memory.log.start_offset = 3;
+    assert_string_equal(restore(&scene, 0), "");
+    assert_int_equal(scene.plan.counts.undecided, 1);
+    scene_close(&scene);
+}
+
+static void results_of_jobs_stay_aside(void **state)
+{
+    /* The value of a record of __transaction_state has this id in its bytes 2 to 9. */
+#define KNOWN "3472328296227680304"
+    static const struct {
+        const char *offsets, *transactions, *restored;
+        uint64_t unknown_count;
+    } cases[] = {
+        {"", "", "result input plain", 0},
+        {"7:commit 7C", "vv00000000", "input plain", 0},
+        /* The commits may be in another cluster. */
+        {"7:commit 7C", "", "input plain", 1},
+        /* Compaction has removed commits: before the fork, and after it. */
+        {"_ 7:commit 7C", "vv00000000", "input plain", 0},
+        {"_ _ @1 commit", "vv00000000", "result input plain", 2},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct scene scene;
+        struct test_log offsets, transactions;
+        struct aside_jobs jobs;
+        struct aside_results results;
+        scene_open(&scene, "_ 7:result 7C " KNOWN ":input " KNOWN "C plain", "z", TAIL);
+        log_make(&offsets, cases[i].offsets, true);
+        log_make(&transactions, cases[i].transactions, true);
+        aside_jobs_init(&jobs);
+        assert_int_equal(aside_jobs_read_offsets(&jobs, &offsets.memory.log), ERROR_NONE);
+        assert_int_equal(aside_jobs_read_transactions(&jobs, &transactions.memory.log), ERROR_NONE);
+        plan_make(&scene);
+        assert_int_equal(aside_results_mark(&jobs, &scene.plan, &results), ERROR_NONE);
+        assert_int_equal(aside_put_back(&scene.plan, &scene.writer), ERROR_NONE);
+        assert_string_equal(restored(&scene), cases[i].restored);
+        assert_int_equal(results.unknown_count, cases[i].unknown_count);
+        aside_jobs_done(&jobs);
+        text_done(&offsets.bytes);
+        text_done(&transactions.bytes);
+        scene_close(&scene);
+    }
+}
+
 /* Without its abort marker, a record would seem to belong to the next transaction. */
 static void damage_revives_nothing(void **state)
 {
@@ -445,6 +496,8 @@ int main(void)
         cmocka_unit_test(a_run_may_end_after_any_batch),
         cmocka_unit_test(a_run_that_is_behind_stops),
         cmocka_unit_test(no_evidence_is_not_a_fork),
+        cmocka_unit_test(an_expired_marker_decides_nothing),
+        cmocka_unit_test(results_of_jobs_stay_aside),
         cmocka_unit_test(damage_revives_nothing),
         cmocka_unit_test(the_longest_copy_stands_for_its_fork),
         cmocka_unit_test(forks_with_a_common_beginning_give_it_once),

@@ -57,7 +57,7 @@ done
 { ask old delete emptied 2 && ask new delete passed 4; } > /dev/null
 check 'the old site goes back' at old mirror start new --accept writes # It was written after the switch.
 check 'an empty log that went further stops' wait_for 20 stops_on_old 'emptied.*from offset 1 to 1'
-check "so does one below the source's start" wait_for 20 stops_on_old 'passed.*starts at offset 4'
+check "so does one below the source's start" wait_for 20 stops_on_old 'passed.*from offset 1 to 1'
 check 'both are rewound' at old mirror rewind new --topics '*'
 check 'and copied' wait_for 20 prints "$(ask new digest 'emptied passed')" ask old digest 'emptied passed'
 check 'the record that was never copied is set aside' grep -rq 'only on the old site' "$TEST_DIR/old/data/set-aside/passed-0"

@@ -156,10 +156,10 @@ const struct option_row option_rows[OPTION_COUNT] = {
     [OPTION_MIRROR_ACCEPT] = ACCEPT(MIRROR_DOUBT_KINDS),
 
     [OPTION_INTO] = {"into", "TOPIC", .help = "Append to this topic, which is made if necessary"},
-    [OPTION_INCLUDE] = {"include", "KIND,...", .kinds = "undecided,newer,uncompared",
+    [OPTION_INCLUDE] = {"include", "KIND,...", .kinds = "undecided,newer,uncompared,results",
         .help = "Also restore records of these kinds"},
     [OPTION_ALL_ASIDE] = {"all", .yields = true, .help = "Take everything, in place of WHAT"},
-    [OPTION_ASIDE_ACCEPT] = ACCEPT("nodes,topics,comparison,damage,records"),
+    [OPTION_ASIDE_ACCEPT] = ACCEPT("nodes,topics,comparison,damage,records,results,schemas"),
     [OPTION_VERBOSE] = {"verbose", .letter = 'v',
         .help = "Name all newer keys and undecided records, not only 20"},
 };

@@ -9,6 +9,7 @@ static unsigned fates_of(const char *kinds)
 {
     return (strstr(kinds, "undecided") != NULL ? FATE_UNDECIDED : 0U) |
            (strstr(kinds, "newer") != NULL ? FATE_NEWER : 0U) |
+           (strstr(kinds, "results") != NULL ? FATE_RESULT : 0U) |
            (strstr(kinds, "uncompared") != NULL ? FATE_UNCOMPARED : 0U);
 }
 
@@ -34,6 +35,7 @@ int set_aside_command_run(struct command_line *line)
     struct aside_command command = {.operands = line->operands,
                                     .operand_count = line->operand_count,
                                     .names_all = line->operand_count == 0,
+                                    .restores = line->verb->work.aside == aside_restore,
                                     .is_verbose = line_has(line, OPTION_VERBOSE),
                                     .prints_json = line_has(line, OPTION_JSON)};
     bool says_all = line_has(line, OPTION_ALL_ASIDE);
@@ -44,10 +46,12 @@ int set_aside_command_run(struct command_line *line)
         line_fail(line, "it needs TOPIC, TOPIC/PARTITION, NODE:PATH or --all");
     command_tool_open(&command.tool, "topicfs set-aside");
     session_open(&command.session, &command.tool, line, "topicfs set-aside");
+    aside_jobs_init(&command.jobs);
     aside_gather(&command);
     int status = line->verb->work.aside(&command);
     for (uint32_t i = 0; i < command.copy_count; i++)
         text_done(&command.copies[i].details);
+    aside_jobs_done(&command.jobs);
     doubts_done(&command.doubts);
     admin_close(&command.session.admin);
     command_tool_close(&command.tool);

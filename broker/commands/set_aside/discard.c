@@ -6,11 +6,15 @@
 #include <inttypes.h>
 
 /* A longer copy may know that the records which this one leaves undecided were aborted. */
-static uint64_t unrestored_count(const struct aside_copy *copy)
+static uint64_t unrestored_count(struct aside_copy *copy)
 {
     uint64_t count = UINT64_MAX;
     for (; copy != NULL; copy = copy->longer) {
         uint64_t left = 0, lacking = aside_unrestored(&copy->plan.counts);
+        if (lacking > 0 && aside_copy_has_schemas(copy)) {
+            uint64_t changes = aside_schemas_unrestored(copy);
+            lacking = changes < lacking ? changes : lacking;
+        }
         count = copy->problem == NULL && lacking < count ? lacking : count;
         if (count > 0 && aside_copy_restored(copy, &left) != NULL && left < count)
             count = left;
@@ -18,7 +22,7 @@ static uint64_t unrestored_count(const struct aside_copy *copy)
     return count;
 }
 
-static void copy_doubt(const struct aside_copy *copy)
+static void copy_doubt(struct aside_copy *copy)
 {
     struct aside_command *command = copy->command;
     struct doubts *doubts = &command->doubts;
@@ -27,7 +31,12 @@ static void copy_doubt(const struct aside_copy *copy)
     if (count > 0 && copy->problem != NULL)
         doubt_add(doubts, "records", "%s cannot be compared with its topic: %s", name,
                   copy->problem);
-    else if (count > 0)
+    else if (count > 0 && aside_copy_has_schemas(copy))
+        doubt_add(doubts, "records",
+                  "%s has %" PRIu64 " change%s that the registry lacks: versions that were not "
+                  "restored, settings or deletions",
+                  name, count, plural((int64_t)count));
+    else if (count > copy->plan.counts.results)
         doubt_add(doubts, "records", "%s has %" PRIu64 " record%s of %s that %s not restored%s",
                   name, count, plural((int64_t)count), aside_copy_label(copy),
                   count == 1 ? "was" : "were",
@@ -38,6 +47,11 @@ static void copy_doubt(const struct aside_copy *copy)
     else if (copy->plan.is_unsettled)
         doubt_add(doubts, "records", "%s may commit a transaction that is still open in %s", name,
                   aside_copy_label(copy));
+    /* --accept records gives up all records, so also these. */
+    else if (count > 0)
+        doubt_add(doubts, doubts_accept(doubts, "records") ? "records" : "results",
+                  "%s has %" PRIu64 " result%s of %s: check that the job has made them again", name,
+                  count, plural((int64_t)count), copy->results.job);
 }
 
 static bool part_remove(struct aside_command *command, const struct aside_part *part)

@@ -12,7 +12,7 @@ static bool is_log(const struct aside_part *part)
     return part->entry->kind >= ASIDE_TAIL && part->entry->kind < ASIDE_KINDS;
 }
 
-static const char *printable(struct tool *tool, struct slice text)
+const char *aside_printable(struct tool *tool, struct slice text)
 {
     char *copy = tool_format(tool, "%.*s", SLICE_PRINT(text));
     for (char *at = copy; *at != '\0'; at++) {
@@ -30,7 +30,7 @@ static void part_add(struct aside_command *command, int32_t node_id,
     *part = (struct aside_part){
         .entry = entry,
         .node_id = node_id,
-        .name = tool_format(tool, "%d:%s", node_id, printable(tool, entry->name)),
+        .name = tool_format(tool, "%d:%s", node_id, aside_printable(tool, entry->name)),
         .topic_name = ""};
     if (!is_log(part))
         return;
@@ -40,7 +40,8 @@ static void part_add(struct aside_command *command, int32_t node_id,
     if (!uuid_is_zero(&entry->topic_id))
         part->topic = same < part ? same->topic : aside_topic_find(command, entry->topic_id, "");
     /* The files of a topic are named "orders@ID" while a deleted one has the plain name. */
-    const char *name = printable(tool, part->topic != NULL ? part->topic->name : entry->topic);
+    const char *name =
+        aside_printable(tool, part->topic != NULL ? part->topic->name : entry->topic);
     part->topic_name = tool_format(tool, "%.*s", (int)strcspn(name, "@"), name);
 }
 
@@ -155,6 +156,15 @@ bool aside_copy_is_internal(const struct aside_copy *copy)
     return set_aside_topic_is_internal(slice_of(copy->parts->topic_name));
 }
 
+bool aside_fork_is_named(const struct aside_copy *fork)
+{
+    const struct aside_command *command = fork->command;
+    bool is_named = fork->is_named;
+    for (const struct aside_copy *copy = fork; copy < command->copies + command->copy_count; copy++)
+        is_named = is_named || (copy->is_named && copy->longer == fork);
+    return is_named && fork->longer == NULL;
+}
+
 enum error aside_copy_plan(struct aside_copy *copy, const aside_topic *target,
                            struct aside_planning *ret_planning)
 {
@@ -164,7 +174,8 @@ enum error aside_copy_plan(struct aside_copy *copy, const aside_topic *target,
     struct aside_question question = {
         .copy = &copy->log,
         .origin = aside_origin(slice_of(copy->parts->topic_name), entry->partition),
-        .is_tail = entry->kind == ASIDE_TAIL,
+        .is_tail = entry->kind == ASIDE_TAIL && entry->cut != ASIDE_CUT_WHOLE,
+        .has_exact_start = entry->cut == ASIDE_CUT_AT_FORK,
         .target_is_compacted = target != NULL && target->is_compacted};
     enum error error = ERROR_NONE;
     *planning = (struct aside_planning){0};
@@ -181,7 +192,12 @@ enum error aside_copy_plan(struct aside_copy *copy, const aside_topic *target,
         error = aside_partition_open(copy->command, target,
                                      entry->partition % target->partition_count, &planning->other);
     question.target = target == NULL ? NULL : &planning->target->log;
-    return error == ERROR_NONE ? aside_plan_make(&question, &planning->plan) : error;
+    if (error == ERROR_NONE)
+        error = aside_plan_make(&question, &planning->plan);
+    /* In another topic a result doubles nothing. */
+    if (error == ERROR_NONE && planning->target == &planning->own && !aside_copy_is_internal(copy))
+        error = aside_results_find(copy->command, planning);
+    return error;
 }
 
 static void copy_compare(struct aside_copy *copy)
@@ -191,6 +207,7 @@ static void copy_compare(struct aside_copy *copy)
     if (error == ERROR_NONE && !aside_copy_is_internal(copy))
         error = aside_details_add(copy->command, &planning.plan, 0, &copy->details);
     aside_plan_done(&planning.plan);
+    copy->results = planning.results;
     copy->is_verifiable = error == ERROR_NONE && planning.target != NULL &&
                           !planning.target->topic->is_compacted &&
                           planning.target->log.start_offset <= planning.plan.fork.other_offset;
@@ -257,7 +274,7 @@ void aside_gather(struct aside_command *command)
     command->copies =
         tool_allocate(&command->tool, command->part_count + 1, sizeof *command->copies);
     for (uint32_t first = 0, end = 0; first < command->part_count; first = end) {
-        bool is_named = false;
+        bool is_named = command->restores && strcmp(parts[first].topic_name, REGISTRY_TOPIC) == 0;
         for (; end < command->part_count && partition_compare(&parts[first], &parts[end]) == 0;
              end++)
             is_named = is_named || parts[end].is_named;

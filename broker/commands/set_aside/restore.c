@@ -12,15 +12,6 @@ enum { BATCH_BYTES_MAX = 1 << 20, NOTE_ATTEMPTS = 3, QUIET_MS = 1000 };
 
 /* ---- before the first change ---- */
 
-static bool is_wanted(const struct aside_copy *fork)
-{
-    const struct aside_command *command = fork->command;
-    bool is_named = fork->is_named;
-    for (const struct aside_copy *copy = fork; copy < command->copies + command->copy_count; copy++)
-        is_named = is_named || (copy->is_named && copy->longer == fork);
-    return is_named && fork->longer == NULL;
-}
-
 static void plan_doubt(const struct aside_copy *fork, const char *label)
 {
     struct aside_command *command = fork->command;
@@ -88,8 +79,11 @@ static bool fork_check(const struct aside_copy *fork, const aside_topic *into)
                                  : "the topic is a mirror that has not switched");
         return false;
     }
-    if (was_restored && fork->parts->topic != NULL &&
-        uuid_equals(&target->id, &fork->parts->topic->id) && plan->counts.missing > 0 &&
+    bool is_in_place = target != NULL && fork->parts->topic != NULL &&
+                       uuid_equals(&target->id, &fork->parts->topic->id);
+    if (is_in_place)
+        aside_results_doubt(fork);
+    if (was_restored && is_in_place && plan->counts.missing > 0 &&
         aside_unrestored(&plan->counts) > left)
         doubt_add(&command->doubts, "comparison",
                   "%s: records that were restored have expired since, and would return again",
@@ -258,18 +252,28 @@ int aside_restore(struct aside_command *command)
     const aside_topic *into = name == NULL ? NULL : aside_topic_find(command, UUID_ZERO, name);
     bool *goes_back = tool_allocate(&command->tool, command->copy_count + 1, sizeof *goes_back);
     int32_t partition_count = 0;
+    struct aside_versions versions;
+    aside_versions_init(&versions);
+    aside_schemas_read(command, &versions);
     for (uint32_t i = 0; i < command->copy_count; i++) {
-        const struct aside_copy *fork = &command->copies[i];
-        goes_back[i] = is_wanted(fork) && fork_check(fork, into);
+        struct aside_copy *fork = &command->copies[i];
+        goes_back[i] =
+            aside_fork_is_named(fork) && !aside_copy_has_schemas(fork) && fork_check(fork, into);
+        if (goes_back[i])
+            aside_schemas_check(fork, name != NULL ? into : aside_copy_topic(fork), &versions);
         int32_t needed = aside_copy_topic(fork) != NULL ? fork->parts->topic->partition_count
                                                         : fork->parts->entry->partition + 1;
         partition_count = goes_back[i] && needed > partition_count ? needed : partition_count;
     }
-    if (aside_doubts_refuse(command))
+    bool is_refused = aside_doubts_refuse(command);
+    /* The schemas come first, so that no consumer meets a record without one. */
+    uint32_t version_count = is_refused ? 0 : aside_schemas_restore(command, &versions);
+    aside_versions_done(&versions);
+    if (is_refused)
         return EXIT_FAILURE;
-    if (partition_count == 0)
+    if (partition_count == 0 && version_count == 0)
         tool_print("nothing to restore\n");
-    else if (name != NULL && into == NULL)
+    else if (partition_count > 0 && name != NULL && into == NULL)
         into = topic_make(command, partition_count);
     bool is_whole = true;
     /* Backwards, so that of a partition's forks the one with the lowest offsets comes first. */

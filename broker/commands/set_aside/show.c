@@ -28,6 +28,8 @@ const char *aside_counts_text(struct tool *tool, const struct aside_counts *coun
         if (rows[i].count > 0)
             text = tool_format(tool, "%s, %" PRIu64 " %s", text, rows[i].count, rows[i].words);
     }
+    if (counts->results > 0)
+        text = tool_format(tool, "%s; %" PRIu64 " made by a job", text, counts->results);
     return text[0] == '\0' ? "no record is missing" : text + 2;
 }
 
@@ -130,7 +132,9 @@ static void summary_print(const struct aside_copy *fork)
     tool_print("%s", aside_counts_text(&command->tool, &plan->counts));
     if (plan->damage_count > 0)
         tool_print("; damaged in %u place%s", plan->damage_count, plural(plan->damage_count));
-    if (aside_copy_is_internal(fork))
+    if (aside_copy_has_schemas(fork))
+        tool_print("; only the versions of schemas are restored");
+    else if (aside_copy_is_internal(fork))
         tool_print("; an internal topic is not restored");
     else if (aside_copy_topic(fork) == NULL)
         tool_print("; its %s", fork->parts->topic == NULL ? "topic is deleted or made anew"
@@ -195,6 +199,7 @@ static void comparison_output(struct json_output *json, const struct aside_copy 
     output_number(json, "undecided", (int64_t)plan->counts.undecided);
     output_number(json, "uncompared", (int64_t)plan->counts.uncompared);
     output_number(json, "aborted", (int64_t)plan->counts.aborted);
+    output_number(json, "results", (int64_t)plan->counts.results);
     output_number(json, "damaged_places", plan->damage_count);
     output_slice(json, "restored_into", target != NULL ? target->name : SLICE_NULL);
     output_flag(json, "restored_in_part", target != NULL && left > 0);

@@ -5,7 +5,8 @@
 #define BROKER_COMMANDS_SET_ASIDE_STATE_H
 
 #include "aside/entries.h"
-#include "aside/plan.h"
+#include "aside/jobs.h"
+#include "aside/versions.h"
 #include "base/doubts.h"
 #include "commands/session.h"
 #include "handle/cluster/set_aside_request.h"
@@ -29,11 +30,12 @@ struct aside_copy {
     struct aside_command *command;
     struct aside_part *parts; /* The lowest offsets first. */
     uint32_t part_count;
-    bool is_named;             /* Some part is. */
-    const char *problem;       /* Why it could not be compared; NULL: it was. */
-    struct aside_plan plan;    /* Against its own partition. It is done. */
-    bool is_verifiable;        /* That partition would still have every record that was restored. */
-    struct text details;       /* Lines about that plan. */
+    bool is_named;          /* Some part is. */
+    const char *problem;    /* Why it could not be compared; NULL: it was. */
+    struct aside_plan plan; /* Against its own partition. It is done. */
+    bool is_verifiable;     /* That partition would still have every record that was restored. */
+    struct aside_results results; /* Of that plan. */
+    struct text details;          /* Lines about that plan. */
     struct aside_copy *longer; /* The copy that has all its records; NULL: it is a fork itself. */
 };
 
@@ -59,6 +61,10 @@ struct aside_command {
     uint32_t part_count;
     struct aside_copy *copies; /* Of the partitions with a named part, in the order to restore. */
     uint32_t copy_count;
+    bool restores; /* Then the copies of `_schemas` are among them, also if they are not named. */
+
+    struct aside_jobs jobs; /* They are read when the first plan has a transaction. */
+    bool has_jobs;
 };
 
 /* ---- cluster.c ---- */
@@ -93,6 +99,7 @@ struct aside_planning {
     struct aside_plan plan;
     struct aside_partition own, other;
     struct aside_partition *target;
+    struct aside_results results;
 };
 
 /* `target` may be NULL. Call aside_plan_done in any case. */
@@ -102,9 +109,36 @@ enum error aside_copy_plan(struct aside_copy *copy, const aside_topic *target,
 /* The copy's own topic; NULL: that or the partition is gone. */
 const aside_topic *aside_copy_topic(const struct aside_copy *copy);
 bool aside_copy_is_internal(const struct aside_copy *copy);
+/* Whether it is the longest copy of a fork, of which some copy is named. */
+bool aside_fork_is_named(const struct aside_copy *fork);
+
+/* With a question mark for each control character. */
+const char *aside_printable(struct tool *tool, struct slice text);
 
 /* The topic that all parts were restored into, and how many records were left out. NULL: none. */
 const aside_topic *aside_copy_restored(const struct aside_copy *copy, uint64_t *ret_left);
+
+/* ---- results.c ---- */
+
+/* Marks the results of jobs in the plan. */
+enum error aside_results_find(struct aside_command *command, struct aside_planning *planning);
+void aside_results_doubt(const struct aside_copy *fork);
+
+/* ---- schemas.c ---- */
+
+/* Whether it is a copy of the present topic `_schemas`. */
+bool aside_copy_has_schemas(const struct aside_copy *copy);
+/* The number of its changes that the registry lacks; UINT64_MAX: not known. */
+uint64_t aside_schemas_unrestored(struct aside_copy *copy);
+
+/* These two add doubts. The first reads all forks of `_schemas`, and wants the versions of the
+ * named ones. The second wants the versions that the returning records of another fork need. */
+void aside_schemas_read(struct aside_command *command, struct aside_versions *versions);
+void aside_schemas_check(struct aside_copy *fork, const aside_topic *target,
+                         struct aside_versions *versions);
+/* Stores the wanted versions, and returns their number. An error ends the process. */
+uint32_t aside_schemas_restore(struct aside_command *command,
+                               const struct aside_versions *versions);
 
 /* ---- show.c ---- */
 

@@ -21,6 +21,9 @@ static void audit(struct request *request)
         catalog_topic_find_id(request->broker->catalog, &body->topic_id);
     if (body->action == SET_ASIDE_NODES)
         audit_done(request, "CLUSTER", SLICE_NULL, slice_of("list"));
+    else if (body->action == SET_ASIDE_SCHEMA)
+        audit_done(request, "TOPIC", slice_of("_schemas"),
+                   arena_format(arena, "restore %.*s", SLICE_PRINT(body->name)));
     else if (verb != NULL)
         audit_done(request, "CLUSTER", SLICE_NULL,
                    arena_format(arena, "%s %d:%.*s", verb, body->node_id, SLICE_PRINT(body->name)));
@@ -63,7 +66,7 @@ static bool is_valid(const struct request *request)
     const struct set_aside_request *body = request->body;
     const struct catalog_topic *topic =
         catalog_topic_find_id(request->broker->catalog, &body->topic_id);
-    return body->action >= SET_ASIDE_NODES && body->action <= SET_ASIDE_APPEND &&
+    return body->action >= SET_ASIDE_NODES && body->action <= SET_ASIDE_SCHEMA &&
            !(body->action == SET_ASIDE_APPEND && topic != NULL &&
              set_aside_topic_is_internal(slice_of(topic->name)));
 }

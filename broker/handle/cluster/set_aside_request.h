@@ -14,7 +14,8 @@ enum set_aside_action {
     SET_ASIDE_REMOVE,
     SET_ASIDE_TOPIC,
     SET_ASIDE_FETCH,
-    SET_ASIDE_APPEND
+    SET_ASIDE_APPEND,
+    SET_ASIDE_SCHEMA
 };
 
 void handle_set_aside(struct request *request);
@@ -22,7 +23,7 @@ void handle_set_aside(struct request *request);
 /* Audits and completes the request. Without a `reason` the error's own words are sent. */
 void set_aside_request_answer(struct request *request, enum error error, struct slice reason);
 
-/* Nothing is put back into these: their old records would overrule the coordinators' state, or
+/* No batch is appended to these: their old records would overrule the coordinators' state, or
  * give a schema id twice. */
 static inline bool set_aside_topic_is_internal(struct slice name)
 {

@@ -56,6 +56,8 @@ struct found_topic {
 
     struct topic_origin origin; /* Of the source's topic. */
     bool is_from_here;          /* That one is or was a copy of this cluster's. */
+    int64_t *sealed_offsets;    /* Where its partitions ended at its switch, or -1. */
+    uint32_t sealed_count;
 
     /* For adoption.c. */
     int64_t since_ms; /* mirror_ends_await looks up this time, unless it is 0. */
@@ -106,6 +108,9 @@ bool mirror_is_related(const struct mirror_job *job, const struct found_topic *f
                        const struct topic_origin *own);
 /* Whether the source's topic has been switched later than the local one. */
 bool mirror_is_successor(const struct found_topic *found, const struct topic_origin *own);
+/* The offset at which a switch has parted the local partition from the source's; -1: not known. */
+int64_t mirror_fork_offset(const struct mirror_job *job, const struct found_topic *found,
+                           const struct topic_origin *own, int32_t partition);
 /* Answers the verb `origins` of another cluster. False: out of memory. */
 bool mirror_origins_write(const struct catalog *catalog, struct arena *arena,
                           struct mirror_response *response);

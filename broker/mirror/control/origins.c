@@ -56,6 +56,30 @@ bool mirror_is_successor(const struct found_topic *found, const struct topic_ori
     return found->origin.state == ORIGIN_SWITCHED && found->origin.switched_ms > own->switched_ms;
 }
 
+static int64_t sealed_offset_of(const struct catalog *catalog, const struct uuid *topic_id,
+                                int32_t partition)
+{
+    struct mirrored_partition copy = mirrored_partition_of(catalog, topic_id, partition);
+    return copy.state == MIRRORED_SEALED ? copy.offset : -1;
+}
+
+/* The later switch counts, if it has opened a copy of the other side's log. */
+int64_t mirror_fork_offset(const struct mirror_job *job, const struct found_topic *found,
+                           const struct topic_origin *own, int32_t partition)
+{
+    if (mirror_is_successor(found, own)) {
+        bool is_sibling =
+            own->state == ORIGIN_MIRROR && strcmp(own->cluster_id, found->origin.cluster_id) == 0;
+        return (found->is_from_here || is_sibling) && (uint32_t)partition < found->sealed_count
+                   ? found->sealed_offsets[partition]
+                   : -1;
+    }
+    bool was_opened_here = own->state == ORIGIN_SWITCHED &&
+                           own->switched_ms > found->origin.switched_ms &&
+                           strcmp(own->cluster_id, job->source->cluster_id) == 0;
+    return was_opened_here ? sealed_offset_of(job->broker->catalog, &own->id, partition) : -1;
+}
+
 /* ---- the request ---- */
 
 bool mirror_origins_write(const struct catalog *catalog, struct arena *arena,
@@ -72,8 +96,12 @@ bool mirror_origins_write(const struct catalog *catalog, struct arena *arena,
         if (origin.state == ORIGIN_ORDINARY)
             continue;
         struct slice cluster = arena_copy(arena, slice_of(origin.cluster_id));
-        if (slice_is_null(cluster))
+        uint32_t count = origin.state == ORIGIN_SWITCHED ? topic->partition_count : 0;
+        int64_t *sealed = arena_allocate_array(arena, count + 1, sizeof *sealed);
+        if (slice_is_null(cluster) || sealed == NULL)
             return false;
+        for (uint32_t i = 0; i < count; i++)
+            sealed[i] = sealed_offset_of(catalog, &topic->id, (int32_t)i);
         response->origins[response->origins_count++] =
             (struct mirror_response_origin){.topic_id = topic->id,
                                             .source_topic_id = origin.source_id,
@@ -81,7 +109,9 @@ bool mirror_origins_write(const struct catalog *catalog, struct arena *arena,
                                             .is_switched = origin.state == ORIGIN_SWITCHED,
                                             .switched_ms = origin.switched_ms,
                                             .first_topic_id = origin.first_id,
-                                            .is_forced = origin.is_forced};
+                                            .is_forced = origin.is_forced,
+                                            .sealed_offsets = sealed,
+                                            .sealed_offsets_count = count};
     }
     return true;
 }
@@ -89,6 +119,21 @@ bool mirror_origins_write(const struct catalog *catalog, struct arena *arena,
 static enum error origins_error(struct client_request *request)
 {
     return error_from_kafka(((const struct mirror_response *)request->response)->error_code);
+}
+
+static void sealed_offsets_keep(struct mirror_discovery *discovery, struct found_topic *found,
+                                const struct mirror_response_origin *told)
+{
+    uint32_t count = told->sealed_offsets_count;
+    if (count == 0)
+        return;
+    found->sealed_offsets = arena_allocate_array(&discovery->next.arena, count, sizeof(int64_t));
+    if (found->sealed_offsets == NULL) {
+        discovery->error = ERROR_OUT_OF_MEMORY;
+        return;
+    }
+    memcpy(found->sealed_offsets, told->sealed_offsets, count * sizeof(int64_t));
+    found->sealed_count = count;
 }
 
 void mirror_origins_read(struct mirror_job *job, const struct client_request *request)
@@ -118,6 +163,7 @@ void mirror_origins_read(struct mirror_job *job, const struct client_request *re
         (void)snprintf(found->origin.cluster_id, sizeof found->origin.cluster_id, "%.*s",
                        SLICE_PRINT(told->source_cluster_id));
         found->is_from_here = slice_equals_text(told->source_cluster_id, own.text);
+        sealed_offsets_keep(&job->discovery, found, told);
     }
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Makes, adopts, grows and configures the local topics as a discovery has found. */
+#include "catalog/fork_note.h"
 #include "handle/topics/topic_creation.h"
 #include "mirror/control/job.h"
 
@@ -81,6 +82,19 @@ static void remarks_carry(struct mirror_job *job, const struct catalog_topic *lo
     }
 }
 
+static void forks_note(struct mirror_job *job, const struct found_topic *found,
+                       const struct catalog_topic *local, uint32_t turn)
+{
+    struct topic_origin own = mirror_origin_of(job->broker->catalog, local);
+    struct fork_note fork = {.turn = turn, .adopted_ms = mirror_wall_ms(job->control)};
+    char text[FORK_NOTE_BYTES];
+    for (int32_t i = 0; i < (int32_t)local->partition_count; i++) {
+        fork.offset = mirror_fork_offset(job, found, &own, i);
+        mirror_change_note(job, fork_note_place(&local->id, i),
+                           fork.offset < 0 ? NULL : fork_note_write(&fork, text));
+    }
+}
+
 static void topic_adopt(struct mirror_job *job, struct found_topic *found,
                         const struct catalog_topic *local)
 {
@@ -95,6 +109,7 @@ static void topic_adopt(struct mirror_job *job, struct found_topic *found,
         note.switched_ms = former.switched_ms;
     if (found->partition_count < local->partition_count)
         note.source_partitions = found->partition_count;
+    forks_note(job, found, local, note.turn);
     remarks_carry(job, local, note.turn);
     mirrored_topic_write(&note, text);
     struct catalog_command command =

@@ -13,6 +13,7 @@
 #include "mirror/copy/scan.h"
 
 #include "base/report.h"
+#include "catalog/fork_note.h"
 #include "mirror/missed.h"
 
 #include <stdio.h>
@@ -348,13 +349,27 @@ static void doubt_note(struct copying *copying)
         progress_report(copying, REPORT_WARNING, "mirror_records_missed", note.remark);
 }
 
-/* Whether an adopted log has records, of which none could be compared. The source may never have
- * had them, so following its start would delete the only copy. */
+/* Whether an adopted log has records below the source's start, and no common record behind them.
+ * The source may never have had them, so following its start would delete the only copy. */
 static bool is_uncomparable(struct copying *copying)
 {
     const struct partition_offsets *offsets = &copying->offsets;
-    return copying->noted.is_uncompared && offsets->log_start_offset < offsets->log_end_offset &&
-           copying->comparison.source_start >= offsets->log_end_offset;
+    return copying->noted.is_uncompared &&
+           offsets->log_start_offset < copying->comparison.differs &&
+           copying->comparison.source_start >= copying->comparison.differs;
+}
+
+/* Moves comparison.differs to the fork that the adoption has noted. False: there is no note, or
+ * the log ends or differs before that offset, and so has lost records since. */
+static bool noted_fork_take(struct copying *copying)
+{
+    struct fork_note fork;
+    if (!fork_note_find(copying->copier->broker->catalog, &copying->name.topic_id,
+                        copying->name.index, &fork) ||
+        fork.offset > copying->comparison.differs)
+        return false;
+    copying->comparison.differs = fork.offset;
+    return true;
 }
 
 static void comparison_begin(struct copying *copying)
@@ -388,13 +403,13 @@ static bool comparison_agrees(struct copying *copying)
     struct comparison *comparison = &copying->comparison;
     if (comparison->agreed < comparison->differs && !comparison->is_tallied)
         tally_begin(copying);
-    else if (comparison->differs < copying->offsets.log_end_offset)
-        loss_found(copying);
-    else if (is_uncomparable(copying))
+    else if (is_uncomparable(copying) && !noted_fork_take(copying))
         copying_stop(copying, copying->offsets.log_start_offset,
                      "the source starts at offset %lld, so it is not known whether it ever had "
-                     "this cluster's last records",
+                     "this cluster's records before that",
                      (long long)comparison->source_start);
+    else if (comparison->differs < copying->offsets.log_end_offset)
+        loss_found(copying);
     else if (comparison->doubt != NULL && copying->noted.remark[0] == '\0')
         doubt_note(copying);
     else
