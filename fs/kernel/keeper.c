@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "fs/kernel/device.h"
 #include "fs/kernel/mount_point.h"
+#include "fs/process/inspector.h"
 #include "fs/process/parcel.h"
 #include "fs/process/writer.h"
 #include "fs/tree/ledger.h"
@@ -298,14 +299,6 @@ static bool question_answer(struct keeper *keeper, const struct waiting *waiting
     return true;
 }
 
-/* A killed process closes its files as it exits, and would wait for the next node there. It may go
- * if that node can be told not to store what it has left unfinished. */
-static bool abandoned_store(struct keeper *keeper, const struct device_mark *mark)
-{
-    return mark->flushed_file != 0 && writer_is_killed(mark->thread) &&
-           request_store(keeper, slice_from(&mark->flushed_file, sizeof mark->flushed_file)) >= 0;
-}
-
 static struct slice file_value(const struct keeper *keeper, struct waiting *waiting,
                                enum kept_kind kind, uint64_t file)
 {
@@ -316,21 +309,32 @@ static struct slice file_value(const struct keeper *keeper, struct waiting *wait
                                    : ledger_left(waiting->ledger, (struct ledger_key){kind, file});
 }
 
-/* Each command of a script closes the files that it has inherited. If that waited, a script with an
- * open file could not start the next node. A later close, or the release, stores the value. But the
- * last node may have begun to store it for a close that is asked again. */
-static bool closes_inherited_file(const struct keeper *keeper, struct waiting *waiting,
-                                  const struct device_mark *mark)
+/* Tells the next node not to store what a killed process has left unfinished. */
+static bool abandoned_store(struct keeper *keeper, const struct device_mark *mark)
+{
+    return request_store(keeper, slice_from(&mark->flushed_file, sizeof mark->flushed_file)) >= 0;
+}
+
+/* True: the request is a close that need not wait for the next node. */
+static bool close_settle(struct keeper *keeper, struct waiting *waiting,
+                         const struct device_mark *mark)
 {
     struct kept_file file;
     pid_t writer = 0;
-    if (mark->flushed_file == 0 || mark->is_again)
+    if (mark->flushed_file == 0)
         return false;
     (void)kept_read(file_value(keeper, waiting, KEPT_FILE, mark->flushed_file), &file, sizeof file);
     struct slice saved = file_value(keeper, waiting, KEPT_WRITER, mark->flushed_file);
     if (saved.size == sizeof writer)
         memcpy(&writer, saved.data, sizeof writer);
-    return writer_is_other_process(mark->thread, file.opener) && !writer_is_killed(mark->thread) &&
+    if (file.skips_flush)
+        return !writer_abandons(mark->thread, file.opener, writer) || abandoned_store(keeper, mark);
+    if (writer_is_killed(mark->thread))
+        return abandoned_store(keeper, mark);
+    /* Each command of a script closes the files that it has inherited. If that waited, a script
+     * with an open file could not start the next node. A later close, or the release, stores the
+     * value. But the last node may have begun to store it for a close that is asked again. */
+    return !mark->is_again && writer_is_other_process(mark->thread, file.opener) &&
            (writer_is_other_process(mark->thread, writer) || !writer_is_well(writer));
 }
 
@@ -347,7 +351,7 @@ static void request_read(struct keeper *keeper, uint8_t *buffer, struct waiting 
                            keeper->gid);
     } else if (mark.interrupts != 0) {
         waiting_interrupt(waiting, keeper, mark.interrupts, request);
-    } else if (abandoned_store(keeper, &mark) || closes_inherited_file(keeper, waiting, &mark)) {
+    } else if (close_settle(keeper, waiting, &mark)) {
         device_answer_error(keeper->device, mark.answer_to, 0);
     } else if (!device_mark_has_answer(&mark)) {
         if (!keeper->asks_again)
@@ -375,6 +379,7 @@ void keeper_wait(struct keeper *keeper)
     uint8_t *buffer = memory_allocate_raw(DEVICE_REQUEST_BYTES_MAX);
     int64_t deadline_ms = clock_now_ms() + keeper->keep_ms, left_ms;
     let_output_go();
+    inspector_forget();
     /* The callers of requests that the node has read can only be stopped if those are read here. */
     if (keeper->asks_again)
         device_ask_again(keeper->device);

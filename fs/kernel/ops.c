@@ -158,6 +158,7 @@ static void ops_lookup(fuse_req_t request, fuse_ino_t parent, const char *name)
     if (op == NULL)
         return;
     op->creation = restore_creation(op->op.inode, fuse_req_ctx(request)->pid);
+    ops_await_closes(op->op.tree, op->op.inode);
     node_op_run(op, NEED_SEE, op->op.inode->class->lookup);
 }
 
@@ -245,6 +246,7 @@ static void ops_opendir(fuse_req_t request, fuse_ino_t number, struct fuse_file_
     if (ops_forbidden(request, number, "opendir", NEED_LIST))
         return;
     restore_note_open(inode);
+    ops_await_closes(tree, inode);
     struct principal *caller = guard_caller(tree, request);
     monitor_enter(tree->monitor);
     bool alive = inode_alive(tree, inode);

@@ -57,6 +57,10 @@ void ops_take_back(struct op *op, struct inode *inode);
  * when the reply is taken. */
 void ops_entry_of(struct node_op *op, struct fuse_entry_param *ret_entry);
 
+/* Waits for the releases that came before this request, if one of them may store something that
+ * concerns `inode`. Outside the monitor. */
+void ops_await_closes(struct tree *tree, const struct inode *inode);
+
 /* Replies with an error if there is one. */
 bool ops_reply_failed(struct op *op);
 

@@ -92,10 +92,12 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
         return;
     }
     const struct principal *caller = guard_caller(tree, request);
+    ops_await_closes(tree, inode);
     monitor_enter(tree->monitor);
     bool alive = inode_alive(tree, inode);
     bool is_seen = guard_allows(tree, caller, inode, NEED_SEE);
     bool must_wait = alive && (inode_is_sized_by_text(inode) ||
+                               (S_ISREG(inode->class->mode) && late_is_pending(tree, inode)) ||
                                (ops->must_wait != NULL && ops->must_wait(tree, inode)));
     bool is_open = inode->open_files > 0;
     if (alive && !must_wait)

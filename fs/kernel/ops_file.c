@@ -11,14 +11,12 @@
 #include <fcntl.h>
 #include <poll.h>
 
-/* Waits for the releases that came before this request, if one of them may store something that
- * concerns `inode`. */
-static void closes_await(struct tree *tree, const struct inode *inode)
+void ops_await_closes(struct tree *tree, const struct inode *inode)
 {
     if (atomic_load(&tree->unended_files) == 0)
         return;
     monitor_enter(tree->monitor);
-    bool may_store = late_has_unended(tree, inode);
+    bool may_store = late_may_begin(tree, inode);
     monitor_leave(tree->monitor);
     if (may_store)
         receivers_await_releases(tree->receivers);
@@ -48,9 +46,10 @@ static void open_keep(struct op *op, struct open_file *file)
         monitor_leave(op->tree->monitor);
 }
 
-static bool has_flush(const struct open_file *file)
+/* A release names no process. So only a close can tell a killed writer from one that has ended. */
+static bool hears_of_closes(const struct open_file *file)
 {
-    return file->is_writable && file->ops->flush != NULL && !file->skips_flush;
+    return open_file_has_flush(file) || (file->is_writable && file->ops->abandon != NULL);
 }
 
 static void open_info(struct node_op *op, struct fuse_file_info *ret_info)
@@ -59,7 +58,7 @@ static void open_info(struct node_op *op, struct fuse_file_info *ret_info)
         .flags = op->flags,
         .direct_io = !op->file->ops->is_immutable,
         .keep_cache = op->file->ops->is_immutable,
-        .noflush = !has_flush(op->file),
+        .noflush = !hears_of_closes(op->file),
         .fh = op->file->kernel_number,
     };
     op->file->text = op->text;
@@ -110,8 +109,7 @@ static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
     op->uid = caller->uid;
     op->thread = caller->pid;
     restore_note_open(inode);
-    if (call_open_changes(op, inode))
-        closes_await(tree, inode);
+    ops_await_closes(tree, inode);
     node_op_run(op, NEED_SEE, call_open);
 }
 
@@ -166,7 +164,7 @@ static void ops_create(fuse_req_t request, fuse_ino_t parent, const char *name, 
     op->thread = fuse_req_ctx(request)->pid;
     op->by_maker = restore_is_by_maker(directory, fuse_req_ctx(request)->pid);
     op->opens = call_open_inode;
-    closes_await(tree, directory);
+    ops_await_closes(tree, directory);
     ops_run(op, directory->class->make_file);
 }
 
@@ -191,14 +189,30 @@ static void ops_read(fuse_req_t request, fuse_ino_t number, size_t size, off_t p
         file->ops->read(tree, request, file, &io);
 }
 
-/* The mounter must know the writer's close, also when the thread that wrote has ended. */
-static void writer_save(struct tree *tree, const struct open_file *file, pid_t thread)
+/* The process is looked up now, because the thread may have ended before the close. */
+static void writer_note(struct tree *tree, struct open_file *file, pid_t thread, struct slice bytes)
 {
-    if (!has_flush(file) || thread == file->opener)
+    /* A file with a flush holds one value, whatever it ends in. */
+    bool is_unended =
+        open_file_has_flush(file) || bytes.size == 0 || bytes.data[bytes.size - 1] != '\n';
+    open_file_set_unended(tree, file, is_unended);
+    atomic_store(&file->expects_more, bytes.size >= WRITER_BUFFER_BYTES_MIN);
+    if (!is_unended || !hears_of_closes(file) ||
+        atomic_exchange(&file->writer_thread, thread) == thread)
         return;
     pid_t process = writer_process(thread);
-    kept_put(tree->kept, KEPT_WRITER, file->kernel_number, process != 0 ? &process : &thread,
-             sizeof process);
+    process = process != 0 ? process : thread;
+    atomic_store(&file->writer, process);
+    kept_put(tree->kept, KEPT_WRITER, file->kernel_number, &process, sizeof process);
+}
+
+static void closer_judge(struct tree *tree, struct open_file *file, pid_t closer)
+{
+    pid_t writer = atomic_load(&file->writer);
+    if (file->ops->abandon != NULL && writer_abandons(closer, file->opener, writer))
+        file->ops->abandon(tree, file);
+    else if (atomic_load(&file->expects_more) && writer_process(closer) == writer)
+        atomic_store(&file->expects_more, false);
 }
 
 static void ops_write(fuse_req_t request, fuse_ino_t number, const char *bytes, size_t size,
@@ -218,9 +232,7 @@ static void ops_write(fuse_req_t request, fuse_ino_t number, const char *bytes, 
         file->ops->write_refused(tree, file, io.bytes);
     if (ops_file_forbidden(request, number, file, "write", NEED_WRITE))
         return;
-    writer_save(tree, file, fuse_req_ctx(request)->pid);
-    /* A file with a flush holds one value, whatever it ends in. */
-    open_file_set_unended(tree, file, has_flush(file) || size == 0 || bytes[size - 1] != '\n');
+    writer_note(tree, file, fuse_req_ctx(request)->pid, io.bytes);
     if (kept_was_written(file, op_asked(), &accepted))
         (void)fuse_reply_write(request, accepted);
     else if (file->ops->write == NULL)
@@ -250,7 +262,8 @@ static void ops_flush(fuse_req_t request, fuse_ino_t number, struct fuse_file_in
 {
     struct tree *tree = tree_of(request);
     struct open_file *file = file_of(tree, info);
-    if (!has_flush(file))
+    closer_judge(tree, file, fuse_req_ctx(request)->pid);
+    if (!open_file_has_flush(file))
         (void)fuse_reply_err(request, 0);
     else if (!ops_file_forbidden(request, number, file, NULL, NEED_WRITE))
         file->ops->flush(tree, request, file);
@@ -266,7 +279,7 @@ static void ops_release(fuse_req_t request, fuse_ino_t number, struct fuse_file_
         return;
     }
     if (file->ops->changes_by_reading) /* It gives up records that an `ack` may have settled. */
-        closes_await(tree, file->inode);
+        ops_await_closes(tree, file->inode);
     if (file->ops->release != NULL)
         file->ops->release(tree, file);
     /* The number is the file's address, so no new file may get it before the reply. After kill -9

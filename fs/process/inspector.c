@@ -167,6 +167,11 @@ void inspector_stop(void)
     inspector.state = INSPECTOR_NONE;
 }
 
+void inspector_forget(void)
+{
+    inspector.state = INSPECTOR_NONE;
+}
+
 /* Under the lock. False: there is no answer. */
 static bool exchange(const struct proc_question *question, uint8_t *ret_verdict)
 {

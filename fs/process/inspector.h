@@ -20,6 +20,9 @@ enum error inspector_start(bool is_needed, struct failure *failure);
 /* Call it after the last question. */
 void inspector_stop(void);
 
+/* For a process that the node has forked: it lacks the socket, and reads /proc by itself. */
+void inspector_forget(void);
+
 /* Any thread, outside the monitor. Without an inspector, or when it has not answered within two
  * seconds, this process reads what it may. Nobody waits for it again before it has caught up. */
 enum proc_verdict inspector_ask(const struct proc_question *question);

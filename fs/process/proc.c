@@ -5,10 +5,12 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 enum {
@@ -17,6 +19,8 @@ enum {
     /* A thread with more gets no verdict, so that it does not hold up the questions of others. */
     DESCRIPTORS_MAX = 16384,
     MAPS_READS_MAX = 512,
+    EXIT_STATUS_FIELD = 52, /* It is 0 for a reader without the right to trace. */
+    SIGNAL_EXIT_BASE = 128,
 };
 
 static bool read_text(int directory, const char *path, char text[PROC_TEXT_BYTES])
@@ -166,6 +170,24 @@ static enum proc_verdict libraries_verdict(pid_t thread)
     return verdict;
 }
 
+unsigned long proc_stat_field(const char *stat, int number)
+{
+    const char *at = strrchr(stat, ')'); /* The end of field 2, which may hold anything. */
+    for (int field = 2; at != NULL && field < number; field++)
+        at = strchr(at + 1, ' ');
+    return at == NULL ? 0 : strtoul(at + 1, NULL, 10);
+}
+
+/* Java handles a signal by exiting with 128 plus its number, and does not write its buffers. */
+static enum proc_verdict exit_verdict(const char *stat)
+{
+    int status = (int)proc_stat_field(stat, EXIT_STATUS_FIELD);
+    int handled = WEXITSTATUS(status) - SIGNAL_EXIT_BASE;
+    return WIFSIGNALED(status) || handled == SIGHUP || handled == SIGINT || handled == SIGTERM
+               ? PROC_KILLED
+               : PROC_NO;
+}
+
 enum proc_verdict proc_answer(const struct proc_question *question)
 {
     char path[PATH_BYTES], text[PROC_TEXT_BYTES];
@@ -173,6 +195,8 @@ enum proc_verdict proc_answer(const struct proc_question *question)
         return PROC_UNKNOWN;
     if (question->topic == PROC_LIBRARIES)
         return libraries_verdict(question->thread);
+    if (question->topic == PROC_EXIT)
+        return proc_read(question->thread, "stat", text) ? exit_verdict(text) : verdict_of_errno();
     if (question->topic == PROC_SYSTEM_CALL)
         return proc_read(question->thread, "syscall", text) ? proc_system_call_verdict(text)
                                                             : verdict_of_errno();

@@ -18,6 +18,7 @@ enum proc_topic {
     PROC_DESCRIPTORS, /* Does it have the inode open for writing? */
     PROC_SYSTEM_CALL, /* Is it creating something that must not exist yet, or changing a file? */
     PROC_LIBRARIES,   /* Has it loaded DuckDB? */
+    PROC_EXIT,        /* Does its exit status tell of a signal? Only for a thread that ends. */
 };
 
 struct proc_question {
@@ -35,6 +36,7 @@ enum proc_verdict {
     PROC_CREATES_FILE,
     PROC_CREATES_DIRECTORY,
     PROC_HAS_DUCKDB,
+    PROC_KILLED,
 };
 
 enum proc_verdict proc_answer(const struct proc_question *question);
@@ -44,6 +46,9 @@ bool proc_fdinfo_writes(const char *fdinfo, uint64_t inode_number);
 
 /* Whether whole lines of /proc/PID/maps name a library of DuckDB. Pure. */
 bool proc_maps_have_duckdb(const char *maps);
+
+/* A number in the text of /proc/PID/stat, counted as in proc(5). 0: there is none. Pure. */
+unsigned long proc_stat_field(const char *stat, int number);
 
 /* From the text of /proc/TID/syscall. Pure. */
 enum proc_verdict proc_system_call_verdict(const char *syscall);

@@ -15,16 +15,13 @@ enum {
     /* A caller is on its way to sleep: until then the kernel only says that it runs. */
     ASLEEP_TRIES = 200,
     ASLEEP_WAIT_NS = 25000, /* Times the number of the try: half a second in all. */
-    FLAGS_FIELD = 7,        /* Counted from the one behind the name, which may hold anything. */
-    PF_SIGNALED = 0x400,    /* The kernel's include/linux/sched.h: killed by a signal. */
+    FLAGS_FIELD = 9,
+    PF_SIGNALED = 0x400, /* The kernel's include/linux/sched.h: killed by a signal. */
 };
 
 bool writer_stat_killed(const char *stat)
 {
-    const char *at = strrchr(stat, ')');
-    for (int field = 0; at != NULL && field < FLAGS_FIELD; field++)
-        at = strchr(at + 1, ' ');
-    return at != NULL && (strtoul(at + 1, NULL, 10) & PF_SIGNALED) != 0;
+    return (proc_stat_field(stat, FLAGS_FIELD) & PF_SIGNALED) != 0;
 }
 
 /* A set of signals in /proc/PID/status: "SigPnd:\t0000000000000100". */
@@ -69,9 +66,15 @@ static enum life life_of(pid_t thread)
         return LIFE_UNKNOWN;
     if (strstr(text, "\nVmSize:") != NULL)
         return LIFE_WELL;
+    bool has_signal = status_stopped(text, 0);
     if (!proc_read(thread, "stat", text))
         return LIFE_UNKNOWN;
-    return writer_stat_killed(text) ? LIFE_KILLED : LIFE_WELL;
+    /* exit(3) kills the other threads of its process, so the flag alone proves nothing. Most deadly
+     * signals stay pending. The others, such as that of a crash, show only in the exit status. */
+    const struct proc_question question = {.topic = PROC_EXIT, .thread = thread};
+    return (has_signal && writer_stat_killed(text)) || inspector_ask(&question) == PROC_KILLED
+               ? LIFE_KILLED
+               : LIFE_WELL;
 }
 
 bool writer_is_well(pid_t thread)
@@ -156,6 +159,14 @@ enum close_kind writer_close_kind(pid_t closer, pid_t opener, uint64_t inode_num
     /* The opener has left the file to a script, and the closer may be one of its commands. */
     pid_t parent = writer_parent(closer);
     return parent == 0 || parent == opener ? kind : descriptors_look(parent, inode_number, kind);
+}
+
+bool writer_abandons(pid_t closer, pid_t opener, pid_t writer)
+{
+    if (writer == 0 || !writer_is_killed(closer))
+        return false;
+    pid_t process = writer_process(closer);
+    return process == writer || (process == writer_process(opener) && !writer_is_well(writer));
 }
 
 enum proc_verdict writer_system_call(pid_t thread)

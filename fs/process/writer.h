@@ -13,7 +13,7 @@
  * its file itself: it counts as killed. */
 bool writer_is_well(pid_t thread);
 
-/* Whether a signal is ending the thread at this moment. False when it is gone. */
+/* Whether a signal is ending the thread's process at this moment. False when it is gone. */
 bool writer_is_killed(pid_t thread);
 
 /* The thread's process; 0: the thread is gone, or may not be looked at. */
@@ -33,6 +33,11 @@ enum close_kind {
 /* The kind of close(2) in which `closer` waits, for the file with this inode number. Outside
  * the monitor. */
 enum close_kind writer_close_kind(pid_t closer, pid_t opener, uint64_t inode_number);
+
+/* Whether the close in which `closer` waits leaves the text of the process `writer` unfinished for
+ * good: that process is being killed, or it has ended and the opener is being killed. A command
+ * that has only inherited the file does not count. Outside the monitor. */
+bool writer_abandons(pid_t closer, pid_t opener, pid_t writer);
 
 /* Whether the threads are known to belong to different processes. */
 bool writer_is_other_process(pid_t thread, pid_t other);

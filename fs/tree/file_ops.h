@@ -96,11 +96,10 @@ struct file_ops {
     /* The access rules are about to refuse a write of these bytes. May be NULL. */
     void (*write_refused)(struct tree *tree, struct open_file *file, struct slice bytes);
     void (*fsync)(struct tree *tree, struct fuse_req *request, struct open_file *file);
-    /* close(2) of any descriptor, also of a copy that a shell gave to a command. NULL: close(2)
-     * does not wait for the node. */
+    /* close(2) of any descriptor, also of a copy that a shell gave to a command. */
     void (*flush)(struct tree *tree, struct fuse_req *request, struct open_file *file);
-    /* In place of `flush`, when a process that had the file open was killed while no node ran:
-     * drops what may be unfinished, so that `release` does not store it. */
+    /* The writer was killed: drops what is unfinished, so that neither `flush` nor `release` stores
+     * it. Without this and `flush`, the kernel does not tell the node of a close(2). */
     void (*abandon)(struct tree *tree, struct open_file *file);
     /* Follows the last close(2), which does not wait for it. */
     void (*release)(struct tree *tree, struct open_file *file);

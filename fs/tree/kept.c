@@ -215,6 +215,7 @@ void kept_open(struct tree *tree, struct open_file *file)
         .first_offset = -1,
         .limit_offset = INT64_MAX,
         .end_told = atomic_load(&file->end_told),
+        .skips_flush = !open_file_has_flush(file),
     };
     if (file->ops->save != NULL)
         file->ops->save(tree, file, &value);

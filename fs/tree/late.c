@@ -19,8 +19,10 @@ static bool is_near(const struct inode *inode, const struct inode *stored)
     /* .errors is the only place that tells of a late failure. */
     if (inode->class->read != NULL || uuid_equals(&inode->topic_id, &stored->topic_id))
         return true;
-    /* The one document in the root holds the access rules, which concern every file. */
-    if (stored->class->value_kind == VALUE_DOCUMENT && stored->parent->parent == NULL)
+    /* These two files in the root, the access rules and `.tx`, concern every file. */
+    bool is_by_reading = stored->class->file != NULL && stored->class->file->changes_by_reading;
+    if ((stored->class->value_kind == VALUE_DOCUMENT || is_by_reading) &&
+        stored->parent->parent == NULL)
         return true;
     /* A group's files show its offsets, which lie in directories beside them. */
     for (const struct inode *above = stored; above->parent != NULL; above = above->parent) {
@@ -42,7 +44,20 @@ bool late_is_pending(struct tree *tree, const struct inode *inode)
     return false;
 }
 
-bool late_has_unended(struct tree *tree, const struct inode *inode)
+bool late_may_begin(struct tree *tree, const struct inode *inode)
+{
+    list_for_each(link, &tree->open_files)
+    {
+        struct open_file *file = container_of(link, struct open_file, link);
+        if (atomic_load(&file->is_unended) &&
+            (uuid_is_zero(&inode->topic_id) || is_near(inode, file->inode)))
+            return true;
+    }
+    return false;
+}
+
+/* Whether the release of an open file may store something that a writer of `inode` must follow. */
+static bool has_unended(struct tree *tree, const struct inode *inode)
 {
     list_for_each(link, &tree->open_files)
     {
@@ -74,7 +89,7 @@ bool late_holds_open(const struct op *op, const struct inode *inode)
     return op->is_again &&
            executor_monotonic_ns(tree_executor(tree)) - op->started_ns <
                REPEATED_RELEASE_MS * INT64_C(1000000) &&
-           late_has_unended(tree, inode);
+           has_unended(tree, inode);
 }
 
 bool late_line_precedes(const struct op *op, const struct uuid *topic_id, int32_t partition)

@@ -7,7 +7,9 @@
  *
  *   flush ---- a release may follow: LATE_RELEASE_MS ---- release ---- the store ---- complete
  *
- * A last line without a newline is always stored at the release. Only later writers wait for it.
+ * A last line without a newline is always stored at the release, because a process that the node
+ * does not know of may still continue it. Readers wait up to LATE_WAIT_MS, and writers keep their
+ * order however long it takes.
  *
  * All of this is used inside the monitor. */
 #ifndef FS_LATE_H
@@ -46,8 +48,8 @@ void late_begin(struct tree *tree, struct late_store *store, const struct inode 
 /* Whether an operation on `inode` has to wait. Files of no topic count as one topic. */
 bool late_is_pending(struct tree *tree, const struct inode *inode);
 
-/* Whether the release of an open file may store something that a writer of `inode` must follow. */
-bool late_has_unended(struct tree *tree, const struct inode *inode);
+/* Whether the release of an open file may store something that concerns `inode`. */
+bool late_may_begin(struct tree *tree, const struct inode *inode);
 
 /* Whether an op that opens `inode` to change it has to wait, or it could overtake a last line. */
 bool late_holds_open(const struct op *op, const struct inode *inode);

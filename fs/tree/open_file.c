@@ -117,6 +117,11 @@ bool open_file_refuses_writing(struct node_op *op)
     return true;
 }
 
+bool open_file_has_flush(const struct open_file *file)
+{
+    return file->is_writable && file->ops->flush != NULL && !file->skips_flush;
+}
+
 void open_file_set_unended(struct tree *tree, struct open_file *file, bool is_unended)
 {
     if (atomic_exchange(&file->is_unended, is_unended) == is_unended)

@@ -13,6 +13,8 @@
 
 struct fuse_pollhandle;
 
+enum { WRITER_BUFFER_BYTES_MIN = 1024 /* That of musl's stdio. */ };
+
 struct open_file {
     struct list link;           /* In tree->open_files; inside the monitor. */
     struct inode *inode;        /* Referenced. */
@@ -24,7 +26,7 @@ struct open_file {
     /* The generation of the access rules by which he may read and write it; 0: not looked at. */
     atomic_uint_fast64_t may_read, may_write;
     bool is_writable;
-    bool skips_flush;          /* Set at open: close(2) does not wait for file_ops.flush. */
+    bool skips_flush;          /* Set by `init`: close(2) does not call file_ops.flush. */
     bool keeps_positions;      /* It is read, or written where its user says. */
     bool is_rendered;          /* `text` is what reading gives. */
     pid_t opener;              /* The thread whose open(2) it was. */
@@ -37,6 +39,10 @@ struct open_file {
 
     /* Its release may store something, such as a last line without a newline. Any thread. */
     atomic_bool is_unended;
+    /* The last process that left a line or a value unfinished, and its thread. Any thread. */
+    _Atomic pid_t writer, writer_thread;
+    /* The last write looks like a full buffer, and its process has not closed the file since. */
+    atomic_bool expects_more;
 
     /* One for the kernel, and one for each interrupted read that still runs. Any thread. */
     atomic_uint holds;
@@ -77,6 +83,9 @@ struct open_file *open_file_begin(struct node_op *op, struct inode *inode);
 
 /* For file_ops.open of a file that can only be read. True: the op was refused and is complete. */
 bool open_file_refuses_writing(struct node_op *op);
+
+/* Whether close(2) calls file_ops.flush. */
+bool open_file_has_flush(const struct open_file *file);
 
 /* Any thread, while the kernel has the file. */
 void open_file_set_unended(struct tree *tree, struct open_file *file, bool is_unended);

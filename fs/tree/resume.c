@@ -197,8 +197,13 @@ static void file_resume(struct past *past, uint64_t id, const struct kept_file *
     former_set(kept_files(tree->kept), id, file);
     kept_open(tree, file);
     struct slice writer = kept_left(tree->kept, KEPT_WRITER, id);
-    if (!slice_is_null(writer))
-        kept_put(tree->kept, KEPT_WRITER, id, writer.data, writer.size);
+    pid_t process = 0;
+    if (writer.size == sizeof process) {
+        memcpy(&process, writer.data, sizeof process);
+        kept_put(tree->kept, KEPT_WRITER, id, &process, sizeof process);
+    }
+    atomic_store(&file->writer, process);
+    atomic_store(&file->expects_more, file->written_bytes >= WRITER_BUFFER_BYTES_MIN);
     flock_resume(tree, file);
 }
 

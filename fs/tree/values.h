@@ -34,7 +34,7 @@ enum kept_kind {
     KEPT_LOCK,     /* One byte: LOCK_SH or LOCK_EX. */
     KEPT_ACK,      /* struct kept_ack. */
     KEPT_SUBJECTS, /* For `.decoded`: line_encoder.latest and its set's topic_mark, 16 bytes. */
-    KEPT_WRITER,   /* A pid_t: the last process but the opener that wrote, if a close can wait. */
+    KEPT_WRITER,   /* A pid_t: see open_file.writer. */
     KEPT_PIECE,    /* struct kept_value: a newer head for KEPT_VALUE, whose text has only grown. */
     KEPT_KEY_FILE, /* struct kept_key_file, the key behind it. KEPT_TEXT has the value. */
     KEPT_HEADERS,  /* The encoded headers of a key's record. */
@@ -93,7 +93,8 @@ struct kept_file {
     int64_t first_offset;
     int64_t limit_offset;
     uint64_t end_told;
-    uint64_t rewrites; /* A truncation was refused, so writes are too. */
+    uint64_t rewrites;    /* A truncation was refused, so writes are too. */
+    uint64_t skips_flush; /* A close stores nothing, so it need not wait for a node. */
 };
 
 struct kept_write {

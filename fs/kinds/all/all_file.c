@@ -445,6 +445,7 @@ const struct file_ops all_file_ops = {
     .write_refused = append_write_refused,
     .fsync = append_sync,
     .flush = appender_flush,
+    .abandon = appender_abandon,
     .release = appender_release,
     .save = all_save,
     .resume = all_resume,

@@ -156,8 +156,7 @@ void append_tail(struct tree *tree, struct open_file *file, uint64_t request)
     struct appender *appender = appender_of(file);
     if (!appender_has_tail(appender))
         return;
-    struct append_op *op =
-        tail_new(tree, file->inode, file, request == 0 && file->late.inode != NULL, request == 0);
+    struct append_op *op = tail_new(tree, file->inode, file, request == 0, request == 0);
     if (op == NULL) {
         if (!waiters_tell(appender, ERROR_OUT_OF_MEMORY, NULL))
             appender_note(tree, file, ERROR_OUT_OF_MEMORY, "the last record is not stored");

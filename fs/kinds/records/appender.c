@@ -3,6 +3,7 @@
 #include "fs/kinds/records/appender.h"
 
 #include "base/memory.h"
+#include "base/report.h"
 #include "fs/kinds/records/append.h"
 #include "handle/broker.h"
 
@@ -18,6 +19,7 @@ void appender_init(struct open_file *file)
     if (format_is_decoded(file->inode->class->format))
         appender->input.topic = topic_around(file->inode)->name;
     list_init(&appender->tail_waiters);
+    file->skips_flush = has_lines(file->inode); /* An unended line is a record. */
 }
 
 void appender_done(struct tree *tree, struct open_file *file)
@@ -75,13 +77,12 @@ struct open_file *appender_open(struct node_op *op, struct inode *inode)
     if (file == NULL)
         return NULL;
     appender_of(file)->settings = append_settings_of(op->op.tree, inode);
-    file->skips_flush = has_lines(inode); /* An unended line is a record. */
     return file;
 }
 
 void appender_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
-    bool is_cut_short = !has_lines(file->inode) && appender_has_tail(appender_of(file));
+    bool is_cut_short = appender_has_tail(appender_of(file));
     pid_t closer = request_thread(tree, request);
     if (is_cut_short) {
         enum close_kind kind = writer_close_kind(closer, file->opener, file->inode->number);
@@ -138,12 +139,16 @@ void appender_abandon(struct tree *tree, struct open_file *file)
     (void)pthread_mutex_lock(&appender->writing);
     lines_drop_kept(&appender->lines);
     appender->refused = (struct line_rest){0};
-    appender->lines.refusing = ERROR_INTERRUPTED;
+    if (!has_lines(file->inode)) /* The next command of a script begins a new line. */
+        appender->lines.refusing = ERROR_INTERRUPTED;
     appender_save(tree, file, 0, 0);
     (void)pthread_mutex_unlock(&appender->writing);
     monitor_enter(tree->monitor);
     appender_note(tree, file, ERROR_INTERRUPTED,
-                  "the writer was killed: the record it had begun is not stored");
+                  has_lines(file->inode)
+                      ? "the writer was killed: its unfinished line is not stored, nor is the "
+                        "output that it still had in its buffer"
+                      : "the writer was killed: the record it had begun is not stored");
     monitor_leave(tree->monitor);
 }
 
@@ -153,7 +158,8 @@ static bool line_is_cut(const struct open_file *file)
 {
     if (inode_is_blob(file->inode))
         return writer_is_killed(file->opener) || writer_is_killed(appender_of(file)->cut_writer);
-    return appender_of(file)->cut_writer != 0 && !writer_is_well(appender_of(file)->cut_writer);
+    return atomic_load(&file->expects_more) && appender_of(file)->cut_writer != 0 &&
+           !writer_is_well(appender_of(file)->cut_writer);
 }
 
 bool appender_drops_cut_tail(struct tree *tree, struct open_file *file)
@@ -182,7 +188,12 @@ void appender_release(struct tree *tree, struct open_file *file)
 
 void appender_finish(struct tree *tree, struct open_file *file)
 {
-    append_tail(tree, file, 0);
+    if (!atomic_load(&file->expects_more))
+        append_tail(tree, file, 0);
+    else if (appender_has_tail(appender_of(file)))
+        report(REPORT_WARNING, "tail_not_stored", "",
+               "error=\"the mount has ended\" lost=\"the unfinished line of a program that was "
+               "still writing\" do=\"stop writers before the mount\"");
 }
 
 /* ---- the hand-over ---- */

@@ -105,7 +105,8 @@ void appender_note(struct tree *tree, struct open_file *file, enum error error, 
 void appender_abandon(struct tree *tree, struct open_file *file);
 bool appender_drops_cut_tail(struct tree *tree, struct open_file *file);
 
-/* For file_ops. The first two store the tail, the first only if the access rules still allow it. */
+/* For file_ops. The first two store the tail, the first only if the access rules still allow it,
+ * and the second not if its rest is still in the writer's buffer. */
 void appender_release(struct tree *tree, struct open_file *file);
 void appender_finish(struct tree *tree, struct open_file *file);
 void appender_resume(struct tree *tree, struct open_file *file);

@@ -304,6 +304,7 @@ const struct file_ops partition_file_ops = {
     .write_refused = append_write_refused,
     .fsync = append_sync,
     .flush = appender_flush,
+    .abandon = appender_abandon,
     .release = appender_release,
     .save = file_save,
     .resume = file_resume,

@@ -57,6 +57,7 @@ static void write_start(struct tree *tree, struct fuse_req *request, struct tx *
     monitor_enter(tree->monitor);
     if (request == NULL) {
         tx->has_late_line = true;
+        write->op.is_late = true;
         tx_note(tx);
     }
     write_op_queue(write);
@@ -102,8 +103,8 @@ static const char *unfinished_reason(const struct tx *tx)
                : "the file was closed without the line commit: its transaction is aborted";
 }
 
-/* `.tx` gets no flush: each child of a shell that has it open would wait in its exit, for a node
- * that restarts. So its last line ends here, as a partition's does.
+/* The last line ends here, as a partition's does. The line of a killed writer is not dropped: it
+ * spoils the next one, so a script that goes on cannot commit the lines before it.
  */
 static void tx_release(struct tree *tree, struct open_file *file)
 {

@@ -361,7 +361,7 @@ static void take_value(struct tree *tree, struct fuse_req *request, struct open_
     give_input(op, file, input);
     op->file = request == NULL ? NULL : file; /* Without an answer to wait for it may be closed. */
     op->is_resolved = was.is_resolved;
-    op->op.is_late = request == NULL && file->late.inode != NULL;
+    op->op.is_late = request == NULL;
     node_op_run(op, NEED_WRITE, store_value);
 }
 

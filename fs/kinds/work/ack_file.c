@@ -4,6 +4,7 @@
  * that reader, and is no member. */
 #include "base/memory.h"
 #include "base/typed_text.h"
+#include "fs/kinds/records/appender.h"
 #include "fs/kinds/work/worker_state.h"
 #include "fs/tree/kept.h"
 
@@ -11,7 +12,7 @@
 #include <stdio.h>
 
 enum {
-    /* A writer that is killed between two writes of full buffers leaves a line that is cut off. */
+    /* A killed writer that the node cannot see leaves a line cut off after a full buffer. */
     BUFFER_UNIT_BYTES = 512,
     ID_DIGITS_MAX = 18,
     ACK_REASON_BYTES = 256,
@@ -331,6 +332,7 @@ static void ack_run(struct tree *tree, struct fuse_req *request, struct open_fil
     op_begin(&ack->op, tree, request, file->inode, request != NULL ? "write" : "close");
     ack->op.caller = file->caller;
     ack->op.reply = ack_reply;
+    ack->op.is_late = request == NULL;
     ack->op.cancel = ack_cancel;
     ack->op.release = ack_free;
     ack->size = bytes.size;
@@ -384,6 +386,18 @@ static void ack_save(struct tree *tree, struct open_file *file, struct kept_file
     kept_put(tree->kept, KEPT_ACK, file->kernel_number, file->state, sizeof(struct kept_ack));
 }
 
+/* The beginning of an id is the id of another record. */
+static void ack_abandon(struct tree *tree, struct open_file *file)
+{
+    monitor_enter(tree->monitor);
+    if (state_of(file)->line.size > 0)
+        appender_note(tree, file, ERROR_INTERRUPTED,
+                      "the writer was killed: its unfinished line does not count");
+    state_of(file)->line = (struct kept_ack_line){0};
+    ack_save(tree, file, NULL);
+    monitor_leave(tree->monitor);
+}
+
 static enum error ack_resume(struct tree *tree, struct open_file *file,
                              const struct kept_file *saved)
 {
@@ -404,6 +418,7 @@ const struct file_ops ack_file_ops = {
     .init = ack_init,
     .open = ack_open,
     .write = ack_write,
+    .abandon = ack_abandon,
     .release = ack_release,
     .conclude = ack_conclude,
     .save = ack_save,
