@@ -218,6 +218,9 @@ static void batch_done(struct client_request *request)
     const struct batch_header part = part_of(transaction);
     int32_t *next = &transaction->sequences[transaction->sequence_index].next;
     enum error error = request->error;
+    if (error == ERROR_NONE && transaction->stored != NULL)
+        transaction->stored(transaction, &transaction->batch, slice_from(part.bytes, part.size),
+                            client_produce_answer(request)->base_offset);
     if (error == ERROR_NONE ||
         (error == ERROR_DUPLICATE_SEQUENCE_NUMBER && request->maybe_applied)) {
         *next = sequence_add(*next, part.record_count);

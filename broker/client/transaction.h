@@ -70,6 +70,9 @@ struct client_transaction {
     char id[TRANSACTION_ID_BYTES]; /* The transactional id. */
     const bool *is_stopping;       /* While it is true, nothing is retried. */
     void (*done)(struct client_transaction *transaction, enum error error);
+    /* The leader has stored the batch, or a part of it. May be NULL. */
+    void (*stored)(struct client_transaction *transaction, const struct transaction_batch *batch,
+                   struct slice part, int64_t base_offset);
 
     /* Read only. */
     bool is_busy;

@@ -63,6 +63,7 @@ enum error kinds_init(struct tree *tree, struct monitor *monitor, struct broker 
     list_init(&state->made_groups);
     list_init(&state->key_indexes);
     list_init(&state->key_drafts);
+    recent_init(&state->recent, tree, RECENT_BYTES_MAX);
     read_memory_init(&state->read_memory, tree);
     return ERROR_NONE;
 }
@@ -127,6 +128,7 @@ void kinds_close(struct tree *tree)
     while (!list_empty(&tree->open_files))
         open_file_free(tree, container_of(tree->open_files.next, struct open_file, link));
     keys_close(tree);
+    recent_clear(&tree->kinds->recent);
     tables_close(tree);
     inode_table_close(&tree->inodes);
     remotes_release_replicas(tree);

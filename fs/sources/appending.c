@@ -327,6 +327,16 @@ enum error appending_send(struct tree *tree, struct client_batch *batch)
     return client_producer_send(appending->producer, batch);
 }
 
+int64_t appending_stable_offset(struct tree *tree, const struct uuid *topic_id, int32_t index)
+{
+    struct partition_offsets offsets;
+    struct partition *replica = partition_table_find_id(tree->broker->partitions, topic_id, index);
+    return replica != NULL && partition_has_log(replica) &&
+                   partition_offsets(replica, &offsets) == ERROR_NONE
+               ? offsets.last_stable_offset
+               : 0;
+}
+
 void appending_ended(struct tree *tree, const struct client_batch *batch)
 {
     if (batch->error == ERROR_NONE)

@@ -52,6 +52,9 @@ struct appending {
     struct timer check_timer; /* Runs while the question of topic_check_soon waits. */
 };
 
+/* Readers of committed records get at least this far. It is 0 without a replica on this node. */
+int64_t appending_stable_offset(struct tree *tree, const struct uuid *topic_id, int32_t index);
+
 /* As client_producer_send. Its `done` calls appending_ended. */
 enum error appending_send(struct tree *tree, struct client_batch *batch);
 void appending_ended(struct tree *tree, const struct client_batch *batch);

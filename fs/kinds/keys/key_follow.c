@@ -109,8 +109,7 @@ static void scan_ended(struct scan *scan)
     } else if (scan->loss == SCAN_REMOVED) {
         key_round_follow(index);
     } else if (error == ERROR_STALE || (error == ERROR_NONE && part->is_unproven)) {
-        if (scan->loss == SCAN_CUT)
-            text_done(&index->own);
+        index->parts[index->next_part].is_cut |= scan->loss == SCAN_CUT;
         key_round_rebuild(index, ERROR_NONE);
     } else if (failure->code != ERROR_NONE) {
         /* A new index has no rows of deleted keys, so it may fit. Half of one is of no use. */
@@ -173,9 +172,6 @@ static void ends_take(struct key_index *index)
         struct source_extent extent = source_extent(part->source);
         int64_t start = extent.offsets.log_start_offset;
         bool is_shorter = extent.end_offset < reach->offset;
-        if (part->setback_epoch != source_setback_epoch(part->source))
-            text_done(&index->own); /* The log may have lost them. */
-        part->setback_epoch = source_setback_epoch(part->source);
         /* Epochs do not show that a mirror was rewound, and only a node hears of setbacks. */
         if (!is_shorter && scan_place_is_due(part->source, reach->place))
             part->is_unproven = true;
@@ -202,13 +198,36 @@ static void ends_take(struct key_index *index)
         scan_next(index);
 }
 
+/* Whether an open transaction hides records of this mount, of which it has no copies. */
+static bool hides_own_records(const struct key_part *part, const struct source_extent *extent)
+{
+    return extent->end_offset < extent->offsets.high_watermark &&
+           (extent->end_offset < part->needed_offset ||
+            part->index->tree->kinds->former_transactions > 0);
+}
+
+static void hidden_retry(struct timer *timer)
+{
+    struct key_index *index = container_of(timer, struct key_index, timer);
+    int64_t now_ms = executor_monotonic_ms(tree_executor(index->tree));
+    if (index->hidden_until_ms == 0)
+        index->hidden_until_ms = now_ms + index->tree->options.write_timeout_ms;
+    if (now_ms < index->hidden_until_ms) {
+        index->attempts--; /* The log has not changed under the index. */
+        key_round_follow(index);
+    } else {
+        reason_set(index, KEY_OWN_HIDDEN_REASON);
+        key_round_end(index, ERROR_REQUEST_TIMED_OUT);
+    }
+}
+
 static void ends_await(struct timer *timer)
 {
     char out[REASON_BYTES];
     struct key_index *index = container_of(timer, struct key_index, timer);
     struct tree *tree = index->tree;
     int64_t waited_ms = executor_monotonic_ms(tree_executor(tree)) - index->found_ms;
-    bool waits = false;
+    bool waits = false, is_hidden = false;
     for (uint32_t i = 0; i < index->part_count; i++) {
         struct key_part *part = &index->parts[i];
         struct source_extent extent =
@@ -231,9 +250,12 @@ static void ends_await(struct timer *timer)
             key_round_end(index, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
             return;
         }
+        is_hidden |= hides_own_records(part, &extent);
     }
     if (waits)
         timer_set(index, waited_ms < TURN_MS ? 1 : TURN_MS, ends_await);
+    else if (is_hidden)
+        timer_set(index, TURN_MS, hidden_retry);
     else
         ends_take(index);
 }

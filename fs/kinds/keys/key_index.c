@@ -8,8 +8,6 @@
 enum {
     IDLE_INDEXES_MAX = 8,
     IDLE_MS = 60000,
-    OWN_IDLE_MS = 900000, /* Kafka's longest transaction, by default. */
-    OWN_BYTES_MAX = 4 << 20,
     SAVE_BYTES = 256 << 10,
 };
 
@@ -68,8 +66,7 @@ static enum error parts_grow(struct key_index *index)
             key_source_get(index->tree, index->directory, (int32_t)index->part_count);
         if (source == NULL)
             return ERROR_OUT_OF_MEMORY;
-        parts[index->part_count++] = (struct key_part){
-            .index = index, .source = source, .setback_epoch = source_setback_epoch(source)};
+        parts[index->part_count++] = (struct key_part){.index = index, .source = source};
     }
     return ERROR_NONE;
 }
@@ -86,7 +83,6 @@ static void index_free(struct key_index *index)
         inode_unref(&tree->inodes, index->parts[i].source->inode, 1);
     inode_unref(&tree->inodes, index->directory, 1);
     key_store_done(&index->store);
-    text_done(&index->own);
     memory_free(index->parts);
     memory_free(index);
 }
@@ -101,7 +97,7 @@ static void index_rest(struct key_index *index)
     if (index->tree->closing)
         index_free(index);
     else
-        timer_set(index, index->own.size > 0 ? OWN_IDLE_MS : IDLE_MS, idle_over);
+        timer_set(index, IDLE_MS, idle_over);
 }
 
 void key_round_end(struct key_index *index, enum error error)
@@ -110,6 +106,7 @@ void key_round_end(struct key_index *index, enum error error)
     index->step = STEP_WORKING;
     index->is_building = false;
     index->is_current = error == ERROR_NONE;
+    key_own_release(index);
     for (struct list *link; (link = list_take(&index->asking)) != NULL;) {
         struct key_query *query = query_at(link);
         query->index = NULL;
@@ -165,6 +162,8 @@ static void answer_run(struct work *work)
     if (store->unsaved_bytes >= SAVE_BYTES)
         (void)key_store_save(store); /* The rows stay in memory, so the answers are right. */
     store->failure = (struct failure){0};
+    if (index->error == ERROR_NONE)
+        index->error = key_own_offer(index);
     list_for_each(link, &index->asking)
     {
         struct key_query *query = query_at(link);
@@ -186,35 +185,9 @@ static void answer_done(struct work *work)
         key_round_end(index, index->error);
 }
 
-/* Gives the store those of the mount's own records that no scan has passed yet. */
-static enum error own_rows_offer(struct key_index *index)
-{
-    struct key_store *store = &index->store;
-    uint8_t *bytes = (uint8_t *)index->own.bytes;
-    enum error error = ERROR_NONE;
-    size_t kept = 0;
-    key_rows_done(&store->ahead);
-    for (size_t at = 0, size; at < index->own.size; at += size) {
-        struct key_row row;
-        key_row_read(bytes + at, &row);
-        size = key_row_size(bytes + at);
-        bool is_known = (uint32_t)row.version.partition < index->part_count;
-        if (is_known && row.version.offset < store->reaches[row.version.partition].offset)
-            continue;
-        if (is_known && error == ERROR_NONE)
-            error = key_rows_add(&store->ahead, &row);
-        memmove(bytes + kept, bytes + at, size);
-        kept += size;
-    }
-    index->own.size = kept;
-    if (kept == 0)
-        text_done(&index->own);
-    return error;
-}
-
 void key_round_answer(struct key_index *index, enum error error)
 {
-    index->error = error == ERROR_NONE ? own_rows_offer(index) : error;
+    index->error = error;
     work_start(index, answer_run, answer_done);
 }
 
@@ -234,11 +207,16 @@ static void round_start(struct key_index *index)
         if (!query_at(link)->is_withdrawn)
             index->store.is_stopped = false;
     }
-    for (uint32_t i = 0; i < index->part_count; i++)
-        index->parts[i].is_new = false;
+    for (uint32_t i = 0; i < index->part_count; i++) {
+        index->parts[i].is_new = index->parts[i].is_cut = false;
+        index->parts[i].needed_offset = 0;
+    }
+    index->hidden_until_ms = 0;
     reason_set(index, NULL);
     index->attempts = 0;
     index->error = is_stopped(index) ? ERROR_INTERRUPTED : parts_grow(index);
+    if (index->error == ERROR_NONE)
+        index->error = key_own_hold(index);
     if (index->error != ERROR_NONE)
         key_round_end(index, index->error);
     else if (!index->is_loaded || index->must_clear)
@@ -283,7 +261,7 @@ static struct key_index *index_get(struct tree *tree, struct inode *directory)
             list_push(indexes, link);
             return index;
         }
-        if (index->step == STEP_IDLE && index->own.size == 0 && idle_count++ == 0)
+        if (index->step == STEP_IDLE && idle_count++ == 0)
             oldest = index;
     }
     if (idle_count >= IDLE_INDEXES_MAX)
@@ -325,39 +303,6 @@ void key_query_withdraw(struct key_query *query)
     query->is_withdrawn = true;
     if (index != NULL && list_empty(&index->review.link))
         executor_post(tree_executor(index->tree), &index->review);
-}
-
-bool key_index_has_room(struct tree *tree, struct inode *directory)
-{
-    struct key_index *index = index_get(tree, directory);
-    return index == NULL || index->own.size < OWN_BYTES_MAX;
-}
-
-static void own_row_drop(struct text *own, const struct key_row *newer)
-{
-    uint8_t *bytes = (uint8_t *)own->bytes;
-    for (size_t at = 0, size; at < own->size; at += size) {
-        struct key_row row;
-        key_row_read(bytes + at, &row);
-        size = key_row_size(bytes + at);
-        if (row.version.partition == newer->version.partition &&
-            row.version.offset < newer->version.offset && slice_equals(row.key, newer->key)) {
-            own->size -= size;
-            memmove(bytes + at, bytes + at + size, own->size - at);
-            return;
-        }
-    }
-}
-
-/* Without memory the record is shown when a scan reaches it. */
-void key_index_show(struct tree *tree, struct inode *directory, const struct key_row *row)
-{
-    struct key_index *index = tree->closing ? NULL : index_get(tree, directory);
-    if (index == NULL)
-        return;
-    own_row_drop(&index->own, row);
-    if (key_row_write(row, &index->own) && index->step == STEP_IDLE)
-        index_rest(index);
 }
 
 void key_indexes_close(struct tree *tree)

@@ -40,11 +40,6 @@ void key_query_start(struct tree *tree, struct inode *directory, struct key_quer
 /* The round stops when no query is left for it. Accepts one that is not under way. */
 void key_query_withdraw(struct key_query *query);
 
-/* Shows a record that this mount has stored, even while an open transaction or a lagging replica
- * hides it from scans. A writer asks for room first. */
-bool key_index_has_room(struct tree *tree, struct inode *directory);
-void key_index_show(struct tree *tree, struct inode *directory, const struct key_row *row);
-
 /* A partition's source, with a reference on source->inode. NULL: out of memory. */
 struct source *key_source_get(struct tree *tree, struct inode *directory, int32_t partition);
 

@@ -11,11 +11,6 @@
 
 #include <stdio.h>
 
-struct putting {
-    struct key_put put; /* The key, the value and the headers lie in `bytes`. */
-    uint8_t bytes[];
-};
-
 static struct record record_of(struct slice key, struct slice value, struct slice headers)
 {
     struct record record = {.key = key, .value = value, .headers = headers};
@@ -81,10 +76,6 @@ bool key_put_place(struct key_op *key, struct key_version *ret_place)
     } else if (name.is_shortened && found->version_count == 0) {
         node_op_fail(op, ERROR_NAME_TOO_LONG,
                      "this name stands for a long key that the topic lacks: append it to .kv/all");
-    } else if (!key_index_has_room(op->op.tree, keys_around(op->op.inode))) {
-        node_op_fail(op, ERROR_REQUEST_TIMED_OUT,
-                     "4 MiB of written keys wait behind an open transaction or a lagging replica, "
-                     "so nothing is stored: try again later");
     } else {
         *ret_place = (struct key_version){
             .partition = found->version_count > 0
@@ -141,33 +132,13 @@ static enum error batch_add(struct append_op *append, struct append_batch **end,
     return batch_header_read(sent->batch, sent->size, &sent->facts.header);
 }
 
-static void records_show(const struct append_op *append, const struct key_put *put)
-{
-    for (const struct append_batch *batch = append->batches; batch != NULL; batch = batch->next) {
-        const struct partition_append *sent = &batch->sent.append;
-        const struct key_row row = {key_order(put->key),
-                                    put->key,
-                                    {sent->base_offset, sent->facts.max_timestamp,
-                                     batch->sent.partition,
-                                     slice_is_null(put->value) ? -1 : (int32_t)put->value.size},
-                                    put->value,
-                                    put->headers.size > 0,
-                                    put->headers};
-        if (sent->end_offset > 0) /* The previous program may have had the answer. */
-            key_index_show(append->op.tree, keys_around(append->op.inode), &row);
-    }
-}
-
 static void put_finish(struct append_op *append, const struct append_outcome *outcome)
 {
-    struct putting *putting = append->context;
-    const struct key_put *put = &putting->put;
+    struct key_put *put = append->context;
     struct tree *tree = append->op.tree;
     struct node_op *op = put->op;
     enum error error = outcome->error;
     const char *reason = error == ERROR_NONE ? NULL : outcome->reason;
-    if (error == ERROR_NONE)
-        records_show(append, put);
     kept_begin(tree->kept);
     kept_drop(tree->kept, KEPT_TAIL, append->id);
     kept_batches_drop(tree->kept, append->id);
@@ -183,7 +154,7 @@ static void put_finish(struct append_op *append, const struct append_outcome *ou
     else if (!op->op.complete)
         op_complete(&op->op, error, reason);
     op_unref(&op->op);
-    memory_free(putting);
+    memory_free(put);
 }
 
 static bool put_reply(struct op *op)
@@ -196,21 +167,15 @@ static bool put_reply(struct op *op)
 static struct append_op *append_new(const struct key_put *put)
 {
     struct op *op = &put->op->op;
-    struct putting *putting =
-        memory_allocate(sizeof *putting + put->key.size + put->value.size + put->headers.size);
+    struct key_put *putting = memory_allocate(sizeof *putting);
     struct append_op *append =
         putting == NULL ? NULL : append_op_new(op->tree, NULL, op->inode, op->verb);
     if (append == NULL) {
         memory_free(putting);
         return NULL;
     }
-    putting->put = *put;
-    putting->put.key.data = memcpy(putting->bytes, put->key.data, put->key.size);
-    if (!slice_is_null(put->value))
-        putting->put.value.data =
-            memcpy(putting->bytes + put->key.size, put->value.data, put->value.size);
-    putting->put.headers.data = memcpy(putting->bytes + put->key.size + put->value.size,
-                                       put->headers.data, put->headers.size);
+    *putting = *put;
+    putting->key = putting->value = putting->headers = SLICE_NULL; /* They were only borrowed. */
     atomic_fetch_add_explicit(&op->references, 1, memory_order_relaxed);
     if (put->file != NULL)
         open_file_hold(put->file);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An open index and its round, for key_index.c and key_follow.c only. While a round is at
- * STEP_WORKING, a pool thread has the store and the queries in `asking`. */
+/* An open index and its round, for key_index.c, key_follow.c and key_own.c only. While a round is
+ * at STEP_WORKING, a pool thread has the store and the queries in `asking`. */
 #ifndef FS_KEY_ROUND_H
 #define FS_KEY_ROUND_H
 
@@ -17,9 +17,10 @@ struct key_part {
     struct source_find find;
     struct source_lag lag;
     int64_t limit_offset;
-    int32_t setback_epoch;
-    bool is_new;      /* This round reads it from its start. */
-    bool is_unproven; /* The log may be another one, until its last record is seen again. */
+    int64_t needed_offset; /* Only a scan can show the mount's own records below it. */
+    bool is_cut;           /* This round has found that the log lost records. */
+    bool is_new;           /* This round reads it from its start. */
+    bool is_unproven;      /* The log may be another one, until its last record is seen again. */
 };
 
 struct key_index {
@@ -29,7 +30,6 @@ struct key_index {
     struct key_store store;
     struct key_part *parts;
     uint32_t part_count;
-    struct text own; /* The rows of key_index_show. */
     bool is_loaded, is_current;
     struct list waiting;
     struct timer timer;
@@ -38,6 +38,9 @@ struct key_index {
     /* The round. */
     enum { STEP_IDLE, STEP_WAITING, STEP_WORKING } step;
     struct list asking;
+    struct own_batch *own;
+    size_t own_count;
+    int64_t hidden_until_ms; /* The end of the wait for `needed_offset`. 0: it has not begun. */
     bool must_clear, is_building;
     uint32_t attempts, finds_left, next_part;
     int64_t began_ms, found_ms; /* Wall clock, and monotonic. */
@@ -56,6 +59,17 @@ void key_round_rebuild(struct key_index *index, enum error error);
 void key_round_answer(struct key_index *index, enum error error);
 /* It may free the index. */
 void key_round_end(struct key_index *index, enum error error);
+
+/* A round holds the mount's own batches from its start to its end: see fs/kinds/records/recent.h.
+ */
+enum error key_own_hold(struct key_index *index);
+void key_own_release(struct key_index *index);
+/* Fills store.ahead from them, on the pool thread. */
+enum error key_own_offer(struct key_index *index);
+
+#define KEY_OWN_HIDDEN_REASON                                                                      \
+    "an open transaction hides more of this mount's records than it keeps in memory: end that "    \
+    "transaction, or try again later"
 
 static inline void timer_set(struct key_index *index, int64_t delay_ms,
                              void (*fire)(struct timer *))

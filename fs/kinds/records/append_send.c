@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "fs/kinds/records/kinds_state.h"
 #include "fs/kinds/records/reason.h"
 #include "handle/broker.h"
 
@@ -160,10 +161,25 @@ static bool batch_is_allowed(struct client_batch *sent)
     return guard_allows(op->tree, op->caller, op->inode, NEED_WRITE);
 }
 
+static void batch_remember(const struct append_op *op, const struct client_batch *sent)
+{
+    const struct partition_append *append = &sent->append;
+    const struct inode *inode = op->op.inode;
+    bool lacks_keys = op->file != NULL && inode->class->format == NULL && !inode_is_blob(inode);
+    /* The offsets are unknown if the previous program had the answer, or the batch went in parts.
+     */
+    if (!lacks_keys && sent->error == ERROR_NONE && append->end_offset > 0 &&
+        sent->part_bytes == 0 && !op->op.tree->closing)
+        recent_add(&op->op.tree->kinds->recent, &sent->topic_id, sent->partition,
+                   slice_from(append->batch, append->size), append->base_offset);
+}
+
 static void batch_done(struct client_batch *sent)
 {
     struct append_op *op = batch_of(sent)->owner;
     appending_ended(op->op.tree, sent);
+    if (!op->op.complete) /* Only then does it still hold its inode. */
+        batch_remember(op, sent);
     /* Nothing is stored behind a gap. */
     for (struct append_batch *later = batch_of(sent)->next;
          later != NULL && sent->error != ERROR_NONE && !sent->is_withdrawn; later = later->next) {

@@ -4,6 +4,7 @@
 #define FS_KINDS_STATE_H
 
 #include "fs/kinds/records/read_memory.h"
+#include "fs/kinds/records/recent.h"
 #include "fs/kinds/records/size_budget.h"
 #include "fs/sources/appending.h"
 #include "fs/tree/tree.h"
@@ -13,6 +14,8 @@ enum { FOUND_KEYS_MAX = 16 * PRUNE_INODES };
 struct kinds_state {
     struct appending appending;
     struct read_memory read_memory;
+    struct recent recent;
+    uint32_t former_transactions; /* Those of the previous program that are still being ended. */
     struct size_spender size_spenders[SIZE_SPENDERS];
     struct derived_cache *cache; /* fs/kinds/derived/cache.h; any thread. */
     struct tables *tables;       /* Private to fs/kinds/tables/. NULL before the first use. */

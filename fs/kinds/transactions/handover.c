@@ -96,13 +96,16 @@ static enum error id_resume(struct tx *tx)
     struct kept_tx_id was;
     struct slice left = kept_left(tx->tree->kept, KEPT_TX_ID, tx->number);
     tx->is_used = !slice_is_null(kept_read(left, &was, sizeof was)) || tx->has_old_past;
-    if (was.is_committing)
-        return commit_again(tx, &was);
-    if (tx->last.outcome == KEPT_TX_COMMITTING)
+    if (!was.is_committing && tx->last.outcome == KEPT_TX_COMMITTING)
         tx->last.outcome = KEPT_TX_IN_DOUBT; /* The store had no memory for the epoch. */
-    if (tx->is_used)
+    enum error error = ERROR_NONE;
+    if (was.is_committing)
+        error = commit_again(tx, &was);
+    else if (tx->is_used)
         tx_abort(tx);
-    return ERROR_NONE;
+    tx->ends_former = tx->producer.is_busy;
+    tx->tree->kinds->former_transactions += tx->ends_former;
+    return error;
 }
 
 static enum error reader_resume(struct tx *tx, uint64_t file, struct slice names,

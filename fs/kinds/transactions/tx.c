@@ -209,7 +209,8 @@ static size_t tx_held_bytes(struct open_file *file)
         return STEP_LINE_BYTES_MAX;
     size_t size = tx->lines.kept_capacity + tx->input.room_size;
     (void)pthread_mutex_unlock(&tx->cutting);
-    return sizeof *tx + size + (tx->reader == NULL ? 0 : worker_held_bytes(tx->reader));
+    return sizeof *tx + size + tx->batches.bytes +
+           (tx->reader == NULL ? 0 : worker_held_bytes(tx->reader));
 }
 
 const struct file_ops tx_file_ops = {

@@ -5,6 +5,7 @@
 #define FS_TX_STATE_H
 
 #include "client/transaction.h"
+#include "fs/kinds/records/kinds_state.h"
 #include "fs/kinds/transactions/steps.h"
 #include "fs/tree/tree.h"
 #include "fs/tree/values.h"
@@ -36,6 +37,8 @@ struct tx {
     struct principal *caller;
     uint32_t number; /* Part of the transactional id. */
     struct client_transaction producer;
+    struct recent batches; /* Those of the open transaction. */
+    bool ends_former;      /* It counts in kinds_state.former_transactions. */
     struct worker *reader; /* NULL: it only writes. */
     struct list writes;    /* struct write_op; the first one is under way. */
     enum error broken;     /* Not NONE: lines are refused until `commit` or `abort`. */

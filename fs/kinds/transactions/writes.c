@@ -146,6 +146,7 @@ static void tx_free(struct tx *tx)
     text_done(&tx->last.line);
     worker_close(tx->reader);
     client_transaction_done(&tx->producer);
+    recent_clear(&tx->batches);
     lines_done(&tx->lines);
     record_input_done(&tx->input);
     (void)pthread_mutex_destroy(&tx->cutting);
@@ -211,11 +212,35 @@ static bool is_refused_by_queue(const struct tx *tx, enum error error)
     return step->kind == STEP_OFFSET && !step->is_of_reader;
 }
 
+static void batch_stored(struct client_transaction *producer, const struct transaction_batch *batch,
+                         struct slice part, int64_t base_offset)
+{
+    recent_add(&container_of(producer, struct tx, producer)->batches, &batch->topic_id,
+               batch->partition, part, base_offset);
+}
+
+/* After each call of the producer: `.keys` is to show a commit before its write returns. */
+static void batches_settle(struct tx *tx, enum error error)
+{
+    struct kinds_state *kinds = tx->tree->kinds;
+    if (tx->ends_former)
+        kinds->former_transactions--;
+    tx->ends_former = false;
+    if (tx->producer.is_in_doubt)
+        recent_doubt(&tx->batches);
+    if (tx->producer.call == TRANSACTION_COMMIT && !tx->tree->closing &&
+        (error == ERROR_NONE || tx->producer.is_in_doubt))
+        recent_move(&tx->batches, &kinds->recent);
+    else if (error != ERROR_NONE || tx->producer.call == TRANSACTION_ABORT)
+        recent_clear(&tx->batches);
+}
+
 static void step_done(struct client_transaction *producer, enum error error)
 {
     struct tx *tx = container_of(producer, struct tx, producer);
     if (error == ERROR_NONE && producer->call == TRANSACTION_COMMIT)
         tx->commit_count++;
+    batches_settle(tx, error);
     if (tx->is_aborting)
         tx->is_aborting = false;
     else if (is_refused_by_queue(tx, error))
@@ -487,7 +512,9 @@ struct tx *tx_new(struct tree *tree, struct inode *inode, struct principal *call
         .user = principal_user(caller),
         .is_stopping = &tree->closing,
         .done = step_done,
+        .stored = batch_stored,
     };
+    recent_init(&tx->batches, tree, RECENT_TX_BYTES_MAX);
     id_of(tree, number, tx->producer.id);
     list_init(&tx->writes);
     (void)pthread_mutex_init(&tx->cutting, NULL); /* Cannot fail like this. */
