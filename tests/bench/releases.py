@@ -6,6 +6,8 @@ more than 5 % worse.
   start        the time until an empty node answers on its port and its mount
   mount        default settings: `echo >>`; `cat >>`, `cat` and `tail` of 256 MiB in lines of 1 KiB;
                `ls -l` of 100 partitions
+  shell        default settings, in under two minutes: `echo >>`, `cat >>` and `cat` of a key, which may be
+               10 % worse
   remote       three nodes: `cat` through a node that has no replica
   readers      `all` and `next` of 1,000 partitions, on a node's mount and with the requests for any Kafka
   port         durability `replicated`: rate and CPU of produce and fetch
@@ -94,6 +96,27 @@ def measure_mount(bench: Bench) -> None:
         repeated("`tail`", loop % "tail", "lines/0", 100)
         repeated("`tail -n 100000`", loop % "tail -n 100000", "lines/0", 2)
         repeated("`ls -l` of 100 partitions", loop % "ls -l", "listed", 50)
+
+
+def measure_shell(bench: Bench) -> None:
+    sides, lines = single_nodes(bench), make_lines(bench)
+    count = max(1, int(1000 * bench.scale))
+
+    def repeated(title: str, script: str, path: str) -> None:
+        results = bench.take_turns(sides, lambda side: {"ms": shell(script, side.mount / path, count) / count * 1e3})
+        table.print_row(title, results, latency("ms"), table.MILLISECONDS, 1.1)
+
+    def append(side: Contender) -> Result:
+        return {"bytes": lines.stat().st_size, "seconds": shell('cat "$0" >> "$1"', lines, side.file("bulk"))}
+
+    with table.stopped_afterwards(*sides):
+        for side in sides:
+            side.start(durability=None, mount=True)
+            shell('cd "$0"; mkdir echo bulk keys; seq -f "k%g\tvalue" 10000 >> keys/.kv/0; test -s keys/.keys/k7', side.mount)
+        repeated("`echo >>`", ECHO, "echo/0")
+        repeated("`cat` of a key", 'for ((i = 0; i < $1; i++)); do cat "$0"; done > /dev/null', "keys/.keys/k7")
+        table.print_row("`cat >>` of 1 KiB lines", bench.take_turns(sides, append, TOUCH_BYTES // 2), mib_rate,
+                        table.MIB_PER_SECOND, 1 / 1.1)
 
 
 def measure_remote(bench: Bench) -> None:
@@ -238,7 +261,7 @@ def measure_start(bench: Bench) -> None:
               table.MILLISECONDS)
 
 
-FIGURES = {"start": measure_start, "mount": measure_mount, "remote": measure_remote,
+FIGURES = {"start": measure_start, "mount": measure_mount, "shell": measure_shell, "remote": measure_remote,
            "readers": measure_readers, "client": measure_client, "port": measure_port, "floor": measure_floor}
 
 

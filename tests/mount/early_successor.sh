@@ -6,7 +6,10 @@
 
 start_node
 mkdir "$MOUNT/orders"
-exec 5>> "$MOUNT/orders/0"
+# Another process holds the file, because a command that inherits it cannot close it while the node is frozen.
+exec 5> >(exec cat >> "$MOUNT/orders/0")
+write_line() { echo "$1" >&5 && wait_for 20 grep -qx "$1" "$MOUNT/orders/0"; }
+check 'a file is open' write_line first
 is_waiting() { grep -qE 'nanosleep|request_wait_answer' "/proc/$1/wchan"; }
 has_the_data() { [ "$(cat "$TEST_DIR/data/topicfs.pid" 2> /dev/null)" = "$1" ]; }
 for signal in USR2 KILL; do
@@ -20,9 +23,9 @@ for signal in USR2 KILL; do
     kill -CONT "$last" 2> /dev/null
     check "$signal: it takes over" wait_for 8 has_the_data "$NODE_PID" 5>&-
     [ "$checks_failed" -eq 0 ] || finish
-    echo "$signal" >&5
+    check "$signal: the file takes a line" write_line "$signal"
 done
 exec 5>&-
-check_equal 'the open file has gone on' $'USR2\nKILL' "$(cat "$MOUNT/orders/0")"
+check_equal 'the open file has gone on' $'first\nUSR2\nKILL' "$(cat "$MOUNT/orders/0")"
 check_error 'a node that does not stop keeps its data' 'in use by another node' "$TOPICFS" --override "log.dirs=$TEST_DIR/data" "$MOUNT"
 finish

@@ -4,6 +4,7 @@
     recipes.py    samples of each kind, and the exceptions that the manual states
     restarts.py   across kill -9 and SIGUSR2 each write is applied once, and readers miss and repeat nothing
     waits.py      harmless signals change nothing, SIGKILL ends the caller, open files are independent
+    guarantees.py what a killed writer leaves, and when readers see a write, as the manual's table says
     far.py        the same for `topicfs mount` on a second host, with brokers killed and the link cut
     identity.py   inode numbers differ, and a user without the right learns nothing
     sources.py    the runs together reach every source of records
@@ -26,6 +27,7 @@ from functools import partial
 from . import recipes
 from .callers import started
 from .far import FarMount
+from .guarantees import MANUAL, test_guarantees, test_guarantees_of_rules
 from .identity import fill, test_inode_numbers, test_secrecy
 from .node import FAR, NEAR, Node
 from .restarts import test_orderly_stop, test_restarts
@@ -34,7 +36,6 @@ from .samples import Sample, Writer
 from .sources import test_sources
 from .waits import test_waits_for_leader, test_waits_for_link, test_waits_for_program
 
-MANUAL = pathlib.Path(__file__).resolve().parents[3] / "examples/manual/topicfs-files.7.md"
 FAR_MANUAL = MANUAL.parent / "topicfs-mount.1.md"
 RESTARTS = int(os.environ.get("RESTARTS", "4"))
 
@@ -63,6 +64,8 @@ def test_recipes(table: dict[str, set[str]]) -> None:
         tried = {operation for sample in recipes.RECIPES.get(kind, []) for operation in operations_of(sample)}
         if kind in ("value", "transaction", "ack"):
             tried.add("conclude")  # Only `topicfs files` calls it: tests/mount/door.sh.
+        if kind in ("partition", "all", "ack"):
+            tried.add("abandon")  # See guarantees.py.
         tried.add("held_bytes")  # The same: tests/mount/door_memory.sh.
         tried |= {"first_offsets", "log_start"}  # Only events over HTTP use them: tests/web/follow.sh.
         if kind in ("partition", "all"):
@@ -91,6 +94,10 @@ def part_alone(node: Node, rng: random.Random) -> None:
         test_restarts(node, rng, endings(rng), NEAR)
 
 
+def part_guarantees(node: Node, _: random.Random) -> None:
+    test_guarantees(node, asks_again())
+
+
 def part_program(node: Node, rng: random.Random) -> None:
     if asks_again():
         test_waits_for_program(node, rng)
@@ -98,6 +105,7 @@ def part_program(node: Node, rng: random.Random) -> None:
 
 def part_rules(node: Node, _: random.Random) -> None:
     test_secrecy(node)
+    test_guarantees_of_rules(node)
 
 
 def part_leader(node: Node, rng: random.Random) -> None:
@@ -127,7 +135,7 @@ def parts_of_node(node: Node, directory: str) -> Parts:
     test_recipes({kind: set(operations) for kind, *operations in map(str.split, lines)})
     if not asks_again():
         print("skip - restarts: the kernel does not repeat requests")
-    for part in part_alone, part_program, part_rules, part_leader, part_cluster:
+    for part in part_alone, part_guarantees, part_program, part_rules, part_leader, part_cluster:
         if part is part_rules:
             turn_rules_on(node)
         if part is part_leader:
@@ -165,6 +173,7 @@ def parts_of_far_mount(node: FarMount) -> Parts:
     check("the manual states each exception", [quote for quote in recipes.FAR_EXCEPTIONS if quote not in manual])
     yield "numbers", lambda _: test_inode_numbers(node)
     yield "stop", lambda _: test_orderly_stop(node)
+    yield "guarantees", lambda _: test_guarantees(node, restarts=False)
     yield "link", partial(test_waits_for_link, node)
     yield "brokers", partial(part_brokers, node)
 

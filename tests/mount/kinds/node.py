@@ -82,8 +82,10 @@ class Node:
     def start(self) -> None:
         listeners = f"listeners=PLAINTEXT://127.0.0.1:{self.port},USERS://127.0.0.1:{self.login_port}"
         protocols = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT"
+        http = [] if self.has_rules or self.way == "upgrade" else [
+            "topicfs.files.listener=127.0.0.1:0", "topicfs.files.anonymous=true"]
         self.process = self.launch([*self.prefix, self.program], self.directory,
-                                   [f"node.id={NEAR}", listeners, protocols],
+                                   [f"node.id={NEAR}", listeners, protocols, *http],
                                    ["-o", "allow_other", self.mount])
         self.pid = child_of(self.process) if self.prefix else self.process.pid
         require("the node starts", self.problems)
