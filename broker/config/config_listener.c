@@ -40,10 +40,22 @@ static const char *own_value(const struct config_set *node, const char *listener
     return config_set_get(node, own);
 }
 
+/* The mechanism that a key belongs to, as own_value takes it. */
+static const char *mechanism_of(const char *key)
+{
+    if (strstr(key, ".oauthbearer.") != NULL)
+        return "oauthbearer.";
+    return strstr(key, ".kerberos.") != NULL ? "gssapi." : "";
+}
+
+/* The key of a mechanism may have that mechanism's prefix, and no reader has to think of it. */
 const char *config_listener_value(const struct config_set *node, const char *listener,
                                   const char *key)
 {
-    const char *value = own_value(node, listener, "", key);
+    const char *mechanism = mechanism_of(key);
+    const char *value = own_value(node, listener, mechanism, key);
+    if (value == NULL && mechanism[0] != '\0')
+        value = own_value(node, listener, "", key);
     return value != NULL ? value : config_node_value(node, key, NULL);
 }
 

@@ -62,6 +62,13 @@
         .minimum = minimum_, .maximum = maximum_, .read_only = true, .per_listener = true,         \
         .help = help_                                                                              \
     }
+/* The listener's own value holds beside the node's, and needs a restart. */
+#define LISTENER_LIMIT(key_, default_, minimum_, change_, help_)                                   \
+    {                                                                                              \
+        .scope = CONFIG_NODE, .type = CONFIG_INT, .key = key_, .default_text = default_,           \
+        .minimum = minimum_, .maximum = INT32_MAX, .read_only = (change_) == FIXED,                \
+        .per_listener = true, .help = help_                                                        \
+    }
 #define LISTENER_TEXT(type_, key_, default_, choices_, help_)                                      \
     {                                                                                              \
         .scope = CONFIG_NODE, .type = CONFIG_##type_, .key = key_, .default_text = default_,       \

@@ -17,15 +17,16 @@ NODE_NUMBER(INT, "socket.request.max.bytes", "104857600", 1, INT32_MAX, FIXED,
 NODE_NUMBER(INT, "socket.listen.backlog.size", "1024", 1, INT32_MAX, FIXED,
             "Connections that may wait to be accepted. A client beyond them retries after a "
             "second. Kafka has 50."),
-NODE_NUMBER(INT, "max.connections", INT_MAX_TEXT, 0, INT32_MAX, LIVE,
-            "Client connections the node holds at most; never more than three quarters of the "
-            "files it may open."),
+LISTENER_LIMIT("max.connections", INT_MAX_TEXT, 0, LIVE,
+               "Client connections the node holds at most; never more than three quarters of the "
+               "files it may open. With a listener's prefix it is a further limit for that "
+               "listener, which closes the connections beyond it."),
 NODE_NUMBER(INT, "max.connections.per.ip", INT_MAX_TEXT, 0, INT32_MAX, LIVE,
             "Client connections from one address at most. The default leaves another machine "
             "10000, or half of what the open files allow if that is less."),
-NODE_NUMBER(INT, "max.connection.creation.rate", "5000", 1, INT32_MAX, FIXED,
-            "New client connections a second; ten seconds' worth may come at once. Further ones "
-            "are closed."),
+LISTENER_LIMIT("max.connection.creation.rate", "5000", 1, FIXED,
+               "New client connections a second; ten seconds' worth may come at once. Further ones "
+               "are closed. With a listener's prefix it is a further limit for that listener."),
 NODE_NUMBER(LONG, "connections.max.idle.ms", "600000", -1, INT64_MAX, FIXED,
             "Milliseconds after which a connection that asks for nothing is closed; -1: never."),
 NODE_NUMBER(INT, "queued.max.requests", "500", 1, INT32_MAX, FIXED,

@@ -105,6 +105,7 @@ static enum error port_open(struct node *node)
             .tls = node->certificates.contexts[i],
             .oauth = node->token_keys.listeners[i],
             .gssapi = node->keytabs.listeners[i],
+            .limits = settings_listener_limits(settings, settings->listeners[i].name),
             .nodes_only = is_for_nodes(node, &settings->listeners[i]),
             .tells_neighbours = settings->tells_neighbours,
             .is_localhost = strcmp(settings->listeners[i].host, "localhost") == 0 ||

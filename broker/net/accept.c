@@ -65,6 +65,9 @@ enum error listener_open(struct net *net, struct net_listener *listener,
                               &listener->address.size);
     ASSERT(refused == 0);
     listener->protocol = options->protocol;
+    listener->limits = options->limits;
+    if (listener->use == NULL)
+        listener->use = &listener->own_use;
     listener->tls = options->tls;
     listener->oauth = options->oauth;
     listener->gssapi = options->gssapi;
@@ -97,7 +100,7 @@ void accepted_refuse(struct accepted *accepted)
     uint8_t key[16];
     address_key(&accepted->peer, key);
     (void)atomic_fetch_sub(&net->connection_count, 1);
-    accept_client_gone(net, key, accepted->counted_by_ip);
+    accept_client_gone(accepted->listener, key, accepted->counted_by_ip);
     accepted_drop(accepted);
 }
 
@@ -126,8 +129,11 @@ bool accept_as_client(struct net *net, const uint8_t key[16], bool *counted_by_i
     return true;
 }
 
-void accept_client_gone(struct net *net, const uint8_t key[16], bool counted_by_ip)
+void accept_client_gone(const struct net_listener *listener, const uint8_t key[16],
+                        bool counted_by_ip)
 {
+    struct net *net = listener->net;
+    (void)atomic_fetch_sub(&listener->use->client_count, 1);
     if (counted_by_ip)
         peers_remove(&net->peers, key);
     (void)atomic_fetch_sub(&net->client_count, 1);
@@ -146,6 +152,10 @@ static void report_refused(const struct accepted *accepted, const uint8_t key[16
                "reason=\"%u connections from this address\" do=\"close some, or raise "
                "max.connections.per.ip\"",
                accept_address_max(accepted->listener->net, key));
+    else if (error == ERROR_QUOTA_EXCEEDED)
+        report(REPORT_WARNING, "connection_refused", subject,
+               "reason=\"listener %s has %u connections\" do=\"raise its max.connections\"",
+               accepted->listener->name, accepted->listener->limits.clients_max);
     else if (error == ERROR_THROTTLING_QUOTA_EXCEEDED)
         report(REPORT_WARNING, "connection_refused", subject,
                "reason=\"connections come too fast\" do=\"let clients keep them open, or raise "
@@ -169,16 +179,29 @@ static bool address_rate_admits(const struct net *net, const struct accepted *ac
 }
 
 /* Whether max.connection.creation.rate lets one more in now. */
-static bool total_rate_admits(struct net *net)
+static bool rate_admits(int64_t *paid_ns, uint32_t rate_max)
 {
     const int64_t second_ns = 1000000000;
     int64_t now_ns = (int64_t)uv_hrtime();
-    if (net->rate_paid_ns > now_ns)
+    if (*paid_ns > now_ns)
         return false;
-    if (net->rate_paid_ns < now_ns - NET_RATE_BURST_SECONDS * second_ns)
-        net->rate_paid_ns = now_ns - NET_RATE_BURST_SECONDS * second_ns;
-    net->rate_paid_ns += second_ns / net->limits.connection_rate_max;
+    if (*paid_ns < now_ns - NET_RATE_BURST_SECONDS * second_ns)
+        *paid_ns = now_ns - NET_RATE_BURST_SECONDS * second_ns;
+    *paid_ns += second_ns / rate_max;
     return true;
+}
+
+/* In this order: the flood of one address or listener does not use up the rate of all. */
+static enum error limits_check(struct net *net, const struct accepted *accepted)
+{
+    const struct net_listener_limits *own = &accepted->listener->limits;
+    struct listener_use *use = accepted->listener->use;
+    if (own->has_clients_max && atomic_load(&use->client_count) >= own->clients_max)
+        return ERROR_QUOTA_EXCEEDED;
+    bool admits = address_rate_admits(net, accepted) &&
+                  (own->rate_max == 0 || rate_admits(&use->rate_paid_ns, own->rate_max)) &&
+                  rate_admits(&net->rate_paid_ns, net->limits.connection_rate_max);
+    return admits ? ERROR_NONE : ERROR_THROTTLING_QUOTA_EXCEEDED;
 }
 
 /* The system takes megabytes of answers for a client that does not read, out of the memory that all
@@ -193,11 +216,10 @@ static void deal_out(struct net *net, struct accepted *accepted)
 {
     uint8_t key[16];
     address_key(&accepted->peer, key);
-    /* In this order: one address's flood does not use up the rate of all. */
-    accepted->over_rate = !address_rate_admits(net, accepted) || !total_rate_admits(net);
-    enum error error = accepted->over_rate
-                           ? ERROR_THROTTLING_QUOTA_EXCEEDED
-                           : peers_add(&net->peers, key, accept_address_max(net, key));
+    enum error error = limits_check(net, accepted);
+    accepted->over_rate = error != ERROR_NONE;
+    if (error == ERROR_NONE)
+        error = peers_add(&net->peers, key, accept_address_max(net, key));
     accepted->counted_by_ip = error == ERROR_NONE;
     accepted->on_trial =
         (error == ERROR_POLICY_VIOLATION || accepted->over_rate) && has_trials(net);
@@ -208,6 +230,7 @@ static void deal_out(struct net *net, struct accepted *accepted)
         return;
     }
     (void)atomic_fetch_add(&net->connection_count, 1);
+    (void)atomic_fetch_add(&accepted->listener->use->client_count, 1);
     uint32_t clients = atomic_fetch_add(&net->client_count, 1);
     if (clients >= atomic_load(&net->connections_max))
         accepted->on_trial = true;

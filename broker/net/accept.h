@@ -38,6 +38,7 @@ void accepted_refuse(struct accepted *accepted);
 bool accept_as_client(struct net *net, const uint8_t key[16], bool *counted_by_ip);
 
 /* One client less: it left, or is a node. */
-void accept_client_gone(struct net *net, const uint8_t key[16], bool counted_by_ip);
+void accept_client_gone(const struct net_listener *listener, const uint8_t key[16],
+                        bool counted_by_ip);
 
 #endif

@@ -145,7 +145,7 @@ static void client_end(struct connection *connection)
         return;
     connection->is_client = false;
     budget_count(connection);
-    accept_client_gone(connection->loop->net, connection->peer_key, connection->counted_by_ip);
+    accept_client_gone(connection->listener, connection->peer_key, connection->counted_by_ip);
     connection->counted_by_ip = false;
 }
 

@@ -41,7 +41,7 @@ struct connection {
     uint8_t peer_key[16];
     bool is_client; /* In net.client_count: has not proved to be a node's. */
     bool counted_by_ip;
-    bool over_rate; /* Came faster than the rates allow: it has to be a node. */
+    bool over_rate; /* Beyond a rate, or its listener's limit: it has to be a node. */
     char client_host[ADDRESS_TEXT_BYTES + 1]; /* "/127.0.0.1", as Kafka prints it. */
     char local_host[ADDRESS_TEXT_BYTES]; /* Advertised instead of the listener's, unless empty. */
     struct peer_door *door;              /* From the first PeerHello on; owned. */

@@ -47,7 +47,8 @@ static void other_localhost_open(struct net *net, const struct net_listener *fir
     options.port = address_port(&first->address);
     if (options.host == NULL)
         return;
-    *other = (struct net_listener){.descriptor = -1, .stands_for = &first->address};
+    *other =
+        (struct net_listener){.descriptor = -1, .stands_for = &first->address, .use = first->use};
     if (listener_open(net, other, &options, NULL) == ERROR_NONE)
         net->listener_count++;
     else

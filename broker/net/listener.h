@@ -44,6 +44,13 @@ static inline bool listener_protocol_has_sasl(enum listener_protocol protocol)
 }
 
 /* One address to listen on. Strings are copied. */
+/* The limits of one listener, which hold beside the node's. Zero-filled: it has none. */
+struct net_listener_limits {
+    bool has_clients_max;
+    uint32_t clients_max; /* max.connections */
+    uint32_t rate_max;    /* max.connection.creation.rate */
+};
+
 struct net_listener_options {
     const char *name;            /* "PLAINTEXT": for reports. */
     const char *host;            /* Name or address; "" is every address of the machine. */
@@ -57,6 +64,7 @@ struct net_listener_options {
     bool nodes_only;         /* Requesters are told so: see requester.nodes_only. */
     bool is_localhost;       /* On one address of localhost it also takes the other, if free. */
     bool tells_neighbours;   /* A neighbour container is told the address that it connected to. */
+    struct net_listener_limits limits;
 };
 
 /* All bounds; the names are the configuration keys. */

@@ -57,6 +57,11 @@ struct net_listener {
     /* On the other address of localhost: the one that its clients count as coming from, so that
      * ACLs and limits hold for both. Else NULL. */
     const struct address *stands_for;
+    struct net_listener_limits limits;
+    struct listener_use {
+        atomic_uint client_count;
+        int64_t rate_paid_ns; /* Only the accepting loop uses it. */
+    } own_use, *use;          /* Both addresses of localhost share one. */
 };
 
 /* A socket on its way to its loop. */

@@ -11,6 +11,11 @@
 static struct slice name_take(const char **path)
 {
     const char *start = *path;
+    /* Auth0 names its claims by URLs. A shell or a YAML file may have taken the quotes off. */
+    if (strncmp(start, "https://", 8) == 0 || strncmp(start, "http://", 7) == 0) {
+        *path = NULL;
+        return strpbrk(start, "\"'") == NULL ? slice_of(start) : SLICE_NULL;
+    }
     bool is_quoted = *start == '"' || *start == '\'';
     const char *end = is_quoted ? strchr(start + 1, *start) : start + strcspn(start, ".\"'[$/");
     *path = NULL;
@@ -27,15 +32,13 @@ static struct slice name_take(const char **path)
 enum error groups_claim_configure(const struct config_set *config, const char *listener,
                                   struct groups_claim *ret_claim, struct failure *failure)
 {
-    static const char mechanism[] = "oauthbearer";
-    const char *path = config_mechanism_value(config, listener, mechanism, GROUPS_CLAIM_KEY);
+    const char *path = config_listener_value(config, listener, GROUPS_CLAIM_KEY);
     const char *required =
-        config_mechanism_value(config, listener, mechanism, "topicfs.oauthbearer.groups.required");
-    *ret_claim =
-        (struct groups_claim){.path = path == NULL || path[0] == '\0' ? NULL : path,
-                              .prefix = config_mechanism_value(config, listener, mechanism,
-                                                               "topicfs.oauthbearer.groups.prefix"),
-                              .is_optional = strcasecmp(required, "false") == 0};
+        config_listener_value(config, listener, "topicfs.oauthbearer.groups.required");
+    *ret_claim = (struct groups_claim){
+        .path = path == NULL || path[0] == '\0' ? NULL : path,
+        .prefix = config_listener_value(config, listener, "topicfs.oauthbearer.groups.prefix"),
+        .is_optional = strcasecmp(required, "false") == 0};
     for (const char *rest = ret_claim->path; rest != NULL;)
         if (slice_is_null(name_take(&rest)))
             return failure_because(failure, ERROR_INVALID_CONFIG,

@@ -68,9 +68,8 @@ enum error gssapi_open(const struct config_set *config, const char *listener, co
     if (gssapi == NULL)
         return ERROR_OUT_OF_MEMORY;
     (void)pthread_mutex_init(&gssapi->mutex, NULL);
-    enum error error =
-        kerberos_rules_parse(config_mechanism_value(config, listener, "gssapi", KERBEROS_RULES_KEY),
-                             &gssapi->rules, failure);
+    enum error error = kerberos_rules_parse(
+        config_listener_value(config, listener, KERBEROS_RULES_KEY), &gssapi->rules, failure);
     if (error == ERROR_NONE)
         error = gss_library_load(&gssapi->gss, "GSSAPI", failure);
     if (error == ERROR_NONE)

@@ -28,8 +28,7 @@ bool keytab_is_named(const struct config_set *config, const char *listener)
 static void service_choose(const struct config_set *config, const char *listener,
                            char ret_service[KEYTAB_NAME_BYTES])
 {
-    const char *name =
-        config_mechanism_value(config, listener, "gssapi", "sasl.kerberos.service.name");
+    const char *name = config_listener_value(config, listener, "sasl.kerberos.service.name");
     if (option_read(config, listener, "principal", ret_service) && strchr(ret_service, '/') != NULL)
         ret_service[strcspn(ret_service, "/")] = '\0';
     else if (!option_read(config, listener, "serviceName", ret_service))

@@ -177,15 +177,10 @@ static enum error refresh_start(struct oauth *oauth)
 
 /* ---- settings ---- */
 
-static const char *value_of(const struct config_set *config, const char *listener, const char *key)
-{
-    return config_mechanism_value(config, listener, "oauthbearer", key);
-}
-
 static int64_t number_of(const struct config_set *config, const char *listener, const char *key,
                          int64_t least)
 {
-    int64_t number = strtoll(value_of(config, listener, key), NULL, 10);
+    int64_t number = strtoll(config_listener_value(config, listener, key), NULL, 10);
     return number < least ? least : number > number_max ? number_max : number;
 }
 
@@ -194,18 +189,19 @@ enum oauth_expectation oauth_expectation(const struct config_set *config, const 
 {
     char key[64];
     (void)snprintf(key, sizeof key, "sasl.oauthbearer.expected.%s", claim);
-    const char *expected = value_of(config, listener, key);
+    const char *expected = config_listener_value(config, listener, key);
     if (expected != NULL && expected[0] != '\0')
         return OAUTH_EXPECTED;
     (void)snprintf(key, sizeof key, "sasl.oauthbearer.allow.unverified.%s", claim);
-    return strcasecmp(value_of(config, listener, key), "true") == 0 ? OAUTH_WAIVED : OAUTH_MISSING;
+    return strcasecmp(config_listener_value(config, listener, key), "true") == 0 ? OAUTH_WAIVED
+                                                                                 : OAUTH_MISSING;
 }
 
 static enum error token_file_choose(struct oauth *oauth, const struct config_set *config,
                                     struct failure *failure)
 {
     static const char key[] = "topicfs.oauthbearer.jwks.token.file";
-    const char *path = value_of(config, oauth->listener, key);
+    const char *path = config_listener_value(config, oauth->listener, key);
     if (path == NULL || path[0] == '\0')
         return ERROR_NONE;
     if (oauth_expectation(config, oauth->listener, "audience") != OAUTH_EXPECTED)
@@ -292,14 +288,14 @@ static enum error settings_read(struct oauth *oauth, const struct config_set *co
                                 struct failure *failure)
 {
     const char *listener = oauth->listener;
-    oauth->address = value_of(config, listener, address_key);
+    oauth->address = config_listener_value(config, listener, address_key);
     oauth->request.address = oauth->address;
     oauth->rules = (struct bearer_rules){
         .takes_any_audience = oauth_expectation(config, listener, "audience") == OAUTH_WAIVED,
-        .issuer = value_of(config, listener, "sasl.oauthbearer.expected.issuer"),
-        .audiences = value_of(config, listener, "sasl.oauthbearer.expected.audience"),
-        .subject_claim = value_of(config, listener, "sasl.oauthbearer.sub.claim.name"),
-        .scope_claim = value_of(config, listener, "sasl.oauthbearer.scope.claim.name"),
+        .issuer = config_listener_value(config, listener, "sasl.oauthbearer.expected.issuer"),
+        .audiences = config_listener_value(config, listener, "sasl.oauthbearer.expected.audience"),
+        .subject_claim = config_listener_value(config, listener, "sasl.oauthbearer.sub.claim.name"),
+        .scope_claim = config_listener_value(config, listener, "sasl.oauthbearer.scope.claim.name"),
         .life_seconds_max =
             number_of(config, listener, "topicfs.oauthbearer.lifetime.max.seconds", 0),
         .skew_seconds = number_of(config, listener, "sasl.oauthbearer.clock.skew.seconds", 0),

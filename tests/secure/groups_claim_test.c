@@ -88,8 +88,8 @@ static void no_group_is_dropped_in_silence(void **state)
 
 static void a_wrong_path_stops_the_start(void **state)
 {
-    static const char *const wrong[] = {"a.",     ".a",       "\"a",
-                                        "\"a\"b", "$.groups", "https://example.com/groups"};
+    static const char *const wrong[] = {
+        "a.", ".a", "\"a", "\"a\"b", "$.groups", "example.com/groups", "https://a/b\""};
     struct groups_claim claim;
     struct config_set *set;
     (void)state;

@@ -10,6 +10,8 @@
 #include "config/node/unknown_keys.h"
 #include "fs/kernel/mount.h"
 #include "net/address.h"
+#include "secure/credential.h"
+#include "secure/groups_claim.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -65,7 +67,7 @@ static enum error put_foreign(const struct loading *loading, const char *key, co
                            "unknown key %s; the nearest known one is %s", key, nearest);
 }
 
-/* In a properties file quotes are a part of the value, which nobody means. */
+/* In a properties file quotes are a part of the value, which only the path of a claim means. */
 static bool is_quoted(const char *value)
 {
     size_t size = strlen(value);
@@ -83,11 +85,12 @@ static enum error put_for_listener(const struct loading *loading, const char *ke
                                    const char *value)
 {
     const struct config_row *row = config_find_for_listener(key);
-    char reason[CONFIG_REASON_BYTES];
-    if (config_check(row, value, reason) != ERROR_NONE)
+    char reason[CONFIG_REASON_BYTES], number[CONFIG_HUMAN_BYTES];
+    const char *plain = config_from_human(row, value, number);
+    if (config_check(row, plain, reason) != ERROR_NONE)
         return failure_because(loading->failure, ERROR_INVALID_CONFIG, "%s=%s %s", key,
                                shown(row, value), reason);
-    return config_set_put_agreed(loading->config, CONFIG_NODE, key, value);
+    return config_set_put_agreed(loading->config, CONFIG_NODE, key, plain);
 }
 
 static enum error put(const struct loading *loading, const char *key, const char *value)
@@ -97,7 +100,7 @@ static enum error put(const struct loading *loading, const char *key, const char
         return put_for_listener(loading, key, value);
     if (row == NULL || row->foreign != CONFIG_FOREIGN_NONE)
         return put_foreign(loading, key, value);
-    if (is_quoted(value))
+    if (is_quoted(value) && strcmp(key, GROUPS_CLAIM_KEY) != 0)
         return failure_because(loading->failure, ERROR_INVALID_CONFIG,
                                "%s=%s: the quotes would be a part of the value; take them off", key,
                                shown(row, value));
@@ -481,6 +484,7 @@ void settings_done(struct settings *settings)
 }
 
 struct key_list {
+    const struct settings *settings;
     void (*each)(void *context, const char *key);
     void *context;
     bool has_tls; /* Some listener. */
@@ -492,12 +496,32 @@ static bool has_effect(const struct key_list *list, const struct config_row *row
     return !row->no_effect && (list->has_tls || strncmp(row->key, "ssl.", 4) != 0);
 }
 
+/* A prefix may name no listener, or a mechanism that the key does not belong to. The values are
+ * compared by address, to learn which key a listener's value comes from. */
+static bool some_listener_reads(const struct settings *settings, const struct config_row *row,
+                                const char *value)
+{
+    bool is_for_each_mechanism = strcmp(row->key, "connections.max.reauth.ms") == 0;
+    for (uint32_t i = 0; i < settings->listener_count; i++) {
+        const char *listener = settings->listeners[i].name;
+        if (config_listener_value(settings->config, listener, row->key) == value)
+            return true;
+        for (enum sasl_mechanism each = SASL_SCRAM_SHA_256;
+             is_for_each_mechanism && each <= SASL_MECHANISM_LAST; each++)
+            if (config_mechanism_value(settings->config, listener, sasl_mechanism_name(each),
+                                       row->key) == value)
+                return true;
+    }
+    return false;
+}
+
 static void add_without_effect(void *context, const char *key, const char *value)
 {
     struct key_list *list = context;
     const struct config_row *row = config_find(CONFIG_NODE, key);
-    if (row == NULL)
-        row = config_find_for_listener(key);
+    const struct config_row *behind = config_find_for_listener(key);
+    if (behind != NULL && some_listener_reads(list->settings, behind, value))
+        row = behind;
     if (row != NULL && (has_effect(list, row) ||
                         (row->default_text != NULL && strcmp(value, row->default_text) == 0)))
         return;
@@ -507,7 +531,7 @@ static void add_without_effect(void *context, const char *key, const char *value
 void settings_without_effect(const struct settings *settings,
                              void (*each)(void *context, const char *key), void *context)
 {
-    struct key_list list = {.each = each, .context = context};
+    struct key_list list = {.settings = settings, .each = each, .context = context};
     for (uint32_t i = 0; i < settings->listener_count; i++)
         list.has_tls |= listener_protocol_has_tls(settings->listeners[i].protocol);
     config_set_each(settings->config, add_without_effect, &list);

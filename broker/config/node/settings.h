@@ -49,6 +49,9 @@ enum error settings_load(const struct options *options, struct settings *ret_set
                          struct failure *failure);
 void settings_done(struct settings *settings);
 
+struct net_listener_limits settings_listener_limits(const struct settings *settings,
+                                                    const char *listener);
+
 /* Only the keys, for commands that start no node. The caller frees them. */
 enum error settings_load_keys(const struct options *options, struct config_set **ret_config,
                               struct failure *failure);

@@ -5,6 +5,7 @@
 #include "net/address.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <unistd.h>
@@ -267,4 +268,22 @@ enum error settings_choose_listeners(struct settings *settings, struct failure *
 {
     enum error error = choose_listeners(settings, failure);
     return error == ERROR_NONE ? choose_node_listener(settings, failure) : error;
+}
+
+/* 0: the key is not set with the listener's prefix. */
+static uint32_t own_number(const struct config_set *config, const char *listener, const char *key)
+{
+    return config_listener_has_own(config, listener, key)
+               ? (uint32_t)strtoul(config_listener_value(config, listener, key), NULL, 10)
+               : 0;
+}
+
+struct net_listener_limits settings_listener_limits(const struct settings *settings,
+                                                    const char *listener)
+{
+    const struct config_set *config = settings->config;
+    return (struct net_listener_limits){
+        .has_clients_max = config_listener_has_own(config, listener, "max.connections"),
+        .clients_max = own_number(config, listener, "max.connections"),
+        .rate_max = own_number(config, listener, "max.connection.creation.rate")};
 }
