@@ -25,7 +25,8 @@ LISTENER_SECRET("oauthbearer.sasl.jaas.config",
                 "for the provider of OAUTHBEARER's keys; without them the system's authorities."),
 LISTENER_TEXT(STRING, "sasl.oauthbearer.jwks.endpoint.url", NULL, NULL,
               "Where the public keys are that tokens of OAUTHBEARER are checked with: "
-              "file:///PATH, read again when it changes, or https://..., fetched by curl(1)."),
+              "file:///PATH, read again when it changes, or https://..., fetched by curl(1). On "
+              "this machine it may be http://."),
 LISTENER_TEXT(BOOLEAN, "topicfs.oauthbearer.jwks.http.enable", "false", BOOLEANS,
               "Whether the keys may come from another machine by http://. Anybody who can change "
               "that traffic can then log in as any user."),

@@ -19,7 +19,7 @@ static void keys_told(const char *listener, const char *address, const char *why
     else
         report(REPORT_ERROR, "token_keys_refused", subject,
                "from=\"%s\" reason=\"%s\" lost=nothing do=\"mend what the reason says: until then "
-               "the keys from before are used, and without any every token is refused\"",
+               "the keys from before are used, and without any no token logs in\"",
                shown, report_escape(why, strlen(why), reason, sizeof reason));
 }
 
@@ -86,8 +86,8 @@ enum error token_keys_open(const struct settings *settings, struct token_keys *r
             missing_keys_report(listener);
             continue;
         }
-        enum error error = oauth_open(settings->config, listener->name, keys_told,
-                                      &ret_keys->listeners[i], failure);
+        enum error error = oauth_open(settings->config, listener->name, settings->data_directory,
+                                      keys_told, &ret_keys->listeners[i], failure);
         if (error != ERROR_NONE)
             return error;
         expectations_report(settings, listener);

@@ -238,7 +238,8 @@ static const struct entry reports[] = {
      "Records on the disk are damaged or missing; check the disk. They are copied from another "
      "replica; without one restore the partition from a copy."},
     {"login_refused, files_login_refused, registry_login_refused",
-     "Somebody gave a user and a password that do not belong together; the line says where from."},
+     "A password, ticket or token was not accepted; the line says why, and where from. For a "
+     "signed token it has the user, the issuer and the audience."},
     {"memory_limit_small",
      "The cgroup's memory limit is below what the settings may take, so the system may kill the "
      "node under load. The line has the figures and the key. See LIMITS in topicfs(1)."},
@@ -387,9 +388,11 @@ static const struct entry reports[] = {
     {"token_keys_missing",
      "A listener has OAUTHBEARER, but no sasl.oauthbearer.jwks.endpoint.url. It takes no tokens, "
      "where Kafka would take unsigned ones. Other logins work."},
+    {"token_keys_not_saved", "The provider's keys could not be written to the data directory. "
+                             "Logins work, but after a restart the node needs the provider."},
     {"token_keys_refused",
      "The keys for OAuth tokens could not be fetched, or cannot be used; the line says why. The "
-     "earlier keys stay in use; without any every token is refused."},
+     "earlier keys stay in use; without any no token logs in."},
     {"token_retiring", "This node accepts the cluster's old token beside the new one. Finish the "
                        "change; see \"The token has leaked\" in topicfs-cluster(7)."},
     {"transaction_aborted",

@@ -106,7 +106,10 @@ static enum error log_in(struct sasl *sasl, int16_t version)
         return error;
     if (response.error_code != 0)
         return handshake_refuse(sasl, &response);
-    sasl->conversation->close_advice = "the login was not finished";
+    sasl->conversation->close_advice =
+        sasl->login->mechanism == LOGIN_OAUTHBEARER
+            ? "the login was not finished: it may lack the keys of the token's provider"
+            : "the login was not finished";
     switch (sasl->login->mechanism) {
     case LOGIN_SCRAM:
         return scram_client_log_in(sasl);

@@ -7,6 +7,7 @@
 #include "secure/scram.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <strings.h>
 
 enum { SEPARATOR = 1 };
@@ -84,11 +85,6 @@ static enum error refuse(struct failure *failure, const char *why)
     return failure_because(failure, ERROR_SASL_AUTHENTICATION_FAILED, "%s", why);
 }
 
-static bool is_blank(const json_t *string)
-{
-    return strspn(json_string_value(string), " ") == json_string_length(string);
-}
-
 static bool is_listed(const char *list, const json_t *value)
 {
     struct slice element;
@@ -112,25 +108,6 @@ static bool audience_fits(const struct bearer_rules *rules, const json_t *claims
             return true;
     }
     return is_listed(expected, audience);
-}
-
-static bool is_scope(const json_t *value)
-{
-    return json_is_string(value) && !is_blank(value);
-}
-
-static bool scope_valid(const struct bearer_rules *rules, const json_t *claims)
-{
-    json_t *scope = json_object_get(claims, rules->scope_claim);
-    for (size_t i = 0; i < json_array_size(scope); i++) {
-        if (!is_scope(json_array_get(scope, i)))
-            return false;
-    }
-    for (void *at = json_object_iter(scope); at != NULL; at = json_object_iter_next(scope, at)) {
-        if (!is_scope(json_object_iter_value(at)))
-            return false;
-    }
-    return !json_is_string(scope) || !is_blank(scope);
 }
 
 /* The whole seconds of a time. False: it is no number, or beyond 64 bits. As a double, INT64_MAX
@@ -184,12 +161,37 @@ static bool name_read(const json_t *value, char ret_name[USER_NAME_BYTES_MAX + 1
     return ret_name[0] != '\0';
 }
 
+static const char *shown(const json_t *value)
+{
+    return json_is_string(value) ? json_string_value(value)
+           : value == NULL       ? "missing"
+                                 : "not a text";
+}
+
+static void describe(const struct bearer_rules *rules, const json_t *claims,
+                     char ret_text[BEARER_DESCRIPTION_BYTES])
+{
+    const json_t *audience = json_object_get(claims, "aud");
+    (void)snprintf(
+        ret_text, BEARER_DESCRIPTION_BYTES - 1, " (user %.64s, issuer %.100s, audience %s",
+        shown(json_object_get(claims, rules->subject_claim)), shown(json_object_get(claims, "iss")),
+        shown(json_is_array(audience) ? json_array_get(audience, 0) : audience));
+    size_t size = strlen(ret_text);
+    for (size_t i = 1; i < json_array_size(audience); i++) {
+        (void)snprintf(ret_text + size, BEARER_DESCRIPTION_BYTES - 1 - size, ",%s",
+                       shown(json_array_get(audience, i)));
+        size = strlen(ret_text);
+    }
+    memcpy(ret_text + size, ")", sizeof ")");
+}
+
 static enum error claims_check(const struct bearer_rules *rules, const json_t *claims,
                                int64_t now_ms, struct bearer_user *ret_user,
                                struct failure *failure)
 {
     if (!json_is_object(claims))
         return refuse(failure, "the token's claims are not readable");
+    describe(rules, claims, ret_user->description);
     enum error error = times_check(rules, claims, now_ms, &ret_user->ends_ms, failure);
     if (error != ERROR_NONE)
         return error;
@@ -198,8 +200,6 @@ static enum error claims_check(const struct bearer_rules *rules, const json_t *c
         return refuse(failure, "the token is not of sasl.oauthbearer.expected.issuer");
     if (!rules->takes_any_audience && !audience_fits(rules, claims))
         return refuse(failure, "the token is not for sasl.oauthbearer.expected.audience");
-    if (!scope_valid(rules, claims))
-        return refuse(failure, "the token's scope is empty");
     if (!name_read(json_object_get(claims, rules->subject_claim), ret_user->name))
         return refuse(failure, "the token names no user: see sasl.oauthbearer.sub.claim.name");
     return groups_claim_read(&rules->groups, claims, &ret_user->groups, failure);

@@ -10,6 +10,7 @@
 #include "base/watched_file.h"
 #include "secure/credential.h"
 
+#include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -163,20 +164,48 @@ static enum error child_wait(pid_t child, bool is_wanted, const struct text *tex
     return WIFEXITED(status) && WEXITSTATUS(status) == 0 ? ERROR_NONE : say_why(text, failure);
 }
 
+bool http_address_is_local(const char *address)
+{
+    static const char scheme[] = "http://";
+    char host[INET_ADDRSTRLEN] = "";
+    uint8_t number[4];
+    if (strncmp(address, scheme, sizeof scheme - 1) != 0)
+        return false;
+    address += sizeof scheme - 1;
+    size_t size = strncmp(address, "[::1]", 5) == 0 ? 5 : strcspn(address, ":/");
+    const char *rest = address + size;
+    if (*rest == ':')
+        rest += 1 + strspn(rest + 1, "0123456789");
+    if (size >= sizeof host || (*rest != '/' && *rest != '\0'))
+        return false;
+    memcpy(host, address, size);
+    return strcmp(host, "localhost") == 0 || strcmp(host, "[::1]") == 0 ||
+           (inet_pton(AF_INET, host, number) == 1 && number[0] == 127);
+}
+
 static enum error fetch(const char *address, struct inputs inputs, int stop, struct text *text,
                         struct failure *failure)
 {
     /* What ~/.curlrc and other protocols would add stays out. With authorities of its own the
      * server is not trusted for those of the system. */
-    const char *arguments[] = {
-        "curl",      "--disable",  "--silent", "--show-error", "--fail",
-        "--globoff", "--location", "--proto",  "=https",       "--max-time",
-        "10",        "--header",   "@-",       "--url",        address,
-        "--cacert",  "/dev/fd/3",  "--capath", "/dev/fd/3/",   NULL,
+    enum { ALWAYS = 17, OPTIONAL = 6 };
+    const char *arguments[ALWAYS + OPTIONAL + 1] = {
+        "curl",       "--disable", "--silent",    "--show-error",  "--fail", "--globoff",
+        "--location", "--proto",   "=http,https", "--proto-redir", "=https", "--max-time",
+        "10",         "--header",  "@-",          "--url",         address,
     };
-    enum { WITHOUT_AUTHORITIES = 15 };
-    if (inputs.authorities < 0)
-        arguments[WITHOUT_AUTHORITIES] = NULL;
+    const char **next = arguments + ALWAYS;
+    if (inputs.authorities >= 0) {
+        *next++ = "--cacert";
+        *next++ = "/dev/fd/3";
+        *next++ = "--capath";
+        *next++ = "/dev/fd/3/";
+    }
+    /* Through a proxy the keys would cross the network in clear. */
+    if (http_address_is_local(address)) {
+        *next++ = "--noproxy";
+        *next = "*";
+    }
     int ends[2];
     pid_t child;
     if (pipe2(ends, O_CLOEXEC) != 0)

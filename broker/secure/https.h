@@ -10,11 +10,14 @@
 enum { HTTPS_BYTES_MAX = 1 << 20 };
 
 struct https_request {
-    const char *address;
+    const char *address;     /* https:// or http://. A redirection must lead to https://. */
     struct text authorities; /* In PEM: who may vouch for the server. Empty: the system's. */
     const char *token_file;  /* It holds a bearer token for the server; NULL: none is sent. */
     int stop; /* A descriptor: when it can be read, or its other end is closed, it is over. */
 };
+
+/* Whether the address is http://HOST[:PORT]/..., and HOST is localhost or a loopback address. */
+bool http_address_is_local(const char *address);
 
 /* Blocks for 10 seconds at most. The whole document in `ret_body`, which text_done frees. NETWORK:
  * the failure is what curl says. CLOSING: it was stopped. INVALID_CONFIG: the token file cannot be

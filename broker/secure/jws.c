@@ -164,9 +164,12 @@ enum error jws_check(struct slice token, const struct jwks *keys, uint8_t *room,
     }
     if (!is_known)
         return failure_because(failure, ERROR_NOT_FOUND,
-                               "the provider lists no key like that of the token");
-    if (!is_signed)
-        return refuse(failure, "the token's signature is wrong");
+                               "the provider lists no key like that of the token (kid %.64s, %s): "
+                               "is it from another provider or realm?",
+                               signature.key_id[0] == '\0' ? "missing" : signature.key_id,
+                               signature.algorithm->name);
+    if (!is_signed) /* A new key may have the id of an old one, or none. */
+        return failure_because(failure, ERROR_NOT_FOUND, "the token's signature is wrong");
     if (!base64url_decode(payload, room, token.size, &size))
         return refuse(failure, "the token's payload is not readable");
     *ret_payload = slice_from(room, size);

@@ -10,8 +10,9 @@
 #include "secure/jwks.h"
 
 /* The payload of a token that one of the keys has signed, decoded into `room`, which has as many
- * bytes as the token. SASL_AUTHENTICATION_FAILED: the failure says why, without a word of the
- * token. NOT_FOUND: the same, and the reason is that no key fits; newer ones may. OUT_OF_MEMORY. */
+ * bytes as the token. SASL_AUTHENTICATION_FAILED: the failure says why, and quotes at most the
+ * key's id. NOT_FOUND: the same, and none of the keys has signed it; a newer one may have.
+ * OUT_OF_MEMORY. */
 enum error jws_check(struct slice token, const struct jwks *keys, uint8_t *room,
                      struct slice *ret_payload, struct failure *failure);
 

@@ -25,6 +25,7 @@ secure_library = static_library('secure', files(
     'plain.c',
     'principal_rules.c',
     'rewrite.c',
+    'saved_keys.c',
     'scram.c',
     'super_users.c',
     'tls_context.c',

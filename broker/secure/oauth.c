@@ -10,6 +10,7 @@
 #include "secure/https.h"
 #include "secure/jaas.h"
 #include "secure/jws.h"
+#include "secure/saved_keys.h"
 #include "secure/tls_store.h"
 
 #include <fcntl.h>
@@ -24,7 +25,9 @@
 
 enum {
     FILE_LOOK_MS = 2000, /* How often the file is looked at: as certificates are. */
-    ASK_AGAIN_MS = 5000, /* Unknown keys of tokens make a provider be asked so often at most. */
+    ASK_AGAIN_MS = 2000, /* Unknown keys of tokens make a provider be asked so often at most. */
+    FILE_AGAIN_MS = 10,  /* The same for a file. */
+    WAIT_MS = 5000,      /* Of a login for the keys. Clients give a login 10 seconds or more. */
     BACKOFF_MIN_MS = 100,
     REFRESH_MIN_MS = 1000,
     OPTION_BYTES = 1024,
@@ -34,6 +37,7 @@ enum {
 /* Of any setting in milliseconds: thirty years, which can be added to any time. */
 static const int64_t number_max = 1000000000000;
 
+static const char http_key[] = "topicfs.oauthbearer.jwks.http.enable";
 static const char address_key[] = "sasl.oauthbearer.jwks.endpoint.url";
 
 struct oauth {
@@ -44,6 +48,7 @@ struct oauth {
     struct https_request request;
     int64_t refresh_ms, backoff_ms, backoff_max_ms;
     oauth_told *told;
+    struct saved_keys saved;
     struct file_state file; /* What the keys were read from. */
     int stop_ends[2];       /* Closing the second ends a fetch. */
     pthread_t thread;
@@ -51,7 +56,8 @@ struct oauth {
     pthread_mutex_t mutex; /* Guards the rest. */
     pthread_cond_t wake;
     bool stopping;
-    bool is_tried;
+    uint64_t begun_fetch, ended_fetch, good_fetch; /* The last of each, counted from 1. */
+    int64_t keys_end_ms;                           /* Only saved keys end. */
     int64_t due_ms, fetched_ms;
     struct jwks *keys;   /* NULL: none yet. */
     char why[WHY_BYTES]; /* The last attempt to refresh them failed; "": it did not. */
@@ -85,6 +91,8 @@ static enum error https_fetch(struct oauth *oauth, struct jwks **ret_keys, struc
     if (error != ERROR_NONE)
         return error;
     error = jwks_parse(slice_from(body.bytes, body.size), ret_keys, failure);
+    if (error == ERROR_NONE)
+        saved_keys_write(&oauth->saved, slice_from(body.bytes, body.size));
     text_done(&body);
     return error == ERROR_NONE ? error : failure_at(failure, error, "the answer");
 }
@@ -104,7 +112,11 @@ static enum error refresh(struct oauth *oauth, struct failure *failure)
     (void)snprintf(oauth->why, sizeof oauth->why, "%s", why);
     struct jwks *before = keys == NULL ? NULL : oauth->keys;
     oauth->keys = keys == NULL ? oauth->keys : keys;
-    oauth->is_tried = true;
+    oauth->ended_fetch = oauth->begun_fetch;
+    if (error == ERROR_NONE) {
+        oauth->good_fetch = oauth->begun_fetch;
+        oauth->keys_end_ms = INT64_MAX;
+    }
     (void)pthread_cond_broadcast(&oauth->wake);
     (void)pthread_mutex_unlock(&oauth->mutex);
     jwks_unref(before);
@@ -126,6 +138,7 @@ static bool wait_until_due(struct oauth *oauth)
     }
     bool goes_on = !oauth->stopping;
     oauth->fetched_ms = clock_now_ms();
+    oauth->begun_fetch++;
     oauth->due_ms = INT64_MAX;
     (void)pthread_mutex_unlock(&oauth->mutex);
     return goes_on;
@@ -164,7 +177,7 @@ static void *keep_fresh(void *context)
 static void wait_until_tried(struct oauth *oauth)
 {
     (void)pthread_mutex_lock(&oauth->mutex);
-    while (!oauth->is_tried)
+    while (oauth->ended_fetch == 0)
         (void)pthread_cond_wait(&oauth->wake, &oauth->mutex);
     (void)pthread_mutex_unlock(&oauth->mutex);
 }
@@ -215,15 +228,24 @@ static enum error token_file_choose(struct oauth *oauth, const struct config_set
     return ERROR_NONE;
 }
 
-static enum error address_choose(struct oauth *oauth, struct failure *failure)
+static enum error address_choose(struct oauth *oauth, const struct config_set *config,
+                                 struct failure *failure)
 {
     static const char file[] = "file:", local[] = "//localhost/", https[] = "https://";
     const char *address = oauth->address;
     if (address == NULL || address[0] == '\0')
         return failure_because(failure, ERROR_INVALID_CONFIG,
                                "OAUTHBEARER needs %s: where the provider's keys are", address_key);
-    if (strncmp(address, https, sizeof https - 1) == 0)
+    if (strncmp(address, https, sizeof https - 1) == 0 || http_address_is_local(address))
         return ERROR_NONE;
+    if (strncmp(address, "http://", strlen("http://")) == 0) {
+        if (strcasecmp(config_listener_value(config, oauth->listener, http_key), "true") == 0)
+            return ERROR_NONE;
+        return failure_because(
+            failure, ERROR_INVALID_CONFIG,
+            "%s: the network could forge keys that come by http://; use https://, or set %s=true",
+            address_key, http_key);
+    }
     if (strncmp(address, file, sizeof file - 1) == 0) {
         oauth->path = address + sizeof file - 1;
         if (strncmp(oauth->path, local, sizeof local - 1) == 0)
@@ -295,7 +317,6 @@ static enum error settings_read(struct oauth *oauth, const struct config_set *co
         .issuer = config_listener_value(config, listener, "sasl.oauthbearer.expected.issuer"),
         .audiences = config_listener_value(config, listener, "sasl.oauthbearer.expected.audience"),
         .subject_claim = config_listener_value(config, listener, "sasl.oauthbearer.sub.claim.name"),
-        .scope_claim = config_listener_value(config, listener, "sasl.oauthbearer.scope.claim.name"),
         .life_seconds_max =
             number_of(config, listener, "topicfs.oauthbearer.lifetime.max.seconds", 0),
         .skew_seconds = number_of(config, listener, "sasl.oauthbearer.clock.skew.seconds", 0),
@@ -304,7 +325,7 @@ static enum error settings_read(struct oauth *oauth, const struct config_set *co
         config, listener, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", BACKOFF_MIN_MS);
     oauth->backoff_max_ms = number_of(
         config, listener, "sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", oauth->backoff_ms);
-    enum error error = address_choose(oauth, failure);
+    enum error error = address_choose(oauth, config, failure);
     if (error == ERROR_NONE)
         error = token_file_choose(oauth, config, failure);
     if (error != ERROR_NONE)
@@ -337,23 +358,32 @@ static struct oauth *oauth_new(const char *listener, oauth_told *told)
     return oauth;
 }
 
-enum error oauth_open(const struct config_set *config, const char *listener, oauth_told *told,
-                      struct oauth **ret_oauth, struct failure *failure)
+enum error oauth_open(const struct config_set *config, const char *listener, const char *directory,
+                      oauth_told *told, struct oauth **ret_oauth, struct failure *failure)
 {
     struct oauth *oauth = oauth_new(listener, told);
     if (oauth == NULL)
         return ERROR_OUT_OF_MEMORY;
     enum error error = settings_read(oauth, config, failure);
+    oauth->saved = (struct saved_keys){
+        .directory = directory,
+        .listener = listener,
+        .address = oauth->address,
+        .age_max_ms = number_of(config, listener, "topicfs.oauthbearer.jwks.saved.max.ms", 0)};
     if (error == ERROR_NONE)
         error = groups_claim_configure(config, listener, &oauth->rules.groups, failure);
     if (error == ERROR_NONE && oauth->path != NULL) {
         error = file_fetch(oauth, &oauth->keys, failure);
         oauth->due_ms = clock_now_ms() + oauth->refresh_ms;
-        oauth->is_tried = true;
+        oauth->keys_end_ms = INT64_MAX;
+    } else if (error == ERROR_NONE) {
+        int64_t left_ms = 0;
+        oauth->keys = saved_keys_read(&oauth->saved, &left_ms);
+        oauth->keys_end_ms = clock_now_ms() + left_ms;
     }
     if (error == ERROR_NONE)
         error = refresh_start(oauth);
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE && oauth->path == NULL)
         wait_until_tried(oauth);
     if (error != ERROR_NONE) {
         oauth_close(oauth);
@@ -384,55 +414,114 @@ void oauth_close(struct oauth *oauth)
 
 /* ---- checking ---- */
 
-/* To be given back; NULL: the failure says why there are none. */
-static struct jwks *keys_take(struct oauth *oauth, struct failure *failure)
+/* The keys at one moment. */
+struct held_keys {
+    struct jwks *keys; /* One reference; NULL: there are none. */
+    uint64_t ended_fetch, good_fetch;
+    char why[WHY_BYTES];
+};
+
+static struct held_keys keys_take(struct oauth *oauth)
 {
     (void)pthread_mutex_lock(&oauth->mutex);
-    struct jwks *keys = oauth->keys == NULL ? NULL : jwks_ref(oauth->keys);
-    if (keys == NULL)
-        (void)failure_because(failure, ERROR_SASL_AUTHENTICATION_FAILED,
-                              "there are no keys to check tokens with: %s", oauth->why);
+    struct held_keys held = {.ended_fetch = oauth->ended_fetch, .good_fetch = oauth->good_fetch};
+    if (oauth->keys != NULL && clock_now_ms() < oauth->keys_end_ms)
+        held.keys = jwks_ref(oauth->keys);
+    memcpy(held.why, oauth->why, sizeof held.why);
     (void)pthread_mutex_unlock(&oauth->mutex);
-    return keys;
+    return held;
 }
 
-/* A provider signs with new keys from time to time. */
-static void ask_soon(struct oauth *oauth)
+bool oauth_has_keys(struct oauth *oauth, struct failure *failure)
+{
+    struct held_keys held = keys_take(oauth);
+    bool has_keys = held.keys != NULL;
+    if (!has_keys)
+        (void)failure_because(failure, ERROR_NETWORK, "%s", held.why);
+    jwks_unref(held.keys);
+    return has_keys;
+}
+
+/* A provider signs with new keys from time to time. Returns the number of the fetch. */
+static uint64_t ask_soon(struct oauth *oauth)
 {
     (void)pthread_mutex_lock(&oauth->mutex);
-    if (oauth->fetched_ms + ASK_AGAIN_MS < oauth->due_ms)
-        oauth->due_ms = oauth->fetched_ms + ASK_AGAIN_MS;
+    int64_t due_ms = oauth->fetched_ms + (oauth->path != NULL ? FILE_AGAIN_MS : ASK_AGAIN_MS);
+    if (due_ms < oauth->due_ms)
+        oauth->due_ms = due_ms;
+    uint64_t fetch = oauth->begun_fetch + 1;
     (void)pthread_cond_signal(&oauth->wake);
     (void)pthread_mutex_unlock(&oauth->mutex);
+    return fetch;
 }
 
-enum error oauth_check(struct oauth *oauth, struct slice message, int64_t now_ms,
-                       struct bearer_user *ret_user, struct failure *failure)
+bool oauth_wait_is_over(struct oauth *oauth, const struct oauth_wait *wait)
 {
-    struct bearer bearer;
-    struct slice claims;
-    if (!bearer_parse(message, &bearer))
-        return failure_because(failure, ERROR_MALFORMED, "not a message with a token");
-    struct jwks *keys = keys_take(oauth, failure);
-    if (keys == NULL)
+    (void)pthread_mutex_lock(&oauth->mutex);
+    bool has_ended = oauth->ended_fetch > wait->seen_fetch;
+    (void)pthread_mutex_unlock(&oauth->mutex);
+    return has_ended || clock_now_ms() >= wait->until_ms;
+}
+
+/* None of the held keys has signed the token. */
+static enum error unknown_signer_judge(struct oauth *oauth, const struct held_keys *held,
+                                       struct oauth_wait *wait, struct failure *failure)
+{
+    if (wait->fetch == 0)
+        *wait = (struct oauth_wait){.fetch = ask_soon(oauth), .until_ms = clock_now_ms() + WAIT_MS};
+    if (held->good_fetch >= wait->fetch)
         return ERROR_SASL_AUTHENTICATION_FAILED;
-    uint8_t *room = memory_allocate_raw(bearer.token.size);
-    enum error error =
-        room == NULL ? ERROR_OUT_OF_MEMORY : jws_check(bearer.token, keys, room, &claims, failure);
-    if (error == ERROR_NOT_FOUND)
-        ask_soon(oauth);
+    *failure = (struct failure){0};
+    wait->seen_fetch = held->ended_fetch;
+    if (held->ended_fetch < wait->fetch && clock_now_ms() < wait->until_ms)
+        return ERROR_PENDING;
+    return failure_because(failure, ERROR_NETWORK, "%s: %s",
+                           held->keys == NULL
+                               ? "there are no keys to check tokens with"
+                               : "the token's key is unknown, and no new keys can be fetched",
+                           held->why[0] != '\0' ? held->why : "the provider has not answered yet");
+}
+
+/* NOT_FOUND: none of the keys has signed it. */
+static enum error token_check(const struct oauth *oauth, const struct jwks *keys,
+                              const struct bearer *bearer, int64_t now_ms,
+                              struct bearer_user *ret_user, struct failure *failure)
+{
+    struct slice claims;
+    uint8_t *room = memory_allocate_raw(bearer->token.size);
+    if (room == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    enum error error = jws_check(bearer->token, keys, room, &claims, failure);
     if (error == ERROR_NONE)
         error = bearer_claims_check(&oauth->rules, claims, now_ms, ret_user, failure);
-    if (error == ERROR_NONE && bearer.acting_as[0] != '\0' &&
-        strcmp(bearer.acting_as, ret_user->name) != 0) {
+    if (error == ERROR_NONE && bearer->acting_as[0] != '\0' &&
+        strcmp(bearer->acting_as, ret_user->name) != 0) {
         buffer_unref(ret_user->groups);
         ret_user->groups = NULL;
         error = failure_because(failure, ERROR_SASL_AUTHENTICATION_FAILED,
                                 "it asks to act as another user than its token's");
     }
-    if (room != NULL)
-        secret_wipe(room, bearer.token.size);
+    secret_wipe(room, bearer->token.size);
     memory_free(room);
-    jwks_unref(keys);
-    return error == ERROR_NOT_FOUND ? ERROR_SASL_AUTHENTICATION_FAILED : error;
+    return error;
+}
+
+enum error oauth_check(struct oauth *oauth, struct slice message, int64_t now_ms,
+                       struct oauth_wait *wait, struct bearer_user *ret_user,
+                       struct failure *failure)
+{
+    struct bearer bearer;
+    ret_user->description[0] = '\0';
+    if (!bearer_parse(message, &bearer))
+        return failure_because(
+            failure, ERROR_MALFORMED,
+            "not a message with a token, or the token is no JWT of at most 64 KiB");
+    struct held_keys held = keys_take(oauth);
+    enum error error = held.keys == NULL
+                           ? ERROR_NOT_FOUND
+                           : token_check(oauth, held.keys, &bearer, now_ms, ret_user, failure);
+    if (error == ERROR_NOT_FOUND)
+        error = unknown_signer_judge(oauth, &held, wait, failure);
+    jwks_unref(held.keys);
+    return error;
 }

@@ -66,9 +66,35 @@ struct web_logins {
     uint8_t salt[WEB_DIGEST_BYTES];
     uint64_t uses;
     struct list waiting;
+    struct list lacking_keys; /* These wait for the provider, and hold up no other login. */
+    struct timer keys_timer;  /* It runs while there are any. */
     struct check check;
     struct cached_login cache[CACHE_SETS][CACHE_WAYS];
 };
+
+static void keys_wait(struct web_logins *logins, struct web_login *login)
+{
+    if (list_empty(&logins->lacking_keys))
+        executor_timer_start(logins->listener->broker->executor, &logins->keys_timer,
+                             OAUTH_POLL_MS);
+    list_push(&logins->lacking_keys, &login->link);
+}
+
+static void keys_poll(struct timer *timer)
+{
+    struct web_logins *logins = container_of(timer, struct web_logins, keys_timer);
+    struct list polled, *link;
+    list_init(&polled);
+    while ((link = list_take(&logins->lacking_keys)) != NULL)
+        list_push(&polled, link);
+    while ((link = list_take(&polled)) != NULL) {
+        struct web_login *login = container_of(link, struct web_login, link);
+        if (logins->is_stopped || oauth_wait_is_over(logins->listener->oauth, &login->wait))
+            web_login_check(logins, login);
+        else
+            keys_wait(logins, login);
+    }
+}
 
 enum error web_logins_new(const struct web_listener *listener, const char *operation,
                           void (*refused)(const char *fields), struct web_logins **ret_logins)
@@ -80,6 +106,8 @@ enum error web_logins_new(const struct web_listener *listener, const char *opera
     logins->operation = operation;
     logins->refused = refused;
     list_init(&logins->waiting);
+    list_init(&logins->lacking_keys);
+    logins->keys_timer.fire = keys_poll;
     logins->hasher = EVP_MD_CTX_new();
     if (logins->hasher == NULL || EVP_DigestInit_ex2(logins->hasher, EVP_sha256(), NULL) != 1 ||
         random_letters(logins->salt, sizeof logins->salt) != ERROR_NONE) {
@@ -92,8 +120,11 @@ enum error web_logins_new(const struct web_listener *listener, const char *opera
 
 void web_logins_stop(struct web_logins *logins)
 {
-    if (logins != NULL)
-        logins->is_stopped = true;
+    if (logins == NULL)
+        return;
+    logins->is_stopped = true;
+    executor_timer_stop(logins->listener->broker->executor, &logins->keys_timer);
+    keys_poll(&logins->keys_timer);
 }
 
 void web_logins_free(struct web_logins *logins)
@@ -236,7 +267,8 @@ static void refuse(struct web_login *login, const struct check *check)
 {
     struct slice user = check->proof.plain.user;
     char name[USER_NAME_BYTES_MAX + 1];
-    char fields[sizeof name + sizeof check->failure.where + 100];
+    char reason[sizeof check->failure.where], token[BEARER_DESCRIPTION_BYTES];
+    char fields[sizeof name + sizeof reason + sizeof token + 100];
     audit_tell(login->request->broker,
                &(struct audit_event){.principal = slice_of("User:ANONYMOUS"),
                                      .host = login->http->client,
@@ -244,11 +276,15 @@ static void refuse(struct web_login *login, const struct check *check)
                                      .resource_type = "USER",
                                      .resource = user,
                                      .outcome = ERROR_SASL_AUTHENTICATION_FAILED});
-    (void)snprintf(fields, sizeof fields, "from=%.*s user=\"%s\" reason=\"%s\"",
+    (void)snprintf(fields, sizeof fields, "from=%.*s user=\"%s\" reason=\"%s%s\"",
                    SLICE_PRINT(login->http->client),
                    report_escape(user.data, user.size, name, sizeof name),
-                   slice_is_null(check->proof.token) ? "no such user, or a wrong password"
-                                                     : check->failure.where);
+                   slice_is_null(check->proof.token)
+                       ? "no such user, or a wrong password"
+                       : report_escape(check->failure.where, strlen(check->failure.where), reason,
+                                       sizeof reason),
+                   report_escape(check->user.description, strlen(check->user.description), token,
+                                 sizeof token));
     login->logins->refused(fields);
     login->response->delay_ms = (int32_t)config_node_number(
         login->request->broker->config, "connection.failed.authentication.delay.ms");
@@ -285,7 +321,7 @@ static void token_check(struct work *work)
     check->error = message.failed ? ERROR_OUT_OF_MEMORY
                                   : oauth_check(logins->listener->oauth,
                                                 slice_from(message.bytes, message.size), now_ms,
-                                                &check->user, &check->failure);
+                                                &check->login->wait, &check->user, &check->failure);
     text_done(&message);
 }
 
@@ -301,7 +337,9 @@ static void check_done(struct work *work)
         login->done(login, ERROR_CLOSING);
     else if (check->error == ERROR_NONE)
         admit(login, cache_add(logins, check));
-    else if (check->error == ERROR_OUT_OF_MEMORY)
+    else if (check->error == ERROR_PENDING)
+        keys_wait(logins, login);
+    else if (check->error == ERROR_OUT_OF_MEMORY || check->error == ERROR_NETWORK)
         login->done(login, check->error);
     else
         refuse(login, check);

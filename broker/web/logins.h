@@ -5,6 +5,7 @@
 
 #include "handle/request.h"
 #include "http/route.h"
+#include "secure/oauth.h"
 #include "web/listener.h"
 
 enum { WEB_DIGEST_BYTES = 32 };
@@ -15,13 +16,15 @@ struct web_login {
     const struct http_request *http;
     struct http_response *response; /* A refusal sets its challenge and its delay. */
     struct request *request;        /* It gets the principal and the groups, in its arena. */
-    /* NOT_FOUND: the request has no login of a kind that the listener takes. Also
+    /* NOT_FOUND: the request has no login of a kind that the listener takes. NETWORK: the
+     * provider's keys cannot be fetched. Also
      * SASL_AUTHENTICATION_FAILED, OUT_OF_MEMORY and CLOSING. */
     void (*done)(struct web_login *login, enum error error);
 
     /* The caller leaves these alone. */
     struct web_logins *logins;
     struct list link;
+    struct oauth_wait wait;
     uint8_t digest[WEB_DIGEST_BYTES];
     int64_t ends_ms; /* Wall clock. */
 };

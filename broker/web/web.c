@@ -209,6 +209,8 @@ static void login_done(struct web_login *login, enum error error)
         ask_for_login(open);
     } else if (error == ERROR_SASL_AUTHENTICATION_FAILED) {
         web_refuse(&open->call, 401, "the login is refused");
+    } else if (error == ERROR_NETWORK) {
+        web_refuse(&open->call, 503, "the keys to check the token with cannot be fetched now");
     } else {
         web_refuse(&open->call, 503, "%s", error_text(error));
     }

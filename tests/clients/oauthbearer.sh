@@ -89,26 +89,26 @@ check_equal 'the others are refused' "$(($(wc -l < provider/cases) - 5))" "$(gre
 one_token() {
     printf 'it\t%s\n' "$(provider token "$1")"
 }
-check_equal 'without keys everybody is refused' 'it: refused' "$(one_token rsa | judge gone)"
+check_equal 'without keys nobody logs in' 'it: no verdict' "$(one_token rsa | judge gone)"
 told_why() { # A peer is told of once a second.
     one_token rsa | judge gone > said
     grep -q 'login_refused.*no keys to check tokens with: curl: (22).*404' "$NODE_LOG"
 }
 check 'and the report says why' wait_for 20 told_why
-check_equal 'nor is a provider believed whom nobody vouches for' 'it: refused' "$(one_token rsa | judge stranger)"
+check_equal 'nor is a provider believed whom nobody vouches for' 'it: no verdict' "$(one_token rsa | judge stranger)"
 check 'for that reason' wait_for 5 grep -q 'token_keys_refused.*listener=STRANGER.*curl: (60)' "$NODE_LOG"
 log_in_with_next() {
     one_token next > next && [ "$(judge file < next)" = 'it: ann' ]
 }
 check_not 'a key that is not published is not known' log_in_with_next
 provider publish next
-check 'it is, once it is published' wait_for 60 log_in_with_next
+check 'it is, once it is published' log_in_with_next
 check_not 'and the one from before is not any more' test "$(one_token rsa | judge file)" = 'it: ann'
 finds_new_key() {
     "$environment/bin/python" "$suite_dir/oauthbearer/log_in.py" "${address[net]}" next provider/authority.pem \
         "$(provider token next)" > /dev/null 2> python.err
 }
-check 'over https an unknown key makes the node ask again' wait_for 60 finds_new_key
+check 'over https an unknown key makes the node ask again' finds_new_key
 
 check_not 'nothing of a token is in the report' grep -q 'eyJ' "$NODE_LOG"
 stop_node

@@ -28,8 +28,7 @@ static void token_try(struct slice token, const struct jwks *keys)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    static const struct bearer_rules rules = {
-        .audiences = "kafka", .subject_claim = "sub", .scope_claim = "scope"};
+    static const struct bearer_rules rules = {.audiences = "kafka", .subject_claim = "sub"};
     struct slice input = slice_from(data, size);
     struct jwks *keys, *sent;
     struct bearer bearer;

@@ -78,7 +78,6 @@ enum { NOW_S = 1000000 };
 static const struct bearer_rules usual = {.issuer = "https://issuer",
                                           .audiences = "kafka,other",
                                           .subject_claim = "sub",
-                                          .scope_claim = "scope",
                                           .skew_seconds = 30};
 
 static enum error judge(const struct bearer_rules *rules, const char *claims,
@@ -104,6 +103,8 @@ static void the_right_claims_let_in(void **state)
         "{" TIMES ",\"iss\":\"https:\\/\\/issuer\",\"aud\":[\"x\",\"other\"],\"sub\":\"ann\"}",
         "{" TIMES "," PLACES ",\"sub\":\"ann\",\"scope\":[\"a\",\"b\"]}",
         "{" TIMES "," PLACES ",\"sub\":\"ann\",\"scope\":null}",
+        "{" TIMES "," PLACES ",\"sub\":\"ann\",\"scope\":\"\"}",
+        "{" TIMES "," PLACES ",\"sub\":\"ann\",\"scope\":[\"a\",\" \"]}",
         "{" TIMES "," PLACES ",\"sub\":\"ann\",\"id\":18446744073709551616,\"x\":\"\\u0000\"}",
         "{" TIMES "," PLACES ",\"sub\":\"bob\",\"sub\":\"ann\"}",
         "{\"iat\":1000030,\"exp\":1000060.5," PLACES ",\"sub\":\"ann\"}",
@@ -128,8 +129,6 @@ static void any_other_claims_do_not(void **state)
         "{" TIMES "," PLACES ",\"sub\":\" \"}",
         "{" TIMES "," PLACES ",\"sub\":\"ann\\u0000\"}",
         "{" TIMES "," PLACES ",\"sub\":\"ann\\nbob\"}",
-        "{" TIMES "," PLACES ",\"sub\":\"ann\",\"scope\":\"\"}",
-        "{" TIMES "," PLACES ",\"sub\":\"ann\",\"scope\":[\"a\",\" \"]}",
         "{" TIMES ",\"aud\":\"kafka\",\"sub\":\"ann\"}",
         "{" TIMES ",\"iss\":\"https://issuer/\",\"aud\":\"kafka\",\"sub\":\"ann\"}",
         "{" TIMES ",\"iss\":\"https://issuer\",\"sub\":\"ann\"}",
@@ -155,13 +154,11 @@ static void any_other_claims_do_not(void **state)
 static void rules_may_be_fewer_or_have_other_names(void **state)
 {
     (void)state;
-    struct bearer_rules rules = {.subject_claim = "client_id", .scope_claim = "scp"};
+    struct bearer_rules rules = {.subject_claim = "client_id"};
     struct bearer_user user;
     assert_int_equal(judge(&rules, "{" TIMES ",\"client_id\":\"ann\",\"scope\":\"\"}", &user),
                      ERROR_NONE);
     assert_string_equal(user.name, "ann");
-    assert_int_equal(judge(&rules, "{" TIMES ",\"client_id\":\"ann\",\"scp\":\"\"}", &user),
-                     ERROR_SASL_AUTHENTICATION_FAILED);
     /* Issued for others, so not for this cluster. */
     assert_int_equal(judge(&rules, "{" TIMES ",\"client_id\":\"ann\",\"aud\":\"x\"}", &user),
                      ERROR_SASL_AUTHENTICATION_FAILED);
@@ -175,12 +172,27 @@ static void rules_may_be_fewer_or_have_other_names(void **state)
                      ERROR_SASL_AUTHENTICATION_FAILED);
 }
 
+static void a_refused_token_is_described(void **state)
+{
+    (void)state;
+    char claims[2000];
+    struct bearer_user user;
+    assert_int_not_equal(judge(&usual, "{\"sub\":7,\"aud\":[\"a\",\"b\"]}", &user), ERROR_NONE);
+    assert_string_equal(user.description, " (user not a text, issuer missing, audience a,b)");
+    (void)snprintf(claims, sizeof claims,
+                   "{\"sub\":\"%0500d\",\"iss\":\"%0500d\",\"aud\":[\"a%0500d\",\"b\"]}", 0, 0, 0);
+    assert_int_not_equal(judge(&usual, claims, &user), ERROR_NONE);
+    assert_int_equal(strlen(user.description), sizeof user.description - 1);
+    assert_non_null(strstr(user.description, ", audience a000"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_token_is_read),
         cmocka_unit_test(anything_else_is_refused),
         cmocka_unit_test(a_token_has_a_largest_size),
+        cmocka_unit_test(a_refused_token_is_described),
         cmocka_unit_test(the_right_claims_let_in),
         cmocka_unit_test(any_other_claims_do_not),
         cmocka_unit_test(rules_may_be_fewer_or_have_other_names),

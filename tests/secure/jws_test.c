@@ -46,13 +46,12 @@ static void every_algorithm_is_checked(void **state)
         struct jwks *keys = published(pair, 1);
         assert_int_equal(check(token_make(&pair[0], NULL, claims), keys, &why), ERROR_NONE);
         pair[1].id = "one";
-        assert_int_equal(check(token_make(&pair[1], NULL, claims), keys, &why),
-                         ERROR_SASL_AUTHENTICATION_FAILED);
+        assert_int_equal(check(token_make(&pair[1], NULL, claims), keys, &why), ERROR_NOT_FOUND);
         assert_string_equal(why, "the token's signature is wrong");
         char *changed = token_make(&pair[0], NULL, claims);
         char *payload = strchr(changed, '.') + 5;
         *payload = *payload == 'A' ? 'B' : 'A';
-        assert_int_equal(check(changed, keys, &why), ERROR_SASL_AUTHENTICATION_FAILED);
+        assert_int_equal(check(changed, keys, &why), ERROR_NOT_FOUND);
         jwks_unref(keys);
         token_key_done(&pair[0]);
         token_key_done(&pair[1]);
@@ -91,7 +90,7 @@ static void the_header_does_not_choose_freely(void **state)
         {"{\"alg\":[\"RS256\"]}", ERROR_SASL_AUTHENTICATION_FAILED},
         {"{\"kid\":\"k\"}", ERROR_SASL_AUTHENTICATION_FAILED},
         {"{\"alg\":\"RS256\",\"crit\":[\"b64\"],\"b64\":false}", ERROR_SASL_AUTHENTICATION_FAILED},
-        {"{\"alg\":\"PS256\",\"kid\":\"k\"}", ERROR_SASL_AUTHENTICATION_FAILED},
+        {"{\"alg\":\"PS256\",\"kid\":\"k\"}", ERROR_NOT_FOUND},
         {"{\"alg\":\"ES256\",\"kid\":\"k\"}", ERROR_NOT_FOUND},
         {"{\"alg\":\"RS256\",\"kid\":7}", ERROR_SASL_AUTHENTICATION_FAILED},
         {"[]", ERROR_SASL_AUTHENTICATION_FAILED},
@@ -121,7 +120,7 @@ static void what_is_no_token_is_refused(void **state)
     assert_int_equal(check(token, keys, &why), ERROR_SASL_AUTHENTICATION_FAILED);
     token = token_make(&key, NULL, claims);
     strrchr(token, '.')[1] = '\0';
-    assert_int_equal(check(token, keys, &why), ERROR_SASL_AUTHENTICATION_FAILED);
+    assert_int_equal(check(token, keys, &why), ERROR_NOT_FOUND);
     jwks_unref(keys);
     token_key_done(&key);
 }

@@ -2,6 +2,7 @@
 /* Keys that a file holds: read, checked against, and read again. */
 #include "secure/oauth.h"
 
+#include "secure/https.h"
 #include "secure/token_maker.h"
 
 #include <cmocka.h>
@@ -51,7 +52,12 @@ static enum error check(struct oauth *oauth, const struct token_key *key, const 
     struct bearer_user user;
     struct failure failure = {0};
     assert_true(asprintf(&message, "%s\1auth=Bearer %s\1\1", head, token) > 0);
-    enum error error = oauth_check(oauth, slice_of(message), NOW_S * 1000LL, &user, &failure);
+    struct oauth_wait wait = {0};
+    enum error error;
+    while ((error = oauth_check(oauth, slice_of(message), NOW_S * 1000LL, &wait, &user,
+                                &failure)) == ERROR_PENDING)
+        while (!oauth_wait_is_over(oauth, &wait))
+            (void)sched_yield();
     if (error == ERROR_NONE)
         assert_string_equal(user.name, "ann");
     else
@@ -84,7 +90,7 @@ static void a_file_is_read_again_when_it_changes(void **state)
     (void)snprintf(address, sizeof address, "file://%s", path);
     struct config_set *set = settings(address);
     struct oauth *oauth;
-    assert_int_equal(oauth_open(set, "OUTSIDE", told, &oauth, NULL), ERROR_NONE);
+    assert_int_equal(oauth_open(set, "OUTSIDE", NULL, told, &oauth, NULL), ERROR_NONE);
     assert_int_equal(check(oauth, &old, "n,,"), ERROR_NONE);
     assert_int_equal(check(oauth, &old, "n,a=ann,"), ERROR_NONE);
     assert_int_equal(check(oauth, &old, "n,a=bob,"), ERROR_SASL_AUTHENTICATION_FAILED);
@@ -96,11 +102,13 @@ static void a_file_is_read_again_when_it_changes(void **state)
     while (atomic_load(&troubles) == 0 && time(NULL) < end)
         (void)sched_yield();
     assert_int_equal(check(oauth, &old, "n,,"), ERROR_NONE); /* Those from before go on. */
+    assert_int_equal(check(oauth, &new, "n,,"), ERROR_NETWORK);
     keys_put(path, &new);
-    while (check(oauth, &new, "n,,") != ERROR_NONE && time(NULL) < end)
-        (void)sched_yield();
     assert_int_equal(check(oauth, &new, "n,,"), ERROR_NONE);
     assert_int_equal(check(oauth, &old, "n,,"), ERROR_SASL_AUTHENTICATION_FAILED);
+    old.id = "new"; /* A provider may give its next key the same id. */
+    keys_put(path, &old);
+    assert_int_equal(check(oauth, &old, "n,,"), ERROR_NONE);
     oauth_close(oauth);
     assert_int_equal(atomic_load(&troubles), 1);
     assert_int_equal(atomic_load(&ends_of_trouble), 1);
@@ -117,7 +125,6 @@ static void without_keys_the_node_does_not_start(void **state)
         const char *address, *expected;
     } cases[] = {
         {"", "OAUTHBEARER needs sasl.oauthbearer.jwks.endpoint.url"},
-        {"http://127.0.0.1/keys", "is neither file:///PATH nor https://"},
         {"file:keys.json", "is neither file:///PATH nor https://"},
         {"file://host/keys.json", "is neither file:///PATH nor https://"},
         {"/keys.json", "is neither file:///PATH nor https://"},
@@ -130,16 +137,37 @@ static void without_keys_the_node_does_not_start(void **state)
         struct config_set *set = settings(cases[i].address);
         struct oauth *oauth;
         struct failure failure = {0};
-        assert_int_equal(oauth_open(set, "OUTSIDE", told, &oauth, &failure), ERROR_INVALID_CONFIG);
+        assert_int_equal(oauth_open(set, "OUTSIDE", NULL, told, &oauth, &failure),
+                         ERROR_INVALID_CONFIG);
         assert_non_null(strstr(failure.where, cases[i].expected));
         config_set_free(set);
     }
+}
+
+static void only_loopback_counts_as_local(void **state)
+{
+    static const char *const local[] = {"http://localhost", "http://localhost:8080/a@b",
+                                        "http://127.0.0.2/keys", "http://[::1]:1/"};
+    static const char *const others[] = {"http://",
+                                         "http://localhost.example.com/",
+                                         "http://127.0.0.1.example.com/",
+                                         "http://localhost:1@example.com/",
+                                         "http://localhost@a/",
+                                         "http://[::1]@example.com/",
+                                         "http://[::2]/",
+                                         "https://localhost/"};
+    (void)state;
+    for (size_t i = 0; i < sizeof local / sizeof *local; i++)
+        assert_true(http_address_is_local(local[i]));
+    for (size_t i = 0; i < sizeof others / sizeof *others; i++)
+        assert_false(http_address_is_local(others[i]));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_file_is_read_again_when_it_changes),
+        cmocka_unit_test(only_loopback_counts_as_local),
         cmocka_unit_test(without_keys_the_node_does_not_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

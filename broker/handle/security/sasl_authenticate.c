@@ -5,6 +5,7 @@
  *   SCRAM        greet -> credential -> challenge ... proof checked      in the monitor
  *   PLAIN        password -> hashed as each credential was               by the pool: milliseconds
  *   OAUTHBEARER  token -> signature and claims checked                   by the pool
+ *                an unknown key: checked again with fresh keys
  *                a refusal in JSON, which the client answers by a byte
  *   GSSAPI       ticket -> proof ... offer ... choice                    by the pool
  *
@@ -26,11 +27,12 @@
 struct attempt {
     struct request *request;
     int64_t begun_ms;
-    struct timer timer;  /* Of a refusal. */
+    struct timer timer;  /* Of a refusal, or of the wait for keys. */
     struct work work;    /* SCRAM needs none. */
     struct slice answer; /* Only GSSAPI has one here. */
     enum error error;
-    struct bearer_user user; /* These two are OAUTHBEARER's. */
+    struct bearer_user user; /* These three are OAUTHBEARER's. */
+    struct oauth_wait wait;
     struct failure failure;
     struct plain plain;               /* The rest is PLAIN's. */
     struct credential credentials[2]; /* One for each SCRAM mechanism: neither tells by its time
@@ -100,6 +102,14 @@ static void refuse(struct attempt *attempt, enum error error, struct slice user)
                                  : "Authentication failed due to invalid credentials with SASL "
                                    "mechanism %s",
                              name));
+}
+
+/* A client takes a refusal as final, but tries again after a connection that just closes. */
+static void close_without_verdict(struct attempt *attempt)
+{
+    attempt->request->login->state = LOGIN_FAILED;
+    attempt->request->close_connection = true;
+    attempt_end(attempt);
 }
 
 static void succeed(struct attempt *attempt, struct slice user, int64_t lasts_ms)
@@ -240,8 +250,32 @@ static void token_check(struct work *work)
     const struct request *request = attempt->request;
     const struct sasl_authenticate_request *body = request->body;
     attempt->error = oauth_check(request->login->oauth, body->auth_bytes,
-                                 executor_wall_clock_ms(request->broker->executor), &attempt->user,
-                                 &attempt->failure);
+                                 executor_wall_clock_ms(request->broker->executor), &attempt->wait,
+                                 &attempt->user, &attempt->failure);
+}
+
+static void keys_wait_cancel(struct request *request)
+{
+    struct attempt *attempt = request->handler_state;
+    executor_timer_stop(request->broker->executor, &attempt->timer);
+    close_without_verdict(attempt);
+}
+
+static void keys_wait(struct timer *timer)
+{
+    struct attempt *attempt = container_of(timer, struct attempt, timer);
+    struct request *request = attempt->request;
+    request->cancel = NULL;
+    if (request->is_cancelled) {
+        close_without_verdict(attempt);
+    } else if (oauth_wait_is_over(request->login->oauth, &attempt->wait)) {
+        executor_work(request->broker->executor, &attempt->work);
+    } else {
+        request->handler_state = attempt;
+        request->cancel = keys_wait_cancel;
+        timer->fire = keys_wait;
+        executor_timer_start(request->broker->executor, timer, OAUTH_POLL_MS);
+    }
 }
 
 static void token_checked(struct work *work)
@@ -251,6 +285,10 @@ static void token_checked(struct work *work)
     struct login *login = request->login;
     struct sasl_authenticate_response *response = request->response;
     int64_t lasts_ms = attempt->user.ends_ms - executor_wall_clock_ms(request->broker->executor);
+    if (attempt->error == ERROR_PENDING) {
+        keys_wait(&attempt->timer);
+        return;
+    }
     if (attempt->error == ERROR_NONE)
         attempt->error = access_token_check(request->broker, user_groups_of(attempt->user.groups),
                                             &attempt->failure);
@@ -262,8 +300,12 @@ static void token_checked(struct work *work)
         request_fail(request);
         return;
     }
-    (void)snprintf(login->refusal, sizeof login->refusal, "OAUTHBEARER: %s",
-                   attempt->failure.where);
+    (void)snprintf(login->refusal, sizeof login->refusal, "OAUTHBEARER: %s%s",
+                   attempt->failure.where, attempt->user.description);
+    if (attempt->error == ERROR_NETWORK) {
+        close_without_verdict(attempt);
+        return;
+    }
     if (attempt->error == ERROR_MALFORMED) {
         refuse_with(attempt, ERROR_SASL_AUTHENTICATION_FAILED, SLICE_EMPTY,
                     slice_of(token_refusal));
@@ -309,10 +351,7 @@ static void ticket_refuse(struct attempt *attempt)
                 "Authentication failed due to invalid credentials with SASL mechanism GSSAPI"));
         return;
     }
-    /* A client tries again after a connection that closes without an answer. */
-    login->state = LOGIN_FAILED;
-    request->close_connection = true;
-    attempt_end(attempt);
+    close_without_verdict(attempt);
 }
 
 static void ticket_checked(struct work *work)

@@ -262,6 +262,9 @@ static void login_done(struct web_login *login, enum error error)
         rest_refuse(call, CODE_NO_LOGIN, "This registry needs a login, as the Kafka listener does");
     else if (error == ERROR_OUT_OF_MEMORY)
         rest_refuse(call, CODE_UNAVAILABLE, "Out of memory");
+    else if (error == ERROR_NETWORK)
+        rest_refuse(call, CODE_UNAVAILABLE,
+                    "The keys to check the token with cannot be fetched now");
     else
         rest_refuse(call, CODE_NO_LOGIN, "The login is refused");
 }

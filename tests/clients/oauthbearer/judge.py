@@ -17,6 +17,8 @@ def ask(connection: socket.socket, key: int, body: bytes) -> bytes:
     request = struct.pack(">hhih", key, 1, 7, -1) + body
     connection.sendall(struct.pack(">i", len(request)) + request)
     stream = connection.makefile("rb")
+    if not stream.peek(1):
+        raise ConnectionResetError
     size = struct.unpack(">i", stream.read(4))[0]
     return stream.read(size)[4:]
 
@@ -46,4 +48,7 @@ def judge(address: str, token: str) -> str:
 
 for line in sys.stdin:
     name, given = line.rstrip("\n").split("\t")
-    print(f"{name}: {judge(sys.argv[1], given)}")
+    try:
+        print(f"{name}: {judge(sys.argv[1], given)}")
+    except ConnectionResetError:
+        print(f"{name}: no verdict")

@@ -3,10 +3,12 @@
 
 provider.py keys DIRECTORY              makes rsa.key, ec.key, next.key and stranger.key, and publishes the first two
 provider.py publish DIRECTORY KEY...    writes keys.json, the set of these keys
-provider.py token DIRECTORY KEY         prints a token of ann that is good for an hour
+provider.py token DIRECTORY KEY [JSON]  prints a token of ann that is good for an hour, with these further claims
 provider.py cases DIRECTORY             writes cases: a name, a tab and a token a line
 provider.py serve DIRECTORY             serves keys.json over https with server.pem, on the port that it writes into port.
-                                        If the file wanted.token exists, a caller must send that token
+                                        If the file wanted.token exists, a caller must send that token.
+                                        Each request adds a line to fetches. It gets no answer while the file hangs exists
+provider.py serve DIRECTORY HOST:PORT   the same over http
 """
 
 import base64
@@ -96,7 +98,6 @@ def write_cases(directory: pathlib.Path) -> None:
         "no time of issue": token(directory, "rsa", iat=None),
         "not valid yet": token(directory, "rsa", nbf=now + 300),
         "no user": token(directory, "rsa", sub=None),
-        "an empty scope": token(directory, "rsa", scope=""),
         "wrong key": token(directory, "stranger", {"kid": "rsa"}),
         "unknown key": token(directory, "stranger"),
         "none": f"{none}.{claims}.",
@@ -108,9 +109,14 @@ def write_cases(directory: pathlib.Path) -> None:
     (directory / "cases").write_text("".join(f"{name}\t{text}\n" for name, text in cases.items()))
 
 
-def serve(directory: pathlib.Path) -> None:
+def serve(directory: pathlib.Path, plain_address: str = "") -> None:
     class Keys(http.server.BaseHTTPRequestHandler):
         def do_GET(self) -> None:
+            with (directory / "fetches").open("a") as fetches:
+                print(self.path, file=fetches)
+            if (directory / "hangs").exists():
+                self.rfile.read(1)
+                return
             wanted = directory / "wanted.token"
             if self.headers["Authorization"] != (f"Bearer {wanted.read_text()}" if wanted.exists() else None):
                 self.send_error(401)
@@ -125,10 +131,12 @@ def serve(directory: pathlib.Path) -> None:
         def log_message(self, *_: Any) -> None:
             pass
 
-    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Keys)
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-    context.load_cert_chain(directory / "server.pem")
-    server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
+    host, port = (plain_address or "127.0.0.1:0").split(":")
+    server = http.server.ThreadingHTTPServer((host, int(port)), Keys)
+    if not plain_address:
+        context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        context.load_cert_chain(directory / "server.pem")
+        server.socket = context.wrap_socket(server.socket, server_side=True, do_handshake_on_connect=False)
     (directory / "port").write_text(f"{server.server_port}\n")
     server.serve_forever()
 
@@ -141,8 +149,8 @@ if __name__ == "__main__":
         case "publish":
             publish(place, *sys.argv[3:])
         case "token":
-            print(token(place, sys.argv[3]))
+            print(token(place, sys.argv[3], **json.loads("".join(sys.argv[4:]) or "{}")))
         case "cases":
             write_cases(place)
         case "serve":
-            serve(place)
+            serve(place, *sys.argv[3:])
