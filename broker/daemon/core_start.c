@@ -108,6 +108,9 @@ static enum error heartbeat_make(struct core *core)
         .session_timeout_ms = config_node_number(config, "broker.session.timeout.ms"),
         .version = core->options.version,
         .tokens = core->broker.tokens,
+        .naming = core->broker.naming.digests[NAMING_AUTHORIZER] == NAMING_UNKNOWN
+                      ? NULL
+                      : &core->broker.naming,
         .disk = disk_look,
         .has_set_aside = &core->broker.has_set_aside,
         .obstacle = obstacle_look,

@@ -5,8 +5,8 @@
 #include "base/crc32c.h"
 #include "base/report.h"
 #include "handle/security/acls.h"
+#include "handle/security/denials.h"
 #include "secure/acl_line.h"
-#include "secure/groups_claim.h"
 
 enum {
     SETTLE_MS = 1000, /* Rules come in bursts: they are checked at most this often. */
@@ -16,19 +16,9 @@ enum {
 struct survey {
     const struct broker *broker;
     bool reports;
-    bool takes_tokens, reads_claim;
     uint32_t count;
     uint32_t checksum;
 };
-
-/* Both keys may have a listener's prefix. */
-static void survey_key(void *context, const char *key, const char *value)
-{
-    struct survey *survey = context;
-    survey->takes_tokens |=
-        value[0] != '\0' && slice_ends_with(slice_of(key), "sasl.oauthbearer.jwks.endpoint.url");
-    survey->reads_claim |= value[0] != '\0' && slice_ends_with(slice_of(key), GROUPS_CLAIM_KEY);
-}
 
 static void survey_rule(void *context, const struct acl_pattern *pattern,
                         const struct acl_rule *rule)
@@ -38,10 +28,9 @@ static void survey_rule(void *context, const struct acl_pattern *pattern,
     char subject[32];
     const char *mistake = acls_defect(survey->broker, pattern, rule);
     const char *where = rule->permission == ACL_ALLOW ? "" : " on older nodes";
-    if (mistake == NULL && rule->permission == ACL_DENY && principal_is_group(rule->principal) &&
-        survey->takes_tokens && !survey->reads_claim) {
-        mistake = "this node reads no groups from tokens: set " GROUPS_CLAIM_KEY;
-        where = " with a token";
+    if (mistake == NULL) {
+        mistake = denial_gap(survey->broker, rule);
+        where = " of such clients";
     }
     if (mistake == NULL)
         return;
@@ -66,7 +55,6 @@ static void rules_survey(struct timer *timer)
     struct dead_rules *rules = container_of(timer, struct dead_rules, timer);
     struct survey survey = {.broker = rules->broker};
     rules->is_due = false;
-    config_set_each(rules->broker->config, survey_key, &survey);
     acls_each(rules->broker, survey_rule, &survey);
     if (survey.checksum == rules->checksum)
         return;

@@ -19,6 +19,7 @@ daemon_sources = files(
     'login_port.c',
     'mirror_files.c',
     'mount_point.c',
+    'naming_digests.c',
     'node.c',
     'node_cluster.c',
     'node_formation.c',

@@ -6,6 +6,7 @@
 #include "base/report.h"
 #include "base/report_output.h"
 #include "config/node/access_settings.h"
+#include "daemon/naming_digests.h"
 #include "daemon/notify.h"
 #include "daemon/reserve.h"
 #include "daemon/unused_keys.h"
@@ -339,6 +340,9 @@ static enum error parts_open(struct node *node)
     node->core.broker.config_changed = config_changed;
     node->core.broker.decompressed_bytes_max =
         (size_t)config_node_number(node->settings->config, "topicfs.batch.decompressed.bytes.max");
+    node->core.broker.token_listeners = node->token_keys.open;
+    node->core.broker.token_listener_count = node->token_keys.open_count;
+    node->core.broker.naming = naming_digests(node->settings, &node->token_keys);
     certificates_watch(&node->certificates, &node->control.loop, node->control.monitor,
                        &node->core.broker);
     if (!in_cluster(node))

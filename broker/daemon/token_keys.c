@@ -90,6 +90,8 @@ enum error token_keys_open(const struct settings *settings, struct token_keys *r
                                       keys_told, &ret_keys->listeners[i], failure);
         if (error != ERROR_NONE)
             return error;
+        ret_keys->open[ret_keys->open_count++] = (struct token_listener){
+            listener->name, ret_keys->listeners[i], oauth_groups_claim(ret_keys->listeners[i])};
         expectations_report(settings, listener);
     }
     return ERROR_NONE;

@@ -4,11 +4,12 @@
 #define BROKER_DAEMON_TOKEN_KEYS_H
 
 #include "config/node/settings.h"
-
-struct oauth;
+#include "handle/security/token_listener.h"
 
 struct token_keys {
     struct oauth *listeners[ENDPOINTS_MAX]; /* As settings.listeners; NULL: it takes no tokens. */
+    struct token_listener open[ENDPOINTS_MAX]; /* Only those that take tokens. */
+    uint32_t open_count;
 };
 
 /* Whether a client can get in anywhere. OAUTHBEARER without keys and GSSAPI without a keytab let

@@ -88,6 +88,7 @@ handle_library = static_library('handle', files(
     'security/alter_client_quotas.c',
     'security/audit_request.c',
     'security/delegation_tokens.c',
+    'security/denials.c',
     'security/describe_client_quotas.c',
     'security/login.c',
     'security/quota_entity.c',

@@ -12,6 +12,7 @@
 #include "health/aftermath.h"
 #include "health/backup_state.h"
 #include "health/hanging.h"
+#include "health/login_state.h"
 #include "health/mirror_state.h"
 #include "health/rack_loss.h"
 #include "health/standing.h"
@@ -159,6 +160,7 @@ static void add_own_health(struct health_lines *lines, struct broker *broker, ui
         text_add(health_remedy(lines, ": "), "%s says why", HEALTH_ERRORS_FILE(lines));
     }
     add_certificate(lines, broker);
+    login_state_health(lines, broker);
     add_dead_letters(lines, broker);
     if (broker->has_set_aside)
         add_set_aside(lines, broker, broker->node_id);

@@ -4,6 +4,7 @@ health_library = static_library('health', files(
     'hanging.c',
     'health.c',
     'lines.c',
+    'login_state.c',
     'mirror_state.c',
     'rack_loss.c',
     'reference.c',

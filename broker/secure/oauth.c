@@ -412,6 +412,11 @@ void oauth_close(struct oauth *oauth)
     memory_free(oauth);
 }
 
+struct groups_claim oauth_groups_claim(const struct oauth *oauth)
+{
+    return oauth->rules.groups;
+}
+
 /* ---- checking ---- */
 
 /* The keys at one moment. */

@@ -36,6 +36,8 @@ enum oauth_expectation oauth_expectation(const struct config_set *config, const 
 /* Accepts NULL. */
 void oauth_close(struct oauth *oauth);
 
+struct groups_claim oauth_groups_claim(const struct oauth *oauth);
+
 /* False: no token can be checked now, and the failure says why. Any thread. */
 bool oauth_has_keys(struct oauth *oauth, struct failure *failure);
 

@@ -330,9 +330,9 @@ static void check_done(struct work *work)
     struct check *check = container_of(work, struct check, work);
     struct web_logins *logins = container_of(check, struct web_logins, check);
     struct web_login *login = check->login;
-    if (check->error == ERROR_NONE && !logins->is_stopped)
-        check->error = access_token_check(login->request->broker,
-                                          user_groups_of(check->user.groups), &check->failure);
+    if (check->error == ERROR_NONE && !logins->is_stopped && !slice_is_null(check->proof.token))
+        check->error =
+            access_token_check(login->request->broker, &check->user.groups, &check->failure);
     if (logins->is_stopped)
         login->done(login, ERROR_CLOSING);
     else if (check->error == ERROR_NONE)

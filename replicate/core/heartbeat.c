@@ -39,6 +39,7 @@ struct heartbeat {
     int32_t silent_id;     /* The leader that was asked and has not answered since; -1: none. */
     int64_t silent_since_ms;
     int64_t nodes_asked_ms;
+    bool knows_nodes;
     int32_t hinted_leader_id;
     bool calling;
     int64_t sent_ms;
@@ -234,6 +235,8 @@ static void take_nodes(struct heartbeat *heartbeat, const struct node_heartbeat_
 {
     if (heartbeat->options.view == NULL)
         return;
+    heartbeat->knows_nodes |=
+        response->nodes_count >= catalog_node_count(heartbeat->options.catalog);
     for (uint32_t i = 0; i < response->nodes_count; i++) {
         const struct node_heartbeat_response_node *node = &response->nodes[i];
         struct cluster_node_report report = {
@@ -243,6 +246,7 @@ static void take_nodes(struct heartbeat *heartbeat, const struct node_heartbeat_
             .heard_ms = node->heard_ms,
             .has_set_aside = node->has_set_aside,
             .tokens = {node->token_id, node->retiring_token_id},
+            .naming = naming_from(node->naming, node->naming_count),
         };
         snprintf(report.version, sizeof report.version, "%.*s",
                  SLICE_PRINT(node->software_version));
@@ -323,6 +327,12 @@ static void request_fill(struct heartbeat *heartbeat)
         request->obstacle = (int8_t)options->obstacle(options->context);
     request->wants_shutdown = heartbeat->shutdown >= SHUTDOWN_ASKING;
     request->wants_nodes = now - heartbeat->nodes_asked_ms >= NODES_INTERVAL_MS;
+    if (options->naming != NULL) {
+        request->naming = options->naming->digests;
+        request->naming_count = NAMING_KINDS;
+        /* The first logins must already be judged with the other nodes' naming. */
+        request->wants_nodes |= !heartbeat->knows_nodes;
+    }
     if (request->wants_nodes)
         heartbeat->nodes_asked_ms = now;
     heartbeat->sent_ms = now;

@@ -439,6 +439,7 @@ static void tell_view(struct controller *controller, const struct node_heartbeat
         .applied_index = request->applied_index,
         .has_set_aside = request->has_set_aside,
         .tokens = {request->token_id, request->retiring_token_id},
+        .naming = naming_from(request->naming, request->naming_count),
         .heard_ms = executor_wall_clock_ms(controller->options.executor),
     };
     if (controller->options.view == NULL)

@@ -31,6 +31,14 @@ static void tell_node(void *context, const struct catalog_node *node)
     told->token_id = report.tokens.current;
     told->retiring_token_id = report.tokens.retiring;
     nodes->refused = nodes->refused || told->software_version.data == NULL;
+    if (report.naming.digests[NAMING_AUTHORIZER] == NAMING_UNKNOWN)
+        return;
+    told->naming = arena_allocate(&nodes->request->arena, sizeof report.naming.digests);
+    told->naming_count = NAMING_KINDS;
+    if (told->naming == NULL)
+        nodes->refused = true;
+    else
+        memcpy(told->naming, report.naming.digests, sizeof report.naming.digests);
 }
 
 static bool tell_nodes(struct request *request, struct node_heartbeat_response *response)

@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "handle/handlers.h"
 #include "handle/security/audit_request.h"
+#include "handle/security/denials.h"
 #include "handle/security/user_origin.h"
 #include "handle/topics/config_edit.h"
 #include "secure/authorizer.h"
@@ -126,6 +127,8 @@ enum error access_new(struct broker *broker, struct access **ret_access)
 {
     const struct config_set *config = broker->static_config;
     *ret_access = NULL;
+    if (broker->naming.digests[NAMING_AUTHORIZER] != NAMING_UNKNOWN)
+        broker->naming.digests[NAMING_AUTHORIZER] = is_enforced(broker) ? NAMING_ON : NAMING_OFF;
     if (!is_enforced(broker))
         return ERROR_NONE;
     struct access *access = memory_allocate(sizeof *access);
@@ -270,10 +273,14 @@ enum error access_decide(const struct broker *broker, const struct requester *re
     return ERROR_NONE;
 }
 
-enum error access_token_check(const struct broker *broker, struct slice groups,
+enum error access_token_check(const struct broker *broker, struct buffer **groups,
                               struct failure *failure)
 {
-    if (broker->access == NULL || !user_groups_are_partial(groups))
+    if (*groups == NULL && denials_lack_token_groups(broker)) {
+        *groups = user_groups_finish(&(struct user_groups_draft){.is_partial = true});
+        return *groups == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    }
+    if (broker->access == NULL || !user_groups_are_partial(user_groups_of(*groups)))
         return ERROR_NONE;
     const struct authorizer *authorizer = authorizer_of(broker->access);
     if (authorizer != NULL && !authorizer_denies_any_group(authorizer))

@@ -69,8 +69,10 @@ enum error access_decide(const struct broker *broker, const struct requester *re
 /* Whether this node takes groups from tokens or from Unix. */
 bool access_reads_groups(const struct broker *broker);
 
-/* SASL_AUTHENTICATION_FAILED: a token's groups are partial, and a DENY rule names a group. */
-enum error access_token_check(const struct broker *broker, struct slice groups,
+/* SASL_AUTHENTICATION_FAILED: a token's groups are partial, and a DENY rule names a group. If
+ * only other nodes read groups from tokens, *groups becomes an empty partial list, so that every
+ * DENY for a group applies. OUT_OF_MEMORY. */
+enum error access_token_check(const struct broker *broker, struct buffer **groups,
                               struct failure *failure);
 
 /* Rises with every change of the rules: an answer holds as long as it stays the same. 0: without an

@@ -238,6 +238,8 @@ void handle_describe_acls(struct request *request)
         return;
     }
     response->error_message = SLICE_NULL;
+    response->naming = request->broker->naming.digests;
+    response->naming_count = body->asks_ranges ? NAMING_KINDS : 0;
     struct search search = {.filter = &filter, .found = describe_rule, .context = &description};
     search_rules(request, &search);
     request_end(request, !description.failed);

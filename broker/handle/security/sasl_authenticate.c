@@ -290,8 +290,8 @@ static void token_checked(struct work *work)
         return;
     }
     if (attempt->error == ERROR_NONE)
-        attempt->error = access_token_check(request->broker, user_groups_of(attempt->user.groups),
-                                            &attempt->failure);
+        attempt->error =
+            access_token_check(request->broker, &attempt->user.groups, &attempt->failure);
     if (attempt->error == ERROR_NONE) {
         succeed(attempt, slice_of(attempt->user.name), lasts_ms > 0 ? lasts_ms : 1);
         return;

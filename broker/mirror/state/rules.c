@@ -5,6 +5,7 @@
 
 #include "foreign/foreign.h"
 #include "handle/security/acls.h"
+#include "handle/security/denials.h"
 #include "secure/address_range.h"
 #include "secure/user_groups.h"
 
@@ -194,6 +195,25 @@ bool pass_rules_store_await(struct pass_run *run)
 
 /* ---- reading ---- */
 
+/* A gap that the source has too is no loss. An older source, or Kafka, does not tell its naming. */
+static void denial_compare(struct pass_run *run, const struct acl_rule *rule,
+                           const char *pattern_text, const char *rule_text)
+{
+    const struct security_work *work = run->work;
+    const int32_t *here = run->local->naming.digests, *there = work->source_naming.digests;
+    bool has_same_groups = there[NAMING_AUTHORIZER] != NAMING_UNKNOWN &&
+                           here[NAMING_TOKEN_GROUPS] == there[NAMING_TOKEN_GROUPS];
+    const char *gap = has_same_groups ? NULL : denial_gap(run->local, rule);
+    struct naming_difference difference;
+    if (denial_may_be_lost(run->local, &work->source_naming, rule, &difference))
+        doubt_add(&run->pass->doubts, "rules",
+                  "the rule %s %s may miss clients here: node %d differs from the source in %s",
+                  pattern_text, rule_text, difference.node_id, difference.keys);
+    else if (gap != NULL)
+        doubt_add(&run->pass->doubts, "rules", "the rule %s %s may miss clients here: %s",
+                  pattern_text, rule_text, gap);
+}
+
 /* False: it is a DENY that topicfs cannot hold. */
 static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
                       const struct acl_rule *rule, bool range_holds)
@@ -213,6 +233,8 @@ static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
     else if (mistake != NULL)
         pass_tell(run, PASS_REMARK, "the rule %s %s matches no request here: %s", pattern_text,
                   rule_text, mistake);
+    else if (rule->permission == ACL_DENY)
+        denial_compare(run, rule, pattern_text, rule_text);
     work->wanted[work->wanted_count++] =
         (struct wanted_rule){.pattern_text = pass_copy(run, slice_of(pattern_text)),
                              .rule_text = pass_copy(run, slice_of(rule_text)),
@@ -234,6 +256,7 @@ void pass_rules_read(struct pass_run *run, const struct describe_acls_response *
     bool ranges_hold =
         foreign_feature_level(run->source, catalog_level_feature) == 0 &&
         foreign_feature_level(run->source, "metadata.version") >= ADDRESS_RANGE_METADATA_VERSION;
+    work->source_naming = naming_from(response->naming, response->naming_count);
     size_t count = 0;
     for (uint32_t i = 0; i < response->resources_count; i++)
         count += response->resources[i].acls_count;

@@ -14,6 +14,7 @@ struct security_work {
     struct client_request *rules, *quotas, *users, *changed;
     struct wanted_rule *wanted; /* rules.c */
     uint32_t wanted_count;
+    struct naming source_naming;
     bool lacks_denial; /* The source has a DENY that topicfs cannot hold. */
     /* revoked.c */
     bool stands_by, knows_changes;

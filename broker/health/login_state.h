@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The health lines about logins and access rules. Inside the monitor. */
+#ifndef BROKER_HEALTH_LOGIN_STATE_H
+#define BROKER_HEALTH_LOGIN_STATE_H
+
+#include "health/lines.h"
+
+struct broker;
+
+void login_state_health(struct health_lines *lines, const struct broker *broker);
+
+#endif
