@@ -155,6 +155,8 @@ users[1].name {logins: {enabled: true}, users: [{name: a}, {name: a}]}
 topicfs-user-admin {logins: {enabled: true}, users: [{name: Admin}]}
 logins.accessRules acls: [{user: a, topic: t, operations: [Read]}]
 acls[0] acls: [{user: a, topic: t, group: g, operations: [Read]}]
+userGroup acls: [{topic: t, operations: [Read]}]
+userGroup acls: [{user: "Group:a", topic: t, operations: [Read]}]
 acls[0].operations acls: [{user: a, group: g, operations: [Write]}]
 acls.0.user acls: [{user: "a\nb", topic: t, operations: [Read]}]
 acls.0.user acls: [{user: "User:a", topic: t, operations: [Read]}]

@@ -27,7 +27,8 @@ job() {
 files() { topicfs files -b "$BOOTSTRAP" "$@"; }
 rules() { files cat .acls | grep -v managed-by-helm | tr '\t' ' ' | LC_ALL=C sort; }
 
-mount=no start_node authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS
+mount=no start_node authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS \
+    topicfs.oauthbearer.groups.claim=groups
 
 check 'the settings of every part pass the check' job prepare '{logins: {enabled: true}, tls: {existingSecret: tls},
     clientCertificates: {enabled: true, external: true}, external: {type: NodePort}, backup: {url: "s3://bucket/a", endpoint: "http://127.0.0.1:1"}, prometheus: {enabled: true}}'
@@ -65,6 +66,9 @@ TOPIC PREFIXED orders ALLOW READ * User:ann' "$(rules)"
 done
 check_error 'a rule that can match nothing fails the Job' 'no blank after a comma' \
     job acls '{logins: {enabled: true}, acls: [{user: "CN=a, O=b", topic: "*", operations: [All]}]}'
+check 'a rule names a group of users' job acls '{logins: {enabled: true}, acls: [{userGroup: "/Sales, Europe", topic: t, operations: [Read]}]}'
+check_equal 'it replaces the earlier rules' "$by_hand"$'\nTOPIC LITERAL t ALLOW READ * Group:/Sales, Europe' "$(rules)"
+check_empty 'and its mark is no DENY' eval 'files cat .acls | grep DENY'
 check 'the list is taken out of the values' job acls 'logins: {enabled: true}'
 check_equal "only the other user's rule is left" "$by_hand" "$(files cat .acls | tr '\t' ' ')"
 stop_node

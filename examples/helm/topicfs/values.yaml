@@ -65,7 +65,8 @@ users: []
 
 # An access rule looks like {user: billing, topic: orders, operations: [Read, Write]}, and may have `deny: true`.
 # In place of topic it may have group, transactionalId or `cluster: true`. A name that ends in * is a prefix.
-# A user that is named here has no other rules. To remove the last rule, write `acls: []`.
+# In place of user it may have userGroup, a group in the tokens. The nodes must already run with topicfs.oauthbearer.groups.claim.
+# A user or userGroup that is named here has no other rules. To remove the last rule, write `acls: []`.
 acls: null
 
 tls:

@@ -11,6 +11,13 @@
   {{- if ne (len $named) 1 }}
     {{- fail (printf "acls[%d] needs exactly one of topic, group, transactionalId and cluster" $index) }}
   {{- end }}
+  {{- if eq (hasKey $rule "user") (hasKey $rule "userGroup") }}
+    {{- fail (printf "acls[%d] needs exactly one of user and userGroup" $index) }}
+  {{- end }}
+  {{- if hasPrefix "Group:" ($rule.user | default "") }}
+    {{- fail (printf "acls[%d].user: for a group of users write userGroup: %s" $index (trimPrefix "Group:" $rule.user)) }}
+  {{- end }}
+  {{- $principal := hasKey $rule "user" | ternary (print "User:" $rule.user) (print "Group:" $rule.userGroup) }}
   {{- $type := first $named }}
   {{- $name := eq $type "cluster" | ternary "kafka-cluster" (get $rule $type) }}
   {{- $pattern := and (ne $name "*") (hasSuffix "*" $name) | ternary (print "PREFIXED " (trimSuffix "*" $name)) (print "LITERAL " $name) }}
@@ -20,7 +27,7 @@
       {{- fail (printf "acls[%d].operations: a %s takes %s, but not %s" $index $type (join ", " $operations) .) }}
     {{- end }}
     {{- $permission := empty $rule.deny | ternary "ALLOW" "DENY" }}
-    {{- $lines = append $lines (printf "%s %s\t%s %s * User:%s" (get $types $type) $pattern $permission (snakecase . | upper) $rule.user) }}
+    {{- $lines = append $lines (printf "%s %s\t%s %s * %s" (get $types $type) $pattern $permission (snakecase . | upper) $principal) }}
   {{- end }}
 {{- end }}
 {{- $wanted := or (kindIs "slice" .Values.acls) .Values.logins.enabled .Values.users (.Values.clientCertificates).enabled }}
