@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Finds what an order would leave behind. Unlike an obstacle, the operator can accept it. */
+#include "handle/security/acls.h"
+#include "handle/security/denials.h"
 #include "mirror/control/job.h"
 #include "registry/registry.h"
 
@@ -143,6 +145,32 @@ void mirror_doubts_of_import(const struct mirror_job *job, struct doubts *doubts
               run->whole_ms > 0 ? text_time(run->whole_ms, time) : "an unknown time");
     if (run->has_collisions)
         doubt_add(doubts, "schemas", "some of the source's ids mean other schemas here");
+}
+
+struct denial_search {
+    const struct broker *broker;
+    struct doubts *doubts;
+};
+
+static void denial_examine(void *context, const struct acl_pattern *pattern,
+                           const struct acl_rule *rule)
+{
+    const struct denial_search *search = context;
+    if (rule->permission != ACL_DENY)
+        return;
+    const char *why = acls_defect(search->broker, pattern, rule);
+    if (why == NULL)
+        why = denial_gap(search->broker, rule);
+    if (why != NULL)
+        doubt_add(search->doubts, "rules", "on %.*s, the DENY for %.*s may miss clients here: %s",
+                  SLICE_PRINT(pattern->name), SLICE_PRINT(rule->principal), why);
+}
+
+/* A controller that has never reached the source has no pass that could have found these. */
+void mirror_doubts_of_denials(const struct mirror_job *job, struct doubts *doubts)
+{
+    if (job->definition.copies_acls && job->passes[MIRROR_PASS_SECURITY].whole_ms == 0)
+        acls_each(job->broker, denial_examine, &(struct denial_search){job->broker, doubts});
 }
 
 /* ---- remove ---- */

@@ -199,6 +199,7 @@ void mirror_doubts_find(const struct mirror_job *job, const char *patterns, stru
 void mirror_doubts_of_ends(const struct mirror_ends *ends, struct doubts *doubts);
 /* For a switch without a last pass over the source's registry. */
 void mirror_doubts_of_import(const struct mirror_job *job, struct doubts *doubts);
+void mirror_doubts_of_denials(const struct mirror_job *job, struct doubts *doubts);
 void mirror_doubts_of_removal(const struct mirror_job *job, struct doubts *doubts);
 
 /* ---- ends.c ---- */

@@ -320,6 +320,7 @@ static bool forced_switch_await(struct mirror_job *job)
     doubts_done(&order->doubts);
     mirror_doubts_find(job, order->topics, &order->doubts);
     mirror_doubts_of_import(job, &order->doubts);
+    mirror_doubts_of_denials(job, &order->doubts);
     if (!are_groups_safe)
         mirror_groups_doubt(job);
     mirror_order_store(job);
