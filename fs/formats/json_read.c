@@ -254,7 +254,8 @@ static bool is_text_field(const struct field *field)
 static const struct field *field_find(const struct json_reader *reader, struct slice name)
 {
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
-        if (slice_equals_text(name, fields[i].name))
+        if (name.size > 0 && name.data[0] == (uint8_t)fields[i].name[0] &&
+            slice_equals_text(name, fields[i].name))
             return reader->typed != NULL ||
                            (fields[i].kind < FIELD_SCHEMA_ID && !is_text_field(&fields[i]))
                        ? &fields[i]
@@ -262,17 +263,25 @@ static const struct field *field_find(const struct json_reader *reader, struct s
     return NULL;
 }
 
+/* The position of the quote that ends the string which begins at `at`, or text.size. */
+static size_t string_end(struct slice text, size_t at)
+{
+    for (at++; at < text.size; at += text.data[at] == '\\' ? 2 : 1) {
+        at += plain_run(text.data + at, text.size - at, '"');
+        if (at == text.size || text.data[at] == '"')
+            return at;
+    }
+    return text.size;
+}
+
 /* The size of the object or array at the front; 0: it has no end. The inside is not checked. */
 static size_t nested_size(struct slice text)
 {
     size_t depth = 0;
-    bool is_in_string = false;
     for (size_t i = 0; i < text.size; i++) {
         uint8_t byte = text.data[i];
         if (byte == '"')
-            is_in_string = !is_in_string;
-        else if (is_in_string)
-            i += byte == '\\';
+            i = string_end(text, i);
         else if (byte == '{' || byte == '[')
             depth++;
         else if ((byte == '}' || byte == ']') && --depth == 0)

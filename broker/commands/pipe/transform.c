@@ -11,7 +11,7 @@
 
 #include <stdio.h>
 
-enum { INPUT_BYTES_MAX = 16 << 20, SHOWN_KEY_BYTES = 100 };
+enum { INPUT_BYTES_MAX = 16 << 20, SHOWN_KEY_BYTES = 100, LINE_EXTRA_BYTES = 100 };
 
 struct transform {
     struct piece *piece;
@@ -205,6 +205,10 @@ enum error pipe_transform_await(struct procedure *self, struct piece *piece)
     const struct pipe_options *options = partition->worker->options;
     struct transform transform = {.piece = piece, .partition = partition, .options = options};
     pipe_lines_init(&transform.lines, options);
+    /* A text that grows step by step is copied, and leaves holes in the heap. */
+    const struct inbox *inbox = &piece->batch->inbox;
+    (void)text_reserve(&transform.input,
+                       piece->count * (inbox->bytes.size / inbox->count + LINE_EXTRA_BYTES));
     enum error error = convert_await(self, &transform, input_make);
     if (error == ERROR_NONE)
         error = program_await(self, &transform);
