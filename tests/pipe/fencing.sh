@@ -14,7 +14,7 @@ line=(in out --state count --view kv --limit 10m -- sh -c '
     exec awk "$0" /dev/fd/3 new=1 -' '!new {n = $2} new {print "k\t" $2 ":" ++n} END {print "k\t" n >> ENVIRON["STATE"]}')
 sent=0
 send() { printf 'k\t%s\n' $((++sent)) >> "$MOUNT/in/.kv/0"; }
-is_exact() { has_values out "$(seq $sent | sed 's/.*/&:&/' | xargs)"; }
+is_exact() { has_values out "$(seq "$sent" | sed 's/.*/&:&/' | xargs)"; }
 hold_a_run() {
     rm -f held
     mkdir hold

@@ -28,7 +28,7 @@ printf 'one\r\n\n two\n' >> "$MOUNT/text/0"
 check_error 'parsed refuses text' 'not JSON' pipe text upper -- cat
 pipe text upper --view values -- sed 's/o/O/'
 check_same 'values keeps blanks, CR and empty lines' <(printf 'One\r\n\n twO\n') "$MOUNT/upper/0"
-echo '{"payload":"a\nb"}' >> "$MOUNT/text/.json/0"
+printf '%s\n' '{"payload":"a\nb"}' >> "$MOUNT/text/.json/0"
 check_error 'and refuses a value with two lines' 'more than one line' pipe text upper --view values -- cat
 
 topic binary
