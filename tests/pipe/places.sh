@@ -15,6 +15,11 @@ check_error 'and checks it' refused dry in out -- jq .payload
 check_equal 'it makes no topic and no group' in "$(ls "$MOUNT" && ls "$MOUNT/.groups")"
 check_error 'a missing input is named' 'no topic absent' pipe absent out -- cat
 
+worker_start middle last -- cat
+pipe in middle -- cat
+check 'a chain may start in any order' wait_for 20 has_values last '1 2 3'
+worker_stop "$WORKER"
+
 pipe in recent --from "$(date -u -d '3 hours ago' +%FT%TZ)" -- cat
 check_equal 'it begins at a time' '2 3' "$(values recent)"
 pipe in new --from end -- cat

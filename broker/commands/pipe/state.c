@@ -140,7 +140,8 @@ static enum error read_await(struct procedure *self, struct pipe_partition *part
 {
     struct pipe_worker *worker = partition->worker;
     enum error error = pipe_offset_await(self, reader, CLIENT_OFFSET_EARLIEST, &reader->next);
-    while (error == ERROR_NONE && reader->next < end) {
+    /* An empty partition is fetched too, so that a missing right shows at the first start. */
+    while (error == ERROR_NONE) {
         error = gate_enter_await(self, &worker->batches);
         if (error != ERROR_NONE)
             break;
@@ -148,8 +149,9 @@ static enum error read_await(struct procedure *self, struct pipe_partition *part
         gate_leave(&worker->batches);
         if (error == ERROR_NONE)
             error = limit_check(worker);
-        if (error == ERROR_NONE && reader->next < end)
-            error = pipe_news_await(self, reader);
+        if (error != ERROR_NONE || reader->next >= end)
+            break;
+        error = pipe_news_await(self, reader);
     }
     return error;
 }

@@ -7,7 +7,7 @@
 #include "handle/broker.h"
 #include "wire/api_create_topics.h"
 
-enum { CREATE_TOPICS_VERSION = 7 };
+enum { CREATE_TOPICS_VERSION = 7, INPUT_LOOKS = 25, LOOK_MS = 200 };
 
 /* NOT_FOUND: there is no such topic. */
 static enum error find_await(struct procedure *self, struct pipe_worker *worker,
@@ -102,6 +102,11 @@ enum error pipe_topics_open_await(struct procedure *self, struct pipe_worker *wo
     const struct pipe_options *options = worker->options;
     worker->input.name = options->input;
     enum error error = find_await(self, worker, &worker->input, "READ");
+    /* A broker learns of a new topic late, or the pipe before this one is just creating it. */
+    for (int looks = 0; error == ERROR_NOT_FOUND && looks < INPUT_LOOKS; looks++) {
+        (void)pause_await(self, LOOK_MS);
+        error = find_await(self, worker, &worker->input, "READ");
+    }
     if (error == ERROR_NOT_FOUND)
         return pipe_fail(worker, "there is no topic %s", options->input);
     if (error == ERROR_NONE)
