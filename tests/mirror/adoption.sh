@@ -45,7 +45,7 @@ seq 4 6 >> "$east/trimmed/0"
 ask east delete trimmed 5 > /dev/null
 echo 3600000 > "$east/orders/.config/retention.ms"
 check 'once the source has gone on, the drill ends' order west start east --topics '*'
-for partition in 'orders/0 differs from offset 3' 'paid/0 differs from offset 1' 'trimmed/0 differs from offset 0'; do
+for partition in 'orders/0 differs from offset 3' 'paid/0 differs from offset 1' 'trimmed/0 differs from offset 3'; do
     check "the start says that $partition" told "^compared: +$partition"
 done
 check 'the start of the source deletes no record' holds "$west/trimmed/0" '1 2 3 test'
