@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Reads orders and writes a result for each to another topic, exactly once: the results and how far it has read are
 # committed together. Kill it at any moment and start it again, or run several at once: none is missed or repeated.
+# This shows .tx. `topicfs pipe` does such work in one command, and far faster: see manual/guides/transform.md.
 #
 #     examples/exactly_once.sh [MOUNTPOINT] &
 #     echo "a book" >> /mnt/kafka/orders/0; tail -n 1 -f /mnt/kafka/results/0

@@ -19,7 +19,7 @@ check_empty 'lintian has nothing to say' lintian --allow-root "$package"
 dpkg-deb -R "$package" "$TEST_DIR/before"
 sed -i 's/^Version: .*/Version: 0.0.9/' "$TEST_DIR/before/DEBIAN/control"
 dpkg-deb -Zgzip -z1 -b "$TEST_DIR/before" "$TEST_DIR/before.deb" > /dev/null
-check_equal 'it has the manual' '1/topicfs-mount.1 1/topicfs.1 5/topicfs.conf.5 7/topicfs-backup.7 7/topicfs-cluster.7 7/topicfs-files.7 7/topicfs-groups.7 7/topicfs-http.7 7/topicfs-kafka.7 7/topicfs-mirror.7 7/topicfs-reports.7 7/topicfs-schemas.7 7/topicfs-tables.7 8/mount.topicfs.8' \
+check_equal 'it has the manual' '1/topicfs-mount.1 1/topicfs-pipe.1 1/topicfs.1 5/topicfs.conf.5 7/topicfs-backup.7 7/topicfs-cluster.7 7/topicfs-files.7 7/topicfs-groups.7 7/topicfs-http.7 7/topicfs-kafka.7 7/topicfs-mirror.7 7/topicfs-reports.7 7/topicfs-schemas.7 7/topicfs-tables.7 8/mount.topicfs.8' \
     "$(dpkg-deb -c "$package" | sed -n 's|.*/man/man\([^ ]*\)\.gz.*|\1|p' | sort | xargs)"
 check_equal "it recommends the authorities for S3, and the programs of the README's tour" 'ca-certificates, jq, kcat' "$(dpkg-deb -f "$package" Recommends)"
 unnamed=
@@ -107,7 +107,7 @@ say 'and nothing of it stays' test ! -e /usr/bin/topicfs
 umount /etc/topicfs
 say 'the release before installs' dpkg -i /before.deb
 same 'only root writes client files, and the service reads them' '2750 root topicfs' "$(stat -c '%a %U %G' /etc/topicfs/mirrors)"
-say 'the units are sound' systemd-analyze verify topicfs.service topicfs@one.service
+say 'the units are sound' systemd-analyze verify topicfs.service topicfs@one.service topicfs-pipe@one.service
 say 'the service starts as its own user' start_service
 [ "$TOUR" = no ] || /checkout/as_user.sh
 say 'a topic is made by another user' setpriv --reuid=nobody --clear-groups mkdir /mnt/kafka/orders
@@ -173,7 +173,16 @@ same 'the status tells how the cluster is' '1 node, N partitions, all in sync' \
 printf 'listeners=PLAINTEXT://127.0.0.1:9093\nlog.dirs=/var/lib/topicfs-two\n' > /etc/topicfs/two.properties
 say 'another node has a name' systemctl start topicfs@two
 say 'and its own mount' mkdir /mnt/kafka-two/payments
-systemctl stop topicfs@two
+mkdir /mnt/kafka{,-two}/logs
+printf '%s\n' INFO ERROR | tee -a /mnt/kafka/logs/0 >> /mnt/kafka-two/logs/0
+say "the guide's pipe starts" sh -ec "$(sed -n '/^```sh/,/^```/{/```/!p}' /checkout/examples/manual/guides/run_pipe.md)"
+say 'and filters' timeout 60 sh -c 'until grep -s ERROR /mnt/kafka/errors/0; do sleep 0.1; done'
+systemctl stop topicfs-pipe@errors
+same 'it stops cleanly' success "$(systemctl show -P Result topicfs-pipe@errors)"
+(umask 077 && echo bootstrap.servers=127.0.0.1:9093 > /etc/topicfs/pipes/errors.properties)
+systemctl start topicfs-pipe@errors
+say "it takes a client file that only root can read" timeout 60 sh -c 'until grep -s ERROR /mnt/kafka-two/errors/0; do sleep 0.1; done'
+systemctl stop topicfs-pipe@errors topicfs@two
 chmod 600 /run/fuse
 say 'without /dev/fuse the service starts' systemctl start topicfs@two
 say 'and serves the port' kcat -L -b 127.0.0.1:9093 -t payments
