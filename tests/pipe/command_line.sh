@@ -1,0 +1,58 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A pipe's command line that makes no sense is refused with its reason, before any cluster is asked.
+. "$(dirname "$0")/../harness.sh"
+
+choose_port
+while IFS='|' read -r reason words; do
+    eval "set -- $words"
+    said=$(timeout 20 "$TOPICFS" pipe -b "$BOOTSTRAP" "$@" 2>&1)
+    check "$words" grep -q -e "^2 topicfs pipe: .*$reason" <<< "$? $said"
+done << 'ROWS'
+behind -- the program|a b
+behind -- the program|a b --
+name the topics|-- cat
+put -- before the program|a b jq -c .
+a word too many: c|a b c -- cat
+is empty|a '' -- cat
+is empty|a b -- ''
+not a topic's name|/mnt/kafka/a b -- cat
+internal topic|a __consumer_offsets -- cat
+the input and the output are the same topic|a a -- cat
+the input and --dead are the same topic|a b --dead a -- cat
+the output and --state are the same topic|a b --state b -- cat
+the output topic is missing|a -- cat
+name this job with --group|a --each -- cat
+takes no --state|a b --each --state c -- cat
+takes no --view|a b --each --view kv -- cat
+--state needs keys|a --state c --view values -- cat
+--drop-keys needs|a b --drop-keys -- cat
+needs --state|a b --state-memory 1G -- cat
+needs --dead|a b --dead-limit 5 -- cat
+given twice|a b --dead c --dead d -- cat
+takes one of|a b --view json,kv -- cat
+takes one of|a b --stderr ignore -- cat
+takes exit statuses|a b --ok 0, -- cat
+takes exit statuses|a b --ok 256 -- cat
+takes a duration|a b --limit 0 -- cat
+takes a duration|a b --limit 99999999999999999999d -- cat
+takes a size|a --state c --state-memory 1X -- cat
+takes PARTITION@OFFSET|a b --skip 0@1 --skip 5 -- cat
+takes PARTITION@OFFSET|a b --skip 0@-1 -- cat
+--from takes|a b --from 1500 -- cat
+--from takes|a b --from -100 -- cat
+--from takes|a b --from yesterday -- cat
+takes a whole number|a b --jobs 0 -- cat
+takes a whole number|a b --dry-run=0 -- cat
+ROWS
+check_not 'the help fits a terminal' grep '.\{81\}' <("$TOPICFS" pipe --help)
+undocumented() {
+    local option
+    for option in $("$TOPICFS" pipe --help | sed -n 's/^      \(--[a-z-]*\).*/\1/p' | grep -v version); do
+        grep -qF -e "**$option" "$source_root/examples/manual/topicfs-pipe.1.md" || echo "$option"
+    done
+}
+check_empty 'the manual has every option' undocumented
+check_equal 'a view is completed' 'words 0 decoded' "$("$TOPICFS" --complete pipe a b --dry-run --view d | xargs)"
+check_equal "the program's words are completed as files" 'files 0' "$("$TOPICFS" --complete pipe a b -- jq --v)"
+finish
