@@ -43,6 +43,7 @@ without a key|echo '{"topic":"table","payload":"x"}' > .tx
 abort.*no partition 3|{ echo '{"topic":"plain","partition":3,"payload":"x"}'; echo commit; } > .tx
 no such topic|echo '{"group":"crew","topic":"missing"}' > .tx
 \.kv|echo x >> table/0
+need a key|seq 5000 | jq -c '{payload: tostring}' >> table/.json/0
 tojson|seq 5000 | jq -c '{payload: .}' >> table/.json/0
 jq -c|jq -n '{payload: "x"}' >> plain/.json/0
 >>|echo x > plain/0

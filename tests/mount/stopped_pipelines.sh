@@ -52,7 +52,7 @@ for name in "${!programs[@]}"; do
 done
 check '.errors tells of the dropped lines' grep -q 'the writer was killed: its unfinished line' "$MOUNT/.errors"
 
-mkdir "$MOUNT"/{shared,script,large,stopped}
+mkdir "$MOUNT"/{shared,script,large,refused,stopped}
 "${user[@]}" bash -c '{ sh -c "echo one; printf tw; kill \$\$"; echo three; } >> shared/0' 2> /dev/null
 check_equal 'the command after a killed one begins a new line' 'one three' "$(xargs < "$MOUNT/shared/0")"
 { "${user[@]}" bash -c 'exec >> script/0; /usr/bin/printf "one\ntw"; kill $$'; } 2> /dev/null
@@ -60,6 +60,11 @@ check_equal 'a killed script leaves no line that its command began' one "$(cat "
 yes line | head -c 1048576 > block
 dd if=block of="$MOUNT/large/0" bs=1M oflag=append conv=notrunc status=none
 check_equal 'a program that ends with a large write keeps its last line' l "$(tail -n 1 "$MOUNT/large/0")"
+
+echo 1000 > "$MOUNT/refused/.config/max.message.bytes"
+head -n 1500 records | jq -c 'if .n == 300 then .text *= 30 else . end' >> "$MOUNT/refused/0" 2> /dev/null
+check 'jq writes on after a refused buffer' grep -q '"n":1500,' "$MOUNT/refused/0"
+check_empty 'and the line that began in it is no record' grep -vxFf records "$MOUNT/refused/0"
 
 start stopped 'tail -n 500 -f in/0 | jq -c . >> stopped/0'
 stop_node

@@ -41,6 +41,39 @@ static bool other_line_begins(struct appender *appender, struct slice bytes)
 static void rest_refuse(struct appender *appender, struct line_rest rest)
 {
     appender->refused = lines_kept(&appender->lines).size > 0 ? rest : (struct line_rest){0};
+    appender->buffer.has_failed = appender->buffer.first_line.size > 0;
+}
+
+static void buffer_note(struct open_file *file, struct slice bytes)
+{
+    struct appender *appender = appender_of(file);
+    bool is_buffer = bytes.size >= (appender->was_short ? 1 : WRITER_BUFFER_BYTES_MIN) &&
+                     has_lines(file->inode) && bytes.data[bytes.size - 1] != '\n';
+    const uint8_t *end = is_buffer ? memchr(bytes.data, '\n', bytes.size) : NULL;
+    size_t size = end == NULL ? 0 : (size_t)(end - bytes.data) + 1;
+    appender->buffer = (struct written_buffer){.thread = atomic_load(&file->writer_thread)};
+    if (size > 0)
+        appender->buffer.first_line = (struct line_rest){size, crc32c(0, bytes.data, size)};
+    appender->was_short = false;
+}
+
+/* stdio drops a buffer whose write failed, and jq writes on. Its next buffer then begins with the
+ * end of a line. Returns how many of the bytes belong to that line, which is dropped. */
+static size_t lost_line_take(struct appender *appender, struct slice bytes, pid_t thread)
+{
+    struct written_buffer *buffer = &appender->buffer;
+    if (!buffer->has_failed || thread != buffer->thread ||
+        bytes.size < (thread == 0 ? WRITER_BUFFER_BYTES_MIN : 1) || appender->is_stopped ||
+        appender->lines.refusing != ERROR_NONE ||
+        (buffer->first_line.size > 0 && is_repeated(&buffer->first_line, bytes)))
+        return 0;
+    const uint8_t *end = memchr(bytes.data, '\n', bytes.size);
+    size_t size = end == NULL ? bytes.size : (size_t)(end - bytes.data) + 1;
+    *buffer = (struct written_buffer){.thread = thread, .has_failed = end == NULL};
+    appender->was_short = size < bytes.size;
+    appender->refused = (struct line_rest){0};
+    lines_drop_kept(&appender->lines);
+    return size;
 }
 
 /* ---- the outcome ---- */
@@ -52,6 +85,7 @@ static void write_accept(struct append_op *op)
     lines_done(&op->previous);
     appender->refused = (struct line_rest){0};
     appender->follows_piece = append_may_be_cut(op->accepted);
+    appender->was_short = op->accepted < op->bytes.size;
     atomic_store(&appender->written_to, op->position + op->accepted);
     atomic_fetch_add_explicit(&appender->line_count, op->line_count, memory_order_relaxed);
     appender_save(op->op.tree, op->file, op->id, op->accepted);
@@ -274,6 +308,15 @@ static void write_run(struct append_op *op, pid_t thread)
     op_settle(&op->op);
 }
 
+static void drop_note(struct tree *tree, struct open_file *file, const char *reason)
+{
+    char path[1024];
+    monitor_enter(tree->monitor);
+    guard_note(tree, file->caller, "write", inode_path(file->inode, path, sizeof path),
+               ERROR_MALFORMED, reason);
+    monitor_leave(tree->monitor);
+}
+
 /* Returns how the bytes go on with the line begun. */
 static struct line_rest write_begin(struct tree *tree, struct open_file *file, struct slice bytes)
 {
@@ -281,16 +324,12 @@ static struct line_rest write_begin(struct tree *tree, struct open_file *file, s
     (void)pthread_mutex_lock(&appender->writing);
     bool is_dropped = other_line_begins(appender, bytes);
     struct line_rest rest = rest_of(file, bytes);
+    buffer_note(file, bytes);
     (void)pthread_mutex_unlock(&appender->writing);
-    if (is_dropped) {
-        char path[1024];
-        monitor_enter(tree->monitor);
-        guard_note(tree, file->caller, "write", inode_path(file->inode, path, sizeof path),
-                   ERROR_MALFORMED,
-                   "the beginning of a line is not stored: the write with its rest failed, and was "
-                   "not repeated");
-        monitor_leave(tree->monitor);
-    }
+    if (is_dropped)
+        drop_note(tree, file,
+                  "the beginning of a line is not stored: the write with its rest failed, and was "
+                  "not repeated");
     return rest;
 }
 
@@ -304,10 +343,31 @@ void append_write_refused(struct tree *tree, struct open_file *file, struct slic
     (void)pthread_mutex_unlock(&appender->writing);
 }
 
+/* True: the write is answered with a short count, and the writer goes on at the next line. */
+static bool lost_line_skip(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
+                           const struct file_io *io)
+{
+    struct appender *appender = appender_of(file);
+    (void)pthread_mutex_lock(&appender->writing);
+    size_t size = lost_line_take(appender, io->bytes, request_thread(tree, fuse));
+    if (size > 0) {
+        atomic_store(&appender->written_to, io->position + size);
+        appender_save(tree, file, op_asked(), size);
+    }
+    (void)pthread_mutex_unlock(&appender->writing);
+    if (size == 0)
+        return false;
+    drop_note(tree, file,
+              "the end of a line is not stored: the write with its beginning failed, for the "
+              "reason above");
+    (void)reply_written(tree, fuse, size);
+    return true;
+}
+
 void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *file,
                   const struct file_io *io)
 {
-    if (appender_repeats_failure(tree, fuse, file, "write"))
+    if (appender_repeats_failure(tree, fuse, file, "write") || lost_line_skip(tree, fuse, file, io))
         return;
     struct append_op *op = append_op_new(tree, fuse, file->inode, "write");
     if (op == NULL) {

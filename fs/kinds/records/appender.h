@@ -25,6 +25,13 @@ struct line_rest {
     uint32_t checksum;
 };
 
+/* The last write, if it was a program's buffer that ends within a line. */
+struct written_buffer {
+    struct line_rest first_line; /* By this a repetition is known. Empty: it was no such write. */
+    pid_t thread;
+    bool has_failed;
+};
+
 struct appender {
     /* Around the rest; may be taken inside the monitor, never the other way round. */
     pthread_mutex_t writing;
@@ -32,8 +39,10 @@ struct appender {
     /* Set while the last write has failed. The line begun is then no record, and is kept only for a
      * writer that repeats these bytes. */
     struct line_rest refused;
-    bool is_stopped;             /* Lines were lost with a wrong one, so no later line is taken. */
-    struct record_input input;   /* Files with a format: the line under way. */
+    struct written_buffer buffer;
+    bool was_short;            /* The last write got a short count, so the next one has its rest. */
+    bool is_stopped;           /* Lines were lost with a wrong one, so no later line is taken. */
+    struct record_input input; /* Files with a format: the line under way. */
     struct line_encoder encoder; /* For `.decoded`. */
     /* Stored batches keep their offsets, and the log ends here; -1: they get new ones. */
     int64_t restored_to;
