@@ -2,6 +2,7 @@
 /* The stop of a node. A failed start goes through it too, so every part may be missing. */
 #include "daemon/node.h"
 
+#include "backup/backup.h"
 #include "base/assertion.h"
 #include "base/report.h"
 #include "base/report_output.h"
@@ -19,6 +20,7 @@ enum {
     PORT_GRACE_MS = 5000,    /* For answers not sent yet. */
     PORT_DEADLINE_MS = 8000, /* Then requests end as the engine does. */
     QUIET_MS = 1000,         /* For requests to other nodes to end by themselves. */
+    LAST_WRITES_MS = 500,    /* For writes under way to get into the last checkpoint. */
     STOP_DEADLINE_MS = 60000,
     CHECK_INTERVAL_MS = 2,
 };
@@ -97,13 +99,17 @@ static void leaderships_hand_over(struct node *node)
             error_text(handed_over.error));
 }
 
-static void port_close(struct node *node, struct control_event *closed)
+static void requests_stop(struct node *node)
 {
     monitor_enter(node->control.monitor);
     node_cluster_stop_finding(node);
     rest_stop(node->registry_port.rest);
     core_stop_requests(&node->core);
     monitor_leave(node->control.monitor);
+}
+
+static void port_close(struct node *node, struct control_event *closed)
+{
     if (node->net_started)
         net_close(node->net, PORT_GRACE_MS, control_event_set, closed);
     else
@@ -126,6 +132,40 @@ static bool core_wait(struct node *node, bool (*condition)(struct core *core), i
             return holds;
         (void)control_wait(&node->control, NULL, NULL, CHECK_INTERVAL_MS);
     }
+}
+
+static bool saves_last_checkpoint(struct node *node)
+{
+    monitor_enter(node->control.monitor);
+    bool saves = node->has_run && node->core.backup != NULL &&
+                 catalog_node_count(node->core.broker.catalog) == 1;
+    monitor_leave(node->control.monitor);
+    return saves;
+}
+
+static bool is_backup_idle(struct core *core)
+{
+    return backup_idle(core->backup);
+}
+
+/* A single node's backup ends with a round. That round needs the node's leaderships, lease and
+ * coordinators, so only the port closes before it. */
+static void service_end(struct node *node, struct control_event *port_closed)
+{
+    bool saves = saves_last_checkpoint(node);
+    if (saves) {
+        port_close(node, port_closed);
+        (void)control_wait(&node->control, port_closed, NULL, LAST_WRITES_MS);
+        monitor_enter(node->control.monitor);
+        rest_stop(node->registry_port.rest);
+        backup_stop(node->core.backup);
+        monitor_leave(node->control.monitor);
+        (void)core_wait(node, is_backup_idle, now_ms(node) + PORT_GRACE_MS);
+    }
+    leaderships_hand_over(node);
+    requests_stop(node);
+    if (!saves)
+        port_close(node, port_closed);
 }
 
 /* A proposal may wait for a leader that never comes. The engine's end ends it. */
@@ -221,8 +261,7 @@ void node_shut_down(struct node *node)
         report(REPORT_INFO, "node_stopping", "", "node=%d", node->core.broker.node_id);
     }
     files_close(node);
-    leaderships_hand_over(node);
-    port_close(node, &port_closed);
+    service_end(node, &port_closed);
     /* A request that waits for the quorum keeps the port open until the engine has ended. */
     (void)control_wait(&node->control, &port_closed, NULL, PORT_DEADLINE_MS);
     quorum_leave(node);
