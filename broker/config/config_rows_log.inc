@@ -84,6 +84,9 @@ NODE_NUMBER(LONG, "topicfs.journal.bytes", "268435456", 0, INT64_C(4) << 30, FIX
 NODE_TEXT(STRING, "topicfs.journal.dir", NULL, NULL, FIXED,
           "The absolute path of an existing directory on another disk, for this node's journal. By "
           "default the journal is in the data directory. See FILES in topicfs(1)."),
+NODE_TEXT(STRING, "topicfs.journal.lost", NULL, NULL, FIXED,
+          "The id of a lost journal, as a refused start names it. The node starts without that "
+          "journal's records. It has no effect on any other journal."),
 NODE_NUMBER(LONG, "topicfs.scrub.interval.ms", "86400000", 0, INT64_MAX, FIXED,
             "Milliseconds between two rounds in which everything stored is read again and compared "
             "with its checksums, 4 MiB a second; 0: never."),

@@ -156,7 +156,8 @@ enum error core_open(struct core *core)
 {
     struct log_directory *directory = core->options.directory;
     enum error error = parts_make(core);
-    if (error == ERROR_NONE && log_directory_was_clean(directory))
+    /* The catalog of a node that only reads may lack the newest topics. */
+    if (error == ERROR_NONE && log_directory_was_clean(directory) && !core->broker.only_reads)
         partition_table_sort(core->broker.partitions);
     return error;
 }
@@ -419,6 +420,7 @@ enum error core_close(struct core *core, bool clean)
 {
     struct broker *broker = &core->broker;
     ASSERT(broker->groups == NULL);
+    core_leftovers_done(core);
     schema_checks_free(broker->write_checks);
     broker->write_checks = NULL;
     registry_free(broker->registry);

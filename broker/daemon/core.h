@@ -30,6 +30,7 @@ struct backup;
 struct bucket;
 struct conflict_log;
 struct core;
+struct deleted_topic;
 struct group_logs;
 struct group_moves;
 struct takeover;
@@ -98,6 +99,13 @@ struct core_conflict {
     struct log_checkpoint checkpoint;
 };
 
+/* See core_leftovers.c. */
+struct core_leftovers {
+    struct catalog *catalog; /* NULL: it is not watched. */
+    struct catalog_watcher watcher;
+    struct deleted_topic *ids, *directories;
+};
+
 /* Zero-initialised is closed. */
 struct core {
     struct broker broker;
@@ -112,6 +120,7 @@ struct core {
     bool is_started;         /* `started` was told. */
     bool stopping;           /* Coordinators take nothing new. */
     bool cluster_stopped;    /* No start, heartbeat or controller any more. */
+    struct core_leftovers leftovers;
 
     /* In a cluster only, else NULL: */
     struct route *route;
@@ -133,7 +142,8 @@ struct core {
     bool watching;
 };
 
-/* Before anything else: what requests between nodes need before the core is open. */
+/* Before anything else: what requests between nodes need before the core is open. core_close must
+ * follow before the catalog is freed. */
 void core_init(struct core *core, struct executor *executor, struct catalog *catalog,
                const struct config_set *config);
 
@@ -180,7 +190,14 @@ bool core_idle(struct core *core);
  * log is on stable storage, else STORAGE; without the mark the next start recovers. */
 enum error core_close(struct core *core, bool clean);
 
-/* ---- between core.c, core_start.c, core_conflict.c and core_disk.c ---- */
+/* ---- between the files core*.c ---- */
+
+/* Notes the topics that are deleted from now on, also when the engine replays its log. */
+void core_leftovers_watch(struct core *core, struct catalog *catalog);
+/* After the registration, and before core_open. Waits in core->start. */
+enum error core_leftovers_free_await(struct core *core);
+/* Again is harmless. */
+void core_leftovers_done(struct core *core);
 
 /* Before the first registration: sets the logs aside if the metadata log was set aside. If
  * conflict.is_found then, the second call follows the registration. Both wait in core->start. */

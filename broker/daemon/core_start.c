@@ -88,6 +88,11 @@ static enum write_obstacle obstacle_look(void *context)
     return cluster_own_obstacle(&((struct core *)context)->broker);
 }
 
+static bool journal_look(void *context)
+{
+    return partition_table_journal_disk_fails(((struct core *)context)->broker.partitions);
+}
+
 static enum error heartbeat_make(struct core *core)
 {
     const struct config_set *config = core->options.config;
@@ -114,6 +119,7 @@ static enum error heartbeat_make(struct core *core)
         .disk = disk_look,
         .has_set_aside = &core->broker.has_set_aside,
         .obstacle = obstacle_look,
+        .journal_fails = journal_look,
         .context = core,
     };
     core->lease.held = lease_held;
@@ -316,7 +322,9 @@ static enum error partitions_open_await(struct core *core)
 {
     const struct core_options *options = &core->options;
     core->step = "take up the partitions";
-    enum error error = core_open(core);
+    enum error error = core_leftovers_free_await(core);
+    if (error == ERROR_NONE)
+        error = core_open(core);
     bool recovers = !options->fresh && !log_directory_was_clean(options->directory);
     if (error == ERROR_NONE && recovers && !partition_table_recover(core->broker.partitions)) {
         do
@@ -427,6 +435,7 @@ void core_init(struct core *core, struct executor *executor, struct catalog *cat
     core->broker.catalog = catalog;
     core->broker.config = config;
     core->broker.node_id = -1;
+    core_leftovers_watch(core, catalog);
 }
 
 enum error core_start(struct core *core, const struct core_options *options)

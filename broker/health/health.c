@@ -124,6 +124,15 @@ static void add_set_aside(struct health_lines *lines, const struct broker *broke
              "DISASTER in topicfs-cluster(7)");
 }
 
+static void add_journal(struct health_lines *lines, const struct broker *broker, int32_t node_id)
+{
+    char node[CLUSTER_NODE_NAME_BYTES];
+    text_add(health_add(lines, HEALTH_JOURNAL_FAILS), "%s cannot write to topicfs.journal.dir",
+             cluster_node_name(broker->catalog, node_id, node));
+    text_add(health_remedy(lines, "; "),
+             "stop the node cleanly, and replace that disk or remove the key");
+}
+
 static void add_dead_letters(struct health_lines *lines, const struct broker *broker)
 {
     int64_t count = share_leader_figures(broker->share_leader).letters_stuck;
@@ -162,6 +171,8 @@ static void add_own_health(struct health_lines *lines, struct broker *broker, ui
     add_certificate(lines, broker);
     login_state_health(lines, broker);
     add_dead_letters(lines, broker);
+    if (partition_table_journal_disk_fails(broker->partitions))
+        add_journal(lines, broker, broker->node_id);
     if (broker->has_set_aside)
         add_set_aside(lines, broker, broker->node_id);
     token_change_health(lines, broker);
@@ -196,6 +207,8 @@ static void add_node_health(void *context, const struct catalog_node *node)
         !cluster_view_node(broker->cluster_view, node->id, &view))
         return;
     (void)cluster_node_name(broker->catalog, node->id, name);
+    if (view.report.journal_fails)
+        add_journal(health->lines, broker, node->id);
     if (view.report.has_set_aside)
         add_set_aside(health->lines, broker, node->id);
     int32_t successor = lost_node_successor(broker->catalog, node->id);

@@ -31,6 +31,7 @@ enum health_audience {
     X(DISK_HANGS, "disk hangs", ALL)                                                               \
     X(DISK_LOST, "disk lost", ALL)                                                                 \
     X(FENCED, "fenced", ALL)                                                                       \
+    X(JOURNAL_FAILS, "journal fails", ALL)                                                         \
     X(LATE_WRITES, "late writes", OPERATORS)                                                       \
     X(MIRROR_BEHIND, "mirror behind", OPERATORS)                                                   \
     X(MIRROR_STOPPED, "mirror stopped", OPERATORS)                                                 \

@@ -36,6 +36,9 @@ static const struct entry health_lines[] = {
                   "removed. Restore them from the backup, or give the records up: see \"A disk is "
                   "lost\" in topicfs-cluster(7)."},
     {"fenced", "The controller does not hear from this node. Check its network and its disk."},
+    {"journal fails", "A node cannot write to topicfs.journal.dir. It syncs its partitions one by "
+                      "one, which is slower, and tries again with later records. Stop it cleanly, "
+                      "and replace that disk or remove the key."},
     {"late writes", "A producer wrote to a mirror's source after the switch. The line stays until "
                     "the mirror is removed: see SWITCHING in topicfs-mirror(7)."},
     {"mirror behind, mirror stopped, mirror trouble",
@@ -361,8 +364,9 @@ static const struct entry reports[] = {
     {"started_without_majority",
      "The node found no controller and only serves reads. Start the other nodes, or see AFTER A "
      "DISASTER in topicfs-cluster(7). majority_back says that it is over."},
-    {"stray_directory", "Left-overs of a deleted topic were renamed. topicfs set-aside lists, "
-                        "restores and discards them."},
+    {"stray_directory",
+     "The directory belongs to no replica of this node, and the metadata does not prove that its "
+     "records may be removed. It was renamed. topicfs set-aside lists, restores and discards it."},
     {"super_user_dead", "An entry of super.users probably matches nobody. Each is User: and a "
                         "name, without quotes or wildcards; only semicolons separate them."},
     {"sync_failed", "The disk refused to store; check it, then restart the node."},

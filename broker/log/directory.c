@@ -108,7 +108,18 @@ bool log_directory_is_incomplete(const struct log_directory *directory)
     return directory->is_incomplete;
 }
 
-static enum error identity_load(struct log_directory *directory, struct failure *failure)
+/* A foreign journal and a shortage stay errors: giving up mends neither. */
+static bool is_accepted_loss(const struct journal_mark *mark, const char *lost_journal,
+                             enum error error)
+{
+    char id[17];
+    (void)snprintf(id, sizeof id, "%016" PRIx64, mark->id);
+    return error != ERROR_NONE && error != ERROR_EXISTS && !error_is_shortage(error) &&
+           lost_journal != NULL && strcmp(lost_journal, id) == 0;
+}
+
+static enum error identity_load(struct log_directory *directory, const char *lost_journal,
+                                struct failure *failure)
 {
     struct properties found;
     enum error error = properties_read(directory->storage, &found);
@@ -120,6 +131,12 @@ static enum error identity_load(struct log_directory *directory, struct failure 
     directory->has_journal = found.journal.id != 0;
     bool has_lost_records = found.is_journal_given_up;
     error = journal_recover(directory, &found.journal, &has_lost_records, failure);
+    if (is_accepted_loss(&found.journal, lost_journal, error)) {
+        if (failure != NULL)
+            *failure = (struct failure){0};
+        found.is_journal_given_up = has_lost_records = true;
+        error = journal_recover(directory, &(struct journal_mark){0}, NULL, failure);
+    }
     if (error != ERROR_NONE)
         return error;
     /* Only a node of a cluster has a registration, and anybody to tell. */
@@ -218,12 +235,13 @@ static enum error clean_mark_take(struct log_directory *directory)
 
 static enum error present_load(struct log_directory *directory);
 
-static enum error directory_load(struct log_directory *directory, struct failure *failure)
+static enum error directory_load(struct log_directory *directory, const char *lost_journal,
+                                 struct failure *failure)
 {
     enum error error = registration_load(directory);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "%s", REGISTRATION_NAME);
-    error = identity_load(directory, failure);
+    error = identity_load(directory, lost_journal, failure);
     if (error != ERROR_NONE)
         return error;
     for (int kind = 0; kind < CHECKPOINT_KINDS; kind++) {
@@ -244,12 +262,12 @@ static enum error directory_load(struct log_directory *directory, struct failure
 enum error log_directory_open(struct storage *storage, struct executor *executor,
                               struct log_directory **ret_directory, struct failure *failure)
 {
-    return log_directory_open_with(storage, NULL, executor, ret_directory, failure);
+    return log_directory_open_with(storage, NULL, NULL, executor, ret_directory, failure);
 }
 
 enum error log_directory_open_with(struct storage *storage, struct storage *journal_disk,
-                                   struct executor *executor, struct log_directory **ret_directory,
-                                   struct failure *failure)
+                                   const char *lost_journal, struct executor *executor,
+                                   struct log_directory **ret_directory, struct failure *failure)
 {
     struct log_directory *directory = memory_allocate(sizeof *directory);
     if (directory == NULL)
@@ -259,10 +277,10 @@ enum error log_directory_open_with(struct storage *storage, struct storage *jour
     directory->executor = executor;
     checkpoint_table_init(&directory->table);
     checkpoint_table_init(&directory->present);
-    enum error error = directory_load(directory, failure);
+    enum error error = directory_load(directory, lost_journal, failure);
     if (error != ERROR_NONE) {
         log_directory_close(directory);
-        return failure_at(failure, error, "open the data directory");
+        return error;
     }
     *ret_directory = directory;
     return ERROR_NONE;
@@ -404,7 +422,8 @@ enum error log_directory_mark_clean(struct log_directory *directory)
 {
     static const char mark[] = "{\"version\":0,\"brokerEpoch\":-1}";
     enum error error = journal_end(directory);
-    if (error == ERROR_NONE)
+    /* The journal's own disk may be dead. Its files are not needed, and a start removes them. */
+    if (error == ERROR_NONE || (directory->journal_disk != NULL && !directory->has_journal))
         error = log_directory_checkpoint(directory);
     if (error != ERROR_NONE)
         return error;
@@ -519,6 +538,13 @@ static enum error present_load(struct log_directory *directory)
     }
     memory_free(list.text);
     return error;
+}
+
+void log_directory_note_deleted(struct log_directory *directory, const char *topic,
+                                int32_t partition)
+{
+    log_directory_note_absent(directory, topic, partition);
+    directory->has_deleted = true;
 }
 
 bool log_directory_had_deleted(const struct log_directory *directory)

@@ -24,10 +24,11 @@ struct log_identity {
  * the file. */
 enum error log_directory_open(struct storage *storage, struct executor *executor,
                               struct log_directory **ret_directory, struct failure *failure);
-/* The same with the journal on a disk of its own (journal_disk.h); NULL: it has none. */
+/* The same with the journal on a disk of its own (journal_disk.h); NULL: it has none. If the
+ * journal with the id `lost_journal` cannot be replayed, it is given up; NULL: none is. */
 enum error log_directory_open_with(struct storage *storage, struct storage *journal_disk,
-                                   struct executor *executor, struct log_directory **ret_directory,
-                                   struct failure *failure);
+                                   const char *lost_journal, struct executor *executor,
+                                   struct log_directory **ret_directory, struct failure *failure);
 /* The journal's files are made there. Any thread. */
 struct storage *log_directory_journal_storage(const struct log_directory *directory);
 void log_directory_close(struct log_directory *directory);
@@ -115,7 +116,10 @@ enum error log_directory_each(struct log_directory *directory,
 
 /* Removes the directories that end in -delete (blocks; any thread). */
 enum error log_directory_sweep(struct storage *storage);
-/* Whether log_directory_open found any. */
+/* The partition's directory has got such a name. */
+void log_directory_note_deleted(struct log_directory *directory, const char *topic,
+                                int32_t partition);
+/* Whether log_directory_open found any, or one was noted. */
 bool log_directory_had_deleted(const struct log_directory *directory);
 
 /* Which partitions have a directory, from memory: as log_directory_open found them, and as noted

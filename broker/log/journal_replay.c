@@ -88,9 +88,10 @@ static enum error file_load(struct replay *replay, uint32_t index)
         error = ERROR_NOT_FOUND;
     if (error == ERROR_NOT_FOUND || error == ERROR_STORAGE)
         return failure_because(replay->failure, error,
-                               "%s is %s and may hold acknowledged records: check "
-                               "topicfs.journal.dir, and " JOURNAL_ADVICE,
-                               name, error == ERROR_NOT_FOUND ? "missing" : "unreadable");
+                               "%s is %s: check topicfs.journal.dir. If it is lost, set "
+                               "topicfs.journal.lost=%016" PRIx64,
+                               name, error == ERROR_NOT_FOUND ? "missing" : "unreadable",
+                               replay->mark->id);
     return error == ERROR_NONE ? error : failure_at(replay->failure, error, "read %s", name);
 }
 

@@ -18,6 +18,7 @@
 #include "base/assertion.h"
 #include "base/backoff.h"
 #include "base/report.h"
+#include "partition/obstacle.h"
 #include "partition/prefetch.h"
 
 enum {
@@ -111,6 +112,13 @@ static void draft_done(struct journal_draft *draft, enum error error)
 
 static void record_start(struct partition_table *table, bool has_appended);
 
+static void pinning_sync(void *context, struct partition *partition)
+{
+    (void)context;
+    if (is_pinning(partition))
+        (void)partition_sync_in_place(partition); /* A failure was reported when it came. */
+}
+
 static void record_done(struct work *work)
 {
     struct partition_table *table = container_of(work, struct partition_table, journal.work);
@@ -133,10 +141,19 @@ static void record_done(struct work *work)
     journal->has_failed = has_failed;
     draft_done(journal->written, journal->error);
     members_done(&journal->members, journal->error);
+    /* A dead disk has taken the only durable copy of their newest records along. */
+    if (has_failed && journal_has_own_disk(table))
+        partition_table_each(table, pinning_sync, NULL);
     sync_choose(table);
     journal->is_writing = false;
     table->works_under_way--;
     record_start(table, false);
+}
+
+bool partition_table_journal_disk_fails(const struct partition_table *table)
+{
+    const struct journal *journal = &table->journal;
+    return (journal->has_failed || journal->ring.cannot_begin) && journal_has_own_disk(table);
 }
 
 static bool is_paused(const struct journal *journal)

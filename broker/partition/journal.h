@@ -33,6 +33,7 @@ struct journal_ring {
     struct journal_mark mark;
     int64_t flushed_ms;    /* Monotonic: when the last flush was asked for. */
     int64_t grow_after_ms; /* Monotonic: the last file could not be made. */
+    bool cannot_begin;     /* That was the first file. */
     bool is_full_told;
     bool is_held; /* A flush has met the pin of a log that has failed. */
     /* While a file is made, the pool thread owns these. */

@@ -88,6 +88,7 @@ static void make_done(struct work *work)
     struct partition_table *table = container_of(work, struct partition_table, journal.ring.work);
     struct journal_ring *ring = &table->journal.ring;
     ring->is_making = false;
+    ring->cannot_begin = ring->error != ERROR_NONE && ring->mark.file_count == 0;
     table->works_under_way--;
     if (ring->error == ERROR_NONE) {
         sync_choice_note(&table->journal.choice, NULL,

@@ -26,4 +26,7 @@ enum write_obstacle {
 enum write_obstacle partition_table_obstacle(struct partition_table *table, int64_t patience_ms,
                                              bool lease_is_lost);
 
+/* Whether the last write to the journal's own disk has failed. That only slows writes down. */
+bool partition_table_journal_disk_fails(const struct partition_table *table);
+
 #endif

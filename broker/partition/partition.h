@@ -583,7 +583,7 @@ void partition_table_take_traffic(struct partition_table *table,
                                   void *context);
 
 /* After a clean stop, once all partitions there should be are assigned: ends deletions that were
- * begun, and names directories of no known topic, which stay as they are. */
+ * begun, and sets aside directories of no known topic. */
 void partition_table_sort(struct partition_table *table);
 
 /* After an unclean stop, once all partitions there should be are assigned and before the port

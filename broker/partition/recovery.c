@@ -68,18 +68,6 @@ static void report_stray(struct partition_table *table, const char *topic, int32
     reporter->report(reporter, REPORT_WARNING, "stray_directory", topic, index, detail);
 }
 
-static void stray_found(void *context, const char *topic, int32_t index)
-{
-    struct partition_table *table = ((struct owners *)context)->table;
-    char name[LOG_DIRECTORY_NAME_BYTES];
-    log_directory_name(topic, index, name);
-    if (!is_known(context, topic, index))
-        report_stray(table, topic, index,
-                     "directory=%s reason=\"no topic owns it\" lost=nothing do=\"remove it when "
-                     "nobody misses it\"",
-                     name);
-}
-
 struct stray {
     struct directory_move move;
     struct partition_table *table;
@@ -108,7 +96,10 @@ static void stray_set_aside(void *context, const char *topic, int32_t index)
     size_t size = strlen(topic) + 1;
     struct stray *stray = memory_allocate(sizeof *stray + size);
     if (stray == NULL) {
-        stray_found(context, topic, index);
+        report_stray(table, topic, index,
+                     "error=\"%s\" reason=\"no topic owns it\" lost=nothing do=\"nothing: the next "
+                     "start sets it aside\"",
+                     error_text(ERROR_OUT_OF_MEMORY));
         return;
     }
     stray->table = table;
@@ -131,9 +122,14 @@ void partition_table_sort(struct partition_table *table)
 {
     struct owners owners;
     owners_find(table, &owners);
-    log_directory_each_present(table->options.directory, stray_found, &owners);
+    log_directory_retain(table->options.directory, is_known, &owners);
+    log_directory_each_present(table->options.directory, stray_set_aside, &owners);
     if (log_directory_had_deleted(table->options.directory))
         directory_sweep(table);
+    /* Now: a topic of a deleted one's name that holds nothing, and so has no log, would be taken
+     * for one whose log is lost. */
+    if (log_directory_owes(table->options.directory))
+        checkpoint_ask(table);
 }
 
 bool partition_table_recover_on(struct partition_table *table)
@@ -149,16 +145,7 @@ bool partition_table_recover_on(struct partition_table *table)
 
 bool partition_table_recover(struct partition_table *table)
 {
-    struct owners owners;
-    owners_find(table, &owners);
-    log_directory_retain(table->options.directory, is_known, &owners);
-    log_directory_each_present(table->options.directory, stray_set_aside, &owners);
-    if (log_directory_had_deleted(table->options.directory))
-        directory_sweep(table);
-    /* Now: a topic of a deleted one's name that holds nothing, and so has no log, would be taken
-     * for one whose log is lost. */
-    if (log_directory_owes(table->options.directory))
-        checkpoint_ask(table);
+    partition_table_sort(table);
     table->is_recovering = true;
     partition_table_each(table, open_one, NULL);
     table->logs_to_recover = table->openings_begun;

@@ -245,6 +245,7 @@ static void take_nodes(struct heartbeat *heartbeat, const struct node_heartbeat_
             .applied_index = node->applied_index,
             .heard_ms = node->heard_ms,
             .has_set_aside = node->has_set_aside,
+            .journal_fails = node->journal_fails,
             .tokens = {node->token_id, node->retiring_token_id},
             .naming = naming_from(node->naming, node->naming_count),
         };
@@ -319,6 +320,8 @@ static void request_fill(struct heartbeat *heartbeat)
     request->retiring_token_id = options->tokens.retiring;
     request->metadata_level = CATALOG_LEVEL_NEWEST;
     request->has_set_aside = options->has_set_aside != NULL && *options->has_set_aside;
+    request->journal_fails =
+        options->journal_fails != NULL && options->journal_fails(options->context);
     request->disk_total_bytes = -1;
     request->disk_free_bytes = -1;
     if (options->disk != NULL)

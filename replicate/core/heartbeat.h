@@ -49,6 +49,7 @@ struct heartbeat_options {
     /* Of the data directory's disk; may be NULL. Must not block. */
     void (*disk)(void *context, int64_t *ret_total_bytes, int64_t *ret_free_bytes);
     enum write_obstacle (*obstacle)(void *context); /* For each beat; may be NULL. */
+    bool (*journal_fails)(void *context);           /* The same. */
     void *context;
     const bool *has_set_aside; /* broker.has_set_aside; may be NULL. */
 };

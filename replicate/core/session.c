@@ -438,6 +438,7 @@ static void tell_view(struct controller *controller, const struct node_heartbeat
         .disk_free_bytes = request->disk_free_bytes,
         .applied_index = request->applied_index,
         .has_set_aside = request->has_set_aside,
+        .journal_fails = request->journal_fails,
         .tokens = {request->token_id, request->retiring_token_id},
         .naming = naming_from(request->naming, request->naming_count),
         .heard_ms = executor_wall_clock_ms(controller->options.executor),

@@ -65,6 +65,13 @@ mv "$journal"/topicfs.journal.* "$data"
 check_restored 'a journal in the data directory is found in spite of the key' "$key"
 
 restore
+lost=$(sed -n s/topicfs.journal.id/topicfs.journal.lost/p "$data/meta.properties")
+check_restored 'a journal that is there is replayed, though it is named as lost' "$key" "$lost"
+restore
+rm "$journal"/topicfs.journal.*
+check 'the id of another journal gives up nothing' refuses_to_start "$lost" --override "$key" --override topicfs.journal.lost=0000000000000001
+
+restore
 cp "$TEST_DIR/old"/topicfs.journal.* "$journal"
 sed -i s/version=4/version=1/ "$data/meta.properties"
 start_node "$key"

@@ -155,9 +155,8 @@ static void a_missing_file_stops_the_start_until_the_loss_is_accepted(void **sta
     file_resize(c->disk.storage, SECOND_JOURNAL_FILE, 0);
     expect_refusal(c, ERROR_NOT_FOUND, SECOND_JOURNAL_FILE " is missing");
     assert_int_equal(storage_remove(c->disk.storage, SECOND_JOURNAL_FILE), ERROR_NONE);
-    expect_refusal(c, ERROR_NOT_FOUND,
-                   SECOND_JOURNAL_FILE " is missing and may hold acknowledged records");
-    expect_refusal(c, ERROR_NOT_FOUND, "see FILES in topicfs(1)");
+    expect_refusal(c, ERROR_NOT_FOUND, SECOND_JOURNAL_FILE " is missing");
+    expect_refusal(c, ERROR_NOT_FOUND, "set topicfs.journal.lost=");
     assert_int_equal(storage_read_whole(c->disk.storage, PROPERTIES_NAME, 1000, &text, &size),
                      ERROR_NONE);
     strstr(text, "version=4")[strlen("version=")] = '1';

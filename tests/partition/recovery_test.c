@@ -43,7 +43,7 @@ static void a_directory_of_no_topic_is_set_aside(void **state)
     assert_int_equal(fixture_append_one(f, partition), 0);
 }
 
-/* After a clean stop such a directory is named and stays as it is; deletions end all the same. */
+/* The same after a clean stop, so that topicfs set-aside lists it. */
 static void a_clean_start_names_strays_and_ends_deletions(void **state)
 {
     struct partition_fixture *f = *state;
@@ -63,8 +63,8 @@ static void a_clean_start_names_strays_and_ends_deletions(void **state)
 
     assert_string_equal(f->reported, "stray_directory orders-0;");
     uint64_t size;
-    assert_non_null(
-        simulated_storage_contents(f->disk, "orders-0/00000000000000000000.log", &size));
+    assert_false(log_directory_is_present(f->directory, "orders", 0));
+    assert_non_null(simulated_storage_contents(f->disk, "kept-0/00000000000000000000.log", &size));
     assert_int_equal(OUTSIDE(storage_rename(storage, "gone-0.abcdefghijklmnopqrstuv-delete", "x")),
                      ERROR_NOT_FOUND);
 }

@@ -38,6 +38,7 @@ struct cluster_node_report {
     int64_t applied_index;
     int64_t heard_ms; /* Wall clock of the controller. */
     bool has_set_aside;
+    bool journal_fails;
     struct token_ids tokens;
     struct naming naming;
 };

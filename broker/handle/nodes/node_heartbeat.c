@@ -28,6 +28,7 @@ static void tell_node(void *context, const struct catalog_node *node)
     told->applied_index = report.applied_index;
     told->heard_ms = report.heard_ms;
     told->has_set_aside = report.has_set_aside;
+    told->journal_fails = report.journal_fails;
     told->token_id = report.tokens.current;
     told->retiring_token_id = report.tokens.retiring;
     nodes->refused = nodes->refused || told->software_version.data == NULL;
