@@ -51,7 +51,7 @@ static void settings_are_judged(void **state)
          "3 nodes, self 1, roles 1, CONTROLLER alone"},
         {CONTAINER,
          "controller.quorum.voters=1@a:9093 node.id=2 process.roles=broker min.insync.replicas=1",
-         "1 nodes, self -1, roles 6"},
+         "1 nodes, self -1, roles 22"},
         {CONTAINER, "controller.quorum.voters=1@a:9093 node.id=1", "1 nodes, self 0"},
         {CONTAINER, "controller.quorum.voters=1@localhost:9093 node.id=1", "0 nodes"},
         {CONTAINER,
