@@ -72,12 +72,13 @@ static struct jwks *file_parse(const struct saved_keys *saved, const char *text,
     struct jwks *keys;
     int64_t now = time(NULL), fetched = strtoll(text, &rest, 10);
     size_t size = strlen(saved->address);
-    if (fetched <= 0 || fetched > now + CLOCK_STEP_SECONDS || *rest++ != ' ' ||
-        strncmp(rest, saved->address, size) != 0 || rest[size] != '\n')
+    if (fetched <= 0 || fetched > now + CLOCK_STEP_SECONDS || rest[0] != ' ' ||
+        strncmp(rest + 1, saved->address, size) != 0 || rest[1 + size] != '\n')
         return NULL;
     *ret_left_ms = saved->age_max_ms - (fetched < now ? now - fetched : 0) * 1000;
-    return *ret_left_ms > 0 && jwks_parse(slice_of(rest + size), &keys, NULL) == ERROR_NONE ? keys
-                                                                                            : NULL;
+    return *ret_left_ms > 0 && jwks_parse(slice_of(rest + 1 + size), &keys, NULL) == ERROR_NONE
+               ? keys
+               : NULL;
 }
 
 struct jwks *saved_keys_read(const struct saved_keys *saved, int64_t *ret_left_ms)

@@ -5,9 +5,9 @@
 limit_seconds=300
 . "$(dirname "$0")/../clients/connect.sh"
 . "$source_root/tests/cluster/cluster.sh"
-. "$suite_dir/java/prepare.sh"
-. "$suite_dir/python/prepare.sh"
-. "$suite_dir/oauthbearer/provider.bash"
+. "$source_root/tests/clients/java/prepare.sh"
+. "$source_root/tests/clients/python/prepare.sh"
+. "$source_root/tests/clients/oauthbearer/provider.bash"
 prepare_java
 prepare_python
 cd "$TEST_DIR" || exit 1

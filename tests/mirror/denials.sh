@@ -3,6 +3,7 @@
 # A mirror does not switch while it names the clients of a copied DENY differently than its source.
 # shellcheck source=tests/mirror/state/state.bash
 . "$(dirname "$0")/state/state.bash"
+# shellcheck source=tests/clients/oauthbearer/provider.bash
 . "$source_root/tests/clients/oauthbearer/provider.bash"
 
 claim=topicfs.oauthbearer.groups.claim

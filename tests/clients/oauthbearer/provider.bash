@@ -9,7 +9,7 @@ token_settings=(topicfs.insecure=true sasl.enabled.mechanisms=OAUTHBEARER
     sasl.oauthbearer.expected.issuer=https://127.0.0.1/issuer sasl.oauthbearer.expected.audience=kafka)
 rule_settings=(authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer super.users=User:ANONYMOUS)
 keys_in_file=sasl.oauthbearer.jwks.endpoint.url=file://$TEST_DIR/provider/keys.json
-reservations=()
+spare=() reservations=()
 
 provider() { python3 -B "$oauth_dir/provider.py" "$1" "$TEST_DIR/provider" "${@:2}"; }
 
