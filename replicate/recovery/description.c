@@ -161,11 +161,11 @@ void recovery_describe(const struct recovery *recovery, struct text *text)
                         "Partitions with no survivor in sync (their last records may be lost):");
     partitions_describe(&description, SURVIVORS_NOTHING,
                         "Partitions with no replica on a survivor (they start empty):");
-    text_add(text,
-             "\nIf the cluster went on after this metadata was written, any partition may "
-             "lack records.\nNewer topics and settings are then lost, and removed topics, records, "
-             "groups,\n"
-             "schemas, quotas, users, passwords and access rules may be back%s.\n",
-             recovery->refills ? ",\nunless the backup has the change" : "");
+    text_add(
+        text,
+        "\nIf the cluster went on after this metadata was written, any partition may "
+        "lack records.\nNewer topics and settings are then lost, and removed users, "
+        "passwords, access rules,\nquotas, topics, records, groups and schemas may be back%s.\n",
+        recovery->refills ? ",\nunless the backup has the change" : "");
     config_set_each(catalog_cluster_notes(recovery->catalog), mirror_describe, text);
 }
