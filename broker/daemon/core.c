@@ -119,6 +119,8 @@ static enum error parts_make(struct core *core)
         error = groups_make(core);
     if (error == ERROR_NONE)
         error = transactions_make(broker);
+    if (error == ERROR_NONE && core->options.takeover != NULL)
+        transaction_coordinator_take_over(broker->transactions);
     if (error == ERROR_NONE)
         error = settling_new(broker, core->options.reporter, &core->settling);
     if (error == ERROR_NONE)

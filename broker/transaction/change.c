@@ -205,6 +205,7 @@ static void deliver(struct transaction *transaction)
         .coordinator_epoch = partition_leader_epoch(log),
         .commits = record->state == TRANSACTION_PREPARE_COMMIT,
         .transaction_version = record->version,
+        .is_repeated = transaction->is_repeated,
         .partitions = record->partitions->partitions,
         .partition_count = record->partitions->count,
         .done = delivered,

@@ -70,6 +70,7 @@ void transaction_install(struct transaction *transaction, const struct transacti
     if (transaction->record.partitions != next->partitions)
         memory_free(transaction->record.partitions);
     transaction->record = *next;
+    transaction->is_repeated = false;
     /* Compaction removes older records first, so a load sees every abort behind one of these. */
     bool ends_epoch = next->version >= 2 && next->state != TRANSACTION_ONGOING;
     if (next->state == TRANSACTION_EMPTY || ends_epoch)

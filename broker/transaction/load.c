@@ -43,6 +43,11 @@ void transaction_shards_init(struct transaction_coordinator *coordinator)
     state_shards_init(&coordinator->shards, &options);
 }
 
+void transaction_coordinator_take_over(struct transaction_coordinator *coordinator)
+{
+    coordinator->taken_over_ms = executor_wall_clock_ms(coordinator->options.executor);
+}
+
 bool transaction_coordinator_loading(const struct transaction_coordinator *coordinator)
 {
     return state_shards_loading(&coordinator->shards);

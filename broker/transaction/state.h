@@ -78,6 +78,7 @@ struct transaction {
     struct list prepared_link;        /* In coordinator->prepared while its record says so. */
     struct transaction_record record; /* As it is committed; producer_epoch -1: nothing yet. */
     bool has_no_abort; /* No transaction of the present epoch was aborted. False: not known. */
+    bool is_repeated;  /* It counts as prepared, though Apache Kafka has completed it. */
     bool writing;
     bool delivering;
     bool delivered; /* All markers are there: only the record that says so is missing. */
@@ -110,6 +111,7 @@ struct transaction_coordinator {
     struct list held;   /* Requests to commit, until the hold ends: hold.h. */
     struct timer hold_timer;
     uint32_t commits_writing; /* Decisions that are on their way into the log. */
+    int64_t taken_over_ms;    /* 0, unless this start has taken over Apache Kafka's logs. */
     bool holds;
     bool stopping;
 };

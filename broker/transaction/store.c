@@ -134,6 +134,14 @@ static enum error decode_value(struct slice value, struct arena *arena,
     return read_partitions(&body, arena, &ret_record->partitions);
 }
 
+static bool is_completion_by_kafka(const struct transaction *transaction,
+                                   const struct transaction_record *next)
+{
+    return next->updated_ms < transaction->coordinator->taken_over_ms &&
+           transaction_is_prepared(&transaction->record) &&
+           transaction_completed(&transaction->record, next->updated_ms).state == next->state;
+}
+
 static enum error apply(struct transaction_coordinator *coordinator, int32_t shard,
                         struct slice key, struct slice value, struct arena *arena)
 {
@@ -162,7 +170,12 @@ static enum error apply(struct transaction_coordinator *coordinator, int32_t sha
         return ERROR_OUT_OF_MEMORY;
     }
     transaction->shard = shard;
-    transaction_install(transaction, &record);
+    if (is_completion_by_kafka(transaction, &record)) {
+        transaction->is_repeated = true;
+        memory_free(record.partitions);
+    } else {
+        transaction_install(transaction, &record);
+    }
     return ERROR_NONE;
 }
 

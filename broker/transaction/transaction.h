@@ -30,6 +30,7 @@ struct transaction_delivery {
     int32_t coordinator_epoch;
     bool commits;
     int8_t transaction_version; /* 2: the epoch is one that no record of the transaction has. */
+    bool is_repeated; /* A partition in which the transaction is not open needs no marker. */
     const struct transaction_partition *partitions;
     uint32_t partition_count;
     /* NONE: every partition has its marker, or is deleted. TRANSACTION_COORDINATOR_FENCED: another
@@ -78,6 +79,10 @@ struct transaction_coordinator_options {
 
 enum error transaction_coordinator_new(const struct transaction_coordinator_options *options,
                                        struct transaction_coordinator **ret_coordinator);
+/* The logs were Apache Kafka's until now. While it shuts down, Kafka can complete a transaction
+ * without writing its markers. So the last one of each id is delivered again. Call it before the
+ * first election. */
+void transaction_coordinator_take_over(struct transaction_coordinator *coordinator);
 /* Nothing new is taken; deliveries are cancelled: the next coordinator takes them up. */
 void transaction_coordinator_stop(struct transaction_coordinator *coordinator);
 bool transaction_coordinator_idle(const struct transaction_coordinator *coordinator);

@@ -52,6 +52,13 @@ static void written_here(struct marker_write *write)
     work_release(work_of(item));
 }
 
+static bool has_open_transaction(const struct log *log, int64_t producer_id)
+{
+    struct log_producer producer;
+    return log_producer_find(log, producer_id, &producer) &&
+           producer.current_transaction_start_offset >= 0;
+}
+
 static void write_here(struct batcher_item *item)
 {
     struct broker *broker = item->batcher->broker;
@@ -63,6 +70,14 @@ static void write_here(struct batcher_item *item)
     if (partition == NULL) {
         batcher_attempt_end(item, ERROR_NOT_LEADER_OR_FOLLOWER);
         return;
+    }
+    if (delivery->is_repeated) {
+        struct log *log = NULL;
+        enum error error = partition_log(partition, &log); /* PENDING is retried too. */
+        if (error != ERROR_NONE || !has_open_transaction(log, delivery->producer_id)) {
+            batcher_attempt_end(item, error);
+            return;
+        }
     }
     *write = (struct marker_write){
         .marker = {.producer_id = delivery->producer_id,

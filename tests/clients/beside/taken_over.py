@@ -4,10 +4,9 @@
 Behind transaction_calls.py with the same PREFIX:
 
 taken_over.py look ADDRESS PREFIX FILE     writes down what every story left for consumers, groups and coordinators, and
-                                           leaves one more transaction open
-taken_over.py decide DIRECTORY PREFIX      Kafka has ended: that transaction is to be committed, says its coordinator's
-                                           log, and no marker was written
-taken_over.py check ADDRESS PREFIX FILE    compares, and expects that one to be complete
+                                           leaves two more transactions open
+taken_over.py decide DIRECTORY PREFIX      Kafka has ended: the coordinator's log commits both, and no marker was written
+taken_over.py check ADDRESS PREFIX FILE    compares, and expects those two to be complete
 """
 import json
 import pathlib
@@ -21,7 +20,10 @@ from kafka.record import MemoryRecords
 from kafka.record.default_records import DefaultRecordBatchBuilder
 from transaction_calls import SETTLE_SECONDS, STORIES, Broker
 
-STATUS_AT, PREPARE_COMMIT = 16, 2  # Of a record's value: behind version, producer id, epoch and timeout.
+STATUS_AT = 16  # Of a record's value: behind version, producer id, epoch and timeout.
+PREPARE_COMMIT, COMPLETE_COMMIT = 2, 4
+# Kafka leaves the first kind when it is killed, and the second when a commit meets its shutdown.
+WITHOUT_MARKERS = {"prepared": [PREPARE_COMMIT], "completed": [PREPARE_COMMIT, COMPLETE_COMMIT]}
 
 
 def look(address: str, prefix: str) -> dict[str, Any]:
@@ -55,8 +57,8 @@ def leave_open(address: str, topic: str) -> None:
     one.produce(0, "prepared")
 
 
-def decide(directory: pathlib.Path, name: str) -> None:
-    """Appends to the coordinator's log what Kafka writes before it writes the markers."""
+def decide(directory: pathlib.Path, name: str, status: int) -> None:
+    """Appends the transaction's next status to the coordinator's log."""
     for path in sorted(directory.glob("__transaction_state-*/*.log")):
         newest, end = None, 0
         memory = MemoryRecords(path.read_bytes())
@@ -67,7 +69,7 @@ def decide(directory: pathlib.Path, name: str) -> None:
         if newest is None:
             continue
         builder = DefaultRecordBatchBuilder(2, 0, False, -1, -1, -1, 1 << 20)
-        value = newest.value[:STATUS_AT] + bytes([PREPARE_COMMIT]) + newest.value[STATUS_AT + 1:]
+        value = newest.value[:STATUS_AT] + bytes([status]) + newest.value[STATUS_AT + 1:]
         builder.append(0, newest.timestamp, newest.key, value, [])
         raw = bytes(builder.build())
         with path.open("ab") as log:  # Offset and leader epoch are the log's; the length stands between them.
@@ -89,7 +91,7 @@ def check_prepared(address: str, topic: str) -> bool:
     one.fetch(0)
     records = one.said[0][1]["Records"]
     right = records == ["0 transactional prepared", "1 marker ", "2 transactional next", "3 marker "]
-    print("ok" if right else "not ok", f"- a prepared transaction of Apache Kafka is completed: {records}")
+    print("ok" if right else "not ok", f"- Apache Kafka's transaction in {topic} gets its marker: {records}")
     return right
 
 
@@ -97,14 +99,17 @@ def main() -> None:
     """One of the three."""
     verb, place, prefix, *file = sys.argv[1:]
     if verb == "decide":
-        decide(pathlib.Path(place), f"{prefix}.prepared.id")
+        for kind, statuses in WITHOUT_MARKERS.items():
+            for status in statuses:
+                decide(pathlib.Path(place), f"{prefix}.{kind}.id", status)
         return
     path = pathlib.Path(file[0])
     if verb == "look":
         path.write_text(json.dumps(wait_until_settled(place, prefix)))
-        leave_open(place, f"{prefix}.prepared")
+        for kind in WITHOUT_MARKERS:
+            leave_open(place, f"{prefix}.{kind}")
         return
-    passed = check_prepared(place, f"{prefix}.prepared")
+    passed = all([check_prepared(place, f"{prefix}.{kind}") for kind in WITHOUT_MARKERS])
     theirs, ours = json.loads(path.read_text()), json.loads(json.dumps(wait_until_settled(place, prefix)))
     for words, seen in theirs.items():
         passed = check_same(f"taken over: {words}", ours[words], seen, Expected({})) and passed
