@@ -54,6 +54,8 @@ static int64_t truncation_offset(const struct partition *partition,
 
 static void report_loss(struct partition *partition, int64_t offset, const char *why)
 {
+    if (partition->high_watermark <= log_start_offset(partition->log))
+        return; /* The log has no committed record, as after a rewind to its start. */
     partition_report(partition, REPORT_WARNING, "committed_records_given_up",
                      "from=%lld high_watermark=%lld leader=%d leader_epoch=%d reason=\"%s\" "
                      "lost=\"records from that offset on, which the leader does not have\" "
