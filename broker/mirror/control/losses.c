@@ -227,7 +227,8 @@ void mirror_losses_show(const struct mirror_job *job, struct text *text)
     if (all.groups_ms > 0)
         text_add(text, "; the copied ones were %" PRId64 " s old at the switch",
                  (all.switched_ms - all.groups_ms + 999) / 1000);
-    text_add(text, "\n");
+    text_add(text, "\nmissing:   the source's last changes of topics, settings, rules and quotas "
+                   "may be missing: make them again, first the revoked rights\n");
     for (const struct catalog_topic *own = NULL; (own = mirror_job_topic_next(job, own, &note));)
         if (note.is_switched && note.is_forced)
             repeating_show(job->broker->catalog, own, &all.repeated);
