@@ -1,0 +1,229 @@
+#!/usr/bin/env python3
+# SPDX-License-Identifier: Apache-2.0
+"""topicfs pipe on one node, with JSON values of 200 bytes. The settings are the defaults, but a new group does not
+wait 3 s for more members.
+
+    KAFKA_LIBS=JARS tests/bench/pipe.py --build build-release [--scale 0.1]
+
+filter   A whole command with --until-end on one partition, beside jq on the same lines in a file.
+streams  cat beside Kafka Streams, on 6 partitions. Each is held with SIGSTOP while a backlog is written, and timed
+         until its group has committed it. Two rounds warm them up. Memory is the peak of the worker's process.
+latency  From an append to the line in a committed reader of the output, at 10 records a second.
+keys     The guide's kind of count, in awk, over the same number of records with many keys and with few.
+bounds   Processes and memory with 200 partitions, and the work of an idle pipe.
+"""
+
+import argparse
+import contextlib
+import itertools
+import os
+import pathlib
+import re
+import signal
+import statistics
+import subprocess
+import time
+from collections.abc import Iterator
+
+import contenders
+import table
+from table import Bench, Result
+
+FILTER = ("jq", "-c", "select(.payload.paid)")
+COUNT = ("awk", "-F", "\t", '{ n[$1] += new ? 1 : $2 } END { for (key in n) print key "\\t" n[key] }',
+         "/dev/fd/3", "new=1", "-")
+MEBIBYTES = table.Unit("MiB", False)
+WARM_ROUNDS = 2
+IDLE_SECONDS = 3
+
+
+def records(count: int, keys: int) -> bytes:
+    """Lines of .kv. Every second record is paid."""
+    tails = [f'"paid":{paid},"cents":1999,"note":"'.ljust(183, "x") + '"}' for paid in ("true", "false")]
+    return "".join(f'user-{number % keys}\t{{"id":{10_000_000 + number},{tails[number % 2]}\n'
+                   for number in range(count)).encode()
+
+
+def expect(subject: str, found: int, wanted: int) -> None:
+    if found != wanted:
+        raise RuntimeError(f"{subject}: {found} instead of {wanted}")
+
+
+def wait_until(moment: float) -> None:
+    time.sleep(max(0, moment - time.monotonic()))
+
+
+def peak_mib(pid: int) -> float:
+    return int(re.findall(r"VmHWM:\s*(\d+)", pathlib.Path(f"/proc/{pid}/status").read_text("ascii"))[0]) / 1024
+
+
+def children(pid: int) -> int:
+    return int(subprocess.run(["pgrep", "-cP", str(pid)], capture_output=True, check=False).stdout)
+
+
+class Node(contenders.Topicfs):
+    def __init__(self, bench: Bench) -> None:
+        super().__init__(bench, port=bench.arguments.port)
+        self.address = f"127.0.0.1:{self.port}"
+        self.names = (f"topic-{number}" for number in itertools.count())
+
+    def topic(self, partitions: int) -> str:
+        name = next(self.names)
+        (self.mount / name).mkdir()
+        for partition in range(1, partitions):
+            (self.mount / name / str(partition)).touch()
+        return name
+
+    def append(self, topic: str, lines: bytes) -> None:
+        with open(self.mount / topic / ".kv/all", "ab") as file:
+            file.write(lines)
+
+    def count(self, topic: str) -> int:
+        return int(table.output_of("wc", "-l", *(self.mount / topic).glob("[0-9]*")).split()[-2])
+
+    def committed(self, group: str, topic: str) -> int:
+        files = (self.mount / ".groups" / group / topic).glob("[0-9]*")
+        return sum(int(file.read_text().strip() or 0) for file in files)
+
+    def pipe(self, *words: str) -> list[str]:
+        return [str(self.program), "pipe", "-b", self.address, *words]
+
+    @contextlib.contextmanager
+    def worker(self, command: list[str]) -> Iterator[contenders.Contender]:
+        worker = contenders.Contender(self.bench, "worker")
+        with table.stopped_afterwards(worker):
+            worker.launch(command)
+            yield worker
+
+
+def measure_filter(bench: Bench, node: Node) -> None:
+    count, source, lines = 2 * int(100_000 * bench.scale), node.topic(1), bench.folder / "lines"
+    node.append(source, records(count, count))
+    lines.write_bytes((node.mount / source / ".parsed/0").read_bytes())
+    runs: list[list[Result]] = [[], []]
+    for _ in range(bench.arguments.rounds):
+        target = node.topic(1)
+        runs[0].append({"s": table.seconds_of(*node.pipe(source, target, "--until-end", "--", *FILTER))})
+        runs[1].append({"s": table.seconds_of("sh", "-c", '"$@" "$0" > "$0.out"', lines, *FILTER)})
+        expect("filtered records", node.count(target), count // 2)
+    table.print_row("a jq filter, beside jq on a file", runs, lambda run: count / run["s"], table.RECORDS_PER_SECOND, 0.6)
+
+
+def copy_rounds(node: Node, command: list[str], source: str, target: str) -> list[Result]:
+    """The command's group has the name of `target`."""
+    count = int(400_000 * node.bench.scale)
+    backlog, total, runs = records(count, count), 100, []
+    node.append(source, records(total, total))
+    with node.worker(command) as worker:
+        def catch_up() -> float:
+            begun = time.monotonic()
+            contenders.wait_for("the copy", lambda: worker.alive() and node.committed(target, source) == total,
+                                pause_s=0.02)
+            return time.monotonic() - begun
+
+        catch_up()
+        for _ in range(WARM_ROUNDS + node.bench.arguments.rounds):
+            os.kill(worker.pid, signal.SIGSTOP)
+            try:
+                node.append(source, backlog)
+            finally:
+                os.kill(worker.pid, signal.SIGCONT)
+            total += count
+            runs.append({"rate": count / catch_up(), "mib": peak_mib(worker.pid)})
+    expect("copied records", node.count(target), total)
+    return runs[WARM_ROUNDS:]
+
+
+def measure_streams(bench: Bench, node: Node) -> None:
+    if not bench.arguments.jars:
+        raise RuntimeError("name the jars of Kafka Streams with --jars or KAFKA_LIBS")
+    classes = f"{bench.arguments.jars}/*:{bench.folder}"
+    table.output_of("javac", "-proc:none", "-cp", classes, "-d", bench.folder,
+                    pathlib.Path(__file__).with_name("StreamsCopy.java"))
+    ours, theirs = [(node.topic(6), node.topic(6)) for _ in range(2)]
+    runs = [copy_rounds(node, node.pipe(*ours, "--group", ours[1], "--", "cat"), *ours),
+            copy_rounds(node, ["java", "-cp", classes, "StreamsCopy", node.address, *theirs,
+                               str(bench.folder / "streams")], *theirs)]
+    table.print_row("`cat`, beside Kafka Streams", runs, lambda run: run["rate"], table.RECORDS_PER_SECOND, 1)
+    table.print_row("the same: memory", [side[-1:] for side in runs], lambda run: run["mib"], MEBIBYTES, 0.2)
+
+
+def measure_latency(bench: Bench, node: Node) -> None:
+    source, target, record = node.topic(1), node.topic(1), records(1, 1)
+    node.append(source, record)
+    line = (node.mount / source / ".parsed/0").read_bytes()
+    piped, alone = [], []
+    with node.worker(node.pipe(source, target, "--", *FILTER)) as worker:
+        contenders.wait_for("the first output", lambda: worker.alive() and node.count(target) == 1)
+        with open(node.mount / target / ".follow/0@start", "rb") as output:
+            output.readline()
+            for _ in range(max(10, int(80 * bench.scale))):
+                begun = time.monotonic()
+                node.append(source, record)
+                expect("bytes of an output", len(output.readline()), 201)
+                piped.append(time.monotonic() - begun)
+                wait_until(begun + 0.1)
+    for _ in piped:
+        begun = time.monotonic()
+        subprocess.run(FILTER, input=line, stdout=subprocess.DEVNULL, check=True)
+        alone.append(time.monotonic() - begun)
+    ours, own = statistics.median(piped) * 1000, statistics.median(alone) * 1000
+    table.print_cells("p50 from input to committed output, beside one run of jq", f"{ours:.1f} ms", f"{own:.1f} ms",
+                      f"{ours - own:+.1f} ms", "at most +20 ms" + ("" if ours - own <= 20 else ": missed"))
+
+
+def measure_keys(bench: Bench, node: Node) -> None:
+    few = int(100_000 * bench.scale)
+    count = 20 * few
+
+    def rounds(keys: int) -> Iterator[Result]:
+        source, lines = node.topic(6), records(keys, keys)
+        for _ in range(count // keys):
+            node.append(source, lines)
+        for state in itertools.islice(node.names, bench.arguments.rounds):
+            yield {"s": table.seconds_of(*node.pipe(source, "--state", state, "--view", "kv", "--until-end", "--", *COUNT))}
+            expect("a count", int((node.mount / state / ".keys/user-0").read_text()), count // keys)
+
+    table.print_row(f"a count with {10 * few:,} keys, beside {few:,}", [list(rounds(10 * few)), list(rounds(few))],
+                    lambda run: count / run["s"], table.RECORDS_PER_SECOND, 0.7)
+
+
+def measure_bounds(bench: Bench, node: Node) -> None:
+    count, source, target, starts = int(500_000 * bench.scale), node.topic(200), node.topic(200), bench.folder / "starts"
+    node.append(source, records(count, count))
+    processes = []
+    with node.worker(node.pipe(source, target, "--", "sh", "-c", 'echo >> "$0"; exec cat', str(starts))) as worker:
+        def has_caught_up() -> bool:
+            processes.append(1 + children(worker.pid))
+            return bool(worker.alive()) and node.committed(f"{source}:{target}", source) == count
+
+        contenders.wait_for("the copy", has_caught_up, pause_s=0.05)
+        table.print_cells("200 partitions", f"{max(processes)} processes, {peak_mib(worker.pid):.0f} MiB", "", "", "bounded")
+        runs, cpu = starts.stat().st_size, contenders.cpu_seconds(worker.pid)
+        wait_until(time.monotonic() + IDLE_SECONDS)
+        runs, cpu = starts.stat().st_size - runs, contenders.cpu_seconds(worker.pid) - cpu
+        table.print_cells("the same, idle", f"{runs} runs, {cpu / IDLE_SECONDS:.1%} of a core", "", "",
+                          "no run" + (": missed" if runs else ""))
+    expect("copied records", node.count(target), count)
+
+
+WORKS = {"filter": measure_filter, "streams": measure_streams, "latency": measure_latency, "keys": measure_keys,
+         "bounds": measure_bounds}
+
+
+def measure_all(bench: Bench) -> None:
+    table.print_head("work", "topicfs pipe", "beside", "ratio", "goal")
+    for name in bench.arguments.names:
+        node = Node(bench)
+        with bench.attempt(name), table.stopped_afterwards(node):
+            node.start(None, True, ["group.initial.rebalance.delay.ms=0"])
+            WORKS[name](bench, node)
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--jars", default=os.environ.get("KAFKA_LIBS"), help="a directory with the jars of Apache Kafka")
+    parser.set_defaults(rounds=2)
+
+
+if __name__ == "__main__":
+    table.main(__doc__, WORKS, add_options, measure_all)
