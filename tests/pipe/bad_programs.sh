@@ -36,7 +36,7 @@ stops 'grep without a match' '--ok 0,1' -- grep absent
 stops 'one that is killed' 'signal 9' -- sh -c 'cat; kill -9 $$'
 stops 'one whose child could still print' 'left a process' -- sh -c "cat; $sleeper &"
 stops 'one that prints without end' 'more than' -- sh -c 'grep VmHWM /proc/$PPID/status > peak; exec yes'
-read -r _ peak _ < peak
+peak=$(tr -dc 0-9 < peak)
 check "in bounded memory: $peak KiB" test "$peak" -lt 400000
 
 check 'a good program follows, and leaves a quiet child' "${pipe[@]}" out -- sh -c "cat; $sleeper > /dev/null &"

@@ -266,7 +266,7 @@ static void program_execute(const struct child *child, const char **environment)
  * guard of the child before the program runs. */
 static pid_t process_make(const struct child *child, const char **environment)
 {
-    /* NOLINTNEXTLINE(clang-analyzer-security.insecureAPI.vfork): see above. */
+    /* NOLINTNEXTLINE(clang-analyzer-security.insecureAPI.vfork,bugprone-unsafe-functions) */
     pid_t id = vfork();
     if (id == 0) {
         /* NOLINTNEXTLINE(clang-analyzer-unix.Vfork): Linux allows system calls here. */

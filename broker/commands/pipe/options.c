@@ -80,8 +80,9 @@ static void skips_read(struct command_line *line, struct pipe_options *options)
     for (size_t i = 0; i < options->skip_count; i++) {
         const char *at = values[i];
         int64_t partition, offset;
-        if (!number_take(&at, INT32_MAX, &partition) || *at++ != '@' ||
-            !number_take(&at, INT64_MAX - 1, &offset) || *at != '\0')
+        bool has_partition = number_take(&at, INT32_MAX, &partition) && *at == '@';
+        at += has_partition;
+        if (!has_partition || !number_take(&at, INT64_MAX - 1, &offset) || *at != '\0')
             line_fail(line, "--skip takes PARTITION@OFFSET such as 0@1500, not '%s'", values[i]);
         options->skips[i] = (struct pipe_skip){(int32_t)partition, offset};
     }
