@@ -53,6 +53,7 @@ static void runs_grow_and_shrink_with_the_program(void **state)
     struct pace pace = pace_begin(32, 1, LIMIT_MS);
     (void)state;
     assert_int_equal(settled(&pace, 1000, 1), PACE_RECORDS_MAX);
+    assert_int_equal(pace.bytes, PACE_BYTES_MIN);
     pace_note(&pace, 1, 1000);
     assert_int_equal(pace.records, PACE_RECORDS_MAX);
     assert_in_range(settled(&pace, 1000, 10000), 90, 100);
@@ -64,6 +65,7 @@ static void a_slow_start_gets_long_runs_within_the_limit(void **state)
     struct pace pace = pace_begin(32, 1, LIMIT_MS);
     (void)state;
     assert_in_range(settled(&pace, 3000000, 1000), 8000, 10000);
+    assert_int_equal(pace.bytes, PACE_BYTES_MAX);
     pace = pace_begin(32, 1, LIMIT_MS);
     assert_in_range(settled(&pace, 20000000, 10000), 900, 1000);
 }

@@ -7,11 +7,13 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { PACE_BYTES_MAX = 2 << 20, PACE_RECORDS_MAX = 1 << 16, PACE_GROWTH = 8 };
+enum { PACE_BYTES_MIN = 2 << 20, PACE_BYTES_MAX = 8 << 20 };
+enum { PACE_RECORDS_MAX = 1 << 16, PACE_GROWTH = 8 };
 
 struct pace {
     uint32_t records;
     uint32_t records_min;
+    size_t bytes;        /* A batch is full at this size. */
     size_t record_bytes; /* The mean of the last batch. */
     int64_t limit_us;
     int64_t fastest_us; /* The program's start takes no longer. */

@@ -95,7 +95,8 @@ static enum error record_take(void *context, const struct record_place *place,
                               const struct record *record)
 {
     struct pipe_batch *batch = context;
-    if (batch->inbox.count >= batch->records_max || batch->inbox.bytes.size >= PACE_BYTES_MAX)
+    if (batch->inbox.count >= batch->records_max ||
+        batch->inbox.bytes.size >= batch->partition->worker->pace.bytes)
         return ERROR_PENDING;
     if (is_skipped(batch->partition, record->offset))
         return ERROR_NONE;

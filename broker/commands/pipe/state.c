@@ -145,7 +145,7 @@ static enum error read_await(struct procedure *self, struct pipe_partition *part
         error = gate_enter_await(self, &worker->batches);
         if (error != ERROR_NONE)
             break;
-        error = pipe_fetch_await(self, reader, PACE_BYTES_MAX, record_take, partition);
+        error = pipe_fetch_await(self, reader, PACE_BYTES_MIN, record_take, partition);
         gate_leave(&worker->batches);
         if (error == ERROR_NONE)
             error = limit_check(worker);
