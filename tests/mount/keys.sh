@@ -64,6 +64,11 @@ fi
 { bash -c 'exec > "$0"; printf half; kill -9 $$' "$keys/c"; } 2> /dev/null
 check_error 'a value that is too large fails in write' 'Message too long' dd if=/dev/zero of="$keys/c" bs=600k count=2
 check_records 'neither that nor a killed writer stores a part' ''
+{ timeout 0.5 tail -f /dev/null > "$keys/c"; } 2> /dev/null
+{ sh -c 'kill -9 $$'; } > "$keys/c" 2> /dev/null
+check_records 'a command that is killed before it writes does not empty the key' ''
+{ sh -c 'kill -9 $$' || echo vim; } > "$keys/c" 2> /dev/null
+check_records 'but the next command may still write a value' 'c=vim\n'
 check 'an open file keeps its value and its size' python3 - "$keys/sedan1234" << 'PYTHON'
 import os, pathlib, sys
 path = pathlib.Path(sys.argv[1])

@@ -15,6 +15,7 @@ struct key_file {
     struct kept_key_file kept; /* Up to date but for `size`, `is_refused` and `is_changed`. */
     bool is_changed;
     bool is_storing;
+    bool saw_kill;      /* A command was killed while the value was empty. */
     enum error refused; /* A write or a store has failed, so nothing more is stored. */
 };
 
@@ -402,6 +403,18 @@ static bool has_value(struct tree *tree, struct open_file *file)
     return false;
 }
 
+/* In `timeout 1 sort > KEY` the killed command has neither opened nor written the file. A later
+ * command may still write a value, so only the last close drops an empty one. */
+static bool is_empty_after_kill(struct tree *tree, struct open_file *file, pid_t closer)
+{
+    bool is_killed = closer != 0 && atomic_load(&file->writer) == 0 && writer_is_killed(closer);
+    monitor_enter(tree->monitor);
+    state_of(file)->saw_kill |= is_killed;
+    bool is_empty = state_of(file)->saw_kill && file->text.size == 0;
+    monitor_leave(tree->monitor);
+    return is_empty;
+}
+
 static void release_await(struct node_op *op)
 {
     late_begin(op->op.tree, &op->file->late, op->file->inode, LATE_RELEASE_MS);
@@ -413,8 +426,12 @@ static void release_await(struct node_op *op)
 static void key_flush(struct tree *tree, struct fuse_req *request, struct open_file *file)
 {
     enum close_kind kind = CLOSE_LAST;
-    if (has_value(tree, file))
-        kind = writer_close_kind(request_thread(tree, request), file->opener, file->inode->number);
+    if (has_value(tree, file)) {
+        pid_t closer = request_thread(tree, request);
+        kind = writer_close_kind(closer, file->opener, file->inode->number);
+        if (is_empty_after_kill(tree, file, closer) && kind == CLOSE_LAST)
+            key_abandon(tree, file);
+    }
     struct node_op *op = file_op_new(tree, request, file, "close", reply_stored);
     if (op != NULL)
         node_op_run(op, NEED_WRITE,
@@ -427,6 +444,10 @@ static void key_release(struct tree *tree, struct open_file *file)
 {
     if (!file->is_writable || !has_value(tree, file))
         return;
+    if (is_empty_after_kill(tree, file, 0)) {
+        key_abandon(tree, file);
+        return;
+    }
     struct node_op *op = file_op_new(tree, NULL, file, "close", reply_stored);
     if (op != NULL) {
         node_op_run(op, NEED_WRITE, store_start);
