@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Release 56603a3b begins a restore, and its nodes are upgraded one by one while the logs are half filled. The restore
 # ends without a further order.
+limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/../cluster/cluster.sh"
 release=56603a3b . "$(dirname "$0")/../released.sh"

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Release 56603a3b stores rules for ranges and groups without effect. Its upgrade widens no rights unasked, and accepts
 # no denial that an older node would ignore.
+limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
 release=56603a3b . "$(dirname "$0")/../released.sh"

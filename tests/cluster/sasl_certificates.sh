@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # On a SASL_SSL listener ssl.client.auth without a prefix still requires certificates of nodes: new nodes work with one
 # of release 922f401, and the token alone lets no node in. The new nodes have their keys in separate files.
+limit_seconds=600 # The release may have to be built.
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/cluster/cluster.sh

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Steps of a change of the token that are done too early or wrongly are reported, and can be put right. Node 3 runs
 # release 922f401, which knows one token only.
+limit_seconds=600 # The release may have to be built.
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/cluster/cluster.sh

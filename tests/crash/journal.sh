@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The journal of a killed node: it restores the newest records, a bad one is named, and an older release keeps out.
+limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/refusal.sh"
 # The last release without a journal.

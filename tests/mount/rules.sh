@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # A rule that .acls takes has its effect, a rule that it refuses fails the write, and its listing can be written back.
 # shellcheck disable=SC2034,SC2317 # The harness reads variables and calls functions.
+limit_seconds=600 # The release may have to be built.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=/dev/null

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Keys and certificates work as they are issued, also after a renewal. A truststore trusts what Java trusts.
 # ssl.client.auth applies to the clients of a SASL_SSL listener only with its prefix, or on data of release 0.1.
+limit_seconds=600 # The release may have to be built.
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/released.sh
