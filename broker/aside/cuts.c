@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Tells from the catalog's notes whether a tail begins at its fork. Once retention has passed that
- * offset, no comparison can. */
+ * offset, no comparison can. The notes also tell whether its schemas were deleted. */
 #include "aside/entries.h"
 #include "aside/service.h"
+#include "catalog/deletions.h"
 #include "catalog/fork_note.h"
 #include "handle/broker.h"
 #include "partition/rewinds.h"
+#include "registry/registry.h"
 #include "wire/api_set_aside.h"
 
 static enum aside_cut cut_of(const struct catalog *catalog,
@@ -32,6 +34,7 @@ void aside_cuts_tell(struct request *request)
     struct set_aside_response *response = request->response;
     for (uint32_t i = 0; i < response->entries_count; i++) {
         struct set_aside_response_entry *entry = &response->entries[i];
+        entry->schemas_deleted_ms = deletion_time_ms(request->broker->catalog, REGISTRY_TOPIC);
         if (entry->kind == ASIDE_TAIL && entry->segments_count > 0 &&
             !uuid_is_zero(&entry->topic_id))
             entry->cut = (int8_t)cut_of(request->broker->catalog, entry);

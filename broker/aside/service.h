@@ -11,7 +11,7 @@ void aside_serve(struct request *request);
 /* The part of it that reads and changes this node's own entries. */
 void aside_serve_entries(struct request *request);
 void aside_serve_schema(struct request *request);
-/* Sets the Cut of the entries in the response. */
+/* Sets Cut and SchemasDeletedMs of the entries in the response. */
 void aside_cuts_tell(struct request *request);
 
 #endif

@@ -315,6 +315,10 @@ static const char *side_check(struct aside_versions *versions, const struct reco
         return entry.live != NULL && is_same(&entry.live->record, &entry.lost->record)
                    ? NULL
                    : entry.lost->obstacle;
+    /* A GUID is a hash of its schema, but another registry may have given the same id. */
+    if (versions->deleted_ms > 0 && record->timestamp <= versions->deleted_ms &&
+        (entry.live == NULL || uuid_is_zero(&tag.guid)))
+        return REGISTRY_TOPIC " was deleted since, so its id may mean another schema or none";
     if (entry.live != NULL)
         return NULL;
     (void)snprintf(subject, sizeof subject, "%s-%s", topic, is_key ? "key" : "value");

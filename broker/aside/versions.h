@@ -28,6 +28,7 @@ struct aside_versions {
     struct arena arena;
     struct aside_version *live, *lost;
     struct aside_table index; /* See versions.c. */
+    int64_t deleted_ms; /* When a former `_schemas` was deleted; 0: never. The caller sets it. */
 };
 
 void aside_versions_init(struct aside_versions *versions);

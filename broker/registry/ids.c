@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Gives new schema ids, and none that a client may know from records that the topic has lost. */
 #include "catalog/deletions.h"
+#include "catalog/mirroring.h"
 #include "catalog/notes.h"
 #include "catalog/survivors.h"
 #include "handle/cluster/backup_service.h"
@@ -35,6 +36,18 @@ bool ids_defer_to_backup(struct change *change)
     return true;
 }
 
+/* A lost source may have given its first ids before the mirror had found its registry's topic. */
+static bool has_forced_topic(const struct catalog *catalog)
+{
+    struct mirrored_topic note;
+    for (const struct catalog_topic *topic = catalog_topic_next(catalog, SLICE_NULL); topic != NULL;
+         topic = catalog_topic_next(catalog, slice_of(topic->name))) {
+        if (mirrored_topic_find(catalog, &topic->id, &note) && note.is_forced)
+            return true;
+    }
+    return false;
+}
+
 /* After a setback, an import or a switch without the source, clients and stored records may have
  * ids that the topic lacks. */
 int32_t ids_take(struct change *change)
@@ -44,9 +57,10 @@ int32_t ids_take(struct change *change)
     int32_t epoch = registry_forced_epoch(registry);
     if (epoch < registry->setback_epoch)
         epoch = registry->setback_epoch;
-    bool was_deleted = registry->highest_id == 0 &&
-                       deletion_is_open(broker->catalog, broker->config, REGISTRY_TOPIC);
-    if (registry->gap_epoch >= epoch && !registry->owes_gap && !was_deleted &&
+    bool lacks_all = registry->highest_id == 0 &&
+                     (deletion_is_open(broker->catalog, broker->config, REGISTRY_TOPIC) ||
+                      has_forced_topic(broker->catalog));
+    if (registry->gap_epoch >= epoch && !registry->owes_gap && !lacks_all &&
         !is_doubted(change->registry))
         return registry->highest_id + 1;
     const struct schema_record gap = {

@@ -94,7 +94,8 @@ void aside_schemas_check(struct aside_copy *fork, const aside_topic *target,
     struct aside_command *command = fork->command;
     struct aside_undecodable undecodable = {0};
     struct aside_planning planning;
-    if (versions->live == NULL && versions->lost == NULL)
+    versions->deleted_ms = fork->parts->entry->schemas_deleted_ms;
+    if (versions->live == NULL && versions->lost == NULL && versions->deleted_ms == 0)
         return;
     enum error error = aside_copy_plan(fork, target, &planning);
     if (error == ERROR_NONE)

@@ -99,7 +99,11 @@ static void doubts_find(struct mirror_job *job)
         if (local == NULL)
             continue;
         struct topic_origin own = mirror_origin_of(job->broker->catalog, local);
-        if (is_closing(job, found))
+        if (strcmp(found->name, REGISTRY_TOPIC) == 0 && !mirror_is_related(job, found, &own))
+            doubt_add(&job->order->doubts, "schemas",
+                      "a rewind sets this cluster's own schemas aside, and their ids may mean "
+                      "other schemas on the source");
+        else if (is_closing(job, found))
             use_doubts_find(&job->order->doubts, found, &own);
         if (is_loop_possible(job, found, &own))
             doubt_add(&job->order->doubts, "topics",

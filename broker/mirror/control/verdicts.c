@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides for one topic whether it is mirrored, and says why not. It changes nothing. */
-#include "mirror/control/job.h"
+#include "mirror/control/order.h"
 #include "registry/registry.h"
 
 #define LOOP "the source's topic is a mirror of this cluster's, so this would be a loop"
@@ -214,6 +214,17 @@ static void copied_judge(struct mirror_job *job, struct found_topic *found,
 
 /* ---- another local topic of that name ---- */
 
+/* Two sites may each have made their registry's topic. A rewind keeps the local schemas for the
+ * records that name them, which a deletion does not. */
+static const char *own_schemas_problem(struct mirror_job *job)
+{
+    if (has_flag(job, DISCOVER_ADOPTS) && job->order != NULL &&
+        doubts_accept(&job->order->doubts, "schemas"))
+        return NULL;
+    return "this cluster has schemas of its own. To set them aside, start with --topics and "
+           "--accept schemas, and then rewind. Or use --no-schemas";
+}
+
 /* NULL: the mirror may adopt the local topic. */
 static const char *conflict_of(struct mirror_job *job, struct found_topic *found,
                                const struct catalog_topic *local)
@@ -229,13 +240,13 @@ static const char *conflict_of(struct mirror_job *job, struct found_topic *found
         return mirror_findings_text(findings, "the mirror %s already has a topic of this name%s",
                                     note.mirror,
                                     is_related ? ". To adopt it, pause that mirror" : "");
-    if (!is_related && strcmp(found->name, REGISTRY_TOPIC) == 0)
-        return "this cluster has schemas of its own. Delete the local topic, or use --no-schemas";
-    if (!is_related)
+    if (!is_related && strcmp(found->name, REGISTRY_TOPIC) != 0)
         return mirror_findings_text(
             findings, "a local topic has this name. Delete it, or add !%s to the mirror's topics",
             found->name);
-    const char *problem = adoption_problem(job, found, local, &own);
+    const char *problem = is_related ? NULL : own_schemas_problem(job);
+    if (problem == NULL)
+        problem = adoption_problem(job, found, local, &own);
     if (problem != NULL || has_flag(job, DISCOVER_ADOPTS))
         return problem;
     /* The applications may run here, so the routine never closes a topic. */
