@@ -42,6 +42,9 @@ takes PARTITION@OFFSET|a b --skip 0@-1 -- cat
 --from takes|a b --from 1500 -- cat
 --from takes|a b --from -100 -- cat
 --from takes|a b --from yesterday -- cat
+in the future|a b --from 2100-01-01 -- cat
+write --dry-run=3|a --dry-run 3 -- cat
+write --dry-run=3|--dry-run 3 a -- cat
 takes a whole number|a b --jobs 0 -- cat
 takes a whole number|a b --dry-run=0 -- cat
 ROWS

@@ -44,6 +44,18 @@ echo 8 >> "$MOUNT/in/2"
 pipe in late --from end -- cat
 check_equal 'a partition that came between two starts loses nothing' 8 "$(values late)"
 
+topic one
+echo 1 >> "$MOUNT/one/0"
+pipe one gone -- cat
+"$TOPICFS-tools" kafka-topics --bootstrap-server "$BOOTSTRAP" --delete --topic gone
+check_error 'a deleted output does not come back empty' 'create the topic yourself' pipe one gone -- cat
+echo start > "$MOUNT/.groups/one:gone/one/0"
+pipe one gone -- cat
+check_equal 'a reset fills it again' 1 "$(values gone)"
+topic new
+check 'an output that the user has created again is taken' pipe in new -- cat
+check_error '--skip needs a partition that exists' 'no partition 1' pipe one gone --skip 1@0 -- cat
+
 topic short
 echo 1 >> "$MOUNT/short/0"
 pipe short rest -- cat

@@ -10,7 +10,7 @@ start_node "listeners=SASL_PLAINTEXT://$BOOTSTRAP" authorizer.class.name=org.apa
 cd "$TEST_DIR" || finish
 export PASSWORD=secret-of-ann
 echo "$PASSWORD" > "$MOUNT/.users/ann/password"
-mkdir "$MOUNT"/{source,target,totals,letters}
+mkdir "$MOUNT"/{source,totals,letters}
 echo compact > "$MOUNT/totals/.config/cleanup.policy"
 printf 'a\t1\n' >> "$MOUNT/source/.kv/0"
 pipe() {
@@ -22,6 +22,7 @@ pipe() {
 rules=('TOPIC LITERAL source ALLOW READ' 'GROUP LITERAL source:target ALLOW READ' 'TRANSACTIONAL_ID PREFIXED source:target. ALLOW WRITE'
     'TOPIC LITERAL totals ALLOW '{READ,DESCRIBE_CONFIGS} 'TOPIC LITERAL '{totals,target,letters}' ALLOW WRITE')
 printf '%s * User:ann\n' "${rules[@]}" > "$MOUNT/.acls"
+echo 'TOPIC LITERAL target ALLOW CREATE * User:ann' > "$MOUNT/.acls"
 check 'the listed rights are enough' pipe
 printf 'a\t%s\n' 2 'no JSON' >> "$MOUNT/source/.kv/0"
 echo 'TOPIC LITERAL * ALLOW DESCRIBE * User:ann' > "$MOUNT/.acls" # So the refusals come in the middle of the work.

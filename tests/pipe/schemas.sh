@@ -25,6 +25,9 @@ check_equal 'here Protobuf' '5 10000 7' "$(jq .payload.total "$MOUNT/proto/.deco
 pipe proto --state sums "${decoded[@]}" -- jq -sc --slurpfile old /dev/fd/3 '{key: "k", payload: ($old[0].payload + (map(.payload.total) | add))}'
 check_equal 'the state is plain JSON' k=10012 "$(totals sums)"
 check_error 'an output must fit its schema' 'does not fit schema' pipe avro misfit "${decoded[@]}" -- jq -c '.payload.cents = "x"'
+reshape='.payload = {total: .payload.cents}'
+check_error 'a new shape gets a hint' 'payload_schema_id' pipe avro proto --group shape "${decoded[@]}" -- jq -c "$reshape"
+check 'which works' pipe avro proto --group shape "${decoded[@]}" -- jq -c "$reshape | del(.payload_schema_id)"
 
 echo '{"payload_b64":"AAAAAGMC"}' >> "$MOUNT/avro/.json/0"
 check_error 'an unknown schema fails its record' 'offset 3: the value cannot be decoded' pipe avro copy "${decoded[@]}" -- cat

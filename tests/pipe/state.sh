@@ -50,6 +50,21 @@ printf '%s\t%s\n' a 1 a bad '\N' 2 a 4 >> "$MOUNT/mixed/.kv/0"
 pipe mixed --state partial --dead dead --view kv -- awk '{n += $2} /bad/ {bad = 1} END {print "a\t" n >> ENVIRON["STATE"]; exit bad}' /dev/fd/3 -
 check_equal 'failed runs leave no trace in the state' 'a=5, bad 2' "$(totals partial), $(values dead)"
 
+topic again
+printf 'a\t1\n' >> "$MOUNT/again/.kv/0"
+sum() { pipe again --state sum --view kv "$@" -- "${awk_sum[@]}"; }
+sum
+echo start > "$MOUNT/.groups/again:sum/again/0"
+check_error 'a reset would count twice' 'once with --from offsets' sum --from start
+check_equal 'unless the user accepts it' a=2 "$(sum --from offsets 2>&1 && totals sum)"
+echo end > "$MOUNT/.groups/again:sum/again/0"
+sum --from offsets
+check 'once is enough, also without new records' sum
+printf 'a\t1\n' >> "$MOUNT/again/.kv/0"
+echo probe > probe && touch -ad @0 probe && read -r _ < probe
+check_equal 'an unread state is named where access times are kept' $(($(stat -c %X probe) > 0)) \
+    "$(TMPDIR=$TEST_DIR pipe again --state sum --view kv -- cat 2>&1 | grep -c 'not read the old values')"
+
 topic many
 seq -f $'%g\t1' 50000 >> "$MOUNT/many/.kv/0"
 check_error 'the memory has a limit' 'raise --state-memory' pipe many --state big --state-memory 1M --view kv -- "${awk_sum[@]}"

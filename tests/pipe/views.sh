@@ -31,6 +31,20 @@ check_same 'values keeps blanks, CR and empty lines' <(printf 'One\r\n\n twO\n')
 printf '%s\n' '{"payload":"a\nb"}' >> "$MOUNT/text/.json/0"
 check_error 'and refuses a value with two lines' 'more than one line' pipe text upper --view values -- cat
 
+topic typo
+seq -f '{"n":%g}' 100 >> "$MOUNT/typo/0"
+check_equal 'new tombstones are named once' 1 "$(pipe typo nulls -- jq -c '.payload |= .nope' 2>&1 | grep -c tombstone)"
+check_equal 'those of the input are not' 0 "$(pipe nulls passed -- cat 2>&1 | grep -c tombstone)"
+echo null >> "$MOUNT/typo/0"
+check_error 'the value null does not become one' "JSON's null" pipe typo nulls -- cat
+
+topic large
+echo 3000000 > "$MOUNT/large/.config/max.message.bytes"
+printf '%2000000s\n' x >> "$MOUNT/large/0"
+pipe large roomy --view values -- cat
+pipe large none --dead letters -- cat
+for name in roomy letters; do check_same "the new topic $name takes the input's large record" "$MOUNT"/{large,"$name"}/0; done
+
 topic binary
 printf '%s\n' '{"key":"a","payload":null}' '{"key":"b","payload_b64":"/wAK"}' '{"key_b64":"/g==","payload":"1"}' >> "$MOUNT/binary/.json/0"
 pipe binary copy --view json -- jq -c .

@@ -24,8 +24,10 @@ static struct pipe_checkpoint checkpoint_of(const struct offset_fetch_response_p
     (void)snprintf(text, sizeof text, "%.*s", SLICE_PRINT(answer->metadata));
     if (sscanf(text, "pipe dead=%9u ruled_out=%1u state=%1u partitions=%9u", &dead, &ruled_out,
                &state, &count) != 4)
-        return (struct pipe_checkpoint){.offset = answer->committed_offset};
-    return (struct pipe_checkpoint){answer->committed_offset, dead, ruled_out, state != 0, count};
+        return (struct pipe_checkpoint){.offset = answer->committed_offset,
+                                        .was_reset = answer->committed_offset >= 0};
+    return (struct pipe_checkpoint){
+        answer->committed_offset, dead, ruled_out, state != 0, count, false};
 }
 
 /* A negative partition asks for all. Call client_request_done in any case. */
@@ -65,6 +67,7 @@ static void topic_sum(const struct pipe_worker *worker,
         uint32_t index = (uint32_t)topic->partitions[i].partition_index;
         sum->dead_in_row += checkpoint.dead_in_row;
         sum->ruled_out |= checkpoint.ruled_out;
+        sum->has_advanced |= checkpoint.offset > 0 && !checkpoint.was_reset;
         if (checkpoint.first_partitions > 0)
             sum->first_partitions = checkpoint.first_partitions;
         sum->at_end += index < worker->end_count && checkpoint.offset >= worker->ends[index];

@@ -13,6 +13,7 @@ struct pipe_checkpoint {
     uint32_t ruled_out;        /* See partitioners_ruled_out. */
     bool has_state;            /* The pipe has written to this partition of the state. */
     uint32_t first_partitions; /* As in the worker. 0: not known. */
+    bool was_reset; /* It was fetched with an offset, but without the metadata of a pipe. */
 };
 
 struct slice checkpoint_metadata(const struct pipe_checkpoint *checkpoint,
@@ -28,7 +29,8 @@ struct checkpoint_sum {
     uint32_t dead_in_row;
     uint32_t ruled_out;
     uint32_t first_partitions;
-    uint32_t at_end; /* The partitions that have reached worker->ends. */
+    uint32_t at_end;   /* The partitions that have reached worker->ends. */
+    bool has_advanced; /* A pipe has committed an offset above 0. */
 };
 
 enum error checkpoint_sum_await(struct procedure *self, struct pipe_worker *worker,

@@ -213,8 +213,12 @@ static bool state_write(struct child *child)
     FILE *file = mkdir(child->directory, 0700) == 0 ? fopen(state_path(child), "wxe") : NULL;
     bool is_whole =
         file != NULL && (state.size == 0 || fwrite(state.data, state.size, 1, file) == 1);
-    if (file != NULL && fclose(file) == 0 && is_whole)
+    if (file != NULL && fclose(file) == 0 && is_whole) {
+        /* An access time of 0 marks it as unread. Without the mark it counts as read. */
+        const struct timespec times[] = {{.tv_sec = 0}, {.tv_nsec = UTIME_OMIT}};
+        (void)utimensat(AT_FDCWD, state_path(child), times, 0);
         return true;
+    }
     return verdict_fail(child->run, CHILD_TROUBLE, "cannot write %s: %s", state_path(child),
                         strerror(errno));
 }
@@ -222,7 +226,7 @@ static bool state_write(struct child *child)
 static void state_read(struct child *child)
 {
     struct child_run *run = child->run;
-    struct stat status;
+    struct stat status = {0};
     int descriptor = open(state_path(child), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
     if (descriptor < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
         trouble(child, "open $STATE");
@@ -231,6 +235,9 @@ static void state_read(struct child *child)
     while (descriptor >= 0 && run->outcome == CHILD_OK)
         text_collect(child, &descriptor, &run->new_state, run->state_bytes_max, "$STATE");
     descriptor_close(&descriptor);
+    /* The worker's own read shows whether this filesystem keeps access times. */
+    run->has_ignored_state = run->state.size > 0 && status.st_atime == 0 &&
+                             stat(state_path(child), &status) == 0 && status.st_atime != 0;
 }
 
 /* ---- the process ---- */

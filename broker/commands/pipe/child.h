@@ -56,6 +56,7 @@ struct child_run {
 
     enum child_outcome outcome;
     struct text output, new_state; /* Whole only with CHILD_OK. */
+    bool has_ignored_state;        /* $STATE had values, and its access time shows no read. */
     int status, signal;
     int64_t took_us;
     /* One line of UTF-8, with the program's complaint and the option that would accept the run. */

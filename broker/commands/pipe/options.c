@@ -92,6 +92,9 @@ static void from_read(struct command_line *line, struct pipe_options *options)
 {
     const char *value = line_value(line, OPTION_FROM, "start");
     struct selector time;
+    options->accepts_reset = strcmp(value, "offsets") == 0;
+    if (options->accepts_reset)
+        return;
     options->has_from = line_has(line, OPTION_FROM);
     if (strcmp(value, "start") == 0 || strcmp(value, "end") == 0) {
         options->from = value[0] == 's' ? PIPE_FROM_START : PIPE_FROM_END;
@@ -100,12 +103,26 @@ static void from_read(struct command_line *line, struct pipe_options *options)
     /* A bare number might mean an offset, seconds or milliseconds. */
     if (value[strspn(value, "0123456789")] == '\0' ||
         !selector_parse(tool_format(&line->tool, "@%s", value), wall_clock_ms(), &time))
-        line_fail(
-            line,
-            "--from takes start, end, or a time such as -2h or 2026-12-26T15:30:00Z, not '%s'",
-            value);
+        line_fail(line,
+                  "--from takes start, end, offsets, or a time such as -2h or "
+                  "2026-12-26T15:30:00Z, not '%s'",
+                  value);
+    if (time.value > wall_clock_ms())
+        line_fail(line, "--from %s is in the future; --from end takes only new records", value);
     options->from = PIPE_FROM_TIME;
     options->from_ms = time.value < 0 ? 0 : time.value;
+}
+
+static uint32_t dry_run_read(const struct command_line *line)
+{
+    bool has_count = line_value(line, OPTION_DRY_RUN, NULL) != NULL;
+    for (uint32_t i = 0; !has_count && i < line->operand_count; i++) {
+        const char *word = line->operands[i];
+        if (word[strspn(word, "0123456789")] == '\0')
+            line_fail(line, "%s would be a topic; for so many records write --dry-run=%s", word,
+                      word);
+    }
+    return (uint32_t)line_number(line, OPTION_DRY_RUN, DRY_RUN_RECORDS);
 }
 
 static void topics_check(const struct command_line *line, const struct pipe_options *options)
@@ -181,7 +198,7 @@ void pipe_options_parse(struct command_line *line, struct pipe_options *ret_opti
                                       cores < CHILD_RUNS_MAX ? cores : CHILD_RUNS_MAX),
         .dead_limit = (uint32_t)line_number(line, OPTION_DEAD_LIMIT, DEAD_LIMIT)};
     if (line_has(line, OPTION_DRY_RUN))
-        ret_options->dry_run = (uint32_t)line_number(line, OPTION_DRY_RUN, DRY_RUN_RECORDS);
+        ret_options->dry_run = dry_run_read(line);
     if (!size_parse(memory, &ret_options->state_memory_bytes) ||
         ret_options->state_memory_bytes == 0)
         line_fail(line, "--state-memory takes a size such as 512M or 4G, not '%s'", memory);

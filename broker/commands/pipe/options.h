@@ -43,6 +43,7 @@ struct pipe_options {
     enum pipe_from from;
     bool has_from;
     int64_t from_ms;
+    bool accepts_reset; /* --from offsets, which leaves the three above at their defaults. */
     struct pipe_skip *skips;
     size_t skip_count;
 };

@@ -150,8 +150,9 @@ static void feeder_run(struct procedure *self)
         .worker = worker, .topic = &worker->input, .partition = partition->index};
     enum error error =
         is_dry ? start_find_await(self, partition) : take_over_await(self, partition);
-    /* The lag then shows, and a restart finds the same start. */
-    if (error == ERROR_NONE && !is_dry && partition->committed.offset < 0)
+    /* The lag then shows, and a restart finds the same start, and no reset. */
+    if (error == ERROR_NONE && !is_dry &&
+        (partition->committed.offset < 0 || partition->committed.was_reset))
         error = pipe_start_commit_await(self, partition, reader->next);
     while (error == ERROR_NONE && batch_fetch_await(self, partition) == ERROR_NONE) {
         partition->is_ready = true;

@@ -179,5 +179,14 @@ enum error pipe_state_load_await(struct procedure *self, struct pipe_partition *
             "the state %s has values, but the group %s has no offset, so records might count "
             "twice: name a new state topic, or say with --from where to go on",
             options->state, options->group);
+    if (partition->committed.was_reset && partition->state.count > 0 && !options->accepts_reset)
+        return pipe_fail(
+            worker,
+            "the offset of the group %s in %s/%d was reset, but the state %s has values, so "
+            "records might count twice. To begin again, name a new state topic and a new group. To "
+            "keep the values and go on at offset %lld, run once with --from offsets",
+            options->group, options->input, partition->index, options->state,
+            (long long)partition->committed.offset);
+    partition->committed.has_state |= partition->state.count > 0;
     return pipe_placement_check_await(self, partition, partition->committed.ruled_out);
 }

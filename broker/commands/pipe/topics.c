@@ -1,13 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A missing topic gets as many partitions as the input has. */
+/* A missing topic gets as many partitions as the input has, and takes records as large. */
 #include "commands/pipe/topics.h"
 
 #include "client/await.h"
+#include "commands/pipe/checkpoint.h"
 #include "commands/pipe/messages.h"
 #include "handle/broker.h"
 #include "wire/api_create_topics.h"
 
-enum { CREATE_TOPICS_VERSION = 7, INPUT_LOOKS = 25, LOOK_MS = 200 };
+#include <stdio.h>
+#include <stdlib.h>
+
+enum { CREATE_TOPICS_VERSION = 7, LOOKS = 25, LOOK_MS = 200 };
+enum { DEFAULT_MESSAGE_BYTES = 1048588, NUMBER_BYTES = 24 };
 
 /* NOT_FOUND: there is no such topic. */
 static enum error find_await(struct procedure *self, struct pipe_worker *worker,
@@ -26,6 +31,37 @@ static enum error find_await(struct procedure *self, struct pipe_worker *worker,
     return ERROR_NONE;
 }
 
+/* A broker learns of a new topic late, or another pipe is just creating it. */
+static enum error expect_await(struct procedure *self, struct pipe_worker *worker,
+                               struct pipe_topic *topic, const char *right)
+{
+    enum error error = find_await(self, worker, topic, right);
+    for (int looks = 0; error == ERROR_NOT_FOUND && looks < LOOKS; looks++) {
+        (void)pause_await(self, LOOK_MS);
+        error = find_await(self, worker, topic, right);
+    }
+    return error;
+}
+
+/* The input's max.message.bytes. It is empty unless it is raised, and this user may see it. */
+static enum error size_limit_await(struct procedure *self, struct pipe_worker *worker,
+                                   char ret_limit[NUMBER_BYTES])
+{
+    struct slice name = slice_of(worker->input.name);
+    enum error error =
+        client_refresh_await(self, worker->broker, FOREIGN_TOPIC_CONFIG, name, PIPE_REQUEST_MS);
+    const struct catalog_topic *known = catalog_topic_find(worker->broker->catalog, name);
+    const char *limit = known == NULL || known->config == NULL
+                            ? NULL
+                            : config_set_get(known->config, "max.message.bytes");
+    bool is_raised = limit != NULL && strtoll(limit, NULL, 10) > DEFAULT_MESSAGE_BYTES;
+    (void)snprintf(ret_limit, NUMBER_BYTES, "%s", is_raised ? limit : "");
+    if (error == ERROR_TOPIC_AUTHORIZATION_FAILED)
+        return ERROR_NONE;
+    return pipe_judge(worker, error, "read the settings of", worker->input.name,
+                      "DESCRIBE_CONFIGS");
+}
+
 static enum error creation_error(struct client_request *request)
 {
     const struct create_topics_response *response = request->response;
@@ -34,18 +70,20 @@ static enum error creation_error(struct client_request *request)
 }
 
 static enum error create_await(struct procedure *self, struct pipe_worker *worker,
-                               const struct pipe_topic *topic)
+                               const struct pipe_topic *topic, const char *size_limit)
 {
     struct client_request request;
-    struct create_topics_request_creatable_topic_config compact = {
-        .name = slice_of("cleanup.policy"), .value = slice_of("compact")};
+    struct create_topics_request_creatable_topic_config configs[] = {
+        {.name = slice_of("cleanup.policy"), .value = slice_of("compact")},
+        {.name = slice_of("max.message.bytes"), .value = slice_of(size_limit)}};
+    bool is_state = topic == &worker->state;
     struct create_topics_request_creatable_topic wanted = {
         .name = slice_of(topic->name),
         .num_partitions = (int32_t)worker->input.partition_count,
         .replication_factor = -1,
         .assignments = WIRE_EMPTY,
-        .configs = &compact,
-        .configs_count = topic == &worker->state};
+        .configs = is_state ? configs : configs + 1,
+        .configs_count = (uint32_t)(is_state + (size_limit[0] != '\0'))};
     enum error error = client_request_init(&request, worker->broker, SLICE_NULL, API_CREATE_TOPICS,
                                            CREATE_TOPICS_VERSION);
     if (error == ERROR_NONE) {
@@ -64,6 +102,25 @@ static enum error create_await(struct procedure *self, struct pipe_worker *worke
     return pipe_judge(worker, error, "create", topic->name, "CREATE");
 }
 
+/* NOT_FOUND: a new output would lack nothing. */
+static enum error output_loss_check_await(struct procedure *self, struct pipe_worker *worker)
+{
+    struct checkpoint_sum sum;
+    enum error error = checkpoint_sum_await(self, worker, &sum);
+    if (error != ERROR_NONE)
+        return error;
+    if (!sum.has_advanced)
+        return ERROR_NOT_FOUND;
+    error = expect_await(self, worker, &worker->output, "WRITE");
+    if (error != ERROR_NOT_FOUND)
+        return error;
+    return pipe_fail(worker,
+                     "there is no topic %s, but the group %s has offsets, so a new topic would "
+                     "lack the earlier records. To begin again, reset the offsets or name a new "
+                     "--group. To go on without those records, create the topic yourself",
+                     worker->output.name, worker->options->group);
+}
+
 static enum error provide_await(struct procedure *self, struct pipe_worker *worker,
                                 struct pipe_topic *topic, const char *name)
 {
@@ -71,9 +128,14 @@ static enum error provide_await(struct procedure *self, struct pipe_worker *work
     if (name == NULL || worker->options->dry_run > 0)
         return ERROR_NONE;
     enum error error = find_await(self, worker, topic, "WRITE");
+    if (error == ERROR_NOT_FOUND && topic == &worker->output)
+        error = output_loss_check_await(self, worker);
     if (error != ERROR_NOT_FOUND)
         return error;
-    error = create_await(self, worker, topic);
+    char size_limit[NUMBER_BYTES];
+    error = size_limit_await(self, worker, size_limit);
+    if (error == ERROR_NONE)
+        error = create_await(self, worker, topic, size_limit);
     return error == ERROR_NONE ? find_await(self, worker, topic, "WRITE") : error;
 }
 
@@ -97,18 +159,26 @@ static enum error compaction_check_await(struct procedure *self, struct pipe_wor
     return ERROR_NONE;
 }
 
+static enum error skips_check(struct pipe_worker *worker)
+{
+    for (size_t i = 0; i < worker->options->skip_count; i++) {
+        const struct pipe_skip *skip = &worker->options->skips[i];
+        if ((uint32_t)skip->partition >= worker->input.partition_count)
+            return pipe_fail(worker, "--skip %d@%lld: %s has no partition %d", skip->partition,
+                             (long long)skip->offset, worker->input.name, skip->partition);
+    }
+    return ERROR_NONE;
+}
+
 enum error pipe_topics_open_await(struct procedure *self, struct pipe_worker *worker)
 {
     const struct pipe_options *options = worker->options;
     worker->input.name = options->input;
-    enum error error = find_await(self, worker, &worker->input, "READ");
-    /* A broker learns of a new topic late, or the pipe before this one is just creating it. */
-    for (int looks = 0; error == ERROR_NOT_FOUND && looks < INPUT_LOOKS; looks++) {
-        (void)pause_await(self, LOOK_MS);
-        error = find_await(self, worker, &worker->input, "READ");
-    }
+    enum error error = expect_await(self, worker, &worker->input, "READ");
     if (error == ERROR_NOT_FOUND)
         return pipe_fail(worker, "there is no topic %s", options->input);
+    if (error == ERROR_NONE)
+        error = skips_check(worker);
     if (error == ERROR_NONE)
         error = provide_await(self, worker, &worker->output, options->output);
     if (error == ERROR_NONE)

@@ -5,6 +5,7 @@
 #include "commands/pipe/transform.h"
 
 #include "base/report.h"
+#include "commands/pipe/messages.h"
 #include "commands/pipe/program.h"
 #include "commands/pipe/schemas.h"
 #include "commands/pipe/state.h"
@@ -23,6 +24,7 @@ struct transform {
     struct child_run run;
     size_t output_taken, state_taken;
     int64_t now_ms;
+    bool got_tombstone, made_tombstone;
 };
 
 /* ---- the input ---- */
@@ -52,6 +54,7 @@ static enum error record_show(struct transform *transform, uint32_t index)
     if (problem != NULL)
         return record_input_refuse(&transform->lines.input, "%s", problem);
     enum error error = pipe_lines_write(&transform->lines, &place, &record, &transform->input);
+    transform->got_tombstone |= error == ERROR_NONE && slice_is_null(record.value);
     return error == ERROR_NONE && has_state ? key_show(transform, record.key) : error;
 }
 
@@ -99,6 +102,7 @@ static enum error line_take(struct transform *transform, struct slice line, bool
     enum error error = pipe_lines_read(&transform->lines, line, is_state);
     if (error != ERROR_NONE)
         return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    transform->made_tombstone |= slice_is_null(input->record.value);
     if (is_state)
         return change_take(transform);
     if (!input->has_timestamp)
@@ -199,6 +203,25 @@ static enum error program_await(struct procedure *self, struct transform *transf
     return ERROR_NONE;
 }
 
+/* Both are likely mistakes. But a correct program may delete keys, or keep only the last value. */
+static void doubts_say(const struct transform *transform)
+{
+    struct pipe_worker *worker = transform->partition->worker;
+    if (transform->run.has_ignored_state && !worker->has_noted_unread) {
+        worker->has_noted_unread = true;
+        pipe_say(worker,
+                 "the program has not read the old values in $STATE (/dev/fd/3), so a count or sum "
+                 "in %s covers only one batch",
+                 worker->state.name);
+    }
+    if (transform->made_tombstone && !transform->got_tombstone && !worker->has_noted_tombstones) {
+        worker->has_noted_tombstones = true;
+        pipe_say(worker,
+                 "the program has turned a value into null, which is a tombstone and deletes its "
+                 "key. If you did not mean that, check the names of the fields");
+    }
+}
+
 enum error pipe_transform_await(struct procedure *self, struct piece *piece)
 {
     const struct pipe_partition *partition = piece->batch->partition;
@@ -216,6 +239,8 @@ enum error pipe_transform_await(struct procedure *self, struct piece *piece)
     transform.now_ms = executor_wall_clock_ms(self->executor);
     if (error == ERROR_NONE)
         error = convert_await(self, &transform, output_take);
+    if (error == ERROR_NONE)
+        doubts_say(&transform);
     if (options->dry_run > 0) {
         piece->printed = transform.run.output;
         transform.run.output = (struct text){0};

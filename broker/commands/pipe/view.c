@@ -3,7 +3,10 @@
 #include "commands/pipe/view.h"
 
 #include "base/assertion.h"
+#include "base/typed_text.h"
 #include "fs/formats/json.h"
+
+#include <stdio.h>
 
 static const struct record_format *format_of(const struct pipe_lines *lines, bool is_state)
 {
@@ -59,7 +62,7 @@ static const char *bare_problem(const struct pipe_lines *lines, const struct rec
 }
 
 /* A program would take a missing `payload` for a tombstone. Such a line ends with a string. */
-static enum error payload_check(struct pipe_lines *lines, struct slice line)
+static enum error payload_check(struct pipe_lines *lines, struct slice value, struct slice line)
 {
     struct json_typed typed[2];
     if (line.data[line.size - 2] != '"')
@@ -67,6 +70,9 @@ static enum error payload_check(struct pipe_lines *lines, struct slice line)
     enum error error = json_typed_read(line, &lines->input, typed);
     if (error != ERROR_NONE || !slice_is_null(typed[0].json))
         return error;
+    if (lines->view == PIPE_VIEW_PARSED && slice_equals_text(typed_trim(value), "null"))
+        return record_input_refuse(&lines->input, "the value is JSON's null, which this view would "
+                                                  "turn into a tombstone: use --view json");
     if (lines->view == PIPE_VIEW_PARSED)
         return record_input_refuse(&lines->input,
                                    "the value is not JSON: --view json takes any value, --view "
@@ -85,7 +91,8 @@ static enum error input_check(struct pipe_lines *lines, const struct record *rec
         const char *problem = bare_problem(lines, record);
         return problem == NULL ? ERROR_NONE : record_input_refuse(&lines->input, "%s", problem);
     }
-    enum error error = lines->view == PIPE_VIEW_JSON ? ERROR_NONE : payload_check(lines, line);
+    enum error error =
+        lines->view == PIPE_VIEW_JSON ? ERROR_NONE : payload_check(lines, record->value, line);
     if (error != ERROR_NONE)
         return error;
     if (slice_is_null(record->key))
@@ -163,6 +170,17 @@ static enum error nulls_check(struct pipe_lines *lines, struct slice line)
     return ERROR_NONE;
 }
 
+/* An edited line still names the schema of the input. */
+static void schema_hint_add(struct record_input *input, struct slice line)
+{
+    static const char misfit[] = "payload does not fit schema";
+    size_t size = strlen(input->reason);
+    if (strncmp(input->reason, misfit, strlen(misfit)) == 0 &&
+        !slice_is_null(behind(line, "\"payload_schema_id\"")))
+        (void)snprintf(input->reason + size, sizeof input->reason - size,
+                       " (with del(.payload_schema_id) in jq, the output's schema is used)");
+}
+
 enum error pipe_lines_read(struct pipe_lines *lines, struct slice line, bool is_state)
 {
     const struct record_format *format = format_of(lines, is_state);
@@ -173,5 +191,7 @@ enum error pipe_lines_read(struct pipe_lines *lines, struct slice line, bool is_
     enum error error = format_line_begin(format, false, &line, &lines->input);
     if (error == ERROR_NONE)
         error = format->read(line, &lines->input);
+    if (error == ERROR_MALFORMED)
+        schema_hint_add(&lines->input, line);
     return error == ERROR_NONE ? nulls_check(lines, line) : error;
 }

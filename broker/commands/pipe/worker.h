@@ -35,7 +35,7 @@ struct pipe_worker {
     uint32_t dry_records_left;
     atomic_int_fast64_t state_bytes;
     struct schema_tag sure_tags[2][PIPE_SURE_TAGS]; /* That values and keys have surely named. */
-    bool has_noted_from, has_noted_state;
+    bool has_noted_from, has_noted_state, has_noted_unread, has_noted_tombstones;
     int64_t quiet_until_ms;
     struct pipe_counts counts;
     struct pipe_progress progress;
