@@ -12,6 +12,12 @@ struct executor *monitor_executor(struct monitor *monitor)
     return monitor->broker->broker.executor;
 }
 
+bool monitor_is_inside(struct monitor *monitor)
+{
+    (void)monitor;
+    return true;
+}
+
 void monitor_enter(struct monitor *monitor)
 {
     (void)monitor;

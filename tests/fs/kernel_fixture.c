@@ -37,6 +37,11 @@ void monitor_leave(struct monitor *monitor)
     monitor->inside = false;
 }
 
+bool monitor_is_inside(struct monitor *monitor)
+{
+    return monitor->inside;
+}
+
 int64_t monitor_longest_stay_ns(struct monitor *monitor)
 {
     assert_true(monitor->inside);
