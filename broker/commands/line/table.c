@@ -101,8 +101,8 @@ const struct option_row option_rows[OPTION_COUNT] = {
         .help = "Run so many programs at a time (default: one for each processor)"},
     [OPTION_DRY_RUN] = {"dry-run", "RECORDS", .min = 1, .max = 1000000, .may_lack_value = true,
         .yields = true, .help = "Print the output for 10 records or so many, and store nothing"},
-    [OPTION_FROM] = {"from", "start|end|TIME", .hints = "start,end", .yields = true,
-        .help = "Begin a new group here, such as at -2h (default: start)"},
+    [OPTION_FROM] = {"from", "WHERE", .hints = "start,end,offsets", .yields = true,
+        .help = "Begin at start (default), end, a time such as -2h, or reset offsets"},
     [OPTION_UNTIL_END] = {"until-end", .yields = true, .help = "Exit when the pipe has caught up"},
 
     [OPTION_CHECKPOINT] = {"checkpoint", "NAME|TIME",
