@@ -59,9 +59,10 @@ stop_node
 restore
 rm "$data/topicfs.journal.0"
 check 'a missing file is refused by name' refuses_to_start 'topicfs.journal.0 is missing'
+check 'with the key that gives it up' grep -q 'set topicfs.journal.lost=' "$TEST_DIR/refusal"
 cp "$TEST_DIR/other/topicfs.journal.0" "$data"
 check "so is another node's" refuses_to_start 'topicfs.journal.0 is from another node'
-check 'with the way out' grep -q 'set topicfs.journal.lost=' "$TEST_DIR/refusal"
+check 'with the way out' grep -q 'see FILES in topicfs(1)' "$TEST_DIR/refusal"
 sed -i s/version=4/version=1/ "$data/meta.properties"
 start_node
 check 'which lets the node start' append_line "$MOUNT/orders/0" more
