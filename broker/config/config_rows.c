@@ -96,7 +96,7 @@
         .scope = CONFIG_NODE, .type = CONFIG_STRING, .key = key_,                                  \
         .foreign = CONFIG_FOREIGN_##verdict_, .why = why_, .harmless = harmless_,                  \
         .read_only = true, .no_effect = true,                                                      \
-        .help = "A value that turns this feature on is refused: " why_ "."                         \
+        .help = "The node refuses to start if this key turns the feature on: " why_ "."            \
     }
 
 /* FIXED needs a restart; LIVE may be altered while the node runs. */
@@ -112,7 +112,7 @@ enum { LIVE, FIXED };
 /* Of rows accepted so that a server.properties written for Kafka works as it is. */
 #define NO_EFFECT ACCEPTED("it tunes internals that only Apache Kafka has.")
 #define ACCEPTED(why_) "Accepted for compatibility; " why_, .no_effect = true
-#define NO_COPY_LAG "uploads never wait, because they are also the backup."
+#define NO_COPY_LAG "uploads are never delayed, because they also serve as the backup."
 /* Of rows whose feature is missing: what it does in Kafka, and why not here. Setting one is
  * reported when the node starts. */
 #define IGNORED(help_, why_) help_ " It has no effect: " why_ ".", .no_effect = true

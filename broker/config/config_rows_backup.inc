@@ -3,8 +3,8 @@
 NODE_NUMBER(LONG, "topicfs.backup.interval.ms", "10000", 10, 86400000, LIVE,
             "Milliseconds between two checkpoints of the backup, while something changes."),
 NODE_NUMBER(LONG, "topicfs.backup.age.max.ms", "120000", 100, INT64_MAX / 4, LIVE,
-            "The age in milliseconds above which .health says that the backup is behind; at least "
-            "three intervals."),
+            "The age in milliseconds above which .health says that the backup is behind. A value "
+            "below three times topicfs.backup.interval.ms is raised to that."),
 NODE_NUMBER(LONG, "topicfs.backup.check.ms", "3600000", 1000, INT64_MAX / 4, LIVE,
             "Milliseconds between two checks that the bucket has all objects of the backup."),
 NODE_NUMBER(LONG, "topicfs.backup.keep.ms", "604800000", 1000, INT64_MAX / 4, LIVE,
@@ -16,15 +16,19 @@ NODE_NUMBER(INT, "topicfs.backup.piece.bytes", "16777216", 1024, 268435456, LIVE
             "Bytes of one partition that the backup stores as one object."),
 NODE_NUMBER(LONG, "remote.log.manager.copy.max.bytes.per.second", "9223372036854775807", 1,
             INT64_MAX, LIVE,
-            "Bytes of pieces that a node uploads in a second, for all topics. The newest records, "
-            "which are uploaded with each checkpoint, are not limited."),
+            "The most bytes of pieces that a node uploads in a second, for all topics together. "
+            "The limit does not apply to the newest records, which are uploaded as tails with each "
+            "checkpoint."),
 NODE_NUMBER(LONG, "topicfs.backup.piece.ms", "21600000", 10, INT64_MAX / 4, LIVE,
-            "Milliseconds after which the backup stores a smaller piece of a slow partition."),
+            "If a partition has not filled a piece of topicfs.backup.piece.bytes within this many "
+            "milliseconds, the backup stores a smaller piece."),
 NODE_TEXT(STRING, "topicfs.backup.leave.generation", NULL, NULL, LIVE,
-          "The first 8 or more digits of a generation that the cluster must not write to any more. "
-          "It then begins a new one, and uploads everything again."),
+          "Makes the cluster stop writing to a generation of the backup. Give the first 8 or more "
+          "hexadecimal digits of the generation's id. The cluster then begins a new generation, "
+          "and uploads everything again."),
 NODE_NUMBER(LONG, "topicfs.backup.cache.bytes", "1073741824", 0, INT64_MAX / 4, LIVE,
-            "Bytes of the data directory for records that were read from the bucket."),
+            "The size in bytes of the cache for records that were read from the bucket. The cache "
+            "is in the data directory."),
 NODE_NUMBER(LONG, "log.remote.copy.lag.bytes", "-1", -1, INT64_MAX, LIVE,
             ACCEPTED(NO_COPY_LAG)),
 NODE_NUMBER(LONG, "log.remote.copy.lag.ms", "0", -1, INT64_MAX, LIVE,
@@ -34,8 +38,8 @@ NODE_NUMBER(LONG, "log.local.retention.bytes", "-2", -2, INT64_MAX, LIVE,
 NODE_NUMBER(LONG, "log.local.retention.ms", "-2", -2, INT64_MAX, LIVE,
             "The default of local.retention.ms."),
 NODE_NUMBER(INT, "remote.fetch.max.wait.ms", "500", 1, INT32_MAX, LIVE,
-            "Milliseconds that a fetch with nothing else to answer waits for the bucket, if the "
-            "client's own wait is shorter."),
+            "Milliseconds that a fetch waits for tiered records from the bucket, if it has no "
+            "other records to return. This applies even if the client asked for a shorter wait."),
 NODE_NUMBER(LONG, "remote.list.offsets.request.timeout.ms", "30000", 1, INT64_MAX, LIVE,
             "Milliseconds that a search by time waits for the bucket, unless the client names a "
             "timeout."),

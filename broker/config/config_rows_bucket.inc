@@ -21,17 +21,20 @@ NODE_TEXT(STRING, "topicfs.backup.s3.credentials.file", NULL, NULL, FIXED,
           "File in the format of ~/.aws/credentials. Read again when it changes. Not set: the "
           "AWS_* variables."),
 NODE_TEXT(STRING, "topicfs.backup.s3.profile", NULL, NULL, FIXED,
-          "The section of the credentials file. Not set: AWS_PROFILE, or default."),
+          "The section of the credentials file. Not set: AWS_PROFILE, or else the section named "
+          "default."),
 NODE_TEXT(STRING, "topicfs.backup.s3.sts.endpoint", NULL, NULL, FIXED,
           "The server that gives the credentials of AWS_ROLE_ARN for the token in "
-          "AWS_WEB_IDENTITY_TOKEN_FILE. Not set: AWS_ENDPOINT_URL_STS, or none."),
+          "AWS_WEB_IDENTITY_TOKEN_FILE. Not set: AWS_ENDPOINT_URL_STS. Without either, no such "
+          "server is asked."),
 NODE_TEXT(STRING, "topicfs.backup.s3.container.endpoint", NULL, NULL, FIXED,
           "The server that gives the credentials of a container's role, at the path in "
-          "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI. Not set: AWS_CONTAINER_CREDENTIALS_FULL_URI, or "
-          "none."),
+          "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI. Not set: AWS_CONTAINER_CREDENTIALS_FULL_URI. "
+          "Without either, no such server is asked."),
 NODE_TEXT(STRING, "topicfs.backup.s3.imds.endpoint", NULL, NULL, FIXED,
           "The instance metadata service (IMDSv2) that gives the credentials of the machine's "
-          "role. Not set: AWS_EC2_METADATA_SERVICE_ENDPOINT, or none."),
+          "role. Not set: AWS_EC2_METADATA_SERVICE_ENDPOINT. Without either, the service is not "
+          "asked."),
 NODE_TEXT(STRING, "topicfs.backup.s3.encryption", "none", "none,sse-s3,sse-kms,sse-c", FIXED,
           "The server-side encryption that uploads ask for. none: the bucket's default applies."),
 NODE_TEXT(STRING, "topicfs.backup.s3.kms.key.id", NULL, NULL, FIXED,

@@ -20,20 +20,20 @@ NODE_TEXT(STRING, "topicfs.token.file", NULL, NULL, FIXED,
           "keep the old one in a file of the same name with .retiring appended."),
 NODE_TEXT(LIST, "process.roles", "broker,controller", "broker,controller", FIXED,
           "A node that is only a controller serves no clients. A node that is only a broker votes "
-          "only while there are fewer than three controllers. With topicfs.nodes every node does "
-          "both."),
+          "only while there are fewer than three controllers. If topicfs.nodes is set, every node "
+          "has both roles."),
 NODE_TEXT(LIST, "controller.listener.names", "", NULL, FIXED,
-          "The listeners on which nodes reach the controllers; clients cannot use them. They are "
-          "not opened with topicfs.nodes, or on a node that runs alone."),
+          "The listeners on which nodes reach the controllers; clients cannot use them. A node "
+          "does not open these listeners if topicfs.nodes is set, or if it runs alone."),
 NODE_TEXT(LIST, "controller.quorum.bootstrap.servers", "", NULL, FIXED,
           "host:port of every controller, the same list on each. It is ignored if "
           "controller.quorum.voters or topicfs.nodes is set."),
 NODE_TEXT(LIST, "controller.quorum.voters", "", NULL, FIXED,
-          "id@host:port of every controller, the same list on each node. They found the cluster, "
-          "and other nodes join it. It is ignored if topicfs.nodes is set."),
+          "id@host:port of every controller, the same list on each node. These nodes create the "
+          "cluster, and other nodes join it. The key is ignored if topicfs.nodes is set."),
 NODE_NUMBER(INT, "controller.quorum.election.timeout.ms", "500", 10, INT32_MAX, FIXED,
-            "Milliseconds without a controller after which a voter starts an election. It waits a "
-            "random time of up to twice this value. Kafka has 1000."),
+            "A voter that hears from no controller starts an election after a random time between "
+            "this many milliseconds and twice as many. Kafka's default is 1000."),
 NODE_NUMBER(INT, "controller.quorum.election.backoff.max.ms", "1000", 1, INT32_MAX, FIXED,
             NO_EFFECT),
 NODE_NUMBER(INT, "controller.quorum.fetch.timeout.ms", "2000", 1, INT32_MAX, FIXED, NO_EFFECT),
@@ -57,8 +57,9 @@ NODE_TEXT(STRING, "inter.broker.listener.name", NULL, NULL, FIXED,
           "The listener other nodes connect to."),
 NODE_TEXT(STRING, "security.inter.broker.protocol", "PLAINTEXT",
           "PLAINTEXT,SSL,SASL_PLAINTEXT,SASL_SSL", FIXED,
-          "The listener other nodes connect to, by its protocol. Traffic between nodes is "
-          "encrypted with any protocol."),
+          "If inter.broker.listener.name is not set, other nodes connect to the listener whose "
+          "name is this value, or to the first listener if none has that name. Traffic between "
+          "nodes is encrypted even with PLAINTEXT."),
 NODE_NUMBER(INT, "broker.heartbeat.interval.ms", "500", 1, INT32_MAX, FIXED,
             "Milliseconds between two heartbeats of a node. Kafka's default is 2000."),
 NODE_NUMBER(INT, "broker.session.timeout.ms", "2000", 1, INT32_MAX, FIXED,
@@ -79,7 +80,8 @@ NODE_TEXT(BOOLEAN, "topicfs.balance.enable", "true", BOOLEANS, LIVE,
 NODE_NUMBER(INT, "topicfs.balance.moves.max", "16", 1, 1024, LIVE,
             "Reassignments that balancing has under way at a time."),
 NODE_NUMBER(LONG, "topicfs.balance.bytes.per.second", "33554432", 1, INT64_MAX, LIVE,
-            "Bytes a second that this node copies for replicas which balancing moves to it."),
+            "The most bytes a second that this node fetches for replicas that automatic balancing "
+            "moves to this node."),
 NODE_NUMBER(LONG, "topicfs.voter.replace.ms", "300000", 1, INT64_MAX, LIVE,
             "Milliseconds after which another node replaces a voter of the metadata quorum that "
             "does not answer."),
@@ -106,9 +108,9 @@ NODE_NUMBER(LONG, "leader.replication.throttled.rate", LONG_MAX_TEXT, 0, INT64_M
 NODE_NUMBER(LONG, "replica.alter.log.dirs.io.max.bytes.per.second", LONG_MAX_TEXT, 0, INT64_MAX,
             LIVE, ACCEPTED("a node has one directory here.")),
 NODE_NUMBER(INT, "num.replica.fetchers", "1", 1, INT32_MAX, LIVE,
-            "Threads that receive replication, each with a connection to each leader; at most 32 "
-            "are used. If it is not set, their number grows with the load, up to half of the "
-            "cores."),
+            "The number of threads that fetch records from leaders. Each has one connection to "
+            "each leader, and at most 32 are used. If the key is not set, the number grows with "
+            "the load, up to half of the cores."),
 NODE_TEXT(STRING, "topicfs.mirror.dir", "/etc/topicfs/mirrors", NULL, FIXED,
           "The absolute path of the directory with the client files of mirrors. Such a file can "
           "name commands, so only the operator may write there."),

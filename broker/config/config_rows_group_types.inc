@@ -91,14 +91,14 @@ NODE_NUMBER(INT, "group.consumer.max.size", INT_MAX_TEXT, 1, INT32_MAX, FIXED,
 NODE_TEXT(LIST, "group.consumer.assignors", "uniform,range",
           NULL, FIXED,
           "The assignors that members of consumer groups may ask for: uniform and range. The first "
-          "is the default. Other classes are not loaded, and not offered."),
+          "is the default. Custom Java assignors in the list are ignored."),
 NODE_WORD("group.consumer.migration.policy", "bidirectional",
           "bidirectional,upgrade,downgrade,disabled",
           "Whether a classic group with members may become a consumer group (upgrade), and the "
           "reverse (downgrade)."),
 NODE_NUMBER(INT, "group.consumer.regex.refresh.interval.ms", "600000", 10000, INT32_MAX, FIXED,
-            "Milliseconds after which a subscription by pattern follows changed access rules. It "
-            "follows new topics at once."),
+            "Milliseconds after which a subscription by regular expression is checked against the "
+            "access rules again. New topics that match are added at once."),
 NODE_NUMBER(INT, "group.share.session.timeout.ms", "45000", 1, INT32_MAX, FIXED,
             "Milliseconds without a heartbeat after which a member of a share group is removed."),
 NODE_NUMBER(INT, "group.share.min.session.timeout.ms", "45000", 1, INT32_MAX, FIXED,
@@ -127,14 +127,14 @@ NODE_NUMBER(INT, "group.share.min.record.lock.duration.ms", "15000", 1000, 30000
 NODE_NUMBER(INT, "group.share.max.record.lock.duration.ms", "60000", 30000, 3600000, FIXED,
             "The highest share.record.lock.duration.ms that a group may set."),
 NODE_NUMBER(INT, "group.share.delivery.count.limit", "5", 2, 10, FIXED,
-            "How often a share group delivers a record at most."),
+            "The most times that a share group delivers the same record."),
 NODE_NUMBER(INT, "group.share.min.delivery.count.limit", "2", 2, 5, FIXED,
             "The lowest share.delivery.count.limit that a group may set."),
 NODE_NUMBER(INT, "group.share.max.delivery.count.limit", "10", 5, 25, FIXED,
             "The highest share.delivery.count.limit that a group may set."),
 NODE_NUMBER(INT, "group.share.partition.max.record.locks", "2000", 100, 10000, FIXED,
-            "How many offsets beyond its oldest unfinished record a share group gives out, in "
-            "each partition."),
+            "In each partition, a share group delivers records only up to this many offsets beyond "
+            "the oldest record that it has not finished."),
 NODE_NUMBER(INT, "group.share.min.partition.max.record.locks", "100", 100, 2000, FIXED,
             "The lowest share.partition.max.record.locks that a group may set."),
 NODE_NUMBER(INT, "group.share.max.partition.max.record.locks", "4000", 2000, 10000, FIXED,
@@ -192,7 +192,8 @@ NODE_NUMBER(INT, "share.coordinator.cold.partition.snapshot.interval.ms", "30000
             "older records can be pruned."),
 NODE_NUMBER(INT, "share.coordinator.load.buffer.size", "5242880", 1, INT32_MAX, FIXED, NO_EFFECT),
 NODE_NUMBER(INT, "share.coordinator.snapshot.update.records.per.snapshot", "500", 0, 500, FIXED,
-            "Updates of the state of a share group in one partition between two snapshots of it."),
+            "A share group's state for a partition is stored as a snapshot, followed by updates. "
+            "After this many updates the node writes a new snapshot."),
 NODE_TEXT(INT, "share.coordinator.state.topic.compression.codec", "0", "0,1,2,3,4", FIXED,
           NO_EFFECT),
 NODE_NUMBER(SHORT, "share.coordinator.state.topic.min.isr", "2", 1, INT16_MAX, FIXED,

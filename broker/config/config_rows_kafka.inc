@@ -4,19 +4,19 @@
 #define DELEGATION "there are no delegation tokens here."
 #define KERBEROS "a node checks tickets with its keytab, and needs no ticket of its own."
 #define OWN_JAAS "plain.sasl.jaas.config names the users of PLAIN here."
-#define NO_LOGIN "nodes prove the cluster's token to each other, and do not log in."
-#define ANY_CERTIFICATE "a new certificate may always have other names here."
-#define NO_HOST_CHECK "nodes prove the cluster's token, and do not compare host names."
+#define NO_LOGIN "nodes authenticate each other with the cluster's token, not with SASL."
+#define ANY_CERTIFICATE "a new certificate may always differ in its subject and host names."
+#define NO_HOST_CHECK "nodes authenticate each other by the cluster's token, not by host name."
 #define OPENSSL "TLS comes from OpenSSL here, not from Java."
 #define METRICS "topicfs.http.listener serves the metrics here."
 #define TELEMETRY "the metrics of clients are not collected here."
 #define ONE_DIRECTORY "a node keeps all its data in the one directory of log.dirs."
 #define LOCAL_PART "a new replica copies the records that its leader has on disk."
 #define ONE_CACHE "topicfs.backup.cache.bytes bounds the cache of records and indexes here."
-#define NO_TIER_QUOTA "downloads have no quota here, and that of uploads has no windows."
+#define NO_TIER_QUOTA "downloads are not limited here, and the upload limit uses no windows."
 #define NO_TIER_PLUGINS "topicfs.backup.url names the storage here, and there are no plugins."
-#define OWN_TIER_TASKS "the backup schedules its own transfers here, without threads for them."
-#define VERIFIED "a partition always checks that it is part of the transaction."
+#define OWN_TIER_TASKS "the backup schedules its own transfers here, and has no thread pools."
+#define VERIFIED "a leader always checks that its partition was added to the transaction."
 #define TWO_PHASES "there is no two-phase commit here."
 #define JOINING "topicfs.nodes names the nodes of a cluster here."
 #define MACHINERY "it tunes internals that only Apache Kafka has."
@@ -128,7 +128,7 @@ KAFKA_UNUSED("sasl.oauthbearer.jwt.retriever.class", FIXED, NO_LOGIN),
 KAFKA_UNUSED("sasl.oauthbearer.scope", FIXED, NO_LOGIN),
 KAFKA_UNUSED("sasl.oauthbearer.token.endpoint.url", FIXED, NO_LOGIN),
 KAFKA_UNUSED("sasl.server.max.receive.size", FIXED,
-             "a request before the login may always have 512 KiB here."),
+             "the limit for a request before the login is fixed at 512 KiB."),
 KAFKA_UNUSED("security.providers", FIXED, OPENSSL),
 KAFKA_UNUSED("ssl.allow.dn.changes", FIXED, ANY_CERTIFICATE),
 KAFKA_UNUSED("ssl.allow.san.changes", FIXED, ANY_CERTIFICATE),

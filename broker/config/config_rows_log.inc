@@ -6,8 +6,9 @@ NODE_TEXT(LIST, "log.dir", NULL, NULL, FIXED,
           "~/.local/share/topicfs otherwise."),
 NODE_TEXT(LIST, "log.dirs", NULL, NULL, FIXED, "The data directory. Only one can be given."),
 NODE_TEXT(STRING, "metadata.log.dir", NULL, NULL, FIXED,
-          "Where Apache Kafka kept its metadata log, if not in the data directory. Only a takeover "
-          "reads it; the node's own metadata is in the data directory."),
+          "Where Apache Kafka kept its metadata log, if not in the data directory. The node reads "
+          "it only when it takes over Kafka's data directory. The node's own metadata is in the "
+          "data directory."),
 NODE_TEXT(LIST, "log.cleanup.policy", "delete", "compact,delete", LIVE,
           "Default of the topic key cleanup.policy."),
 NODE_TEXT(INT, "compression.gzip.level", "-1", GZIP_LEVELS, LIVE,
@@ -47,16 +48,19 @@ NODE_NUMBER(DOUBLE, "log.cleaner.min.cleanable.ratio", "0.5", 0, 1, LIVE,
 NODE_NUMBER(LONG, "log.cleaner.min.compaction.lag.ms", "0", 0, INT64_MAX, LIVE,
             "Default of the topic key min.compaction.lag.ms."),
 NODE_NUMBER(INT, "min.insync.replicas", "1", 1, INT32_MAX, LIVE,
-            "Default of the topic key of the same name. Not set: 2 from three nodes on."),
+            "Default of the topic key of the same name. If it is not set, a cluster of three or "
+            "more nodes uses 2."),
 NODE_TEXT(BOOLEAN, "log.preallocate", "false", BOOLEANS, LIVE,
           IGNORED("Default of the topic key preallocate.",
                   "segments grow as they are written here")),
 NODE_NUMBER(LONG, "log.retention.bytes", "-1", -1, INT64_MAX, LIVE,
             "Default of the topic key retention.bytes."),
 NODE_NUMBER(INT, "log.retention.hours", NULL, -1, INT32_MAX, FIXED,
-            "log.retention.ms in hours, when neither that nor log.retention.minutes is set."),
+            "The same as log.retention.ms, but in hours. It is used if neither log.retention.ms "
+            "nor log.retention.minutes is set."),
 NODE_NUMBER(INT, "log.retention.minutes", NULL, -1, INT32_MAX, FIXED,
-            "log.retention.ms in minutes, when that is not set."),
+            "The same as log.retention.ms, but in minutes. It is used if log.retention.ms is not "
+            "set."),
 NODE_NUMBER(LONG, "log.retention.ms", "-1", -1, INT64_MAX, LIVE,
             "Default of the topic key retention.ms; records are kept for ever unless it is set."),
 NODE_NUMBER(LONG, "log.retention.check.interval.ms", "300000", 1, INT64_MAX, FIXED,
@@ -66,11 +70,12 @@ NODE_NUMBER(INT, "log.segment.bytes", "1073741824", 1048576, INT32_MAX, LIVE,
 NODE_NUMBER(INT, "log.index.size.max.bytes", "10485760", 4, INT32_MAX, LIVE,
             "Default of the topic key segment.index.bytes."),
 NODE_NUMBER(INT, "log.roll.hours", "168", 1, INT32_MAX, FIXED,
-            "log.roll.ms in hours, when that is not set."),
+            "The same as log.roll.ms, but in hours. It is used if log.roll.ms is not set."),
 NODE_NUMBER(LONG, "log.roll.ms", "604800000", 1, INT64_MAX, LIVE,
             "Default of the topic key segment.ms."),
 NODE_NUMBER(INT, "log.roll.jitter.hours", "0", 0, INT32_MAX, FIXED,
-            "log.roll.jitter.ms in hours, when that is not set."),
+            "The same as log.roll.jitter.ms, but in hours. It is used if log.roll.jitter.ms is not "
+            "set."),
 NODE_NUMBER(LONG, "log.roll.jitter.ms", "0", 0, INT64_MAX, LIVE,
             "Default of the topic key segment.jitter.ms."),
 NODE_TEXT(BOOLEAN, "unclean.leader.election.enable", "false", BOOLEANS, LIVE,
@@ -79,21 +84,23 @@ NODE_TEXT(STRING, "topicfs.durability", "fsync", "fsync,replicated", LIVE,
           "Default of the topic key of the same name."),
 NODE_NUMBER(LONG, "topicfs.journal.bytes", "1073741824", 0, INT64_C(4) << 30, FIXED,
             "The largest size of the journal in bytes. The journal makes the writes to all "
-            "partitions durable with one sync. It takes at most a sixteenth of the free space, or "
-            "half of the free space if it is in topicfs.journal.dir; 0: no journal."),
+            "partitions durable with one sync. The journal also never takes more than a sixteenth "
+            "of its disk's free space, or half if topicfs.journal.dir is set. 0 turns the journal "
+            "off."),
 NODE_TEXT(STRING, "topicfs.journal.dir", NULL, NULL, FIXED,
           "The absolute path of an existing directory on another disk, for this node's journal. By "
           "default the journal is in the data directory. See FILES in topicfs(1)."),
 NODE_TEXT(STRING, "topicfs.journal.lost", NULL, NULL, FIXED,
-          "The id of a lost journal, as a refused start names it. The node starts without that "
-          "journal's records. It has no effect on any other journal."),
+          "Lets the node start although its journal is lost, and without that journal's records. "
+          "Set it to the journal's id, which the node prints when it refuses to start. The key has "
+          "no effect on a journal with another id."),
 NODE_NUMBER(LONG, "topicfs.scrub.interval.ms", "86400000", 0, INT64_MAX, FIXED,
-            "Milliseconds between two rounds in which everything stored is read again and compared "
-            "with its checksums, 4 MiB a second; 0: never."),
+            "Milliseconds between two scrubs; 0: never. A scrub reads everything stored at 4 MiB "
+            "a second, and verifies their checksums."),
 NODE_NUMBER(INT, "log.flush.offset.checkpoint.interval.ms", "60000", 0, INT32_MAX, FIXED,
             "Milliseconds between two writes of the recovery point file."),
 NODE_NUMBER(INT, "log.flush.start.offset.checkpoint.interval.ms", "60000", 0, INT32_MAX, FIXED,
-            ACCEPTED("log starts are written with the recovery points.")),
+            ACCEPTED("log start offsets are saved together with the recovery points.")),
 NODE_NUMBER(LONG, "replica.high.watermark.checkpoint.interval.ms", "5000", 1, INT64_MAX, FIXED,
             ACCEPTED("high watermarks are written with the recovery points.")),
 NODE_NUMBER(INT, "num.recovery.threads.per.data.dir", "2", 1, INT32_MAX, LIVE, NO_EFFECT),

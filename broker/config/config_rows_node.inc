@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Node keys of the network, of requests and of topicfs itself. Included by config_rows.c. */
 NODE_TEXT(LIST, "listeners", "PLAINTEXT://127.0.0.1:9092", NULL, FIXED,
-          "Where the node listens, as NAME://HOST:PORT; loopback only unless told otherwise."),
+          "Where the node listens, as NAME://HOST:PORT. The default serves only this machine."),
 NODE_TEXT(LIST, "advertised.listeners", NULL, NULL, FIXED,
           "The addresses that clients are told to connect to. Not set: those in listeners."),
 NODE_TEXT(STRING, "listener.security.protocol.map",
@@ -15,20 +15,21 @@ NODE_NUMBER(INT, "socket.receive.buffer.bytes", "102400", -1, INT32_MAX, FIXED,
 NODE_NUMBER(INT, "socket.request.max.bytes", "104857600", 1, INT32_MAX, FIXED,
             "The largest request accepted, in bytes."),
 NODE_NUMBER(INT, "socket.listen.backlog.size", "1024", 1, INT32_MAX, FIXED,
-            "Connections that may wait to be accepted. A client beyond them retries after a "
-            "second. Kafka has 50."),
+            "The most connections that may wait to be accepted. While that many wait, a further "
+            "client's TCP tries again after a second. Kafka's default is 50."),
 LISTENER_LIMIT("max.connections", INT_MAX_TEXT, 0, LIVE,
-               "Client connections the node holds at most; never more than three quarters of the "
-               "files it may open. With a listener's prefix it is a further limit for that "
-               "listener, which closes the connections beyond it."),
+               "The most client connections that the node holds. They never take more than three "
+               "quarters of its limit on open files. With the prefix listener.name.NAME. the key "
+               "sets an additional limit for one listener, which closes new connections beyond "
+               "that limit."),
 NODE_NUMBER(INT, "max.connections.per.ip", INT_MAX_TEXT, 0, INT32_MAX, LIVE,
-            "Client connections from one address at most. Not set: each remote machine may have "
-            "10000, or half of the connections that the limit on open files allows, if that is "
-            "less."),
+            "The most client connections from one address. If the key is not set, each remote "
+            "machine may have the smaller of two numbers: 10000, and half of the connections that "
+            "the limit on open files allows."),
 LISTENER_LIMIT("max.connection.creation.rate", "5000", 1, FIXED,
-               "The most new client connections in a second. A burst may have ten times as many. "
-               "Further ones are closed. With a listener's prefix it is a further limit for that "
-               "listener."),
+               "The most new client connections in a second. A burst may have ten times as many, "
+               "and the node closes any beyond that. With the prefix listener.name.NAME. the key "
+               "sets an additional limit for one listener."),
 NODE_NUMBER(LONG, "connections.max.idle.ms", "600000", -1, INT64_MAX, FIXED,
             "Milliseconds after which a connection that asks for nothing is closed; -1: never."),
 NODE_NUMBER(INT, "queued.max.requests", "500", 1, INT32_MAX, FIXED,
@@ -42,7 +43,8 @@ NODE_NUMBER(INT, "num.io.threads", "8", 1, INT32_MAX, LIVE,
 NODE_NUMBER(INT, "background.threads", "10", 1, INT32_MAX, LIVE, NO_EFFECT),
 NODE_NUMBER(INT, "num.replica.alter.log.dirs.threads", NULL, 1, INT32_MAX, FIXED, NO_EFFECT),
 NODE_NUMBER(INT, "request.timeout.ms", "30000", 1, INT32_MAX, FIXED,
-            "Milliseconds a transaction's change waits for the replicas of __transaction_state."),
+            "Milliseconds that a write of a transaction's state waits for the replicas of "
+            "__transaction_state."),
 NODE_NUMBER(LONG, "socket.connection.setup.timeout.ms", "10000", 1, INT64_MAX, FIXED, NO_EFFECT),
 NODE_NUMBER(LONG, "socket.connection.setup.timeout.max.ms", "30000", 1, INT64_MAX, FIXED,
             NO_EFFECT),
@@ -58,7 +60,8 @@ NODE_NUMBER(INT, "max.request.partition.size.limit", "2000", 1, INT32_MAX, FIXED
 NODE_NUMBER(INT, "num.partitions", "1", 1, INT32_MAX, FIXED,
             "Partitions of a topic made without saying how many."),
 NODE_NUMBER(INT, "default.replication.factor", "1", 1, INT16_MAX, FIXED,
-            "Replicas of a topic made without saying how many. Not set: 3 from three nodes on."),
+            "The number of replicas of a new topic whose creator gives none. If the key is not "
+            "set, a cluster of three or more nodes uses 3."),
 NODE_TEXT(BOOLEAN, "auto.create.topics.enable", "true", BOOLEANS, FIXED,
           "Whether asking for an unknown topic makes it."),
 NODE_TEXT(BOOLEAN, "delete.topic.enable", "true", BOOLEANS, FIXED,
@@ -66,11 +69,11 @@ NODE_TEXT(BOOLEAN, "delete.topic.enable", "true", BOOLEANS, FIXED,
 NODE_NUMBER(LONG, "topicfs.trash.retention.ms", "86400000", 0, INT64_MAX, LIVE,
             "Milliseconds a deleted topic can be brought back from .trash; 0: not at all."),
 NODE_TEXT(BOOLEAN, "topicfs.trash.anonymous", "false", BOOLEANS, FIXED,
-          "Lets topicfs files read and restore deleted topics, and topicfs set-aside run, without "
-          "a login."),
+          "Lets callers without a login read and restore deleted topics with the command topicfs "
+          "files, and use the command topicfs set-aside."),
 NODE_NUMBER(LONG, "topicfs.deletions.accepted.ms", "0", 0, INT64_MAX, LIVE,
-            "A time in milliseconds since 1970. .health stops reporting that _schemas or an "
-            "internal topic was deleted, if that happened up to this time."),
+            "A time in milliseconds since 1970. If _schemas or an internal topic was deleted at or "
+            "before this time, .health no longer shows the line topic deleted for it."),
 NODE_NUMBER(INT, "fetch.purgatory.purge.interval.requests", "1000", 0, INT32_MAX, FIXED, NO_EFFECT),
 NODE_NUMBER(INT, "producer.purgatory.purge.interval.requests", "1000", 0, INT32_MAX, FIXED,
             NO_EFFECT),
@@ -81,35 +84,43 @@ NODE_NUMBER(INT, "producer.id.expiration.ms", "86400000", 1, INT32_MAX, LIVE,
 NODE_NUMBER(INT, "producer.id.expiration.check.interval.ms", "600000", 1, INT32_MAX, FIXED,
             "The longest time between two checks for expired producers, in milliseconds."),
 NODE_TEXT(STRING, "topicfs.http.listener", "127.0.0.1:9644", NULL, FIXED,
-          "Where probes, metrics for Prometheus and the status page are served, as HOST:PORT; "
-          "none: nowhere. It has no login. In a container the default is on every address."),
+          "The address at which the node serves its health probes, the metrics for Prometheus and "
+          "the status page, as HOST:PORT. The value none turns this off. The port has no login. In "
+          "a container the default is port 9644 on all addresses."),
 NODE_TEXT(STRING, "topicfs.registry.listener", "127.0.0.1:8081", NULL, FIXED,
-          "Where the schema registry's REST API is served, as HOST:PORT or LISTENER://HOST:PORT; "
-          "none: nowhere. It has the TLS and logins of that Kafka listener. The default does not "
-          "apply to a data directory from Apache Kafka, or from a release without a registry."),
+          "The address of the schema registry's REST API, as HOST:PORT or LISTENER://HOST:PORT. "
+          "The value none turns the API off. The port uses the TLS settings and logins of the "
+          "Kafka listener LISTENER. The API is off by default if the data directory comes from "
+          "Apache Kafka or from a release without a registry, and in a container whose listeners "
+          "are set."),
 NODE_TEXT(STRING, "topicfs.files.listener", "none", NULL, FIXED,
-          "Where the files and the page of records are served over HTTP, as HOST:PORT or "
-          "LISTENER://HOST:PORT; none: nowhere. It has the TLS and logins of that Kafka listener, "
-          "and needs both unless it is on loopback."),
+          "The address at which the node serves the files and the web console over HTTP, as "
+          "HOST:PORT or LISTENER://HOST:PORT. The value none turns this off. The port uses the TLS "
+          "settings and logins of the Kafka listener LISTENER. Unless HOST is loopback, that "
+          "listener must have both TLS and logins."),
 NODE_TEXT(BOOLEAN, "topicfs.files.anonymous", "false", BOOLEANS, FIXED,
           "Lets callers on this machine use topicfs.files.listener without a login, as "
           "User:ANONYMOUS. Do not set it behind a proxy."),
 NODE_TEXT(BOOLEAN, "topicfs.files.open", "false", BOOLEANS, FIXED,
-          "For development: serves the files and the page without a login, by default on port "
-          "8082. It needs a PLAINTEXT listener that lets the same hosts do everything."),
+          "For development: serves the files and the web console without a login, by default on "
+          "port 8082. The node refuses to start unless access rules are off, and a PLAINTEXT "
+          "listener already serves every host that can reach this port."),
 NODE_TEXT(BOOLEAN, "topicfs.insecure", "false", BOOLEANS, FIXED,
-          "Allows a listener that is not loopback without authentication."),
+          "Lets a listener serve clients of other machines without authenticating them. It also "
+          "allows PLAIN and OAUTHBEARER without TLS."),
 NODE_NUMBER(INT, "topicfs.io.threads", "0", 0, 1024, FIXED,
-            "Threads that own client connections; 0: half of the cores that the node may use."),
+            "The number of threads that serve client connections. With 0 it is half of the cores "
+            "that the node may use."),
 NODE_NUMBER(INT, "topicfs.connection.requests.max", "64", 1, 100000, FIXED,
             "Requests of one connection under way at most; further ones wait to be read."),
 NODE_NUMBER(LONG, "topicfs.connection.bytes.max", "16777216", 65536, INT64_MAX, FIXED,
-            "Bytes that one connection may have in unfinished requests, and in unsent answers. "
-            "Beyond that the node stops reading from it."),
+            "The node stops reading from a connection while its unfinished requests, or its unsent "
+            "answers, take this many bytes. The two are counted separately."),
 NODE_NUMBER(LONG, "topicfs.clients.bytes.max", "1073741824", 1048576, INT64_MAX, FIXED,
-            "Bytes of memory for the requests and answers of all clients, at least twice "
-            "socket.request.max.bytes. When half is used, each connection may have only one "
-            "request under way. When all is used, the connections that use the most are closed."),
+            "Bytes of memory for the requests and answers of all clients. A value below twice "
+            "socket.request.max.bytes is raised to that. When half is used, each connection may "
+            "have only one request under way. When all is used, the connections that use the most "
+            "are closed."),
 NODE_NUMBER(LONG, "topicfs.write.queue.bytes.max", "268435456", 1048576, INT64_MAX, FIXED,
             "Bytes of batches that may wait for the disk, in all partitions. Beyond it producers "
             "get KAFKA_STORAGE_ERROR and retry."),
@@ -121,32 +132,36 @@ NODE_NUMBER(LONG, "topicfs.connection.receive.timeout.ms", "30000", 100, INT64_M
 NODE_NUMBER(LONG, "topicfs.connection.send.timeout.ms", "300000", 100, INT64_MAX, FIXED,
             "Milliseconds after which a client that reads none of its answers is disconnected."),
 NODE_NUMBER(INT, "topicfs.partitions.max", "50000", -1, INT32_MAX, LIVE,
-            "Partitions that all topics may have together before no more are made; -1: no limit. "
-            "Internal topics are always made, and count."),
+            "The most partitions that all topics may have together; -1: no limit. The partitions "
+            "of internal topics count towards the limit, but are created even beyond it."),
 NODE_NUMBER(LONG, "topicfs.files.cache.bytes", "4294967296", 1048576, INT64_MAX / 4, FIXED,
-            "Bytes of the data directory for the files of .parquet and the indexes of .keys."),
+            "The size in bytes of the cache for the files of .parquet and the indexes of .keys. "
+            "The cache is in the data directory."),
 NODE_NUMBER(INT, "topicfs.mount.keep.ms", "30000", 0, INT32_MAX, FIXED,
-            "Milliseconds for which the mount waits for a new node after this one was killed or "
-            "replaced. Meanwhile files stay open, and calls on them wait. With 0 they fail at "
-            "once."),
+            "Milliseconds for which the mount waits for the node to start again after a crash or "
+            "during an upgrade. Meanwhile files stay open, and calls on them wait. With 0 the "
+            "calls fail at once."),
 NODE_NUMBER(INT, "topicfs.mount.open.files.max", "20000", 16, 10000000, FIXED,
             "Files and directories that may be open on the mount. One user may open half of them, "
             "and the user who runs the node may open all."),
 NODE_TEXT(BOOLEAN, "topicfs.mount.groups.enable", "false", BOOLEANS, FIXED,
           "Whether access rules for Group:NAME match the Unix groups of the mount's users."),
 NODE_TEXT(STRING, "topicfs.mount.groups.prefix", NULL, NULL, FIXED,
-          "A text that is put before the name of each Unix group."),
+          "A text that is put before the name of each Unix group. Access rules then name the group "
+          "as Group:PREFIXNAME."),
 NODE_NUMBER(INT, "topicfs.mount.groups.refresh.ms", "60000", 100, INT32_MAX, FIXED,
             "Milliseconds after which the node asks for a user's Unix groups again."),
 NODE_TEXT(STRING, "topicfs.mount.principals.file", "/etc/topicfs/principals", NULL, FIXED,
-          "The file that maps Unix users to the users of access rules, with lines such as uid "
-          "1000 User:billing or gid 200 User:ops. Other users have their name in passwd."),
+          "The file that maps Unix users to the users of access rules, with lines such as uid 1000 "
+          "User:billing or gid 200 User:ops. A user whom no line matches is User:NAME, where NAME "
+          "is the Unix login name."),
 NODE_NUMBER(INT, "topicfs.mount.threads", "4", 2, 1024, FIXED,
             "Threads that answer the mount. When not set, more start under load, up to one for "
             "each core."),
 NODE_TEXT(LIST, "topicfs.takeover.accept", "",
           "metadata,partitions,topics,tiered,settings,rules,users,quotas,tokens", FIXED,
-          "The kinds of possible loss that you accept when the node takes over Apache Kafka's "
-          "data directory. A refused start names them; see topicfs-kafka(7)."),
+          "The kinds of possible loss that you accept when the node takes over Apache Kafka's data "
+          "directory. If the node refuses to start, its message names the kinds. See "
+          "topicfs-kafka(7)."),
 NODE_TEXT(STRING, "topicfs.pid.file", NULL, NULL, FIXED,
           "Where the node writes its process id; topicfs.pid in the data directory when not set."),

@@ -6,33 +6,38 @@ LISTENER_TEXT(LIST, "sasl.enabled.mechanisms", SASL_PASSWORDS,
               "itself, and OAUTHBEARER the token: they are offered with TLS only, unless "
               "topicfs.insecure is true. GSSAPI is Kerberos."),
 LISTENER_SECRET("plain.sasl.jaas.config",
-                "Users of PLAIN besides those of the cluster, written "
+                "Users who may log in by PLAIN, in addition to those in .users. The form is: "
                 "PlainLoginModule required user_NAME=\"password\"; as in Apache Kafka."),
 LISTENER_SECRET("topicfs.scram.credentials",
-                "Users of SCRAM and PLAIN besides those of the cluster. With --container its "
-                "value is built from KAFKA_CLIENT_USERS and KAFKA_CLIENT_PASSWORDS."),
+                "Users who may log in by SCRAM or PLAIN, in addition to those in .users. With "
+                "--container its value is built from KAFKA_CLIENT_USERS and "
+                "KAFKA_CLIENT_PASSWORDS."),
 LISTENER_SECRET("gssapi.sasl.jaas.config",
-                "Names the keytab for GSSAPI: Krb5LoginModule required keyTab=\"PATH\"; The "
-                "options principal and serviceName may name the service."),
+                "Names the keytab for GSSAPI. The options principal and serviceName may name the "
+                "service. The form is: Krb5LoginModule required keyTab=\"PATH\"; as in Apache "
+                "Kafka."),
 LISTENER_TEXT(STRING, "sasl.kerberos.service.name", NULL, NULL,
-              "Clients ask for a ticket to SERVICE/HOST. This is SERVICE, unless "
-              "gssapi.sasl.jaas.config names it; not set: kafka."),
+              "The SERVICE in the node's Kerberos principal SERVICE/HOST, for which clients get "
+              "their tickets. A name in gssapi.sasl.jaas.config takes precedence. If neither key "
+              "gives a name, it is kafka."),
 LISTENER_TEXT(STRING, "sasl.kerberos.principal.to.local.rules", "DEFAULT", NULL,
               "The first of these rules that fits turns a Kerberos principal into a user. DEFAULT "
               "takes the first part of a principal in the default realm."),
 LISTENER_SECRET("oauthbearer.sasl.jaas.config",
-                "Its options ssl.truststore.location and ssl.truststore.password name the "
-                "certificate authorities for fetching the OAuth provider's keys. Without them the "
-                "system's authorities are used."),
+                "A JAAS entry. Its options ssl.truststore.location and ssl.truststore.password "
+                "give the certificate authorities that the node trusts when it fetches the OAuth "
+                "provider's keys. Without them the system's authorities are used."),
 LISTENER_TEXT(STRING, "sasl.oauthbearer.jwks.endpoint.url", NULL, NULL,
-              "The URL of the public keys that verify OAuth tokens: file:///PATH, read again when "
-              "it changes, or https://..., fetched by curl(1). On this machine it may be http://."),
+              "The URL of the public keys that verify OAuth tokens. A file:///PATH is read again "
+              "when it changes, and an https:// URL is fetched with curl(1). An http:// URL must "
+              "name this machine, unless topicfs.oauthbearer.jwks.http.enable is true."),
 LISTENER_TEXT(BOOLEAN, "topicfs.oauthbearer.jwks.http.enable", "false", BOOLEANS,
-              "Whether the keys may come from another machine by http://. Anybody who can change "
-              "that traffic can then log in as any user."),
+              "Whether the OAuth provider's keys may come from another machine by http://. Anybody "
+              "who can change that traffic can then log in as any user."),
 LISTENER_NUMBER(LONG, "topicfs.oauthbearer.jwks.saved.max.ms", "86400000", 0, INT64_MAX,
-                "A node that starts while the provider is away uses the keys that it has saved, "
-                "until so many milliseconds after it fetched them; 0: it saves none."),
+                "If the OAuth provider is unreachable when the node starts, the node uses its "
+                "saved copy of the provider's keys. The copy is valid for this many milliseconds "
+                "after it was fetched. With 0 no copy is saved."),
 LISTENER_TEXT(STRING, "topicfs.oauthbearer.jwks.token.file", NULL, NULL,
               "The node sends the token in this file when it fetches the keys, as the API server "
               "of Kubernetes demands. The file is read for each fetch."),
@@ -59,13 +64,14 @@ LISTENER_TEXT(BOOLEAN, "sasl.oauthbearer.allow.unverified.audience", "false", BO
 LISTENER_NUMBER(INT, "sasl.oauthbearer.clock.skew.seconds", "30", 0, INT32_MAX,
                 "Seconds that the provider's clock may differ from the node's."),
 LISTENER_NUMBER(INT, "topicfs.oauthbearer.lifetime.max.seconds", "31622400", 0, INT32_MAX,
-                "A token that ends more than so many seconds from now is refused, because it "
-                "cannot be revoked; 0: no limit."),
+                "An OAuth token that expires more than this many seconds from now is refused, "
+                "because it cannot be revoked; 0: no limit."),
 LISTENER_TEXT(STRING, "topicfs.oauthbearer.groups.claim", NULL, NULL,
               "The path of the claim that lists a user's groups for the access rules, such as "
               "groups or realm_access.roles; not set: tokens give no groups."),
 LISTENER_TEXT(STRING, "topicfs.oauthbearer.groups.prefix", NULL, NULL,
-              "A text that is put before the name of each group from a token."),
+              "A text that is put before the name of each group from a token. Access rules then "
+              "name the group as Group:PREFIXNAME."),
 LISTENER_TEXT(BOOLEAN, "topicfs.oauthbearer.groups.required", "true", BOOLEANS,
               "Whether a token without the claim of groups is refused; false: its user has no "
               "groups."),
@@ -80,19 +86,19 @@ NODE_NUMBER(INT, "connection.failed.authentication.delay.ms", "100", 0, INT32_MA
             "Milliseconds until a client is told that its password or token is wrong."),
 NODE_NUMBER(INT, "quota.window.num", "11", 1, 100000, FIXED,
             "The number of time windows over which a client's rate is measured. A client that was "
-            "idle may use its quota for all but one of them in a single burst."),
+            "idle may use the quota of several windows in one burst: this number minus one."),
 NODE_NUMBER(INT, "quota.window.size.seconds", "1", 1, 86400, FIXED,
             "The length of each window of quota.window.num, in seconds."),
 NODE_TEXT(LIST, "authorizer.class.name", "",
           "org.apache.kafka.metadata.authorizer.StandardAuthorizer", FIXED,
-          "Turns access rules (ACLs) on, for clients and for files. With an empty value everybody "
-          "may do everything. Not set: they are enforced in a cluster that was founded with a "
-          "listener for clients of other machines."),
+          "Turns access rules (ACLs) on, for clients and for files. If you set it to an empty "
+          "value, everybody may do everything. If you do not set it, the rules are enforced only "
+          "if the cluster had a listener for clients of other machines when it first started."),
 NODE_TEXT(STRING, "super.users", NULL, NULL, FIXED,
           "Who may do everything whatever the access rules say: User:ann;User:bob."),
 NODE_TEXT(BOOLEAN, "allow.everyone.if.no.acl.found", "false", BOOLEANS, FIXED,
           "Whether everybody may use a resource for which there is no access rule."),
 NODE_TEXT(STRING, "topicfs.audit", "auto", "auto,true,false", FIXED,
           "Whether refused clients and administrative changes are recorded in the topic __audit. "
-          "With auto they are if other machines can connect, or if there are users or access "
-          "rules."),
+          "With auto, the audit is on if other machines can connect, or if there are users or "
+          "access rules."),

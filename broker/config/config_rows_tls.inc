@@ -7,27 +7,32 @@ LISTENER_TEXT(STRING, "ssl.keystore.location", NULL, NULL,
 LISTENER_TEXT(STRING, "ssl.keystore.type", "JKS", NULL,
               "The keystore's format. The node detects PEM, PKCS12 and JKS from the file, "
               "whatever this key says."),
-LISTENER_SECRET("ssl.keystore.password", "Opens a PKCS12 or JKS keystore."),
+LISTENER_SECRET("ssl.keystore.password",
+                "The password of a PKCS12 or JKS keystore."),
 LISTENER_SECRET("ssl.keystore.key",
                 "The private key in PEM, or the absolute path of its file, instead of a keystore."),
 LISTENER_SECRET("ssl.keystore.certificate.chain",
-                "The certificate of ssl.keystore.key and its issuers in PEM, or the absolute "
-                "path of their file."),
-LISTENER_SECRET("ssl.key.password", "Opens a private key that has a password of its own."),
+                "The certificate for ssl.keystore.key, followed by those of its issuers. Give the "
+                "PEM text, or the absolute path of a PEM file."),
+LISTENER_SECRET("ssl.key.password",
+                "The password of the private key, if the key has its own."),
 LISTENER_TEXT(LIST, "topicfs.sni.keystores", "", NULL,
-              "Absolute paths of up to 16 further keystores, with the passwords of the first. A "
-              "client gets the certificate that is valid for the host name it asks for (SNI)."),
+              "Absolute paths of up to 16 further keystores, which must have the same passwords as "
+              "the node's main keystore. A client gets the certificate that is valid for the host "
+              "name it asks for (SNI)."),
 LISTENER_TEXT(STRING, "ssl.truststore.location", NULL, NULL,
               "File with the certificates of the authorities that may issue certificates for "
               "clients, PEM, PKCS12 or JKS. Read again when it changes."),
 LISTENER_TEXT(STRING, "ssl.truststore.type", "JKS", NULL,
               "The truststore's format; see ssl.keystore.type."),
-LISTENER_SECRET("ssl.truststore.password", "Opens a PKCS12 or JKS truststore."),
+LISTENER_SECRET("ssl.truststore.password",
+                "The password of a PKCS12 or JKS truststore."),
 LISTENER_SECRET("ssl.truststore.certificates",
                 "The trusted certificates in PEM, or the absolute path of their file."),
 LISTENER_TEXT(STRING, "ssl.client.auth", "none", "required,requested,none",
               "Whether clients must, or may, have a certificate that the truststore vouches for. "
-              "For the clients of a SASL_SSL listener it needs the listener's prefix."),
+              "To apply it to the clients of a SASL_SSL listener, set "
+              "listener.name.NAME.ssl.client.auth."),
 LISTENER_TEXT(LIST, "ssl.enabled.protocols", "TLSv1.2,TLSv1.3",
               "TLSv1.2,TLSv1.3,TLSv1.1,TLSv1,SSLv3,SSLv2Hello",
               "The versions of TLS that clients may use. Those before TLSv1.2 are never used."),
@@ -37,9 +42,11 @@ LISTENER_TEXT(LIST, "ssl.cipher.suites", "", NULL,
               "The cipher suites that are used, by their names in Java; empty: those with forward "
               "secrecy and authenticated encryption."),
 LISTENER_TEXT(STRING, "ssl.principal.mapping.rules", "DEFAULT", NULL,
-              "Which user a client's certificate stands for: RULE:PATTERN/REPLACEMENT/ with L or U "
-              "behind it for small or capital letters; DEFAULT is the whole subject."),
+              "Rules that turn the subject of a client's certificate into a user name. A rule is "
+              "RULE:PATTERN/REPLACEMENT/, and a final L or U makes the name lower or upper case. "
+              "DEFAULT uses the whole subject."),
 NODE_TEXT(BOOLEAN, "topicfs.principal.earlier.names", "false", BOOLEANS, FIXED,
-          "Whether a certificate's user also has the name that release 0.1 derived, if that "
-          "differs from the name in Apache Kafka. Unless it is set, it is true for a data "
-          "directory of 0.1."),
+          "Release 0.1 derived other user names from some certificates than Apache Kafka and later "
+          "releases do. With true, ALLOW rules, super.users and quotas for the old name still "
+          "apply. If the key is not set, it is true for a data directory that release 0.1 "
+          "created."),

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Topic keys (Kafka's TopicConfig). Included by config_rows.c. */
 TOPIC_TEXT(LIST, "cleanup.policy", "delete", "compact,delete", "log.cleanup.policy",
-           "What happens to old records: delete by age or size, compact to the last value of each "
-           "key, both, or nothing when empty. With compact every record needs a key."),
+           "What happens to old records. delete removes them by age or size, and compact keeps the "
+           "last value of each key. The list may have both. An empty list keeps all records. With "
+           "compact every record needs a key."),
 TOPIC_TEXT(INT, "compression.gzip.level", "-1", GZIP_LEVELS, "compression.gzip.level",
              "The level when compression.type is gzip; -1 is the codec's own default."),
 TOPIC_NUMBER(INT, "compression.lz4.level", "9", 1, 17, "compression.lz4.level",
@@ -14,13 +15,19 @@ TOPIC_NUMBER(INT, "compression.zstd.level", "3", -131072, 22, "compression.zstd.
              "The level when compression.type is zstd."),
 /* These have no node key: a server.properties may hold confluent.* keys, which do nothing. */
 TOPIC_TEXT(BOOLEAN, "confluent.key.schema.validation", "false", BOOLEANS, NULL,
-           "Refuses a record unless its key is null or names a schema of its subject."),
+           "Refuses a record unless its key is null or has the id of a schema that is registered "
+           "under the key's subject."),
 TOPIC_TEXT(STRING, "confluent.key.subject.name.strategy", CONFIG_STRATEGY_TOPIC, STRATEGIES, NULL,
-           "The subject of a key: TOPIC-key, the name of its record type, or TOPIC-NAME."),
+           "Chooses the subject for the validation of keys. TopicNameStrategy uses TOPIC-key, "
+           "RecordNameStrategy uses TYPE, and TopicRecordNameStrategy uses TOPIC-TYPE. TYPE is the "
+           "name of the schema's record type."),
 TOPIC_TEXT(BOOLEAN, "confluent.value.schema.validation", "false", BOOLEANS, NULL,
-           "Refuses a record unless its value is null or names a schema of its subject."),
+           "Refuses a record unless its value is null or has the id of a schema that is registered "
+           "under the value's subject."),
 TOPIC_TEXT(STRING, "confluent.value.subject.name.strategy", CONFIG_STRATEGY_TOPIC, STRATEGIES, NULL,
-           "The subject of a value: TOPIC-value, the name of its record type, or TOPIC-NAME."),
+           "Chooses the subject for the validation of values. TopicNameStrategy uses TOPIC-value, "
+           "RecordNameStrategy uses TYPE, and TopicRecordNameStrategy uses TOPIC-TYPE. TYPE is the "
+           "name of the schema's record type."),
 TOPIC_NUMBER(LONG, "delete.retention.ms", "86400000", 0, INT64_MAX,
              "log.cleaner.delete.retention.ms",
              "Milliseconds a tombstone of a compacted topic stays readable. A replica that is "
@@ -36,12 +43,10 @@ TOPIC_TEXT(LIST, "leader.replication.throttled.replicas", "", NULL, NULL,
            "The leaders that leader.replication.throttled.rate slows down, each as "
            "PARTITION:NODE; * is all of them."),
 TOPIC_NUMBER(LONG, "flush.messages", LONG_MAX_TEXT, 1, INT64_MAX, "log.flush.interval.messages",
-             IGNORED("Records between forced syncs under topicfs.durability=replicated; fsync "
-                     "syncs every batch anyway.",
+             IGNORED("In Kafka, the number of records between two forced syncs.",
                      NO_FLUSHING)),
 TOPIC_NUMBER(LONG, "flush.ms", LONG_MAX_TEXT, 0, INT64_MAX, "log.flush.interval.ms",
-             IGNORED("Milliseconds between forced syncs under topicfs.durability=replicated; "
-                     "fsync syncs every batch anyway.",
+             IGNORED("In Kafka, the milliseconds between two forced syncs.",
                      NO_FLUSHING)),
 TOPIC_NUMBER(INT, "index.interval.bytes", "4096", 0, INT32_MAX, "log.index.interval.bytes",
              "Bytes of records between two entries of a segment's indexes."),
@@ -83,8 +88,8 @@ TOPIC_NUMBER(LONG, "remote.copy.lag.bytes", "-1", -1, INT64_MAX, "log.remote.cop
 TOPIC_NUMBER(LONG, "remote.copy.lag.ms", "0", -1, INT64_MAX, "log.remote.copy.lag.ms",
              ACCEPTED(NO_COPY_LAG)),
 TOPIC_TEXT(BOOLEAN, "remote.log.copy.disable", "false", BOOLEANS, NULL,
-           "No more records of a tiered topic leave the disk. Those in the bucket stay readable, "
-           "and the backup goes on."),
+           "With true, the nodes stop removing a tiered topic's uploaded records from their disks. "
+           "Records that are only in the bucket stay readable, and the backup goes on."),
 TOPIC_TEXT(BOOLEAN, "remote.log.delete.on.disable", "false", BOOLEANS, NULL,
            "Allows remote.storage.enable to be switched off, which deletes the records that are "
            "only in the bucket."),
@@ -107,11 +112,11 @@ TOPIC_TEXT(STRING, "topicfs.durability", "fsync", "fsync,replicated", "topicfs.d
            "When a replica acknowledges a record. With fsync, the record must be on its disk. "
            "With replicated, it need only be in memory, as in Kafka."),
 TOPIC_TEXT(BOOLEAN, "topicfs.schema.foreign.ids", "false", BOOLEANS, NULL,
-           "The records may have the schema ids of another registry. The node's files then decode "
-           "only with the schemas of the subjects TOPIC-key and TOPIC-value."),
+           "Set this if the records have the schema ids of another registry. Views such as "
+           ".decoded then use an id only if it belongs to the subject TOPIC-key or TOPIC-value."),
 TOPIC_TEXT(LIST, "topicfs.schema.payload.validation", "", "key,value", NULL,
-           "The parts of a record, key and value, whose schema id is checked and whose bytes must "
-           "also match that schema."),
+           "Lists the parts of a record to validate: key, value or both. The node checks the "
+           "schema id of each listed part, and that its bytes are valid under that schema."),
 TOPIC_TEXT(BOOLEAN, "unclean.leader.election.enable", "false", BOOLEANS,
            "unclean.leader.election.enable",
            "Lets a replica that misses committed records become leader when no other is left."),

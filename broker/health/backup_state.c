@@ -249,7 +249,8 @@ void backup_write_metrics(struct text *text, const struct backup_figures *figure
                    "Time since the backup last had every committed record.",
                    figures->age_ms / 1000);
         series_one(text, "topicfs_backup_whole_age_seconds", "gauge",
-                   "Age of the backup, counting only checkpoints in which no transaction is torn.",
+                   "Age of the backup, counting only whole checkpoints, in which each transaction "
+                   "is complete or absent.",
                    figures->whole_age_ms / 1000);
         series_one(text, "topicfs_backup_age_max_seconds", "gauge",
                    "Above this age .health says that the backup is behind.",
@@ -270,5 +271,5 @@ void backup_write_metrics(struct text *text, const struct backup_figures *figure
     series_one(text, "topicfs_backup_received_bytes_total", "counter",
                "Bytes read from the bucket.", (int64_t)figures->bytes_received);
     series_one(text, "topicfs_backup_cache_bytes", "gauge",
-               "Pieces of tiered topics that this node has in its cache.", figures->cache_bytes);
+               "Bytes of tiered records that this node has in its cache.", figures->cache_bytes);
 }

@@ -89,7 +89,8 @@ static struct gauge gauge_at(const struct mirror_summary *mirror, size_t index)
          "Records that the source is known to have, and the copy lacks.",
          (double)mirror->lag_records},
         {"topicfs_mirror_lag_seconds",
-         "The copy has every record that the source had this many seconds ago.",
+         "The mirror's lag in time: the copy has every record that the source had this many "
+         "seconds ago.",
          (double)mirror->lag_ms / 1000},
         {"topicfs_mirror_behind", "1 while the lag is above the mirror's lag.max.ms.",
          mirror->is_behind},
@@ -102,7 +103,9 @@ static struct gauge gauge_at(const struct mirror_summary *mirror, size_t index)
          mirror->switched_topics},
         {"topicfs_mirror_partitions", "Partitions of the mirror.", mirror->partitions},
         {"topicfs_mirror_stopped_partitions",
-         "Partitions that are not copied until an operator decides.", mirror->stopped_partitions},
+         "Partitions whose copying has stopped until an operator acts: see the health line mirror "
+         "stopped.",
+         mirror->stopped_partitions},
         {"topicfs_mirror_late_records", "Records that reached the source after the switch.",
          (double)mirror->late_records},
         {0},

@@ -16,52 +16,61 @@ static const struct entry health_lines[] = {
     {"backup ahead", "A partition has lost records that the backup still has. See \"The backup has "
                      "the records\" in topicfs-cluster(7)."},
     {"backup fails, backup behind, backup waits",
-     "The bucket cannot be used, the controller was not yet restarted with topicfs.backup.url, the "
-     "backup is older than topicfs.backup.age.max.ms, or an empty "
-     "cluster has found a backup to restore: see MONITORING in topicfs-backup(7)."},
+     "backup fails: a task such as an upload has failed, or a node was started without "
+     "topicfs.backup.url. The line gives the cause. backup behind: the backup has had no "
+     "up-to-date whole checkpoint for topicfs.backup.age.max.ms. backup waits: this cluster is "
+     "empty, and the bucket has a backup "
+     "that you can restore. See MONITORING in topicfs-backup(7)."},
     {"certificate expires, certificate expired",
      "Put a new certificate into the listener's keystore; no restart is needed."},
     {"damaged", "Records of a replica cannot be read. Nothing to do while another replica is up; "
                 "otherwise restore the partition from a backup."},
-    {"dead letters", "A share group's dead letter topic does not take the records that the group "
-                     "gave up. .errors names the group and the reason; see topicfs-groups(7)."},
-    {"degraded", "This line counts the affected partitions. The other lines give the cause."},
-    {"disk almost full",
-     "Less than 5 % is free. Delete topics, also in .trash, lower retention.ms, enlarge the disk."},
+    {"dead letters",
+     "A share group's dead letter topic is missing, or refuses the records that the group has "
+     "given up. .errors names the group and the reason; see topicfs-groups(7)."},
+    {"degraded", "This line counts the partitions that have no leader, are under-replicated, or "
+                 "cannot be opened on this node. The other lines give the cause."},
+    {"disk almost full", "Less than 5 % of the data disk is free. Enlarge the disk, lower "
+                         "retention.ms, or delete topics and then remove them from .trash."},
     {"disk full", "Other nodes now lead this node's partitions. A node that runs alone refuses "
                   "writes. Free some space, and the node recovers by itself."},
     {"disk hangs", "A write or sync on this node has not ended. Check its disk; the node goes on "
                    "by itself when the disk answers."},
-    {"disk lost", "Offline partitions had their last current copy on a node that was replaced or "
-                  "removed. Restore them from the backup, or give the records up: see \"A disk is "
-                  "lost\" in topicfs-cluster(7)."},
+    {"disk lost", "Partitions are offline, because their only up-to-date replica was on a node "
+                  "that was replaced or removed. Restore them from the backup, or give the records "
+                  "up: see \"A disk is lost\" in topicfs-cluster(7)."},
     {"fenced", "The controller does not hear from this node. Check its network and its disk."},
-    {"journal fails", "A node cannot write to topicfs.journal.dir. It syncs its partitions one by "
-                      "one, which is slower, and tries again with later records. Stop it cleanly, "
-                      "and replace that disk or remove the key."},
+    {"journal fails",
+     "A node cannot write to topicfs.journal.dir. It syncs its partitions one by one, which is "
+     "slower, and tries again with later records. Stop the node cleanly. Then replace the "
+     "journal's disk, or remove topicfs.journal.dir from the configuration."},
     {"late writes", "A producer wrote to a mirror's source after the switch. The line stays until "
                     "the mirror is removed: see SWITCHING in topicfs-mirror(7)."},
     {"metadata malformed",
      "This release cannot read a note, which is an entry in the cluster's metadata about the "
      "backup, a restore, a mirror or a deleted internal topic. The line names the note and its "
-     "effect. If a later release has run in the cluster, upgrade this node. Otherwise report it as "
-     "a bug, with the archive of topicfs --diagnose. To clear the note of a restore, run topicfs "
-     "backup restore --cancel. The notes of a topic are removed when it is deleted for good."},
+     "effect. If a later release has run in the cluster, upgrade this node. Otherwise report a "
+     "bug, and attach the archive that topicfs --diagnose writes. To clear the note of a restore, "
+     "run topicfs backup restore --cancel. The notes of a topic are removed when it is deleted for "
+     "good."},
     {"mirror behind, mirror stopped, mirror trouble",
-     "A mirror lags by more than its lag.max.ms, has records that its source has lost, or cannot "
-     "copy something: see WATCHING in topicfs-mirror(7)."},
+     "mirror behind: the copy lags by more than the mirror's setting lag.max.ms. mirror stopped: "
+     "the source has lost records that the copy has, or no longer has the topic. mirror trouble: "
+     "something cannot be copied, and the line says why. See WATCHING in topicfs-mirror(7)."},
     {"no controller",
      "The voters are electing a controller, half of them or more are down, or this node is cut "
      "off. If it lasts, check its network and start the voters that the line names."},
     {"no lease", "No controller with a majority answers this node, so it takes no writes. Check "
                  "the network and the voters in .cluster/quorum."},
     {"no majority", "Half of the voters or more are not reached, or have an old disk: writes wait. "
-                    "Start the nodes that the line names. If they are gone for good, see AFTER A "
-                    "DISASTER in topicfs-cluster(7)."},
-    {"no token keys", "This node cannot fetch the keys of the OAuth provider and has no recent "
-                      "copy, so no token logs in. Fix that before you restart another node."},
-    {"node down", "A node does not answer. Start it; if it is gone for good, drain and remove it. "
-                  "A node that another has replaced at its address is removed by itself."},
+                    "Start the nodes that the line names. If they are gone for good, see \"A "
+                    "majority is lost\" in topicfs-cluster(7)."},
+    {"no token keys",
+     "This node cannot fetch the keys of the OAuth provider and has no recent copy, so no client "
+     "can log in with an OAuth token. Fix that before you restart another node."},
+    {"node down",
+     "A node does not answer. Start it; if it is gone for good, drain and remove it. If a new node "
+     "has taken over its address, the cluster removes the old node automatically."},
     {"not mounted",
      "The node serves its Kafka port, but has no mount. See the report not_mounted."},
     {"not reached", "Only in topicfs-mount(1): a broker does not answer. The line has its address "
@@ -72,49 +81,53 @@ static const struct entry health_lines[] = {
      "The system has refused this node file descriptors or memory. Raise the limit. After ten "
      "seconds without a refusal the line disappears, and the log says shortage_over."},
     {"rack NAME cannot be lost yet",
-     "Too many voters or replicas are in one rack, and are being moved (see RACKS in "
-     "topicfs-cluster(7)). Nothing to do, unless other lines name a node that is down."},
+     "This rack has so many voters or replicas that its failure would stop writes. The controller "
+     "is moving some to other racks (see RACKS in topicfs-cluster(7)). Nothing to do, unless other "
+     "lines name a node that is down."},
     {"recovered apart",
-     "This node reaches a node that was recovered separately. They are two clusters, and both take "
-     "writes. Keep one; stop the nodes of the other, and start them with an empty log.dirs."},
+     "topicfs recover was run separately for this node and for another that it now reaches. They "
+     "are two clusters, and both take writes. Keep one cluster. Stop the nodes of the other, and "
+     "start them with an empty log.dirs."},
     {"replicas missing",
-     "Topics have fewer replicas than before a recovery. Add nodes, or lower their "
-     "replication.factor: see \"A majority is lost\" in topicfs-cluster(7)."},
+     "Topics have fewer replicas than they had before topicfs recover was run. Add nodes, or lower "
+     "the topics' replication.factor: see \"A majority is lost\" in topicfs-cluster(7)."},
     {"restoring", "Partitions are closed while a restore copies their records. See RESTORING in "
                   "topicfs-backup(7)."},
-    {"set aside",
-     "A node had records or metadata that the cluster has lost, or a damaged journal, and keeps "
-     "them in the directory set-aside. topicfs set-aside restores them, and the line stays until "
-     "you discard them with that command: see \"Records are set aside\" in topicfs-cluster(7)."},
+    {"set aside", "A node keeps data in its directory set-aside: records or metadata that the rest "
+                  "of the cluster has lost, or a damaged journal. The command topicfs set-aside "
+                  "restores or discards such data. The line stays until you discard it. See "
+                  "\"Records are set aside\" in topicfs-cluster(7)."},
     {"settings differ",
-     "Two nodes name users or groups differently, or only one enforces access rules. So a DENY "
-     "rule may miss its client. Give all nodes the same value of the key in the line."},
+     "Two nodes derive the names of users or groups differently, or only one of them enforces "
+     "access rules. So a client that a DENY rule stops on one node may be allowed on the other. "
+     "The line names a key: give it the same value on all nodes."},
     {"stale metadata", "This node is behind the metadata log and takes no writes until it has "
                        "caught up. If it lasts, check its disk and its network."},
     {"stopping", "This node is about to end. Nothing to do."},
-    {"token change", "Nodes got different new tokens, a node retired the old token too early, or "
-                     "this node has accepted two tokens for more than a day. .cluster/token has "
-                     "each node's next step; see \"The token has leaked\" in topicfs-cluster(7)."},
+    {"token change", "A change of the cluster's token is stuck. Nodes got different new tokens, a "
+                     "node stopped accepting the old token while another still uses it, or this "
+                     "node has accepted two tokens for more than a day. .cluster/token has each "
+                     "node's next step; see \"The token has leaked\" in topicfs-cluster(7)."},
     {"topic deleted",
      "_schemas, __consumer_offsets, __transaction_state or __share_group_state was deleted, and "
      "the line says what was lost. The line disappears when _schemas comes back from .trash or "
      "from a backup. To accept the loss instead, set topicfs.deletions.accepted.ms to the number "
-     "in the line, with the command that it shows or in each node's configuration. A later "
-     "deletion is named again."},
+     "in the line. Use the command that the line shows, or each node's configuration file. If such "
+     "a topic is deleted again later, the line returns."},
     {"transaction hangs", "A producer left a transaction open, and readers of committed records "
                           "wait. End it with kafka-transactions.sh abort."},
     {"under-replicated",
      "A replica lags or is down. Nothing to do, unless it lasts: then look at that node."},
     {"waiting",
-     "Partitions have no leader, and the node that the line names has all their records. Start it. "
-     "If it is gone, see \"An old disk is restored\" in topicfs-cluster(7)."},
+     "Partitions have no leader, and the node that the line names has all their records. Start "
+     "that node. If it is gone for good, see \"An old disk is restored\" in topicfs-cluster(7)."},
     {"writes refused",
-     "Partitions have a leader and take no writes. The line gives the reason: fewer replicas in "
-     "sync than min.insync.replicas, or a leader that has no lease, a full or failing disk, or "
-     "records that have waited for a replica for twice broker.session.timeout.ms. Or the leader is "
-     "down and is not replaced, because the disks of most voters are full. A node that started "
-     "without a majority serves reads, and goes on by itself when the majority returns; otherwise "
-     "see AFTER A DISASTER in topicfs-cluster(7)."},
+     "Partitions have a leader, but take no writes. The line gives one of these reasons. Fewer "
+     "replicas are in sync than min.insync.replicas. The leader has no lease, or its disk is full "
+     "or failing. Records have waited for a replica for twice broker.session.timeout.ms. The "
+     "leader is down, and cannot be replaced because the disks of most voters are full. Or the "
+     "node started without a majority of the voters, and serves only reads until the majority "
+     "returns. If it never will, see \"A majority is lost\" in topicfs-cluster(7)."},
     {0},
 };
 
@@ -125,17 +138,20 @@ static const struct entry reports[] = {
     {"access_rule_dead",
      "A stored access rule matches no request, so a DENY denies nobody; the line has the rule and "
      "the reason. Add the rule that was meant with echo 'RULE' >> .acls, and remove the reported "
-     "one with echo 'remove RULE' >> .acls. An ALLOW rule for a range from an older release only "
-     "needs to be written again."},
-    {"answer_unreadable", "A file could not be read while it was sent; check the disk."},
-    {"apache_kafka_taken_over",
-     "The node has taken over Apache Kafka's data directory. If the line has lost=, the metadata "
-     "was missing: set the settings, access rules, users and quotas again."},
+     "one with echo 'remove RULE' >> .acls. If it is an ALLOW rule for an address range that an "
+     "older release stored, just add the same rule again."},
+    {"answer_unreadable", "The node could not read records from a file while it was sending them "
+                          "to a client. Check the disk."},
+    {"apache_kafka_taken_over", "The node has taken over Apache Kafka's data directory. If the "
+                                "report has a field lost=, Kafka's metadata was missing. Then "
+                                "create the settings, access rules, users and quotas again."},
     {"append_refused, retention_failed, delete_failed, set_aside_failed, compaction_failed",
-     "The line names the error and what helps; nothing is lost."},
+     "The node could not append to a partition, apply its retention, delete its directory, set it "
+     "aside, or compact it. The line names the error and what to do. Nothing is lost."},
     {"backup_ahead",
-     "This partition has lost records below end_offset. The checkpoint that the line names has "
-     "them, and is kept. See \"The backup has the records\" in topicfs-cluster(7)."},
+     "This partition has lost records that the backup has. The line names a checkpoint that has "
+     "them, and the partition's end_offset in that checkpoint. The backup keeps the checkpoint. "
+     "See \"The backup has the records\" in topicfs-cluster(7)."},
     {"backup_diverged",
      "A new leader lacks records that the backup had, as after an unclean election. The backup now "
      "follows the leader's log. Older checkpoints keep those records."},
@@ -143,95 +159,119 @@ static const struct entry reports[] = {
                       "it works again. See MONITORING in topicfs-backup(7)."},
     {"backup_generation_unknown",
      "The bucket has a generation with this cluster's id, but the cluster does not remember it, as "
-     "after a start from old disk snapshots. That generation may have newer records. It stays as "
-     "it is, and a new one begins."},
-    {"backup_topic_missing", "A new controller does not know a topic of the last checkpoint. It "
-                             "was deleted for good just before, or the nodes were started from old "
-                             "disk snapshots. The backup keeps it as a deleted topic."},
+     "after a start from old disk snapshots. That generation may have newer records. The cluster "
+     "leaves it unchanged, and begins a new generation."},
+    {"backup_topic_missing",
+     "A new controller does not know a topic of the last checkpoint. Either the topic was deleted "
+     "for good just before the controller changed, or the nodes were started from old disk "
+     "snapshots. The backup keeps the topic as a deleted topic."},
     {"bucket_missing", "A partition has records that are only in a bucket, and this node has no "
                        "bucket configured. Set topicfs.backup.url and restart it."},
     {"certificate_refused", "A new keystore or truststore cannot be used; the line says why. The "
                             "earlier one stays in use."},
     {"certificates_not_trusted",
-     "A PKCS12 truststore holds certificates that are no trusted entries, such as the issuers of "
-     "its key. To trust one, add it with keytool -importcert, or use a PEM truststore."},
+     "A PKCS12 truststore holds certificates that are not marked as trusted, such as the chain of "
+     "a private key in the same file. The node does not trust them. To trust one, add it with "
+     "keytool -importcert, or use a PEM truststore."},
     {"client_auth_without_prefix",
-     "ssl.client.auth is set beside a SASL_SSL listener. It applies to that listener's clients "
-     "only on a data directory of format 1 or 2. Set listener.name.NAME.ssl.client.auth to say "
-     "whether that listener's clients need certificates."},
+     "ssl.client.auth is set, and the node has a SASL_SSL listener. The key applies to that "
+     "listener's clients only if release 0.1 created the data directory (format 1 or 2). Set "
+     "listener.name.NAME.ssl.client.auth to say whether that listener's clients need "
+     "certificates."},
     {"client_refused, listener_local",
      "This listener does not accept clients of other machines. They are let in only with a "
      "certificate or a password (topicfs(1), TLS and USERS), or with topicfs.insecure=true."},
     {"clock_skew", "The clocks of two nodes differ. Correct the wrong one, for example with NTP."},
     {"committed_records_given_up, unclean_election",
-     "A replica that lacks records was made leader, because unclean.leader.election.enable or an "
-     "operator said so."},
-    {"connection_closed", "A client sent something that is not a Kafka request, did not read its "
-                          "answers, or its user was removed. On a TLS listener, the client may not "
-                          "use TLS, or its certificate was refused. The line says which."},
+     "unclean_election: a replica that may lack committed records was made leader, by "
+     "unclean.leader.election.enable or by an operator. committed_records_given_up: this replica "
+     "drops committed records that its leader lacks. That is expected after an unclean election. "
+     "Otherwise check the leader's disk."},
+    {"connection_closed",
+     "The node closed a connection, and the line says why. The client sent something that is not a "
+     "Kafka request, did not read its answers, or was logged in as a user who has been removed. Or "
+     "it connected to a TLS listener without TLS, or with a certificate that was refused."},
     {"connections_full, connection_refused",
-     "Too many client connections; raise max.connections or max.connections.per.ip."},
-    {"data_copied",
-     "Two nodes run on copies of the same data; start a new node with an empty log.dirs."},
+     "The node refused a client because of a limit on connections. The line names the limit to "
+     "raise: max.connections, max.connections.per.ip, max.connection.creation.rate or the limit of "
+     "open files."},
+    {"data_copied", "Two nodes were started on copies of the same data directory. To add a node, "
+                    "start it with an empty log.dirs instead."},
     {"disk_call_in_monitor", "All requests of the node waited for one call to the disk. Nothing is "
                              "lost; report it as a bug."},
-    {"disk_full, disk_almost_full", "Free space on the data disk, or enlarge it."},
+    {"disk_full, disk_almost_full",
+     "The data disk is full or almost full. Free some space on it, or enlarge it."},
     {"disk_is_old, node_disk_is_old",
      "This node, or the one that the line names, runs on an old copy of its disk or on an empty "
-     "one. It catches up by itself. Until disk_caught_up its vote counts only when all voters "
-     "agree: if no controller is elected, start the missing voters. If they are gone for good, see "
-     "\"A majority is lost\" in topicfs-cluster(7)."},
-    {"disk_stalled", "A write or sync does not end; check the disk. Other nodes lead its "
-                     "partitions after 1.5 times replica.lag.time.max.ms at the latest (45 s), "
-                     "most often within seconds. disk_answers says that it is over."},
+     "one. It catches up by itself, and then reports disk_caught_up. Until then its vote counts "
+     "only in an election in which all voters agree. So if no controller is elected, start the "
+     "missing voters. If they are gone for good, see \"A majority is lost\" in "
+     "topicfs-cluster(7)."},
+    {"disk_stalled", "A write or sync on this node does not end. Check the disk. Other nodes take "
+                     "over the partitions that this node leads, usually within seconds, and at the "
+                     "latest after 1.5 times replica.lag.time.max.ms (45 s by default). The report "
+                     "disk_answers follows when the disk works again."},
     {"drain_stuck", "No other node can take the replicas; add a node or lower the replication "
                     "factor. Or a partition of the node has no leader to copy from: start the node "
                     "that has its records, or see \"A disk is lost\" in topicfs-cluster(7)."},
     {"earlier_name_used",
-     "A client's certificate has another name now than in release 0.1, and access rules apply to "
-     "both names. Write its rules and quotas for the new name, or correct the mapping rule if it "
-     "gives no new name. Then set topicfs.principal.earlier.names=false (topicfs(1), TLS)."},
-    {"files_scarce, accept_failed", "Raise the limit of open files (LimitNOFILE=)."},
-    {"founding_undone", "The only voter had lost its disk, and founded a new cluster before the "
-                        "brokers of the old one had contacted it. It now rejoins the old cluster. "
-                        "topicfs set-aside list shows any records that were written in between."},
+     "A client's certificate maps to another user name than it did in release 0.1, and access "
+     "rules apply to both names. Write the client's rules and quotas for the new name. If the line "
+     "shows the name none, correct ssl.principal.mapping.rules, which gives this certificate no "
+     "name. Then set topicfs.principal.earlier.names=false (topicfs(1), TLS)."},
+    {"files_scarce, accept_failed",
+     "The node is near its limit of open files, or could not accept a connection. Raise that limit "
+     "(ulimit -n, or LimitNOFILE= for the service)."},
+    {"founding_undone",
+     "The cluster's only voter started with an empty disk, and created a new cluster before the "
+     "other nodes had contacted it. It now leaves the new cluster and rejoins the old one. topicfs "
+     "set-aside list shows any records that were written to the new cluster."},
     {"group_offset_moved, group_offset_doubtful, group_rewound",
-     "A partition has lost records that a group had read. The mount's reader goes on at the first "
-     "lost offset, which has a new record. See WHEN A PARTITION LOSES RECORDS in "
-     "topicfs-groups(7)."},
+     "A partition has lost records, and new records may have their offsets. group_offset_moved: "
+     "the node moved a group's committed offset back, so that the group reads the new records. "
+     "group_rewound: a reader on the mount went back for the same reason. group_offset_doubtful: "
+     "the node cannot tell whether the group is affected, and left its offset unchanged. See WHEN "
+     "A PARTITION LOSES RECORDS in topicfs-groups(7)."},
     {"handover_incomplete, stop_unclean",
      "The node stopped before other nodes had taken over its partitions, or before it had closed "
      "everything; nothing to do."},
     {"handover_late",
-     "A planned move of a leader did not wait any longer for the next leader, so records that were "
-     "acknowledged with acks=1 may be lost. Check the disks and the network of both nodes."},
+     "In a planned change of leader, the old leader did not answer or the new one did not catch up "
+     "in time. The change went ahead, so records that were acknowledged with acks=1 may be lost. "
+     "Check the disks and the network of both nodes."},
     {"http_port_refused", "Another program has the port of topicfs.http.listener; this node has no "
                           "probes and no metrics there."},
     {"inspector_failed",
-     "The process topicfs-inspect has ended, does not answer, or could not be confined by seccomp. "
-     "Until it answers again, writers of other users are treated as under WRITERS THAT THE NODE "
-     "CANNOT SEE in topicfs-files(7). Only a restart of the node starts a new one."},
-    {"instance_not_stored", "The node could not store TOPICFS_INSTANCE, so a restart would undo "
-                            "its removal. Check its disk, and restart it before you remove it."},
-    {"jaas_malformed", "Apache Kafka would refuse this sasl.jaas.config, and so does a node with a "
-                       "new data directory. This node has a data directory of format 1 or 2 and "
-                       "uses the text as before. The line says what to correct."},
+     "The helper process topicfs-inspect, which looks up other users' writers in /proc, has ended, "
+     "does not answer, or could not be confined by seccomp. Until it answers again, the mount "
+     "treats those writers as described under WRITERS THAT THE NODE CANNOT SEE in "
+     "topicfs-files(7). Only a restart of the node starts a new helper process."},
+    {"instance_not_stored",
+     "The node could not save the value of the variable TOPICFS_INSTANCE in its data directory. If "
+     "you removed this node from the cluster now, it would join again at its next start. Check its "
+     "disk, and restart the node before you remove it."},
+    {"jaas_malformed",
+     "Apache Kafka would refuse this sasl.jaas.config, and so does a node with a new data "
+     "directory. This node still accepts the value, because release 0.1 created its data directory "
+     "(format 1 or 2). The line says what to correct."},
     {"jaas_password_changed",
      "Release 0.1 read another password for this user of plain.sasl.jaas.config, or found the user "
-     "in a comment. That password no longer logs in. Name the user once or not at all, with "
-     "backslashes only before quotes and backslashes."},
+     "in a comment. That password no longer logs in. To end this report, remove the user from the "
+     "value or list it exactly once. Use a backslash only to escape a quote or a backslash."},
     {"journal_damaged, journal_gap, journal_given_up",
      "The journal, or a segment that it belongs to, was damaged when the node replayed it after a "
      "crash; or you started the node without its journal. The newest records of some partitions "
-     "may be missing on this node. It leaves the in-sync replicas, and other replicas restore the "
-     "records. A data directory that was copied file by file while its node ran may show this too. "
-     "Check the disk, then remove the journal's copy with topicfs set-aside discard."},
+     "may be missing on this node. The node leaves the in-sync replicas of those partitions, and "
+     "copies the records from other replicas, if there are any. A data directory that was copied "
+     "file by file while its node ran may cause these reports too. Check the disk, then remove the "
+     "saved copy of the damaged journal with topicfs set-aside discard."},
     {"journal_failed, journal_not_grown, journal_held",
-     "The journal could not be written, could not get another file, or must keep the records of a "
-     "partition whose files cannot be synced. Nothing is lost, but partitions are synced one by "
-     "one, which is slower. Free space or check the disk. The node tries again by itself, and "
-     "reports journal_resumed when a failed journal works again. Only a partition with the report "
-     "sync_failed needs a restart."},
+     "journal_failed: the journal could not be written. journal_not_grown: another file for it "
+     "could not be created. journal_held: its space cannot be reused, because it has records of a "
+     "partition whose own files cannot be synced. Nothing is lost, but partitions are synced one "
+     "by one, which is slower. Free some space or check the disk. The node tries again by itself, "
+     "and reports journal_resumed when a failed journal works again. Restart the node only if it "
+     "also reports sync_failed."},
     {"journal_not_erased",
      "Old records of the journal could not be overwritten, or its disk space could not be freed; "
      "check that disk. The node tries again every ten seconds."},
@@ -248,32 +288,36 @@ static const struct entry reports[] = {
     {"keytab_lacks_host",
      "Clients ask the KDC for a ticket to the advertised host, and the keytab has no key for it. "
      "Add the key with kadmin's ktadd; no restart is needed."},
-    {"listener_open", "In a container the named listener serves other hosts without a login, as "
-                      "Apache Kafka's does. CONTAINERS in topicfs(1) says how to secure it."},
+    {"listener_open",
+     "The named listener serves other hosts without a login. A container allows that by default, "
+     "as Apache Kafka's image does. CONTAINERS in topicfs(1) says how to secure it."},
     {"log_damaged, batch_damaged, partition_offline",
-     "Records on the disk are damaged or missing; check the disk. They are copied from another "
-     "replica; without one restore the partition from a copy."},
+     "Records on the disk are damaged or missing; check the disk. The node copies them from "
+     "another replica. If there is none, restore the partition from a backup."},
     {"login_refused, files_login_refused, registry_login_refused",
      "A password, ticket or token was not accepted; the line says why, and where from. For a "
      "signed token it has the user, the issuer and the audience."},
     {"memory_limit_small",
-     "The cgroup's memory limit is below what the settings may take, so the system may kill the "
-     "node under load. The line has the figures and the key. See LIMITS in topicfs(1)."},
+     "The cgroup's memory limit is less than the memory that the node's settings allow it to use, "
+     "so the system may kill the node under load. The line has the figures and the key to change. "
+     "See LIMITS in topicfs(1)."},
     {"metadata_apply_failed", "The node could not apply a change of the metadata. Start it again."},
     {"metadata_conflicts, metadata_set_aside, replicas_set_aside",
-     "The cluster went on from an old disk while this node was away. The node restarts by itself, "
-     "moves its metadata and its replicas to set-aside/conflict-NUMBER/ and copies the cluster's. "
-     "Only a partition without another replica keeps its log. Topics, settings, users and rules "
-     "that the old disk lacked are gone from the cluster: make them again."},
+     "While this node was away, the cluster continued with the older metadata of an old disk, so "
+     "this node's metadata conflicts with the cluster's. The node restarts by itself, moves its "
+     "metadata and replicas to set-aside/conflict-NUMBER/, and copies both from the other nodes. A "
+     "partition that has no other replica stays in place. Topics, settings, users and rules that "
+     "the old disk lacked are gone from the cluster: make them again."},
     {"metadata_diverged", "A node's metadata differs from that of the others. It gets a fresh "
                           "copy, provided that most voters agree with each other."},
     {"metadata_log_waits, metadata_snapshot_failed",
      "The node could not write metadata to its disk, and tries again."},
     {"mount_killed, cluster_warning",
-     "These come from topicfs-mount(1). Its process was killed: mount again. Or it has noticed a "
-     "problem that no file operation reports, such as another cluster at the same address."},
+     "These come from topicfs-mount(1). mount_killed: the mount's process was killed, so mount "
+     "again. cluster_warning: the mount has noticed a problem that no file operation reports, such "
+     "as another cluster at the same address."},
     {"mount_not_kept", "The mount works, but open files will fail when the node restarts; the line "
-                       "says why. Stop it with systemctl stop rather than kill."},
+                       "says why. Stop the node with systemctl stop rather than with kill."},
     {"node_crashed",
      "The node's last run ended with a fatal signal or a failed assertion. The file topicfs.crash "
      "in the data directory has the backtrace, and no record or secret. Report the bug with the "
@@ -281,13 +325,15 @@ static const struct entry reports[] = {
     {"node_disk_replaced", "A node with an empty log.dirs has taken over the id of a fenced node. "
                            "Its replicas are copied anew."},
     {"node_fenced, node_not_reached", "A node does not answer; start it, or check the network."},
-    {"node_given_up", "The cluster was recovered without this node, which stops. Its records stay "
-                      "on its disk. To add it again, start it with an empty log.dirs."},
+    {"node_given_up",
+     "topicfs recover has rebuilt the cluster without this node, so the node stops. Its records "
+     "stay on its disk. To add it again, start it with an empty log.dirs."},
     {"node_refused, join_refused, registration_refused",
-     "A node may not join: it has another token or cluster, or an id that is in use; the line says "
-     "which."},
-    {"node_removed", "This node was removed from the cluster; to add it as a new one start it with "
-                     "an empty log.dirs, or with another TOPICFS_INSTANCE."},
+     "A node may not join the cluster. Its token differs, it belongs to another cluster, or its "
+     "node id is in use. The line says which."},
+    {"node_removed", "This node was removed from the cluster. To add it as a new node, start it "
+                     "with an empty log.dirs. Or give the environment variable TOPICFS_INSTANCE a "
+                     "new value, as a new pod in Kubernetes does."},
     {"node_stands_still",
      "The named node answers, but does not apply changes of the metadata; check its disk."},
     {"node_too_old", "The named node runs a release that is too old for this cluster. Upgrade it."},
@@ -296,28 +342,30 @@ static const struct entry reports[] = {
      "all records. Set topicfs.token.file on all nodes, and restart them together."},
     {"not_mounted",
      "The node serves its Kafka port, but has no mount. If the mount point is not empty, move its "
-     "files away. A service or a container also goes on when /dev/fuse cannot be opened or "
-     "mounting is not permitted; the line says what is needed. In a container that was given no "
-     "device this is only a notice, and the health stays ok."},
+     "files away. As a service or in a container, the node also runs without a mount if /dev/fuse "
+     "cannot be opened or mounting is not permitted; the line says what is needed. In a container "
+     "that was not given /dev/fuse this is only a notice, and the health stays ok."},
     {"not_unmounted", "The node has ended and its mount could not be removed; the line has the "
                       "command that does it."},
     {"password_shadowed",
-     "The user has a password in .users, and one in KAFKA_CLIENT_PASSWORDS or the chart's Secret. "
-     "Only the password in .users logs in, even after the other is changed or removed. To use the "
-     "other password, remove the user from .users."},
+     "The user has a password in .users, and one in KAFKA_CLIENT_PASSWORDS or the Helm chart's "
+     "Secret. Only the password in .users logs in, even after the other is changed or removed. To "
+     "use the other password, remove the user from .users."},
     {"piece_damaged",
      "An object with records of a tiered topic is damaged or missing in the bucket. The line names "
-     "it; put it back from a copy or an older version. topicfs backup repair finds all such "
-     "objects, and uploads what a disk still has."},
+     "the object. Put it back from a copy of the bucket, or from an earlier version if the bucket "
+     "has versioning. topicfs backup repair finds all such objects, and uploads their records "
+     "again if a node's disk still has them."},
     {"principal_ambiguous",
-     "This node has a data directory of format 1 or 2, so it takes escapes and comments after a "
-     "principal as part of the name. That affects the named line of the principals file. Move the "
-     "comment to a line of its own, or use the spelling in the report. A line with \\x0d, \\x23, "
-     "\\x2c, \\x2f, \\x3b or \\x5c is read with its escapes, and noted as principal_unescaped."},
+     "The named line of the principals file has an escape, or a comment after the principal. The "
+     "node reads that text literally as part of the name, because release 0.1 created its data "
+     "directory (format 1 or 2). Move the comment to a line of its own, or use the spelling in the "
+     "report. A line with \\x0d, \\x23, \\x2c, \\x2f, \\x3b or \\x5c is an exception: the node "
+     "decodes its escapes, and reports principal_unescaped."},
     {"principals_missing",
      "The file that topicfs.mount.principals.file names was missing at the start, so rules for its "
-     "users do not apply, DENY rules included. Restore it, or make it empty. Only a node with a "
-     "data directory of format 1 or 2 starts without it."},
+     "users do not apply, DENY rules included. Restore it, or make it empty. A node starts without "
+     "this file only if release 0.1 created its data directory (format 1 or 2)."},
     {"principals_unread",
      "The file that names the users of the mount has an error or has gone missing; correct or "
      "restore it. Until then the users keep their earlier names."},
@@ -325,12 +373,13 @@ static const struct entry reports[] = {
      "The leader lacks records that may have been acknowledged. This replica has copied them to "
      "the file that the line names, and topicfs set-aside restores them: see \"Records are set "
      "aside\" in topicfs-cluster(7)."},
-    {"recovered_apart", "This node and another were recovered separately, and are two clusters. "
-                        "Keep one, and start the other's nodes with an empty log.dirs."},
+    {"recovered_apart",
+     "topicfs recover was run separately for this node and for another, so they are two clusters. "
+     "Keep one, and start the other's nodes with an empty log.dirs."},
     {"registry_port_refused", "Another program has the default port of topicfs.registry.listener; "
                               "this node serves no REST API for schemas (topicfs-schemas(7))."},
-    {"reopen_failed",
-     "The report file could not be opened anew after SIGHUP; check its directory."},
+    {"reopen_failed", "After SIGHUP the node could not reopen the file to which it writes its "
+                      "reports. Check that file's directory."},
     {"replica_fetch_failed",
      "A replica cannot copy from its leader; if it lasts, look at both nodes."},
     {"mirror_late_writes", "The source of a mirror has records that were not copied before the "
@@ -344,92 +393,106 @@ static const struct entry reports[] = {
                         "RESTORING in topicfs-backup(7)."},
     {"restored_behind", "The checkpoint that is being restored may lack the newest records of this "
                         "partition. See CHECKPOINTS in topicfs-backup(7)."},
-    {"restored_without_offsets", "One topic was restored, and this group did not get its offsets "
-                                 "back. See RESTORING in topicfs-backup(7)."},
+    {"restored_without_offsets",
+     "A single topic was restored, but this group's offsets in it were not, for example because "
+     "the group has members. The line says why. See RESTORING in topicfs-backup(7)."},
     {"schemas_topic_deleted",
      "The topic _schemas was deleted, so the registry is empty and stored records cannot be "
      "decoded. After a mistake, move the topic back from .trash; see topicfs-schemas(7)."},
     {"setting_tolerated",
-     "A wrong setting that release 0.1 accepted. The line names the key and what to do; a start "
-     "reports at most eight. A key of consumer, share or streams groups with an invalid value has "
-     "its default instead. With any other such setting the node starts only because its data "
-     "directory has format 1 or 2. Typical cases: an advertised address that no client can reach, "
-     "a Java class for logins that is not loaded, and Kafka's keys for a cluster on a node that "
-     "has run alone. Nodes that ran alone are separate clusters, and topicfs.nodes does not join "
-     "their data: found one cluster with empty directories and copy the topics into it."},
+     "A setting is wrong, but release 0.1 accepted it. The line names the key and what to do. A "
+     "start reports at most eight such settings. If the key is one of consumer, share or streams "
+     "groups, the node uses its default instead. With any other such setting, the node starts only "
+     "because release 0.1 created its data directory (format 1 or 2). Typical cases are an "
+     "advertised address that no client can reach, a Java class for logins, and Kafka's keys for a "
+     "cluster on a node that has run alone. Nodes that ran alone are separate clusters, and "
+     "topicfs.nodes does not merge their data. Start one new cluster with empty directories, and "
+     "copy the topics into it."},
     {"settings_without_effect, config_without_effect",
-     "A key that is accepted and does nothing; topicfs --help=config says why. Each start names "
-     "all such keys, and counts the other topics or groups that have one. In a container "
-     "the line also names unknown keys and variables: check their spelling."},
+     "A key is set that has no effect here, and topicfs --help=config says why. Each start reports "
+     "all such keys. If several topics or groups set the same key, the line names one and counts "
+     "the others. In a container the line also names unknown keys and variables: check their "
+     "spelling."},
     {"share_dead_letter_failed, share_dead_letter_bare, share_dead_letter_dropped",
-     "A dead letter waits because its topic refuses it, was written without key and value, or was "
-     "not written. Dead letters in topicfs-groups(7) has the causes."},
+     "share_dead_letter_failed: a dead letter could not be written, and the node tries again. "
+     "share_dead_letter_bare: it was written without key and value, because the record is deleted, "
+     "unreadable or too large. share_dead_letter_dropped: it was not written, because the group no "
+     "longer has a dead letter topic. See \"Dead letters\" in topicfs-groups(7)."},
     {"share_delivery_limit, share_delivery_limit_sum",
-     "A share group has given up a record that was delivered too often. The first line names its "
-     "offset, and the second counts all of one second. To keep such records, give the group a dead "
-     "letter topic; see topicfs-groups(7)."},
-    {"share_start_moved", "A partition has lost records that a share group had received. The group "
-                          "gets the new records with those offsets: see topicfs-groups(7)."},
+     "A share group has given up a record that was delivered too often. share_delivery_limit names "
+     "the record's offset. share_delivery_limit_sum counts all such records of the last second. To "
+     "keep such records, give the group a dead letter topic; see topicfs-groups(7)."},
+    {"share_start_moved",
+     "A partition has lost records that a share group had received. New records now get those "
+     "offsets, so the group goes back and delivers them. See topicfs-groups(7)."},
     {"share_state_skipped, share_state_lost",
-     "A record of __share_group_state, or a whole partition of it, cannot be read. Finished "
-     "records may be delivered again. A lost partition's groups wait for another leader. A group "
-     "whose state is gone begins again at the first record: see topicfs-groups(7)."},
+     "A record of __share_group_state, or a whole partition of it, cannot be read. Records that "
+     "were already acknowledged may be delivered again. If a whole partition is unreadable, the "
+     "groups whose state it holds wait until another replica leads it. A group whose state is gone "
+     "begins again at the first record: see topicfs-groups(7)."},
     {"share_state_unavailable, share_state_not_pruned",
-     "A partition of __share_group_state takes no writes, or could not be cut. The node retries. "
-     "If it lasts, .health names the node that is missing."},
+     "A partition of __share_group_state takes no writes, or its outdated records could not be "
+     "deleted. The node retries. If it lasts, .health names the node that is missing."},
     {"started_without_majority",
-     "The node found no controller and only serves reads. Start the other nodes, or see AFTER A "
-     "DISASTER in topicfs-cluster(7). majority_back says that it is over."},
+     "The node found no controller and only serves reads. Start the other nodes, or see \"A "
+     "majority is lost\" in topicfs-cluster(7). The report majority_back follows when the node has "
+     "found a controller."},
     {"stray_directory",
-     "The directory belongs to no replica of this node, and the metadata does not prove that its "
-     "records may be removed. It was renamed. topicfs set-aside lists, restores and discards it."},
-    {"super_user_dead", "An entry of super.users probably matches nobody. Each is User: and a "
-                        "name, without quotes or wildcards; only semicolons separate them."},
+     "A partition's directory in log.dirs belongs to no replica of this node, and the metadata "
+     "does not prove that its records may be removed. So the node has set the directory aside. "
+     "topicfs set-aside lists, restores and discards it."},
+    {"super_user_dead",
+     "An entry of super.users probably matches nobody. Write each entry as User:NAME, without "
+     "quotes or wildcards, and separate the entries with semicolons."},
     {"sync_failed", "A sync to the disk has failed. Check the disk, then restart the node."},
     {"tail_cut", "After a crash the end of a log was incomplete; nothing to do."},
-    {"tail_not_stored", "A last line without a newline was not stored; .errors says why."},
+    {"tail_not_stored", "A program wrote to the mount, and its last line had no newline. That line "
+                        "could not be stored as a record, and .errors says why. End each line with "
+                        "a newline, so that write(2) returns such errors."},
     {"taken_over_without_metadata",
      "A release before 0.4 took this directory over from Apache Kafka, and did not read Kafka's "
      "metadata. Check the retention of each topic, and the access rules, users and quotas."},
     {"takeover_differs",
      "The line names something that was changed or left out when the node took over Apache Kafka's "
      "directory. The file topicfs.takeover in the data directory keeps these lines."},
-    {"tiered_records_given_up", "On an operator's order, these offsets of a tiered partition have "
-                                "become a gap. See \"Missing objects\" in topicfs-backup(7)."},
+    {"tiered_records_given_up",
+     "An operator ran topicfs backup repair --give-up. The named offsets of a tiered partition now "
+     "have no records, and readers skip them. See \"Missing objects\" in topicfs-backup(7)."},
     {"token_audience_missing",
      "Without sasl.oauthbearer.expected.audience the listener cannot tell whether a token is meant "
      "for this cluster. It takes only tokens that name no audience."},
-    {"token_file_edited", "The token file has a byte order mark, a comment or another trace of an "
-                          "editor. All of it is the token, except for white space at the end. If "
-                          "other nodes refuse this one, copy their file byte for byte."},
+    {"token_file_edited",
+     "The token file has a byte order mark, a comment or another trace of an editor. The node uses "
+     "the file's whole content as the token, except for white space at the end. If other nodes "
+     "refuse this node, copy their token file byte for byte."},
     {"token_issuer_unchecked",
      "A provider may sign the tokens of all its tenants with the same keys, so strangers could log "
-     "in. Set sasl.oauthbearer.expected.issuer, or accept that with "
+     "in. Set sasl.oauthbearer.expected.issuer, or accept the risk with "
      "sasl.oauthbearer.allow.unverified.issuer=true."},
     {"token_keys_missing",
-     "A listener has OAUTHBEARER, but no sasl.oauthbearer.jwks.endpoint.url. It takes no tokens, "
-     "where Kafka would take unsigned ones. Other logins work."},
+     "A listener has OAUTHBEARER, but no sasl.oauthbearer.jwks.endpoint.url. It refuses all OAuth "
+     "tokens, whereas Kafka would accept unsigned ones. Other logins work."},
     {"token_keys_not_saved", "The provider's keys could not be written to the data directory. "
                              "Logins work, but after a restart the node needs the provider."},
     {"token_keys_refused",
      "The keys for OAuth tokens could not be fetched, or cannot be used; the line says why. The "
-     "earlier keys stay in use; without any no token logs in."},
+     "earlier keys stay in use. If there are none, no client can log in with an OAuth token."},
     {"token_retiring", "This node accepts the cluster's old token beside the new one. Finish the "
                        "change; see \"The token has leaked\" in topicfs-cluster(7)."},
     {"transaction_aborted",
-     "This partition or a transaction coordinator has lost records, and the marker of an open "
-     "transaction would never come. The leader has aborted it. If it had committed, its records "
-     "in other partitions are visible."},
+     "This partition or a transaction coordinator has lost records, so a transaction would have "
+     "stayed open in this partition for ever. The leader has aborted the transaction here. If the "
+     "transaction had committed, its records in other partitions stay visible."},
     {"truncation_failed",
      "A replica could not remove records that its leader does not have. Nothing is lost; check the "
      "disk, then restart the node. Until then the replica takes no writes."},
     {"unix_groups_unknown",
      "The name service does not know this user of the mount, or one of its groups, or the user has "
-     "more than 1000 groups. Every group's DENY rules apply to it until that changes."},
+     "more than 1000 groups. Until that changes, the DENY rules of all groups apply to this user."},
     {"zookeeper_silent",
-     "ZooKeeper does not answer, so the node cannot tell whether it has other brokers. Each would "
-     "be a cluster of its own. For a single broker take zookeeper.connect out; for a cluster set "
-     "controller.quorum.voters."},
+     "zookeeper.connect is set, but ZooKeeper does not answer. So the node cannot tell whether it "
+     "is one of several brokers. If it is, each of them would run as a separate cluster. For a "
+     "single broker, remove zookeeper.connect. For a cluster, set controller.quorum.voters."},
     {0},
 };
 

@@ -37,7 +37,7 @@ void http_metrics_write(struct text *text)
     } rows[HTTP_FIGURE_COUNT] = {
         [HTTP_OPEN_CONNECTIONS] = {"topicfs_http_connections", "gauge", "Open HTTP connections."},
         [HTTP_RECEIVED_BYTES] = {"topicfs_http_received_bytes_total", "counter",
-                                 "Bytes of HTTP requests, before unpacking."},
+                                 "Bytes of HTTP requests, before decompression."},
         [HTTP_SENT_BYTES] = {"topicfs_http_sent_bytes_total", "counter",
                              "Bytes of HTTP responses."},
         [HTTP_FAILED_STREAMS] = {"topicfs_http_failed_streams_total", "counter",
@@ -53,9 +53,9 @@ void http_metrics_write(struct text *text)
                        (int64_t)http_counts_of(api)->figures[i]);
         }
     }
-    series_begin(
-        text, latency_name, "histogram",
-        "Time from a request's first byte to its status, including a queue's wait for records.");
+    series_begin(text, latency_name, "histogram",
+                 "Time from a request's first byte until its response's status is sent. It "
+                 "includes the time that a read from a queue waits for records.");
     for (enum http_api api = 0; api < HTTP_API_COUNT; api++)
         series_add_latency(text, latency_name, apis[api], &http_counts_of(api)->latency);
 }

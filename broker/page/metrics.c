@@ -279,9 +279,9 @@ static void add_groups(struct text *text, const struct picture *picture, unsigne
         {"kafka_consumergroup_lag", "gauge", "Committed records that the group has not read.",
          GROUP_LAG},
         {"kafka_consumergroup_current_offset_sum", "untyped",
-         "Committed offsets over all partitions of the topic.", GROUP_OFFSET_SUM},
-        {"kafka_consumergroup_lag_sum", "untyped", "Lag over all partitions of the topic.",
-         GROUP_LAG_SUM},
+         "Sum of the group's committed offsets in all partitions of the topic.", GROUP_OFFSET_SUM},
+        {"kafka_consumergroup_lag_sum", "untyped",
+         "Sum of the group's lag in all partitions of the topic.", GROUP_LAG_SUM},
     };
     for (size_t f = 0; f < sizeof families / sizeof *families; f++) {
         if ((without & METRICS_WITHOUT_PARTITIONS) &&
@@ -351,7 +351,8 @@ static void add_cluster(struct text *text, const struct picture *picture)
     for (uint32_t i = 0; i < picture->node_count; i++)
         alive += picture->nodes[i].view.state != CLUSTER_NODE_FENCED;
     series_one(text, "kafka_brokers", "gauge", "Nodes of the cluster that are up.", alive);
-    series_begin(text, "kafka_broker_info", "gauge", "Every node of the cluster.");
+    series_begin(text, "kafka_broker_info", "gauge",
+                 "Always 1, with one series for each node. The labels give its id and address.");
     for (uint32_t i = 0; i < picture->node_count; i++)
         add_node_address(text, &picture->nodes[i]);
     series_one(text, "kafka_controller_kafkacontroller_offlinepartitionscount", "gauge",
@@ -399,12 +400,14 @@ static void add_latencies(struct text *text, const struct broker *broker)
     for (size_t i = 0; i < sizeof requests / sizeof *requests; i++)
         series_add_latency(text, request_name, requests[i].label,
                            &broker->latencies[requests[i].kind]);
-    series_begin(text, operation_name, "histogram", "Operations on files of the mount.");
+    series_begin(text, operation_name, "histogram",
+                 "Duration of operations on files of the mount.");
     for (size_t i = 0; i < sizeof operations / sizeof *operations; i++)
         series_add_latency(text, operation_name, operations[i].label,
                            &broker->latencies[operations[i].kind]);
     static const char registry_name[] = "topicfs_registry_request_latency_seconds";
-    series_begin(text, registry_name, "histogram", "Requests of the schema registry's REST API.");
+    series_begin(text, registry_name, "histogram",
+                 "Duration of requests to the schema registry's REST API.");
     series_add_latency(text, registry_name, "api=\"rest\"", &broker->latencies[TIMED_REGISTRY]);
 }
 
@@ -424,9 +427,9 @@ static void add_shares(struct text *text, const struct share_figures *shares)
         {"{event=\"delivery_limit\"}", records->exhausted},
         {"{event=\"dead_letter\"}", shares->counts.dead_letters},
     };
-    series_begin(
-        text, name, "counter",
-        "Records that share groups have handled in the partitions that this node leads, by event.");
+    series_begin(text, name, "counter",
+                 "Records that share groups have handled in the partitions that this node leads. "
+                 "The label event says what happened, such as acquired, accepted or rejected.");
     for (size_t i = 0; i < sizeof events / sizeof *events; i++)
         series_add(text, name, slice_of(events[i].labels), (int64_t)events[i].count);
     series_one(text, "topicfs_share_sessions", "gauge", "Share sessions at this node.",
@@ -445,12 +448,14 @@ static void add_syncs(struct text *text, const struct sync_figures *syncs)
 {
     static const char name[] = "topicfs_storage_synced_bytes_total";
     series_begin(text, name, "counter",
-                 "Bytes synced for topics with durability fsync. Bytes that pass through the "
-                 "journal are written to disk twice.");
+                 "Bytes synced for topics with topicfs.durability=fsync. The label way is journal "
+                 "or in_place. Bytes that pass through the journal are written to disk twice.");
     series_add(text, name, slice_of("{way=\"journal\"}"), (int64_t)syncs->journaled_bytes);
     series_add(text, name, slice_of("{way=\"in_place\"}"), (int64_t)syncs->in_place_bytes);
     series_one(text, "topicfs_storage_saves_bandwidth", "gauge",
-               "1 while partitions with large syncs bypass the journal.", syncs->saves_bandwidth);
+               "1 while the disk's bandwidth is the limit, so that partitions with much data to "
+               "sync bypass the journal.",
+               syncs->saves_bandwidth);
     series_one(text, "topicfs_storage_flushing", "gauge",
                "1 while segments are synced in the background.", syncs->is_flushing);
 }
@@ -467,12 +472,13 @@ static void add_node(struct text *text, const struct picture *picture)
                picture_is_healthy(picture));
     series_one(text, "kafka_server_replicamanager_underreplicatedpartitions", "gauge",
                "Partitions led by this node of which a replica is not in sync.", lacking);
-    series_begin(
-        text, "topicfs_monitor_longest_stay_seconds", "gauge",
-        "Longest hold of the lock that all requests need, in the last one to two minutes.");
+    series_begin(text, "topicfs_monitor_longest_stay_seconds", "gauge",
+                 "The longest time for which a thread held the node's main lock, in the last one "
+                 "to two minutes. All other requests wait meanwhile.");
     text_add(text, "topicfs_monitor_longest_stay_seconds %.6f\n",
              (double)picture->longest_stay_ns / 1e9);
-    series_one(text, "topicfs_history_bytes", "gauge", "Memory for the plots of the status page.",
+    series_one(text, "topicfs_history_bytes", "gauge",
+               "Bytes of memory that hold the history for the status page's plots.",
                (int64_t)picture->history_bytes);
     series_one(text, "topicfs_schema_refused_records_total", "counter",
                "Records that failed the schema checks of their topic at this node.",

@@ -15,7 +15,8 @@ KEYS = """# Configuration keys
 
 ## Keys of a topic
 
-Each is a file in the topic's `.config`, beside `partitions` and `replication.factor`.
+Each key is a file in the topic's `.config`, which also has the files `partitions` and `replication.factor`.
+A default such as "1 or the node's KEY" means that the topic uses the node's KEY if that is set, and otherwise 1.
 
 {}
 ## Keys of a node
@@ -29,12 +30,12 @@ A group's own keys are in [topicfs-groups(7)](topicfs-groups.7.md#settings).
 {}"""
 REPORTS = """# Health lines and reports
 
-This is topicfs-reports(7). Look a line of `/mnt/kafka/.health` up by the words before its colon, and a report by its `event`.
+This is topicfs-reports(7). Look a line of `/mnt/kafka/.health` up by the words before its colon. A report is a message in the node's log: look it up by its field `event`.
 """
 METRICS = """# Metrics
 
-Each node serves these for Prometheus at `http://127.0.0.1:9644/metrics`, and in `/mnt/kafka/.metrics`. Scrape every node, because a partition's leader reports for it.
-The metrics of the backup and of mirrors appear once these are in use.
+Each node serves these metrics for Prometheus at `http://127.0.0.1:9644/metrics`, and in `/mnt/kafka/.metrics`. Scrape every node, because most metrics of a partition come only from its leader.
+The metrics of the backup and of mirrors appear only when the cluster has a backup or a mirror.
 
 """
 

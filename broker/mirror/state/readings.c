@@ -59,8 +59,9 @@ static struct reading_gap gap_in(const struct pass_run *run, const struct group_
     /* The switch compares the copy by itself, just before and after its last pass. */
     if (!run->pass->is_compared(run->pass, id, (int32_t)index, &compared_ms) ||
         (compared_ms < reading->read_ms && !work->is_last))
-        return (struct reading_gap){.reason = "has not been compared with the source since",
-                                    .awaits_report = true};
+        return (struct reading_gap){
+            .reason = "has not been compared with the source since the offsets were read",
+            .awaits_report = true};
     if (topic->logs[index].end < end)
         return (struct reading_gap){.reason = "is behind"};
     return (struct reading_gap){
