@@ -169,6 +169,13 @@ check_equal 'once' "$(cat orders/0 orders/0 | md5sum)" "$(md5sum < orders2/0)"
 cp state/.raw/0 "$TEST_DIR/raw_state"
 check 'a compacted topic is put back' cp "$TEST_DIR/raw_state" state3/.raw/0
 check_same 'with its gaps' "$TEST_DIR/raw_state" state3/.raw/0
+mkdir halves shared_copy
+echo one >> halves/0 && echo two >> halves/0
+exec 5> shared_copy/.raw/0
+cat halves/.raw/0@0:1 >&5 && echo other >> shared_copy/0
+check_error 'another writer ends a copy that keeps its offsets' 'File exists' bash -c 'exec cat halves/.raw/0@1:2 >&5'
+exec 5>&-
+check 'and the reason names it' grep -q 'shared_copy/.raw/0.EEXIST.another writer' .errors
 check_error 'a damaged batch is refused' 'Bad message' bash -c "tail -c +9 '$TEST_DIR/raw' >> orders2/.raw/0"
 
 # Retention.

@@ -85,6 +85,8 @@ static void failure_describe(struct append_op *op, const struct tally *tally,
         cause = "a signal ended the wait for the acknowledgement";
     } else if (error == ERROR_THROTTLING_QUOTA_EXCEEDED) {
         cause = "the broker throttles the mount for longer than timeo, because of a quota";
+    } else if (error == ERROR_DUPLICATE_RESOURCE && tally->failed->append.keeps_offsets) {
+        cause = "another writer has taken the offsets of this copy: copy into a new topic";
     } else if (tally->failed->refusal.size > 0) {
         cause = tally->failed->refusal.bytes;
     } else {
