@@ -58,8 +58,9 @@ NODE_TEXT(STRING, "inter.broker.listener.name", NULL, NULL, FIXED,
 NODE_TEXT(STRING, "security.inter.broker.protocol", "PLAINTEXT",
           "PLAINTEXT,SSL,SASL_PLAINTEXT,SASL_SSL", FIXED,
           "If inter.broker.listener.name is not set, other nodes connect to the listener whose "
-          "name is this value, or to the first listener if none has that name. Traffic between "
-          "nodes is encrypted even with PLAINTEXT."),
+          "name is this value, or to the first listener if none has that name. If you set this "
+          "key, the nodes' listener must have this protocol. Traffic between nodes is encrypted "
+          "even with PLAINTEXT."),
 NODE_NUMBER(INT, "broker.heartbeat.interval.ms", "500", 1, INT32_MAX, FIXED,
             "Milliseconds between two heartbeats of a node. Kafka's default is 2000."),
 NODE_NUMBER(INT, "broker.session.timeout.ms", "2000", 1, INT32_MAX, FIXED,

@@ -96,7 +96,7 @@ NODE_TEXT(STRING, "topicfs.journal.lost", NULL, NULL, FIXED,
           "no effect on a journal with another id."),
 NODE_NUMBER(LONG, "topicfs.scrub.interval.ms", "86400000", 0, INT64_MAX, FIXED,
             "Milliseconds between two scrubs; 0: never. A scrub reads everything stored at 4 MiB "
-            "a second, and verifies their checksums."),
+            "a second, and verifies the checksums."),
 NODE_NUMBER(INT, "log.flush.offset.checkpoint.interval.ms", "60000", 0, INT32_MAX, FIXED,
             "Milliseconds between two writes of the recovery point file."),
 NODE_NUMBER(INT, "log.flush.start.offset.checkpoint.interval.ms", "60000", 0, INT32_MAX, FIXED,
