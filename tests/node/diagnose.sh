@@ -20,6 +20,11 @@ start_node topicfs.http.listener=none
 mkdir "$MOUNT/orders"
 echo secret-record >> "$MOUNT/orders/0"
 ! mkdir "$MOUNT/two words" 2> /dev/null
+echo '{"type":"map","values":"long"}' > "$MOUNT/.schemas/orders-value/new"
+! echo '{"payload":{"secret-in-a-map":"x"}}' 2> /dev/null >> "$MOUNT/orders/.decoded/0"
+! echo '{"secret-field":1}' 2> /dev/null >> "$MOUNT/orders/.json/0"
+! mkdir "$MOUNT/orders/.keys/secret-key" 2> /dev/null
+check_equal 'three refusals quote a part of a record' 3 "$(grep -c secret- "$MOUNT/.errors")"
 
 check 'an archive is written' diagnose --override ssl.key.password=secret-key \
     --override topicfs.backup.url=s3://id:secret-key@bucket
@@ -27,7 +32,8 @@ check_equal 'with all its parts' 'configuration errors events features health io
     "$(tar -tf "$archive" | sort | xargs)"
 check_equal 'for its owner only' 600 "$(stat -c %a "$archive")"
 check_equal 'health' ok "$(member health)"
-check 'the refusal is there with its reason' grep -q 'mkdir.*two' <(member errors)
+check 'a refusal is there' grep -q 'mkdir.*two' <(member errors)
+check 'with its topic and its error' grep -q $'write\torders\tE[A-Z]*$' <(member errors)
 check 'metrics' grep -q '^topicfs_healthy 1' <(member metrics)
 check 'every thread' [ "$(member threads | grep -c '^thread ')" -ge 5 ]
 check 'the configuration' grep -q "^log.dirs=$TEST_DIR/data" <(member configuration)

@@ -237,12 +237,39 @@ static void mirrors_send(const char *mount, int out)
     globfree(&found);
 }
 
+/* A failed operation's reason may quote the refused record, and its path may end in a key. So its
+ * line keeps only the time, the operation, the path's first name and the error. */
+static void add_without_records(struct text *text, char *line)
+{
+    const char *time = strsep(&line, "\t"), *operation = strsep(&line, "\t");
+    char *path = strsep(&line, "\t");
+    const char *error = strsep(&line, "\t");
+    if (operation == NULL)
+        text_add(text, "%s\n", time);
+    else if (error == NULL) /* A warning of the node. */
+        text_add(text, "%s\t%s\n", time, operation);
+    else
+        text_add(text, "%s\t%s\t%s\t%s\n", time, operation, strsep(&path, "/"), error);
+}
+
+static bool keep_errors(struct diagnosis *diagnosis, const char *mount)
+{
+    char path[PATH_BYTES + 32];
+    struct text all = {0}, kept = {0};
+    (void)snprintf(path, sizeof path, "%s/.errors", mount);
+    bool answers = add_file(&all, path);
+    for (char *rest = all.bytes; rest != NULL && *rest != '\0';)
+        add_without_records(&kept, strsep(&rest, "\n"));
+    text_done(&all);
+    keep(diagnosis, "errors", &kept);
+    return answers;
+}
+
 static void keep_mount(struct diagnosis *diagnosis)
 {
     static const struct {
         const char *name, *path;
     } files[] = {{"health", ".health"},
-                 {"errors", ".errors"},
                  {"events", ".cluster/events"},
                  {"quorum", ".cluster/quorum"},
                  {"features", ".cluster/features"},
@@ -259,7 +286,7 @@ static void keep_mount(struct diagnosis *diagnosis)
         answers = keep_file(diagnosis, files[i].name, path);
     }
     struct text mirrors = {0};
-    if (answers)
+    if (answers && keep_errors(diagnosis, mount))
         (void)add_output(&mirrors, mirrors_send, mount);
     if (mirrors.size > 0)
         keep(diagnosis, "mirrors", &mirrors);
