@@ -36,10 +36,10 @@ echo '{"type":"record","name":"Payment","fields":[{"name":"by","type":"string"},
 printf '%s\tbook\n' $customer c-104 c-7 | tee -a orders/.kv/{0,1} orders-old/.kv/0 customers/.kv/0 clicks/.kv/0 > /dev/null
 printf '{"payload":{"by":"%s","cents":1999}}\n' $customer c-7 >> payments/.decoded/0
 printf '{"headers":{"for":"%s"},"payload_b64":"/wAK"}\n' $customer c-7 >> dlq.orders/.json/0
-# Latin-1, a tab before the name, a prefix, and the escapes of Python's json.dumps.
-printf 'M\374ller %s\n2026\t%s\nuser_%s\n' $customer $customer $customer >> dlq.orders/0
-echo '{"mail":"j\u00f6rg@example.com"}' >> dlq.orders/0
-printf 'M\374ller c-7\n' >> dlq.orders/0
+# The customer in Latin-1, after a tab or a prefix, in JSON's escapes, in a URL and in base64. The key marks these records.
+printf 'hidden\t%s\n' $'M\374ller c-1042' $'j\366rg@example.com' '2026\tc-1042' user_c-1042 'INFO {"to":"j\\u00f6rg@example.com"}' \
+    '{"body":"{\\"to\\":\\"j\\\\u00f6rg@example.com\\"}"}' '?to=j%C3%B6rg%40example.com' '{"d":"Yy0xMDQy"}' >> dlq.orders/.kv/0
+printf '%s\n' $'M\374ller c-7' c-1043 jürg@example.com >> dlq.orders/0
 echo pencils >> stock/0
 for _ in 1 2 3; do seq -f %099999g 10 >> clicks/0; done
 rm "customers/.keys/$customer"
@@ -54,7 +54,7 @@ check 'a standby starts' on 2 topicfs mirror start east --topics orders --no-sch
 check 'and has the records' wait_for 30 standby_agrees
 for place in 1/data 2/data /run/bucket; do check_not "$place has the customer" is_clean $place; done
 check_not 'the cache has files' has_no_table_files
-records_of "$one" | grep -vF -e $customer -e example.com -e "$(printf 'M\374ller %s' $customer | base64)" > expected
+records_of "$one" | grep -vwF -e $customer -e hidden > expected
 
 type_block $guide 1
 for topic in "${topics[@]}"; do
