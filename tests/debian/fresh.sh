@@ -27,6 +27,7 @@ make_root() {
 }
 
 # Runs shell command $1 in the checkout. Its mounts and processes end with it.
+# A chroot would not do: `podman exec` enters the container's mount namespace, and would land in this machine's root.
 inside() {
     local ways
     mapfile -t ways < <(env | grep -iE '^(https?_proxy|no_proxy|pip_[a-z_]+)=')
@@ -34,7 +35,7 @@ inside() {
     unshare --mount --pid --fork --kill-child bash -ec '
         mount --bind "$0" "$0" && cd "$0"
         mount -t proc proc proc && mount --rbind /sys sys && mount --rbind /dev dev && mount -t tmpfs run run
-        exec chroot . "$@"' "$root" env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin "${ways[@]}" \
+        pivot_root . mnt && umount -l /mnt && exec "$@"' "$root" env -i HOME=/root PATH=/usr/sbin:/usr/bin:/sbin:/bin "${ways[@]}" \
         bash -ec "cd /root/topicfs; $1"
 }
 

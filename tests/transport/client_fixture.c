@@ -132,6 +132,16 @@ void bytes_read(int descriptor, uint8_t *bytes, size_t size)
     assert_int_equal(recv(descriptor, bytes, size, MSG_WAITALL), size);
 }
 
+/* The end of an earlier loop's io_uring (libuv 1.45 and later) cuts a blocked send short. */
+void bytes_send(int descriptor, const uint8_t *bytes, size_t size)
+{
+    for (size_t done = 0; done < size;) {
+        ssize_t sent = send(descriptor, bytes + done, size - done, MSG_NOSIGNAL);
+        assert_true(sent > 0);
+        done += (size_t)sent;
+    }
+}
+
 uint32_t request_read(int descriptor, int32_t number)
 {
     uint8_t bytes[256];

@@ -43,6 +43,7 @@ void reason_check(struct world *world, const char *part);
 bool is_readable(int descriptor, int wait_ms);
 int connection_accept(struct world *world);
 void bytes_read(int descriptor, uint8_t *bytes, size_t size);
+void bytes_send(int descriptor, const uint8_t *bytes, size_t size);
 /* Gives the correlation id. A negative `number`: any request. */
 uint32_t request_read(int descriptor, int32_t number);
 void response_write(int descriptor, uint32_t correlation_id);

@@ -368,7 +368,7 @@ static void an_old_brokers_refusal_of_api_versions_is_read(void **state)
     int descriptor = connection_accept(&world);
     uint8_t bytes[] = {0, 0, 0, 16, 0, 0, 0, 0, 0, 35, 0, 0, 0, 1, 0, 18, 0, 0, 0, 2};
     store_be32(bytes + 4, request_read(descriptor, -1));
-    assert_int_equal(write(descriptor, bytes, sizeof bytes), sizeof bytes);
+    bytes_send(descriptor, bytes, sizeof bytes);
     wait_flag(&asked.over);
     assert_int_equal(asked.call.error, ERROR_NONE);
     const struct api_versions_response *response = asked.call.response;
@@ -398,7 +398,7 @@ static void metadata_may_have_more_elements_than_a_request(void **state)
     store_be32(bytes + TOPICS_AT, 1);
     store_be32(bytes + PARTITIONS_AT, 1);
     store_be32(bytes + REPLICAS_AT, READER_ELEMENTS_MAX);
-    assert_int_equal(send(descriptor, bytes, sizeof bytes, MSG_NOSIGNAL), sizeof bytes);
+    bytes_send(descriptor, bytes, sizeof bytes);
     assert_int_equal(asked_wait(&asked), ERROR_NONE);
     world_stop(&world);
     end_wait(descriptor);
