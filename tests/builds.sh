@@ -18,7 +18,12 @@ configure() {
     # A report names only lines and functions. Full debug information takes much longer to build.
     case $dir in
     build-gcc) compiler=cc options=(-Doptimization=plain -Dc_args="$PACKAGE_FLAGS") ;;
-    build-asan) options=(-Doptimization=0 -Dc_args=-g1 -Db_lundef=false "-Db_sanitize=address,undefined") ;;
+    build-asan)
+        # Without the optimiser the checks double the size and the time of hundreds of programs. Inlining only costs
+        # compile time. A program at a fixed address needs no relocation for each check.
+        options=(-Doptimization=1 -Dc_args='-g1 -fno-inline -fno-optimize-sibling-calls -fno-sanitize-recover=all'
+            -Dc_link_args=-no-pie -Db_lundef=false "-Db_sanitize=address,undefined")
+        ;;
     build-tsan) options=(-Doptimization=0 -Dc_args=-g1 -Db_lundef=false -Db_sanitize=thread) ;;
     esac
     if [ "$dir" = build-gcc ] && [ -n "${UNTESTED:-}" ]; then
