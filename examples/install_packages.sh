@@ -245,8 +245,9 @@ for package in $(missing_packages); do
             refuse "no libraft-dev $raft_minimum or newer in $codename and its backports"
         ;;
     golang-go)
-        choose_release "$package" "2:$go_minimum" > /dev/null || add_backports "$codename"
-        chosen=$(choose_release "$package" "2:$go_minimum") || chosen=$package
+        # Debian numbers this package like 2:1.23~2, which sorts before 2:1.23.
+        choose_release "$package" "2:$go_minimum~" > /dev/null || add_backports "$codename"
+        chosen=$(choose_release "$package" "2:$go_minimum~") || refuse "no Go $go_minimum or newer in $codename and its backports"
         install+=("$chosen")
         [ "$chosen" = "$package" ] || install+=("golang-src/${chosen#*/}")
         ;;
