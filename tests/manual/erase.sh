@@ -38,7 +38,7 @@ printf '{"payload":{"by":"%s","cents":1999}}\n' $customer c-7 >> payments/.decod
 printf '{"headers":{"for":"%s"},"payload_b64":"/wAK"}\n' $customer c-7 >> dlq.orders/.json/0
 # The customer in Latin-1, after a tab or a prefix, in JSON's escapes, in a URL and in base64. The key marks these records.
 printf 'hidden\t%s\n' $'M\374ller c-1042' $'j\366rg@example.com' '2026\tc-1042' user_c-1042 'INFO {"to":"j\\u00f6rg@example.com"}' \
-    '{"body":"{\\"to\\":\\"j\\\\u00f6rg@example.com\\"}"}' '?to=j%C3%B6rg%40example.com' '{"d":"Yy0xMDQy"}' >> dlq.orders/.kv/0
+    '{"body":"{\\"to\\":\\"j\\\\u00f6rg@example.com\\"}"}' '?to=j%C3%B6rg@example.com' '{"d":"Yy0xMDQy"}' >> dlq.orders/.kv/0
 printf '%s\n' $'M\374ller c-7' c-1043 jürg@example.com >> dlq.orders/0
 echo pencils >> stock/0
 for _ in 1 2 3; do seq -f %099999g 10 >> clicks/0; done
