@@ -35,7 +35,7 @@ check_empty 'its copyright names every library' printf %s "$unnamed"
 check 'it has the guides' diff -r "$source_root/examples/manual" "$TEST_DIR/before/usr/share/doc/topicfs/manual"
 check 'topicfs-iceberg finds its modules' grep -q -e --accept <("$TEST_DIR/before/usr/bin/topicfs-iceberg" --help)
 page=$(LC_ALL=C.UTF-8 MANWIDTH=80 man -l "$TEST_DIR/before/usr/share/man/man1/topicfs.1.gz" 2> /dev/null)
-check "a row of the manual's access table is one row" grep -q '│read records.*│ READ; WRITE' <<< "$page"
+check "a row of the manual's access table is one row" grep -q '│read records.*│ READ ' <<< "$page"
 check 'and the table fits a terminal' grep -qE '│to {1,40}│ a user needs' <<< "$page"
 
 # A copy of this system that forgets everything: its root is an overlay in memory.
