@@ -52,4 +52,18 @@ stop_node
 check 'so has one that does not run' diagnose
 check 'it is said' grep -q 'does not run' "$TEST_DIR/said"
 check_equal 'and its versions are there' "$("$TOPICFS" --version)" "$(member versions | head -n 1)"
+
+# The mount is found however it was typed. A node in the background has left its first directory.
+MOUNT="$TEST_DIR/my mount"
+mkdir "$MOUNT"
+for typed in 'my mount' './my mount/' "$TEST_DIR/data/../my mount"; do
+    (cd "$TEST_DIR" && exec "$TOPICFS" --override "log.dirs=$TEST_DIR/data" --override topicfs.http.listener=none \
+        --override topicfs.registry.listener=none --override "listeners=PLAINTEXT://127.0.0.1:$PORT" "$typed") 2>> "$NODE_LOG"
+    NODE_PID=$(cat "$TEST_DIR/data/topicfs.pid")
+    diagnose
+    check_equal "the health of a node that was started with $typed" ok "$(member health)"
+    kill "$NODE_PID"
+    check 'that node stops' wait_for 20 [ ! -e "/proc/$NODE_PID/exe" ]
+    NODE_PID=
+done
 finish

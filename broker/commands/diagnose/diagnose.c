@@ -7,11 +7,13 @@
 #include "base/text.h"
 #include "commands/diagnose/archive.h"
 #include "daemon/crash_file.h"
+#include "fs/kernel/mount_point.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -195,33 +197,56 @@ static void keep_process(struct diagnosis *diagnosis)
 
 /* ---- the mount ---- */
 
-/* The one named, or the last word of the node's command line, when a topicfs is mounted there. */
-static bool mount_find(const struct diagnosis *diagnosis, char *ret_path, size_t size)
+/* The last word of the node's /proc file `name` that begins with `prefix`, without that prefix. */
+static bool process_word(pid_t node, const char *name, const char *prefix, char ret_word[PATH_MAX])
 {
-    char path[64], words[PATH_BYTES], line[PATH_BYTES], wanted[PATH_BYTES + 32];
-    const char *last = diagnosis->settings->mount_point;
-    (void)snprintf(path, sizeof path, "/proc/%d/cmdline", diagnosis->node);
-    FILE *file = last == NULL && diagnosis->node > 0 ? fopen(path, "re") : NULL;
-    if (file != NULL) {
-        size_t got = fread(words, 1, sizeof words - 1, file);
-        (void)fclose(file);
-        words[got] = '\0';
-        while (got > 0 && words[got - 1] == '\0')
-            got--;
-        while (got > 0 && words[got - 1] != '\0')
-            got--;
-        last = words + got;
-    }
-    file = last == NULL ? NULL : fopen("/proc/self/mounts", "re");
+    char path[64], *word = NULL;
+    size_t capacity = 0;
+    bool found = false;
+    (void)snprintf(path, sizeof path, "/proc/%d/%s", node, name);
+    FILE *file = fopen(path, "re");
     if (file == NULL)
         return false;
-    bool found = false;
-    (void)snprintf(wanted, sizeof wanted, "topicfs %s fuse.topicfs ", last);
-    while (!found && fgets(line, sizeof line, file) != NULL)
-        found = strncmp(line, wanted, strlen(wanted)) == 0;
+    while (getdelim(&word, &capacity, '\0', file) > 0)
+        if (strncmp(word, prefix, strlen(prefix)) == 0)
+            found = snprintf(ret_word, PATH_MAX, "%s", word + strlen(prefix)) < PATH_MAX;
+    free(word);
     (void)fclose(file);
-    (void)snprintf(ret_path, size, "%s", last);
     return found;
+}
+
+/* Whether a node's mount is at `path`. Only its parent is resolved, since the mount may hang. */
+static bool mount_is_at(char *path, char ret_path[PATH_BYTES])
+{
+    char parent[PATH_MAX], *name;
+    while ((name = strrchr(path, '/')) > path && name[1] == '\0')
+        *name = '\0';
+    *name++ = '\0';
+    if (realpath(path[0] == '\0' ? "/" : path, parent) == NULL)
+        return false;
+    return snprintf(ret_path, PATH_BYTES, "%s/%s", parent[1] == '\0' ? "" : parent, name) <
+               PATH_BYTES &&
+           !mount_point_is_vacated(ret_path);
+}
+
+/* The one named, or the last word of the node's command line, when a topicfs is mounted there. */
+static bool mount_find(const struct diagnosis *diagnosis, char ret_path[PATH_BYTES])
+{
+    char word[PATH_MAX], directory[PATH_MAX], path[2 * PATH_MAX];
+    if (diagnosis->settings->mount_point != NULL)
+        (void)snprintf(word, sizeof word, "%s", diagnosis->settings->mount_point);
+    else if (diagnosis->node <= 0 || !process_word(diagnosis->node, "cmdline", "", word))
+        return false;
+    if (word[0] == '/')
+        return mount_is_at(word, ret_path);
+    (void)snprintf(path, sizeof path, "/proc/%d/cwd/%s", diagnosis->node, word);
+    if (mount_is_at(path, ret_path))
+        return true;
+    /* A node in the background has left the directory in which it was started. */
+    if (!process_word(diagnosis->node, "environ", "PWD=", directory))
+        return false;
+    (void)snprintf(path, sizeof path, "%s/%s", directory, word);
+    return mount_is_at(path, ret_path);
 }
 
 /* In a process of its own. No file of the mount shows the contents of a client file. */
@@ -275,7 +300,7 @@ static void keep_mount(struct diagnosis *diagnosis)
                  {"features", ".cluster/features"},
                  {"metrics", ".metrics"}};
     char mount[PATH_BYTES], path[PATH_BYTES + 32];
-    if (!mount_find(diagnosis, mount, sizeof mount)) {
+    if (!mount_find(diagnosis, mount)) {
         printf(
             "  no mount of this node was found: name it to have its health, events and metrics\n");
         return;
