@@ -13,12 +13,16 @@
 
 #include "base/assertion.h"
 
+static int64_t stored_end(const struct partition *partition)
+{
+    return partition->topic->config.durability == PARTITION_FSYNC
+               ? log_synced_offset(partition->log)
+               : log_end_offset(partition->log);
+}
+
 int64_t partition_own_vote(const struct partition *partition)
 {
-    int64_t damaged = log_damage(partition->log).offset;
-    int64_t vote = partition->topic->config.durability == PARTITION_FSYNC
-                       ? log_synced_offset(partition->log)
-                       : log_end_offset(partition->log);
+    int64_t damaged = log_damage(partition->log).offset, vote = stored_end(partition);
     return damaged >= 0 && damaged < vote ? damaged : vote;
 }
 
@@ -84,12 +88,14 @@ bool follower_in_sync(const struct partition *partition, const struct follower *
 
 int64_t partition_votes(const struct partition *partition)
 {
-    int64_t lowest = partition_own_vote(partition);
     const struct followers *followers = partition->followers;
     if (!partition_table_is_leased(partition->table) || partition->comparing)
         return -1;
+    /* A sole replica counts its damaged records too. They may have been acknowledged, so a reader
+     * must fail at them, and not take them for the end of the partition. */
     if (followers == NULL)
-        return lowest;
+        return stored_end(partition);
+    int64_t lowest = partition_own_vote(partition);
     /* Belief 6: a smaller ISR may have lost what it says it has. */
     if (followers->isr_count < partition_min_insync(partition))
         return -1;

@@ -7,6 +7,7 @@ partition_sources = files(
     'directory_writer.c',
     'flush.c',
     'followers.c',
+    'found.c',
     'handover.c',
     'isr.c',
     'journal.c',

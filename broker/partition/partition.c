@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "partition/found.h"
 #include "partition/resting.h"
 
 #include <stdarg.h>
@@ -71,20 +72,6 @@ enum error partition_log(struct partition *partition, struct log **ret_log)
     *ret_log = partition->log;
     await_high_watermark(partition);
     return ERROR_NONE;
-}
-
-/* Whether it is known which of the records that the open log had at its opening are committed. */
-static bool found_records_are_known(const struct partition *partition)
-{
-    const struct log *log = partition->log;
-    int64_t found =
-        partition->found_end < log_end_offset(log) ? partition->found_end : log_end_offset(log);
-    if (partition->high_watermark >= found || partition_damage(partition) >= 0 ||
-        partition->sync_failed)
-        return true;
-    /* Alone, and yet not all of it counts: min.insync.replicas says so. */
-    return partition->role == PARTITION_LEADER && partition->followers == NULL &&
-           log_synced_offset(log) >= found;
 }
 
 bool partition_is_settled(struct partition *partition)
@@ -193,6 +180,8 @@ enum error partition_read_local(struct partition *partition, int64_t offset, siz
     struct log_slice slice = {0};
     if (offset < offsets.high_watermark)
         error = log_read(partition->log, offset, max_bytes, at_least_one, limit, lookup, &slice);
+    else
+        error = partition_end_error(partition);
     if (error == ERROR_CORRUPT_MESSAGE && offset >= log_local_start(partition->log))
         partition_suspect(partition, offset, 1);
     if (error != ERROR_NONE)

@@ -4,6 +4,7 @@
 
 #include "handle/cluster/backup_service.h"
 #include "partition/cleaner.h"
+#include "partition/found.h"
 #include "partition/tiering.h"
 
 /* Around the position where a read came upon damage: it reads ahead less than that. */
@@ -30,7 +31,8 @@ static struct source_extent local_extent(const struct source *source)
         return extent;
     extent.state = EXTENT_KNOWN;
     extent.text_start = log_view_start(log, tree_view(source->tree)) - (uint64_t)source->shift;
-    extent.text_end = log_view_end(log, tree_view(source->tree)) - (uint64_t)source->shift;
+    extent.text_end =
+        partition_text_end(replica, tree_view(source->tree)) - (uint64_t)source->shift;
     extent.end_offset = tree_end_offset(source->tree, extent.offsets.high_watermark,
                                         extent.offsets.last_stable_offset);
     extent.is_compacted = partition_config(replica)->compacted;
@@ -201,6 +203,8 @@ static enum error batches_locate(struct source_cursor *cursor, const struct sour
     error = log_lookup_is_pending(lookup)
                 ? ERROR_PENDING
                 : log_view_locate(log, tree_view(tree), wanted, lookup, &location);
+    if (error == ERROR_NONE && location.slice.size == 0)
+        error = partition_end_error(cursor->source->replica);
     if (error == ERROR_NONE)
         error = log_view_extend(log, tree_view(tree), SIZE_MAX, &location);
     if (error != ERROR_NONE)

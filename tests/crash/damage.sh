@@ -117,10 +117,23 @@ kill_node
 flip -30 "$(active_segment)"
 : > "$NODE_LOG"
 start_node "${settings[@]}"
-cat "$MOUNT/orders/0" > "$TEST_DIR/read" 2> /dev/null
+cat "$MOUNT/orders/0" > "$TEST_DIR/read" 2> "$TEST_DIR/said"
 check 'a flipped byte in the last batch after an unclean stop: no line that was not sent' only_sent_lines < "$TEST_DIR/read"
 check 'and the node says so' wait_for 5 grep -qE 'level=(warning|error) .*topic=orders partition=0' "$NODE_LOG"
 check 'all but the last batch is there' [ "$(wc -l < "$TEST_DIR/read")" -gt 51800 ]
+check 'and the read ends in an error' grep -q 'Input/output error' "$TEST_DIR/said"
+damaged=$(sed -n 's/^damaged: .*from offset \([0-9]*\) .*/\1/p' "$MOUNT/.health")
+check 'a range up to the offset in .health has those records' cmp "$TEST_DIR/read" "$MOUNT/orders/0@0:$damaged"
+check 'so has that of a view' [ "$(wc -l < "$MOUNT/orders/.json/0@0:$damaged")" -eq "$damaged" ]
+ends_in_error() {
+    timeout 20 "$@" > /dev/null 2> "$TEST_DIR/said"
+    [ $? -eq 1 ] && grep -qE 'Input/output error|Bad message|Invalid message' "$TEST_DIR/said"
+}
+for file in .json/0 .raw/0 .all 0@-10 .follow/0@start; do
+    check "$file does not end as if it were whole" ends_in_error cat "$MOUNT/orders/$file"
+done
+check 'nor does tail' ends_in_error tail -n 2 "$MOUNT/orders/0"
+check 'nor a consumer' ends_in_error kcat -C -q -e -b "$BOOTSTRAP" -t orders -p 0
 stop_node
 
 # The node's own papers: refused, in one line that names the file.

@@ -152,6 +152,52 @@ static void a_torn_tail_is_reported(void **state)
     assert_int_equal(fixture_append_one(f, partition), 1);
 }
 
+static enum error read_at(struct partition *partition, int64_t offset)
+{
+    struct log_slice slice = {0};
+    struct partition_offsets offsets;
+    enum error error = settled_read(partition, -1, offset, 1000, true, PARTITION_READ_UNCOMMITTED,
+                                    &slice, &offsets);
+    log_slice_release(&slice);
+    return error;
+}
+
+/* The checkpoint is older than the records, so they count only after their sync. */
+static void a_damaged_log_is_not_settled_before_its_records_count(void **state)
+{
+    struct partition_fixture *f = *state;
+    stored(f, 3, false);
+    simulated_storage_rot(f->disk, LOG_PATH, log_size(f) - 2, 1);
+    partition_table_lease(f->table, false);
+    struct partition *partition = fixture_assign(f, "orders", 1, 0);
+    struct log *log;
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
+    assert_int_equal(fixture_high_watermark(partition), 0);
+    assert_false(partition_is_settled(partition));
+    partition_table_lease(f->table, true);
+    fixture_run(f);
+    assert_true(partition_is_settled(partition));
+    assert_int_equal(fixture_high_watermark(partition), 3);
+    assert_int_equal(read_at(partition, 1), ERROR_NONE);
+    assert_int_equal(read_at(partition, 2), ERROR_CORRUPT_MESSAGE);
+    assert_int_equal(read_at(partition, 3), ERROR_CORRUPT_MESSAGE);
+}
+
+static void records_whose_sync_fails_after_a_crash_are_no_end(void **state)
+{
+    struct partition_fixture *f = *state;
+    stored(f, 3, false);
+    struct simulated_fault fault = {.operations = SIMULATED_SYNC, .error = ERROR_STORAGE};
+    struct partition *partition = fixture_assign(f, "orders", 1, 0);
+    struct log *log;
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
+    simulated_storage_fail(f->disk, &fault);
+    fixture_run(f);
+    assert_int_equal(fixture_high_watermark(partition), 0);
+    assert_int_equal(read_at(partition, 0), ERROR_STORAGE);
+    simulated_storage_fail_end(f->disk);
+}
+
 /* Damage is told, its partition takes no appends, the records before it are read, others go on. */
 static void damage_is_reported_and_contained(void **state)
 {
@@ -284,6 +330,8 @@ int main(void)
         TEST(the_high_watermark_is_taken_up),
         TEST(a_torn_tail_is_reported),
         TEST(damage_is_reported_and_contained),
+        TEST(a_damaged_log_is_not_settled_before_its_records_count),
+        TEST(records_whose_sync_fails_after_a_crash_are_no_end),
         TEST(a_missing_directory_is_offline),
         TEST(a_foreign_directory_is_set_aside),
         TEST(retention_of_pieces_does_not_pass_an_old_high_watermark),

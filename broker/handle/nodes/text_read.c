@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "handle/handlers.h"
 #include "handle/nodes/text_partition.h"
+#include "partition/found.h"
 #include "partition/tiering.h"
 #include "wire/api_text_read.h"
 
@@ -107,6 +108,8 @@ static enum error text_read(struct request *request, struct partition *partition
     size_t size_max =
         body->max_bytes < TEXT_READ_BYTES_MAX ? (size_t)body->max_bytes : TEXT_READ_BYTES_MAX;
     error = log_view_locate(log, view_of(body), position, lookup, &location);
+    if (error == ERROR_NONE && location.slice.size == 0)
+        error = partition_end_error(partition);
     if (error == ERROR_NONE && body->takes_holes)
         error = log_view_extend(log, view_of(body), size_max, &location);
     if (error == ERROR_NONE)

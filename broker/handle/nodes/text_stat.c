@@ -5,6 +5,7 @@
 #include "handle/clients/roster.h"
 #include "handle/handlers.h"
 #include "handle/nodes/text_partition.h"
+#include "partition/found.h"
 #include "partition/tiering.h"
 #include "wire/api_text_stat.h"
 
@@ -110,7 +111,7 @@ static enum error stat_fill(struct partition *partition, enum log_view view,
         return ERROR_PENDING;
     answer->max_timestamp = log_largest_timestamp(log);
     answer->text_start = (int64_t)log_view_start(log, view);
-    answer->text_end = (int64_t)log_view_end(log, view);
+    answer->text_end = (int64_t)partition_text_end(partition, view);
     answer->log_start_offset = offsets.log_start_offset;
     if (log_local_start(log) > offsets.log_start_offset)
         answer->local_start_offset = log_local_start(log);

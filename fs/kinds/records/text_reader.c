@@ -399,6 +399,8 @@ static enum error text_reader_locate(struct text_reader *reader, struct text_sou
     const struct source_point at = {reader->text_position, reader->anchor};
     if (source->text_is_offsets && (int64_t)reader->text_position >= source->limit_offset)
         return ERROR_NOT_FOUND;
+    if (at.anchor.offset >= source->limit_offset) /* Damage behind a range must not fail it. */
+        return ERROR_NOT_FOUND;
     enum error error = source->locate(source, &at, &batches);
     if (error != ERROR_NONE)
         return error;
