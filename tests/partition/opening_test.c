@@ -183,6 +183,23 @@ static void a_damaged_log_is_not_settled_before_its_records_count(void **state)
     assert_int_equal(read_at(partition, 3), ERROR_CORRUPT_MESSAGE);
 }
 
+/* Its vote ends at the damage. Another replica may take over, so a consumer is told to retry. */
+static void a_damaged_leader_with_followers_shows_no_end(void **state)
+{
+    struct partition_fixture *f = *state;
+    stored(f, 3, false);
+    simulated_storage_rot(f->disk, LOG_PATH, log_size(f) - 2, 1);
+    struct partition_assignment assignment = fixture_assignment(0, 5, 10, "0");
+    struct partition *partition = fixture_take(f, &assignment);
+    struct log *log;
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
+    fixture_run(f);
+    assert_int_equal(fixture_high_watermark(partition), 2);
+    assert_true(partition_is_settled(partition));
+    assert_int_equal(read_at(partition, 1), ERROR_NONE);
+    assert_int_equal(read_at(partition, 2), ERROR_STORAGE);
+}
+
 static void records_whose_sync_fails_after_a_crash_are_no_end(void **state)
 {
     struct partition_fixture *f = *state;
@@ -331,6 +348,7 @@ int main(void)
         TEST(a_torn_tail_is_reported),
         TEST(damage_is_reported_and_contained),
         TEST(a_damaged_log_is_not_settled_before_its_records_count),
+        TEST(a_damaged_leader_with_followers_shows_no_end),
         TEST(records_whose_sync_fails_after_a_crash_are_no_end),
         TEST(a_missing_directory_is_offline),
         TEST(a_foreign_directory_is_set_aside),
