@@ -239,13 +239,12 @@ static bool mount_find(const struct diagnosis *diagnosis, char ret_path[PATH_BYT
         return false;
     if (word[0] == '/')
         return mount_is_at(word, ret_path);
-    (void)snprintf(path, sizeof path, "/proc/%d/cwd/%s", diagnosis->node, word);
-    if (mount_is_at(path, ret_path))
-        return true;
-    /* A node in the background has left the directory in which it was started. */
-    if (!process_word(diagnosis->node, "environ", "PWD=", directory))
+    (void)snprintf(path, sizeof path, "/proc/%d/cwd", diagnosis->node);
+    /* A node in the background has moved to the root, where the word may name another mount. */
+    if ((realpath(path, directory) == NULL || strcmp(directory, "/") == 0) &&
+        !process_word(diagnosis->node, "environ", "PWD=", directory))
         return false;
-    (void)snprintf(path, sizeof path, "%s/%s", directory, word);
+    (void)snprintf(path, sizeof path, "/%s/%s", directory, word);
     return mount_is_at(path, ret_path);
 }
 
