@@ -232,7 +232,7 @@ static bool mount_is_at(char *path, char ret_path[PATH_BYTES])
 /* The one named, or the last word of the node's command line, when a topicfs is mounted there. */
 static bool mount_find(const struct diagnosis *diagnosis, char ret_path[PATH_BYTES])
 {
-    char word[PATH_MAX], directory[PATH_MAX], path[2 * PATH_MAX];
+    char word[PATH_MAX], directory[PATH_MAX], path[2 * PATH_MAX + 1];
     if (diagnosis->settings->mount_point != NULL)
         (void)snprintf(word, sizeof word, "%s", diagnosis->settings->mount_point);
     else if (diagnosis->node <= 0 || !process_word(diagnosis->node, "cmdline", "", word))
