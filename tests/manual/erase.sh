@@ -41,7 +41,6 @@ printf 'hidden\t%s\n' $'M\374ller c-1042' $'j\366rg@example.com' '2026\tc-1042' 
     '{"body":"{\\"to\\":\\"j\\\\u00f6rg@example.com\\"}"}' '?to=j%C3%B6rg@example.com' '{"d":"Yy0xMDQy"}' >> dlq.orders/.kv/0
 printf '%s\n' $'M\374ller c-7' c-1043 jürg@example.com >> dlq.orders/0
 echo pencils >> stock/0
-for _ in 1 2 3; do seq -f %099999g 10 >> clicks/0; done
 rm "customers/.keys/$customer"
 cat orders/.parquet/* > /dev/null
 echo share > .groups/crew/.type
@@ -49,6 +48,8 @@ for group in billing crew; do echo end > .groups/$group/orders/all; done
 cd "$TEST_DIR" || exit 1
 check 'all is saved' on 1 topicfs backup now
 rmdir "$one/orders-old"
+# The topic is deleted before the next checkpoint is due, so no checkpoint may ever name its first piece.
+for _ in 1 2 3; do seq -f %099999g 10 >> "$one/clicks/0"; done
 check 'a topic is tiered' wait_for 60 has_tiered
 check 'a standby starts' on 2 topicfs mirror start east --topics orders --no-schemas
 check 'and has the records' wait_for 30 standby_agrees
@@ -72,9 +73,11 @@ check 'and starts' on 2 topicfs mirror start east
 check 'the standby has the new topic' wait_for 30 standby_agrees
 
 check 'Parquet files and indexes of keys are removed' wait_for 60 has_no_table_files
-# A restart stands in for the journal's five minutes, and a shorter interval for the backup's six hours.
+# A restart stands in for the journal's five minutes. Older objects and a shorter interval stand in for the backup's day.
 echo topicfs.backup.piece.ms=500 >> 1/etc/server.properties
-for number in 1 2; do on $number systemctl restart topicfs; done
+for number in 1 2; do on $number systemctl stop topicfs; done
+find /run/bucket -type f -exec touch -d '1 day ago' {} +
+for number in 1 2; do on $number systemctl start topicfs; done
 type_block $guide 7
 check_empty 'the standby has no trace' traces_in 2/data
 type_block $guide 8
