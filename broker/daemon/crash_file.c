@@ -8,6 +8,8 @@
 #include <limits.h>
 #include <unistd.h>
 
+#define REMEDY "report the bug, with the archive of topicfs --diagnose"
+
 enum { CAUSE_BYTES = 100 };
 
 /* The cause is the report's first line. A crash on a full disk leaves an empty file. */
@@ -23,7 +25,7 @@ static void cause_read(const char *path, char ret_cause[CAUSE_BYTES])
         (void)fclose(file);
 }
 
-void crash_file_begin(const char *directory)
+void crash_file_begin(const char *directory, const struct background *background)
 {
     char fresh[PATH_MAX + sizeof CRASH_FILE_NEW], kept[sizeof fresh];
     char cause[CAUSE_BYTES], shown[REPORT_LINE_BYTES];
@@ -32,10 +34,16 @@ void crash_file_begin(const char *directory)
     if (access(fresh, F_OK) == 0) {
         const char *path = rename(fresh, kept) == 0 ? kept : fresh;
         cause_read(path, cause);
-        report(REPORT_WARNING, "node_crashed", "",
-               "reason=\"%s\" file=\"%s\" do=\"report the bug, with the archive of topicfs "
-               "--diagnose\"",
-               cause, report_escape(path, strlen(path), shown, sizeof shown));
+        (void)report_escape(path, strlen(path), shown, sizeof shown);
+        report(REPORT_WARNING, "node_crashed", "", "reason=\"%s\" file=\"%s\" do=\"" REMEDY "\"",
+               cause, shown);
+        /* In the background the log is a file, which the person at the terminal does not see. */
+        if (background->forked) {
+            char line[2 * REPORT_LINE_BYTES];
+            (void)snprintf(line, sizeof line,
+                           "the last run left a crash report in %s (%s); " REMEDY, shown, cause);
+            background_note(background, line);
+        }
     }
     crash_copy_to_file(fresh);
 }

@@ -4,10 +4,12 @@
 #ifndef BROKER_DAEMON_CRASH_FILE_H
 #define BROKER_DAEMON_CRASH_FILE_H
 
+#include "daemon/background.h"
+
 #define CRASH_FILE "topicfs.crash"
 #define CRASH_FILE_NEW CRASH_FILE ".new"
 
 /* Reports the last run's crash, and tells the handler where to write. The directory is locked. */
-void crash_file_begin(const char *directory);
+void crash_file_begin(const char *directory, const struct background *background);
 
 #endif

@@ -144,7 +144,7 @@ int node_run(const struct options *options, const struct settings *settings,
     if (error == ERROR_NONE)
         error = background_redirect(background, settings->report_file, &node->failure);
     if (error == ERROR_NONE) {
-        crash_file_begin(settings->data_directory);
+        crash_file_begin(settings->data_directory, background);
         error = node_mount_prepare(node);
     }
     if (error == ERROR_NONE)

@@ -11,9 +11,10 @@ daemon=(--no-mount --override "log.dirs=$data" --override "listeners=PLAINTEXT:/
 
 pid_ended() { ! kill -0 "$1" 2> /dev/null; }
 
+# end_daemon [SIGNAL]
 end_daemon() {
     NODE_PID=$(cat "$data/topicfs.pid")
-    kill -TERM "$NODE_PID"
+    kill "-${1:-TERM}" "$NODE_PID"
     check "the daemon ends within ten seconds" wait_for 10 pid_ended "$NODE_PID"
     NODE_PID=
 }
@@ -54,6 +55,14 @@ check 'it starts again' "$TOPICFS" "${daemon[@]}" --override num.io.threads=9 \
 check_equal 'and says once what was set in vain' 1 \
     "$(grep -c 'event=settings_without_effect.*num.io.threads, queued.max.requests' "$data/topicfs.report")"
 check_equal 'with what it had' "a b c" "$(consume things 0 | tr '\n' ' ' | sed 's/ $//')"
+end_daemon SEGV
+
+said=$("$TOPICFS" "${daemon[@]}" 2>&1)
+check_equal 'it starts after a crash' 0 $?
+check 'and the command names the crash report' \
+    grep -qF "topicfs: the last run left a crash report in $data/topicfs.crash ($("$TOPICFS" --version) crashed: SIGSEGV" <<< "$said"
+end_daemon
+check_empty 'a later start prints nothing' "$TOPICFS" "${daemon[@]}"
 end_daemon
 
 said=$("$TOPICFS" "${daemon[@]}" --override node.id=7 2>&1)
