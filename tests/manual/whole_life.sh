@@ -64,7 +64,11 @@ take_over() {
     tool kafka-topics --create --topic _schemas --config cleanup.policy=compact
     kcat -C -q -e -b "$BOOTSTRAP" -t _schemas -K '\t' | client -P -t _schemas -K '\t'
     stop_node
+    # Apache Kafka lists no broker in its last moments. The job's producer would then drop its only one, and it never
+    # bootstraps anew (life/applications.py). The paused job keeps its session and its open transaction.
+    kill -STOP "${application_pids[billing]}"
     kill "$kafka_pid" && wait "$kafka_pid"
+    kill -CONT "${application_pids[billing]}"
     type_block guides/take_over_kafka.md 1
     echo topicfs.registry.listener=SASL_SSL://:8081 >> 1/etc/server.properties
     type_block guides/take_over_kafka.md 2
