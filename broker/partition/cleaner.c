@@ -12,6 +12,7 @@
  * Nothing is allocated while no log is due. */
 #include "partition/cleaner.h"
 
+#include "base/assertion.h"
 #include "base/report.h"
 #include "partition/replica.h"
 
@@ -93,6 +94,8 @@ static void choice_consider(struct cleaner_choice *choice, struct partition *par
                             choice->now_ms, &table->cleaner.lookup, &cleanable) != ERROR_NONE ||
         !log_cleanable_due(partition->log, &cleanable))
         return;
+    /* Beyond the limit a tombstone could be removed before the backup has it. */
+    ASSERT(cleanable.end_offset <= limit);
     double ratio =
         (double)cleanable.dirty_bytes / (double)(cleanable.clean_bytes + cleanable.dirty_bytes);
     if (choice->partition != NULL && ratio <= choice->ratio)
