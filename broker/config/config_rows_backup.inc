@@ -8,7 +8,9 @@ NODE_NUMBER(LONG, "topicfs.backup.age.max.ms", "120000", 100, INT64_MAX / 4, LIV
 NODE_NUMBER(LONG, "topicfs.backup.check.ms", "3600000", 1000, INT64_MAX / 4, LIVE,
             "Milliseconds between two checks that the bucket has all objects of the backup."),
 NODE_NUMBER(LONG, "topicfs.backup.keep.ms", "604800000", 1000, INT64_MAX / 4, LIVE,
-            "For how long checkpoints are kept, and with them the records of deleted topics."),
+            "For how long the backup keeps one checkpoint of each hour, and the last one before a "
+            "topic was deleted or a partition lost records. For other checkpoints, see WHAT IS "
+            "KEPT in topicfs-backup(7)."),
 NODE_NUMBER(LONG, "topicfs.backup.grace.ms", "86400000", 1000, INT64_MAX / 4, LIVE,
             "The backup removes no object or checkpoint before it is this many milliseconds old. "
             "An upload or checkpoint that takes more than a quarter of this time is abandoned."),

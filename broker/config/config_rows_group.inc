@@ -31,7 +31,8 @@ NODE_TEXT(INT, "offsets.topic.compression.codec", "0", "0,1,2,3,4", FIXED, NO_EF
 NODE_NUMBER(INT, "offsets.topic.num.partitions", "50", 1, INT32_MAX, FIXED,
             "Partitions of __consumer_offsets when it is made."),
 NODE_NUMBER(SHORT, "offsets.topic.replication.factor", "3", 1, INT16_MAX, FIXED,
-            "Replicas of __consumer_offsets when it is made; never more than there are nodes."),
+            "Replicas of __consumer_offsets; never more than there are nodes. The cluster also "
+            "adds replicas to every existing internal topic that has fewer."),
 NODE_NUMBER(INT, "offsets.topic.segment.bytes", "104857600", 1, INT32_MAX, FIXED,
             "segment.bytes of __consumer_offsets when it is made."),
 NODE_NUMBER(INT, "transactional.id.expiration.ms", "604800000", 1, INT32_MAX, FIXED,

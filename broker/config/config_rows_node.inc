@@ -27,9 +27,10 @@ NODE_NUMBER(INT, "max.connections.per.ip", INT_MAX_TEXT, 0, INT32_MAX, LIVE,
             "machine may have the smaller of two numbers: 10000, and half of the connections that "
             "the limit on open files allows."),
 LISTENER_LIMIT("max.connection.creation.rate", "5000", 1, FIXED,
-               "The most new client connections in a second. A burst may have ten times as many, "
-               "and the node closes any beyond that. With the prefix listener.name.NAME. the key "
-               "sets an additional limit for one listener."),
+               "The most new client connections in a second, on average. The node saves up to ten "
+               "seconds of unused allowance, so ten times as many may come at once after ten idle "
+               "seconds. It closes connections beyond the allowance. With the prefix "
+               "listener.name.NAME. the key sets an additional limit for one listener."),
 NODE_NUMBER(LONG, "connections.max.idle.ms", "600000", -1, INT64_MAX, FIXED,
             "Milliseconds after which a connection that asks for nothing is closed; -1: never."),
 NODE_NUMBER(INT, "queued.max.requests", "500", 1, INT32_MAX, FIXED,

@@ -93,7 +93,8 @@ NODE_TEXT(LIST, "authorizer.class.name", "",
           "org.apache.kafka.metadata.authorizer.StandardAuthorizer", FIXED,
           "Turns access rules (ACLs) on, for clients and for files. If you set it to an empty "
           "value, everybody may do everything. If you do not set it, the rules are enforced only "
-          "if the cluster had a listener for clients of other machines when it first started."),
+          "if the cluster first started with a listener on which clients of other machines log "
+          "in, and without topicfs.insecure=true."),
 NODE_TEXT(STRING, "super.users", NULL, NULL, FIXED,
           "Who may do everything whatever the access rules say: User:ann;User:bob."),
 NODE_TEXT(BOOLEAN, "allow.everyone.if.no.acl.found", "false", BOOLEANS, FIXED,

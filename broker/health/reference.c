@@ -42,8 +42,9 @@ static const struct entry health_lines[] = {
     {"fenced", "The controller does not hear from this node. Check its network and its disk."},
     {"journal fails",
      "A node cannot write to topicfs.journal.dir. It syncs its partitions one by one, which is "
-     "slower, and tries again with later records. Stop the node cleanly. Then replace the "
-     "journal's disk, or remove topicfs.journal.dir from the configuration."},
+     "slower, and tries again with later records. If the line stays while records are written, "
+     "stop the node cleanly. Then replace the journal's disk, or remove topicfs.journal.dir from "
+     "the configuration."},
     {"late writes", "A producer wrote to a mirror's source after the switch. The line stays until "
                     "the mirror is removed: see SWITCHING in topicfs-mirror(7)."},
     {"metadata malformed",
@@ -185,8 +186,9 @@ static const struct entry reports[] = {
     {"committed_records_given_up, unclean_election",
      "unclean_election: a replica that may lack committed records was made leader, by "
      "unclean.leader.election.enable or by an operator. committed_records_given_up: this replica "
-     "drops committed records that its leader lacks. That is expected after an unclean election. "
-     "Otherwise check the leader's disk."},
+     "empties its log to copy the leader's anew, and so deletes committed records that the leader "
+     "lacks. Unlike with records_set_aside, it keeps no copy. That is expected after an unclean "
+     "election. Otherwise check the leader's disk."},
     {"connection_closed",
      "The node closed a connection, and the line says why. The client sent something that is not a "
      "Kafka request, did not read its answers, or was logged in as a user who has been removed. Or "
@@ -270,8 +272,8 @@ static const struct entry reports[] = {
      "could not be created. journal_held: its space cannot be reused, because it has records of a "
      "partition whose own files cannot be synced. Nothing is lost, but partitions are synced one "
      "by one, which is slower. Free some space or check the disk. The node tries again by itself, "
-     "and reports journal_resumed when a failed journal works again. Restart the node only if it "
-     "also reports sync_failed."},
+     "and reports journal_resumed when a failed journal works again. A restart is needed only if "
+     "the node also reports sync_failed, or to replace the disk."},
     {"journal_not_erased",
      "Old records of the journal could not be overwritten, or its disk space could not be freed; "
      "check that disk. The node tries again every ten seconds."},

@@ -86,6 +86,6 @@ void process_write(struct text *text)
     if (open_files >= 0)
         series_one(text, "process_open_fds", "gauge", "Open file descriptors.", open_files);
     if (getrlimit(RLIMIT_NOFILE, &files) == 0)
-        series_one(text, "process_max_fds", "gauge", "File descriptors that may be open.",
+        series_one(text, "process_max_fds", "gauge", "The limit on open file descriptors.",
                    (int64_t)files.rlim_cur);
 }
