@@ -59,7 +59,7 @@ check 'stops the node' wait_for 20 node_stopped
 wait "$NODE_PID"
 check_equal 'cleanly' 0 $?
 NODE_PID=
-start_node
+start_node topicfs.mount.keep.ms=300
 check_equal 'with everything there' $'one\ntwo\nunended\nopen' "$(cat "$MOUNT/orders/0")"
 
 python3 - "$MOUNT/orders/0" "$NODE_PID" << 'PYTHON'
@@ -77,5 +77,27 @@ grown = resident(sys.argv[2]) - before
 assert grown < 16 << 20, grown
 PYTHON
 check_equal 'a thousand followers cost little memory' 0 $?
-stop_node
+kill_node
+check_disconnected 'the mount is dead again' ls "$MOUNT"
+
+in_background() { # DATA PORT
+    "$TOPICFS" --override "log.dirs=$TEST_DIR/$1" --override "listeners=PLAINTEXT://127.0.0.1:$2" \
+        --override topicfs.registry.listener=none "$MOUNT" && NODE_PID=$(cat "$TEST_DIR/$1/topicfs.pid")
+}
+check 'a node starts in the background over a dead mount' in_background data "$PORT"
+check 'when the command returns, the mount answers' test -e "$MOUNT/.health"
+check 'and so does the port' port_answers "$PORT"
+check 'the mount is listed as ours' grep -q " $MOUNT fuse.topicfs " /proc/self/mounts
+in_background other 0 2> "$TEST_DIR/said"
+check_equal 'a second node in the background ends with status 1 and one line' '1 1' "$? $(wc -l < "$TEST_DIR/said")"
+kill -TERM "$NODE_PID"
+check 'SIGTERM stops a node in the background' wait_for 10 node_stopped
+check_not 'and takes its mount away' mountpoint -q "$MOUNT"
+check 'it starts again' in_background data "$PORT"
+check 'umount is allowed' detach
+detach_copies "$MOUNT"
+check 'and stops it' wait_for 10 node_stopped
+NODE_PID=
+check 'cleanly' test -e "$TEST_DIR/data/.kafka_cleanshutdown"
+check_not 'with its port' port_answers "$PORT"
 finish
