@@ -115,8 +115,9 @@ static const struct entry health_lines[] = {
      "from a backup. To accept the loss instead, set topicfs.deletions.accepted.ms to the number "
      "in the line. Use the command that the line shows, or each node's configuration file. If such "
      "a topic is deleted again later, the line returns."},
-    {"transaction hangs", "A producer left a transaction open, and readers of committed records "
-                          "wait. End it with kafka-transactions.sh abort."},
+    {"transaction hangs",
+     "A producer left a transaction open for longer than transaction.max.timeout.ms, and readers "
+     "of committed records wait. End it with kafka-transactions.sh abort."},
     {"under-replicated",
      "A replica lags or is down. Nothing to do, unless it lasts: then look at that node."},
     {"waiting",
@@ -297,8 +298,9 @@ static const struct entry reports[] = {
      "Records on the disk are damaged or missing; check the disk. The node copies them from "
      "another replica. If there is none, restore the partition from a backup."},
     {"login_refused, files_login_refused, registry_login_refused",
-     "A password, ticket or token was not accepted; the line says why, and where from. For a "
-     "signed token it has the user, the issuer and the audience."},
+     "A password, ticket or token was not accepted; the line says why, and where from. If the "
+     "node could verify a token's signature, the line also has the token's user, issuer and "
+     "audience."},
     {"memory_limit_small",
      "The cgroup's memory limit is less than the memory that the node's settings allow it to use, "
      "so the system may kill the node under load. The line has the figures and the key to change. "
