@@ -52,6 +52,8 @@ struct node_minority {
     struct lineage lineage;              /* That the verdict is about, */
     char where[FOUNDING_HOST_BYTES + 8]; /* and the node that has it. */
     bool told_apart;
+    struct control_call original_call;
+    struct failure original; /* It names the node that this one is a copy of. */
 };
 
 /* See node_readiness.c. */
@@ -208,5 +210,8 @@ void node_minority_wait_for_majority(struct node *node);
 void node_minority_lineage_met(void *context, enum lineage_verdict verdict,
                                const struct lineage *lineage,
                                const struct bootstrap_address *address);
+
+/* For sightings_options.original_met. It runs inside the monitor. */
+void node_minority_original_met(void *context, const struct failure *failure);
 
 #endif

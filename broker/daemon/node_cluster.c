@@ -319,6 +319,7 @@ static enum error sightings_make(struct node *node)
         .incarnation_id = cluster->incarnation_id,
         .looked = search_ended,
         .removed = removed,
+        .original_met = node_minority_original_met,
         .lacks_lease = lacks_lease,
         .plausible = may_have_moved,
         .lineage = &cluster->founding.lineage,

@@ -5,6 +5,7 @@
  *   any state --another node has recovered the cluster--> kept: node_restart; given up: it stops */
 #include "daemon/node.h"
 
+#include "base/assertion.h"
 #include "base/report.h"
 #include "replicate/engine/stored_metadata.h"
 #include "replicate/recovery/changeover.h"
@@ -163,4 +164,28 @@ void node_minority_lineage_met(void *context, enum lineage_verdict verdict,
     minority->lineage = *lineage;
     minority->verdict_call.run = verdict_run;
     control_post(&node->control, &minority->verdict_call);
+}
+
+/* ---- a copy of a running node ---- */
+
+static void original_run(struct control_call *call)
+{
+    struct node *node = container_of(call, struct node, minority.original_call);
+    if (node->state == NODE_STOPPING || node->state == NODE_STOPPED)
+        return;
+    /* A node in the background may have left its terminal already. */
+    report(REPORT_ERROR, "data_copied", "", "reason=\"%s\" lost=nothing",
+           node->minority.original.where);
+    atomic_store(&node->is_removed, true); /* It must not hand over the original's partitions. */
+    node->failure = node->minority.original;
+    node_stop(node);
+}
+
+void node_minority_original_met(void *context, const struct failure *failure)
+{
+    struct node *node = context;
+    ASSERT(node->minority.original_call.run == NULL);
+    node->minority.original = *failure;
+    node->minority.original_call.run = original_run;
+    control_post(&node->control, &node->minority.original_call);
 }

@@ -44,6 +44,9 @@ struct sightings {
     struct quorum_watcher quorum_watcher;
     uint32_t calls;          /* Under way. */
     bool looking;            /* The first round is under way. */
+    bool retries;            /* That round asks the silent addresses a second time. */
+    bool has_known_leader;   /* The quorum has had a leader since this node started. */
+    int64_t started_ms;      /* When the first round began. */
     struct task looked_task; /* Posted: tells what came of the first look. */
     enum error error;
     struct failure failure;
@@ -171,10 +174,34 @@ static bool all_foreign(const struct sightings *sightings)
     return sightings->options.self < 0;
 }
 
+static void query(struct sightings *sightings, struct place *place);
+
+/* A slow answer must not hide that the whole list is another cluster's. The retry delays only a
+ * node that has heard from no node of its own cluster. */
+static bool retry_late_answers(struct sightings *sightings)
+{
+    const struct sightings_options *options = &sightings->options;
+    int64_t waited_ms = executor_monotonic_ms(options->executor) - sightings->started_ms;
+    bool was_quick = waited_ms < SIGHTINGS_TIMEOUT_MS / 2; /* Then no call has timed out. */
+    if (options->self >= 0 || sightings->retries || was_quick)
+        return false;
+    for (uint32_t i = 0; i < options->address_count; i++) {
+        if (!sightings->places[i].foreign && !sightings->places[i].silent)
+            return false;
+    }
+    sightings->retries = true;
+    for (uint32_t i = 0; i < options->address_count; i++) {
+        if (sightings->places[i].silent)
+            query(sightings, &sightings->places[i]);
+    }
+    return sightings->calls > 0;
+}
+
 /* The first round is over when nobody is waited for. */
 static void look_over(struct sightings *sightings)
 {
-    if (!sightings->looking || sightings->stopped || sightings->calls > 0)
+    if (!sightings->looking || sightings->stopped || sightings->calls > 0 ||
+        retry_late_answers(sightings))
         return;
     sightings->looking = false;
     if (sightings->error == ERROR_NONE && all_foreign(sightings))
@@ -186,15 +213,21 @@ static void look_over(struct sightings *sightings)
     executor_post(sightings->options.executor, &sightings->looked_task);
 }
 
-static void found_copy(struct sightings *sightings, const struct place *place)
+/* Of two processes with the same data, the later one stops. If the first look got no answer, that
+ * is the process that has never known a leader while the other one knows it. */
+static void found_copy(struct sightings *sightings, const struct place *place, bool knows_leader)
 {
-    if (!sightings->looking || sightings->error != ERROR_NONE)
-        return; /* It is for the one that comes later to go. */
+    const struct sightings_options *options = &sightings->options;
+    bool is_later = sightings->looking || (knows_leader && !sightings->has_known_leader);
+    if (!is_later || sightings->error != ERROR_NONE)
+        return;
     sightings->error =
         failure_because(&sightings->failure, ERROR_DUPLICATE_BROKER_REGISTRATION,
                         "node %d runs already, at %.200s:%u: this is a copy of its data; to add a "
                         "node start it with an empty log.dirs",
-                        (int)sightings->options.node_id, place->address.host, place->address.port);
+                        (int)options->node_id, place->address.host, place->address.port);
+    if (!sightings->looking && options->original_met != NULL)
+        options->original_met(options->context, &sightings->failure);
 }
 
 static void found_removed(struct sightings *sightings)
@@ -207,8 +240,6 @@ static void found_removed(struct sightings *sightings)
             failure_because(&sightings->failure, ERROR_BROKER_ID_NOT_REGISTERED,
                             "node %d was removed from its cluster", (int)options->node_id);
 }
-
-static void query(struct sightings *sightings, struct place *place);
 
 /* Only the controller knows for certain whether this node is still in the cluster. */
 static void ask_leader(struct sightings *sightings, const struct cluster_query_response *response)
@@ -271,7 +302,7 @@ static void query_ended(struct call *call)
         place->foreign = !uuid_equals(&response->cluster_id, &options->cluster_id);
         bool itself = uuid_equals(&response->node_uuid, &options->node_uuid);
         if (itself && !uuid_equals(&response->incarnation_id, &options->incarnation_id))
-            found_copy(sightings, place);
+            found_copy(sightings, place, response->leader_id >= 0);
         else if (!itself && !place->foreign)
             note(sightings, response->node_id, &response->node_uuid, &place->address);
         if (!itself && !place->foreign && response->asker_removed)
@@ -296,7 +327,7 @@ static void query(struct sightings *sightings, struct place *place)
     place->query.apart = place->apart;
     place->query.address = slice_of(sightings->own_address);
     call_init(&place->call, options->caller, api_find(API_CLUSTER_QUERY), -1, CALL_CONTROL,
-              SIGHTINGS_TIMEOUT_MS);
+              sightings->looking && sightings->retries ? SIGHTINGS_RETRY_MS : SIGHTINGS_TIMEOUT_MS);
     place->call.host = place->address.host;
     place->call.port = place->address.port;
     place->call.body = &place->query;
@@ -370,6 +401,7 @@ static void timer_fired(struct timer *timer)
 static void quorum_changed(struct quorum_watcher *watcher)
 {
     struct sightings *sightings = container_of(watcher, struct sightings, quorum_watcher);
+    sightings->has_known_leader |= quorum_leader_id(sightings->quorum) >= 0;
     if (needs_timer(sightings) && !timer_running(&sightings->timer))
         executor_timer_start(sightings->options.executor, &sightings->timer, SIGHTINGS_INTERVAL_MS);
 }
@@ -405,6 +437,7 @@ enum error sightings_new(const struct sightings_options *options, struct sightin
 void sightings_start(struct sightings *sightings)
 {
     sightings->looking = true;
+    sightings->started_ms = executor_monotonic_ms(sightings->options.executor);
     look(sightings);
     look_over(sightings);
 }

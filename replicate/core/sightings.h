@@ -38,6 +38,9 @@ struct sightings_options {
     /* The controller said in a later look that the cluster has removed this node. Perhaps more than
      * once; must not stop the sightings from inside. */
     void (*removed)(void *context);
+    /* A later look has found the node that this one is a copy of, so this one must stop. It is
+     * called once, and must not stop the sightings from inside. May be NULL. */
+    void (*original_met)(void *context, const struct failure *failure);
     /* While it returns true the list is asked, although the quorum names a leader. Raft never
      * forgets the leader of a node without a vote, which may have been removed. May be NULL. */
     bool (*lacks_lease)(void *context);
@@ -52,7 +55,7 @@ struct sightings_options {
     void *context;
 };
 
-enum { SIGHTINGS_TIMEOUT_MS = 1000, SIGHTINGS_INTERVAL_MS = 1000 };
+enum { SIGHTINGS_TIMEOUT_MS = 1000, SIGHTINGS_RETRY_MS = 4000, SIGHTINGS_INTERVAL_MS = 1000 };
 
 enum error sightings_new(const struct sightings_options *options, struct sightings **ret_sightings);
 

@@ -17,10 +17,12 @@ stranger() {
         --override "topicfs.token.file=$TEST_DIR/token" --override "log.dirs=$TEST_DIR/4/data" \
         --override topicfs.insecure=true --override "listeners=PLAINTEXT://$(address_of 4)" "${overrides[@]}" >> "$log" 2>&1 &
     pid=$!
+    "${meanwhile:-true}"
     check "$name: the line says why" wait_for 15 grep -qiE "level=(warning|error|info).*($text)|^topicfs: .*($text)" "$log"
     grep -qiE "$text" "$log" || cut -c 1-300 "$log" | tail -n 5
     check_not "$name: it does not serve" grep -q event=node_started "$log"
-    check "$name: it says so in few lines ($(wc -l < "$log"))" test "$(wc -l < "$log")" -le 8
+    # Each node that answers late adds two lines, which are about that node.
+    check "$name: it says so in few lines ($(wc -l < "$log"))" test "$(grep -vc 'timed out' "$log")" -le 8
     kill "$pid" 2> /dev/null
     wait "$pid" 2> /dev/null
     rm -rf "${TEST_DIR:?}/4/data"
@@ -73,6 +75,15 @@ take_data_of_2() {
 take_data_of_2
 stranger 'a copy of the data of a node that runs' 'node [0-9]+ runs already, at .*: this is a copy of its data'
 check 'the node that was copied says so, too' wait_for 5 grep -q "event=data_copied at=$(address_of 4)" "$TEST_DIR/2/node.log"
+# The copy opens its metadata log only after it has given up waiting for the original's answer.
+has_looked() { [ -n "$(find "/proc/$pid/fd" -lname '*/raft/*' 2> /dev/null)" ]; }
+let_the_original_answer() {
+    check 'a copy that cannot reach the original goes on starting' wait_for 15 has_looked
+    heal 4
+}
+take_data_of_2
+cut_between 4 2
+meanwhile=let_the_original_answer stranger 'a copy that reaches the original late' 'node [0-9]+ runs already'
 take_data_of_2
 uuid=$(sed -n 's/^node.uuid=//p' "$TEST_DIR/4/data/topicfs.founding")
 [ "${uuid:0:1}" = B ] && other=C${uuid:1} || other=B${uuid:1}

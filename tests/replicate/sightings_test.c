@@ -25,6 +25,7 @@ struct seat {
     struct uuid node_uuid;
     struct uuid incarnation_id;
     bool has_removed_us;
+    bool knows_leader;
 };
 
 struct world {
@@ -39,6 +40,7 @@ struct world {
     struct sightings *sightings;
     int told;
     int removed;
+    int originals_met;
     enum error error;
     struct failure failure;
 };
@@ -75,6 +77,7 @@ static void delivered(struct timer *timer)
         response->node_uuid = seat->node_uuid;
         response->incarnation_id = seat->incarnation_id;
         response->asker_removed = seat->has_removed_us;
+        response->leader_id = seat->knows_leader ? 2 : -1;
         call->response = response;
     }
     call_complete(executor_of(world), call, seat->error);
@@ -145,6 +148,13 @@ static void removed(void *context)
     ((struct world *)context)->removed++;
 }
 
+static void original_met(void *context, const struct failure *failure)
+{
+    struct world *world = context;
+    world->originals_met++;
+    world->failure = *failure;
+}
+
 static bool plausible(void *context, int32_t node_id, const struct uuid *node_uuid)
 {
     (void)node_id;
@@ -180,6 +190,7 @@ static void world_open(struct world *world, int32_t self)
         .incarnation_id = id_of(50),
         .looked = looked,
         .removed = removed,
+        .original_met = original_met,
         .plausible = plausible,
         .context = world,
     };
@@ -274,6 +285,69 @@ static void a_copy_of_a_running_node_is_refused(void **state)
     assert_int_equal(world.error, ERROR_DUPLICATE_BROKER_REGISTRATION);
     assert_non_null(strstr(world.failure.where, "node 1 runs already, at a:9000"));
     world_close(&world);
+}
+
+/* The process at the first address has this node's data, and misses the first look. */
+static void start_beside_a_slow_twin(struct world *world)
+{
+    world_open(world, -1);
+    struct seat twin = world->seats[0];
+    world->seats[0] = (struct seat){.error = ERROR_LEADER_NOT_AVAILABLE, .silent = true};
+    sightings_start(world->sightings);
+    run_for(world, SIGHTINGS_TIMEOUT_MS + 1);
+    assert_int_equal(world->told, 1);
+    assert_int_equal(world->error, ERROR_NONE);
+    world->seats[0] = twin;
+    sightings_attend(world->sightings, &world->quorum);
+}
+
+static void a_copy_stops_when_the_original_answers_late(void **state)
+{
+    (void)state;
+    struct world world;
+    start_beside_a_slow_twin(&world);
+    run_for(&world, 3 * SIGHTINGS_INTERVAL_MS);
+    assert_int_equal(world.originals_met, 0); /* Without a leader, both would stop. */
+    world.seats[0].knows_leader = true;
+    run_for(&world, 3 * SIGHTINGS_INTERVAL_MS);
+    assert_int_equal(world.originals_met, 1);
+    assert_non_null(strstr(world.failure.where, "node 1 runs already, at a:9000"));
+    world_close(&world);
+}
+
+static void a_node_that_has_known_a_leader_does_not_stop_for_its_copy(void **state)
+{
+    (void)state;
+    struct world world;
+    start_beside_a_slow_twin(&world);
+    world.seats[0].knows_leader = true;
+    lead(&world, 2);
+    lead(&world, -1);
+    run_for(&world, 3 * SIGHTINGS_INTERVAL_MS);
+    assert_true(world.calls > PLACES);
+    assert_int_equal(world.originals_met, 0);
+    world_close(&world);
+}
+
+static void a_slow_node_of_another_cluster_is_asked_once_more(void **state)
+{
+    (void)state;
+    for (int answers = 0; answers < 2; answers++) {
+        struct world world;
+        world_open(&world, -1);
+        world.seats[0].error = world.seats[1].error = ERROR_INCONSISTENT_CLUSTER_ID;
+        world.seats[2] = (struct seat){.error = ERROR_LEADER_NOT_AVAILABLE, .silent = true};
+        sightings_start(world.sightings);
+        run_for(&world, SIGHTINGS_TIMEOUT_MS + 1);
+        assert_int_equal(world.told, 0);
+        if (answers)
+            world.seats[2].error = ERROR_INCONSISTENT_CLUSTER_ID;
+        run_for(&world, SIGHTINGS_RETRY_MS);
+        assert_int_equal(world.told, 1);
+        assert_int_equal(world.calls, PLACES + 1);
+        assert_int_equal(world.error, answers ? ERROR_INCONSISTENT_CLUSTER_ID : ERROR_NONE);
+        world_close(&world);
+    }
 }
 
 /* The list may reach this very process by a name it does not know. */
@@ -477,6 +551,9 @@ int main(void)
         cmocka_unit_test(a_node_alone_is_not_held_up_for_long),
         cmocka_unit_test(nobody_to_ask_is_answered_at_once),
         cmocka_unit_test(a_copy_of_a_running_node_is_refused),
+        cmocka_unit_test(a_copy_stops_when_the_original_answers_late),
+        cmocka_unit_test(a_node_that_has_known_a_leader_does_not_stop_for_its_copy),
+        cmocka_unit_test(a_slow_node_of_another_cluster_is_asked_once_more),
         cmocka_unit_test(meeting_oneself_is_no_copy),
         cmocka_unit_test(a_list_of_another_cluster_is_refused),
         cmocka_unit_test(one_foreign_address_harms_nobody),
