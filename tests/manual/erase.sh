@@ -61,10 +61,16 @@ type_block $guide 1
 for topic in "${topics[@]}"; do
     for block in 2 3 4 5; do type_block $guide $block "s/topic=orders/topic=$topic/; s|^ *[$] |&cd ~/erasure; topic=$topic; |"; done
 done
+check_equal 'the groups are at the end' '0:2 1:2 0:2 1:2' "$(cat "$one"/.groups/{billing,crew}/orders/all | xargs)"
 check_error 'a second save, with stale offsets, is refused' 'File exists' on 1 sh -c 'cd erasure && bash save.sh orders'
+save_orders() { on 1 sh -c 'cd erasure && bash save.sh orders >&2'; }
+for group in billing crew; do
+    echo start > "$one/.groups/$group/orders/1"
+    check_error "so is a save while $group has unread records" "$group/.lag shows unread records" save_orders
+    echo end > "$one/.groups/$group/orders/1"
+done
 check_same 'all other records are as before' expected <(records_of "$one")
 check_equal 'and the settings' 'compact true' "$(cat "$one"/{customers/.config/cleanup.policy,clicks/.config/remote.storage.enable} | xargs)"
-check_equal 'the groups are at the end' '0:2 1:2 0:2 1:2' "$(cat "$one"/.groups/{billing,crew}/orders/all | xargs)"
 type_block $guide 6
 
 check 'the mirror pauses' on 2 topicfs mirror pause east
