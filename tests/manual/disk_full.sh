@@ -23,6 +23,7 @@ type_refused() {
 }
 type_refused 4
 type_block guides/larger_disk.md 1
+type_block guides/larger_disk.md 3 '/^ *([$] (systemctl|until|df) |Size)/d; s/2[.]0T/rm: cannot remove .../; s/^ *```console/<!-- fails -->\n&/'
 echo third >> "$one/orders/0"
 for block in 2 3 4; do type_block guides/larger_disk.md $block; done
 for block in 1 2; do type_refused $block; done

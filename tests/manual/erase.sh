@@ -63,6 +63,7 @@ for topic in "${topics[@]}"; do
 done
 check_equal 'the groups are at the end' '0:2 1:2 0:2 1:2' "$(cat "$one"/.groups/{billing,crew}/orders/all | xargs)"
 check_error 'a second save, with stale offsets, is refused' 'File exists' on 1 sh -c 'cd erasure && bash save.sh orders'
+type_block $guide 4 's/^ *```console/<!-- fails -->\n&/; s|^ *[$] |&cd ~/erasure; topic=orders; |; s|/groups$|&\n   - saved/orders/ends differ...|'
 save_orders() { on 1 sh -c 'cd erasure && bash save.sh orders >&2'; }
 for group in billing crew; do
     echo start > "$one/.groups/$group/orders/1"
