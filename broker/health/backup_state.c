@@ -246,18 +246,22 @@ void backup_write_metrics(struct text *text, const struct backup_figures *figure
         return;
     if (figures->is_written) {
         series_one(text, "topicfs_backup_age_seconds", "gauge",
-                   "Time since the backup last had every committed record.",
+                   "Time since the backup last had every committed record. It is absent with "
+                   "topicfs.backup.read.only=true.",
                    figures->age_ms / 1000);
         series_one(text, "topicfs_backup_whole_age_seconds", "gauge",
                    "Age of the backup, counting only whole checkpoints, in which each transaction "
-                   "is complete or absent.",
+                   "is complete or left out. The metric is absent with "
+                   "topicfs.backup.read.only=true.",
                    figures->whole_age_ms / 1000);
         series_one(text, "topicfs_backup_age_max_seconds", "gauge",
-                   "Above this age .health says that the backup is behind.",
+                   "The limit for topicfs_backup_whole_age_seconds, above which .health says "
+                   "backup behind. It is absent with topicfs.backup.read.only=true.",
                    figures->age_max_ms / 1000);
         series_one(
             text, "topicfs_backup_backlog_bytes", "gauge",
-            "Bytes in the partitions that this node leads that are not uploaded as pieces yet.",
+            "Bytes in the partitions that this node leads that are not uploaded as pieces yet. The "
+            "metric is absent with topicfs.backup.read.only=true.",
             figures->backlog_bytes);
     }
     series_one(text, "topicfs_backup_requests_total", "counter",
@@ -266,10 +270,10 @@ void backup_write_metrics(struct text *text, const struct backup_figures *figure
     series_one(text, "topicfs_backup_failed_requests_total", "counter",
                "Requests to the bucket that failed after their retries.",
                (int64_t)figures->failed_requests);
-    series_one(text, "topicfs_backup_sent_bytes_total", "counter", "Bytes stored in the bucket.",
-               (int64_t)figures->bytes_sent);
+    series_one(text, "topicfs_backup_sent_bytes_total", "counter",
+               "Bytes that this node has uploaded to the bucket.", (int64_t)figures->bytes_sent);
     series_one(text, "topicfs_backup_received_bytes_total", "counter",
-               "Bytes read from the bucket.", (int64_t)figures->bytes_received);
+               "Bytes that this node has read from the bucket.", (int64_t)figures->bytes_received);
     series_one(text, "topicfs_backup_cache_bytes", "gauge",
                "Bytes of tiered records that this node has in its cache.", figures->cache_bytes);
 }

@@ -86,27 +86,38 @@ static struct gauge gauge_at(const struct mirror_summary *mirror, size_t index)
 {
     const struct gauge gauges[] = {
         {"topicfs_mirror_lag_records",
-         "Records that the source is known to have, and the copy lacks.",
+         "Records that the source is known to have, and the copy lacks. Only the controller serves "
+         "this metric.",
          (double)mirror->lag_records},
         {"topicfs_mirror_lag_seconds",
          "The mirror's lag in time: the copy has every record that the source had this many "
-         "seconds ago.",
+         "seconds ago. Only the controller serves this metric.",
          (double)mirror->lag_ms / 1000},
-        {"topicfs_mirror_behind", "1 while the lag is above the mirror's lag.max.ms.",
+        {"topicfs_mirror_behind",
+         "1 while the lag is above the mirror's lag.max.ms. Only the controller serves this "
+         "metric.",
          mirror->is_behind},
-        {"topicfs_mirror_troubled", "1 while .health says mirror trouble for this mirror.",
+        {"topicfs_mirror_troubled",
+         "1 while .health says mirror trouble for this mirror. Only the controller serves this "
+         "metric.",
          mirror->troubles[0] != '\0'},
-        {"topicfs_mirror_paused", "1 while the mirror is paused.",
+        {"topicfs_mirror_paused",
+         "1 while the mirror is paused. Only the controller serves this metric.",
          strcmp(mirror->state, "paused") == 0},
-        {"topicfs_mirror_topics", "Topics of the mirror.", mirror->topics},
-        {"topicfs_mirror_switched_topics", "Topics that a switch has opened for producers.",
+        {"topicfs_mirror_topics", "Topics of the mirror. Only the controller serves this metric.",
+         mirror->topics},
+        {"topicfs_mirror_switched_topics",
+         "Topics that a switch has opened for producers. Only the controller serves this metric.",
          mirror->switched_topics},
-        {"topicfs_mirror_partitions", "Partitions of the mirror.", mirror->partitions},
+        {"topicfs_mirror_partitions",
+         "Partitions of the mirror. Only the controller serves this metric.", mirror->partitions},
         {"topicfs_mirror_stopped_partitions",
          "Partitions whose copying has stopped until an operator acts: see the health line mirror "
-         "stopped.",
+         "stopped. Only the controller serves this metric.",
          mirror->stopped_partitions},
-        {"topicfs_mirror_late_records", "Records that reached the source after the switch.",
+        {"topicfs_mirror_late_records",
+         "Records that reached the source after the switch, or that a forced switch did not copy. "
+         "Only the controller serves this metric.",
          (double)mirror->late_records},
         {0},
     };

@@ -16,24 +16,30 @@ static const struct entry health_lines[] = {
     {"backup ahead", "A partition has lost records that the backup still has. See \"The backup has "
                      "the records\" in topicfs-cluster(7)."},
     {"backup fails, backup behind, backup waits",
-     "backup fails: a task such as an upload has failed, or a node was started without "
-     "topicfs.backup.url. The line gives the cause. backup behind: the backup has had no "
-     "up-to-date whole checkpoint for topicfs.backup.age.max.ms. backup waits: this cluster is "
-     "empty, and the bucket has a backup "
-     "that you can restore. See MONITORING in topicfs-backup(7)."},
+     "backup fails: a task such as an upload has failed, or this node cannot read tiered topics "
+     "because it was started without topicfs.backup.url. The line gives the cause. backup behind: "
+     "the backup has had no up-to-date whole checkpoint for topicfs.backup.age.max.ms, or for "
+     "three times topicfs.backup.interval.ms if that is longer. backup waits: this cluster is "
+     "empty, and the bucket has a backup that you can restore. See MONITORING in "
+     "topicfs-backup(7)."},
     {"certificate expires, certificate expired",
-     "Put a new certificate into the listener's keystore; no restart is needed."},
-    {"damaged", "Records of a replica cannot be read. Nothing to do while another replica is up; "
-                "otherwise restore the partition from a backup."},
+     "A certificate of this node expires within 14 days, or has expired. Put a new certificate "
+     "into the listener's keystore; no restart is needed."},
+    {"damaged",
+     "Records of a replica on this node cannot be read. Nothing to do while another replica is up; "
+     "otherwise restore the partition from a backup."},
     {"dead letters",
      "A share group's dead letter topic is missing, or refuses the records that the group has "
      "given up. .errors names the group and the reason; see topicfs-groups(7)."},
     {"degraded", "This line counts the partitions that have no leader, are under-replicated, or "
                  "cannot be opened on this node. The other lines give the cause."},
-    {"disk almost full", "Less than 5 % of the data disk is free. Enlarge the disk, lower "
-                         "retention.ms, or delete topics and then remove them from .trash."},
-    {"disk full", "Other nodes now lead this node's partitions. A node that runs alone refuses "
-                  "writes. Free some space, and the node recovers by itself."},
+    {"disk almost full",
+     "Less than 5 % of the named node's data disk is free. Enlarge the disk, lower retention.ms, "
+     "or delete topics and then remove them from .trash."},
+    {"disk full",
+     "The named node's data disk is full. Other nodes take over its partitions if they have "
+     "replicas in sync. A node that runs alone refuses writes. Free some space, and the node "
+     "recovers by itself."},
     {"disk hangs", "A write or sync on this node has not ended. Check its disk; the node goes on "
                    "by itself when the disk answers."},
     {"disk lost", "Partitions are offline, because their only up-to-date replica was on a node "
@@ -45,8 +51,10 @@ static const struct entry health_lines[] = {
      "slower, and tries again with later records. If the line stays while records are written, "
      "stop the node cleanly. Then replace the journal's disk, or remove topicfs.journal.dir from "
      "the configuration."},
-    {"late writes", "A producer wrote to a mirror's source after the switch. The line stays until "
-                    "the mirror is removed: see SWITCHING in topicfs-mirror(7)."},
+    {"late writes",
+     "A mirror's source has records that were written after the switch, or that a forced switch "
+     "did not copy. The line stays until the mirror is removed: see SWITCHING in "
+     "topicfs-mirror(7)."},
     {"metadata malformed",
      "This release cannot read a note, which is an entry in the cluster's metadata about the "
      "backup, a restore, a mirror or a deleted internal topic. The line names the note and its "
@@ -55,9 +63,10 @@ static const struct entry health_lines[] = {
      "run topicfs backup restore --cancel. The notes of a topic are removed when it is deleted for "
      "good."},
     {"mirror behind, mirror stopped, mirror trouble",
-     "mirror behind: the copy lags by more than the mirror's setting lag.max.ms. mirror stopped: "
-     "the source has lost records that the copy has, or no longer has the topic. mirror trouble: "
-     "something cannot be copied, and the line says why. See WATCHING in topicfs-mirror(7)."},
+     "mirror behind: the copy lags by more than the mirror's setting lag.max.ms. mirror stopped: a "
+     "partition's copy may no longer match the source, for example because the source has lost "
+     "records or its topic was created anew. mirror trouble: something cannot be copied, and the "
+     "line says why. See WATCHING in topicfs-mirror(7)."},
     {"no controller",
      "The voters are electing a controller, half of them or more are down, or this node is cut "
      "off. If it lasts, check its network and start the voters that the line names."},
@@ -101,7 +110,8 @@ static const struct entry health_lines[] = {
     {"settings differ",
      "Two nodes derive the names of users or groups differently, or only one of them enforces "
      "access rules. So a client that a DENY rule stops on one node may be allowed on the other. "
-     "The line names a key: give it the same value on all nodes."},
+     "The line appears only if the difference affects an existing DENY rule. It names a key: give "
+     "it the same value on all nodes."},
     {"stale metadata", "This node is behind the metadata log and takes no writes until it has "
                        "caught up. If it lasts, check its disk and its network."},
     {"stopping", "This node is about to end. Nothing to do."},
@@ -116,20 +126,24 @@ static const struct entry health_lines[] = {
      "in the line. Use the command that the line shows, or each node's configuration file. If such "
      "a topic is deleted again later, the line returns."},
     {"transaction hangs",
-     "A producer left a transaction open for longer than transaction.max.timeout.ms, and readers "
-     "of committed records wait. End it with kafka-transactions.sh abort."},
+     "A partition that this node leads has an open transaction whose producer's last timestamp is "
+     "older than transaction.max.timeout.ms. Readers of committed records wait. End the "
+     "transaction with kafka-transactions.sh abort."},
     {"under-replicated",
      "A replica lags or is down. Nothing to do, unless it lasts: then look at that node."},
     {"waiting",
-     "Partitions have no leader, and the node that the line names has all their records. Start "
-     "that node. If it is gone for good, see \"An old disk is restored\" in topicfs-cluster(7)."},
+     "Partitions have no leader, and the node that the line names has all their acknowledged "
+     "records. Start that node. If it is gone for good, see \"An old disk is restored\" in "
+     "topicfs-cluster(7)."},
     {"writes refused",
      "Partitions have a leader, but take no writes. The line gives one of these reasons. Fewer "
-     "replicas are in sync than min.insync.replicas. The leader has no lease, or its disk is full "
-     "or failing. Records have waited for a replica for twice broker.session.timeout.ms. The "
-     "leader is down, and cannot be replaced because the disks of most voters are full. Or the "
-     "node started without a majority of the voters, and serves only reads until the majority "
-     "returns. If it never will, see \"A majority is lost\" in topicfs-cluster(7)."},
+     "replicas are in sync than min.insync.replicas, which stops writes with acks=all. A new "
+     "leader compares its log with the other replicas, for up to ten seconds. The leader has no "
+     "lease, or its disk is full or failing. Records have waited for a replica for twice "
+     "broker.session.timeout.ms. The leader is down, and cannot be replaced because the disks of "
+     "most voters are full. Or the node started without a majority of the voters, and serves only "
+     "reads until the majority returns. If it never will, see \"A majority is lost\" in "
+     "topicfs-cluster(7)."},
     {0},
 };
 
@@ -160,9 +174,10 @@ static const struct entry reports[] = {
     {"backup_failed", "A job of the backup has failed, and is retried. backup_resumed follows when "
                       "it works again. See MONITORING in topicfs-backup(7)."},
     {"backup_generation_unknown",
-     "The bucket has a generation with this cluster's id, but the cluster does not remember it, as "
-     "after a start from old disk snapshots. That generation may have newer records. The cluster "
-     "leaves it unchanged, and begins a new generation."},
+     "The bucket has a generation with this cluster's id, but the cluster remembers no backup at "
+     "all, as after a start from disk snapshots that are older than its first backup. That "
+     "generation may have newer records. The cluster leaves it unchanged, and begins a new "
+     "generation."},
     {"backup_topic_missing",
      "A new controller does not know a topic of the last checkpoint. Either the topic was deleted "
      "for good just before the controller changed, or the nodes were started from old disk "
@@ -177,13 +192,17 @@ static const struct entry reports[] = {
      "keytool -importcert, or use a PEM truststore."},
     {"client_auth_without_prefix",
      "ssl.client.auth is set, and the node has a SASL_SSL listener. The key applies to that "
-     "listener's clients only if release 0.1 created the data directory (format 1 or 2). Set "
-     "listener.name.NAME.ssl.client.auth to say whether that listener's clients need "
-     "certificates."},
+     "listener's clients only if a truststore is set and release 0.1 created the data directory "
+     "(format 1 or 2). Set listener.name.NAME.ssl.client.auth to say whether that listener's "
+     "clients need certificates."},
     {"client_refused, listener_local",
      "This listener does not accept clients of other machines. They are let in only with a "
-     "certificate or a password (topicfs(1), TLS and USERS), or with topicfs.insecure=true."},
-    {"clock_skew", "The clocks of two nodes differ. Correct the wrong one, for example with NTP."},
+     "certificate or a password (topicfs(1), TLS and USERS), or with topicfs.insecure=true. "
+     "client_refused also appears when a client connects to a controller's listener. Connect that "
+     "client to a broker's listener."},
+    {"clock_skew",
+     "The clocks of the named node and the controller differ by more than ten seconds. Correct the "
+     "wrong one, for example with NTP. Only the controller logs this report."},
     {"committed_records_given_up, unclean_election",
      "unclean_election: a replica that may lack committed records was made leader, by "
      "unclean.leader.election.enable or by an operator. committed_records_given_up: this replica "
@@ -191,13 +210,15 @@ static const struct entry reports[] = {
      "lacks. Unlike with records_set_aside, it keeps no copy. That is expected after an unclean "
      "election. Otherwise check the leader's disk."},
     {"connection_closed",
-     "The node closed a connection, and the line says why. The client sent something that is not a "
-     "Kafka request, did not read its answers, or was logged in as a user who has been removed. Or "
-     "it connected to a TLS listener without TLS, or with a certificate that was refused."},
+     "The node closed a connection, and the line says why. For example, the client sent something "
+     "that is not a Kafka request, did not read its answers, or was logged in as a user who has "
+     "been removed. Or it connected to a TLS listener without TLS, or with a certificate that was "
+     "refused. If the line says that clients hold too much memory, raise "
+     "topicfs.clients.bytes.max."},
     {"connections_full, connection_refused",
-     "The node refused a client because of a limit on connections. The line names the limit to "
-     "raise: max.connections, max.connections.per.ip, max.connection.creation.rate or the limit of "
-     "open files."},
+     "The node refused a client, and the line says why. If a limit was reached, the line names the "
+     "limit to raise: max.connections, max.connections.per.ip, max.connection.creation.rate or the "
+     "limit of open files."},
     {"data_copied", "Two nodes were started on copies of the same data directory. To add a node, "
                     "start it with an empty log.dirs instead."},
     {"disk_call_in_monitor", "All requests of the node waited for one call to the disk. Nothing is "
@@ -214,9 +235,10 @@ static const struct entry reports[] = {
                      "over the partitions that this node leads, usually within seconds, and at the "
                      "latest after 1.5 times replica.lag.time.max.ms (45 s by default). The report "
                      "disk_answers follows when the disk works again."},
-    {"drain_stuck", "No other node can take the replicas; add a node or lower the replication "
-                    "factor. Or a partition of the node has no leader to copy from: start the node "
-                    "that has its records, or see \"A disk is lost\" in topicfs-cluster(7)."},
+    {"drain_stuck",
+     "No other node can take the replicas of the node that is being drained; add a node or lower "
+     "the replication factor. Or a partition of the node has no leader to copy from: start the "
+     "node that has its records, or see \"A disk is lost\" in topicfs-cluster(7)."},
     {"earlier_name_used",
      "A client's certificate maps to another user name than it did in release 0.1, and access "
      "rules apply to both names. Write the client's rules and quotas for the new name. If the line "
@@ -237,13 +259,16 @@ static const struct entry reports[] = {
      "A PARTITION LOSES RECORDS in topicfs-groups(7)."},
     {"handover_incomplete, stop_unclean",
      "The node stopped before other nodes had taken over its partitions, or before it had closed "
-     "everything; nothing to do."},
+     "everything. Check the disk if the line says that it did not finish in time. Otherwise there "
+     "is nothing to do."},
     {"handover_late",
      "In a planned change of leader, the old leader did not answer or the new one did not catch up "
      "in time. The change went ahead, so records that were acknowledged with acks=1 may be lost. "
      "Check the disks and the network of both nodes."},
-    {"http_port_refused", "Another program has the port of topicfs.http.listener; this node has no "
-                          "probes and no metrics there."},
+    {"http_port_refused",
+     "The node cannot serve the address in topicfs.http.listener, and the line says why. For "
+     "example, the port is in use or the host name is unknown. The node serves no probes, metrics "
+     "or status page there. If only the memory for the pages was lacking, the probes still work."},
     {"inspector_failed",
      "The helper process topicfs-inspect, which looks up other users' writers in /proc, has ended, "
      "does not answer, or could not be confined by seccomp. Until it answers again, the mount "
@@ -292,11 +317,14 @@ static const struct entry reports[] = {
      "Clients ask the KDC for a ticket to the advertised host, and the keytab has no key for it. "
      "Add the key with kadmin's ktadd; no restart is needed."},
     {"listener_open",
-     "The named listener serves other hosts without a login. A container allows that by default, "
-     "as Apache Kafka's image does. CONTAINERS in topicfs(1) says how to secure it."},
+     "The named listener serves other hosts without a login. Only a node in a container reports "
+     "this. A container allows such listeners by default, as Apache Kafka's image does. CONTAINERS "
+     "in topicfs(1) says how to secure them."},
     {"log_damaged, batch_damaged, partition_offline",
      "Records on the disk are damaged or missing; check the disk. The node copies them from "
-     "another replica. If there is none, restore the partition from a backup."},
+     "another replica. If there is none, restore the partition from a backup. partition_offline "
+     "also appears if a disk error keeps a log from opening. Then the records may be intact, and "
+     "the line says what to do."},
     {"login_refused, files_login_refused, registry_login_refused",
      "A password, ticket or token was not accepted; the line says why, and where from. If the "
      "node could verify a token's signature, the line also has the token's user, issuer and "
@@ -305,17 +333,20 @@ static const struct entry reports[] = {
      "The cgroup's memory limit is less than the memory that the node's settings allow it to use, "
      "so the system may kill the node under load. The line has the figures and the key to change. "
      "See LIMITS in topicfs(1)."},
-    {"metadata_apply_failed", "The node could not apply a change of the metadata. Start it again."},
+    {"metadata_apply_failed",
+     "The node could not apply a change of the metadata, and has stopped. Start the node again."},
     {"metadata_conflicts, metadata_set_aside, replicas_set_aside",
      "While this node was away, the cluster continued with the older metadata of an old disk, so "
      "this node's metadata conflicts with the cluster's. The node restarts by itself, moves its "
      "metadata and replicas to set-aside/conflict-NUMBER/, and copies both from the other nodes. A "
      "partition that has no other replica stays in place. Topics, settings, users and rules that "
      "the old disk lacked are gone from the cluster: make them again."},
-    {"metadata_diverged", "A node's metadata differs from that of the others. It gets a fresh "
-                          "copy, provided that most voters agree with each other."},
+    {"metadata_diverged",
+     "The named node's metadata differs from the controller's. That node gets a fresh copy if most "
+     "voters agree with the controller. Only the controller logs this report."},
     {"metadata_log_waits, metadata_snapshot_failed",
-     "The node could not write metadata to its disk, and tries again."},
+     "metadata_log_waits: the node could not write metadata to its disk. metadata_snapshot_failed: "
+     "it lacked the memory for a snapshot of the metadata. In both cases it tries again."},
     {"mount_killed, cluster_warning",
      "These come from topicfs-mount(1). mount_killed: the mount's process was killed, so mount "
      "again. cluster_warning: the mount has noticed a problem that no file operation reports, such "
@@ -328,19 +359,25 @@ static const struct entry reports[] = {
      "archive of topicfs --diagnose."},
     {"node_disk_replaced", "A node with an empty log.dirs has taken over the id of a fenced node. "
                            "Its replicas are copied anew."},
-    {"node_fenced, node_not_reached", "A node does not answer; start it, or check the network."},
+    {"node_fenced, node_not_reached",
+     "A node does not answer; start it, or check the network. Only the controller logs "
+     "node_fenced. node_not_reached also appears if this node lacks the memory, a descriptor or a "
+     "thread for a connection."},
     {"node_given_up",
      "topicfs recover has rebuilt the cluster without this node, so the node stops. Its records "
      "stay on its disk. To add it again, start it with an empty log.dirs."},
     {"node_refused, join_refused, registration_refused",
-     "A node may not join the cluster. Its token differs, it belongs to another cluster, or its "
-     "node id is in use. The line says which."},
+     "A node may not join the cluster. For example, its token differs, it belongs to another "
+     "cluster, or its node id or address is in use. The line gives the reason."},
     {"node_removed", "This node was removed from the cluster. To add it as a new node, start it "
                      "with an empty log.dirs. Or give the environment variable TOPICFS_INSTANCE a "
                      "new value, as a new pod in Kubernetes does."},
     {"node_stands_still",
-     "The named node answers, but does not apply changes of the metadata; check its disk."},
-    {"node_too_old", "The named node runs a release that is too old for this cluster. Upgrade it."},
+     "The named node answers, but does not apply changes of the metadata; check its disk. Only the "
+     "controller logs this report."},
+    {"node_too_old",
+     "The named node runs a release that is too old for this cluster. Upgrade it. Only the "
+     "controller logs this report."},
     {"nodes_without_token",
      "Every host that reaches the listeners between nodes can join the cluster, and read or change "
      "all records. Set topicfs.token.file on all nodes, and restart them together."},
@@ -348,7 +385,8 @@ static const struct entry reports[] = {
      "The node serves its Kafka port, but has no mount. If the mount point is not empty, move its "
      "files away. As a service or in a container, the node also runs without a mount if /dev/fuse "
      "cannot be opened or mounting is not permitted; the line says what is needed. In a container "
-     "that was not given /dev/fuse this is only a notice, and the health stays ok."},
+     "that was not given /dev/fuse this is only a notice, and the health stays ok. From "
+     "topicfs-mount(1), this report means that a mount in the background has failed: mount again."},
     {"not_unmounted", "The node has ended and its mount could not be removed; the line has the "
                       "command that does it."},
     {"password_shadowed",
@@ -374,25 +412,31 @@ static const struct entry reports[] = {
      "The file that names the users of the mount has an error or has gone missing; correct or "
      "restore it. Until then the users keep their earlier names."},
     {"records_set_aside",
-     "The leader lacks records that may have been acknowledged. This replica has copied them to "
-     "the file that the line names, and topicfs set-aside restores them: see \"Records are set "
-     "aside\" in topicfs-cluster(7)."},
+     "The leader lacks records that may have been acknowledged. Or this replica was moved off the "
+     "node before its log was compared. The node has saved the records to the file that the line "
+     "names, and topicfs set-aside restores them: see \"Records are set aside\" in "
+     "topicfs-cluster(7)."},
     {"recovered_apart",
      "topicfs recover was run separately for this node and for another, so they are two clusters. "
      "Keep one, and start the other's nodes with an empty log.dirs."},
-    {"registry_port_refused", "Another program has the default port of topicfs.registry.listener; "
-                              "this node serves no REST API for schemas (topicfs-schemas(7))."},
+    {"registry_port_refused",
+     "topicfs.registry.listener is not set, and the node cannot listen on the default address, for "
+     "example because the port is in use. This node serves no REST API for schemas "
+     "(topicfs-schemas(7))."},
     {"reopen_failed", "After SIGHUP the node could not reopen the file to which it writes its "
                       "reports. Check that file's directory."},
     {"replica_fetch_failed",
      "A replica cannot copy from its leader; if it lasts, look at both nodes."},
-    {"mirror_late_writes", "The source of a mirror has records that were not copied before the "
-                           "switch. topicfs mirror status names the partitions."},
+    {"mirror_late_writes",
+     "The source of a mirror has records that were written after the switch, or that a forced "
+     "switch did not copy. topicfs mirror status names the partitions."},
     {"mirror_partition_stopped",
-     "The source of a mirror lacks records that this partition has. Nothing more is copied, and "
+     "This partition may no longer match the mirror's source, for example because the source has "
+     "lost records. The line gives the reason. Nothing more is copied to this partition, and "
      "nothing is deleted. See topicfs-mirror(7)."},
-    {"mirror_records_missed", "The source of a mirror has removed records before they were copied. "
-                              "The copy goes on. See topicfs-mirror(7)."},
+    {"mirror_records_missed",
+     "The source of a mirror has removed records before they were copied. Or copied records may "
+     "differ from the source's, and the line says why. The copy goes on. See topicfs-mirror(7)."},
     {"restore_damaged", "A restore cannot read an object of the backup. The line names it. See "
                         "RESTORING in topicfs-backup(7)."},
     {"restored_behind", "The checkpoint that is being restored may lack the newest records of this "
@@ -435,8 +479,9 @@ static const struct entry reports[] = {
      "groups whose state it holds wait until another replica leads it. A group whose state is gone "
      "begins again at the first record: see topicfs-groups(7)."},
     {"share_state_unavailable, share_state_not_pruned",
-     "A partition of __share_group_state takes no writes, or its outdated records could not be "
-     "deleted. The node retries. If it lasts, .health names the node that is missing."},
+     "share_state_unavailable: requests to a group's share coordinator keep failing, so the group "
+     "waits. share_state_not_pruned: outdated records of __share_group_state could not be deleted. "
+     "The node retries. If it lasts, .health names the node that is missing."},
     {"started_without_majority",
      "The node found no controller and only serves reads. Start the other nodes, or see \"A "
      "majority is lost\" in topicfs-cluster(7). The report majority_back follows when the node has "
@@ -450,9 +495,10 @@ static const struct entry reports[] = {
      "quotes or wildcards, and separate the entries with semicolons."},
     {"sync_failed", "A sync to the disk has failed. Check the disk, then restart the node."},
     {"tail_cut", "After a crash the end of a log was incomplete; nothing to do."},
-    {"tail_not_stored", "A program wrote to the mount, and its last line had no newline. That line "
-                        "could not be stored as a record, and .errors says why. End each line with "
-                        "a newline, so that write(2) returns such errors."},
+    {"tail_not_stored",
+     "A program wrote to the mount, and its last line had no newline. That line could not be "
+     "stored as a record, because the mount ended or for the reason in .errors. End each line with "
+     "a newline, so that write(2) returns such errors."},
     {"taken_over_without_metadata",
      "A release before 0.4 took this directory over from Apache Kafka, and did not read Kafka's "
      "metadata. Check the retention of each topic, and the access rules, users and quotas."},

@@ -86,7 +86,8 @@ static const struct partition_family partition_families[] = {
     {"kafka_topic_partition_replicas", "Replicas of the partition.", replicas, false},
     {"kafka_topic_partition_in_sync_replica", "Replicas in sync.", in_sync_replicas, false},
     {"kafka_topic_partition_under_replicated_partition",
-     "1 when fewer replicas are in sync than there are.", under_replicated, false},
+     "1 when a replica is not in sync. Replicas that a reassignment is adding do not count.",
+     under_replicated, false},
     {"topicfs_partition_replica_lag",
      "Records by which the slowest replica lags behind the leader.", replica_lag, false},
     {"kafka_log_log_size",
@@ -276,12 +277,17 @@ static void add_groups(struct text *text, const struct picture *picture, unsigne
         {"kafka_consumergroup_current_offset", "gauge",
          "Offset that the group has committed, or the start offset of a share group.",
          GROUP_OFFSET},
-        {"kafka_consumergroup_lag", "gauge", "Committed records that the group has not read.",
+        {"kafka_consumergroup_lag", "gauge",
+         "Records from the group's committed offset to the partition's high watermark. If the "
+         "group has committed no offset there, the count begins at the first record kept. For a "
+         "share group, completed records do not count.",
          GROUP_LAG},
         {"kafka_consumergroup_current_offset_sum", "untyped",
          "Sum of the group's committed offsets in all partitions of the topic.", GROUP_OFFSET_SUM},
         {"kafka_consumergroup_lag_sum", "untyped",
-         "Sum of the group's lag in all partitions of the topic.", GROUP_LAG_SUM},
+         "Sum of the group's lag in all partitions of the topic. It is absent while the end of one "
+         "of them is unknown.",
+         GROUP_LAG_SUM},
     };
     for (size_t f = 0; f < sizeof families / sizeof *families; f++) {
         if ((without & METRICS_WITHOUT_PARTITIONS) &&
@@ -350,14 +356,19 @@ static void add_cluster(struct text *text, const struct picture *picture)
         return;
     for (uint32_t i = 0; i < picture->node_count; i++)
         alive += picture->nodes[i].view.state != CLUSTER_NODE_FENCED;
-    series_one(text, "kafka_brokers", "gauge", "Nodes of the cluster that are up.", alive);
+    series_one(text, "kafka_brokers", "gauge",
+               "Nodes of the cluster that are up. Only the controller serves this metric.", alive);
     series_begin(text, "kafka_broker_info", "gauge",
-                 "Always 1, with one series for each node. The labels give its id and address.");
+                 "Always 1, with one series for each node, even if it is down. The labels give its "
+                 "id and address. Only the controller serves this metric.");
     for (uint32_t i = 0; i < picture->node_count; i++)
         add_node_address(text, &picture->nodes[i]);
     series_one(text, "kafka_controller_kafkacontroller_offlinepartitionscount", "gauge",
-               "Partitions of the cluster without a leader.", picture->offline);
-    series_begin(text, "kafka_topic_partitions", "gauge", "Partitions of the topic.");
+               "Partitions of the cluster without a leader. Only the controller serves this "
+               "metric.",
+               picture->offline);
+    series_begin(text, "kafka_topic_partitions", "gauge",
+                 "Partitions of the topic. Only the controller serves this metric.");
     for (uint32_t i = 0; i < picture->topic_count; i++)
         add_topic_partitions(text, &picture->topics[i]);
 }
@@ -435,10 +446,12 @@ static void add_shares(struct text *text, const struct share_figures *shares)
     series_one(text, "topicfs_share_sessions", "gauge", "Share sessions at this node.",
                shares->sessions);
     series_one(text, "topicfs_share_state_writes_total", "counter",
-               "Requests that store the state of share groups.",
+               "Requests that this node has sent to store the state of share groups.",
                (int64_t)shares->counts.state_writes);
     series_one(text, "topicfs_share_dead_letters_waiting", "gauge",
-               "Records whose dead letter is not written yet.", shares->letters_waiting);
+               "Records whose dead letter is not written yet, in the partitions that this node "
+               "leads.",
+               shares->letters_waiting);
     series_one(text, "topicfs_share_dead_letter_failures_total", "counter",
                "Attempts to write dead letters that failed.",
                (int64_t)shares->counts.dead_letter_failures);
@@ -468,10 +481,12 @@ static void add_node(struct text *text, const struct picture *picture)
                    picture->partitions[i].is_under_replicated;
     series_begin(text, "topicfs_build_info", "gauge", "The program's version.");
     text_add(text, "topicfs_build_info{version=\"%s\"} 1\n", TOPICFS_VERSION);
-    series_one(text, "topicfs_healthy", "gauge", "1 while .health says ok.",
+    series_one(text, "topicfs_healthy", "gauge", "1 while this node's .health says ok.",
                picture_is_healthy(picture));
     series_one(text, "kafka_server_replicamanager_underreplicatedpartitions", "gauge",
-               "Partitions led by this node of which a replica is not in sync.", lacking);
+               "Partitions led by this node of which a replica is not in sync. Replicas that a "
+               "reassignment is adding do not count.",
+               lacking);
     series_begin(text, "topicfs_monitor_longest_stay_seconds", "gauge",
                  "The longest time for which a thread held the node's main lock, in the last one "
                  "to two minutes. All other requests wait meanwhile.");

@@ -34,8 +34,12 @@ This is topicfs-reports(7). Look a line of `/mnt/kafka/.health` up by the words 
 """
 METRICS = """# Metrics
 
-Each node serves these metrics for Prometheus at `http://127.0.0.1:9644/metrics`, and in `/mnt/kafka/.metrics`. Scrape every node, because most metrics of a partition come only from its leader.
-The metrics of the backup and of mirrors appear only when the cluster has a backup or a mirror.
+Each node serves metrics for Prometheus at `http://127.0.0.1:9644/metrics`, and in `/mnt/kafka/.metrics`. Scrape every node, because the nodes serve different series:
+
+- The metrics of a partition come from its leader, or from the controller while it has no leader. Only `kafka_log_log_size` comes from every replica.
+- The metrics of a group come from the node that coordinates the group.
+- The metrics of the backup appear only on nodes that have `topicfs.backup.url`.
+- The metrics of mirrors appear only while the cluster has a mirror.
 
 """
 
