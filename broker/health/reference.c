@@ -216,9 +216,10 @@ static const struct entry reports[] = {
      "refused. If the line says that clients hold too much memory, raise "
      "topicfs.clients.bytes.max."},
     {"connections_full, connection_refused",
-     "The node refused a client, and the line says why. If a limit was reached, the line names the "
-     "limit to raise: max.connections, max.connections.per.ip, max.connection.creation.rate or the "
-     "limit of open files."},
+     "The node refused a client, and the line says why. If a limit was reached, the line names one "
+     "or two of these to check: max.connections, max.connections.per.ip, "
+     "max.connection.creation.rate, the address's quota connection_creation_rate, and the limit of "
+     "open files."},
     {"data_copied", "Two nodes were started on copies of the same data directory. To add a node, "
                     "start it with an empty log.dirs instead."},
     {"disk_call_in_monitor", "All requests of the node waited for one call to the disk. Nothing is "
