@@ -213,8 +213,8 @@ static void look_over(struct sightings *sightings)
     executor_post(sightings->options.executor, &sightings->looked_task);
 }
 
-/* Of two processes with the same data, the later one stops. If the first look got no answer, that
- * is the process that has never known a leader while the other one knows it. */
+/* Another process has this node's data. This node stops if it is in its first round of queries.
+ * Later it stops only if it has never known a Raft leader and the other process knows one. */
 static void found_copy(struct sightings *sightings, const struct place *place, bool knows_leader)
 {
     const struct sightings_options *options = &sightings->options;
