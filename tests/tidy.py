@@ -553,6 +553,14 @@ def check_planted(tidy):
             tidy.say(path.relative_to(ROOT), 0, "the planted bug does not apply any more")
 
 
+def check_unit_tests(tidy: Tidy) -> None:
+    """run.sh looks for a unit test's program in the folder of its source."""
+    for path, text in tidy.texts.items():
+        if path.name == "meson.build":
+            for source in re.findall(r"'(\.\./[\w/]+_test\.c)'", text):
+                tidy.say(path, 0, f"{source} must be built by the meson.build of its own folder")
+
+
 def main():
     tidy = Tidy()
     check_room_table(tidy)
@@ -574,6 +582,7 @@ def main():
     check_awaits(tidy)
     check_config_keys(tidy)
     check_planted(tidy)
+    check_unit_tests(tidy)
     check_format(tidy)
 
     for path, line, what in sorted(tidy.violations):

@@ -6,3 +6,5 @@ foreach name : ['assignor_test', 'audit_log_test', 'batcher_test', 'gather_test'
     test('client_' + name, executable(name, name + '.c', link_with: client_fixture,
         dependencies: [client_dep, handle_fixture_dep]), suite: 'unit')
 endforeach
+test('client_share_member_test', executable('share_member_test', 'share_member_test.c',
+    dependencies: member_fixture_dep), suite: 'unit')

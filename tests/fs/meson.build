@@ -74,5 +74,5 @@ test('door_test', executable('door_test', 'door_test.c', dependencies: door_fixt
 executable('mount_host', 'mount_host.c', dependencies: [fs_dep])
 # The table of kinds, for tests/mount/kinds.sh.
 executable('list_kinds', 'list_kinds.c', dependencies: [fs_dep])
-test('worker_queue_test', executable('worker_queue_test', 'worker_queue_test.c', link_with: [kernel_fixture, member_fixture],
-    include_directories: include_directories('..'), dependencies: [fs_dep, handle_fixture_dep]), suite: 'unit')
+test('worker_queue_test', executable('worker_queue_test', 'worker_queue_test.c', link_with: kernel_fixture,
+    include_directories: include_directories('..'), dependencies: [member_fixture_dep, fs_dep, handle_fixture_dep]), suite: 'unit')

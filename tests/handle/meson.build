@@ -91,6 +91,12 @@ test('streams_requests_test', executable('streams_requests_test', 'streams_reque
 test('request_walk_test', executable('request_walk_test', 'request_walk_test.c', '../page/commit_fixture.c',
     dependencies: handle_fixture_dep), suite: 'unit')
 
-# A test of the simulator. It is built here, because it needs this folder's fixture.
-test('borrowed_test', executable('borrowed_test', '../sim/borrowed_test.c',
+# A test of the simulator. It is here, because it needs this folder's fixture.
+test('borrowed_test', executable('borrowed_test', 'borrowed_test.c',
     dependencies: [borrowed_dep, handle_fixture_dep]), suite: 'unit')
+
+member_fixture_dep = declare_dependency(dependencies: [client_dep, handle_fixture_dep],
+    link_with: static_library('member_fixture', '../share/member_fixture.c', dependencies: [client_dep, handle_fixture_dep]))
+foreach name : ['fetch_set_test', 'share_fetch_test']
+    test(name, executable(name, name + '.c', dependencies: member_fixture_dep), suite: 'unit')
+endforeach
