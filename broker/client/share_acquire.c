@@ -242,8 +242,7 @@ static struct share_peer *peer_ready(struct client_share *share, int32_t partiti
 {
     int32_t node_id = share_route(share, partition).node_id;
     struct share_peer *peer = node_id < 0 ? NULL : share_peer_to(share, node_id);
-    if (peer == NULL || !share_is_due(share, peer->rests_until_ms) ||
-        share_peer_has_unsure_release(peer))
+    if (peer == NULL || !share_is_due(share, peer->rests_until_ms) || share_peer_is_releasing(peer))
         return NULL;
     peer->is_wanted = peer->epoch == 0;
     return peer->is_wanted ? NULL : peer;

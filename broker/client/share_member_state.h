@@ -160,7 +160,7 @@ struct share_peer *share_peer_to(struct client_share *share, int32_t node_id);
 /* Returns the epoch for a request in the open session, and counts it. */
 int32_t share_peer_epoch(struct share_peer *peer);
 /* Whether a release for this leader has to end before the next fetch there. */
-bool share_peer_has_unsure_release(const struct share_peer *peer);
+bool share_peer_is_releasing(const struct share_peer *peer);
 
 /* Follows a request that failed as a whole: the session is opened again. */
 void share_peer_failed(struct share_peer *peer, enum error error);

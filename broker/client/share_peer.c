@@ -290,12 +290,19 @@ static bool is_unsure_release(const struct client_share *share,
             state->now_ms >= delivery->locked_ms + state->settings.lock_duration_ms);
 }
 
-bool share_peer_has_unsure_release(const struct share_peer *peer)
+/* The leader withholds a released record until the release is stored, and gives later ones
+ * meanwhile. The owner never saw this record, so a lone reader would get the two out of order. */
+static bool is_spare_release(const struct client_delivery *delivery)
+{
+    return delivery->outcome == CLIENT_RELEASE && !delivery->is_taken;
+}
+
+bool share_peer_is_releasing(const struct share_peer *peer)
 {
     list_for_each(each, &peer->share->state->deliveries)
     {
         const struct client_delivery *delivery = delivery_of(each);
-        if (is_unsure_release(peer->share, delivery) &&
+        if ((is_unsure_release(peer->share, delivery) || is_spare_release(delivery)) &&
             share_route(peer->share, delivery->partition).node_id == peer->node_id)
             return true;
     }

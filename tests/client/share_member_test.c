@@ -276,6 +276,29 @@ static void the_next_program_goes_on_with_the_records(void **state)
     expect_state(*state, "4 4-4x1=0"); /* The search for offset 1 has acquired this one. */
 }
 
+/* The search for offset 0 acquires offset 1, which the member releases after a second. */
+static void a_fetch_does_not_overtake_the_release_of_a_spare_record(void **state)
+{
+    struct share_rig *rig = *state;
+    struct owner owner;
+    fixture_append(rig->f, "orders", 0, 3, -1);
+    assert_int_equal(owner_start(&owner, rig, "me"), ERROR_NONE);
+    want(&owner, 1);
+    expect_after(&owner, SOON_MS, "0x1");
+    rig_new_leader(rig);
+    struct member other = other_member(rig, 1);
+    assert_string_equal(member_fetch(&other), "0:0-0x1");
+    settle(&owner, 0, CLIENT_ACCEPT);
+    expect_after(&owner, SOON_MS, "0=STALE?");
+    rig->write_error = ERROR_COORDINATOR_NOT_AVAILABLE; /* The release takes its time. */
+    expect_after(&owner, SOON_MS, "");
+    want(&owner, 1);
+    expect_after(&owner, SOON_MS, "");
+    rig->write_error = ERROR_NONE;
+    expect_after(&owner, INT64_C(5) * SOON_MS, "1x2");
+    owner_end(&owner, true, "1=NONE");
+}
+
 static void a_full_group_still_gives_records(void **state)
 {
     struct share_rig *rig = *state;
@@ -395,6 +418,7 @@ int main(void)
         WITH_QUEUE(a_slow_write_costs_no_lock_and_leaves_no_doubt),
         WITH_QUEUE(a_search_goes_past_lower_offsets),
         WITH_QUEUE(the_next_program_goes_on_with_the_records),
+        WITH_QUEUE(a_fetch_does_not_overtake_the_release_of_a_spare_record),
         WITH_QUEUE(a_full_group_still_gives_records),
         WITH_QUEUE(the_deletion_of_the_topic_ends_it),
         WITH_QUEUE(every_allocation_may_fail),
