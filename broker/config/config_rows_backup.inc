@@ -8,12 +8,14 @@ NODE_NUMBER(LONG, "topicfs.backup.age.max.ms", "120000", 100, INT64_MAX / 4, LIV
 NODE_NUMBER(LONG, "topicfs.backup.check.ms", "3600000", 1000, INT64_MAX / 4, LIVE,
             "Milliseconds between two checks that the bucket has all objects of the backup."),
 NODE_NUMBER(LONG, "topicfs.backup.keep.ms", "604800000", 1000, INT64_MAX / 4, LIVE,
-            "For how long the backup keeps one checkpoint of each hour, and the last one before a "
-            "topic was deleted or a partition lost records. For other checkpoints, see WHAT IS "
-            "KEPT in topicfs-backup(7)."),
+            "Milliseconds for which the backup keeps one checkpoint of each hour, and the last "
+            "checkpoint before a topic was deleted or a partition lost records. The hour is a 24th "
+            "of topicfs.backup.grace.ms, so it changes with that key. For other checkpoints, see "
+            "WHAT IS KEPT in topicfs-backup(7)."),
 NODE_NUMBER(LONG, "topicfs.backup.grace.ms", "86400000", 1000, INT64_MAX / 4, LIVE,
-            "The backup removes no object or checkpoint before it is this many milliseconds old. "
-            "An upload or checkpoint that takes more than a quarter of this time is abandoned."),
+            "The backup keeps every checkpoint for at least this many milliseconds after the next "
+            "one was written, and removes no object that is younger than this. An upload or "
+            "checkpoint that takes more than a quarter of this time is abandoned."),
 NODE_NUMBER(INT, "topicfs.backup.piece.bytes", "16777216", 1024, 268435456, LIVE,
             "Bytes of one partition that the backup stores as one object."),
 NODE_NUMBER(LONG, "remote.log.manager.copy.max.bytes.per.second", "9223372036854775807", 1,

@@ -2,9 +2,11 @@
 /* Where the backup lies, and how a node reaches it. No value is a secret. */
 NODE_TEXT(STRING, "topicfs.backup.url", NULL, NULL, FIXED,
           "Turns the backup on: s3://BUCKET/PREFIX, or the absolute path of a directory that "
-          "exists. Every node of a cluster needs the same place."),
+          "exists. On every node of a cluster, the value must lead to the same bucket or shared "
+          "directory."),
 NODE_TEXT(BOOLEAN, "topicfs.backup.read.only", "false", BOOLEANS, FIXED,
-          "The node restores and reads from the backup, and never changes it."),
+          "With true, the node can restore and read from the backup, but never changes the "
+          "backup."),
 NODE_TEXT(STRING, "topicfs.backup.s3.endpoint", NULL, NULL, FIXED,
           "The S3 server, as https://HOST[:PORT] or http://HOST[:PORT]. Not set: "
           "AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL, or Amazon's server for the region."),

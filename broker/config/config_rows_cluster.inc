@@ -4,20 +4,25 @@ NODE_NUMBER(INT, "node.id", "1", 0, INT32_MAX - 1, FIXED, "This node's number in
 NODE_NUMBER(INT, "broker.id", "-1", -1, INT32_MAX - 1, FIXED,
             "The older name of node.id, used when that is not set."),
 NODE_TEXT(STRING, "cluster.id", NULL, NULL, FIXED,
-          "The id that a new cluster takes; not set: a random one. A data directory of another "
-          "cluster is refused."),
+          "The id that a new cluster gets. If the key is not set, the id is random. If it is set, "
+          "the node refuses a data directory that has another cluster id."),
 NODE_TEXT(STRING, "broker.rack", NULL, NULL, FIXED,
           "The node's rack or zone; replicas and voters are spread over racks."),
 NODE_TEXT(STRING, "replica.selector.class", NULL,
           "org.apache.kafka.common.replica.RackAwareReplicaSelector,"
           "org.apache.kafka.common.replica.LeaderSelector",
           FIXED,
-          "RackAwareReplicaSelector sends consumers with client.rack to the nearest replica."),
+          "With RackAwareReplicaSelector, the leader sends a consumer that has set client.rack to "
+          "an in-sync replica in that rack. The consumer stays with the leader if the leader is in "
+          "that rack, or if no such replica exists."),
 NODE_TEXT(LIST, "topicfs.nodes", "", NULL, FIXED,
-          "host:port of every founding node, the same list on each; empty: a cluster of one."),
+          "host:port of every node that takes part in the cluster's first start. Give each node "
+          "the same list. If neither this key nor Kafka's keys for the quorum name any nodes, the "
+          "node runs alone."),
 NODE_TEXT(STRING, "topicfs.token.file", NULL, NULL, FIXED,
-          "A file with the secret that nodes of one cluster share. While you replace the secret, "
-          "keep the old one in a file of the same name with .retiring appended."),
+          "A file with the cluster's token, which is the secret that all nodes of one cluster "
+          "share. While you replace the secret, keep the old one in a file of the same name with "
+          ".retiring appended."),
 NODE_TEXT(LIST, "process.roles", "broker,controller", "broker,controller", FIXED,
           "A node that is only a controller serves no clients. A node that is only a broker votes "
           "only while there are fewer than three controllers. If topicfs.nodes is set, every node "
@@ -76,10 +81,10 @@ NODE_TEXT(BOOLEAN, "auto.leader.rebalance.enable", "true", BOOLEANS, FIXED,
 NODE_NUMBER(LONG, "leader.imbalance.check.interval.seconds", "300", 1, INT64_MAX, FIXED,
             "Seconds between two checks whether leadership can go back to preferred replicas."),
 NODE_TEXT(BOOLEAN, "topicfs.balance.enable", "true", BOOLEANS, LIVE,
-          "Whether replicas are spread over racks and nodes automatically. Draining nodes are "
-          "emptied in any case."),
+          "Whether replicas are spread over racks and nodes automatically. Replicas are moved off "
+          "a node that is being drained even if this key is false."),
 NODE_NUMBER(INT, "topicfs.balance.moves.max", "16", 1, 1024, LIVE,
-            "Reassignments that balancing has under way at a time."),
+            "The most reassignments that automatic balancing runs at the same time."),
 NODE_NUMBER(LONG, "topicfs.balance.bytes.per.second", "33554432", 1, INT64_MAX, LIVE,
             "The most bytes a second that this node fetches for replicas that automatic balancing "
             "moves to this node."),
@@ -97,7 +102,8 @@ NODE_NUMBER(INT, "replica.fetch.max.bytes", "1048576", 0, INT32_MAX, FIXED,
 NODE_NUMBER(INT, "replica.fetch.wait.max.ms", "500", 0, INT32_MAX, FIXED,
             "Milliseconds a follower's request may wait for records."),
 NODE_NUMBER(INT, "replica.fetch.backoff.ms", "1000", 0, INT32_MAX, FIXED,
-            "Milliseconds a follower waits after a failed request."),
+            "The longest wait of a follower after a failed request, in milliseconds. The wait "
+            "begins at 20 ms, and doubles with each further failure up to this limit."),
 NODE_NUMBER(INT, "replica.fetch.min.bytes", "1", 0, INT32_MAX, FIXED, NO_EFFECT),
 NODE_NUMBER(INT, "replica.fetch.response.max.bytes", "10485760", 0, INT32_MAX, FIXED,
             "Bytes a follower asks for in one request."),
@@ -114,4 +120,4 @@ NODE_NUMBER(INT, "num.replica.fetchers", "1", 1, INT32_MAX, LIVE,
             "the load, up to half of the cores."),
 NODE_TEXT(STRING, "topicfs.mirror.dir", "/etc/topicfs/mirrors", NULL, FIXED,
           "The absolute path of the directory with the client files of mirrors. Such a file can "
-          "name commands, so only the operator may write there."),
+          "name commands that the node runs, so let only the operator write to this directory."),

@@ -8,7 +8,7 @@ NODE_NUMBER(INT, "group.max.session.timeout.ms", "1800000", 0, INT32_MAX, FIXED,
 NODE_NUMBER(INT, "group.initial.rebalance.delay.ms", "3000", 0, INT32_MAX, FIXED,
             "Milliseconds an empty group waits for more members before its first rebalance."),
 NODE_NUMBER(INT, "group.max.size", INT_MAX_TEXT, 1, INT32_MAX, FIXED,
-            "Members a group may have at most."),
+            "The most members that a classic group may have."),
 NODE_TEXT(LIST, "group.coordinator.rebalance.protocols", "classic,consumer,streams",
           "classic,consumer,share,streams", FIXED,
           "Leave out consumer or streams to turn that type of group off. Classic and share groups "

@@ -85,8 +85,8 @@ NODE_TEXT(STRING, "topicfs.durability", "fsync", "fsync,replicated", LIVE,
 NODE_NUMBER(LONG, "topicfs.journal.bytes", "1073741824", 0, INT64_C(4) << 30, FIXED,
             "The largest size of the journal in bytes. The journal makes the writes to all "
             "partitions durable with one sync. The journal also never takes more than a sixteenth "
-            "of its disk's free space, or half if topicfs.journal.dir is set. 0 turns the journal "
-            "off."),
+            "of its disk's free space, or half of that free space if topicfs.journal.dir is set. 0 "
+            "turns the journal off."),
 NODE_TEXT(STRING, "topicfs.journal.dir", NULL, NULL, FIXED,
           "The absolute path of an existing directory on another disk, for this node's journal. By "
           "default the journal is in the data directory. See FILES in topicfs(1)."),
@@ -98,7 +98,8 @@ NODE_NUMBER(LONG, "topicfs.scrub.interval.ms", "86400000", 0, INT64_MAX, FIXED,
             "Milliseconds between two scrubs; 0: never. A scrub reads everything stored at 4 MiB "
             "a second, and verifies the checksums."),
 NODE_NUMBER(INT, "log.flush.offset.checkpoint.interval.ms", "60000", 0, INT32_MAX, FIXED,
-            "Milliseconds between two writes of the recovery point file."),
+            "Milliseconds between two writes of the file of recovery points. A log's recovery "
+            "point is the offset below which all its records are known to be synced."),
 NODE_NUMBER(INT, "log.flush.start.offset.checkpoint.interval.ms", "60000", 0, INT32_MAX, FIXED,
             ACCEPTED("log start offsets are saved together with the recovery points.")),
 NODE_NUMBER(LONG, "replica.high.watermark.checkpoint.interval.ms", "5000", 1, INT64_MAX, FIXED,

@@ -9,9 +9,13 @@ NODE_TEXT(STRING, "listener.security.protocol.map",
           FIXED, "The security protocol of each listener name."),
 NODE_TEXT(LIST, "early.start.listeners", NULL, NULL, FIXED, NO_EFFECT),
 NODE_NUMBER(INT, "socket.send.buffer.bytes", "102400", -1, INT32_MAX, FIXED,
-            "SO_SNDBUF of client sockets in bytes; -1: the system's default."),
+            "SO_SNDBUF of client sockets in bytes. With -1 the system chooses the size. It also "
+            "does so if the key is not set: the default applies only on a node whose memory limit "
+            "is below 512 MiB."),
 NODE_NUMBER(INT, "socket.receive.buffer.bytes", "102400", -1, INT32_MAX, FIXED,
-            "SO_RCVBUF of client sockets in bytes; -1: the system's default."),
+            "SO_RCVBUF of client sockets in bytes. With -1 the system chooses the size. It also "
+            "does so if the key is not set: the default applies only on a node whose memory limit "
+            "is below 512 MiB."),
 NODE_NUMBER(INT, "socket.request.max.bytes", "104857600", 1, INT32_MAX, FIXED,
             "The largest request accepted, in bytes."),
 NODE_NUMBER(INT, "socket.listen.backlog.size", "1024", 1, INT32_MAX, FIXED,
@@ -32,7 +36,8 @@ LISTENER_LIMIT("max.connection.creation.rate", "5000", 1, FIXED,
                "seconds. It closes connections beyond the allowance. With the prefix "
                "listener.name.NAME. the key sets an additional limit for one listener."),
 NODE_NUMBER(LONG, "connections.max.idle.ms", "600000", -1, INT64_MAX, FIXED,
-            "Milliseconds after which a connection that asks for nothing is closed; -1: never."),
+            "Milliseconds after which a connection on which the client sends no request is closed; "
+            "-1: never."),
 NODE_NUMBER(INT, "queued.max.requests", "500", 1, INT32_MAX, FIXED,
             ACCEPTED("topicfs.connection.requests.max bounds the requests under way here.")),
 NODE_NUMBER(LONG, "queued.max.request.bytes", "-1", -1, INT64_MAX, FIXED,
@@ -55,16 +60,17 @@ NODE_TEXT(STRING, "metrics.recording.level", "INFO", "INFO,DEBUG,TRACE", FIXED, 
 NODE_NUMBER(INT, "fetch.max.bytes", "57671680", 1024, INT32_MAX, FIXED,
             "The most bytes one Fetch answer may carry."),
 NODE_NUMBER(INT, "max.incremental.fetch.session.cache.slots", "1000", 0, INT32_MAX, FIXED,
-            "Incremental fetch sessions kept."),
+            "The most incremental fetch sessions that the node keeps."),
 NODE_NUMBER(INT, "max.request.partition.size.limit", "2000", 1, INT32_MAX, FIXED,
             "Partitions one DescribeTopicPartitions answer holds at most."),
 NODE_NUMBER(INT, "num.partitions", "1", 1, INT32_MAX, FIXED,
-            "Partitions of a topic made without saying how many."),
+            "The number of partitions of a new topic whose creator gives no number."),
 NODE_NUMBER(INT, "default.replication.factor", "1", 1, INT16_MAX, FIXED,
             "The number of replicas of a new topic whose creator gives none. If the key is not "
             "set, a cluster of three or more nodes uses 3."),
 NODE_TEXT(BOOLEAN, "auto.create.topics.enable", "true", BOOLEANS, FIXED,
-          "Whether asking for an unknown topic makes it."),
+          "Whether a Metadata request for a topic that does not exist creates the topic. From "
+          "version 4 on, the request must also allow that."),
 NODE_TEXT(BOOLEAN, "delete.topic.enable", "true", BOOLEANS, FIXED,
           "Whether topics may be deleted."),
 NODE_NUMBER(LONG, "topicfs.trash.retention.ms", "86400000", 0, INT64_MAX, LIVE,
@@ -111,9 +117,11 @@ NODE_TEXT(BOOLEAN, "topicfs.insecure", "false", BOOLEANS, FIXED,
           "allows PLAIN and OAUTHBEARER without TLS."),
 NODE_NUMBER(INT, "topicfs.io.threads", "0", 0, 1024, FIXED,
             "The number of threads that serve client connections. With 0 it is half of the cores "
-            "that the node may use."),
+            "that the node may use, but at least one, and at most one for each 64 MiB of the "
+            "node's memory limit."),
 NODE_NUMBER(INT, "topicfs.connection.requests.max", "64", 1, 100000, FIXED,
-            "Requests of one connection under way at most; further ones wait to be read."),
+            "The most requests of one connection that the node works on at the same time. It reads "
+            "further requests only when earlier ones have finished."),
 NODE_NUMBER(LONG, "topicfs.connection.bytes.max", "16777216", 65536, INT64_MAX, FIXED,
             "The node stops reading from a connection while its unfinished requests, or its unsent "
             "answers, take this many bytes. The two are counted separately."),
@@ -123,10 +131,11 @@ NODE_NUMBER(LONG, "topicfs.clients.bytes.max", "1073741824", 1048576, INT64_MAX,
             "have only one request under way. When all is used, the connections that use the most "
             "are closed."),
 NODE_NUMBER(LONG, "topicfs.write.queue.bytes.max", "268435456", 1048576, INT64_MAX, FIXED,
-            "Bytes of batches that may wait for the disk, in all partitions. Beyond it producers "
-            "get KAFKA_STORAGE_ERROR and retry."),
+            "The most bytes of batches that may wait to be written to the disk, in all partitions "
+            "of the node together. Beyond this limit producers get KAFKA_STORAGE_ERROR and retry."),
 NODE_NUMBER(INT, "topicfs.batch.decompressed.bytes.max", "134217728", 1048576, 134217728, FIXED,
-            "The largest size of a produced batch after decompression, in bytes."),
+            "The largest size of a produced batch after decompression, in bytes. A node with a "
+            "small memory limit lowers the default."),
 NODE_NUMBER(LONG, "topicfs.connection.receive.timeout.ms", "30000", 100, INT64_MAX, FIXED,
             "A connection is closed if a partly received request neither grows by 1 KiB nor ends "
             "within this many milliseconds."),
@@ -143,8 +152,9 @@ NODE_NUMBER(INT, "topicfs.mount.keep.ms", "30000", 0, INT32_MAX, FIXED,
             "during an upgrade. Meanwhile files stay open, and calls on them wait. With 0 the "
             "calls fail at once."),
 NODE_NUMBER(INT, "topicfs.mount.open.files.max", "20000", 16, 10000000, FIXED,
-            "Files and directories that may be open on the mount. One user may open half of them, "
-            "and the user who runs the node may open all."),
+            "The most files and directories that may be open on the mount at the same time. One "
+            "user may have at most half of this number open. Root and the user who runs the node "
+            "may use the whole number."),
 NODE_TEXT(BOOLEAN, "topicfs.mount.groups.enable", "false", BOOLEANS, FIXED,
           "Whether access rules for Group:NAME match the Unix groups of the mount's users."),
 NODE_TEXT(STRING, "topicfs.mount.groups.prefix", NULL, NULL, FIXED,
@@ -157,8 +167,8 @@ NODE_TEXT(STRING, "topicfs.mount.principals.file", "/etc/topicfs/principals", NU
           "User:billing or gid 200 User:ops. A user whom no line matches is User:NAME, where NAME "
           "is the Unix login name."),
 NODE_NUMBER(INT, "topicfs.mount.threads", "4", 2, 1024, FIXED,
-            "Threads that answer the mount. When not set, more start under load, up to one for "
-            "each core."),
+            "The number of threads that serve calls on the mount. If the key is not set, the node "
+            "begins with the default number, and starts more under load, up to one for each core."),
 NODE_TEXT(LIST, "topicfs.takeover.accept", "",
           "metadata,partitions,topics,tiered,settings,rules,users,quotas,tokens", FIXED,
           "The kinds of possible loss that you accept when the node takes over Apache Kafka's data "

@@ -65,7 +65,7 @@ LISTENER_NUMBER(INT, "sasl.oauthbearer.clock.skew.seconds", "30", 0, INT32_MAX,
                 "Seconds that the provider's clock may differ from the node's."),
 LISTENER_NUMBER(INT, "topicfs.oauthbearer.lifetime.max.seconds", "31622400", 0, INT32_MAX,
                 "An OAuth token that expires more than this many seconds from now is refused, "
-                "because it cannot be revoked; 0: no limit."),
+                "because a token cannot be revoked before it expires; 0: no limit."),
 LISTENER_TEXT(STRING, "topicfs.oauthbearer.groups.claim", NULL, NULL,
               "The path of the claim that lists a user's groups for the access rules, such as "
               "groups or realm_access.roles; not set: tokens give no groups."),
@@ -73,12 +73,14 @@ LISTENER_TEXT(STRING, "topicfs.oauthbearer.groups.prefix", NULL, NULL,
               "A text that is put before the name of each group from a token. Access rules then "
               "name the group as Group:PREFIXNAME."),
 LISTENER_TEXT(BOOLEAN, "topicfs.oauthbearer.groups.required", "true", BOOLEANS,
-              "Whether a token without the claim of groups is refused; false: its user has no "
-              "groups."),
+              "Whether a token is refused if it lacks the claim that "
+              "topicfs.oauthbearer.groups.claim names. With false, the user of such a token logs "
+              "in and has no groups."),
 LISTENER_TEXT(STRING, "sasl.oauthbearer.sub.claim.name", "sub", NULL,
               "Which claim of a token has the user's name."),
 LISTENER_TEXT(STRING, "sasl.oauthbearer.scope.claim.name", "scope", NULL,
-              "Which claim of a token has its scope; the scope decides nothing here."),
+              "The claim of an OAuth token that has its scope. The scope affects neither the login "
+              "nor the user's rights."),
 LISTENER_NUMBER(LONG, "connections.max.reauth.ms", "0", 0, INT64_MAX,
                 "Milliseconds after which a client has to prove again who it is, on the same "
                 "connection; 0: never."),
@@ -96,7 +98,8 @@ NODE_TEXT(LIST, "authorizer.class.name", "",
           "if the cluster first started with a listener on which clients of other machines log "
           "in, and without topicfs.insecure=true."),
 NODE_TEXT(STRING, "super.users", NULL, NULL, FIXED,
-          "Who may do everything whatever the access rules say: User:ann;User:bob."),
+          "The users who may do everything, whatever the access rules say. Separate them with "
+          "semicolons, as in User:ann;User:bob."),
 NODE_TEXT(BOOLEAN, "allow.everyone.if.no.acl.found", "false", BOOLEANS, FIXED,
           "Whether everybody may use a resource for which there is no access rule."),
 NODE_TEXT(STRING, "topicfs.audit", "auto", "auto,true,false", FIXED,

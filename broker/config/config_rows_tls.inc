@@ -15,7 +15,7 @@ LISTENER_SECRET("ssl.keystore.certificate.chain",
                 "The certificate for ssl.keystore.key, followed by those of its issuers. Give the "
                 "PEM text, or the absolute path of a PEM file."),
 LISTENER_SECRET("ssl.key.password",
-                "The password of the private key, if the key has its own."),
+                "The password of the private key, if the private key has a password of its own."),
 LISTENER_TEXT(LIST, "topicfs.sni.keystores", "", NULL,
               "Absolute paths of up to 16 further keystores, which must have the same passwords as "
               "the node's main keystore. A client gets the certificate that is valid for the host "

@@ -30,8 +30,8 @@ TOPIC_TEXT(STRING, "confluent.value.subject.name.strategy", CONFIG_STRATEGY_TOPI
            "name of the schema's record type."),
 TOPIC_NUMBER(LONG, "delete.retention.ms", "86400000", 0, INT64_MAX,
              "log.cleaner.delete.retention.ms",
-             "Milliseconds a tombstone of a compacted topic stays readable. A replica that is "
-             "down for longer may miss it."),
+             "Milliseconds a tombstone of a compacted topic stays readable. A replica that is down "
+             "for longer than this may miss the tombstone."),
 TOPIC_TEXT(BOOLEAN, "errors.deadletterqueue.group.enable", "false", BOOLEANS, NULL,
            "Whether share groups may write their dead letters to this topic."),
 TOPIC_NUMBER(LONG, "file.delete.delay.ms", "60000", 0, INT64_MAX, "log.segment.delete.delay.ms",
@@ -51,16 +51,17 @@ TOPIC_NUMBER(LONG, "flush.ms", LONG_MAX_TEXT, 0, INT64_MAX, "log.flush.interval.
 TOPIC_NUMBER(INT, "index.interval.bytes", "4096", 0, INT32_MAX, "log.index.interval.bytes",
              "Bytes of records between two entries of a segment's indexes."),
 TOPIC_NUMBER(INT, "internal.segment.bytes", NULL, 14, INT32_MAX, NULL,
-             "Overrides segment.bytes without its lower bound: for tests only, as in Kafka."),
+             "Takes the place of segment.bytes, and may be below that key's minimum of 1 MiB. It "
+             "is for tests only, as in Kafka."),
 TOPIC_NUMBER(LONG, "local.retention.bytes", "-2", -2, INT64_MAX, "log.local.retention.bytes",
              "Bytes that a partition of a tiered topic keeps on the disk; older records are read "
-             "from the bucket. -2: as retention.bytes."),
+             "from the bucket. With -2 the value of retention.bytes applies."),
 TOPIC_NUMBER(LONG, "local.retention.ms", "-2", -2, INT64_MAX, "log.local.retention.ms",
              "Milliseconds that a tiered topic keeps records on the disk; older ones are read from "
-             "the bucket. -2: as retention.ms."),
+             "the bucket. With -2 the value of retention.ms applies."),
 TOPIC_NUMBER(LONG, "max.compaction.lag.ms", LONG_MAX_TEXT, 1, INT64_MAX,
              "log.cleaner.max.compaction.lag.ms",
-             "The longest a record may stay out of compaction, in milliseconds."),
+             "The longest time in milliseconds that a record may wait for its first compaction."),
 TOPIC_NUMBER(INT, "max.decompressed.message.bytes", "2147483639", 1, INT32_MAX - 8,
              "max.decompressed.message.bytes",
              "The largest record accepted in a compressed batch, in bytes after decompression."),
@@ -78,9 +79,11 @@ TOPIC_TEXT(STRING, "message.timestamp.type", "CreateTime", "CreateTime,LogAppend
 TOPIC_NUMBER(DOUBLE, "min.cleanable.dirty.ratio", "0.5", 0, 1, "log.cleaner.min.cleanable.ratio",
              "The share of a compacted log that must be uncompacted before it is compacted."),
 TOPIC_NUMBER(LONG, "min.compaction.lag.ms", "0", 0, INT64_MAX, "log.cleaner.min.compaction.lag.ms",
-             "The least time a record stays out of compaction, in milliseconds."),
+             "Compaction leaves a record alone until it is at least this many milliseconds old."),
 TOPIC_NUMBER(INT, "min.insync.replicas", "1", 1, INT32_MAX, "min.insync.replicas",
-             "In-sync replicas a write with acks=all needs."),
+             "A write with acks=all is refused while fewer replicas than this are in sync. If the "
+             "partition has fewer replicas than this in all, it is enough that all of them are in "
+             "sync."),
 TOPIC_TEXT(BOOLEAN, "preallocate", "false", BOOLEANS, "log.preallocate",
            ACCEPTED("segments grow as they are written here.")),
 TOPIC_NUMBER(LONG, "remote.copy.lag.bytes", "-1", -1, INT64_MAX, "log.remote.copy.lag.bytes",
@@ -105,7 +108,8 @@ TOPIC_NUMBER(INT, "segment.bytes", "1073741824", 1048576, INT32_MAX, "log.segmen
 TOPIC_NUMBER(INT, "segment.index.bytes", "10485760", 4, INT32_MAX, "log.index.size.max.bytes",
              "The most bytes an index of a segment may take."),
 TOPIC_NUMBER(LONG, "segment.jitter.ms", "0", 0, INT64_MAX, "log.roll.jitter.ms",
-             "Random milliseconds taken off segment.ms so that segments do not roll at once."),
+             "A random time of up to this many milliseconds is subtracted from segment.ms, so that "
+             "the segments of many partitions are not all closed at the same moment."),
 TOPIC_NUMBER(LONG, "segment.ms", "604800000", 1, INT64_MAX, "log.roll.ms",
              "Milliseconds after which a segment that holds records is closed."),
 TOPIC_TEXT(STRING, "topicfs.durability", "fsync", "fsync,replicated", "topicfs.durability",
@@ -119,4 +123,5 @@ TOPIC_TEXT(LIST, "topicfs.schema.payload.validation", "", "key,value", NULL,
            "schema id of each listed part, and that its bytes are valid under that schema."),
 TOPIC_TEXT(BOOLEAN, "unclean.leader.election.enable", "false", BOOLEANS,
            "unclean.leader.election.enable",
-           "Lets a replica that misses committed records become leader when no other is left."),
+           "Lets a replica that may lack committed records become leader, when no replica that has "
+           "them all is available."),

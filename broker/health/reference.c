@@ -26,8 +26,8 @@ static const struct entry health_lines[] = {
      "A certificate of this node expires within 14 days, or has expired. Put a new certificate "
      "into the listener's keystore; no restart is needed."},
     {"damaged",
-     "Records of a replica on this node cannot be read. Nothing to do while another replica is up; "
-     "otherwise restore the partition from a backup."},
+     "Records of a replica on this node cannot be read. If another replica is up, there is nothing "
+     "to do. Otherwise restore the partition from a backup."},
     {"dead letters",
      "A share group's dead letter topic is missing, or refuses the records that the group has "
      "given up. .errors names the group and the reason; see topicfs-groups(7)."},
@@ -45,7 +45,7 @@ static const struct entry health_lines[] = {
     {"disk lost", "Partitions are offline, because their only up-to-date replica was on a node "
                   "that was replaced or removed. Restore them from the backup, or give the records "
                   "up: see \"A disk is lost\" in topicfs-cluster(7)."},
-    {"fenced", "The controller does not hear from this node. Check its network and its disk."},
+    {"fenced", "The controller does not hear from this node. Check this node's network and disk."},
     {"journal fails",
      "A node cannot write to topicfs.journal.dir. It syncs its partitions one by one, which is "
      "slower, and tries again with later records. If the line stays while records are written, "
@@ -69,11 +69,11 @@ static const struct entry health_lines[] = {
      "line says why. See WATCHING in topicfs-mirror(7)."},
     {"no controller",
      "The voters are electing a controller, half of them or more are down, or this node is cut "
-     "off. If it lasts, check its network and start the voters that the line names."},
-    {"no lease", "No controller with a majority answers this node, so it takes no writes. Check "
-                 "the network and the voters in .cluster/quorum."},
-    {"no majority", "Half of the voters or more are not reached, or have an old disk: writes wait. "
-                    "Start the nodes that the line names. If they are gone for good, see \"A "
+     "off. If that lasts, check the network and start the voters that the line names."},
+    {"no lease", "This node takes no writes, because no controller backed by most voters answers "
+                 "it. Check the network and the voters in .cluster/quorum."},
+    {"no majority", "Half of the voters or more are not reached, or have an old disk, so writes "
+                    "wait. Start the nodes that the line names. If they are gone for good, see \"A "
                     "majority is lost\" in topicfs-cluster(7)."},
     {"no token keys",
      "This node cannot fetch the keys of the OAuth provider and has no recent copy, so no client "
@@ -113,7 +113,7 @@ static const struct entry health_lines[] = {
      "The line appears only if the difference affects an existing DENY rule. It names a key: give "
      "it the same value on all nodes."},
     {"stale metadata", "This node is behind the metadata log and takes no writes until it has "
-                       "caught up. If it lasts, check its disk and its network."},
+                       "caught up. If the line stays, check this node's disk and network."},
     {"stopping", "This node is about to end. Nothing to do."},
     {"token change", "A change of the cluster's token is stuck. Nodes got different new tokens, a "
                      "node stopped accepting the old token while another still uses it, or this "
@@ -130,7 +130,7 @@ static const struct entry health_lines[] = {
      "older than transaction.max.timeout.ms. Readers of committed records wait. End the "
      "transaction with kafka-transactions.sh abort."},
     {"under-replicated",
-     "A replica lags or is down. Nothing to do, unless it lasts: then look at that node."},
+     "A replica lags or is down. Do nothing unless the line stays; then check its node."},
     {"waiting",
      "Partitions have no leader, and the node that the line names has all their acknowledged "
      "records. Start that node. If it is gone for good, see \"An old disk is restored\" in "
@@ -142,7 +142,7 @@ static const struct entry health_lines[] = {
      "lease, or its disk is full or failing. Records have waited for a replica for twice "
      "broker.session.timeout.ms. The leader is down, and cannot be replaced because the disks of "
      "most voters are full. Or the node started without a majority of the voters, and serves only "
-     "reads until the majority returns. If it never will, see \"A majority is lost\" in "
+     "reads until the majority returns. If it never returns, see \"A majority is lost\" in "
      "topicfs-cluster(7)."},
     {0},
 };
@@ -183,7 +183,7 @@ static const struct entry reports[] = {
      "for good just before the controller changed, or the nodes were started from old disk "
      "snapshots. The backup keeps the topic as a deleted topic."},
     {"bucket_missing", "A partition has records that are only in a bucket, and this node has no "
-                       "bucket configured. Set topicfs.backup.url and restart it."},
+                       "bucket configured. Set topicfs.backup.url and restart the node."},
     {"certificate_refused", "A new keystore or truststore cannot be used; the line says why. The "
                             "earlier one stays in use."},
     {"certificates_not_trusted",
@@ -207,8 +207,8 @@ static const struct entry reports[] = {
      "unclean_election: a replica that may lack committed records was made leader, by "
      "unclean.leader.election.enable or by an operator. committed_records_given_up: this replica "
      "empties its log to copy the leader's anew, and so deletes committed records that the leader "
-     "lacks. Unlike with records_set_aside, it keeps no copy. That is expected after an unclean "
-     "election. Otherwise check the leader's disk."},
+     "lacks. Unlike with records_set_aside, it keeps no copy. This report is expected after an "
+     "unclean election. Otherwise check the leader's disk."},
     {"connection_closed",
      "The node closed a connection, and the line says why. For example, the client sent something "
      "that is not a Kafka request, did not read its answers, or was logged in as a user who has "
@@ -228,9 +228,9 @@ static const struct entry reports[] = {
      "The data disk is full or almost full. Free some space on it, or enlarge it."},
     {"disk_is_old, node_disk_is_old",
      "This node, or the one that the line names, runs on an old copy of its disk or on an empty "
-     "one. It catches up by itself, and then reports disk_caught_up. Until then its vote counts "
-     "only in an election in which all voters agree. So if no controller is elected, start the "
-     "missing voters. If they are gone for good, see \"A majority is lost\" in "
+     "one. It catches up by itself, and then reports disk_caught_up. Until it has caught up, its "
+     "vote counts only in an election in which all voters agree. So if no controller is elected, "
+     "start the missing voters. If they are gone for good, see \"A majority is lost\" in "
      "topicfs-cluster(7)."},
     {"disk_stalled", "A write or sync on this node does not end. Check the disk. Other nodes take "
                      "over the partitions that this node leads, usually within seconds, and at the "
@@ -260,8 +260,8 @@ static const struct entry reports[] = {
      "A PARTITION LOSES RECORDS in topicfs-groups(7)."},
     {"handover_incomplete, stop_unclean",
      "The node stopped before other nodes had taken over its partitions, or before it had closed "
-     "everything. Check the disk if the line says that it did not finish in time. Otherwise there "
-     "is nothing to do."},
+     "everything. Check the disk if the line says that the disk did not finish in time. Otherwise "
+     "there is nothing to do."},
     {"handover_late",
      "In a planned change of leader, the old leader did not answer or the new one did not catch up "
      "in time. The change went ahead, so records that were acknowledged with acks=1 may be lost. "
@@ -269,7 +269,7 @@ static const struct entry reports[] = {
     {"http_port_refused",
      "The node cannot serve the address in topicfs.http.listener, and the line says why. For "
      "example, the port is in use or the host name is unknown. The node serves no probes, metrics "
-     "or status page there. If only the memory for the pages was lacking, the probes still work."},
+     "or status page there. But if it only lacked memory for the pages, the probes work."},
     {"inspector_failed",
      "The helper process topicfs-inspect, which looks up other users' writers in /proc, has ended, "
      "does not answer, or could not be confined by seccomp. Until it answers again, the mount "
@@ -344,7 +344,7 @@ static const struct entry reports[] = {
      "the old disk lacked are gone from the cluster: make them again."},
     {"metadata_diverged",
      "The named node's metadata differs from the controller's. That node gets a fresh copy if most "
-     "voters agree with the controller. Only the controller logs this report."},
+     "voters have the same metadata as the controller. Only the controller logs this report."},
     {"metadata_log_waits, metadata_snapshot_failed",
      "metadata_log_waits: the node could not write metadata to its disk. metadata_snapshot_failed: "
      "it lacked the memory for a snapshot of the metadata. In both cases it tries again."},
@@ -356,10 +356,10 @@ static const struct entry reports[] = {
                        "says why. Stop the node with systemctl stop rather than with kill."},
     {"node_crashed",
      "The node's last run ended with a fatal signal or a failed assertion. The file topicfs.crash "
-     "in the data directory has the backtrace, and no record or secret. Report the bug with the "
-     "archive of topicfs --diagnose."},
+     "in the data directory has the backtrace. It contains no record or secret. Report the bug "
+     "with the archive of topicfs --diagnose."},
     {"node_disk_replaced", "A node with an empty log.dirs has taken over the id of a fenced node. "
-                           "Its replicas are copied anew."},
+                           "It copies the replicas of that id anew."},
     {"node_fenced, node_not_reached",
      "A node does not answer; start it, or check the network. Only the controller logs "
      "node_fenced. node_not_reached also appears if this node lacks the memory, a descriptor or a "
@@ -402,24 +402,24 @@ static const struct entry reports[] = {
     {"principal_ambiguous",
      "The named line of the principals file has an escape, or a comment after the principal. The "
      "node reads that text literally as part of the name, because release 0.1 created its data "
-     "directory (format 1 or 2). Move the comment to a line of its own, or use the spelling in the "
-     "report. A line with \\x0d, \\x23, \\x2c, \\x2f, \\x3b or \\x5c is an exception: the node "
-     "decodes its escapes, and reports principal_unescaped."},
+     "directory (format 1 or 2). Move the comment to a line of its own, or spell the name as the "
+     "report shows. A line with \\x0d, \\x23, \\x2c, \\x2f, \\x3b or \\x5c is an exception: the "
+     "node decodes its escapes, and reports principal_unescaped."},
     {"principals_missing",
      "The file that topicfs.mount.principals.file names was missing at the start, so rules for its "
-     "users do not apply, DENY rules included. Restore it, or make it empty. A node starts without "
-     "this file only if release 0.1 created its data directory (format 1 or 2)."},
+     "users do not apply, DENY rules included. Restore the file, or create an empty one. A node "
+     "starts without this file only if release 0.1 created its data directory (format 1 or 2)."},
     {"principals_unread",
-     "The file that names the users of the mount has an error or has gone missing; correct or "
-     "restore it. Until then the users keep their earlier names."},
+     "The principals file, which names the users of the mount, has an error or has gone missing; "
+     "correct or restore it. Until then the node uses the names that it last read from the file."},
     {"records_set_aside",
      "The leader lacks records that may have been acknowledged. Or this replica was moved off the "
-     "node before its log was compared. The node has saved the records to the file that the line "
-     "names, and topicfs set-aside restores them: see \"Records are set aside\" in "
-     "topicfs-cluster(7)."},
+     "node before its log was compared with the leader's. The node has saved the records to the "
+     "file that the line names, and topicfs set-aside restores them: see \"Records are set aside\" "
+     "in topicfs-cluster(7)."},
     {"recovered_apart",
      "topicfs recover was run separately for this node and for another, so they are two clusters. "
-     "Keep one, and start the other's nodes with an empty log.dirs."},
+     "Keep one cluster, and start the other's nodes with an empty log.dirs."},
     {"registry_port_refused",
      "topicfs.registry.listener is not set, and the node cannot listen on the default address, for "
      "example because the port is in use. This node serves no REST API for schemas "
@@ -427,7 +427,7 @@ static const struct entry reports[] = {
     {"reopen_failed", "After SIGHUP the node could not reopen the file to which it writes its "
                       "reports. Check that file's directory."},
     {"replica_fetch_failed",
-     "A replica cannot copy from its leader; if it lasts, look at both nodes."},
+     "A replica cannot copy from its leader. If that lasts, check its node and the leader's."},
     {"mirror_late_writes",
      "The source of a mirror has records that were written after the switch, or that a forced "
      "switch did not copy. topicfs mirror status names the partitions."},
@@ -447,16 +447,16 @@ static const struct entry reports[] = {
      "the group has members. The line says why. See RESTORING in topicfs-backup(7)."},
     {"schemas_topic_deleted",
      "The topic _schemas was deleted, so the registry is empty and stored records cannot be "
-     "decoded. After a mistake, move the topic back from .trash; see topicfs-schemas(7)."},
+     "decoded. If that was a mistake, move the topic back from .trash; see topicfs-schemas(7)."},
     {"setting_tolerated",
      "A setting is wrong, but release 0.1 accepted it. The line names the key and what to do. A "
-     "start reports at most eight such settings. If the key is one of consumer, share or streams "
-     "groups, the node uses its default instead. With any other such setting, the node starts only "
-     "because release 0.1 created its data directory (format 1 or 2). Typical cases are an "
-     "advertised address that no client can reach, a Java class for logins, and Kafka's keys for a "
-     "cluster on a node that has run alone. Nodes that ran alone are separate clusters, and "
-     "topicfs.nodes does not merge their data. Start one new cluster with empty directories, and "
-     "copy the topics into it."},
+     "start reports at most eight such settings. For a key of consumer, share or streams groups, "
+     "dead letters or tiered storage, the default applies instead. With any other such setting, "
+     "the node starts only because release 0.1 created its data directory (format 1 or 2). Typical "
+     "cases are an advertised address that no client can reach, a Java class for logins, and "
+     "Kafka's keys for a cluster on a node that has run alone. Nodes that ran alone are separate "
+     "clusters, and topicfs.nodes does not merge their data. Start one new cluster with empty "
+     "directories, and copy the topics into it."},
     {"settings_without_effect, config_without_effect",
      "A key is set that has no effect here, and topicfs --help=config says why. Each start reports "
      "all such keys. If several topics or groups set the same key, the line names one and counts "
@@ -482,7 +482,7 @@ static const struct entry reports[] = {
     {"share_state_unavailable, share_state_not_pruned",
      "share_state_unavailable: requests to a group's share coordinator keep failing, so the group "
      "waits. share_state_not_pruned: outdated records of __share_group_state could not be deleted. "
-     "The node retries. If it lasts, .health names the node that is missing."},
+     "The node retries. If that lasts, .health names the node that is missing."},
     {"started_without_majority",
      "The node found no controller and only serves reads. Start the other nodes, or see \"A "
      "majority is lost\" in topicfs-cluster(7). The report majority_back follows when the node has "
@@ -511,7 +511,7 @@ static const struct entry reports[] = {
      "have no records, and readers skip them. See \"Missing objects\" in topicfs-backup(7)."},
     {"token_audience_missing",
      "Without sasl.oauthbearer.expected.audience the listener cannot tell whether a token is meant "
-     "for this cluster. It takes only tokens that name no audience."},
+     "for this cluster. So it accepts only tokens that name no audience."},
     {"token_file_edited",
      "The token file has a byte order mark, a comment or another trace of an editor. The node uses "
      "the file's whole content as the token, except for white space at the end. If other nodes "
@@ -542,7 +542,7 @@ static const struct entry reports[] = {
      "more than 1000 groups. Until that changes, the DENY rules of all groups apply to this user."},
     {"zookeeper_silent",
      "zookeeper.connect is set, but ZooKeeper does not answer. So the node cannot tell whether it "
-     "is one of several brokers. If it is, each of them would run as a separate cluster. For a "
+     "is one of several brokers. If it is, each broker would run as a separate cluster. For a "
      "single broker, remove zookeeper.connect. For a cluster, set controller.quorum.voters."},
     {0},
 };

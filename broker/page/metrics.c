@@ -76,12 +76,15 @@ struct partition_family {
 };
 
 static const struct partition_family partition_families[] = {
-    {"kafka_topic_partition_current_offset", "Offset after the last committed record.",
+    {"kafka_topic_partition_current_offset",
+     "The high watermark: the offset after the last record that all in-sync replicas have.",
      current_offset, false},
     {"kafka_topic_partition_oldest_offset", "Offset of the first record kept.", oldest_offset,
      false},
     {"kafka_topic_partition_leader", "Node id of the leader, -1 without one.", leader, false},
-    {"kafka_topic_partition_leader_is_preferred", "1 when the first replica leads.",
+    {"kafka_topic_partition_leader_is_preferred",
+     "1 while the leader is the preferred replica, which is the first in the partition's list of "
+     "replicas.",
      leader_is_preferred, false},
     {"kafka_topic_partition_replicas", "Replicas of the partition.", replicas, false},
     {"kafka_topic_partition_in_sync_replica", "Replicas in sync.", in_sync_replicas, false},
@@ -91,7 +94,8 @@ static const struct partition_family partition_families[] = {
     {"topicfs_partition_replica_lag",
      "Records by which the slowest replica lags behind the leader.", replica_lag, false},
     {"kafka_log_log_size",
-     "Bytes of this node's replica. After a start it is absent until the log is first used.",
+     "Bytes of this node's replica. After the node starts, the metric is absent until the "
+     "replica's log is first used.",
      log_size, true},
 };
 
@@ -285,8 +289,8 @@ static void add_groups(struct text *text, const struct picture *picture, unsigne
         {"kafka_consumergroup_current_offset_sum", "untyped",
          "Sum of the group's committed offsets in all partitions of the topic.", GROUP_OFFSET_SUM},
         {"kafka_consumergroup_lag_sum", "untyped",
-         "Sum of the group's lag in all partitions of the topic. It is absent while the end of one "
-         "of them is unknown.",
+         "Sum of the group's lag in all partitions of the topic. The metric is absent while the "
+         "node does not know the high watermark of one of these partitions.",
          GROUP_LAG_SUM},
     };
     for (size_t f = 0; f < sizeof families / sizeof *families; f++) {
@@ -385,7 +389,8 @@ static void add_quorum(struct text *text, const struct picture *picture)
                picture->term);
     series_one(text, "topicfs_quorum_applied_index", "gauge",
                "Metadata commands that this node has applied.", picture->applied_index);
-    series_one(text, "topicfs_quorum_voters", "gauge", "Nodes that vote for the controller.",
+    series_one(text, "topicfs_quorum_voters", "gauge",
+               "The number of voters, which are the nodes that elect the controller.",
                picture->voters);
 }
 
@@ -479,7 +484,8 @@ static void add_node(struct text *text, const struct picture *picture)
     for (uint32_t i = 0; i < picture->partition_count; i++)
         lacking += picture->partitions[i].leader == picture->node_id &&
                    picture->partitions[i].is_under_replicated;
-    series_begin(text, "topicfs_build_info", "gauge", "The program's version.");
+    series_begin(text, "topicfs_build_info", "gauge",
+                 "Always 1. The label version gives the program's version.");
     text_add(text, "topicfs_build_info{version=\"%s\"} 1\n", TOPICFS_VERSION);
     series_one(text, "topicfs_healthy", "gauge", "1 while this node's .health says ok.",
                picture_is_healthy(picture));
