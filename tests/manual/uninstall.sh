@@ -31,8 +31,14 @@ as_user=("$source_root/tests/manual/machine/enter" node2 setpriv --reuid=nobody 
 on 2 install -d -o nobody /run/ann /mnt/kafka
 check "a user's node runs" "${as_user[@]}" sh -ec 'topicfs /mnt/kafka; mkdir /mnt/kafka/orders; echo book >> /mnt/kafka/orders/0'
 machine '' "${as_user[@]}"
+for path in .cache/topicfs .local/share/topicfs/{venv,warehouse}; do
+    check "the user has a file in $path" "${as_user[@]}" install -D /dev/null "$path/staged"
+done
 type_block $guide 3
-type_block $guide 4 's|[$] |&data=~/.local/share/topicfs; |'
+check_equal 'of these, only the tables stay' /run/ann/.local/share/topicfs/warehouse/staged "$(find /run/ann -name staged)"
+check "and so do the user's records" test -d /run/ann/.local/share/topicfs/orders-0
+type_block $guide 4
+type_block $guide 5 's|[$] |&data=~/.local/share/topicfs; |'
 check_empty 'and leaves no file' find /run/ann "$(mount_of 2)" -type f
 check_all_blocks_typed
 finish
