@@ -11,8 +11,12 @@ bool adopted_notes_agreement(struct copying *copying)
     /* A log without batches is compared only by the first Fetch at its end. */
     bool is_answered =
         copying->heard_ms >= 0 || !list_empty(&copying->parts) || copying->source_start >= 0;
-    if (!copying->noted.is_uncompared || !copying_is_verified(copying) || !is_answered)
+    if (!copying->noted.is_uncompared)
         return false;
+    if (!copying_is_verified(copying) || !is_answered) {
+        write_drop_parts(copying); /* The agreement under which they came has ended. */
+        return false;
+    }
     compare_again(copying, INT64_MAX);
     copying_note(copying, &(struct mirrored_partition){.state = MIRRORED_COPYING});
     return true;

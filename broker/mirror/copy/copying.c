@@ -187,6 +187,7 @@ static bool start_follows(struct copying *copying)
         copying_wait(copying);
         return false;
     }
+    ASSERT(!copying->noted.is_uncompared);
     write_start(copying, copying->source_start);
     return true;
 }

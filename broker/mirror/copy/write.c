@@ -85,6 +85,7 @@ void write_part(struct copying *copying)
 {
     /* A partition that is stopped, rewinding or switched takes no records from the source. */
     ASSERT(copying->noted.state == MIRRORED_COPYING && !copying->mirrored.is_switched);
+    ASSERT(!copying->noted.is_uncompared);
     struct answer_part *part = first_part(copying);
     const struct partition_batches *batches = &part->batches;
     int64_t from = part->from_offset;
