@@ -105,12 +105,14 @@ stop_node
 check_empty 'no journal was called damaged' grep -E 'event=journal_(damaged|gap|failed|not_)' "$NODE_LOG"
 
 rm -r data
-make_disk 600M
+# The journal takes a sixteenth of the free space. The load has written more records, the longer the journal took to grow.
+disk_size=$((600 + $(du -sm copy/data | cut -f 1) * 11 / 10))M
+make_disk $disk_size
 cp -a copy/{data,sent} .
 start
 check 'a disk with room has the whole journal' wait_for 20 has_files 6
 kill -STOP "$NODE_PID"
-fallocate -l 600M data/filler 2> /dev/null
+fallocate -l $disk_size data/filler 2> /dev/null
 cat /dev/zero > data/rest 2> /dev/null
 kill -CONT "$NODE_PID"
 check 'a disk without a free block gets it back' wait_for 20 is_smallest
