@@ -111,7 +111,8 @@ def source() -> str:
     if commit and git("status", "--porcelain") == "":
         return commit
     digest = hashlib.sha256()
-    below = [path for top in ("broker", "examples", "fs", "replicate", "tests") for path in (ROOT / top).rglob("*")]
+    tops = (".ci", ".github", "broker", "examples", "fs", "replicate", "tests")
+    below = [path for top in tops for path in (ROOT / top).rglob("*")]
     for path in sorted([*ROOT.iterdir(), *below]):
         if path.is_file() and "__pycache__" not in path.parts:
             digest.update(bytes(path.relative_to(ROOT)) + hashlib.sha256(path.read_bytes()).digest())

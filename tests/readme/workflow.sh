@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# GitHub's workflow passes actionlint, and runs the same command as any other CI.
+# GitHub's workflow passes actionlint, and runs the same command as any other CI. Contributors find their page and the licence.
 limit_seconds=300
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/clients/cache.sh"
@@ -13,4 +13,6 @@ prepare "$actionlint" fetch_actionlint
 
 check 'the workflows pass actionlint' "$actionlint/environment/bin/actionlint" "$source_root"/.github/workflows/*.yml
 check 'one runs .ci/run' grep -qx ' *- run: \.ci/run' "$source_root/.github/workflows/ci.yml"
+check "GitHub's page for contributors points to ours" grep -qF '(../tests/README.md)' "$source_root/.github/CONTRIBUTING.md"
+check 'the README names the licence' grep -qF 'Apache License 2.0' "$source_root/README.md"
 finish
