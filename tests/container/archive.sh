@@ -123,7 +123,8 @@ start_from_archive && kill -ABRT "$NODE_PID" && wait "$NODE_PID" 2> /dev/null
 program=$root$top/libexec/topicfs report=$root/data/topicfs.crash.new
 check_equal "a crash report has the program's build id" "$(readelf -n "$program" | sed -n 's/.*Build ID: //p')" \
     "$(sed -n 's/^build id: //p' "$report")"
-check 'and the program names the functions of its backtrace' grep -qx main \
+# Under qemu any thread may get the signal.
+check 'and the program names the functions of its backtrace' grep -qxE 'main|thread_main' \
     <(grep -oP 'topicfs\+\K0x\w+' "$report" | addr2line -fi -e "$program")
 
 cp "$root$top/bin/topicfs" "$root/opt/topicfs"
