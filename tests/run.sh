@@ -76,58 +76,6 @@ read_unit_tests() {
     mapfile -t names < <(printf '%s\n' "${names[@]}" | sort -u | grep .)
 }
 
-# Waits half a second. True where tests used less than two thirds of the processors meanwhile; idle work does not count.
-wait_and_see_idle() {
-    local before after used unused
-    read -ra before < /proc/stat # cpu user nice system idle iowait ...
-    sleep 0.5
-    read -ra after < /proc/stat
-    used=$((after[1] + after[3] - before[1] - before[3]))
-    unused=$((after[2] + after[4] + after[5] - before[2] - before[4] - before[5]))
-    [ $used -lt $((2 * unused)) ]
-}
-
-# Waits until one more test may begin: two run at any time, up to $1 while the processors are idle.
-wait_for_turn() {
-    local index
-    while :; do
-        for index in "${!running[@]}"; do
-            kill -0 "${running[index]}" 2> /dev/null || unset 'running[index]'
-        done
-        [ ${#running[@]} -ge 2 ] || return 0
-        if [ ${#running[@]} -ge "$1" ]; then
-            sleep 0.2
-        elif wait_and_see_idle; then
-            return 0
-        fi
-    done
-}
-
-# As run_test, beside fewer than $1 other tests: each has a node, a port and a directory of its own.
-start_test() {
-    wait_for_turn "$1"
-    run_test "${@:2}" &
-    running+=($!)
-}
-
-# Ends these subshells and their tests. A ^C does not reach a script, which has a process group of its own.
-# On SIGTERM it removes its nodes and mounts.
-end_processes() {
-    local child below
-    for child; do
-        below=
-        [ "$(ps -o comm= -p "$child")" != bash ] || below=$(pgrep -P "$child")
-        kill "$child" 2> /dev/null && timeout 20 tail -s 0.1 --pid="$child" -f /dev/null
-        # shellcheck disable=SC2086 # A word each process.
-        end_processes $below
-    done
-}
-
-wait_for_tests() {
-    wait
-    running=()
-}
-
 # Sets $command for script $1, which is SUITE/NAME or SUITE/NAME@ARGUMENT.
 script_command() {
     command=("tests/${1%@*}.sh")
@@ -192,16 +140,9 @@ run_idle_work() {
     for name in $(planned_scripts idle); do
         script_command "$name"
         while [ "$(jobs -pr | wc -l)" -ge 2 ]; do wait -n; done
-        run_test "$name" "${command[@]}" &
+        start_job "$name" run_test "$name" "${command[@]}"
     done
     wait
-}
-
-# Gives nice value $1 and scheduling policy $2 to process $3 and its descendants.
-set_priority() {
-    local child
-    chrt "$2" -p 0 "$3" && renice -n "$1" -p "$3" > /dev/null
-    for child in $(pgrep -P "$3"); do set_priority "$1" "$2" "$child"; done
 }
 
 run_sanitizers() {
@@ -260,13 +201,14 @@ plan=$(python3 tests/plan.py "$@") || exit 2
 [ -n "$plan" ] || { echo '0 passed, 0 failed, 0 skipped' && exit 0; } # A resumed run may have nothing left.
 # shellcheck source=builds.sh
 . tests/builds.sh
+# shellcheck source=jobs.sh
+. tests/jobs.sh
 
 source=$(python3 tests/plan.py --source)
 export TOPICFS=$PWD/build-gcc/broker/daemon/topicfs TEST_LOGS=$logs
 # A report of any sanitizer fails its test. Tests of crashes fork, which the thread sanitizer must bear.
 export UBSAN_OPTIONS=halt_on_error=1:print_stacktrace=1 TSAN_OPTIONS=die_after_fork=0:suppressions=$PWD/tests/tsan.suppressions
 export PATIENCE=3 # Several tests run at a time, and the machine may have other work.
-running=()
 trap 'end_processes $(jobs -p); exit 130' INT TERM
 
 ! is_planned tidy/rules || start_test 2 tidy/rules python3 tests/tidy.py
@@ -281,15 +223,9 @@ if [ -n "$(planned_scripts 'light|heavy|idle')" ] || is_planned '(sim/slice|tidy
 fi
 build_releases
 wait_for_tests
-run_idle_work &
-idle_work=$!
-# Only root may raise the priority again.
-[ "$(id -u)" -ne 0 ] || set_priority 19 --idle $idle_work 2> /dev/null
+start_idle_work run_idle_work
 start_scripts light 10
 start_scripts heavy 3 # A heavy script may begin with a download, and look idle.
-[ ${#running[@]} -eq 0 ] || wait "${running[@]}"
-set_priority 0 --other $idle_work 2> /dev/null # On a busy machine it would never end otherwise.
-wait $idle_work || note failed idle_work "ended with status $?, so some of its tests may not have run"
 wait_for_tests
 if is_planned unit; then
     build build-gcc tests/libthread_marker.so "${unit_targets[@]}"
