@@ -5,6 +5,7 @@
 limit_seconds=240
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/../cluster/cluster.sh"
+. "$(dirname "$0")/../crash/disk.sh"
 . "$(dirname "$0")/s3_server.sh"
 
 disk=$TEST_DIR/disk bucket=$TEST_DIR/disk/bucket lines=$TEST_DIR/lines
@@ -73,7 +74,7 @@ wait_for 10 mount -o remount,ro "$disk" # It is busy while an object is written.
 add_records 0 499
 check 'a read-only bucket is named' wait_for 20 health_says 'the bucket is read-only'
 mount -o remount,rw "$disk"
-cat /dev/zero > "$disk/other" 2> /dev/null
+fill_disk "$disk/other"
 add_records 500 1999
 check 'a full bucket is named' wait_for 20 health_says 'the bucket is full'
 manual prune

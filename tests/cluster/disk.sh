@@ -7,10 +7,6 @@ limit_seconds=240
 . "$(dirname "$0")/clients.sh"
 . "$(dirname "$0")/disks.sh"
 
-fill() {
-    cat /dev/zero > "$TEST_DIR/$1/data/lost+found/filler" 2> /dev/null
-}
-
 make_room() {
     rm "$TEST_DIR/$1/data/lost+found/filler"
 }
@@ -29,7 +25,7 @@ others_say_full() {
 
 fill_and_free() {
     local role=$1 number=$2
-    fill "$number"
+    fill_disk "$TEST_DIR/$number/data/lost+found/filler"
     check "the full disk of a $role takes it out of the replicas in sync at once" wait_for 8 is_out_of_sync "$number"
     check_not 'and it leads nothing' test "$(leader_of port 0)" = "$number"
     clients_work 300 "while the disk of a $role is full" && pass "writers go on while the disk of a $role is full"

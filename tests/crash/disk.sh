@@ -51,6 +51,16 @@ mount_disk() {
     return $status
 }
 
+# Appends to file $1 until its file system has no free block. A large write that is refused may take none of the last
+# blocks, so small ones follow. A sync may give reserved space back.
+fill_disk() {
+    local size
+    for size in 1M 1K 1K; do
+        dd if=/dev/zero of="$1" bs=$size oflag=append conv=notrunc 2> /dev/null
+        sync -f "$1"
+    done
+}
+
 # Where another mount namespace keeps the file system, the blocks that its device has cached would reach the image
 # later, over those of the next mount.
 unmount_disk() {

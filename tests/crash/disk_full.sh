@@ -53,7 +53,7 @@ check_equal 'reads by port go on' $'by port, before\nby file, before' "$(consume
 check_equal 'the full partition has what was acknowledged' "$filled" "$(wc -l < ballast/0)"
 check 'the port lists topics' grep -q '"orders"' <(kcat -L -b "$BOOTSTRAP" | tr -d '\r')
 check 'the node says so in one line' wait_for 5 grep -q 'event=append_refused.*free space' "$NODE_LOG"
-cat /dev/zero > "$TEST_DIR/data/lost+found/rest" 2> /dev/null # Others take the last block.
+fill_disk "$TEST_DIR/data/lost+found/rest" # Others take the last block.
 check 'metadata: topics can be made on a full disk' mkdir made made{1..20}
 check 'the health file is readable' test -n "$(cat .health)"
 
@@ -77,8 +77,8 @@ mkdir "$MOUNT/ballast"
 read -r filled said <<< "$(python3 "$TEST_DIR/fill.py" "$MOUNT/ballast/0")"
 check_equal 'full a second time' 'No space left on device' "$said"
 kill_node
-cat /dev/zero > "$TEST_DIR/data/lost+found/rest" 2> /dev/null # What the node's end gave back.
-check_equal 'nothing is free' 0 "$(($(df --output=avail -k "$TEST_DIR/data" | tail -n 1) / 64))"
+fill_disk "$TEST_DIR/data/lost+found/rest" # What the node's end gave back.
+check_equal 'nothing is free' 0 "$(stat -f -c %a "$TEST_DIR/data")"
 start_node # On its own reserve.
 check_equal 'a node killed on a full disk starts again and serves' "$filled" "$(wc -l < "$MOUNT/ballast/0")"
 check_equal 'by port, too' 'by port, before' "$(consume orders 0 | head -n 1)"

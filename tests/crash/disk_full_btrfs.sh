@@ -8,13 +8,6 @@ needs mkfs.btrfs
 make_disk 300M btrfs
 data=$TEST_DIR/data
 
-fill_disk() {
-    for _ in 1 2 3; do # A commit gives space back.
-        cat /dev/zero >> "$data/others" 2> /dev/null
-        sync -f "$data"
-    done
-}
-
 free_disk() {
     rm "$data/others"
     sync -f "$data"
@@ -31,7 +24,7 @@ check 'a node that is written to makes a journal' wait_for 20 is_journaled first
 seq -f %030000.0f 100 > "$TEST_DIR/sent"
 while read -r line; do append_line "$MOUNT/orders/0" "$line"; done < "$TEST_DIR/sent"
 kill_node
-fill_disk
+fill_disk "$data/others"
 start_node
 check_same 'on a full disk it starts and serves all records' "$TEST_DIR/sent" "$MOUNT/orders/0"
 stop_node

@@ -113,7 +113,7 @@ start
 check 'a disk with room has the whole journal' wait_for 20 has_files 6
 kill -STOP "$NODE_PID"
 fallocate -l $disk_size data/filler 2> /dev/null
-cat /dev/zero > data/rest 2> /dev/null
+fill_disk data/rest
 kill -CONT "$NODE_PID"
 check 'a disk without a free block gets it back' wait_for 20 is_smallest
 crash
