@@ -47,6 +47,11 @@ struct peer_identity {
     struct uuid recovery_id; /* Of its cluster's last recovery; zero: there was none. */
 };
 
+static inline bool peer_identity_has_joined(const struct peer_identity *identity)
+{
+    return !uuid_is_zero(&identity->cluster_id) && identity->node_id >= 0;
+}
+
 /* Whether two nodes of one cluster id have been split by a recovery. */
 static inline bool peer_identities_parted(const struct peer_identity *one,
                                           const struct peer_identity *other)

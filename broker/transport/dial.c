@@ -143,6 +143,7 @@ static void dial_succeed(struct dial *dial, struct tls_session *tls)
     if (options.ret_outcome != NULL) {
         const struct lookup_result *found = &dial->found;
         options.ret_outcome->is_direct = dial->proof.is_direct;
+        options.ret_outcome->is_premature = dial->proof.is_premature;
         options.ret_outcome->address = found->addresses[dial->address_next - 1];
         options.ret_outcome->next_address = found->addresses[dial->address_next % found->count];
     }

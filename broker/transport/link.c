@@ -376,6 +376,9 @@ void link_failed(struct link *link, const char *why)
 
 void link_add(struct link *link, struct outbound *outbound)
 {
+    /* The other node may have joined since, but on this connection it would still see a guest. */
+    if (link->state == LINK_READY && link->outcome.is_premature && link_is_unused(link))
+        link_renew(link, false);
     outbound->owner = link;
     list_push(&link->waiting, &outbound->link);
     peers_timer_start(link->peers, &outbound->deadline, outbound->timeout_ms);

@@ -20,6 +20,7 @@ struct proof {
     struct proof_state *state;
     struct tls_session *tls; /* The dial's, also after a failure. NULL: the bytes are clear. */
     bool is_direct;          /* No proxy lies between the nodes. */
+    bool is_premature;       /* This node has joined a cluster, and the other one has not. */
     bool wants_to_write;
     char reason[PEER_REASON_BYTES]; /* The failure's text; with PENDING, a timeout's. */
 };

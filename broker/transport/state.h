@@ -108,7 +108,7 @@ struct dial_outcome {
     struct sockaddr_storage next_address; /* The one after it among those of the name. */
     int64_t lifetime_ms;                  /* These two are a client's, of struct greeting. */
     int16_t sasl_version;
-    bool is_direct; /* See struct proof. */
+    bool is_direct, is_premature; /* See struct proof. */
 };
 
 enum link_state { LINK_IDLE, LINK_DIALING, LINK_READY };

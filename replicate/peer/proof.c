@@ -135,6 +135,8 @@ static enum error hello_step(const struct node_prover *prover, struct proof *pro
                        "listener for nodes one too");
     state->is_hello_answered = true;
     proof->is_direct = state->hello.is_direct;
+    proof->is_premature = peer_identity_has_joined(&state->hello.said.asking) &&
+                          !peer_identity_has_joined(&state->hello.said.answering);
     return hello_proof(&state->hello, state->out, &state->out_size);
 }
 

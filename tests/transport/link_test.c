@@ -313,6 +313,47 @@ static void only_the_end_of_the_node_itself_counts_as_a_close(void **state)
     assert_false(counts_as_close(ASKER_GIVES_UP, false));
 }
 
+/* Asks by address, and returns whom the answerer took the asker for. */
+static int32_t peer_at_address(struct asker *asker, const struct answerer *answerer, uint16_t port)
+{
+    struct asked asked = {0};
+    call_init(&asked.call, peers_caller(asker->peers), api_find(API_TEXT_READ), -1, CALL_CONTROL,
+              10000);
+    asked.call.host = "127.0.0.1";
+    asked.call.port = port;
+    asked.call.body = &asked.body.text_read;
+    asked_begin(asker, &asked);
+    assert_int_equal(asked_wait(&asked), ERROR_NONE);
+    return answerer->last_peer;
+}
+
+/* That node may become the controller, which does not tell a guest that it was removed. */
+static void a_member_stays_no_guest_of_a_node_that_has_joined(void **state)
+{
+    (void)state;
+    struct answerer answerer;
+    struct asker asker;
+    struct wire wire = {0};
+    answerer_init(&answerer);
+    struct peer_identity joined = answerer.keeper.identity;
+    answerer.keeper.identity.cluster_id = UUID_ZERO;
+    answerer.keeper.identity.node_id = -1;
+    answerer_start(&answerer);
+    wire_start(&wire, answerer.port);
+    asker_init(&asker, 0);
+    asker_start(&asker);
+    assert_int_equal(peer_at_address(&asker, &answerer, wire.port), PEER_GUEST);
+    monitor_enter(answerer.monitor);
+    answerer.keeper.identity = joined;
+    monitor_leave(answerer.monitor);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(peer_at_address(&asker, &answerer, wire.port), asker.identity.node_id);
+    assert_int_equal(atomic_load(&wire.connections), 2);
+    asker_stop(&asker);
+    wire_stop(&wire);
+    answerer_stop(&answerer);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -328,6 +369,7 @@ int main(void)
         cmocka_unit_test(a_node_that_dies_is_noticed_and_found_again),
         cmocka_unit_test(attempts_keep_a_distance),
         cmocka_unit_test(only_the_end_of_the_node_itself_counts_as_a_close),
+        cmocka_unit_test(a_member_stays_no_guest_of_a_node_that_has_joined),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

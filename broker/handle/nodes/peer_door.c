@@ -294,8 +294,8 @@ static bool refuse_stale(struct request *request, struct peer_answer answer)
 static int32_t place_of(const struct peer_transcript *said)
 {
     bool itself = uuid_equals(&said->asking.node_uuid, &said->answering.node_uuid);
-    if (!both_formed(said) || said->asking.node_id < 0 || said->answering.node_id < 0 || itself ||
-        peer_identities_parted(&said->asking, &said->answering))
+    if (!peer_identity_has_joined(&said->asking) || !peer_identity_has_joined(&said->answering) ||
+        itself || peer_identities_parted(&said->asking, &said->answering))
         return PEER_GUEST;
     return said->asking.node_id;
 }
