@@ -46,6 +46,8 @@
 #   skip WORDS                    counts one skipped and goes on; WORDS name what is missing
 #   skip_all WORDS                the same, and ends the test
 #   finish                        ends the test: status 0 when no check failed. Needed as the last line
+#   causes damage|stepping_back WHY  declares what the test does to its nodes on purpose. Without it, finish fails if a
+#                                 node has reported damage, or has stepped back
 #   append_line FILE TEXT         echo TEXT >> FILE
 #   produce TOPIC PARTITION       standard input, a record a line, through kcat (acks=all)
 #   consume TOPIC PARTITION       all records so far, a line each, through kcat
@@ -126,8 +128,38 @@ skip_all() {
     finish
 }
 
+# The events that are false alarms, unless the test has declared their cause.
+declare -gA alarms=(
+    [damage]='[a-z_]+_damaged|journal_gap'
+    [stepping_back]=node_steps_back
+)
+
+causes() {
+    [[ $# -eq 2 && $1 =~ ^(damage|stepping_back)$ ]] || fail "causes takes damage or stepping_back, and a reason (got: $*)"
+    unset "alarms[$1]"
+}
+
+# Prints the logs in $TEST_DIR and in its directories. It enters no FUSE mount, which might not answer.
+node_logs() {
+    local place mounts
+    mounts=$(< /proc/self/mounts)
+    for place in "$TEST_DIR" "$TEST_DIR"/*; do
+        [[ $mounts == *" $place fuse"* || -L $place || ! -d $place ]] || printf '%s\n' "$place"/*.log "$place"/topicfs.report*
+    done
+}
+
+check_alarms() {
+    local cause logs said
+    mapfile -t logs < <(node_logs)
+    for cause in "${!alarms[@]}"; do
+        said=$(grep -asE -D skip -m 3 "event=(${alarms[$cause]})( |\$)" /dev/null "${logs[@]}")
+        [ -z "$said" ] || { echo "$said" && fail "no node reports ${cause/_/ } without a cause that the test declares"; }
+    done
+}
+
 finish() {
     "${before_finish:-true}"
+    check_alarms
     # Whatever the test had its nodes do, none of them waited for the disk inside its monitor.
     ! grep -s event=disk_call_in_monitor "$NODE_LOG" "$TEST_DIR"/[0-9]*/node.log || fail 'the monitor never waits for the disk'
     finished=yes

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # topicfs backup and topicfs mount with a directory as the bucket: save, look, damage, restore, forget.
 . "$(dirname "$0")/../harness.sh"
+causes damage 'it damages and removes pieces'
 
 needs jq kcat fusermount3
 bucket=$TEST_DIR/bucket files=$TEST_DIR/files

@@ -3,6 +3,7 @@
 # A cluster of three is lost and restored onto three new nodes, of which one is killed meanwhile, and then onto a single node.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/../cluster/cluster.sh"
+causes damage 'it takes the pieces away'
 
 bucket=$TEST_DIR/bucket
 settings=("topicfs.backup.url=$bucket" topicfs.backup.piece.bytes=20000 offsets.topic.num.partitions=3

@@ -5,6 +5,7 @@
 limit_seconds=120
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/../cluster/cluster.sh"
+causes damage "it removes a replica's directory and the bucket's pieces"
 
 bucket=$TEST_DIR/bucket
 lines=$TEST_DIR/lines

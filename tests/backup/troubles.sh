@@ -7,6 +7,7 @@ limit_seconds=240
 . "$(dirname "$0")/../cluster/cluster.sh"
 . "$(dirname "$0")/../crash/disk.sh"
 . "$(dirname "$0")/s3_server.sh"
+causes damage 'it puts an old copy of the bucket back'
 
 disk=$TEST_DIR/disk bucket=$TEST_DIR/disk/bucket lines=$TEST_DIR/lines
 

@@ -6,6 +6,7 @@ limit_seconds=$((120 + JUMPS * 10))
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
 . "$(dirname "$0")/clients.sh"
+causes stepping_back 'it sets clocks wrong'
 
 library=$(find /usr/lib -name libfaketimeMT.so.1 2> /dev/null | head -n 1)
 [ -n "$library" ] || skip_all "$TEST_NAME: libfaketime is not installed"

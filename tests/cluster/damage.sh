@@ -4,6 +4,7 @@
 limit_seconds=240
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
+causes damage 'it overwrites records in a segment'
 needs python3
 
 records=40000 # Some segments of a megabyte.

@@ -6,6 +6,7 @@ limit_seconds=240
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/cluster/cluster.sh
 . "$(dirname "$0")/cluster.sh"
+causes damage 'it damages the journal and cuts a segment'
 
 append() {
     echo "record $(wc -l < "$TEST_DIR/sent")" | tee -a "$TEST_DIR/sent" >> "$(mount_of "$leader")/$topic/0"

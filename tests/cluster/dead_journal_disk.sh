@@ -6,6 +6,7 @@ limit_seconds=180
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
 . "$(dirname "$0")/disks.sh"
+causes stepping_back "it cuts the journal's disk off"
 needs cc
 
 cc -o "$TEST_DIR/power_cut" "$source_root/tests/crash/power_cut.c" || { fail 'power_cut builds'; finish; }

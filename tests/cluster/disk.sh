@@ -6,6 +6,7 @@ limit_seconds=240
 . "$(dirname "$0")/cluster.sh"
 . "$(dirname "$0")/clients.sh"
 . "$(dirname "$0")/disks.sh"
+causes stepping_back 'it fills a disk and cuts it off'
 
 make_room() {
     rm "$TEST_DIR/$1/data/lost+found/filler"

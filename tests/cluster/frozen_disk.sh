@@ -7,6 +7,7 @@ limit_seconds=300
 . "$(dirname "$0")/cluster.sh"
 . "$(dirname "$0")/clients.sh"
 . "$(dirname "$0")/disks.sh"
+causes stepping_back 'it freezes a disk'
 needs fsfreeze
 
 frozen=

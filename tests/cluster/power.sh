@@ -8,6 +8,7 @@ limit_seconds=$((120 + CUTS * 20))
 . "$(dirname "$0")/cluster.sh"
 . "$(dirname "$0")/clients.sh"
 . "$(dirname "$0")/disks.sh"
+causes stepping_back 'it cuts disks off under running nodes'
 
 # The node first: see tests/crash/power_cut.sh.
 cut_power() {

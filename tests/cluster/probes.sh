@@ -4,6 +4,7 @@
 limit_seconds=150
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
+causes stepping_back 'it makes reads hang'
 
 needs curl strace
 

@@ -4,6 +4,7 @@
 limit_seconds=150
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/refusal.sh"
+causes damage 'it damages files of each kind'
 
 needs kcat python3
 settings=(log.segment.bytes=1048576 num.partitions=2)

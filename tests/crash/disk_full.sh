@@ -4,6 +4,7 @@
 limit_seconds=90
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/disk.sh"
+causes stepping_back 'it fills the disk'
 
 needs kcat python3
 make_disk 72M

@@ -3,6 +3,7 @@
 # On btrfs overwriting needs space. A node that is killed on a full disk starts again, and the journal resumes when there is room.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/disk.sh"
+causes stepping_back 'it fills the disk'
 
 needs mkfs.btrfs
 make_disk 300M btrfs

@@ -4,6 +4,7 @@
 limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/refusal.sh"
+causes damage 'it damages the journal and cuts a segment'
 # The last release without a journal.
 release=922f401 . "$(dirname "$0")/../released.sh"
 

@@ -3,6 +3,8 @@
 # A journal in topicfs.journal.dir restores the newest records. A missing, foreign or old one is refused, and a moved one is found.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/refusal.sh"
+causes damage 'it takes the journal away and cuts a segment'
+causes stepping_back "it takes the journal's disk away"
 
 data=$TEST_DIR/data journal=$TEST_DIR/journal
 key=topicfs.journal.dir=$journal

@@ -4,6 +4,7 @@
 limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/disk.sh"
+causes damage "it damages the journal's files"
 # The last release that made a new journal at each start.
 release=11230b2b . "$(dirname "$0")/../released.sh"
 

@@ -7,6 +7,7 @@ limit_seconds=$((90 + CUTS * 10))
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/producers.sh"
 . "$(dirname "$0")/disk.sh"
+causes stepping_back 'it cuts the disk off under a running node'
 
 build_producers
 cc -std=gnu11 -Wall -Wextra -Werror -o "$TEST_DIR/power_cut" "$crash_dir/power_cut.c" || fail 'power_cut builds'

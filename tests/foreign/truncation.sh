@@ -3,6 +3,7 @@
 # A log loses its tail and grows past its readers again. No kind of file skips the new records silently.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/mounts.bash"
+causes damage 'it cuts segments'
 
 out=$TEST_DIR/out
 mkdir "$out"

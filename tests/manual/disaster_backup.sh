@@ -7,6 +7,7 @@ limit_seconds=240
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/manual/machines.bash
 . "$source_root/tests/manual/machines.bash"
+causes damage 'it puts an old copy of a log back'
 
 one=$(mount_of 1)
 two=$(mount_of 2)

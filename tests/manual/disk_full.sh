@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The guide to a full disk makes a single node writable again, and the next one moves it to a larger disk.
 . "$(dirname "$0")/../harness.sh"
+causes stepping_back 'it fills the disk'
 needs rsync
 . "$source_root/tests/manual/machines.bash"
 

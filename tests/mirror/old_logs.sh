@@ -6,6 +6,7 @@ limit_seconds=300
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/mirror.bash"
 . "$(dirname "$0")/copies.bash"
+causes damage 'it removes and replaces segments'
 suite_dir=$(realpath "$(dirname "$0")/../clients")
 . "$suite_dir/cache.sh"
 . "$suite_dir/java/prepare.sh"

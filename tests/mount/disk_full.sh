@@ -3,6 +3,7 @@
 # The disk has room for the 8 MiB that the metadata log keeps free.
 # On a full disk fsync(2) does not say that a line begun is stored: it is not.
 . "$(dirname "$0")/../harness.sh"
+causes stepping_back 'it fills the disk'
 needs python3
 [ "$(id -u)" = 0 ] || skip_all 'a disk of its own needs root'
 

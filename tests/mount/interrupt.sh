@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Whoever waits for the node can be interrupted, also when the disk hangs: no process is left that cannot be killed.
 . "$(dirname "$0")/../harness.sh"
+causes stepping_back 'it delays syncs'
 needs strace python3
 
 start_node topicfs.durability=fsync

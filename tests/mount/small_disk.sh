@@ -3,6 +3,7 @@
 # A disk without the 8 MiB that the metadata log keeps free: a new topic is refused for want of space, not for a
 # damaged disk, and accepted once the disk is larger.
 . "$(dirname "$0")/../harness.sh"
+causes stepping_back 'the disk is too small'
 [ "$(id -u)" = 0 ] || skip_all 'a disk of its own needs root'
 
 mkdir "$TEST_DIR/data"

@@ -11,6 +11,7 @@ TEST_LOGS=/tmp # Other users must be able to reach the mount.
 . "$source_root/tests/table/queries.bash"
 # shellcheck source=tests/table/prepare.sh
 . "$source_root/tests/table/prepare.sh"
+causes stepping_back 'it fills the disk'
 needs setpriv python3 rsync
 prepare_table_readers
 

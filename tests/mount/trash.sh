@@ -3,6 +3,7 @@
 # A topic deleted by mistake: it comes back whole, unless its time is over, room is needed or somebody wants it gone.
 limit_seconds=240
 . "$(dirname "$0")/../harness.sh"
+causes stepping_back 'it fills the disk'
 needs kcat
 
 start_node
