@@ -75,10 +75,21 @@ struct executor_ops {
     uint64_t (*random)(struct executor *);
 };
 
+/* The corrections of the system clock. replicate/core/timekeeper.h sets them, and any thread reads
+ * them. An origin is a clock's reading minus the monotonic clock's, so only a jump changes it. */
+struct kept_time {
+    _Atomic bool is_kept;         /* False: the system clock is used as it is. */
+    _Atomic bool follows_forward; /* The wall clock follows a system clock that is ahead of it. */
+    _Atomic bool expiry_waits;
+    _Atomic int64_t origin_ms;
+    _Atomic int64_t expiry_origin_ms;
+};
+
 struct executor {
     const struct executor_ops *ops;
     int work_threads;       /* The limit of each class; 0 in the simulator. */
     uint32_t turn_size_max; /* Tests make turns short with it; 0: no limit. */
+    struct kept_time time;
 };
 
 /* Scales a limit on parallel work that suits a small machine to this one. Any thread. */
@@ -170,11 +181,20 @@ static inline int64_t executor_monotonic_ns(struct executor *executor)
     return executor->ops->monotonic_ns(executor);
 }
 
-/* Milliseconds since 1970: record timestamps and retention only. Any thread. */
-static inline int64_t executor_wall_clock_ms(struct executor *executor)
+/* The next three give milliseconds since 1970, on any thread. This one is the machine's own clock,
+ * which may be wrong: for tokens and certificates, and to compare it with other nodes' clocks. */
+static inline int64_t executor_system_clock_ms(struct executor *executor)
 {
     return executor->ops->wall_clock_ms(executor);
 }
+
+/* The time that the node stores, shows and checks timestamps against. It is the system clock, or
+ * the cluster's time while the system clock is wrong. */
+int64_t executor_wall_clock_ms(struct executor *executor);
+
+/* The time that decides whether something is old enough to be deleted. It is never ahead of the
+ * wall clock, and it is 0 while the node does not know the time. Never store it. */
+int64_t executor_expiry_clock_ms(struct executor *executor);
 
 /* 64 random bits: ids and jitter; seeded in the simulator. Any thread. */
 static inline uint64_t executor_random(struct executor *executor)

@@ -14,6 +14,7 @@ base_sources = files(
     'disk_wait.c',
     'doubts.c',
     'escape.c',
+    'executor.c',
     'edit_distance.c',
     'error.c',
     'file_cache.c',

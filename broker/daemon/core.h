@@ -34,6 +34,7 @@ struct deleted_topic;
 struct group_logs;
 struct group_moves;
 struct takeover;
+struct timekeeper;
 struct trash_keeper;
 
 struct core_options {
@@ -121,6 +122,7 @@ struct core {
     bool stopping;           /* Coordinators take nothing new. */
     bool cluster_stopped;    /* No start, heartbeat or controller any more. */
     struct core_leftovers leftovers;
+    struct timekeeper *timekeeper; /* NULL in a core that only reads. */
 
     /* In a cluster only, else NULL: */
     struct route *route;

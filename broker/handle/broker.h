@@ -21,6 +21,7 @@ struct audit;
 struct backup_service;
 struct caller;
 struct catch_up;
+struct clock_state;
 struct cluster_view;
 struct fetch_sessions;
 struct files_service;
@@ -133,6 +134,7 @@ struct broker {
     struct token_ids tokens;
     int64_t retiring_since_ms; /* Wall clock; only with tokens.retiring. */
     struct shortage_watch shortages[SHORTAGE_KINDS];
+    const struct clock_state *clock; /* handle/cluster/clock_state.h; NULL: none is kept. */
     struct disk_dated own_disk;
     const char *no_mount;   /* Why a wanted mount is missing, and what helps; NULL: it is not. */
     bool no_mount_is_fault; /* False in a container that was given no device: health stays "ok". */
