@@ -359,6 +359,8 @@ def check_includes(tidy, path, lines):
                 tidy.say(path, number, f"{name}: '{target}' is not a room")
             elif room in MAY_INCLUDE and target != room and target not in MAY_INCLUDE[room]:
                 tidy.say(path, number, f"{name}: {room} may not use {target}")
+            elif re.match(r"\w+/journal/(?!journal\.h)", name) and pathlib.Path("broker", name).parent != path.parent:
+                tidy.say(path, number, f"{name}: code outside that folder includes only its journal.h")
 
 
 def fs_layer_of(name: str) -> str:

@@ -7,8 +7,7 @@
 #include "base/report.h"
 #include "base/tree_move.h"
 #include "log/checkpoint_table.h"
-#include "log/journal_disk.h"
-#include "log/journal_kept.h"
+#include "log/journal/journal.h"
 #include "log/partition_name.h"
 #include "log/properties.h"
 

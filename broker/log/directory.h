@@ -8,7 +8,7 @@
 #include "base/executor.h"
 #include "base/storage.h"
 #include "base/uuid.h"
-#include "log/journal.h"
+#include "log/journal/journal.h"
 
 struct log_directory;
 
@@ -24,12 +24,12 @@ struct log_identity {
  * the file. */
 enum error log_directory_open(struct storage *storage, struct executor *executor,
                               struct log_directory **ret_directory, struct failure *failure);
-/* The same with the journal on a disk of its own (journal_disk.h); NULL: it has none. If the
+/* The same with the journal on a disk of its own (journal/journal.h); NULL: it has none. If the
  * journal with the id `lost_journal` cannot be replayed, it is given up; NULL: none is. */
 enum error log_directory_open_with(struct storage *storage, struct storage *journal_disk,
                                    const char *lost_journal, struct executor *executor,
                                    struct log_directory **ret_directory, struct failure *failure);
-/* Says where the journal's files lie, and which ones the last run has left (journal_kept.h). */
+/* Says where the journal's files lie, and which ones the last run has left. */
 struct journal_kept *log_directory_kept_journal(struct log_directory *directory);
 void log_directory_close(struct log_directory *directory);
 
@@ -43,6 +43,10 @@ void log_directory_expect_journal(struct log_directory *directory);
 
 /* The last stop was clean (.kafka_cleanshutdown was there). */
 bool log_directory_was_clean(const struct log_directory *directory);
+
+/* A random number, never 0. It changes when an earlier release or Apache Kafka has run on the
+ * directory, or when its own file is damaged. Checksums from another era may be out of date. */
+uint64_t log_directory_era(const struct log_directory *directory);
 
 /* Records that were acknowledged may be missing, because the journal was damaged or given up. It
  * stays so until the next registration is stored. */

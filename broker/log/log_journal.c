@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A log's side of the journal: which of its bytes are durable, and its ticket. */
-#include "log/journal.h"
+#include "log/journal/journal.h"
 #include "log/log_state.h"
 
 #include "base/assertion.h"

@@ -3,7 +3,7 @@
 #include "log/log_state.h"
 
 #include "base/assertion.h"
-#include "log/journal_format.h"
+#include "log/journal/journal.h"
 
 #include <string.h>
 

@@ -7,7 +7,7 @@
 #include "log/producer_state.h"
 #include "partition/flush.h"
 #include "partition/handover.h"
-#include "partition/journal.h"
+#include "partition/journal/journal.h"
 #include "partition/mirrored.h"
 #include "partition/pacer.h"
 #include "partition/refusals.h"

@@ -4,7 +4,7 @@
 #define TESTS_LOG_JOURNAL_FIXTURE_H
 
 #include "log/fixture.h"
-#include "log/journal_format.h"
+#include "log/journal/format.h"
 
 #define FIRST_SEGMENT FIXTURE_DIRECTORY "/00000000000000000000.log"
 #define FIRST_JOURNAL_FILE JOURNAL_FILE_PREFIX "0"

@@ -2,7 +2,7 @@
 /* The journal grows while idle, is reused, forgets its records and gives its space back. A failure
  * or a power cut at any call of that loses nothing. */
 #include "journal_load.h"
-#include "log/journal_format.h"
+#include "log/journal/format.h"
 
 #include <string.h>
 

@@ -2,6 +2,7 @@
 /* The table's periodic work comes to every partition, and to only a few in one event. */
 #include "journal_load.h"
 #include "partition/cleaner.h"
+#include "partition/journal/internal.h"
 
 enum { PARTITIONS = 9, TURN = 2, MINUTE_MS = 60000 };
 

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The journal makes the appends to many logs durable with one sync. It holds copies of bytes that
  * were written to segment files and not synced there. After a crash they are written to the same
- * places again, before any log is opened. See "The journal" in README.md for the format.
+ * places again, before any log is opened. See README.md for the format.
  *
- * This file has the journal's files and records; partition/journal.c decides when they are written.
+ * partition/journal/ decides when the files and records are written.
  * The functions block, except where said. */
-#ifndef BROKER_LOG_JOURNAL_H
-#define BROKER_LOG_JOURNAL_H
+#ifndef BROKER_LOG_JOURNAL_JOURNAL_H
+#define BROKER_LOG_JOURNAL_JOURNAL_H
 
 #include "base/storage.h"
 
@@ -116,6 +116,11 @@ enum error journal_file_empty(struct storage_file *file, uint64_t id, uint32_t i
 /* Accepts a file that is not there. */
 enum error journal_file_remove(struct storage *storage, uint32_t index);
 
+#define TICKET_FILE_NAME "topicfs.ticket"
+
+/* The ticket is not synced. */
+enum error journal_ticket_write(struct storage *storage, const char *directory, uint64_t ticket);
+
 /* Makes the journal's entries for a partition directory void, before it gets another name. With
  * `keeps_records` its segments are synced first. */
 enum error journal_directory_leave(struct storage *storage, const char *directory,
@@ -130,5 +135,75 @@ enum error journal_directory_leave(struct storage *storage, const char *director
 enum error journal_replay(struct storage *storage, struct storage *files,
                           const struct journal_mark *mark, bool *ret_is_damaged,
                           struct failure *failure);
+
+/* ---- for some logs, while the node runs ---- */
+
+struct journal_rewrite {
+    struct storage *files; /* Has the journal. */
+    struct journal_mark mark;
+    uint64_t last_sequence; /* No record is written meanwhile. */
+    uint64_t *tickets;      /* Of logs that have failed, and that nobody writes or syncs. */
+    uint32_t ticket_count;
+};
+
+/* Writes the entries of these logs to their segments again, and syncs those (blocks). A sync alone
+ * would prove nothing after a failed one. CORRUPT_MESSAGE: the journal is not whole. After any
+ * error the entries are still needed. */
+enum error journal_rewrite(struct storage *storage, const struct journal_rewrite *rewrite);
+
+/* ---- a journal on its own disk ---- */
+
+/* A journal on a disk of its own can be exchanged, shared or put back without its data directory.
+ * So the data directory keeps a witness: the journal's id, and a record that it has reached. */
+#define JOURNAL_WITNESS_NAME "topicfs.witness"
+
+struct journal_witness {
+    uint64_t id; /* Stored before the first file is made, and kept after the last is removed. */
+    uint64_t sequence; /* That record was on stable storage; 0: none. */
+};
+
+enum error journal_witness_store(struct storage *storage, struct journal_witness witness);
+/* Zeros if there is none. */
+enum error journal_witness_read(struct storage *storage, struct journal_witness *ret_witness,
+                                struct failure *failure);
+
+/* EXISTS: `disk` has files of a journal that neither `id` nor the witness names. Another data
+ * directory may need them, so they must not be removed or overwritten. */
+enum error journal_disk_check(struct storage *storage, struct storage *disk, uint64_t id,
+                              bool *ret_has_files, struct failure *failure);
+
+/* ---- files for the next journal ---- */
+
+/* The files of a journal that has ended, which the next journal reuses. meta.properties does not
+ * name them, so nothing depends on them, and any of them may be missing or damaged. */
+struct journal_kept {
+    struct storage *storage;
+    bool has_own_disk;
+    uint32_t count; /* The next journal should have so many files. */
+    /* A file has only zeros from there on. 0 means that this is not known. */
+    uint32_t used_bytes[JOURNAL_FILES_MAX];
+};
+
+/* Raises `count` to cover the files, and changes nothing on the disk. */
+enum error journal_kept_count(struct journal_kept *kept);
+
+/* Takes over the files of a journal that meta.properties no longer names, and raises `count` to
+ * cover them. A journal that has never grown is removed instead. */
+enum error journal_kept_collect(struct journal_kept *kept);
+
+/* Leaves no record in the files. Those that would take too long are removed. */
+enum error journal_kept_erase(struct journal_kept *kept);
+
+/* Makes file `from` the file `header.index` of a new journal. Its old records have another id, so
+ * no replay finds them. The caller syncs the directory. After an error the file is of no use. */
+enum error journal_kept_reuse(struct journal_kept *kept, uint32_t from,
+                              struct journal_header header, struct storage_file **ret_file,
+                              bool *ret_is_erased);
+
+/* Accepts a file that is not there. */
+enum error journal_kept_remove(struct journal_kept *kept, uint32_t index);
+
+/* Removes the files of a journal that meta.properties does not name. */
+enum error journal_files_remove(struct storage *storage);
 
 #endif

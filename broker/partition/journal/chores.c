@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Does one chore on the journal's files at a time, in the pacer's pieces. journal_care.c chooses.
+/* Does one chore on the journal's files at a time, in the pacer's pieces. care.c chooses.
  *
  * meta.properties names a file only while it is whole. After a failed attempt to change the number
  * there, the disk may have either number. So the files in question are neither used nor removed,
  * and the same chore comes again. */
-#include "partition/replica.h"
+#include "partition/journal/internal.h"
 
 #include "base/assertion.h"
 #include "base/report.h"

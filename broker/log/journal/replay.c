@@ -5,15 +5,14 @@
  *
  * Only the last record can be torn: the next one is written after its sync. Any other record that
  * is missing or fails its checksum has rotted. */
-#include "log/journal_replay.h"
+#include "log/journal/journal.h"
 
 #include "base/byteorder.h"
 #include "base/crc32c.h"
 #include "base/report.h"
 #include "base/table.h"
 #include "log/directory.h"
-#include "log/journal_disk.h"
-#include "log/journal_format.h"
+#include "log/journal/format.h"
 #include "log/segment.h"
 #include "log/set_aside.h"
 

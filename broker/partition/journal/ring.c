@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The journal's files as a ring. journal_care.c has them made, erased and removed.
+/* The journal's files as a ring. care.c has them made, erased and removed.
  *
  *   made --> spare --> live --> (its partitions are synced in place) --> retired --> spare ...
  *
  * A partition pins the file of its oldest entry, and with it all later files. When half of the ring
  * is live, the pinning partitions are synced in the background. A partition whose sync fails keeps
  * its pin until journal.c has written its entries again: the journal may hold the only copy. */
-#include "partition/replica.h"
+#include "partition/journal/internal.h"
 
 #include "base/assertion.h"
 #include "base/report.h"

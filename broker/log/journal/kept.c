@@ -2,9 +2,9 @@
 /* In the data directory the files keep their names, so earlier releases remove them. On the
  * journal's own disk they get other names, because there a file with a journal's name may hold the
  * only copy of another directory's records. */
-#include "log/journal_kept.h"
+#include "log/journal/journal.h"
 
-#include "log/journal_format.h"
+#include "log/journal/format.h"
 
 #include <inttypes.h>
 #include <stdio.h>

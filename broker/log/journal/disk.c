@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The witness is one line in hexadecimal: id, sequence, and the CRC-32C of the text before it. */
-#include "log/journal_disk.h"
+#include "log/journal/journal.h"
 
 #include "base/byteorder.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
-#include "log/journal_format.h"
+#include "log/journal/format.h"
 
 #include <inttypes.h>
 #include <stdio.h>

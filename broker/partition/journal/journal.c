@@ -13,7 +13,7 @@
  *
  * After a record has failed, the disk may hold any part of it. The journal resumes when a record
  * without entries has been written over it, with the same sequence, and synced. */
-#include "partition/replica.h"
+#include "partition/journal/internal.h"
 
 #include "base/assertion.h"
 #include "base/backoff.h"

@@ -4,12 +4,11 @@
 #define BROKER_LOG_JOURNAL_FORMAT_H
 
 #include "log/file_name.h"
-#include "log/journal.h"
+#include "log/journal/journal.h"
 
 #define JOURNAL_FILE_PREFIX "topicfs.journal."
 #define JOURNAL_MAGIC "TFSJRNL1"
 #define JOURNAL_ADVICE "see FILES in topicfs(1)"
-#define TICKET_FILE_NAME "topicfs.ticket"
 
 /* Positions of fields. Each header ends with the CRC-32C of the fields before it. */
 enum { FILE_ID_AT = 8, FILE_INDEX_AT = 16, FILE_SIZE_AT = 20, FILE_CRC_AT = 24 };
@@ -36,8 +35,6 @@ bool journal_header_is_sound(const uint8_t *header, size_t size);
 /* The header is not synced. */
 enum error journal_header_write(struct storage_file *file, struct journal_header header);
 
-/* The ticket is not synced. */
-enum error journal_ticket_write(struct storage *storage, const char *directory, uint64_t ticket);
 /* 0 when the directory has none. MALFORMED: it has rotted. */
 enum error journal_ticket_read(struct storage *storage, const char *directory,
                                uint64_t *ret_ticket);

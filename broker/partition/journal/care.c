@@ -5,7 +5,7 @@
  *
  * The journal does not learn what is deleted. Every record leaves it, so no way of deleting can be
  * missed. Under load new records overwrite the old ones in time, and erasing costs nothing. */
-#include "partition/replica.h"
+#include "partition/journal/internal.h"
 
 enum {
     LOOK_MS = 1000,

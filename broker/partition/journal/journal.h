@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The node's use of the journal (log/journal.h): see journal*.c. For this module only. */
-#ifndef BROKER_PARTITION_JOURNAL_H
-#define BROKER_PARTITION_JOURNAL_H
+/* The node's use of the journal (README.md). The rest of this module includes only this header. */
+#ifndef BROKER_PARTITION_JOURNAL_JOURNAL_H
+#define BROKER_PARTITION_JOURNAL_JOURNAL_H
 
 #include "base/executor.h"
 #include "log/directory.h"
-#include "log/journal_disk.h"
-#include "log/journal_kept.h"
-#include "log/journal_replay.h"
+#include "log/journal/journal.h"
 #include "partition/pacer.h"
 #include "partition/sync_choice.h"
 
@@ -29,16 +27,6 @@ struct journal_file {
     bool has_entries;   /* It is valid for the file that is being written. */
 };
 
-static inline struct journal_file *journal_file_at(struct list *link)
-{
-    return container_of(link, struct journal_file, link);
-}
-
-static inline int64_t journal_file_oldest_ms(const struct journal_file *file)
-{
-    return file->used_bytes > file->turn_bytes ? file->earlier_ms : file->turn_ms;
-}
-
 struct journal_ring {
     struct storage *storage; /* Has the files. */
     struct list live;        /* struct journal_file, oldest first; the last one is written. */
@@ -58,7 +46,7 @@ struct journal_ring {
     bool is_held; /* A flush has met the pin of a log that has failed. */
 };
 
-/* See journal_care.c. Its times are monotonic. */
+/* See care.c. Its times are monotonic. */
 struct journal_care {
     struct timer timer;
     uint32_t files_ready; /* An idle node grows the ring to so many files. */
@@ -70,7 +58,7 @@ struct journal_care {
     int64_t retry_ms;
 };
 
-/* See journal_chores.c. */
+/* See chores.c. */
 struct journal_chore {
     struct paced_job job;
     enum chore_kind { CHORE_REUSE, CHORE_GROW, CHORE_ERASE, CHORE_SHRINK } kind;
@@ -106,7 +94,7 @@ struct journal_draft {
     struct draft_part parts[DRAFT_PARTS_MAX];
 };
 
-/* See journal_witness.c. While `work` is under way its thread owns `stored` and `error`. */
+/* See witness.c. While `work` is under way its thread owns `stored` and `error`. */
 struct witness_writer {
     struct timer timer;
     struct work work;
@@ -168,70 +156,14 @@ struct partition_journal {
     uint64_t flushing_bytes;
 };
 
-/* ---- journal.c ---- */
-
 void journal_init(struct partition_table *table);
 /* Has the next record make the log durable. False: it has to be synced in place. */
 bool journal_sync(struct partition *partition);
-/* Turns the ring and frees its files as a record would, in case that none comes. */
-void journal_release(struct partition_table *table);
 void journal_done(struct partition_table *table);
-
-/* ---- journal_care.c ---- */
-
-void care_init(struct partition_table *table);
-void care_done(struct partition_table *table);
-/* Starts a chore if one is due. */
-void care_consider(struct partition_table *table);
-void care_chore_ended(struct partition_table *table, enum error error);
-/* Tells the pacer how urgent the present chore is. */
-uint32_t care_urgency(const struct partition_table *table);
-bool care_is_idle(const struct partition_table *table);
-
-/* ---- journal_chores.c: no chore is under way when one of these is called ---- */
-
-/* Starts the last chore again, if its failure has left meta.properties in doubt. */
-bool chore_repeat(struct partition_table *table);
-/* Takes up to `files_max` files of the last run, and removes the others. */
-void chore_reuse(struct partition_table *table, uint32_t files_max);
-void chore_grow(struct partition_table *table);
-void chore_erase(struct partition_table *table, struct journal_file *file, uint32_t from);
-/* The files from index `count` on are all spare. */
-void chore_shrink(struct partition_table *table, uint32_t count);
-
-/* ---- journal_witness.c ---- */
-
-bool journal_has_own_disk(const struct partition_table *table);
-/* That record is on stable storage. */
-void witness_note(struct partition_table *table, uint64_t sequence);
-
-/* ---- journal_ring.c ---- */
-
-void ring_init(struct partition_table *table);
-void ring_done(struct partition_table *table);
-void journal_file_free(struct journal_file *file);
-/* Returns `count`, or as many files as topicfs.journal.bytes allows. */
-uint32_t ring_bounded(const struct journal_ring *ring, uint64_t count);
-/* The ring can shrink to so many files now, on its way to `files_limit`. */
-uint32_t ring_files_needed(const struct journal_ring *ring);
 
 /* Whether logs should get tickets. The first call has the first files made. */
 bool ring_prepare(struct partition_table *table);
 
-/* Retires the files that are not needed, and returns how large the next record may be. It goes on
- * to the next file if `size` bytes do not fit. Less than `size`: the ring is full. */
-size_t ring_room(struct partition_table *table, size_t size, uint64_t sequence);
-/* The ring is full, but a record without entries would free files. */
-bool ring_can_free(const struct journal_ring *ring);
-struct journal_file *ring_active(const struct journal_ring *ring);
-uint64_t ring_live_from(const struct journal_ring *ring);
-/* A record was written, or may have been in part. */
-void ring_note_write(struct partition_table *table, size_t size);
-/* A record is on stable storage. */
-void ring_advance(struct journal_ring *ring, size_t size);
-
-/* The partition has an entry in the file that is being written. */
-void pin_take(struct partition *partition);
 /* A sync in place has begun that covers the whole log; it has succeeded. */
 void pin_flush_begin(struct partition *partition);
 void pin_flush_end(struct partition *partition);
@@ -242,5 +174,8 @@ bool is_pinning(const struct partition *partition);
 bool pin_needs_flush(struct partition *partition);
 /* No sync will release its pins. */
 bool pin_is_stuck(const struct partition *partition);
+
+/* Asserts the invariants of README.md. It visits every partition, so only tests call it. */
+void journal_check(struct partition_table *table);
 
 #endif

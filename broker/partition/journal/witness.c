@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Keeps the witness of a journal on its own disk (log/journal_disk.h) about a second behind. No
+/* Keeps the witness of a journal on its own disk about a second behind. No
  * answer waits for it: that would cost the sync of the data's disk that the journal saves. */
-#include "partition/replica.h"
+#include "partition/journal/internal.h"
 
 #include "base/report.h"
 

@@ -4,7 +4,7 @@
 #include "base/byteorder.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
-#include "log/journal_format.h"
+#include "log/journal/format.h"
 #include "log/segment.h"
 
 #include <inttypes.h>
