@@ -232,7 +232,7 @@ static void shortened_note(struct log *log, const struct log_open_options *optio
         options->log_start_offset >= options->recovery_point)
         return;
     log->damage =
-        (struct log_damage){log->end_offset, active->place.base_offset, active->size_bytes};
+        (struct log_damage){log->end_offset, active->place.base_offset, active->size_bytes, options->recovery_point};
     active->next_offset = options->recovery_point;
     log->end_offset = options->recovery_point;
 }

@@ -15,8 +15,7 @@
  *
  * Damage: a torn tail, as crashes leave it, is cut off at open. What no crash explains (sound
  * batches behind it, a batch that was written whole, anything missing or unsound below the recovery
- * point) is never cut and never served: open succeeds, `log_damage` says where, reads below it go
- * on, reads at or above it and appends answer CORRUPT_MESSAGE; no offset is given twice. After any
+ * point) is never cut and never served: open succeeds, `log_damage` says where, and no offset is given twice (damage.h). After any
  * failed write or sync the log is `failed`: reads of visible records go on, appends answer STORAGE
  * (DISK_FULL heals by itself: the next append that finds space works again, the partial tail being
  * cut first); a failed sync is final until the log is opened again. */
@@ -61,6 +60,7 @@ struct log_damage {
     int64_t offset; /* First offset that cannot be served. */
     int64_t segment_base_offset;
     uint64_t position;
+    int64_t end_offset; /* Records can be served again from here on. */
 };
 
 struct log_open_options {
@@ -83,6 +83,8 @@ struct log_open_options {
                                     the place of another that readers have open. */
     uint64_t text_left_out;      /* How much further it is than among committed records. */
     struct piece_source *source; /* See tier.h. May be NULL. */
+    uint64_t era; /* Changes when another program has run on the data directory. A list of segments
+                     from another era is made anew. 0: unknown, and any list counts. */
 };
 
 /* Opens or makes the log (blocks). Missing or damaged index files are rebuilt from the segment;
@@ -113,7 +115,7 @@ struct log_damage log_damage(const struct log *log);
 
 /* Reads about `max_bytes` of batches with their checksums, from one at or before `offset` on
  * (blocks). *ret_damage says where the first is that changed since it was written; offset -1: none
- * has. Nothing else changes: what is behind it is sound for all one knows. An error is the disk's
+ * has. What is behind it is sound for all one knows. Indexes that fail their check are rebuilt. An error is the disk's
  * or memory's: nothing is known. */
 enum error log_verify(struct log *log, int64_t offset, size_t max_bytes,
                       struct log_damage *ret_damage);
@@ -200,6 +202,7 @@ struct log_sync {
     bool directory;      /* A file was made or renamed since the last sync. */
     bool parent;         /* The log's directory was made, and partition.metadata in it. */
     bool epochs;         /* leader-epoch-checkpoint was written. */
+    bool list;           /* The list of segments was written. */
     struct log_durable_point reach; /* The log's end, if the sync covers all of it. */
     uint64_t range_at, range_size;  /* Only log_sync_begin_range sets these. */
     uint64_t ticket;                /* To be written; 0: none, or it could not be. */
@@ -266,7 +269,7 @@ enum log_read_limit { LOG_READ_VISIBLE, LOG_READ_END, LOG_READ_STABLE };
 /* The batches from the one that holds `offset` on, up to max_bytes. The first batch is whole. If it
  * does not fit, the slice is empty, or with `at_least_one` that batch alone. The last batch may be
  * cut short, with LOG_READ_END only where no index entry is near. Empty slice at the limit.
- * OFFSET_OUT_OF_RANGE below log start or above end; CORRUPT_MESSAGE at damage. */
+ * OFFSET_OUT_OF_RANGE below log start or above end. The batches are verified, unless they were just written. The slice ends before damage, and a read that begins there gets CORRUPT_MESSAGE. */
 enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_least_one,
                     enum log_read_limit limit, struct log_lookup *lookup,
                     struct log_slice *ret_slice);
@@ -308,7 +311,7 @@ int64_t log_visible_bytes_after(struct log *log, int64_t offset, enum log_read_l
 int64_t log_stable_offset(const struct log *log);
 
 /* Aborted transactions with records at or above `offset` and first offsets below `end`, by first
- * offset. From memory, without the disk, where log_read with LOG_READ_STABLE came before. */
+ * offset. From memory, without the disk. */
 struct log_aborted {
     int64_t producer_id;
     int64_t first_offset;

@@ -242,7 +242,7 @@ static void damage_note(struct recover *recover, uint64_t position, int64_t next
     struct segment *segment = recover->segment;
     if (!log_damaged(log))
         log->damage =
-            (struct log_damage){segment->next_offset, segment->place.base_offset, position};
+            (struct log_damage){segment->next_offset, segment->place.base_offset, position, next_offset};
     if (next_offset > segment->next_offset)
         segment->next_offset = next_offset;
 }

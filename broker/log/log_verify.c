@@ -43,7 +43,7 @@ static enum error segment_verify(struct verify *verify, struct segment *segment)
         if (error != ERROR_NONE)
             return error;
         if (!valid) {
-            verify->damage = (struct log_damage){reached, segment->place.base_offset, position};
+            verify->damage = (struct log_damage){reached, segment->place.base_offset, position, segment->next_offset};
             return ERROR_NONE;
         }
         const struct batch_header *header = &verify->check.facts.header;
