@@ -42,6 +42,7 @@ const struct note_kind note_kinds[] = {
     {NOTE_MIRRORED, NOTE_OF_TOPIC, &mirrored_topic_format,
      "the topic refuses producers, and is not copied"},
     {NOTE_OFFSETS, NOTE_OF_TOPIC, &offsets_note_format, "a forced switch trusts no copied offset"},
+    {NOTE_DRILL, NOTE_OF_TOPIC, &drill_note_format, "a forced switch counts as a drill"},
     {NOTE_REPEATED, NOTE_OF_TOPIC, &repeated_note_format, only_shown},
     {NOTE_MIRRORED, NOTE_OF_PARTITION, &copy_note_format, "the copy is stopped"},
     {NOTE_FORK, NOTE_OF_PARTITION, &fork_note_format,
@@ -259,6 +260,10 @@ FORMAT(contact_note, NOTE_IN_ORDER, NULL,
     NUMBER("", contact_note, records_ms),
     NUMBER(" ", contact_note, groups_ms),
     NUMBER(" ", contact_note, late_records),
+    END(""));
+
+FORMAT(drill_note, NOTE_IN_ORDER, NULL,
+    NUMBER("", drill_note, switched_ms),
     END(""));
 
 FORMAT(passes_note, NOTE_IN_ORDER, NULL,

@@ -195,6 +195,11 @@ struct repeated_note {
     struct slice names; /* The first few, for the operator. */
 };
 
+#define NOTE_DRILL "drill" /* See mirror/control/drills.c. */
+struct drill_note {
+    int64_t switched_ms;
+};
+
 #define NOTE_REWINDS "rewinds" /* See partition/rewinds.h. */
 struct rewinds_note {
     uint32_t count;
@@ -212,7 +217,7 @@ struct rewinds_note {
     X(fork_note) X(gaps) X(generation_note) X(ledger_entry) X(loss) X(manifest_head)               \
     X(mirror_loss) X(mirror_missed) X(mirrored_topic) X(offsets_note) X(opened_entry)              \
     X(origin_note) X(parent_note) X(passes_note) X(recovered_note) X(repeated_note)                \
-    X(restore_note) X(restoring_note) X(rewinds_note) X(text_note)
+    X(restore_note) X(restoring_note) X(rewinds_note) X(text_note) X(drill_note)
 /* clang-format on */
 
 #define NOTE_FORMAT_DECLARE(tag) extern const struct note_format tag##_format;

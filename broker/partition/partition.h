@@ -431,6 +431,7 @@ struct partition_truncation {
     int32_t leader_epoch;
     struct partition_divergence divergence; /* Where the logs part; or */
     int64_t offset;                         /* where the log is to begin anew. */
+    bool is_set_aside;                      /* The caller has set the records aside itself. */
     enum error error;
     void (*done)(struct partition_truncation *truncation);
     void *context;

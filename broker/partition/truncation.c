@@ -74,7 +74,8 @@ static struct partition_truncation *truncation_of(struct log_loan *loan)
 static enum error cut_begin(struct log_loan *loan)
 {
     struct partition_truncation *truncation = truncation_of(loan);
-    if (truncation->aside == NULL && truncation->offset < loan->partition->high_watermark)
+    if (truncation->aside == NULL && !truncation->is_set_aside &&
+        truncation->offset < loan->partition->high_watermark)
         report_loss(loan->partition, truncation->offset, "the leader's log parts from ours there");
     return ERROR_NONE;
 }
@@ -290,7 +291,7 @@ static enum error cut_find(struct partition_truncation *truncation, int64_t *ret
 static enum error aside_prepare(struct partition_truncation *truncation)
 {
     struct partition *partition = truncation->partition;
-    if ((truncation->kind != &cut && truncation->kind != &recut) ||
+    if ((truncation->kind != &cut && truncation->kind != &recut) || truncation->is_set_aside ||
         !comparison_keeps(partition, truncation->offset))
         return ERROR_NONE;
     truncation->aside = memory_allocate(sizeof *truncation->aside);

@@ -95,6 +95,8 @@ static const struct sample {
            .deleted_end = 4, .compacted_ms = 5, .compacted_offset = 6, .is_avoidable = true),
     /* After 11230b2b */
     SAMPLE("fork", "2 30 4", fork_note, .turn = 2, .offset = 30, .adopted_ms = 4),
+    /* After c8bb96ed */
+    SAMPLE("drill", "5", drill_note, .switched_ms = 5),
     {0},
 };
 /* clang-format on */
