@@ -118,6 +118,7 @@ struct broker {
     /* Copies series into the arena. A null slice: out of memory. */
     struct slice (*history_copy)(struct page_history *history, const int64_t *keys, uint32_t count,
                                  struct arena *arena);
+    bool has_crashed;           /* Its last run did not stop cleanly. */
     bool only_reads;            /* It started without a majority: daemon/core_reading.c. */
     struct produce *produces;   /* With more to append than is done in one go: produce.c. */
     struct list proposals;      /* On their way for requests: handle/proposal.h. */

@@ -45,6 +45,8 @@ struct producer_state {
     int64_t *open;     /* First offsets of the open transactions, ascending; NULL: none so far. */
     uint32_t open_count;
     uint32_t open_capacity;
+    uint32_t counted;    /* Its part of the node's total: see producer_budget.h. */
+    uint32_t shed_count; /* producer_budget_shed looks again at this count. */
 };
 
 /* A transaction that a marker ended. An aborted one becomes an entry of the transaction index. */

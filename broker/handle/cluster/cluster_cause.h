@@ -32,6 +32,7 @@ struct cluster_standing cluster_standing_of(const struct broker *broker);
 /* Why there is no controller: the voters that do not answer, and how many are needed. */
 struct controller_absence {
     bool lacks_majority; /* False: the voters may only be electing one. */
+    bool is_locked_out;  /* Most voters refuse this node, so they may be going on without it. */
     char finding[CLUSTER_CAUSE_BYTES], remedy[CLUSTER_CAUSE_BYTES];
 };
 

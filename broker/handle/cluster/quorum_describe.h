@@ -27,6 +27,7 @@ struct quorum_state {
 struct quorum_voter {
     int32_t node_id;
     bool silent; /* It was asked just now and did not answer. */
+    bool refuses; /* It is silent because it does not accept this node's token. */
     bool is_old; /* Its disk is old or was empty: its vote counts only when all voters agree. */
 };
 
