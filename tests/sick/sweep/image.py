@@ -1,0 +1,109 @@
+# SPDX-License-Identifier: Apache-2.0
+"""An image is the files of a cluster that was filled once, with the right answers. Each trial runs on a copy."""
+import dataclasses
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Callable
+
+from .client import Client
+from .nodes import SICK, TEST_DIR, Cluster, copy_tree, enter_own_network, stop, wait_until
+from .states import JOBS, LEDGER, Offsets, Queues, Rights, Schemas, Transactions, create_shared_topics
+from .subject import STEPS, Subject
+from .topics import Keys, Records, Tiered, Views
+
+FAMILIES: dict[str, Callable[[int, dict[str, int]], Subject]] = {
+    "records": Records, "keys": Keys, "views": Views, "tiered": Tiered, "offsets": Offsets, "transactions": Transactions,
+    "queues": Queues, "schemas": Schemas, "rights": Rights}
+# The number of subjects of each family. The counts of `offsets` and `queues` must have no common factor,
+# or some queues would find no name.
+LAYOUTS = {
+    "node": {"records": 1, "keys": 1, "offsets": 1, "transactions": 1, "queues": 1, "schemas": 1, "rights": 1},
+    "logs": {"records": 25, "keys": 8, "offsets": 8, "transactions": 8, "queues": 7, "schemas": 1},
+    "derived": {"views": 7, "tiered": 7, "offsets": 1, "transactions": 1, "queues": 1},
+}
+BACKUP = {"topicfs.backup.url": "{stored}/bucket", "topicfs.backup.interval.ms": "1000", "topicfs.backup.piece.bytes": "2000"}
+
+
+@dataclasses.dataclass
+class Image:
+    size: int
+    layout: str
+    subjects: list[Subject] = dataclasses.field(default_factory=list)
+
+    @property
+    def home(self) -> Path:
+        return TEST_DIR / "disk" / f"image-{self.size}-{self.layout}"
+
+    def cluster_at(self, home: Path) -> Cluster:
+        slots = LAYOUTS[self.layout]
+        settings = {"offsets.topic.num.partitions": str(slots["offsets"]),
+                    "transaction.state.log.num.partitions": str(slots["transactions"]),
+                    "share.coordinator.state.topic.num.partitions": str(slots["queues"])}
+        return Cluster(home, self.size, settings | (BACKUP if "tiered" in slots else {}))
+
+    def data(self, state: str) -> Path:
+        """The sick node's directory after all nodes were `stopped` or `killed`."""
+        return self.home / state / str(SICK)
+
+    def older_copies(self) -> list[Path]:
+        """The sick node's directory at earlier times, the oldest first."""
+        return [self.home / f"step{step}" for step in STEPS[:-1]]
+
+
+def settle(client: Client, subjects: list[Subject]) -> None:
+    places = [(JOBS, 0), (LEDGER, 0), *(subject.place for subject in subjects)]
+    assert wait_until(60, lambda: all(map(client.offer_lead, places))), "node 1 of a sound cluster leads all partitions"
+
+
+def learn_answers(client: Client, subject: Subject) -> None:
+    for questions in (subject.by_protocol(client), subject.by_mount(client.cluster.sick)):
+        for name, question in questions.items():
+            answer = list(question())
+            assert answer or name == "epochs", f"{subject.family} has no answer to {name}"  # One node has one epoch.
+            subject.expected.setdefault(name, answer)
+            subject.compare(name, answer)
+
+
+def fill(image: Image, cluster: Cluster) -> None:
+    slots = LAYOUTS[image.layout]
+    image.subjects = [FAMILIES[family](slot, slots) for family, count in slots.items() for slot in range(count)]
+    for step in STEPS:
+        cluster.start()
+        client = Client(cluster)
+        with ThreadPoolExecutor(16) as pool:
+            if step == 0:
+                create_shared_topics(client, slots)
+                list(pool.map(lambda subject: subject.create(client), image.subjects))
+            settle(client, image.subjects)
+            list(pool.map(lambda subject: subject.fill(client, step), image.subjects))
+        if step != STEPS[-1]:
+            # The first copy has the files of a running node, such as the journal. The others have the checkpoints.
+            if step == 0:
+                cluster.kill()
+            else:
+                stop(cluster.nodes)
+            copy_tree(cluster.sick.data, image.older_copies()[step])
+    for subject in image.subjects:
+        learn_answers(client, subject)
+    cluster.kill()
+    copy_tree(cluster.stored, image.home / "killed")
+    cluster.start()
+    settle(Client(cluster), image.subjects)
+    # The sick node stops last. It stays the leader, and the others have every reason to believe it.
+    for node in reversed(cluster.nodes):
+        stop([node])
+    cluster.stored.rename(image.home / "stopped")
+    assert not (alarms := [line for node in cluster.nodes for line in node.alarms()]), f"a false alarm: {alarms[0]}"
+
+
+def build(image: Image) -> Image:
+    enter_own_network()
+    cluster = image.cluster_at(image.home)
+    try:
+        fill(image, cluster)
+    except Exception:
+        cluster.keep_logs()
+        raise
+    finally:
+        cluster.kill()
+    return image
