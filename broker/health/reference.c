@@ -190,6 +190,9 @@ static const struct entry reports[] = {
      "A PKCS12 truststore holds certificates that are not marked as trusted, such as the chain of "
      "a private key in the same file. The node does not trust them. To trust one, add it with "
      "keytool -importcert, or use a PEM truststore."},
+    {"checkpoint_damaged", "A checkpoint file in the data directory was missing, unreadable, "
+                           "changed or out of date. The node has taken the offsets from its copy "
+                           "of the file, or else from the logs. Check the disk."},
     {"client_auth_without_prefix",
      "ssl.client.auth is set, and the node has a SASL_SSL listener. The key applies to that "
      "listener's clients only if a truststore is set and release 0.1 created the data directory "

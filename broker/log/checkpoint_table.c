@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { CHECKPOINT_BYTES_MAX = 256 << 20, TOPIC_TEXT_BYTES = 256, NUMBERS_BYTES = 40 };
+enum { TOPIC_TEXT_BYTES = 256, NUMBERS_BYTES = 40 };
 
 struct checkpoint_row {
     int64_t offsets[CHECKPOINT_KINDS];
@@ -207,20 +207,25 @@ static enum error rows_parse(struct checkpoint_table *table, enum checkpoint_kin
     return checkpoint_read_end(&reader) ? ERROR_NONE : ERROR_MALFORMED;
 }
 
+enum error checkpoint_table_take(struct checkpoint_table *table, enum checkpoint_kind kind,
+                                 const struct checkpoint_reader *reader)
+{
+    enum error error = rows_parse(table, kind, *reader, false);
+    /* The file is in the order of the hashes. In a smaller table its rows would form one run, and
+     * each would be compared with all before it. */
+    if (error == ERROR_NONE)
+        error = table_reserve(table, (uint32_t)reader->count);
+    return error == ERROR_NONE ? rows_parse(table, kind, *reader, true) : error;
+}
+
 enum error checkpoint_table_load(struct checkpoint_table *table, enum checkpoint_kind kind,
                                  struct storage *storage, const char *path)
 {
     struct checkpoint_reader reader;
-    enum error error = checkpoint_open(storage, path, CHECKPOINT_BYTES_MAX, &reader);
+    enum error error = checkpoint_open(storage, path, CHECKPOINT_TEXT_BYTES_MAX, &reader);
     if (error != ERROR_NONE)
         return error;
-    error = rows_parse(table, kind, reader, false);
-    /* The file is in the order of the hashes. In a smaller table its rows would form one run, and
-     * each would be compared with all before it. */
-    if (error == ERROR_NONE)
-        error = table_reserve(table, (uint32_t)reader.count);
-    if (error == ERROR_NONE)
-        error = rows_parse(table, kind, reader, true);
+    error = checkpoint_table_take(table, kind, &reader);
     checkpoint_close(&reader);
     return error;
 }
@@ -263,8 +268,8 @@ static const struct checkpoint_row *copy_next(const struct checkpoint_copy *copy
     return NULL;
 }
 
-enum error checkpoint_copy_store(const struct checkpoint_copy *copy, enum checkpoint_kind kind,
-                                 struct storage *storage, const char *path)
+char *checkpoint_copy_format(const struct checkpoint_copy *copy, enum checkpoint_kind kind,
+                             size_t *ret_size)
 {
     const struct checkpoint_row *row;
     size_t capacity = NUMBERS_BYTES;
@@ -273,14 +278,13 @@ enum error checkpoint_copy_store(const struct checkpoint_copy *copy, enum checkp
         capacity += strlen(row->topic) + NUMBERS_BYTES;
     char *text = memory_allocate_raw(capacity);
     if (text == NULL)
-        return ERROR_OUT_OF_MEMORY;
+        return NULL;
     size_t size = (size_t)snprintf(text, capacity, "0\n%" PRIu32 "\n", count);
     for (size_t at = 0; (row = copy_next(copy, kind, &at)) != NULL;) {
         size += (size_t)snprintf(text + size, capacity - size, "%s %" PRId32 " %" PRId64 "\n",
                                  row->topic, row->partition, row->offsets[kind]);
         ASSERT(size < capacity);
     }
-    enum error error = storage_write_whole(storage, path, text, size);
-    memory_free(text);
-    return error;
+    *ret_size = size;
+    return text;
 }

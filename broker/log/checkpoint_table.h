@@ -15,6 +15,9 @@ enum checkpoint_kind {
     CHECKPOINT_KINDS
 };
 
+enum { CHECKPOINT_TEXT_BYTES_MAX = 256 << 20 };
+
+struct checkpoint_reader;
 struct checkpoint_row; /* Of one partition. */
 
 struct checkpoint_table {
@@ -49,11 +52,13 @@ void checkpoint_table_retain(struct checkpoint_table *table,
 /* Adds what the file says. NOT_FOUND; MALFORMED: nothing of it is taken. */
 enum error checkpoint_table_load(struct checkpoint_table *table, enum checkpoint_kind kind,
                                  struct storage *storage, const char *path);
+enum error checkpoint_table_take(struct checkpoint_table *table, enum checkpoint_kind kind,
+                                 const struct checkpoint_reader *reader);
 
 /* All rows, so that another thread can format them. For memory_free; NULL: out of memory. */
 struct checkpoint_copy *checkpoint_table_copy(const struct checkpoint_table *table);
-/* Replaces the file (blocks). */
-enum error checkpoint_copy_store(const struct checkpoint_copy *copy, enum checkpoint_kind kind,
-                                 struct storage *storage, const char *path);
+/* The text of one file. For memory_free; NULL: out of memory. */
+char *checkpoint_copy_format(const struct checkpoint_copy *copy, enum checkpoint_kind kind,
+                             size_t *ret_size);
 
 #endif

@@ -6,7 +6,7 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "base/tree_move.h"
-#include "log/checkpoint_table.h"
+#include "log/checkpoint_store.h"
 #include "log/journal/journal.h"
 #include "log/partition_name.h"
 #include "log/properties.h"
@@ -19,18 +19,12 @@
 #define REGISTRATION_NAME "topicfs.registration"
 #define CLEAN_NAME ".kafka_cleanshutdown"
 
-static const char *const checkpoint_names[CHECKPOINT_KINDS] = {
-    [CHECKPOINT_RECOVERY_POINT] = "recovery-point-offset-checkpoint",
-    [CHECKPOINT_START_OFFSET] = "log-start-offset-checkpoint",
-    [CHECKPOINT_HIGH_WATERMARK] = "replication-offset-checkpoint",
-    [CHECKPOINT_CLEANED_OFFSET] = "cleaner-offset-checkpoint",
-};
-
 struct log_directory {
     struct storage *storage;
     struct storage *journal_disk; /* NULL: the journal is in `storage`. */
     struct executor *executor;
     struct log_identity identity;
+    struct checkpoint_store store; /* The thread of `writing` owns all of it but the era. */
     struct checkpoint_table table;
     struct checkpoint_table present;      /* A row for each partition directory. */
     const struct log_checkpoint *writing; /* NULL: none is under way. */
@@ -219,16 +213,13 @@ void log_directory_note_registration(struct log_directory *directory, int64_t ep
 /* The mark says how the last run ended, not how this one will. */
 static enum error clean_mark_take(struct log_directory *directory)
 {
-    struct storage_file *file;
-    enum error error = storage_open(directory->storage, CLEAN_NAME, STORAGE_READ, &file);
+    enum error error = storage_remove(directory->storage, CLEAN_NAME);
     if (error == ERROR_NOT_FOUND)
         return ERROR_NONE;
-    if (error != ERROR_NONE)
-        return error;
-    storage_close(file);
-    error = storage_remove(directory->storage, CLEAN_NAME);
     if (error == ERROR_NONE)
         error = storage_sync_directory(directory->storage, "");
+    if (directory->store.is_running) /* The mark is from an earlier stop. */
+        return error;
     directory->was_clean = error == ERROR_NONE;
     for (uint32_t i = 0; i < directory->kept.count; i++) /* The stop has erased them. */
         directory->kept.used_bytes[i] = JOURNAL_BLOCK_BYTES;
@@ -246,19 +237,19 @@ static enum error directory_load(struct log_directory *directory, const char *lo
     error = identity_load(directory, lost_journal, failure);
     if (error != ERROR_NONE)
         return error;
-    for (int kind = 0; kind < CHECKPOINT_KINDS; kind++) {
-        error = checkpoint_table_load(&directory->table, kind, directory->storage,
-                                      checkpoint_names[kind]);
-        /* Kafka too starts from nothing where a checkpoint cannot be understood. */
-        if (error != ERROR_NONE && error != ERROR_NOT_FOUND && error != ERROR_MALFORMED &&
-            error != ERROR_TOO_LARGE)
-            return failure_at(failure, error, "%s", checkpoint_names[kind]);
-    }
+    error = checkpoint_store_open(&directory->store, directory->storage, directory->executor,
+                                  &directory->table, failure);
+    if (error != ERROR_NONE)
+        return error;
     error = present_load(directory);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "list the partitions");
     error = clean_mark_take(directory);
-    return error == ERROR_NONE ? ERROR_NONE : failure_at(failure, error, "%s", CLEAN_NAME);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, "%s", CLEAN_NAME);
+    /* A node starts on a full disk too. No checkpoint is written until this has succeeded. */
+    (void)checkpoint_store_mark(&directory->store, true);
+    return ERROR_NONE;
 }
 
 enum error log_directory_open(struct storage *storage, struct executor *executor,
@@ -302,6 +293,11 @@ void log_directory_close(struct log_directory *directory)
 bool log_directory_was_clean(const struct log_directory *directory)
 {
     return directory->was_clean;
+}
+
+uint64_t log_directory_era(const struct log_directory *directory)
+{
+    return directory->store.era;
 }
 
 /* ---- checkpoints ---- */
@@ -403,11 +399,9 @@ bool log_checkpoint_begin(struct log_directory *directory, struct log_checkpoint
 
 void log_checkpoint_run(struct log_directory *directory, struct log_checkpoint *checkpoint)
 {
-    for (int kind = 0; checkpoint->error == ERROR_NONE && kind < CHECKPOINT_KINDS; kind++) {
-        if (checkpoint->changes[kind])
-            checkpoint->error = checkpoint_copy_store(checkpoint->rows, kind, directory->storage,
-                                                      checkpoint_names[kind]);
-    }
+    if (checkpoint->rows != NULL)
+        checkpoint->error =
+            checkpoint_store_write(&directory->store, checkpoint->rows, checkpoint->changes);
 }
 
 void log_checkpoint_end(struct log_directory *directory, struct log_checkpoint *checkpoint)
@@ -431,6 +425,8 @@ enum error log_directory_mark_clean(struct log_directory *directory)
     /* The journal's own disk may be dead. Its files are not needed, and a start erases them. */
     if (error == ERROR_NONE || (directory->journal_disk != NULL && !directory->has_journal))
         error = log_directory_checkpoint(directory);
+    if (error == ERROR_NONE)
+        error = checkpoint_store_mark(&directory->store, false);
     if (error != ERROR_NONE)
         return error;
     return storage_write_whole(directory->storage, CLEAN_NAME, mark, sizeof mark - 1);
@@ -455,7 +451,8 @@ struct name_list {
 static void name_collect(void *context, const struct storage_entry *entry)
 {
     struct name_list *list = context;
-    if (list->error != ERROR_NONE || !entry->is_directory)
+    if (list->error != ERROR_NONE || !entry->is_directory ||
+        strcmp(entry->name, CHECKSUMS_FOLDER) == 0)
         return;
     size_t length = strlen(entry->name) + 1;
     if (length >= LOG_DIRECTORY_NAME_BYTES)

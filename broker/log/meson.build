@@ -3,6 +3,7 @@ log_sources = files(
     'batch_check.c',
     'batch_source.c',
     'checkpoint_file.c',
+    'checkpoint_store.c',
     'checkpoint_table.c',
     'committed_text.c',
     'cleaning.c',

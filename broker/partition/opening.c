@@ -214,6 +214,7 @@ static struct opening *opening_take(struct partition_table *table)
         .create = recovery_point <= 0, /* One that held records must be there. */
         .clean = partition->was_clean,
         .recovery_point = recovery_point,
+        .era = log_directory_era(options->directory),
         .leader_epoch = partition->leader_epoch,
         .log_start_offset = log_directory_start_offset(options->directory, topic, partition->index),
         .text_start = partition->text_start,

@@ -536,10 +536,10 @@ static void a_short_leader_takes_its_pieces_before_it_serves(void **state)
     struct fetched one = {0};
     int64_t end = partition_uploaded(partition_of(f, 0)).end_offset;
     backup_node_stop(f->node);
-    for (size_t i = 0; i < 4; i++) {
-        static const char *const lost[] = {"t-0", "recovery-point-offset-checkpoint",
-                                           "replication-offset-checkpoint",
-                                           "log-start-offset-checkpoint"};
+    for (size_t i = 0; i < 5; i++) {
+        static const char *const lost[] = {
+            "t-0", "topicfs.checksums-delete", "recovery-point-offset-checkpoint",
+            "replication-offset-checkpoint", "log-start-offset-checkpoint"};
         (void)storage_remove(simulated_storage_seam(f->node->node.disk), lost[i]);
     }
     f->faults->held = "/pieces/";

@@ -285,14 +285,13 @@ static enum error sweep_run(struct storage *storage, void *context)
 /* Every fault is reported, and the directory opens afterwards. */
 static void sweep_check(struct storage *storage, void *context, enum error got)
 {
-    (void)got;
     struct log_directory *directory;
     assert_int_equal(
         log_directory_open(storage, simulated_executor_seam(context), &directory, NULL),
         ERROR_NONE);
     int64_t point = log_directory_recovery_point(directory, "t", 0);
     assert_true(point == -1 || point == 10);
-    if (log_directory_was_clean(directory))
+    if (got == ERROR_NONE || log_directory_was_clean(directory))
         assert_int_equal(point, 10);
     log_directory_close(directory);
 }
@@ -301,7 +300,12 @@ static void every_fault_is_reported(void **state)
 {
     (void)state;
     struct simulated_executor *time = simulated_executor_new(1, NULL);
-    struct sweep sweep = {.scenario = sweep_run, .check = sweep_check, .context = time, .seed = 3};
+    /* The copies of the checkpoints may fail, and their checksums are written again. */
+    struct sweep sweep = {.scenario = sweep_run,
+                          .check = sweep_check,
+                          .context = time,
+                          .seed = 3,
+                          .may_succeed = true};
     (void)sweep_faults(&sweep);
     (void)sweep_memory(&sweep);
     (void)sweep_crashes(&sweep, 20);

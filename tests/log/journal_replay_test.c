@@ -51,6 +51,9 @@ static void a_sound_journal_is_replayed_and_removed(void **state)
 {
     struct crashed *c = *state;
     struct properties found;
+    /* Making the folder of the checksums would sync the removal. */
+    struct simulated_fault fault = {SIMULATED_MAKE_DIRECTORY, NULL, 0, ERROR_DISK_FULL, true};
+    simulated_storage_fail(c->disk.disk, &fault);
     assert_int_equal(directory_recover(c->disk.storage, c->disk.executor, NULL), ERROR_NONE);
     assert_false(file_exists(c->disk.storage, FIRST_JOURNAL_FILE));
     /* The cut brings the files back, and the next start removes them. */
@@ -251,6 +254,13 @@ static enum error sweep_replay(struct storage *storage, void *context)
     return directory_recover(storage, ((struct crashed *)context)->disk.executor, NULL);
 }
 
+static enum error sweep_replay_alone(struct storage *storage, void *context)
+{
+    struct crashed *c = context;
+    bool is_damaged;
+    return journal_replay(storage, storage, &c->writer.mark, &is_damaged, NULL);
+}
+
 static void sweep_check(struct storage *storage, void *context, enum error got)
 {
     struct crashed *c = context;
@@ -262,8 +272,12 @@ static void sweep_check(struct storage *storage, void *context, enum error got)
 
 static void a_replay_that_fails_or_crashes_is_repeated(void **state)
 {
-    struct sweep sweep = {sweep_prepare, sweep_replay, sweep_check, *state, .seed = 1};
+    struct sweep sweep = {sweep_prepare, sweep_replay_alone, sweep_check, *state, .seed = 1};
     sweep.operations = SIMULATED_ANY & ~SIMULATED_SPACE; /* A replay can do without that answer. */
+    assert_true(sweep_faults(&sweep) > 10);
+    assert_true(sweep_memory(&sweep) > 3);
+    sweep.scenario = sweep_replay;
+    sweep.may_succeed = true; /* A start can do without the checksums of the checkpoints. */
     assert_true(sweep_faults(&sweep) > 20);
     assert_true(sweep_memory(&sweep) > 5);
     assert_true(sweep_crashes(&sweep, 6) > 10);

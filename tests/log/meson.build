@@ -9,6 +9,7 @@ foreach name : [
     'batch_check_test',
     'batch_source_test',
     'checkpoint_file_test',
+    'checkpoint_store_test',
     'checkpoint_table_test',
     'cleaning_filter_test',
     'cleaning_life_test',

@@ -106,7 +106,7 @@ check 'the backup is sound' backup 1 verify "$bucket"
 check_not 'and is not ahead' grep '^backup' "$one/.health"
 
 member_stop 1
-rm -r "$TEST_DIR/1/data/orders-0" "$TEST_DIR"/1/data/{recovery-point,replication}-offset-checkpoint
+rm -r "$TEST_DIR"/1/data/{orders-0,topicfs.checksums-delete} "$TEST_DIR"/1/data/{recovery-point,replication}-offset-checkpoint
 mv "$TEST_DIR/old-log" "$TEST_DIR/1/data/orders-0"
 member_start 1
 check 'the backup notices an old log' wait_for 30 grep -q '^backup ahead: orders/0' "$one/.health"

@@ -130,6 +130,7 @@ static void ten_thousand_idle_partitions_are_cheap(void **state)
 {
     struct partition_fixture *f = *state;
     struct partition_assignment alone = partition_assigned_alone(0, 0);
+    uint64_t writes = simulated_storage_counters(f->disk).writes;
     size_t before = mallinfo2().uordblks;
     for (int i = 0; i < 10000; i++) {
         char name[16];
@@ -143,7 +144,7 @@ static void ten_thousand_idle_partitions_are_cheap(void **state)
     }
     size_t used = mallinfo2().uordblks - before;
     assert_true(used < (size_t)10000 * 8192);
-    assert_int_equal(simulated_storage_counters(f->disk).writes, 0);
+    assert_int_equal(simulated_storage_counters(f->disk).writes, writes);
 }
 
 /* Refused memory leaves no half-made replica. */

@@ -169,7 +169,8 @@ static void partitions_at_rest_cost_a_request_now_and_then(void **state)
 
     assert_true(c->nodes[1].calls_started - before <= 21);
     assert_true(c->records_bytes - bytes < 42 * 40);
-    assert_int_equal(simulated_storage_counters(c->nodes[1].disk).writes, 0);
+    /* The one write is that of the checkpoints' sums at the start. */
+    assert_int_equal(simulated_storage_counters(c->nodes[1].disk).writes, 1);
     assert_int_equal(fetchers_view(c->nodes[1].fetchers).partitions, 1000);
 }
 
