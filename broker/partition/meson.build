@@ -12,6 +12,7 @@ partition_sources = files(
     'isr.c',
     'journal/journal.c',
     'journal/care.c',
+    'journal/check.c',
     'journal/chores.c',
     'journal/ring.c',
     'journal/witness.c',

@@ -60,6 +60,7 @@ int load_try_round(struct partition_fixture *f, int partitions)
         simulated_executor_run_for(f->events, 1);
         fixture_run(f);
     }
+    journal_check(f->table);
     for (int i = 0; i < partitions; i++) {
         assert_int_equal(appends[i].done, 1);
         acknowledged += appends[i].append.error == ERROR_NONE;

@@ -10,6 +10,7 @@
 
 #include "base/assertion.h"
 #include "sim/cluster_mirrors.h"
+#include "sim/node.h"
 #include "sim/process_memory.h"
 #include "sim/simulated_file.h"
 
@@ -177,6 +178,7 @@ static void node_step(struct cluster_node *node)
         cluster_mirrors_step_node(node);
     else
         (void)simulated_executor_step(node->events);
+    journal_expect_invariants(&node->core);
     cluster_backups_stepped(node);
     cluster_mount_stepped(node);
     (void)process_memory_select(before);

@@ -89,6 +89,12 @@ void journal_switch_step(struct partition_table *table, uint64_t seed)
     table->journal.choice.journal_rate = 1;
 }
 
+void journal_expect_invariants(const struct core *core)
+{
+    if (core->broker.partitions != NULL)
+        journal_check(core->broker.partitions);
+}
+
 void journal_expect_sound(void)
 {
     static uint64_t seen;

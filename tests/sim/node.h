@@ -73,6 +73,7 @@ void journal_switch_step(struct partition_table *table, uint64_t seed);
 /* After a data directory was opened. No simulated fault damages a journal, so a report of damage
  * ends the program. */
 void journal_expect_sound(void);
+void journal_expect_invariants(const struct core *core);
 
 void node_init(struct node *node, uint64_t seed, const struct node_setting *settings);
 

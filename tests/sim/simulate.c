@@ -100,6 +100,7 @@ static void run_events(struct world *world)
     uint64_t count = random_below(&world->random, 12);
     for (uint64_t i = 0; i < count; i++) {
         (void)simulated_executor_step(world->node.events);
+        journal_expect_invariants(&world->node.core);
         node_look(&world->node);
     }
 }
@@ -122,6 +123,7 @@ static void step(struct world *world)
     else
         run_events(world);
     faults_watch(world);
+    journal_expect_invariants(&world->node.core);
     journal_switch_step(world->node.core.broker.partitions, world->seed);
 }
 

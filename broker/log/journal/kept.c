@@ -4,6 +4,7 @@
  * only copy of another directory's records. */
 #include "log/journal/journal.h"
 
+#include "base/assertion.h"
 #include "log/journal/format.h"
 
 #include <inttypes.h>
@@ -171,6 +172,8 @@ enum error journal_kept_reuse(struct journal_kept *kept, uint32_t from,
 {
     char old_name[FILE_PATH_BYTES], name[FILE_PATH_BYTES];
     struct storage_file *file;
+    /* A higher number would replace a file that is still to be reused. */
+    ASSERT(header.id != 0 && header.index <= from && from < JOURNAL_FILES_MAX);
     kept_name(kept, from, old_name);
     journal_file_name(header.index, name);
     enum error error = storage_open(kept->storage, old_name, JOURNAL_OPEN_FLAGS, &file);

@@ -7,6 +7,7 @@
  * is missing or fails its checksum has rotted. */
 #include "log/journal/journal.h"
 
+#include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/crc32c.h"
 #include "base/report.h"
@@ -75,6 +76,7 @@ static enum error file_load(struct replay *replay, uint32_t index)
 {
     char name[FILE_PATH_BYTES];
     struct storage_file *file = NULL;
+    ASSERT(index < replay->mark->file_count);
     if (index == replay->loaded)
         return ERROR_NONE;
     journal_file_name(index, name);
@@ -276,6 +278,7 @@ static enum error target_restore(struct replay *replay, struct target *target, u
                                  struct slice batches)
 {
     enum error error;
+    ASSERT(target->file != NULL && position <= target->size);
     if (!replay->spares_space) {
         error = storage_write(target->file, position, batches.data, batches.size);
         /* A node that runs can try later, and its readers need the cached pages. */
@@ -377,6 +380,7 @@ static enum error record_replay(struct replay *replay, const struct found_record
     size_t body_at = record->position + JOURNAL_RECORD_HEADER_BYTES;
     if (error != ERROR_NONE)
         return error;
+    ASSERT(replay->loaded == record->file && record->position >= JOURNAL_BLOCK_BYTES);
     if (body_at + record->body_size <= replay->size &&
         crc32c(0, replay->bytes + body_at, record->body_size) == record->body_crc)
         return entries_write(replay, replay->bytes + body_at, record->body_size);
@@ -449,6 +453,7 @@ static enum error age_check(struct replay *replay)
 
 static enum error replay_run(struct replay *replay)
 {
+    ASSERT(replay->mark->id != 0 && replay->mark->file_count <= JOURNAL_FILES_MAX);
     replay->bytes = memory_allocate_raw(JOURNAL_FILE_BYTES_MAX);
     replay->loaded = UINT32_MAX;
     enum error error = replay->bytes == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;

@@ -54,6 +54,8 @@ enum error journal_file_make(struct storage *storage, struct journal_header head
 {
     char name[FILE_PATH_BYTES];
     enum error error = ERROR_NONE;
+    ASSERT(header.index < JOURNAL_FILES_MAX && header.size <= JOURNAL_FILE_BYTES_MAX);
+    ASSERT(from < end && end <= header.size);
     journal_file_name(header.index, name);
     if (from == 0) {
         error = storage_open(
@@ -164,6 +166,7 @@ enum error journal_record_write(struct journal_record *record, struct storage_fi
     uint8_t *header = record->bytes;
     size_t body_size = record->size - JOURNAL_RECORD_HEADER_BYTES;
     size_t size = journal_round_up(record->size);
+    ASSERT(position >= JOURNAL_BLOCK_BYTES && position % JOURNAL_BLOCK_BYTES == 0);
     store_be64(header, record->id);
     store_be64(header + RECORD_SEQUENCE_AT, record->sequence);
     store_be64(header + RECORD_LIVE_FROM_AT, record->live_from);

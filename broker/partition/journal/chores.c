@@ -234,12 +234,15 @@ bool chore_repeat(struct partition_table *table)
 
 void chore_reuse(struct partition_table *table, uint32_t files_max)
 {
+    ASSERT(table->journal.ring.mark.file_count == 0 && files_max <= table->journal.ring.files_max);
     table->journal.chore.files_max = files_max;
     chore_start(table, CHORE_REUSE, 0, 0);
 }
 
 void chore_grow(struct partition_table *table)
 {
+    ASSERT(table->journal.chore.mark.file_count == table->journal.ring.mark.file_count);
+    ASSERT(table->journal.ring.mark.file_count < table->journal.ring.files_max);
     chore_start(table, CHORE_GROW, 0, table->journal.ring.file_bytes);
 }
 

@@ -174,6 +174,7 @@ static bool ring_turn(struct partition_table *table, bool is_filled, uint64_t se
     ring->must_turn = false;
     if (file == NULL)
         return false;
+    ASSERT(file->pins == 0 && file->index < ring->mark.file_count);
     file->first_sequence = sequence;
     file->has_entries = file->used_bytes > JOURNAL_BLOCK_BYTES;
     file->earlier_ms = journal_file_oldest_ms(file);
