@@ -23,7 +23,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 TESTS = ROOT / "tests"
-MARKS = {"quick", "ci", "all", "long", "heavy", "idle"}
+MARKS = {"quick", "ci", "all", "long", "heavy", "idle", "power"}
 # Each run of CI has this many turns for heavy tests. A long test uses several.
 TURNS = 6
 TURNS_OF_LONG = 3
@@ -33,6 +33,10 @@ UPGRADES = {"node/upgrade": 1, "cluster/upgrade": 1, "mirror/upgrade": 5}
 DEBIANS = ("bookworm", "trixie")
 # A change to one of these may change the verdict on any file.
 LINT_RULES = {".clang-tidy", ".shellcheckrc", "tests/.clang-tidy", "tests/lint_model.h"}
+# The paths of the code that makes records durable begin so. Only a power cut shows a missing sync.
+DURABILITY = ("broker/base/storage", "broker/base/file_cache", "broker/base/reclaimer", "broker/base/syncfs",
+              "broker/log/journal", "broker/log/log_journal", "broker/log/log_sync", "broker/log/checkpoint",
+              "broker/log/directory", "broker/partition/journal", "broker/partition/sync", "broker/partition/flush")
 
 
 @dataclasses.dataclass(eq=False)
@@ -156,7 +160,7 @@ def releases_started_by(test: Test) -> set[str]:
 
 def choose_for_ci(tests: list[Test]) -> list[Test]:
     tests = [test for test in tests if "all" not in test.marks]
-    chosen = [test for test in tests if test.turn() == "light" or test.marks & {"quick", "ci"}]
+    chosen = [test for test in tests if test.turn() == "light" or test.marks & {"quick", "ci", "power"}]
     last_pass = {name: index for index, (name, _) in enumerate(passes())}
     # A machine without a history must not choose the same tests for every commit.
     salt = source()
@@ -216,7 +220,10 @@ def choose_for_path(tests: list[Test], path: pathlib.Path) -> list[Test]:
                 for test in choose_for_path(tests, module.relative_to(ROOT))]
     scripts = [test for test in tests if "all" not in test.marks and test.is_about(path)]
     quick = [test for test in scripts if "quick" in test.marks]
-    return choose_units(below[0] if top == "broker" else top) + quick or scripts
+    chosen = choose_units(below[0] if top == "broker" else top) + quick or scripts
+    if any(str(path).startswith(start) or start.startswith(f"{path}/") for start in DURABILITY):
+        chosen += [test for test in tests if "power" in test.marks]
+    return chosen
 
 
 def choose_named(tests: list[Test], name: str) -> list[Test]:

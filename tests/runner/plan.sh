@@ -129,6 +129,12 @@ check_equal 'a suite is named by its folder' "$(grep '^crash/' "$all")" "$(chose
 check_equal 'a file of the product has its unit tests and its quick scripts' "$(grep '^mount/' "$quick")"$'\nunit/fs' "$(chosen fs/kinds/acls.c)"
 check_equal 'however its path is written' "$(chosen fs/kinds/acls.c)" "$(cd fs && ../tests/run.sh --list ./kinds/acls.c | cut -d ' ' -f 2 | sort)"
 check_equal 'a test is named by its source too' 'mount/append unit/log/segment_test' "$(chosen tests/log/segment_test.c "$PWD/tests/mount/append.sh" | xargs)"
+for path in broker/{log,partition}/journal broker/partition/journal/ring.c broker/base{,/storage_directory.c,/file_cache.c} ci; do
+    check_empty "$path has the power cuts" lacking "$all" /power < <(chosen "$path")
+done
+check_not 'but other files of these modules have not' grep /power <(chosen broker/base/uuid.c broker/partition/isr.c)
+check_empty 'each path that asks for them exists' env PYTHONPATH=tests python3 -B -c \
+    'import plan; print(*(path for path in plan.DURABILITY if not any(plan.ROOT.glob(path + "*"))), end="")'
 for name in mount/apend unit/lgo unit/log/none_test fuzz/none; do
     check_error "$name is refused, also beside a right name" "no test is called $name" tests/run.sh --list unit/log "$name"
 done
