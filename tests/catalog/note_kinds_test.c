@@ -93,7 +93,7 @@ static const struct sample {
     SAMPLE("rewinds", "2 30 5 0", rewinds_note, .count = 2, .each = {{2, 30}, {5, 0}}),
     SAMPLE("missed", "2 3 4 5 6 1", mirror_missed, .deleted_ms = 2, .deleted_offset = 3,
            .deleted_end = 4, .compacted_ms = 5, .compacted_offset = 6, .is_avoidable = true),
-    /* After 11230b2b */
+    /* c8bb96ed */
     SAMPLE("fork", "2 30 4", fork_note, .turn = 2, .offset = 30, .adopted_ms = 4),
     /* After c8bb96ed */
     SAMPLE("drill", "5", drill_note, .switched_ms = 5),
