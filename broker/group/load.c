@@ -66,20 +66,13 @@ static void loaded(struct state_shards *shards, int32_t partition)
     setbacks_wake(coordinator_of(shards));
 }
 
-/* Its clients hear NOT_COORDINATOR. */
-static void lost(struct state_shards *shards, int32_t partition)
-{
-    shards->each[partition].state = SHARD_ABSENT;
-}
-
 void group_shards_init(struct group_coordinator *coordinator)
 {
     struct state_shards_options options = {.executor = coordinator->options.executor,
                                            .partitions = coordinator->options.partitions,
                                            .topic = "__consumer_offsets",
                                            .apply = apply,
-                                           .loaded = loaded,
-                                           .lost = lost};
+                                           .loaded = loaded};
     state_shards_init(&coordinator->shards, &options);
 }
 

@@ -478,9 +478,8 @@ static const struct entry reports[] = {
      "A partition has lost records that a share group had received. New records now get those "
      "offsets, so the group goes back and delivers them. See topicfs-groups(7)."},
     {"share_state_skipped, share_state_lost",
-     "A record of __share_group_state, or a whole partition of it, cannot be read. Records that "
-     "were already acknowledged may be delivered again. If a whole partition is unreadable, the "
-     "groups whose state it holds wait until another replica leads it. A group whose state is gone "
+     "A record of __share_group_state cannot be read. Records that were already acknowledged may "
+     "be delivered again. A group whose state is gone "
      "begins again at the first record: see topicfs-groups(7)."},
     {"share_state_unavailable, share_state_not_pruned",
      "share_state_unavailable: requests to a group's share coordinator keep failing, so the group "

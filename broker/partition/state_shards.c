@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-enum { LOAD_RETRY_MS = 10 };
+enum { LOAD_RETRY_MS = 10, DAMAGE_RETRY_MS = 1000 };
 
 struct shard_reader {
     struct state_log_reader log;
@@ -37,8 +37,7 @@ static bool load_step(struct state_shards *shards, int32_t partition)
         shard->state = SHARD_ACTIVE;
         shards->options.loaded(shards, partition);
     } else if (progress == STATE_LOG_LOST) {
-        shard->state = SHARD_LOST;
-        shards->options.lost(shards, partition);
+        shard->retry_ms = executor_monotonic_ms(shards->options.executor) + DAMAGE_RETRY_MS;
     }
     return progress != STATE_LOG_WAITS;
 }
@@ -53,6 +52,8 @@ static void load_looked_up(struct log_lookup *lookup)
 static void load_due(struct timer *timer)
 {
     struct state_shards *shards = container_of(timer, struct state_shards, timer);
+    int64_t now_ms = executor_monotonic_ms(shards->options.executor);
+    int64_t delay_ms = DAMAGE_RETRY_MS;
     bool left = false;
     bool at_once = false;
     if (log_lookup_is_waiting(&shards->lookup))
@@ -60,14 +61,17 @@ static void load_due(struct timer *timer)
     for (uint32_t i = 0; i < shards->count && !at_once; i++) {
         if (shards->each[i].state != SHARD_LOADING)
             continue;
+        left = true;
+        if (now_ms < shards->each[i].retry_ms)
+            continue;
         at_once = load_step(shards, (int32_t)i); /* One that moves a turn. */
         if (log_lookup_wait(&shards->lookup, shards->options.executor, load_looked_up))
             return;
-        left = true;
+        delay_ms = at_once ? 0 : LOAD_RETRY_MS;
     }
     log_lookup_end(&shards->lookup);
     if (left)
-        executor_timer_start(shards->options.executor, timer, at_once ? 0 : LOAD_RETRY_MS);
+        executor_timer_start(shards->options.executor, timer, delay_ms);
 }
 
 void state_shards_init(struct state_shards *shards, const struct state_shards_options *options)
@@ -109,7 +113,8 @@ void state_shards_elected(struct state_shards *shards, int32_t partition)
     if (shards->stopped || (uint32_t)partition >= shards->count)
         return;
     shards->each[partition] = (struct state_shard){.state = SHARD_LOADING};
-    if (!timer_running(&shards->timer))
+    if (!timer_running(&shards->timer) ||
+        shards->timer.due_ms > executor_monotonic_ms(shards->options.executor) + LOAD_RETRY_MS)
         executor_timer_start(shards->options.executor, &shards->timer, 0);
 }
 

@@ -3,9 +3,11 @@
  * before its leader answers for it: one step a turn, so that the rest of the node goes on
  * meanwhile. Inside the monitor.
  *
- *   ABSENT --elected--> LOADING --> ACTIVE
- *      ^                   '------> LOST, when it is damaged
- *      '---- the coordinator, when it resigned */
+ *   ABSENT --elected--> LOADING --> ACTIVE --> LOST, when a write of the group coordinator fails
+ *      ^---- the coordinator, when it resigned
+ *
+ * A partition with unreadable records stays LOADING until they are repaired or their loss is
+ * accepted. So no answer and no listing is made from a part of the state. */
 #ifndef BROKER_PARTITION_STATE_SHARDS_H
 #define BROKER_PARTITION_STATE_SHARDS_H
 
@@ -16,6 +18,7 @@ enum shard_state { SHARD_ABSENT, SHARD_LOADING, SHARD_ACTIVE, SHARD_LOST };
 struct state_shard {
     enum shard_state state;
     int64_t next_offset; /* While loading. */
+    int64_t retry_ms;    /* Monotonic: when to try an unreadable record again. */
     bool complete;       /* The coordinator's own mark; an election takes it away. */
 };
 
@@ -30,8 +33,7 @@ struct state_shards_options {
     /* As in struct state_log_reader. */
     enum error (*apply)(struct state_shards *shards, int32_t partition,
                         const struct batch_header *header, const struct record *record);
-    void (*loaded)(struct state_shards *shards, int32_t partition); /* It is ACTIVE, */
-    void (*lost)(struct state_shards *shards, int32_t partition);   /* or LOST. */
+    void (*loaded)(struct state_shards *shards, int32_t partition); /* It is ACTIVE. */
 };
 
 struct state_shards {

@@ -137,8 +137,6 @@ enum error state_store_find(struct state_coordinator *coordinator, const struct 
         *ret_store = coordinator->stores[shard];
         return ERROR_NONE;
     }
-    if (state == SHARD_LOST)
-        return ERROR_COORDINATOR_NOT_AVAILABLE;
     const struct partition *partition = partition_of(coordinator, shard);
     if (partition == NULL || !partition_leads(partition))
         return ERROR_NOT_COORDINATOR;
@@ -173,15 +171,6 @@ static void loaded(struct state_shards *shards, int32_t shard)
     state_prune_start(store_of(shards, shard));
 }
 
-static void lost(struct state_shards *shards, int32_t shard)
-{
-    struct state_store *store = store_of(shards, shard);
-    state_store_report(store, "share_state_lost",
-                       "reason=\"the log is damaged; its share groups wait for another leader\"");
-    while (store->entries != NULL)
-        state_entry_free(store, store->entries);
-}
-
 /* ---- life ---- */
 
 enum error state_coordinator_new(const struct state_coordinator_options *options,
@@ -198,8 +187,7 @@ enum error state_coordinator_new(const struct state_coordinator_options *options
                                                      .partitions = options->partitions,
                                                      .topic = SHARE_STATE_TOPIC,
                                                      .apply = apply,
-                                                     .loaded = loaded,
-                                                     .lost = lost});
+                                                     .loaded = loaded});
     *ret_coordinator = coordinator;
     return ERROR_NONE;
 }

@@ -176,10 +176,10 @@ void transaction_coordinator_elected(struct transaction_coordinator *coordinator
         state_shards_elected(&coordinator->shards, partition);
 }
 
-void transaction_shard_drop(struct transaction_coordinator *coordinator, int32_t partition,
-                            enum shard_state state)
+/* Forgets the transactions of that partition. */
+static void shard_drop(struct transaction_coordinator *coordinator, int32_t partition)
 {
-    coordinator->shards.each[partition].state = state;
+    coordinator->shards.each[partition].state = SHARD_ABSENT;
     struct executor *executor = coordinator->options.executor;
     bool defers = !coordinator->stopping && HASH_COUNT(coordinator->transactions) >
                                                 executor_turn_size(executor, DROPS_A_TURN);
@@ -205,7 +205,7 @@ void transaction_coordinator_resigned(struct transaction_coordinator *coordinato
                                       int32_t partition)
 {
     if ((uint32_t)partition < coordinator->shards.count)
-        transaction_shard_drop(coordinator, partition, SHARD_ABSENT);
+        shard_drop(coordinator, partition);
 }
 
 bool transaction_shard_take_up(struct transaction_coordinator *coordinator, int32_t partition)

@@ -27,19 +27,13 @@ static void loaded(struct state_shards *shards, int32_t partition)
     }
 }
 
-static void lost(struct state_shards *shards, int32_t partition)
-{
-    transaction_shard_drop(coordinator_of(shards), partition, SHARD_LOST);
-}
-
 void transaction_shards_init(struct transaction_coordinator *coordinator)
 {
     struct state_shards_options options = {.executor = coordinator->options.executor,
                                            .partitions = coordinator->options.partitions,
                                            .topic = "__transaction_state",
                                            .apply = apply,
-                                           .loaded = loaded,
-                                           .lost = lost};
+                                           .loaded = loaded};
     state_shards_init(&coordinator->shards, &options);
 }
 

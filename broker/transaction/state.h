@@ -127,9 +127,6 @@ void transaction_install(struct transaction *transaction, const struct transacti
 bool transaction_is_busy(const struct transaction *transaction);
 struct partition *transaction_log_of(const struct transaction *transaction);
 
-/* Forgets what belongs to that partition. */
-void transaction_shard_drop(struct transaction_coordinator *coordinator, int32_t partition,
-                            enum shard_state state);
 /* Loads a partition that this node leads and that nobody took up: memory was short, or transactions
  * were not served yet. False: there is nothing to do. */
 bool transaction_shard_take_up(struct transaction_coordinator *coordinator, int32_t partition);
