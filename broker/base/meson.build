@@ -10,6 +10,7 @@ base_sources = files(
     'crash.c',
     'crash_text.c',
     'crc32c.c',
+    'descriptor_write.c',
     'directory_entry.c',
     'disk_wait.c',
     'doubts.c',

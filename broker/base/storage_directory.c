@@ -2,6 +2,7 @@
 /* The real storage: a directory, held open by descriptor, so that renaming or remounting above it
  * never makes us write elsewhere. */
 #include "base/assertion.h"
+#include "base/descriptor_write.h"
 #include "base/directory_entry.h"
 #include "base/disk_wait.h"
 #include "base/list.h"
@@ -29,14 +30,12 @@
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 enum {
     DIRECTORY_MODE = 0700,
     FILE_MODE = 0600,
 
-    WRITE_PARTS_MAX = 64, /* In one call. */
     SCARCE_PART = 4,      /* Of the descriptors that files may use: the last quarter. */
     SYNC_ALL_FILES_MIN = 64,
     /* Milliseconds of writing for a disk, and no more than many files one by one would take. */
@@ -292,54 +291,15 @@ static enum error directory_load(struct storage_file *file, uint64_t at, size_t 
     return read_result(page_cache_load(descriptor_of(file), at, size), ret_size);
 }
 
-/* Fills `ret_parts` with what is left of the parts behind their first `done` bytes. */
-static int parts_left(const struct slice *parts, uint32_t count, size_t done,
-                      struct iovec ret_parts[WRITE_PARTS_MAX])
-{
-    int left = 0;
-    for (uint32_t i = 0; i < count && left < WRITE_PARTS_MAX; i++) {
-        if (done >= parts[i].size) {
-            done -= parts[i].size;
-            continue;
-        }
-        ret_parts[left++] = (struct iovec){.iov_base = (void *)(parts[i].data + done),
-                                           .iov_len = parts[i].size - done};
-        done = 0;
-    }
-    return left;
-}
-
-/* A filesystem may accept O_DIRECT and then refuse a write, for example for its alignment. True:
- * the write can be retried through the page cache. */
-static bool use_cache(struct storage_file *base)
-{
-    struct directory_file *file = container_of(base, struct directory_file, base);
-    if (!file->is_uncached)
-        return false;
-    file->is_uncached = false;
-    return fcntl(file->descriptor, F_SETFL, 0) == 0;
-}
-
-static enum error directory_write(struct storage_file *file, uint64_t at, const struct slice *parts,
+static enum error directory_write(struct storage_file *base, uint64_t at, const struct slice *parts,
                                   uint32_t count)
 {
-    int descriptor = descriptor_of(file);
-    struct iovec left[WRITE_PARTS_MAX];
-    size_t used = 0;
-    for (int left_count; (left_count = parts_left(parts, count, used, left)) > 0;) {
-        ssize_t put = left_count == 1
-                          ? pwrite(descriptor, left->iov_base, left->iov_len, (off_t)(at + used))
-                          : pwritev(descriptor, left, left_count, (off_t)(at + used));
-        if (put < 0 && (errno == EINTR || (errno == EINVAL && use_cache(file))))
-            continue;
-        if (put < 0)
-            return last_error();
-        if (put == 0) /* Would loop for ever; no regular file does this. */
-            return ERROR_STORAGE;
-        used += (size_t)put;
-    }
-    if (!container_of(file, struct directory_file, base)->is_uncached)
-        page_cache_note_write(notes_of(file), at, used);
+    struct directory_file *file = container_of(base, struct directory_file, base);
+    ssize_t size = descriptor_write(descriptor_of(base), &file->is_uncached, at, parts, count);
+    if (size < 0)
+        return last_error();
+    if (!file->is_uncached)
+        page_cache_note_write(&file->notes, at, (size_t)size);
     return ERROR_NONE;
 }
 
@@ -354,14 +314,7 @@ static enum error directory_sync(struct storage_file *file)
 static enum error directory_write_back(struct storage_file *file, uint64_t at, uint64_t size,
                                        bool wait)
 {
-    unsigned flags = SYNC_FILE_RANGE_WRITE;
-    if (wait)
-        flags |= SYNC_FILE_RANGE_WAIT_BEFORE | SYNC_FILE_RANGE_WAIT_AFTER;
-    if (sync_file_range(descriptor_of(file), (off_t)at, (off_t)size, flags) == 0)
-        return ERROR_NONE;
-    if (errno == EIO || errno == ENOSPC || errno == EDQUOT || errno == EINTR)
-        return last_error();
-    return wait ? directory_sync(file) : ERROR_NONE; /* Not known here: the long way. */
+    return descriptor_write_back(descriptor_of(file), at, size, wait) ? ERROR_NONE : last_error();
 }
 
 static enum error directory_truncate(struct storage_file *file, uint64_t size)

@@ -40,6 +40,8 @@ endforeach
 test('crash_report_test', executable('crash_report_test', 'crash_report_test.c', dependencies: [base_dep, cmocka]), suite: 'unit', timeout: 120)
 test('thread_test', executable('thread_test', 'thread_test.c', dependencies: [simulation_dep, threads],
     link_args: '-Wl,--wrap=pthread_create'), suite: 'unit')
+test('storage_errors_test', executable('storage_errors_test', 'storage_errors_test.c', dependencies: [base_dep, cmocka],
+    link_args: '-Wl,--wrap=sync_file_range,--wrap=fdatasync'), suite: 'unit')
 test('tree_move_test', executable('tree_move_test', 'tree_move_test.c', dependencies: [simulation_dep, threads],
     link_args: '-Wl,--wrap=renameat,--wrap=mkdirat,--wrap=linkat,--wrap=unlinkat,--wrap=fsync'), suite: 'unit')
 

@@ -5,7 +5,8 @@
 #include "base/clock.h"
 #include "fs/kinds/derived/cache_state.h"
 
-#include <errno.h>
+#include "base/descriptor_write.h"
+
 #include <fcntl.h>
 #include <unistd.h>
 
@@ -41,9 +42,7 @@ static void piece_run(struct work *work)
     (void)pthread_mutex_unlock(&cache->lock);
     if (descriptor < 0)
         return; /* The kernel writes the rest in its own time. */
-    unsigned flags = SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER;
-    if (sync_file_range(descriptor, (off_t)at, write_back->piece_bytes, flags) != 0 &&
-        (errno == EIO || errno == ENOSPC))
+    if (!descriptor_write_back(descriptor, at, write_back->piece_bytes, true))
         derived_cache_remove(cache, name); /* The disk may lack its bytes, so it is made again. */
     (void)close(descriptor);
 }
