@@ -56,6 +56,7 @@ replication_library = static_library('replication', files(
     'core/founding.c',
     'core/handovers.c',
     'core/heartbeat.c',
+    'core/node_news.c',
     'core/images.c',
     'core/isr.c',
     'core/join.c',

@@ -14,6 +14,7 @@ handle_library = static_library('handle', files(
     'cluster/cluster_cause.c',
     'cluster/cluster_events.c',
     'cluster/cluster_nodes.c',
+    'cluster/verdict.c',
     'cluster/cluster_partition.c',
     'cluster/backup_round.c',
     'cluster/mirror_request.c',

@@ -69,6 +69,9 @@ static void successor_watch(struct partition *partition, struct follower *succes
 
 static bool leader_is_ready(struct partition *partition, int64_t now_ms)
 {
+    /* Its appends cannot end, and it is not the successor's fault if that copies nothing. */
+    if (partition->table->step_back.disk_fails)
+        return true;
     struct follower *successor = successor_find(partition);
     int64_t end_offset = loan_position(partition).end_offset;
     if (successor != NULL && successor->end_offset < end_offset &&
@@ -106,4 +109,23 @@ bool partition_hand_over(struct partition *partition, enum handover_step step, i
     if (step == HANDOVER_SWITCH && !is_successor(partition))
         queue_refuse_held(partition, ERROR_NOT_LEADER_OR_FOLLOWER);
     return !partition_leads(partition) || leader_is_ready(partition, now_ms);
+}
+
+bool handover_prepare_yield(struct partition *partition)
+{
+    enum { ANY_SUCCESSOR = -1 };
+    const struct handover *handover = &partition->handover;
+    if (handover->step != HANDOVER_NONE && handover->successor != ANY_SUCCESSOR)
+        return false; /* The controller is moving this leader already. */
+    if (handover->step == HANDOVER_SWITCH) { /* The last yield was refused. */
+        call_off(partition);
+        return false;
+    }
+    bool is_ready = partition_hand_over(partition, HANDOVER_CATCH_UP, partition->leader_epoch, ANY_SUCCESSOR) &&
+        partition->high_watermark >= loan_position(partition).end_offset;
+    int64_t now_ms = executor_monotonic_ms(partition->table->options.executor);
+    if (!is_ready && now_ms - handover->begun_ms < HANDOVER_WAIT_MS)
+        return false;
+    (void)partition_hand_over(partition, HANDOVER_SWITCH, partition->leader_epoch, ANY_SUCCESSOR);
+    return true;
 }

@@ -42,6 +42,9 @@ bool partition_hand_over(struct partition *partition, enum handover_step step, i
 
 /* `error` is the verdict on an append without a handover. PENDING: hold the append. */
 enum error handover_admit(const struct partition *partition, enum error error);
+/* The same steps for a leader that yields by itself. Repeat it until it is true: all records are
+ * committed then, or HANDOVER_WAIT_MS have passed, and appends are refused. */
+bool handover_prepare_yield(struct partition *partition);
 /* The caller sees to the held appends. */
 void handover_end(struct partition *partition);
 /* append.c: checks and queues appends that queue_take_held gave. */

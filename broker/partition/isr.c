@@ -42,6 +42,8 @@ static bool belongs(const struct partition *partition, const struct follower *fo
 {
     if (follower->node_id == partition->table->options.node_id)
         return true;
+    if (step_back_excludes(partition, follower->node_id))
+        return false;
     bool keeps_up = follower_caught_up(partition, follower, now_ms);
     if (follower->in_isr) {
         bool lost = follower->end_offset >= 0 && follower->end_offset < partition->high_watermark;
@@ -120,6 +122,8 @@ void isr_consider(struct partition *partition)
         if (in)
             isr[count++] = follower->node_id;
     }
+    if (!changed && step_back_consider(partition))
+        return;
     if (changed)
         propose(partition, isr, count);
     else if (blocked)

@@ -36,6 +36,7 @@ partition_sources = files(
     'sealing.c',
     'state_log.c',
     'state_shards.c',
+    'step_back.c',
     'sync.c',
     'sync_choice.c',
     'table.c',

@@ -13,6 +13,7 @@
 #include "partition/refusals.h"
 #include "partition/rejoin.h"
 #include "partition/retention.h"
+#include "partition/step_back.h"
 #include "partition/sync.h"
 #include "partition/tiering.h"
 #include "partition/unsettled.h"
@@ -296,6 +297,7 @@ struct partition_table {
     struct flush flush;
     struct journal journal;
     struct pacer pacer;
+    struct step_back step_back;
     uint64_t queued_bytes; /* Of all queues. */
     bool disk_stalled;     /* A write or a sync has been under way for replica.lag.time.max.ms. */
     int64_t stalled_since_ms; /* Wall clock. */

@@ -12,6 +12,7 @@
 #include "handle/cluster/cluster_view.h"
 #include "handle/nodes/membership.h"
 #include "replicate/core/lease.h"
+#include "replicate/core/node_news.h"
 #include "replicate/core/witnesses.h"
 #include "wire/api_node_heartbeat.h"
 
@@ -237,34 +238,7 @@ static void take_nodes(struct heartbeat *heartbeat, const struct node_heartbeat_
         return;
     heartbeat->knows_nodes |=
         response->nodes_count >= catalog_node_count(heartbeat->options.catalog);
-    for (uint32_t i = 0; i < response->nodes_count; i++) {
-        const struct node_heartbeat_response_node *node = &response->nodes[i];
-        struct cluster_node_report report = {
-            .disk_total_bytes = node->disk_total_bytes,
-            .disk_free_bytes = node->disk_free_bytes,
-            .applied_index = node->applied_index,
-            .heard_ms = node->heard_ms,
-            .has_set_aside = node->has_set_aside,
-            .journal_fails = node->journal_fails,
-            .tokens = {node->token_id, node->retiring_token_id},
-            .naming = naming_from(node->naming, node->naming_count),
-        };
-        snprintf(report.version, sizeof report.version, "%.*s",
-                 SLICE_PRINT(node->software_version));
-        cluster_view_report(heartbeat->options.view, node->node_id, &report);
-    }
-}
-
-static void take_obstacles(struct heartbeat *heartbeat,
-                           const struct node_heartbeat_response *response)
-{
-    struct cluster_view *view = heartbeat->options.view;
-    if (view == NULL)
-        return;
-    cluster_view_clear_obstacles(view);
-    for (uint32_t i = 0; i < response->obstacles_count; i++)
-        cluster_view_set_obstacle(view, response->obstacles[i].node_id,
-                                  (enum write_obstacle)response->obstacles[i].obstacle);
+    node_news_take_reports(heartbeat->options.view, response);
 }
 
 static void call_ended(struct call *call)
@@ -289,7 +263,7 @@ static void call_ended(struct call *call)
         if (!heartbeat->stopped)
             take_nodes(heartbeat, response);
         if (!heartbeat->stopped && answer.error == ERROR_NONE)
-            take_obstacles(heartbeat, response);
+            node_news_take_troubles(heartbeat->options.view, heartbeat->options.catalog, response);
         if (answer.error != ERROR_NOT_CONTROLLER)
             heartbeat->silent_id = -1;
     }
@@ -328,6 +302,7 @@ static void request_fill(struct heartbeat *heartbeat)
         options->disk(options->context, &request->disk_total_bytes, &request->disk_free_bytes);
     if (options->obstacle != NULL)
         request->obstacle = (int8_t)options->obstacle(options->context);
+    node_news_add_verdict(options->view, request);
     request->wants_shutdown = heartbeat->shutdown >= SHUTDOWN_ASKING;
     request->wants_nodes = now - heartbeat->nodes_asked_ms >= NODES_INTERVAL_MS;
     if (options->naming != NULL) {

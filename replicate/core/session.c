@@ -10,6 +10,7 @@
 #include "base/report.h"
 #include "replicate/core/controller_state.h"
 #include "replicate/core/lease.h"
+#include "replicate/core/node_news.h"
 #include "wire/api_node_heartbeat.h"
 
 #include <inttypes.h>
@@ -431,27 +432,6 @@ static void compare_clocks(struct controller *controller, struct session *sessio
            (long long)ahead_ms);
 }
 
-static void tell_view(struct controller *controller, const struct node_heartbeat_request *request)
-{
-    struct cluster_node_report heard = {
-        .disk_total_bytes = request->disk_total_bytes,
-        .disk_free_bytes = request->disk_free_bytes,
-        .applied_index = request->applied_index,
-        .has_set_aside = request->has_set_aside,
-        .journal_fails = request->journal_fails,
-        .tokens = {request->token_id, request->retiring_token_id},
-        .naming = naming_from(request->naming, request->naming_count),
-        .heard_ms = executor_wall_clock_ms(controller->options.executor),
-    };
-    if (controller->options.view == NULL)
-        return;
-    report_escape(request->software_version.data, request->software_version.size, heard.version,
-                  sizeof heard.version);
-    cluster_view_report(controller->options.view, request->node_id, &heard);
-    cluster_view_set_obstacle(controller->options.view, request->node_id,
-                              (enum write_obstacle)request->obstacle);
-}
-
 static void follow_progress(struct controller *controller, struct session *session,
                             int64_t applied_index)
 {
@@ -539,7 +519,7 @@ void session_heartbeat(struct controller *controller, const struct node_heartbea
     departure_forget(controller, session);
     session->level = request->metadata_level;
     follow_progress(controller, session, request->applied_index);
-    tell_view(controller, request);
+    node_news_take_heartbeat(controller->options.view, request, executor_wall_clock_ms(controller->options.executor));
     session_compare_image(controller, session, request);
     compare_clocks(controller, session, request);
     ret_answer->error = ERROR_NONE;

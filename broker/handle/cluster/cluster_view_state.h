@@ -6,6 +6,7 @@
 
 #include "base/table.h"
 #include "handle/cluster/cluster_events.h"
+#include "handle/cluster/verdict.h"
 
 struct known_node {
     int32_t id;
@@ -14,6 +15,9 @@ struct known_node {
     bool reported;
     struct cluster_node_report report;
     enum write_obstacle obstacle;
+    bool is_self;
+    struct verdict verdict;
+    int64_t verdict_heard_ms; /* Monotonic. */
     enum disk_level disk;
     int64_t disk_since_ms;   /* Wall clock of the last change of `disk`; 0: none. */
     int64_t fenced_since_ms; /* Wall clock; -1: it is not. */
@@ -46,6 +50,10 @@ struct cluster_view {
     struct known_topic *topics;
     uint32_t unwell; /* Known partitions that are not PARTITION_WELL. */
     bool trouble;    /* An event told of some: another tells when it is over. */
+    /* See verdict.h. */
+    int64_t verdict_lifetime_ms;
+    int64_t clock_ahead_ms;
+    bool clock_is_wrong;
     /* Of the command being applied. */
     bool nodes_changed;
     uint32_t leaders_moved, leaders_lost;

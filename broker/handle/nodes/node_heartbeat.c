@@ -2,6 +2,7 @@
 /* NodeHeartbeat: a node is alive. The controller's opinion of it is the answer, and with WantsNodes
  * what the controller has heard of all. */
 #include "handle/cluster/cluster_view.h"
+#include "handle/cluster/verdict.h"
 #include "handle/handlers.h"
 #include "handle/nodes/membership.h"
 #include "wire/api_node_heartbeat.h"
@@ -76,11 +77,30 @@ static void tell_obstacle(void *context, const struct catalog_node *node)
     told->obstacle = (int8_t)obstacle;
 }
 
+static void tell_verdict(void *context, const struct catalog_node *node)
+{
+    struct told_nodes *nodes = context;
+    struct node_heartbeat_response *response = nodes->response;
+    const struct broker *broker = nodes->request->broker;
+    struct verdict verdict = verdict_of(broker->cluster_view, node->id);
+    if ((verdict.cause == VERDICT_WELL && verdict.sync_ms == 0) || nodes->refused)
+        return;
+    if (response->verdicts_count == 0)
+        response->verdicts = arena_allocate_array(&nodes->request->arena, catalog_node_count(broker->catalog), sizeof *response->verdicts);
+    nodes->refused = response->verdicts == NULL;
+    if (nodes->refused)
+        return;
+    response->verdicts[response->verdicts_count++] = (struct node_heartbeat_response_node_verdict){
+        .node_id = node->id, .cause = (int8_t)verdict.cause, .cause_detail = verdict.detail,
+        .steps_back = verdict.steps_back, .sync_ms = verdict.sync_ms};
+}
+
 /* Every answer has them, so that all nodes know within two heartbeats. Mostly there is none. */
 static bool tell_obstacles(struct request *request, struct node_heartbeat_response *response)
 {
     struct told_nodes nodes = {.request = request, .response = response};
     catalog_node_each(request->broker->catalog, tell_obstacle, &nodes);
+    catalog_node_each(request->broker->catalog, tell_verdict, &nodes);
     return !nodes.refused;
 }
 

@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Converts between the fields of NodeHeartbeat and the view's structs. */
+#include "replicate/core/node_news.h"
+
+#include "base/report.h"
+#include "handle/cluster/verdict.h"
+
+#include <stdio.h>
+
+void node_news_add_verdict(const struct cluster_view *view, struct node_heartbeat_request *request)
+{
+    struct verdict verdict = verdict_of(view, request->node_id);
+    request->cause = (int8_t)verdict.cause;
+    request->cause_detail = verdict.detail;
+    request->steps_back = verdict.steps_back;
+    request->sync_ms = verdict.sync_ms;
+}
+
+void node_news_take_heartbeat(struct cluster_view *view, const struct node_heartbeat_request *request, int64_t heard_ms)
+{
+    struct cluster_node_report heard = {
+        .disk_total_bytes = request->disk_total_bytes,
+        .disk_free_bytes = request->disk_free_bytes,
+        .applied_index = request->applied_index,
+        .has_set_aside = request->has_set_aside,
+        .journal_fails = request->journal_fails,
+        .tokens = {request->token_id, request->retiring_token_id},
+        .naming = naming_from(request->naming, request->naming_count),
+        .heard_ms = heard_ms,
+    };
+    if (view == NULL)
+        return;
+    report_escape(request->software_version.data, request->software_version.size, heard.version,
+                  sizeof heard.version);
+    cluster_view_report(view, request->node_id, &heard);
+    cluster_view_set_obstacle(view, request->node_id,
+                              (enum write_obstacle)request->obstacle);
+    verdict_set_heard(view, request->node_id, (struct verdict){.cause = (enum verdict_cause)request->cause,
+        .detail = request->cause_detail, .steps_back = request->steps_back, .sync_ms = request->sync_ms});
+}
+
+void node_news_take_reports(struct cluster_view *view, const struct node_heartbeat_response *response)
+{
+    for (uint32_t i = 0; i < response->nodes_count; i++) {
+        const struct node_heartbeat_response_node *node = &response->nodes[i];
+        struct cluster_node_report report = {
+            .disk_total_bytes = node->disk_total_bytes,
+            .disk_free_bytes = node->disk_free_bytes,
+            .applied_index = node->applied_index,
+            .heard_ms = node->heard_ms,
+            .has_set_aside = node->has_set_aside,
+            .journal_fails = node->journal_fails,
+            .tokens = {node->token_id, node->retiring_token_id},
+            .naming = naming_from(node->naming, node->naming_count),
+        };
+        snprintf(report.version, sizeof report.version, "%.*s",
+                 SLICE_PRINT(node->software_version));
+        cluster_view_report(view, node->node_id, &report);
+    }
+}
+
+struct news {
+    struct cluster_view *view;
+    const struct node_heartbeat_response *response;
+};
+
+static void verdict_take(void *context, const struct catalog_node *node)
+{
+    const struct news *news = context;
+    struct verdict verdict = {0};
+    for (uint32_t i = 0; i < news->response->verdicts_count; i++) {
+        const struct node_heartbeat_response_node_verdict *told = &news->response->verdicts[i];
+        if (told->node_id == node->id)
+            verdict = (struct verdict){.cause = (enum verdict_cause)told->cause, .detail = told->cause_detail,
+                .steps_back = told->steps_back, .sync_ms = told->sync_ms};
+    }
+    verdict_set_heard(news->view, node->id, verdict);
+}
+
+void node_news_take_troubles(struct cluster_view *view, const struct catalog *catalog, const struct node_heartbeat_response *response)
+{
+    if (view == NULL)
+        return;
+    cluster_view_clear_obstacles(view);
+    for (uint32_t i = 0; i < response->obstacles_count; i++)
+        cluster_view_set_obstacle(view, response->obstacles[i].node_id,
+                                  (enum write_obstacle)response->obstacles[i].obstacle);
+    catalog_node_each(catalog, verdict_take, &(struct news){view, response});
+}
