@@ -107,7 +107,7 @@ const char *error_advice(enum error error)
     case ERROR_TOO_MANY_OPEN_FILES:
         return "raise the limit of open files (ulimit -n, LimitNOFILE=); it tries again by itself";
     default:
-        return "check the disk (dmesg, smartctl), then restart the node";
+        return "read .health, which tells a failing disk from a file of another owner";
     }
 }
 

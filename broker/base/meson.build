@@ -12,6 +12,7 @@ base_sources = files(
     'crc32c.c',
     'descriptor_write.c',
     'directory_entry.c',
+    'disk_signs.c',
     'disk_wait.c',
     'doubts.c',
     'escape.c',

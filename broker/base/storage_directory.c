@@ -4,6 +4,7 @@
 #include "base/assertion.h"
 #include "base/descriptor_write.h"
 #include "base/directory_entry.h"
+#include "base/disk_signs.h"
 #include "base/disk_wait.h"
 #include "base/list.h"
 #include "base/memory.h"
@@ -36,7 +37,7 @@ enum {
     DIRECTORY_MODE = 0700,
     FILE_MODE = 0600,
 
-    SCARCE_PART = 4,      /* Of the descriptors that files may use: the last quarter. */
+    SCARCE_PART = 4, /* Of the descriptors that files may use: the last quarter. */
     SYNC_ALL_FILES_MIN = 64,
     /* Milliseconds of writing for a disk, and no more than many files one by one would take. */
     FOREIGN_BYTES = 8 << 20,
@@ -54,6 +55,7 @@ struct storage_directory {
     struct tree_mover mover;
     struct reclaimer reclaimer;
     struct name_notes names;
+    struct disk_signs signs;
 };
 
 struct directory_file {
@@ -104,6 +106,32 @@ static enum error last_error(void)
     if (errno == ENOTEMPTY)
         return ERROR_EXISTS;
     return error_from_errno(errno);
+}
+
+struct disk_signs *storage_directory_signs(struct storage *storage)
+{
+    return &container_of(storage, struct storage_directory, base)->signs;
+}
+
+static enum error path_error(struct storage *storage, const char *path)
+{
+    enum error error = last_error();
+    if (error == ERROR_STORAGE)
+        disk_signs_note_path(storage_directory_signs(storage), path, errno);
+    return error;
+}
+
+/* For a call on an open file. Callers would take NOT_FOUND or EXISTS for an answer. */
+static enum error file_error(struct storage *storage, bool writes)
+{
+    enum error error = last_error();
+    if (error == ERROR_PENDING || error_is_shortage(error))
+        return error;
+    if (writes)
+        storage_directory_signs(storage)->write_errno = errno;
+    else
+        storage_directory_signs(storage)->has_other_error = true;
+    return ERROR_STORAGE;
 }
 
 /* Names are checked where they come from (topic names, our own file names); one that climbs out of
@@ -198,7 +226,7 @@ static enum error directory_open(struct storage *storage, const char *path, unsi
         (descriptor < 0 && (errno == EMFILE || errno == ENFILE)))
         atomic_store_explicit(&storage->files_scarce, true, memory_order_relaxed);
     if (descriptor < 0) {
-        error = last_error();
+        error = path_error(storage, path);
         memory_free(file);
         return error;
     }
@@ -265,10 +293,10 @@ static struct page_notes *notes_of(struct storage_file *file)
     return &container_of(file, struct directory_file, base)->notes;
 }
 
-static enum error read_result(ssize_t got, size_t *ret_size)
+static enum error read_result(struct storage_file *file, ssize_t got, size_t *ret_size)
 {
     if (got < 0)
-        return last_error();
+        return file_error(file->storage, false);
     *ret_size = (size_t)got;
     return ERROR_NONE;
 }
@@ -276,7 +304,7 @@ static enum error read_result(ssize_t got, size_t *ret_size)
 static enum error directory_read(struct storage_file *file, uint64_t at, void *bytes, size_t size,
                                  size_t *ret_size)
 {
-    return read_result(page_cache_read(notes_of(file), descriptor_of(file), at, bytes, size),
+    return read_result(file, page_cache_read(notes_of(file), descriptor_of(file), at, bytes, size),
                        ret_size);
 }
 
@@ -288,16 +316,18 @@ static bool directory_is_cached(struct storage_file *file, uint64_t at, size_t s
 static enum error directory_load(struct storage_file *file, uint64_t at, size_t size,
                                  size_t *ret_size)
 {
-    return read_result(page_cache_load(descriptor_of(file), at, size), ret_size);
+    return read_result(file, page_cache_load(descriptor_of(file), at, size), ret_size);
 }
 
 static enum error directory_write(struct storage_file *base, uint64_t at, const struct slice *parts,
                                   uint32_t count)
 {
     struct directory_file *file = container_of(base, struct directory_file, base);
+    if (storage_directory_signs(base->storage)->is_gone)
+        return ERROR_STORAGE;
     ssize_t size = descriptor_write(descriptor_of(base), &file->is_uncached, at, parts, count);
     if (size < 0)
-        return last_error();
+        return file_error(base->storage, true);
     if (!file->is_uncached)
         page_cache_note_write(&file->notes, at, (size_t)size);
     return ERROR_NONE;
@@ -305,8 +335,11 @@ static enum error directory_write(struct storage_file *base, uint64_t at, const 
 
 static enum error directory_sync(struct storage_file *file)
 {
-    if (fdatasync(descriptor_of(file)) != 0)
-        return last_error();
+    int64_t begun_ms = disk_signs_sync_begin(storage_directory_signs(file->storage));
+    int result = fdatasync(descriptor_of(file));
+    disk_signs_sync_end(storage_directory_signs(file->storage), begun_ms);
+    if (result != 0)
+        return file_error(file->storage, true);
     reclaimer_note_sync(reclaimer_of(file->storage));
     return ERROR_NONE;
 }
@@ -314,7 +347,9 @@ static enum error directory_sync(struct storage_file *file)
 static enum error directory_write_back(struct storage_file *file, uint64_t at, uint64_t size,
                                        bool wait)
 {
-    return descriptor_write_back(descriptor_of(file), at, size, wait) ? ERROR_NONE : last_error();
+    return descriptor_write_back(descriptor_of(file), at, size, wait)
+               ? ERROR_NONE
+               : file_error(file->storage, true);
 }
 
 static enum error directory_truncate(struct storage_file *file, uint64_t size)
@@ -323,7 +358,7 @@ static enum error directory_truncate(struct storage_file *file, uint64_t size)
     do
         result = ftruncate(descriptor_of(file), (off_t)size);
     while (result != 0 && errno == EINTR);
-    return result == 0 ? ERROR_NONE : last_error();
+    return result == 0 ? ERROR_NONE : file_error(file->storage, true);
 }
 
 static enum error directory_preallocate(struct storage_file *file, uint64_t bytes)
@@ -335,7 +370,7 @@ static enum error directory_size(struct storage_file *file, uint64_t *ret_size)
 {
     struct stat status;
     if (fstat(descriptor_of(file), &status) != 0)
-        return last_error();
+        return file_error(file->storage, false);
     *ret_size = (uint64_t)status.st_size;
     return ERROR_NONE;
 }
@@ -349,7 +384,7 @@ static enum error directory_rename(struct storage *storage, const char *from, co
     if (error != ERROR_NONE || renameat(root, from, root, to) == 0)
         return error;
     if (errno != EXDEV)
-        return last_error();
+        return path_error(storage, to);
     struct stat status;
     bool is_directory =
         fstatat(root, from, &status, AT_SYMLINK_NOFOLLOW) == 0 && S_ISDIR(status.st_mode);
@@ -378,7 +413,8 @@ static enum error directory_make_directory(struct storage *storage, const char *
     enum error error = path_prepare(storage, path);
     if (error != ERROR_NONE)
         return error;
-    return mkdirat(root_of(storage), path, DIRECTORY_MODE) == 0 ? ERROR_NONE : last_error();
+    return mkdirat(root_of(storage), path, DIRECTORY_MODE) == 0 ? ERROR_NONE
+                                                                : path_error(storage, path);
 }
 
 static enum error directory_sync_directory(struct storage *storage, const char *path)
@@ -388,8 +424,8 @@ static enum error directory_sync_directory(struct storage *storage, const char *
         return error;
     int descriptor = open_directory(root_of(storage), path);
     if (descriptor < 0)
-        return last_error();
-    error = fsync(descriptor) == 0 ? ERROR_NONE : last_error();
+        return path_error(storage, path);
+    error = fsync(descriptor) == 0 ? ERROR_NONE : file_error(storage, true);
     (void)close(descriptor);
     return error;
 }
@@ -423,7 +459,7 @@ static bool directory_can_sync_all(struct storage *storage, uint32_t files)
 static enum error directory_sync_all(struct storage *storage)
 {
     int root = root_of(storage);
-    return syncfs(root) == 0 && fsync(root) == 0 ? ERROR_NONE : last_error();
+    return syncfs(root) == 0 && fsync(root) == 0 ? ERROR_NONE : file_error(storage, true);
 }
 
 static enum error directory_list(struct storage *storage, const char *path,
@@ -435,10 +471,10 @@ static enum error directory_list(struct storage *storage, const char *path,
         return error;
     int descriptor = open_directory(root_of(storage), path);
     if (descriptor < 0)
-        return last_error();
+        return path_error(storage, path);
     DIR *stream = fdopendir(descriptor);
     if (stream == NULL) {
-        error = last_error();
+        error = file_error(storage, false);
         (void)close(descriptor);
         return error;
     }
@@ -447,7 +483,7 @@ static enum error directory_list(struct storage *storage, const char *path,
         if (path[0] != '\0' || !tree_move_hides(mover_of(storage), entry.name))
             each(context, &entry);
     }
-    error = errno == 0 ? ERROR_NONE : last_error();
+    error = errno == 0 ? ERROR_NONE : file_error(storage, false);
     (void)closedir(stream);
     return error;
 }
@@ -520,6 +556,7 @@ enum error storage_directory_open(const char *path, struct storage **ret_storage
     directory->memory_facts =
         directory->syncs_all ? open_retrying(AT_FDCWD, "/proc/meminfo", O_RDONLY) : -1;
     atomic_init(&directory->errors_taken, false);
+    directory->signs.mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     tree_mover_init(&directory->mover, root);
     reclaimer_init(&directory->reclaimer, &directory->base);
     *ret_storage = &directory->base;

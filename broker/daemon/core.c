@@ -409,9 +409,10 @@ bool core_idle(struct core *core)
     struct broker *broker = &core->broker;
     ASSERT(core->stopping);
     if (procedure_is_running(&core->start) || core->disk.proposing || core->disk.is_listing ||
-        !listeners_idle(&core->listeners) || !group_moves_idle(core->group_moves) ||
-        !trash_keeper_idle(core->trash_keeper) || !registry_idle(broker->registry) ||
-        !schema_checks_idle(broker->write_checks) || !isr_changes_idle(&core->isr))
+        core->verdict.is_probing || !listeners_idle(&core->listeners) ||
+        !group_moves_idle(core->group_moves) || !trash_keeper_idle(core->trash_keeper) ||
+        !registry_idle(broker->registry) || !schema_checks_idle(broker->write_checks) ||
+        !isr_changes_idle(&core->isr))
         return false;
     if (!coordinators_end(core))
         return false;

@@ -12,6 +12,8 @@
 #define BROKER_DAEMON_CORE_H
 
 #include "base/procedure.h"
+#include "daemon/diagnosis.h"
+#include "daemon/disk_probe.h"
 #include "handle/broker.h"
 #include "handle/cluster/disk_level.h"
 #include "log/directory.h"
@@ -40,6 +42,7 @@ struct trash_keeper;
 struct core_options {
     struct executor *executor;
     struct storage *storage;
+    struct disk_probe *probe;        /* NULL: the storage is simulated. */
     struct log_directory *directory; /* Identified: cluster id, node id, directory id. */
     struct catalog *catalog;
     struct catalog_proposer *local;  /* The engine's. */
@@ -91,6 +94,18 @@ struct core_disk {
     bool listed_any; /* Its result. */
 };
 
+/* See core_verdict.c. */
+struct core_verdict {
+    struct diagnosis diagnosis;
+    struct disk_finding finding, next_finding; /* The second belongs to the work. */
+    struct work probing;
+    int64_t probe_begun_ms;
+    int64_t controller_seen_ms;
+    int64_t tests_until_ms; /* Until then each probe makes a test write. */
+    bool is_probing, probe_writes;
+    bool is_active; /* The node has synced between the last two looks. */
+};
+
 /* See core_conflict.c. */
 struct core_conflict {
     bool is_found;
@@ -139,6 +154,7 @@ struct core {
     struct partition_lease lease;
     struct isr_changes isr;
     struct core_disk disk;
+    struct core_verdict verdict;
     struct core_conflict conflict;
     struct catalog_watcher watcher; /* Of configurations that replication goes by. */
     bool watching;
@@ -206,9 +222,14 @@ void core_leftovers_done(struct core *core);
 enum error core_conflict_begin_await(struct core *core);
 enum error core_conflict_end_await(struct core *core);
 
-/* Looks after the disk's free space from now on. */
+/* Looks after the disk's free space and the node's verdict from now on. */
 void core_disk_start(struct core *core);
 void core_disk_stop(struct core *core);
+void core_disk_look_soon(struct core *core);
+
+void core_verdict_update(struct core *core);
+/* The last probe found that the node can store nothing. */
+bool core_disk_fails(const struct core *core);
 
 /* The same process under a new registration: it has lost nothing. Nothing happens while the
  * node is registering. */

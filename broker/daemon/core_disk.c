@@ -10,7 +10,10 @@
  * NODE_SHUTDOWN is the command of a node that stops: one command moves all its leaderships, and
  * leaves it the partitions that nobody else can lead. The space that is left is for the metadata
  * log: without it the node would not learn who leads. A cluster of one node has nobody to give
- * anything to: it writes until the disk refuses. */
+ * anything to: it writes until the disk refuses.
+ *
+ * A node whose disk takes no write at all leaves in the same way. With any other sickness it hands
+ * over only the controller here, and each partition decides for itself (partition/step_back.h). */
 #include "base/assertion.h"
 #include "base/report.h"
 #include "catalog/roles.h"
@@ -22,8 +25,9 @@
 
 enum {
     LOOK_MS = 500,
-    LOOK_ALONE_MS = 5000,
-    /* A quota and inodes cannot be asked about: the next write shows whether there is room. */
+    LOOK_IDLE_MS = 5000, /* Of a node that is alone and well. */
+    LOOK_SOON_MS = 20,
+    /* A quota cannot be asked about: the next write shows whether there is room. */
     REFUSED_REST_MS = 5000,
 };
 
@@ -80,6 +84,9 @@ static void transferred(struct quorum_change *change)
     struct core_disk *disk = container_of(change, struct core_disk, transfer);
     disk->transferring = false;
     disk->stuck = false;
+    struct core *core = container_of(disk, struct core, disk);
+    if (change->error == ERROR_NONE && core_disk_fails(core))
+        core_disk_look_soon(core);
 }
 
 /* The controller's log is on the same disk: a voter that has room is to lead the quorum. Only after
@@ -94,6 +101,7 @@ static void controller_hand_over(struct core *core)
     uint32_t count = quorum_members(quorum, members, QUORUM_MEMBERS_MAX);
     for (uint32_t i = 0; i < count && i < QUORUM_MEMBERS_MAX; i++) {
         if (members[i].role != QUORUM_VOTER ||
+            verdict_is_grave(verdict_of(core->broker.cluster_view, members[i].node_id).cause) ||
             !has_room(core, catalog_node_find(core->options.catalog, members[i].node_id)))
             continue;
         disk->transfer = (struct quorum_change){
@@ -164,32 +172,24 @@ static enum disk_level level_of(struct core *core, const struct storage_space *s
         disk->refused = refused;
         disk->rests_until_ms = now_ms + REFUSED_REST_MS;
     }
-    if (now_ms < disk->rests_until_ms)
+    if (now_ms < disk->rests_until_ms ||
+        (disk->level == DISK_FULL && core->verdict.finding.cause == VERDICT_NO_INODES))
         return DISK_FULL;
     return disk_level_of(space->total_bytes, space->free_bytes, disk->level);
 }
 
-static void look(struct timer *timer)
+static void give_way(struct core *core, const struct catalog_node *self)
 {
-    struct core *core = container_of(timer, struct core, disk.timer);
     struct core_disk *disk = &core->disk;
-    const struct catalog_node *self =
-        catalog_node_find(core->options.catalog, core->options.node_id);
-    struct storage_space space;
-    bool alone = core->options.caller == NULL;
-    executor_timer_start(core->options.executor, timer, alone ? LOOK_ALONE_MS : LOOK_MS);
-    shortage_look(core->broker.shortages, executor_monotonic_ms(core->options.executor),
-                  executor_wall_clock_ms(core->options.executor));
-    /* A node that is alone sets data aside only while it starts, or when a mirror is rewound. */
-    if (!alone || !disk->has_listed || core->broker.has_set_aside || core->mirrors != NULL)
-        list_set_aside(core);
-    if (storage_space(core->options.storage, &space) != ERROR_NONE)
+    bool steps_back = core->verdict.diagnosis.verdict.steps_back;
+    if (steps_back)
+        controller_hand_over(core);
+    if (core_disk_fails(core)) {
+        /* Its own catalog stands still, so only the heartbeat shows that the node is out. */
+        if (steps_back && !self->shutting_down && !heartbeat_fenced(core->heartbeat))
+            leave(core);
         return;
-    disk_date(&core->broker.own_disk, space.total_bytes, space.free_bytes,
-              executor_wall_clock_ms(core->options.executor));
-    tell(disk, level_of(core, &space), &space);
-    if (alone || self == NULL || self->epoch != core->node_epoch)
-        return;
+    }
     /* A controller with a thread that hangs on its disk does not hear all nodes. */
     if (executor_write_stall_ms(core->options.executor) >=
         config_node_number(core->options.config, "broker.session.timeout.ms"))
@@ -203,6 +203,39 @@ static void look(struct timer *timer)
     /* Fenced meanwhile, it is let in again by its registration only. */
     else if (self->shutting_down && (!full || self->fenced) && !disk->proposing)
         core_register_again(core);
+}
+
+static void look(struct timer *timer)
+{
+    struct core *core = container_of(timer, struct core, disk.timer);
+    struct core_disk *disk = &core->disk;
+    const struct catalog_node *self =
+        catalog_node_find(core->options.catalog, core->options.node_id);
+    struct storage_space space;
+    bool alone = core->options.caller == NULL;
+    core_verdict_update(core);
+    bool is_idle =
+        alone && !core->verdict.is_active && core->verdict.diagnosis.verdict.cause == VERDICT_WELL;
+    executor_timer_start(core->options.executor, timer, is_idle ? LOOK_IDLE_MS : LOOK_MS);
+    shortage_look(core->broker.shortages, executor_monotonic_ms(core->options.executor),
+                  executor_wall_clock_ms(core->options.executor));
+    /* A node that is alone sets data aside only while it starts, or when a mirror is rewound. */
+    if (!alone || !disk->has_listed || core->broker.has_set_aside || core->mirrors != NULL)
+        list_set_aside(core);
+    if (storage_space(core->options.storage, &space) == ERROR_NONE) {
+        disk_date(&core->broker.own_disk, space.total_bytes, space.free_bytes,
+                  executor_wall_clock_ms(core->options.executor));
+        tell(disk, level_of(core, &space), &space);
+    }
+    if (alone || self == NULL || self->epoch != core->node_epoch)
+        return;
+    give_way(core, self);
+}
+
+void core_disk_look_soon(struct core *core)
+{
+    if (timer_running(&core->disk.timer))
+        executor_timer_start(core->options.executor, &core->disk.timer, LOOK_SOON_MS);
 }
 
 void core_disk_start(struct core *core)

@@ -249,6 +249,14 @@ enum error data_open(const struct settings *settings, struct executor *executor,
     return ERROR_NONE;
 }
 
+enum error data_watch(const struct settings *settings, const struct data *data,
+                      struct disk_probe *ret_probe)
+{
+    enum error error = disk_probe_open(ret_probe, settings->data_directory, data->disk, data->lock);
+    disk_probe_add_journal(ret_probe, data->journal_disk, data->journal_lock);
+    return error;
+}
+
 void data_forget(struct data *data)
 {
     takeover_free(data->takeover);

@@ -9,6 +9,7 @@
 
 #include "config/node/settings.h"
 #include "daemon/background.h"
+#include "daemon/disk_probe.h"
 #include "daemon/takeover/takeover.h"
 #include "log/directory.h"
 
@@ -57,6 +58,10 @@ bool data_is_identified(const struct data *data);
 /* Writes meta.properties; on stable storage when it returns. */
 enum error data_identify(const struct settings *settings, struct data *data,
                          const struct log_identity *identity, struct failure *failure);
+
+/* After the metadata log was opened. disk_probe_close ends it. */
+enum error data_watch(const struct settings *settings, const struct data *data,
+                      struct disk_probe *ret_probe);
 
 /* Undoes data_open, and keeps the lock. */
 void data_forget(struct data *data);

@@ -159,6 +159,7 @@ int node_run(const struct options *options, const struct settings *settings,
         refuse(node);
     }
     process_end(node);
+    bool succeeded = error == ERROR_NONE && !node->has_lost_data;
     memory_free(node);
-    return error == ERROR_NONE ? EXIT_SUCCESS : EXIT_FAILURE;
+    return succeeded ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -60,6 +60,7 @@ struct node_minority {
 struct node_readiness {
     uv_timer_t timer;
     bool timer_opened;
+    bool has_stepped_back;
     bool is_ready;
 };
 
@@ -96,6 +97,8 @@ struct node {
     struct web_port web_port;
     bool registry_refusal_is_reported;
     struct node_readiness readiness;
+    struct disk_probe probe;
+    bool has_lost_data; /* Its directory was gone at the stop. */
     /* These operations may end after a stop has cut the start short. */
     struct control_event cluster_found, engine_ready, core_started;
     const char *core_step; /* It names the step in which the core's start failed. */

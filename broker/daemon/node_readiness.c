@@ -4,8 +4,9 @@
  *
  *   starting --serves--> catching up --votes, and is in every ISR--> ready --stop--> stopping
  *
- * A ready node stays ready until it stops. It cannot tell whether it or the others have failed, and
- * a Service that loses its last ready node also loses the reads that the node still serves. */
+ * A ready node stays ready until it stops or steps back. Otherwise it cannot tell whether it or the
+ * others have failed, and a Service that loses its last ready node also loses the reads that the
+ * node still serves. */
 #include "daemon/node.h"
 
 #include "catalog/ids.h"
@@ -74,6 +75,11 @@ static void judge_running(struct node *node, struct probes *probes)
         probes_set_unready(probes, "waiting for a majority of the nodes; serving reads only");
         return;
     }
+    if (node->readiness.has_stepped_back &&
+        verdict_is_grave(node->core.verdict.diagnosis.verdict.cause)) {
+        probes_set_ready(probes); /* No other node is well any more. */
+        return;
+    }
     /* A catalog from before this registration may still have the node in its old ISRs. */
     const struct catalog_node *self = catalog_node_find(node->catalog, census.node_id);
     if (self == NULL || self->epoch < node->core.node_epoch || self->fenced) {
@@ -90,6 +96,16 @@ static void judge_running(struct node *node, struct probes *probes)
         node->readiness.is_ready = true;
         probes_set_ready(probes);
     }
+}
+
+/* A node steps back only while another one is well, so the last node stays ready. */
+static void judge_stepped_back(struct node *node, struct probes *probes)
+{
+    char finding[VERDICT_TEXT_BYTES];
+    node->readiness.is_ready = false;
+    node->readiness.has_stepped_back = true;
+    probes_set_unready(probes, "stepped back: %s",
+                       verdict_finding(&node->core.verdict.diagnosis.verdict, finding));
 }
 
 static void judge_starting(struct node *node, struct probes *probes)
@@ -131,6 +147,8 @@ void node_readiness_update(struct node *node)
         judge_starting(node, probes);
     else if (node->state != NODE_RUNNING)
         probes_set_unready(probes, "%s", node->restarts ? "starting again" : "stopping");
+    else if (node->core.verdict.diagnosis.verdict.steps_back)
+        judge_stepped_back(node, probes);
     else if (!readiness->is_ready)
         judge_running(node, probes);
     monitor_leave(node->control.monitor);

@@ -519,6 +519,7 @@ static enum error core_begin(struct node *node)
     struct core_options options = {
         .executor = monitor_executor(node->control.monitor),
         .storage = node->data.storage,
+        .probe = &node->probe,
         .directory = node->data.directory,
         .catalog = only_reads ? node->minority.catalog : node->catalog,
         .local = engine_proposer(node->engine),
@@ -573,7 +574,8 @@ void node_start(struct node *node)
         return;
     if (in_cluster(node) && !node_cluster_find(node))
         return;
-    if (!step_take(node, engine_begin(node), "start"))
+    if (!step_take(node, engine_begin(node), "start") ||
+        !step_take(node, data_watch(node->settings, &node->data, &node->probe), "watch log.dirs"))
         return;
     if (in_cluster(node) && node_minority_wait_for_leader(node)) {
         if (step_take(node, core_begin(node), "put the node together"))

@@ -235,7 +235,15 @@ static void partitions_close(struct node *node)
     /* A start that failed on the way has perhaps not recovered everything. */
     enum error error = core_close(&node->core, node->net_started);
     monitor_leave(node->control.monitor);
-    unclean_report(error);
+    node->has_lost_data = node->has_run && !node->restarts && disk_probe_is_gone(&node->probe);
+    disk_probe_close(&node->probe);
+    if (node->has_lost_data)
+        report(REPORT_ERROR, "stop_unclean", "",
+               "reason=\"log.dirs was deleted, moved or replaced\" lost=\"all records that only "
+               "this node had, unless the directory still exists\" do=\"%s\"",
+               verdict_remedy(VERDICT_DIRECTORY_GONE));
+    else
+        unclean_report(error);
 }
 
 static void loop_end(struct node *node)

@@ -9,12 +9,14 @@
 #include "handle/cluster/cluster_cause.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/quorum_describe.h"
+#include "handle/cluster/verdict.h"
 #include "health/aftermath.h"
 #include "health/backup_state.h"
 #include "health/hanging.h"
 #include "health/login_state.h"
 #include "health/mirror_state.h"
 #include "health/rack_loss.h"
+#include "health/sickness.h"
 #include "health/standing.h"
 #include "health/token_change.h"
 #include "share/leader.h"
@@ -156,6 +158,7 @@ static void add_own_state(struct health_lines *lines, struct broker *broker)
     }
     if (broker->no_mount != NULL && broker->no_mount_is_fault)
         text_add(health_add(lines, HEALTH_NOT_MOUNTED), "%s", broker->no_mount);
+    sickness_write_health(lines, broker);
     add_stall(lines, broker);
     add_shortages(lines, broker);
 }
@@ -218,7 +221,7 @@ static void add_node_health(void *context, const struct catalog_node *node)
                  text_time(view.fenced_since_ms, when), successor);
         text_add(health_remedy(health->lines, ". "),
                  "It is removed by itself when other nodes have its replicas");
-    } else if (node->fenced) {
+    } else if (node->fenced && !verdict_of(broker->cluster_view, node->id).steps_back) {
         text_add(health_add(health->lines, HEALTH_NODE_DOWN), "%s since %s", name,
                  text_time(view.fenced_since_ms, when));
         struct text *remedy = health_remedy(health->lines, ": ");

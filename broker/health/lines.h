@@ -26,10 +26,13 @@ enum health_audience {
     X(DAMAGED, "damaged", TOPIC)                                                                   \
     X(DEAD_LETTERS, "dead letters", OPERATORS)                                                     \
     X(DEGRADED, "degraded", ALL)                                                                   \
+    X(DIRECTORY_GONE, "directory gone", ALL)                                                       \
     X(DISK_ALMOST_FULL, "disk almost full", ALL)                                                   \
+    X(DISK_FAILS, "disk fails", ALL)                                                               \
     X(DISK_FULL, "disk full", ALL)                                                                 \
     X(DISK_HANGS, "disk hangs", ALL)                                                               \
     X(DISK_LOST, "disk lost", ALL)                                                                 \
+    X(DISK_SLOW, "disk slow", ALL)                                                                 \
     X(FENCED, "fenced", ALL)                                                                       \
     X(JOURNAL_FAILS, "journal fails", ALL)                                                         \
     X(LATE_WRITES, "late writes", OPERATORS)                                                       \
@@ -47,6 +50,7 @@ enum health_audience {
     X(OFFLINE, "offline", TOPIC)                                                                   \
     X(OUT_OF_DESCRIPTORS, "out of descriptors", ALL)                                               \
     X(OUT_OF_MEMORY, "out of memory", ALL)                                                         \
+    X(PERMISSION_DENIED, "permission denied", ALL)                                                 \
     X(RACK_NEEDED, "rack NAME cannot be lost yet", ALL)                                            \
     X(RECOVERED_APART, "recovered apart", ALL)                                                     \
     X(REPLICAS_MISSING, "replicas missing", OPERATORS)                                             \

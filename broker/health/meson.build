@@ -8,6 +8,7 @@ health_library = static_library('health', files(
     'mirror_state.c',
     'rack_loss.c',
     'reference.c',
+    'sickness.c',
     'standing.c',
     'token_change.c',
 ), dependencies: handle_dep)

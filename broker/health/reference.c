@@ -33,11 +33,14 @@ static const struct entry health_lines[] = {
      "given up. .errors names the group and the reason; see topicfs-groups(7)."},
     {"degraded", "This line counts the partitions that have no leader, are under-replicated, or "
                  "cannot be opened on this node. The other lines give the cause."},
+    {"directory gone, disk fails, disk slow, permission denied",
+     "The named node is sick, and the line says why. See \"A sick node\" in topicfs-cluster(7)."},
     {"disk almost full",
      "Less than 5 % of the named node's data disk is free. Enlarge the disk, lower retention.ms, "
      "or delete topics and then remove them from .trash."},
     {"disk full",
-     "The named node's data disk is full. Other nodes take over its partitions if they have "
+     "The named node's data disk has no free space or inodes. Other nodes take over its partitions "
+     "if they have "
      "replicas in sync. A node that runs alone refuses writes. Free some space, and the node "
      "recovers by itself."},
     {"disk hangs", "A write or sync on this node has not ended. Check its disk; the node goes on "
@@ -261,10 +264,11 @@ static const struct entry reports[] = {
      "group_rewound: a reader on the mount went back for the same reason. group_offset_doubtful: "
      "the node cannot tell whether the group is affected, and left its offset unchanged. See WHEN "
      "A PARTITION LOSES RECORDS in topicfs-groups(7)."},
+    {"file_denied, node_sick, node_steps_back",
+     "This node is sick, and the line says why. See \"A sick node\" in topicfs-cluster(7)."},
     {"handover_incomplete, stop_unclean",
      "The node stopped before other nodes had taken over its partitions, or before it had closed "
-     "everything. Check the disk if the line says that the disk did not finish in time. Otherwise "
-     "there is nothing to do."},
+     "everything. The line says whether anything is lost, and what to do."},
     {"handover_late",
      "In a planned change of leader, the old leader did not answer or the new one did not catch up "
      "in time. The change went ahead, so records that were acknowledged with acks=1 may be lost. "

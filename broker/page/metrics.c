@@ -478,6 +478,18 @@ static void add_syncs(struct text *text, const struct sync_figures *syncs)
                "1 while segments are synced in the background.", syncs->is_flushing);
 }
 
+static void add_verdict(struct text *text, const struct verdict *verdict)
+{
+    series_begin(
+        text, "topicfs_sick", "gauge",
+        "1 for the cause that this node has found in its disk, its directory or its clock.");
+    for (enum verdict_cause cause = VERDICT_WELL + 1; cause < VERDICT_CAUSES; cause++)
+        text_add(text, "topicfs_sick{cause=\"%s\"} %d\n", verdict_cause_name(cause),
+                 cause == verdict->cause);
+    series_one(text, "topicfs_stepped_back", "gauge",
+               "1 while this node is sick and leaves its work to the others.", verdict->steps_back);
+}
+
 static void add_node(struct text *text, const struct picture *picture)
 {
     uint32_t lacking = 0;
@@ -519,6 +531,7 @@ void metrics_write(struct text *text, const struct picture *picture, const struc
                    unsigned without)
 {
     add_node(text, picture);
+    add_verdict(text, &picture->verdict);
     add_syncs(text, &picture->syncs);
     process_write(text);
     add_quorum(text, picture);

@@ -15,6 +15,7 @@
 #include "config/config.h"
 #include "group/types.h"
 #include "handle/cluster/cluster_view.h"
+#include "handle/cluster/verdict.h"
 #include "health/backup_state.h"
 #include "health/mirror_state.h"
 #include "partition/sync_choice.h"
@@ -142,6 +143,7 @@ struct picture {
     int32_t node_id;
     int32_t controller_id; /* -1: none is known. */
     int32_t term;
+    struct verdict verdict; /* On this node. */
     int64_t applied_index;
     uint32_t voters;
     uint32_t offline, under_replicated; /* Partitions of the whole cluster. */

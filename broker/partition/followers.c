@@ -76,7 +76,8 @@ bool follower_may_join(const struct partition *partition, const struct follower 
     struct partition_quorum *quorum = partition->table->options.quorum;
     return quorum != NULL && follower->node_epoch >= 0 &&
            quorum->node_epoch(quorum, follower->node_id) == follower->node_epoch &&
-           quorum->may_join_isr(quorum, follower->node_id) && !step_back_excludes(partition, follower->node_id);
+           quorum->may_join_isr(quorum, follower->node_id) &&
+           !step_back_excludes(partition, follower->node_id);
 }
 
 bool follower_in_sync(const struct partition *partition, const struct follower *follower)

@@ -116,12 +116,13 @@ bool handover_prepare_yield(struct partition *partition)
     enum { ANY_SUCCESSOR = -1 };
     const struct handover *handover = &partition->handover;
     if (handover->step != HANDOVER_NONE && handover->successor != ANY_SUCCESSOR)
-        return false; /* The controller is moving this leader already. */
+        return false;                        /* The controller is moving this leader already. */
     if (handover->step == HANDOVER_SWITCH) { /* The last yield was refused. */
         call_off(partition);
         return false;
     }
-    bool is_ready = partition_hand_over(partition, HANDOVER_CATCH_UP, partition->leader_epoch, ANY_SUCCESSOR) &&
+    bool is_ready =
+        partition_hand_over(partition, HANDOVER_CATCH_UP, partition->leader_epoch, ANY_SUCCESSOR) &&
         partition->high_watermark >= loan_position(partition).end_offset;
     int64_t now_ms = executor_monotonic_ms(partition->table->options.executor);
     if (!is_ready && now_ms - handover->begun_ms < HANDOVER_WAIT_MS)

@@ -39,7 +39,8 @@ bool step_back_excludes(const struct partition *partition, int32_t node_id)
     uint32_t staying = 0;
     for (uint32_t i = 0; i < followers->count; i++) {
         const struct follower *other = &followers->each[i];
-        staying += other->in_isr && (other->node_id < node_id || !steps_back(partition, other->node_id));
+        staying +=
+            other->in_isr && (other->node_id < node_id || !steps_back(partition, other->node_id));
     }
     return staying >= COPIES_MIN && staying >= partition_min_insync(partition);
 }
@@ -52,7 +53,8 @@ bool step_back_consider(struct partition *partition)
     if (!step_back_excludes(partition, table->options.node_id) || table->step_back.disk_fails ||
         !quorum->may_yield(quorum, partition))
         return false;
-    if (!handover_prepare_yield(partition) || quorum->yield(quorum, partition, true) != ERROR_NONE) {
+    if (!handover_prepare_yield(partition) ||
+        quorum->yield(quorum, partition, true) != ERROR_NONE) {
         isr_retry_later(partition);
         return true;
     }

@@ -27,6 +27,12 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ $value }} partitions led by {{ $labels.instance }} lack a replica in sync'
+      - alert: TopicfsNodeSick
+        expr: topicfs_sick == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} is sick: {{ $labels.cause }}'
       - alert: TopicfsUnhealthy
         expr: topicfs_healthy == 0
         for: 15m

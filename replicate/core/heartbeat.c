@@ -10,6 +10,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "handle/cluster/cluster_view.h"
+#include "handle/cluster/verdict.h"
 #include "handle/nodes/membership.h"
 #include "replicate/core/lease.h"
 #include "replicate/core/node_news.h"
@@ -442,6 +443,26 @@ static bool another_votes(struct heartbeat *heartbeat)
     return false;
 }
 
+/* -1 lets the quorum choose. It might choose a sick voter, so then a well one is named. */
+static int32_t next_controller(struct heartbeat *heartbeat)
+{
+    const struct heartbeat_options *options = &heartbeat->options;
+    struct quorum_member members[QUORUM_MEMBERS_MAX];
+    uint32_t count = quorum_members(options->quorum, members, QUORUM_MEMBERS_MAX);
+    int32_t well_id = -1;
+    bool any_is_sick = false;
+    for (uint32_t i = 0; i < count && i < QUORUM_MEMBERS_MAX; i++) {
+        const struct catalog_node *node = catalog_node_find(options->catalog, members[i].node_id);
+        if (members[i].role != QUORUM_VOTER || node == NULL || node->id == options->node_id)
+            continue;
+        if (verdict_of(options->view, node->id).steps_back)
+            any_is_sick = true;
+        else if (!node->fenced)
+            well_id = node->id;
+    }
+    return any_is_sick ? well_id : -1;
+}
+
 void heartbeat_shutdown(struct heartbeat *heartbeat, int64_t timeout_ms,
                         void (*done)(void *context, enum error error), void *context)
 {
@@ -456,8 +477,8 @@ void heartbeat_shutdown(struct heartbeat *heartbeat, int64_t timeout_ms,
         shutdown_ask(heartbeat);
         return;
     }
-    heartbeat->transfer =
-        (struct quorum_change){.kind = QUORUM_TRANSFER, .node_id = -1, .done = transferred};
+    heartbeat->transfer = (struct quorum_change){
+        .kind = QUORUM_TRANSFER, .node_id = next_controller(heartbeat), .done = transferred};
     list_init(&heartbeat->transfer.link);
     list_init(&heartbeat->transfer.task.link);
     heartbeat->transferring = true;

@@ -16,7 +16,8 @@ void node_news_add_verdict(const struct cluster_view *view, struct node_heartbea
     request->sync_ms = verdict.sync_ms;
 }
 
-void node_news_take_heartbeat(struct cluster_view *view, const struct node_heartbeat_request *request, int64_t heard_ms)
+void node_news_take_heartbeat(struct cluster_view *view,
+                              const struct node_heartbeat_request *request, int64_t heard_ms)
 {
     struct cluster_node_report heard = {
         .disk_total_bytes = request->disk_total_bytes,
@@ -33,13 +34,16 @@ void node_news_take_heartbeat(struct cluster_view *view, const struct node_heart
     report_escape(request->software_version.data, request->software_version.size, heard.version,
                   sizeof heard.version);
     cluster_view_report(view, request->node_id, &heard);
-    cluster_view_set_obstacle(view, request->node_id,
-                              (enum write_obstacle)request->obstacle);
-    verdict_set_heard(view, request->node_id, (struct verdict){.cause = (enum verdict_cause)request->cause,
-        .detail = request->cause_detail, .steps_back = request->steps_back, .sync_ms = request->sync_ms});
+    cluster_view_set_obstacle(view, request->node_id, (enum write_obstacle)request->obstacle);
+    verdict_set_heard(view, request->node_id,
+                      (struct verdict){.cause = (enum verdict_cause)request->cause,
+                                       .detail = request->cause_detail,
+                                       .steps_back = request->steps_back,
+                                       .sync_ms = request->sync_ms});
 }
 
-void node_news_take_reports(struct cluster_view *view, const struct node_heartbeat_response *response)
+void node_news_take_reports(struct cluster_view *view,
+                            const struct node_heartbeat_response *response)
 {
     for (uint32_t i = 0; i < response->nodes_count; i++) {
         const struct node_heartbeat_response_node *node = &response->nodes[i];
@@ -71,13 +75,16 @@ static void verdict_take(void *context, const struct catalog_node *node)
     for (uint32_t i = 0; i < news->response->verdicts_count; i++) {
         const struct node_heartbeat_response_node_verdict *told = &news->response->verdicts[i];
         if (told->node_id == node->id)
-            verdict = (struct verdict){.cause = (enum verdict_cause)told->cause, .detail = told->cause_detail,
-                .steps_back = told->steps_back, .sync_ms = told->sync_ms};
+            verdict = (struct verdict){.cause = (enum verdict_cause)told->cause,
+                                       .detail = told->cause_detail,
+                                       .steps_back = told->steps_back,
+                                       .sync_ms = told->sync_ms};
     }
     verdict_set_heard(news->view, node->id, verdict);
 }
 
-void node_news_take_troubles(struct cluster_view *view, const struct catalog *catalog, const struct node_heartbeat_response *response)
+void node_news_take_troubles(struct cluster_view *view, const struct catalog *catalog,
+                             const struct node_heartbeat_response *response)
 {
     if (view == NULL)
         return;

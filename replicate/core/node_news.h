@@ -6,15 +6,18 @@
 #include "handle/cluster/cluster_view.h"
 #include "wire/api_node_heartbeat.h"
 
-void node_news_take_reports(struct cluster_view *view, const struct node_heartbeat_response *response);
+void node_news_take_reports(struct cluster_view *view,
+                            const struct node_heartbeat_response *response);
 
 /* The rest accept a view that is NULL. */
 
 /* Call it after request->node_id is set. */
 void node_news_add_verdict(const struct cluster_view *view, struct node_heartbeat_request *request);
 /* On the controller. `heard_ms` is its wall clock. */
-void node_news_take_heartbeat(struct cluster_view *view, const struct node_heartbeat_request *request, int64_t heard_ms);
+void node_news_take_heartbeat(struct cluster_view *view,
+                              const struct node_heartbeat_request *request, int64_t heard_ms);
 /* Obstacles and verdicts. A node that the answer does not list has none. */
-void node_news_take_troubles(struct cluster_view *view, const struct catalog *catalog, const struct node_heartbeat_response *response);
+void node_news_take_troubles(struct cluster_view *view, const struct catalog *catalog,
+                             const struct node_heartbeat_response *response);
 
 #endif

@@ -519,7 +519,8 @@ void session_heartbeat(struct controller *controller, const struct node_heartbea
     departure_forget(controller, session);
     session->level = request->metadata_level;
     follow_progress(controller, session, request->applied_index);
-    node_news_take_heartbeat(controller->options.view, request, executor_wall_clock_ms(controller->options.executor));
+    node_news_take_heartbeat(controller->options.view, request,
+                             executor_wall_clock_ms(controller->options.executor));
     session_compare_image(controller, session, request);
     compare_clocks(controller, session, request);
     ret_answer->error = ERROR_NONE;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The real storage over a kernel that reports each error once, as Linux does. */
+#include "base/disk_signs.h"
 #include "base/storage.h"
 
 #include <cmocka.h>
@@ -19,7 +20,8 @@ static int error_take(void)
     return errno == 0 ? 0 : -1;
 }
 
-int fake_write_back(int descriptor, off_t at, off_t size, unsigned flags) __asm__("__wrap_sync_file_range");
+int fake_write_back(int descriptor, off_t at, off_t size,
+                    unsigned flags) __asm__("__wrap_sync_file_range");
 int fake_sync(int descriptor) __asm__("__wrap_fdatasync");
 
 int fake_write_back(int descriptor, off_t at, off_t size, unsigned flags)
@@ -57,7 +59,9 @@ static int tear_down(void **state)
 
 static void assert_failure(enum error error)
 {
-    assert_int_not_equal(error, ERROR_NONE);
+    assert_true(error == ERROR_STORAGE || error_is_shortage(error));
+    int noted = atomic_exchange(&storage_directory_signs(storage)->write_errno, 0);
+    assert_int_equal(noted != 0, error == ERROR_STORAGE);
 }
 
 static void every_errno_fails_a_write_back_and_a_sync(void **state)

@@ -5,6 +5,7 @@
 #include "handle/broker.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/quorum_describe.h"
+#include "handle/cluster/verdict.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -147,10 +148,12 @@ static bool add_node_trouble(struct sentence *sentence, const struct broker *bro
     const char *before = sentence->used == 0 ? "" : ", ";
     bool known =
         broker->cluster_view != NULL && cluster_view_node(broker->cluster_view, node_id, &view);
-    if (known && view.state != CLUSTER_NODE_FENCED && view.disk != DISK_FULL)
+    bool steps_back = verdict_of(broker->cluster_view, node_id).steps_back;
+    if (known && !steps_back && view.state != CLUSTER_NODE_FENCED && view.disk != DISK_FULL)
         return false;
     add(sentence, "%s%s %s", before, cluster_node_name(broker->catalog, node_id, name),
         !known                              ? "was removed from the cluster"
+        : steps_back                        ? "has stepped back"
         : view.state == CLUSTER_NODE_FENCED ? "is down"
                                             : "has a full disk");
     return true;

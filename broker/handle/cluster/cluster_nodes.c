@@ -73,7 +73,9 @@ static void compare_fenced(struct cluster_view *view, const struct catalog_node 
     struct cluster_happening happening =
         of_node(view, now->fenced ? CLUSTER_NODE_WAS_FENCED : CLUSTER_NODE_WAS_UNFENCED, now->id);
     (void)name_of(now, name);
-    if (now->fenced && now->shutting_down)
+    if (now->fenced && verdict_of(view, now->id).steps_back)
+        view_happened(view, &happening, "%s is sick, and is fenced", name);
+    else if (now->fenced && now->shutting_down)
         view_happened(view, &happening, "%s has stopped", name);
     else if (now->fenced)
         view_happened(view, &happening,

@@ -13,20 +13,23 @@ static const struct cause_words {
     const char *name, *finding, *remedy;
 } words[VERDICT_CAUSES + 1] = {
     [VERDICT_WELL] = {"none", "it is well", "nothing"},
-    [VERDICT_FILE_DENIED] = {"file_denied", "a file in its log.dirs has the wrong owner or mode",
-                             "give the node's user all files there (chown -R); the report file_denied names the file"},
+    [VERDICT_FILE_DENIED] =
+        {"file_denied", "a file in its log.dirs has the wrong owner or mode",
+         "give the node's user all files there (chown -R); the report file_denied names the file"},
     [VERDICT_DISK_SLOW] = {"disk_slow", "its syncs are much slower than the other nodes'",
                            "check its disk (iostat, dmesg), and other programs that use it"},
-    [VERDICT_CLOCK] = {"clock_wrong", "its clock is far from the other nodes'", "set its clock (NTP)"},
+    [VERDICT_CLOCK] = {"clock_wrong", "its clock is far from the other nodes'",
+                       "set its clock (NTP)"},
     [VERDICT_NO_INODES] = {"no_inodes", "its disk has no free inodes",
                            "remove files there (df -i), or enlarge the disk"},
     [VERDICT_DIRECTORY_DENIED] = {"directory_denied", "its log.dirs has the wrong owner or mode",
                                   "give the directory to the node's user (chown -R)"},
     [VERDICT_DISK_FAILS] = {"disk_fails", "its disk has refused a write or a sync",
                             "check its disk (dmesg, smartctl)"},
-    [VERDICT_DIRECTORY_GONE] = {"directory_gone",
-                                "its log.dirs was deleted, moved or replaced, so it takes no writes",
-                                "move the directory back; otherwise restart the node with an empty one, and restore the records that had no other replica"},
+    [VERDICT_DIRECTORY_GONE] =
+        {"directory_gone", "its log.dirs was deleted, moved or replaced, so it takes no writes",
+         "move the directory back; otherwise restart the node with an empty one, and restore the "
+         "records that had no other replica"},
     [VERDICT_CAUSES] = {"other", "it reports a cause that this release does not know",
                         "read that node's own health"},
 };
@@ -70,19 +73,23 @@ struct verdict verdict_of(const struct cluster_view *view, int32_t node_id)
     if (node == NULL)
         return (struct verdict){0};
     int64_t age_ms = executor_monotonic_ms(view->executor) - node->verdict_heard_ms;
-    return node->is_self || age_ms <= view->verdict_lifetime_ms ? node->verdict : (struct verdict){0};
+    return node->is_self || age_ms <= view->verdict_lifetime_ms ? node->verdict
+                                                                : (struct verdict){0};
 }
 
-static void verdict_store(struct cluster_view *view, struct known_node *node, struct verdict verdict)
+static void verdict_store(struct cluster_view *view, struct known_node *node,
+                          struct verdict verdict)
 {
     char finding[VERDICT_TEXT_BYTES];
     bool begins = verdict.steps_back && !node->verdict.steps_back;
-    verdict.since_ms = verdict.cause == node->verdict.cause ? node->verdict.since_ms
-                                                            : executor_wall_clock_ms(view->executor);
+    verdict.since_ms = verdict.cause == node->verdict.cause
+                           ? node->verdict.since_ms
+                           : executor_wall_clock_ms(view->executor);
     node->verdict = verdict;
     node->verdict_heard_ms = executor_monotonic_ms(view->executor);
     if (begins)
-        cluster_view_note(view, "node %d steps back: %s", node->id, verdict_finding(&verdict, finding));
+        cluster_view_note(view, "node %d steps back: %s", node->id,
+                          verdict_finding(&verdict, finding));
 }
 
 void verdict_set_own(struct cluster_view *view, int32_t node_id, struct verdict verdict,

@@ -86,13 +86,18 @@ static void tell_verdict(void *context, const struct catalog_node *node)
     if ((verdict.cause == VERDICT_WELL && verdict.sync_ms == 0) || nodes->refused)
         return;
     if (response->verdicts_count == 0)
-        response->verdicts = arena_allocate_array(&nodes->request->arena, catalog_node_count(broker->catalog), sizeof *response->verdicts);
+        response->verdicts =
+            arena_allocate_array(&nodes->request->arena, catalog_node_count(broker->catalog),
+                                 sizeof *response->verdicts);
     nodes->refused = response->verdicts == NULL;
     if (nodes->refused)
         return;
-    response->verdicts[response->verdicts_count++] = (struct node_heartbeat_response_node_verdict){
-        .node_id = node->id, .cause = (int8_t)verdict.cause, .cause_detail = verdict.detail,
-        .steps_back = verdict.steps_back, .sync_ms = verdict.sync_ms};
+    response->verdicts[response->verdicts_count++] =
+        (struct node_heartbeat_response_node_verdict){.node_id = node->id,
+                                                      .cause = (int8_t)verdict.cause,
+                                                      .cause_detail = verdict.detail,
+                                                      .steps_back = verdict.steps_back,
+                                                      .sync_ms = verdict.sync_ms};
 }
 
 /* Every answer has them, so that all nodes know within two heartbeats. Mostly there is none. */

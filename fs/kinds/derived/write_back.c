@@ -3,9 +3,8 @@
 #include "fs/kinds/derived/write_back.h"
 
 #include "base/clock.h"
-#include "fs/kinds/derived/cache_state.h"
-
 #include "base/descriptor_write.h"
+#include "fs/kinds/derived/cache_state.h"
 
 #include <fcntl.h>
 #include <unistd.h>

@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Collects this node's symptoms, and publishes its verdict. core_disk.c acts on it.
+ *
+ * The times of real syncs depend on each node's load, so they only raise a suspicion. The node then
+ * times test syncs, and so does every node that hears of slow ones. Only those are compared. */
+#include "base/report.h"
+#include "catalog/roles.h"
+#include "daemon/core.h"
+#include "partition/step_back.h"
+
+enum { TESTING_MS = 3000, LIFETIME_SESSIONS = 3 };
+
+/* ---- the probe ---- */
+
+bool core_disk_fails(const struct core *core)
+{
+    enum verdict_cause cause = core->verdict.finding.cause;
+    return cause == VERDICT_DISK_FAILS || cause == VERDICT_DIRECTORY_GONE;
+}
+
+static void probe_run(struct work *work)
+{
+    struct core *core = container_of(work, struct core, verdict.probing);
+    core->verdict.next_finding = disk_probe_run(core->options.probe, core->verdict.probe_writes);
+}
+
+static void probe_done(struct work *work)
+{
+    struct core *core = container_of(work, struct core, verdict.probing);
+    struct core_verdict *own = &core->verdict;
+    if (own->finding.cause != own->next_finding.cause)
+        core_disk_look_soon(core);
+    own->is_probing = false;
+    own->finding = own->next_finding;
+    diagnosis_add_sample(&own->diagnosis, own->finding.sync_ms);
+}
+
+static void probe_start(struct core *core, int64_t now_ms)
+{
+    struct core_verdict *own = &core->verdict;
+    if (core->options.probe == NULL || own->is_probing)
+        return;
+    own->is_probing = true;
+    own->probe_begun_ms = now_ms;
+    own->probe_writes = now_ms < own->tests_until_ms || core_disk_fails(core);
+    own->probing = (struct work){.run = probe_run, .done = probe_done};
+    executor_work_as(core->options.executor, WORK_SYNC, &own->probing);
+}
+
+/* ---- symptoms ---- */
+
+/* Whether most syncs since the last look were slow, or none has ended. `signs` may be NULL. */
+static bool syncs_take(struct core_verdict *own, struct disk_signs *signs)
+{
+    if (signs == NULL)
+        return false;
+    unsigned slow = atomic_exchange(&signs->slow_syncs, 0), all = atomic_exchange(&signs->syncs, 0);
+    own->is_active = own->is_active || all > 0;
+    return all == 0 ? signs->syncs_running > 0 : 2 * slow >= all;
+}
+
+static void symptom_add(struct symptoms *symptoms, enum verdict_cause cause, int64_t detail)
+{
+    if (cause <= symptoms->cause)
+        return;
+    symptoms->cause = cause;
+    symptoms->detail = detail;
+}
+
+/* A failed read is damage of one replica. It concerns the node only if a test write fails too. */
+static void disk_symptoms_add(struct core *core, struct symptoms *symptoms, int64_t now_ms)
+{
+    struct core_verdict *own = &core->verdict;
+    const struct disk_probe *probe = core->options.probe;
+    int write_errno = atomic_exchange(&probe->signs->write_errno, 0);
+    bool has_error = atomic_exchange(&probe->signs->has_other_error, false) || write_errno != 0;
+    bool data_is_slow = syncs_take(own, probe->signs);
+    bool may_be_slow = syncs_take(own, probe->journal_signs) || data_is_slow ||
+                       executor_write_stall_ms(core->options.executor) >= DISK_SLOW_MS;
+    bool differs = symptoms->sync_ms >= DISK_SLOW_MS ? symptoms->slow_peers < symptoms->peers
+                                                     : symptoms->slow_peers > 0;
+    /* Where all are slow, only real syncs keep the tests going. So an idle disk is left alone. */
+    if (has_error || (symptoms->peers > 0 && may_be_slow) || differs)
+        own->tests_until_ms = now_ms + TESTING_MS;
+    symptom_add(symptoms, own->finding.cause, own->finding.errno_value);
+    if (write_errno != 0)
+        symptom_add(symptoms, VERDICT_DISK_FAILS, write_errno);
+}
+
+struct survey {
+    const struct core *core;
+    struct symptoms symptoms;
+    struct step_back step_back;
+};
+
+static void peer_survey(void *context, const struct catalog_node *node)
+{
+    struct survey *survey = context;
+    const struct core *core = survey->core;
+    struct verdict verdict = verdict_of(core->broker.cluster_view, node->id);
+    if (node->id != core->options.node_id && !node->fenced && !node->shutting_down &&
+        roles_is_broker(core->options.catalog, node->id))
+        diagnosis_add_peer(&survey->symptoms, &verdict);
+}
+
+/* ---- the verdict ---- */
+
+static void step_back_survey(void *context, const struct catalog_node *node)
+{
+    struct survey *survey = context;
+    struct step_back *state = &survey->step_back;
+    if (verdict_of(survey->core->broker.cluster_view, node->id).steps_back &&
+        state->node_count < STEP_BACK_NODES_MAX)
+        state->nodes[state->node_count++] = node->id;
+}
+
+static void change_report(const struct verdict *before, const struct diagnosis *diagnosis)
+{
+    const struct verdict *now = &diagnosis->verdict;
+    char finding[VERDICT_TEXT_BYTES];
+    if (now->cause == before->cause && now->steps_back == before->steps_back)
+        return;
+    if (now->steps_back)
+        report(REPORT_ERROR, "node_steps_back", "", "cause=%s reason=\"%s\" rest_ms=%lld do=\"%s\"",
+               verdict_cause_name(now->cause), verdict_finding(now, finding),
+               (long long)diagnosis->rest_ms, verdict_remedy(now->cause));
+    else if (verdict_is_grave(now->cause))
+        report(REPORT_ERROR, "node_sick", "", "cause=%s reason=\"%s\" do=\"%s\"",
+               verdict_cause_name(now->cause), verdict_finding(now, finding),
+               verdict_remedy(now->cause));
+    else if (verdict_is_grave(before->cause))
+        report(REPORT_NOTICE, "node_returns", "", "cause=%s", verdict_cause_name(before->cause));
+}
+
+void core_verdict_update(struct core *core)
+{
+    struct core_verdict *own = &core->verdict;
+    struct cluster_view *view = core->broker.cluster_view;
+    struct verdict before = own->diagnosis.verdict;
+    struct survey survey = {.core = core, .step_back.disk_fails = core_disk_fails(core)};
+    int64_t now_ms = executor_monotonic_ms(core->options.executor), ahead_ms;
+    own->is_active = false;
+    survey.symptoms.sync_ms =
+        diagnosis_sync_ms(&own->diagnosis, own->is_probing ? now_ms - own->probe_begun_ms : 0);
+    int64_t lifetime_ms =
+        LIFETIME_SESSIONS * config_node_number(core->options.config, "broker.session.timeout.ms");
+    if (broker_controller_id(&core->broker) >= 0)
+        own->controller_seen_ms = now_ms;
+    /* Without a controller nobody is fenced, so this node may be the last one. */
+    if (now_ms - own->controller_seen_ms <= lifetime_ms)
+        catalog_node_each(core->options.catalog, peer_survey, &survey);
+    if (core->options.probe != NULL)
+        disk_symptoms_add(core, &survey.symptoms, now_ms);
+    if (verdict_clock_is_wrong(view, &ahead_ms))
+        symptom_add(&survey.symptoms, VERDICT_CLOCK, ahead_ms);
+
+    diagnosis_update(&own->diagnosis, &survey.symptoms, now_ms);
+    change_report(&before, &own->diagnosis);
+    verdict_set_own(view, core->options.node_id, own->diagnosis.verdict, lifetime_ms);
+    catalog_node_each(core->options.catalog, step_back_survey, &survey);
+    partition_table_step_back(core->broker.partitions, &survey.step_back);
+    probe_start(core, now_ms);
+}

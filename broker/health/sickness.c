@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* One line for each sick node, the same on all nodes. */
+#include "health/sickness.h"
+
+#include "handle/broker.h"
+#include "handle/cluster/verdict.h"
+
+struct writing {
+    struct health_lines *lines;
+    const struct broker *broker;
+};
+
+static enum health_kind kind_of(enum verdict_cause cause)
+{
+    switch (cause) {
+    case VERDICT_FILE_DENIED:
+    case VERDICT_DIRECTORY_DENIED:
+        return HEALTH_PERMISSION_DENIED;
+    case VERDICT_DISK_SLOW:
+        return HEALTH_DISK_SLOW;
+    case VERDICT_NO_INODES:
+        return HEALTH_DISK_FULL;
+    case VERDICT_DISK_FAILS:
+        return HEALTH_DISK_FAILS;
+    case VERDICT_DIRECTORY_GONE:
+        return HEALTH_DIRECTORY_GONE;
+    default:
+        return HEALTH_DEGRADED;
+    }
+}
+
+static void add_verdict(void *context, const struct catalog_node *node)
+{
+    const struct writing *writing = context;
+    struct verdict verdict = verdict_of(writing->broker->cluster_view, node->id);
+    char name[CLUSTER_NODE_NAME_BYTES], when[TIME_TEXT_BYTES], finding[VERDICT_TEXT_BYTES];
+    if (verdict.cause == VERDICT_WELL || verdict.cause == VERDICT_CLOCK) /* See clocks.c. */
+        return;
+    text_add(health_add(writing->lines, kind_of(verdict.cause)), "%s%s since %s: %s",
+             cluster_node_name(writing->broker->catalog, node->id, name),
+             verdict.steps_back ? " has stepped back" : "", text_time(verdict.since_ms, when),
+             verdict_finding(&verdict, finding));
+    text_add(health_remedy(writing->lines, "; "), "%s", verdict_remedy(verdict.cause));
+}
+
+void sickness_write_health(struct health_lines *lines, const struct broker *broker)
+{
+    catalog_node_each(broker->catalog, add_verdict, &(struct writing){lines, broker});
+}
