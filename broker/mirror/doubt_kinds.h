@@ -7,4 +7,7 @@
 #define MIRROR_DOUBT_KINDS                                                                         \
     "records,comparison,topics,settings,schemas,groups,rules,quotas,users,writes,switch"
 
+/* The remark in a rewinding partition's note by which the leader learns of `--accept records`. */
+#define MIRROR_REWIND_WITHOUT_BUCKET "records that are only in the bucket stay in the backup"
+
 #endif

@@ -37,18 +37,13 @@ static int64_t last_switch_ms(const struct found_topic *found, const struct topi
     return mirror_is_successor(found, own) ? found->origin.switched_ms : own->switched_ms;
 }
 
-/* Records from this time on are a sign of use. A cluster that kept running while its copy was
- * opened without it was not lost. That may have been a drill, and the next record may just not be
- * due. */
-static int64_t use_since_ms(const struct mirror_job *job, const struct found_topic *found,
-                            const struct topic_origin *own)
+/* Records from this time on are a sign of use. During a drill recent records count too, because the
+ * next one may just not be due. */
+static int64_t use_since_ms(const struct mirror_job *job, int64_t switched_ms, bool is_drill)
 {
-    const struct mirror_control *control = job->control;
-    int64_t switched_ms = last_switch_ms(found, own), wall_ms = mirror_wall_ms(control);
-    bool kept_running = mirror_is_successor(found, own) && found->origin.is_forced &&
-                        wall_ms - switched_ms < mirror_now_ms(control) - control->started_ms;
+    int64_t wall_ms = mirror_wall_ms(job->control);
     int64_t since_ms =
-        kept_running && wall_ms - RECENT_MS < switched_ms ? wall_ms - RECENT_MS : switched_ms;
+        is_drill && wall_ms - RECENT_MS < switched_ms ? wall_ms - RECENT_MS : switched_ms;
     return since_ms > 0 ? since_ms + 1 : 1;
 }
 
@@ -222,8 +217,11 @@ bool mirror_adoption_check_await(struct mirror_job *job)
         if (!is_closing(job, found))
             continue;
         struct topic_origin own = mirror_origin_of(job->broker->catalog, local_of(job, found));
-        found->since_ms = use_since_ms(job, found, &own);
+        bool is_drill = mirror_drill_note_theirs(job, found, &own);
+        found->since_ms = use_since_ms(job, last_switch_ms(found, &own), is_drill);
     }
+    if (!mirror_order_changes_await(job))
+        return false;
     struct mirror_quiet quiet = {0};
     struct mirror_ends theirs = {0};
     bool is_quiet = producers_check_await(job, &quiet, &theirs);

@@ -28,6 +28,7 @@ enum found_verdict {
 struct topic_origin {
     enum { ORIGIN_ORDINARY, ORIGIN_MIRROR, ORIGIN_SWITCHED } state;
     bool is_forced;
+    bool is_drill;                       /* Its source kept running through the forced switch. */
     struct uuid id, source_id, first_id; /* As in struct mirrored_topic. Each may be zero. */
     int64_t switched_ms;
     char cluster_id[MIRROR_CLUSTER_ID_BYTES]; /* It is or was copied from that cluster. */
@@ -70,6 +71,7 @@ struct mirror_findings {
     uint32_t count;
     enum error origins_error;
     bool has_registry;
+    int64_t source_started_ms; /* The start of one of its nodes, on our wall clock. 0: not known. */
 };
 
 enum {
@@ -111,6 +113,8 @@ bool mirror_is_successor(const struct found_topic *found, const struct topic_ori
 /* The offset at which a switch has parted the local partition from the source's; -1: not known. */
 int64_t mirror_fork_offset(const struct mirror_job *job, const struct found_topic *found,
                            const struct topic_origin *own, int32_t partition);
+/* Whether some topic was last switched without its source, and that source is the named cluster. */
+bool mirror_has_failed_over(const struct catalog *catalog, struct slice source_cluster_id);
 /* Answers the verb `origins` of another cluster. False: out of memory. */
 bool mirror_origins_write(const struct catalog *catalog, struct arena *arena,
                           struct mirror_response *response);

@@ -211,6 +211,7 @@ static bool source_follow_await(struct mirror_job *job)
     if (!mirror_topics_apply_await(job))
         return false;
     mirror_opened_update(job);
+    mirror_drills_note_own(job);
     if (mirror_changes_await(job))
         (void)mirror_late_count_await(job); /* Without memory the next turn counts them. */
     return !mirror_job_is_cancelled(job);

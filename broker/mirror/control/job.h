@@ -115,6 +115,11 @@ static inline int64_t mirror_wall_ms(const struct mirror_control *control)
     return executor_wall_clock_ms(control->broker->executor);
 }
 
+static inline int64_t mirror_uptime_ms(const struct mirror_control *control)
+{
+    return control->is_started ? mirror_now_ms(control) - control->started_ms : 0;
+}
+
 static inline bool mirror_job_is_cancelled(const struct mirror_job *job)
 {
     return procedure_error(&job->procedure) != ERROR_NONE;
@@ -201,6 +206,16 @@ void mirror_doubts_of_ends(const struct mirror_ends *ends, struct doubts *doubts
 void mirror_doubts_of_import(const struct mirror_job *job, struct doubts *doubts);
 void mirror_doubts_of_denials(const struct mirror_job *job, struct doubts *doubts);
 void mirror_doubts_of_removal(const struct mirror_job *job, struct doubts *doubts);
+
+/* ---- drills.c. Call mirror_changes_await after the two functions that take a job. ---- */
+
+bool mirror_drill_is_noted(const struct catalog *catalog, const struct uuid *topic_id,
+                           int64_t switched_ms);
+/* After a discovery: notes the forced switches of this mirror that were drills. */
+void mirror_drills_note_own(struct mirror_job *job);
+/* Returns whether a drill has opened the source's topic, and notes new evidence of that. */
+bool mirror_drill_note_theirs(struct mirror_job *job, const struct found_topic *found,
+                              const struct topic_origin *own);
 
 /* ---- ends.c ---- */
 

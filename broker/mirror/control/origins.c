@@ -19,6 +19,8 @@ static struct topic_origin origin_of(const struct catalog *catalog,
                                   .source_id = note.source_id,
                                   .first_id = note.first_id,
                                   .switched_ms = note.switched_ms};
+    origin.is_drill = note.is_switched && note.is_forced &&
+                      mirror_drill_is_noted(catalog, &topic->id, note.switched_ms);
     bool has_mirror = strcmp(definition->name, note.mirror) == 0 ||
                       mirror_definition_find(catalog, note.mirror, definition);
     (void)snprintf(origin.cluster_id, sizeof origin.cluster_id, "%s",
@@ -80,6 +82,19 @@ int64_t mirror_fork_offset(const struct mirror_job *job, const struct found_topi
     return was_opened_here ? sealed_offset_of(job->broker->catalog, &own->id, partition) : -1;
 }
 
+bool mirror_has_failed_over(const struct catalog *catalog, struct slice source_cluster_id)
+{
+    struct mirror_definition definition = {0};
+    for (const struct catalog_topic *topic = catalog_topic_next(catalog, SLICE_NULL); topic != NULL;
+         topic = catalog_topic_next(catalog, slice_of(topic->name))) {
+        struct topic_origin origin = origin_of(catalog, topic, &definition);
+        if (origin.state == ORIGIN_SWITCHED && origin.is_forced &&
+            slice_equals_text(source_cluster_id, origin.cluster_id))
+            return true;
+    }
+    return false;
+}
+
 /* ---- the request ---- */
 
 bool mirror_origins_write(const struct catalog *catalog, struct arena *arena,
@@ -110,6 +125,7 @@ bool mirror_origins_write(const struct catalog *catalog, struct arena *arena,
                                             .switched_ms = origin.switched_ms,
                                             .first_topic_id = origin.first_id,
                                             .is_forced = origin.is_forced,
+                                            .is_drill = origin.is_drill,
                                             .sealed_offsets = sealed,
                                             .sealed_offsets_count = count};
     }
@@ -145,6 +161,8 @@ void mirror_origins_read(struct mirror_job *job, const struct client_request *re
         findings->origins_error = request->error;
     else if (request->error != ERROR_NONE && request->error != ERROR_UNSUPPORTED_VERSION)
         job->discovery.error = request->error;
+    if (request->error == ERROR_NONE && response->uptime_ms > 0)
+        findings->source_started_ms = mirror_wall_ms(job->control) - response->uptime_ms;
     for (uint32_t i = 0; request->error == ERROR_NONE && i < response->origins_count; i++) {
         const struct mirror_response_origin *told = &response->origins[i];
         const struct catalog_topic *topic =
@@ -156,6 +174,7 @@ void mirror_origins_read(struct mirror_job *job, const struct client_request *re
         found->origin =
             (struct topic_origin){.state = told->is_switched ? ORIGIN_SWITCHED : ORIGIN_MIRROR,
                                   .is_forced = told->is_forced,
+                                  .is_drill = told->is_drill,
                                   .id = found->source_id,
                                   .source_id = told->source_topic_id,
                                   .first_id = told->first_topic_id,

@@ -63,8 +63,7 @@ static void refuse_unknown(struct request *request, const char *name)
 /* A new cluster reaches the level a moment after its start, so then the client asks again. */
 static void refuse_for_level(const struct mirror_control *control, struct request *request)
 {
-    bool is_new =
-        !control->is_started || mirror_now_ms(control) - control->started_ms < LEVEL_WAIT_MS;
+    bool is_new = mirror_uptime_ms(control) < LEVEL_WAIT_MS;
     refuse(request, is_new ? ERROR_NOT_CONTROLLER : ERROR_POLICY_VIOLATION,
            "not every node is known to run a release that has mirrors: upgrade all nodes first\n");
 }
@@ -272,11 +271,23 @@ static void definitions_answer(struct request *request, const char *name)
     answer_with(request, error, &text);
 }
 
+static void origins_answer(const struct mirror_control *control, struct request *request)
+{
+    struct mirror_response *response = request->response;
+    response->uptime_ms = mirror_uptime_ms(control);
+    request_end(request, mirror_origins_write(request->broker->catalog, &request->arena, response));
+}
+
 static void changes_answer(struct request *request, struct slice cluster_id)
 {
     struct text text = {0};
-    enum error error =
-        mirror_changes_write(request->broker->catalog, cluster_id, &request->arena, &text);
+    const struct catalog *catalog = request->broker->catalog;
+    struct mirror_response *response = request->response;
+    enum error error = mirror_changes_write(catalog, cluster_id, &request->arena, &text);
+    if (error == ERROR_NONE)
+        error =
+            mirror_inherited_write(catalog, cluster_id, mirror_has_failed_over(catalog, cluster_id),
+                                   &request->arena, &response->inherited);
     text.failed |= error == ERROR_OUT_OF_MEMORY;
     answer_with(request, error, &text);
 }
@@ -334,8 +345,7 @@ void mirror_request_handle(struct mirror_service *service, struct request *reque
              slice_equals_text(body->settings->key, MIRROR_CHANGES_KEY))
         changes_answer(request, body->settings->value);
     else if (has_verb(request, "origins"))
-        request_end(request, mirror_origins_write(request->broker->catalog, &request->arena,
-                                                  request->response));
+        origins_answer(control, request);
     else if (!is_order && !has_verb(request, "status") && !has_verb(request, "partitions"))
         refuse(request, ERROR_INVALID_REQUEST, "this node does not know the verb\n");
     else if (catalog_level(request->broker->catalog) < CATALOG_LEVEL_MIRRORS)

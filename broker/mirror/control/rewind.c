@@ -122,7 +122,7 @@ static bool partitions_rewind_await(struct mirror_job *job)
     for (const struct catalog_topic *own = NULL; (own = chosen_next(job, own, &note));) {
         const char *policy =
             config_topic_value(job->broker->config, own->config, "cleanup.policy", NULL);
-        bool is_cut = false;
+        bool is_cut = false, skips_bucket = doubts_accept(&job->order->doubts, "records");
         if (lost_of(job, own) != NULL)
             mirror_verdict_find(job, lost_of(job, own));
         for (int32_t i = 0; i < (int32_t)own->partition_count; i++) {
@@ -132,14 +132,19 @@ static bool partitions_rewind_await(struct mirror_job *job)
                 mirror_missed_of(job->broker->catalog, &own->id, i).compacted_ms == 0)
                 continue;
             copy.state = MIRRORED_REWINDING;
+            if (skips_bucket)
+                (void)snprintf(copy.remark, sizeof copy.remark, MIRROR_REWIND_WITHOUT_BUCKET);
             mirror_order_store(job);
             if (!is_cut)
                 mirror_change_note(job, (struct catalog_note){NOTE_OFFSETS, own->id, -1},
                                    OFFSETS_REWOUND);
             is_cut = true;
             partition_set(job, own, i, note.turn, &copy);
-            mirror_line(&lines, "%s/%d: the records from offset %" PRId64 " go to set-aside%s",
+            mirror_line(&lines, "%s/%d: the records from offset %" PRId64 " go to set-aside%s%s",
                         own->name, i, copy.offset,
+                        strcmp(copy.remark, MIRROR_REWIND_WITHOUT_BUCKET) == 0
+                            ? "; " MIRROR_REWIND_WITHOUT_BUCKET
+                            : "",
                         strstr(policy, "compact") != NULL
                             ? "; a compacted partition is copied anew from its start"
                             : "");

@@ -158,6 +158,8 @@ static void switched_judge(struct mirror_job *job, struct found_topic *found,
     bool is_successor = mirror_is_successor(found, &own);
     found->verdict = has_gone_back ? FOUND_IGNORED : FOUND_SWITCHED;
     found->remark = has_gone_back ? "has been mirrored back to the source" : NULL;
+    if (!has_gone_back && own.is_drill)
+        found->remark = "was switched while the source kept running, as in a drill";
     if (found->partition_count == 0)
         found->remark = "cannot be checked for late writes: the source no longer shows it";
     if (job->definition.is_switched || (has_gone_back && !is_successor) ||

@@ -177,6 +177,8 @@ static void partition_follow(struct mirror_copier *copier, const struct catalog_
     if (!copying->is_wanted || copying->feed != feed ||
         copying->leader_epoch != known.leader_epoch || copying->mirrored.turn != mirrored.turn ||
         copying->noted.state != noted.state ||
+        (noted.state == MIRRORED_REWINDING && (copying->noted.offset != noted.offset ||
+                                               strcmp(copying->noted.remark, noted.remark) != 0)) ||
         copying->mirrored.is_switched != mirrored.is_switched)
         change(copying);
     if (noted.state != MIRRORED_REWINDING)

@@ -281,6 +281,8 @@ static void step(struct task *task)
         return;
     executor_timer_stop(executor, &copying->timer);
     partition_wait_remove(&copying->wait);
+    if (copying->has_changed && !tiered_tail_drop(copying))
+        return;
     if (copying->has_changed)
         begin_anew(copying);
     list_remove(&task->link);

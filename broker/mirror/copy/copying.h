@@ -148,6 +148,8 @@ struct copying {
     int64_t rewound_ms;    /* Wall clock: the rewind's setback was agreed. 0: not yet. */
     int64_t listened_ms;   /* Its listeners have asked for the log's end by then. */
 
+    struct tiered_tail *tail; /* NULL: no rewind sets tiered records aside. */
+
     /* The source. A comparison holds for one route and one view (fetch_view). */
     struct mirror_source *source;
     struct foreign_refresh refresh;
@@ -374,6 +376,13 @@ void write_truncated(struct partition_truncation *truncation);
 
 void mirror_seal_step(struct copying *copying);
 void mirror_rewind_step(struct copying *copying);
+
+/* ---- tiered_tail.c. False: the step has ended, and a later one repeats the call. ---- */
+
+/* True: the records from `offset` on are set aside, on stable storage. */
+bool tiered_tail_store(struct copying *copying, int64_t offset);
+/* Forgets the tail, and removes its files unless it is complete. */
+bool tiered_tail_drop(struct copying *copying);
 
 /* ---- progress.c ---- */
 

@@ -10,6 +10,7 @@
 #include "handle/cluster/backup_service.h"
 #include "handle/cluster/noted_rewinds.h"
 #include "mirror/copy/copying.h"
+#include "mirror/doubt_kinds.h"
 #include "partition/tiering.h"
 
 #include <stdio.h>
@@ -22,12 +23,27 @@ static int64_t wall_clock_ms(const struct copying *copying)
     return executor_wall_clock_ms(copying->copier->broker->executor);
 }
 
+/* Local retention may remove a segment of a tiered topic at any time, so its present pieces do not
+ * decide. A switch without the source must not wait for the bucket. */
+static bool needs_tiered_tail(struct copying *copying)
+{
+    if (copying->mirrored.is_switched ||
+        strcmp(copying->noted.remark, MIRROR_REWIND_WITHOUT_BUCKET) == 0)
+        return false;
+    return partition_has_local_limit(copying->partition) ||
+           log_local_start(copying_log(copying)) > copying->offsets.log_start_offset;
+}
+
 static void cut(struct copying *copying, int64_t offset)
 {
     ASSERT(!copying->is_busy);
     ASSERT(copying->noted.state == MIRRORED_REWINDING); /* Only an order cuts records off. */
+    bool is_tiered = needs_tiered_tail(copying);
+    if (is_tiered && !tiered_tail_store(copying, offset))
+        return;
     copying->is_busy = true;
-    copying->truncation = (struct partition_truncation){.done = write_truncated};
+    copying->truncation =
+        (struct partition_truncation){.done = write_truncated, .is_set_aside = is_tiered};
     partition_truncate_replica(
         copying->partition, copying->leader_epoch,
         (struct partition_divergence){.epoch = copying->leader_epoch, .end_offset = offset},

@@ -35,11 +35,15 @@ struct listing {
     struct ledger_items items; /* Without `each` it only counts. */
     enum catalog_resource resource;
     struct slice name;
+    const struct config_set *kept;
     uint64_t passwords;
 };
 
-static void item_add(struct listing *listing, const char *key, uint64_t value, bool is_own_denial)
+/* `mark` ends in "@CLUSTER" if the item is a copy. */
+static void item_add(struct listing *listing, const char *key, uint64_t value, const char *mark,
+                     bool is_own_denial)
 {
+    const char *at = strchr(mark, '@');
     if (listing->items.each != NULL)
         listing->items.each[listing->items.count] =
             (struct ledger_item){.id = ledger_id(listing->resource, listing->name, slice_of(key)),
@@ -47,8 +51,19 @@ static void item_add(struct listing *listing, const char *key, uint64_t value, b
                                  .resource = listing->resource,
                                  .name = listing->name,
                                  .key = key,
+                                 .source_id = at == NULL ? NULL : at + 1,
                                  .is_own_denial = is_own_denial};
     listing->items.count++;
+}
+
+static const char *quota_mark(const struct config_set *kept, const char *key, const char *value)
+{
+    char receipt_key[QUOTA_RECEIPT_KEY_BYTES];
+    (void)snprintf(receipt_key, sizeof receipt_key, QUOTA_RECEIPT_PREFIX "%s", key);
+    const char *receipt = config_set_get(kept, receipt_key);
+    size_t size = strlen(value);
+    return receipt != NULL && strncmp(receipt, value, size) == 0 && receipt[size] == ' ' ? receipt
+                                                                                         : "";
 }
 
 static void pair_add(void *context, const char *key, const char *value)
@@ -58,20 +73,22 @@ static void pair_add(void *context, const char *key, const char *value)
     if (listing->resource == CATALOG_RESOURCE_USER)
         listing->passwords = hash_add(listing->passwords, slice_of(value));
     else if (listing->resource == CATALOG_RESOURCE_ACL && acl_rule_parse(slice_of(key), &rule))
-        item_add(listing, key, 1, rule.permission == ACL_DENY && value[0] == '\0');
+        item_add(listing, key, 1, value, rule.permission == ACL_DENY && value[0] == '\0');
     else if (listing->resource == CATALOG_RESOURCE_QUOTA &&
              quota_key_find(slice_of(key)) != QUOTA_KEYS)
-        item_add(listing, key, hash_add(1, slice_of(value)), false);
+        item_add(listing, key, hash_add(1, slice_of(value)), quota_mark(listing->kept, key, value),
+                 false);
 }
 
 static void resource_add(void *context, struct slice name, const struct config_set *kept)
 {
     struct listing *listing = context;
     listing->name = name;
+    listing->kept = kept;
     listing->passwords = 1;
     config_set_each(kept, pair_add, listing);
     if (listing->resource == CATALOG_RESOURCE_USER)
-        item_add(listing, NULL, listing->passwords, false);
+        item_add(listing, NULL, listing->passwords, "", false);
 }
 
 static void resources_add(const struct catalog *catalog, struct listing *listing)
@@ -255,4 +272,33 @@ enum error mirror_changes_write(const struct catalog *catalog, struct slice clus
         if (item->is_own_denial && ledger_find(&ledger, LEDGER_HAD, item->id) == NULL)
             entry_write(text, (struct ledger_entry){.sign = LEDGER_DENIED, .id = item->id});
     return ERROR_NONE;
+}
+
+enum error mirror_inherited_write(const struct catalog *catalog, struct slice cluster,
+                                  bool has_failed_over, struct arena *arena, struct slice *ret_text)
+{
+    char cluster_id[MIRROR_CLUSTER_ID_BYTES];
+    struct ledger ledger = {0};
+    struct ledger_items items;
+    struct text text = {0};
+    (void)snprintf(cluster_id, sizeof cluster_id, "%.*s", SLICE_PRINT(cluster));
+    enum error error =
+        has_failed_over ? ledger_load(catalog, cluster_id, arena, &ledger) : ERROR_NONE;
+    if (error != ERROR_NONE)
+        return error;
+    if (!ledger_items_list(catalog, arena, &items))
+        return ERROR_OUT_OF_MEMORY;
+    for (const struct ledger_item *item = items.each; item < items.each + items.count; item++) {
+        const struct ledger_entry *listed = ledger_find(&ledger, LEDGER_LISTED, item->id);
+        if (item->source_id != NULL && strcmp(item->source_id, cluster_id) == 0)
+            entry_write(&text, (struct ledger_entry){.sign = LEDGER_COPIED, .id = item->id});
+        else if (listed != NULL && listed->value == item->value)
+            entry_write(&text, (struct ledger_entry){.sign = LEDGER_SHARED, .id = item->id});
+    }
+    struct slice copy =
+        text.size == 0 ? SLICE_EMPTY : arena_copy(arena, slice_from(text.bytes, text.size));
+    bool is_whole = !text.failed && !slice_is_null(copy);
+    text_done(&text);
+    *ret_text = is_whole ? copy : SLICE_EMPTY;
+    return is_whole ? ERROR_NONE : ERROR_OUT_OF_MEMORY;
 }

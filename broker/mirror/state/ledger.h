@@ -2,6 +2,8 @@
 /* The ledger of a standby: hashes of the rules, quotas and passwords that it had while it last
  * followed a cluster. What differs from the ledger was changed here since the switch. When that
  * cluster mirrors this one to go back, it asks for those changes, so that nothing revoked returns.
+ * It also asks which items the standby has inherited from it. If it lacks one of those, it has
+ * removed the item after the standby's last pass.
  *
  * The ledger outlives the mirror. It lies in notes of the cluster. */
 #ifndef BROKER_MIRROR_STATE_LEDGER_H
@@ -9,12 +11,16 @@
 
 #include "mirror/state/run.h"
 
+#define QUOTA_RECEIPT_PREFIX "mirrored." /* See quotas.c. */
+enum { QUOTA_RECEIPT_KEY_BYTES = 64 };
+
 /* One rule, one quota, or the passwords of one user. The texts point into the catalog. */
 struct ledger_item {
     uint64_t id, value; /* Hashes. The value is never 0. */
     enum catalog_resource resource;
     struct slice name;
-    const char *key; /* NULL for a user. */
+    const char *key;       /* NULL for a user. */
+    const char *source_id; /* The cluster from which a mirror has copied it. NULL: none. */
     bool is_own_denial;
 };
 
@@ -27,11 +33,14 @@ enum ledger_sign {
     /* The ledger has these. */
     LEDGER_HAD = '=',     /* The item had this value. */
     LEDGER_NOTICED = '!', /* It had this value when the source told of its change. 0: settled. */
-    LEDGER_LISTED = 'u',  /* The user had this value when the source last listed him. */
+    LEDGER_LISTED = 'u',  /* A user or own item had this value when the source last had it. */
     /* A list of changes has these, without values. */
     LEDGER_REMOVED = '-',
     LEDGER_CHANGED = '~',
     LEDGER_DENIED = '+', /* A new DENY rule. */
+    /* A list of inherited items has these, without values. */
+    LEDGER_COPIED = 'c', /* A mirror has copied it from the cluster that asks. */
+    LEDGER_SHARED = 's', /* It was made here, and the cluster that asks had it too. */
 };
 
 struct ledger {

@@ -74,6 +74,11 @@ bool mirror_imports_schemas(const struct catalog *catalog,
 #define MIRROR_CHANGES_KEY "changes"
 enum error mirror_changes_write(const struct catalog *catalog, struct slice cluster,
                                 struct arena *arena, struct text *text);
+/* The entries for the items that this cluster has from that one, in the arena. After a failover
+ * they include this cluster's own items that the other one had too. */
+enum error mirror_inherited_write(const struct catalog *catalog, struct slice cluster,
+                                  bool has_failed_over, struct arena *arena,
+                                  struct slice *ret_text);
 
 /* For struct mirror_service. */
 bool mirror_schema_importer_next(const struct catalog *catalog, char name[MIRROR_NAME_BYTES]);

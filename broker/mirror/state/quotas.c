@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { KEY_BYTES = 64, RECEIPT_BYTES = 256 };
+enum { RECEIPT_BYTES = 256 };
 
 struct wanted_quotas {
     struct slice entity;
@@ -34,15 +34,21 @@ static void quota_set(struct pass_run *run, struct slice entity, const char *key
     const struct security_work *work = run->work;
     const struct config_set *kept =
         catalog_resource_config(run->local->catalog, CATALOG_RESOURCE_QUOTA, entity);
-    char receipt_key[KEY_BYTES], receipt[RECEIPT_BYTES], value[QUOTA_VALUE_BYTES];
-    (void)snprintf(receipt_key, sizeof receipt_key, "mirrored.%s", key);
+    char receipt_key[QUOTA_RECEIPT_KEY_BYTES], receipt[RECEIPT_BYTES], value[QUOTA_VALUE_BYTES];
+    (void)snprintf(receipt_key, sizeof receipt_key, QUOTA_RECEIPT_PREFIX "%s", key);
     const char *present = config_set_get(kept, key), *held = config_set_get(kept, receipt_key);
-    bool must_follow =
-        pass_source_has_changed(work, ledger_id(CATALOG_RESOURCE_QUOTA, entity, slice_of(key)));
+    uint64_t id = ledger_id(CATALOG_RESOURCE_QUOTA, entity, slice_of(key));
+    bool must_follow = pass_source_has_changed(work, id);
     if (wanted == 0 && held == NULL && !must_follow)
         return;
     quota_value_format(wanted, value);
+    if (wanted > 0 && pass_was_removed_here(work, id) != 0) {
+        pass_tell(run, PASS_REMARK, "%s of %.*s was removed here; the source still has the old %s",
+                  key, SLICE_PRINT(entity), value);
+        return;
+    }
     if (present != NULL && strcmp(present, value) == 0) {
+        pass_listed_note(run->work, id);
         run->pass->count++;
         return;
     }

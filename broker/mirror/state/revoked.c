@@ -11,6 +11,11 @@
 
 /* ---- questions ---- */
 
+static bool is_copy_of_source(const struct security_work *work, const struct ledger_item *item)
+{
+    return item->source_id != NULL && strcmp(item->source_id, work->source_id) == 0;
+}
+
 static bool is_settled(const struct security_work *work, const struct ledger_item *item)
 {
     const struct ledger_entry *noticed = ledger_find(&work->ledger, LEDGER_NOTICED, item->id);
@@ -37,6 +42,22 @@ bool pass_was_changed_here(const struct security_work *work, uint64_t id)
     const struct ledger_entry *had = ledger_find(&work->ledger, LEDGER_HAD, id);
     const struct ledger_item *item = ledger_item_find(&work->items, id);
     return !work->stands_by && had != NULL && (item == NULL || item->value != had->value);
+}
+
+char pass_was_removed_here(const struct security_work *work, uint64_t id)
+{
+    if (ledger_item_find(&work->items, id) != NULL)
+        return 0;
+    if (ledger_find(&work->inherited, LEDGER_COPIED, id) != NULL)
+        return LEDGER_COPIED;
+    return ledger_find(&work->inherited, LEDGER_SHARED, id) != NULL ? LEDGER_SHARED : 0;
+}
+
+bool pass_is_copied_back(const struct security_work *work, uint64_t id)
+{
+    const struct ledger_item *item = ledger_item_find(&work->items, id);
+    return ledger_find(&work->inherited, LEDGER_COPIED, id) != NULL &&
+           (item == NULL || is_copy_of_source(work, item));
 }
 
 /* ---- rules ---- */
@@ -162,6 +183,52 @@ static void entry_add(struct ledger *ledger, char sign, uint64_t id, uint64_t va
     ledger->each[ledger->count++] = (struct ledger_entry){sign, id, value};
 }
 
+void pass_listed_note(struct security_work *work, uint64_t id)
+{
+    const struct ledger_item *item = ledger_item_find(&work->items, id);
+    /* A source may list an item twice. */
+    if (item != NULL && !is_copy_of_source(work, item) && work->listed.count < work->items.count)
+        entry_add(&work->listed, LEDGER_LISTED, id, item->value);
+}
+
+/* The source's rules also count if the mirror does not copy them, because the mirror that goes back
+ * may. */
+static void listed_rules_note(struct security_work *work)
+{
+    const struct describe_acls_response *response = work->rules->response;
+    char pattern_text[ACL_TEXT_BYTES], rule_text[ACL_TEXT_BYTES];
+    for (uint32_t i = 0; work->rules->error == ERROR_NONE && i < response->resources_count; i++) {
+        const struct describe_acls_response_describe_acls_resource *told = &response->resources[i];
+        struct acl_pattern pattern = pass_pattern_of(told);
+        for (uint32_t k = 0; k < told->acls_count; k++) {
+            struct acl_rule rule = pass_rule_of(told, k);
+            if (acl_pattern_format(&pattern, pattern_text) && acl_rule_format(&rule, rule_text))
+                pass_listed_note(work, ledger_id(CATALOG_RESOURCE_ACL, slice_of(pattern_text),
+                                                 slice_of(rule_text)));
+        }
+    }
+}
+
+static void listed_mark(const struct security_work *work, bool *ret_listed)
+{
+    for (uint32_t i = 0; i < work->listed.count; i++) {
+        const struct ledger_item *item = ledger_item_find(&work->items, work->listed.each[i].id);
+        if (item != NULL && item->value == work->listed.each[i].value)
+            ret_listed[item - work->items.each] = true;
+    }
+}
+
+/* With these entries the source learns of the removals when it stands by again. */
+static void removed_add(const struct security_work *work, struct ledger *next)
+{
+    for (uint32_t i = 0; i < work->inherited.count; i++) {
+        uint64_t id = work->inherited.each[i].id;
+        if (pass_was_removed_here(work, id) != 0 &&
+            ledger_find(&work->kept, LEDGER_HAD, id) == NULL)
+            entry_add(next, LEDGER_HAD, id, 1);
+    }
+}
+
 static void noticed_add(const struct security_work *work, struct ledger *next)
 {
     for (uint32_t i = 0; !work->knows_changes && i < work->ledger.count; i++)
@@ -181,12 +248,15 @@ static void ledger_update(struct pass_run *run)
     const struct security_work *work = run->work;
     if (!items_list(run))
         return;
-    size_t most = 2 * (size_t)work->items.count + work->ledger.count + work->changes.count;
+    size_t most = 2 * (size_t)work->items.count + work->ledger.count + work->changes.count +
+                  work->inherited.count;
     struct ledger next = {.each = pass_array(run, &run->arena, most, sizeof *next.each)};
     bool *is_listed = pass_array(run, &run->arena, work->items.count, sizeof *is_listed);
     if (pass_is_over(run))
         return;
     bool knows_users = users_mark(run, is_listed);
+    if (client_backend(run->source)->is_topicfs)
+        listed_mark(work, is_listed);
     for (uint32_t i = 0; i < work->kept.count; i++)
         next.each[next.count++] = work->kept.each[i];
     for (uint32_t i = 0; i < work->items.count; i++) {
@@ -196,12 +266,12 @@ static void ledger_update(struct pass_run *run)
             ledger_find(&work->kept, LEDGER_HAD, item->id) == NULL &&
             (work->stands_by || !is_new || !item->is_own_denial))
             entry_add(&next, LEDGER_HAD, item->id, item->value);
-        if (item->resource != CATALOG_RESOURCE_USER)
-            continue;
         if (is_listed[i] || was_listed(work, item))
             entry_add(&next, LEDGER_LISTED, item->id, item->value);
-        user_check(run, item, knows_users && !is_listed[i] && was_listed(work, item));
+        if (item->resource == CATALOG_RESOURCE_USER)
+            user_check(run, item, knows_users && !is_listed[i] && was_listed(work, item));
     }
+    removed_add(work, &next);
     noticed_add(work, &next);
     ledger_store(run, run->pass->source->cluster_id, &next);
 }
@@ -243,6 +313,7 @@ bool pass_revoked_read(struct pass_run *run)
         pass_abort(run, error);
         return false;
     }
+    work->source_id = cluster_id;
     work->knows_changes = error == ERROR_NONE;
     work->stands_by = ledger_stands_by(catalog, cluster_id);
     error = ledger_load(catalog, cluster_id, &run->arena, &work->ledger);
@@ -250,7 +321,8 @@ bool pass_revoked_read(struct pass_run *run)
         pass_abort(run, error);
         return false;
     }
-    if (work->knows_changes && !ledger_parse(response->text, &run->arena, &work->changes))
+    if (work->knows_changes && (!ledger_parse(response->text, &run->arena, &work->changes) ||
+                                !ledger_parse(response->inherited, &run->arena, &work->inherited)))
         pass_abort(run, ERROR_OUT_OF_MEMORY);
     work->kept.each = pass_array(run, &run->arena, work->ledger.count, sizeof *work->kept.each);
     if (!items_list(run))
@@ -259,5 +331,9 @@ bool pass_revoked_read(struct pass_run *run)
         if (work->ledger.each[i].sign == LEDGER_HAD &&
             pass_was_changed_here(work, work->ledger.each[i].id))
             work->kept.each[work->kept.count++] = work->ledger.each[i];
+    work->listed.each = pass_array(run, &run->arena, work->items.count, sizeof *work->listed.each);
+    if (pass_is_over(run))
+        return false;
+    listed_rules_note(work);
     return true;
 }

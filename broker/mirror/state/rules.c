@@ -214,6 +214,31 @@ static void denial_compare(struct pass_run *run, const struct acl_rule *rule,
                   pattern_text, rule_text, gap);
 }
 
+/* An ALLOW rule that was removed here does not return. A DENY rule does, because this cluster may
+ * only have lost it, as on an old disk. */
+static void removal_check(struct pass_run *run, struct wanted_rule *wanted)
+{
+    const struct security_work *work = run->work;
+    uint64_t id = ledger_id(CATALOG_RESOURCE_ACL, wanted->pattern_text, wanted->rule_text);
+    if (wanted->rule.permission == ACL_DENY) {
+        if (pass_is_copied_back(work, id))
+            doubt_add(&run->pass->doubts, "rules",
+                      "the rule %.*s %.*s was removed here, and has returned from the source's "
+                      "copy: remove it on the source, or create it here to keep it",
+                      SLICE_PRINT(wanted->pattern_text), SLICE_PRINT(wanted->rule_text));
+    } else if (pass_was_removed_here(work, id) == LEDGER_COPIED) {
+        withhold(run, wanted, "it was revoked here, and the source still has its old copy");
+    } else if (pass_was_removed_here(work, id) == LEDGER_SHARED) {
+        wanted->is_withheld = true;
+        doubt_add(&run->pass->doubts, "rules",
+                  "the rule %.*s %.*s was revoked here, and is not copied: remove it on the "
+                  "source too, or create it here again",
+                  SLICE_PRINT(wanted->pattern_text), SLICE_PRINT(wanted->rule_text));
+    } else if (pass_was_changed_here(work, id)) {
+        withhold(run, wanted, "it was revoked here after a topic had switched");
+    }
+}
+
 /* False: it is a DENY that topicfs cannot hold. */
 static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
                       const struct acl_rule *rule, bool range_holds)
@@ -241,11 +266,8 @@ static bool rule_want(struct pass_run *run, const struct acl_pattern *pattern,
                              .pattern = *pattern,
                              .rule = *rule,
                              .range_holds = range_holds};
-    if (rule->permission == ACL_ALLOW && !pass_is_over(run) &&
-        pass_was_changed_here(
-            work, ledger_id(CATALOG_RESOURCE_ACL, slice_of(pattern_text), slice_of(rule_text))))
-        withhold(run, &work->wanted[work->wanted_count - 1],
-                 "it was revoked here after a topic had switched");
+    if (!pass_is_over(run))
+        removal_check(run, &work->wanted[work->wanted_count - 1]);
     return true;
 }
 
@@ -265,13 +287,9 @@ void pass_rules_read(struct pass_run *run, const struct describe_acls_response *
         return;
     for (uint32_t i = 0; i < response->resources_count; i++) {
         const struct describe_acls_response_describe_acls_resource *told = &response->resources[i];
-        struct acl_pattern pattern = {(enum acl_resource)told->resource_type,
-                                      (enum acl_pattern_type)told->pattern_type,
-                                      told->resource_name};
+        struct acl_pattern pattern = pass_pattern_of(told);
         for (uint32_t k = 0; k < told->acls_count; k++) {
-            struct acl_rule rule = {(enum acl_permission)told->acls[k].permission_type,
-                                    (enum acl_operation)told->acls[k].operation, told->acls[k].host,
-                                    told->acls[k].principal};
+            struct acl_rule rule = pass_rule_of(told, k);
             work->lacks_denial |=
                 !rule_want(run, &pattern, &rule, ranges_hold || told->acls[k].range_holds);
         }

@@ -40,6 +40,16 @@ static void principals_add(struct missing_users *users,
     }
 }
 
+static const char *missing_remark(const struct security_work *work, const struct missing_user *user)
+{
+    if (!user->has_password)
+        return "has access rules on the source, and no password here";
+    uint64_t id = ledger_id(CATALOG_RESOURCE_USER, user->name, SLICE_NULL);
+    return ledger_find(&work->inherited, LEDGER_SHARED, id) != NULL
+               ? "was removed here, and can still log in on the source"
+               : "is missing here: passwords cannot be copied";
+}
+
 static void users_list(struct pass_run *run)
 {
     const struct security_work *work = run->work;
@@ -67,9 +77,7 @@ static void users_list(struct pass_run *run)
         if ((i == 0 || !slice_equals(name, users.each[i - 1].name)) &&
             catalog_resource_config(run->local->catalog, CATALOG_RESOURCE_USER, name) == NULL)
             pass_tell(run, PASS_REMARK, "user %.*s %s", SLICE_PRINT(name),
-                      users.each[i].has_password
-                          ? "is missing here: passwords cannot be copied"
-                          : "has access rules on the source, and no password here");
+                      missing_remark(work, &users.each[i]));
     }
 }
 
