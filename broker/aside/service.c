@@ -261,6 +261,8 @@ static void parts_read(struct work *work)
         const struct records_part *part = &records->parts[i];
         size_t read = 0;
         relay->error = storage_read(part->file, part->position, bytes + at, part->size, &read);
+        if (relay->error == ERROR_NONE && read < part->size)
+            relay->error = ERROR_STORAGE;
         at += read;
     }
     if (relay->error == ERROR_NONE)

@@ -8,14 +8,19 @@
 #include <string.h>
 #include <sys/stat.h>
 
-static bool entry_is_directory(DIR *stream, const struct dirent *entry)
+/* False: errno says why that is not known. A link that leads nowhere is no directory. */
+static bool type_find(DIR *stream, const struct dirent *entry, bool *ret_is_directory)
 {
+    *ret_is_directory = entry->d_type == DT_DIR;
     if (entry->d_type != DT_UNKNOWN && entry->d_type != DT_LNK)
-        return entry->d_type == DT_DIR;
+        return true;
     struct stat status;
     int descriptor = dirfd(stream);
     ASSERT(descriptor >= 0);
-    return fstatat(descriptor, entry->d_name, &status, 0) == 0 && S_ISDIR(status.st_mode);
+    if (fstatat(descriptor, entry->d_name, &status, 0) != 0)
+        return errno == ENOENT || errno == ENOTDIR || errno == ELOOP || errno == EACCES;
+    *ret_is_directory = S_ISDIR(status.st_mode);
+    return true;
 }
 
 bool directory_entry_next(DIR *stream, struct storage_entry *ret_entry)
@@ -27,7 +32,6 @@ bool directory_entry_next(DIR *stream, struct storage_entry *ret_entry)
         if (entry == NULL)
             return false;
     } while (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0);
-    *ret_entry = (struct storage_entry){.name = entry->d_name,
-                                        .is_directory = entry_is_directory(stream, entry)};
-    return true;
+    *ret_entry = (struct storage_entry){.name = entry->d_name};
+    return type_find(stream, entry, &ret_entry->is_directory);
 }

@@ -209,10 +209,10 @@ static enum error takeover_prepare(const struct settings *settings, struct execu
 {
     if (data->takeover != NULL)
         return takeover_begin(data->takeover, data->storage, executor);
-    if (!data_origin_has_run(settings->data_directory))
-        return ERROR_NONE;
-    return takeover_settle(data->storage,
-                           data_origin_is_earlier_takeover(settings->data_directory));
+    struct data_origin origin = data_origin_read(settings->data_directory);
+    if (origin.failed_errno != 0)
+        return ERROR_STORAGE;
+    return origin.has_run ? takeover_settle(data->storage, origin.is_earlier_takeover) : ERROR_NONE;
 }
 
 enum error data_open(const struct settings *settings, struct executor *executor, struct data *data,

@@ -5,16 +5,19 @@
 #include "daemon/takeover/kraft_log.h"
 #include "log/properties.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
+/* After an unknown error the log counts as present, so that reading it reports the error. */
 static bool has_metadata_log(const char *directory)
 {
     char path[PATH_MAX];
     int size = snprintf(path, sizeof path, "%s/" KRAFT_DIRECTORY, directory);
-    return size > 0 && (size_t)size < sizeof path && access(path, F_OK) == 0;
+    return size > 0 && (size_t)size < sizeof path &&
+           (access(path, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR && errno != EACCES));
 }
 
 /* The data directory's own log comes first: in a copy's configuration, metadata.log.dir may still
@@ -86,7 +89,12 @@ enum error data_survey(const struct settings *settings, const struct background 
     bool is_alone = settings->cluster.node_count == 0;
     struct storage *storage = NULL;
     *ret_takeover = NULL;
-    if (!data_origin_is_apache(directory) && !(is_alone && data_origin_is_formatted(directory)))
+    struct data_origin origin = data_origin_read(directory);
+    int cause = origin.failed_errno != 0 ? origin.failed_errno : settings->data_origin.failed_errno;
+    if (cause != 0)
+        return failure_because(failure, ERROR_STORAGE, "cannot tell which files %s has: %s; %s",
+                               directory, strerror(cause), error_advice(ERROR_STORAGE));
+    if (!origin.is_apache && !(is_alone && origin.is_formatted))
         return ERROR_NONE;
     if (!is_alone)
         return failure_because(failure, ERROR_INVALID_CONFIG,

@@ -52,10 +52,12 @@ static bool is_empty(const char *path, int *ret_errno)
     if (directory == NULL)
         return false;
     int entries = 0;
+    errno = 0;
     while (entries <= 2 && readdir(directory) != NULL)
         entries++;
+    *ret_errno = entries <= 2 ? errno : 0;
     (void)closedir(directory);
-    return entries <= 2;
+    return entries <= 2 && *ret_errno == 0;
 }
 
 /* Whether a node ran on this data before. */

@@ -80,8 +80,11 @@ static enum error default_applies(struct node *node, bool *ret_applies)
     static const char text[] = "This directory began with the default of " KEY ".\n";
     const char *directory = node->settings->data_directory;
     enum error error = has_entry(node->data.storage, MARK_NAME, ret_applies);
-    if (error != ERROR_NONE || *ret_applies || !node->data.fresh || data_origin_has_run(directory))
+    if (error != ERROR_NONE || *ret_applies || !node->data.fresh)
         return error;
+    struct data_origin origin = data_origin_read(directory);
+    if (origin.failed_errno != 0 || origin.has_run)
+        return origin.failed_errno != 0 ? ERROR_STORAGE : ERROR_NONE;
     *ret_applies = true;
     return storage_write_whole(node->data.storage, MARK_NAME, text, sizeof text - 1);
 }

@@ -191,6 +191,19 @@ static enum error send_copied(struct connection *connection, const struct chunk 
     return error;
 }
 
+/* sendfile(2) does not say which side has failed, and a filesystem may give any errno. */
+static bool is_error_of_socket(int cause)
+{
+    static const int causes[] = {EAGAIN,       EINTR,        EPIPE,       ECONNRESET,
+                                 ECONNABORTED, ECONNREFUSED, ENOTCONN,    ETIMEDOUT,
+                                 EHOSTUNREACH, EHOSTDOWN,    ENETUNREACH, ENETDOWN,
+                                 ENETRESET,    ENOBUFS,      ENOMEM,      EPROTO};
+    for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
+        if (cause == causes[i])
+            return true;
+    return false;
+}
+
 static enum error send_file(struct connection *connection, const struct chunk *chunk)
 {
     if (is_cut(chunk))
@@ -214,7 +227,7 @@ static enum error send_file(struct connection *connection, const struct chunk *c
     storage_descriptor_release(chunk->file);
     if (result == 0)
         return loading_report(connection, "the file ends");
-    if (result < 0 && (errno == EIO || errno == EINVAL || errno == EBADF))
+    if (result < 0 && !is_error_of_socket(errno))
         return loading_report(connection, "the disk refused a read");
     enum error error = ERROR_NONE;
     (void)took(connection, result, &error);

@@ -131,7 +131,8 @@ enum error credentials_get(struct credentials_cache *cache, const struct s3_chan
         is_due = (is_due || clock_now_ms() >= cache->renew_ms) &&
                  (cache->asked_ms == 0 || clock_now_ms() - cache->asked_ms >= ASK_PAUSE_MS);
     else
-        is_due = is_due || !file_state_equals(&file, &cache->file);
+        is_due =
+            is_due || cache->failure.code != ERROR_NONE || !file_state_equals(&file, &cache->file);
     if (is_due && !cache->is_renewing) {
         cache->file = file;
         renew(cache, channel);

@@ -23,6 +23,7 @@ enum { SUITES_BYTES = 2048, SUITE_NAME_BYTES = 80 };
     "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256"
 
 struct tls_context {
+    bool is_outdated; /* The last refresh has failed. */
     struct tls_settings settings;
     struct certificate_users users;
     struct tls_store_state keystore, truststore; /* As of the last attempt to read them. */
@@ -271,11 +272,14 @@ enum error tls_context_refresh(struct tls_context *context, bool *ret_renewed,
                                struct failure *failure)
 {
     *ret_renewed = false;
-    if (!files_changed(context))
+    bool has_changed = files_changed(context);
+    if (!has_changed && !context->is_outdated)
         return ERROR_NONE;
-    enum error error = load(context, failure);
+    /* A failure is reported once but tried again, because the disk may have caused it. */
+    enum error error = load(context, has_changed ? failure : &(struct failure){0});
+    context->is_outdated = error != ERROR_NONE;
     *ret_renewed = error == ERROR_NONE;
-    return error;
+    return has_changed ? error : ERROR_NONE;
 }
 
 int64_t tls_context_expires_ms(struct tls_context *context)

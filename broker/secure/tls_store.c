@@ -8,6 +8,7 @@
 #include "secure/tls_pkcs12.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <limits.h>
 #include <openssl/bio.h>
 #include <openssl/err.h>
@@ -260,7 +261,8 @@ static void paths_find(const struct tls_store_settings *settings, bool wants_key
         (void)snprintf(ret_paths->certificates, PATH_MAX, "%s/%s", location, pairs[i][0]);
         (void)snprintf(ret_paths->key, PATH_MAX, "%s/%s", location, pairs[i][1]);
         struct stat status; /* Not of a link's target: reading it says why it is out of reach. */
-        if (lstat(ret_paths->certificates, &status) == 0)
+        if (lstat(ret_paths->certificates, &status) == 0 ||
+            (errno != ENOENT && errno != ENOTDIR && errno != EACCES && errno != ENAMETOOLONG))
             return;
     }
     (void)snprintf(ret_paths->certificates, PATH_MAX, "%s", location);

@@ -180,6 +180,7 @@ static enum error check_empty(const char *path, bool covers, struct failure *fai
         return failure_at(failure, errno == ENOTDIR ? ERROR_NOT_FOUND : error_from_errno(errno),
                           "%s: %s", path, strerrordesc_np(errno));
     struct dirent *entry;
+    errno = 0;
     while ((entry = readdir(directory)) != NULL && count <= NAMED_MAX) {
         if (strcmp(entry->d_name, ".") == 0 || strcmp(entry->d_name, "..") == 0)
             continue;
@@ -189,7 +190,10 @@ static enum error check_empty(const char *path, bool covers, struct failure *fai
         used += (size_t)snprintf(names + used, sizeof names - used, "%s%s", count > 1 ? ", " : "",
                                  shown);
     }
+    int cause = count == 0 ? errno : 0;
     (void)closedir(directory);
+    if (cause != 0)
+        return failure_because(failure, ERROR_STORAGE, "%s: %s", path, strerrordesc_np(cause));
     if (count == 0 || covers)
         return ERROR_NONE;
     return failure_because(failure, ERROR_NOT_EMPTY, "%s is not empty, it holds %s", path, names);

@@ -23,6 +23,7 @@
 enum {
     NAME_WAIT_MS = 200, /* For a user who is asked for the first time. */
     NAME_AGE_SECONDS = 60,
+    NAME_RETRY_SECONDS = 1,
     FILE_AGE_SECONDS = 1,
     USERS_MAX = 4096, /* Remembered; then all are forgotten. */
     FILE_BYTES_MAX = 1 << 20,
@@ -56,6 +57,7 @@ struct user {
 struct principals {
     char *path;             /* NULL: there is no file. */
     struct file_state file; /* When it was read. The thread's. */
+    bool is_unread;         /* That read has failed, and is tried again. The thread's. */
     bool earlier_data;
     principals_passwd *passwd;
     struct members *members; /* NULL: Unix groups are not read. */
@@ -289,10 +291,12 @@ static void file_look(struct principals *principals)
     struct file_state now = file_state_of(principals->path);
     bool is_new = !file_state_equals(&now, &principals->file);
     size_t size = 0;
-    char *text = is_new ? file_load(principals->path, &size, &failure) : NULL;
+    char *text =
+        is_new || principals->is_unread ? file_load(principals->path, &size, &failure) : NULL;
     (void)pthread_mutex_lock(&principals->lock);
-    if (!is_new)
+    if (!is_new && text == NULL)
         return;
+    principals->is_unread = text == NULL;
     principals->file = now;
     if (text == NULL || mappings_take(principals, slice_from(text, size), &failure) != ERROR_NONE)
         report(REPORT_ERROR, "principals_unread", "",
@@ -308,13 +312,12 @@ static bool system_passwd(uid_t uid, char ret_name[PRINCIPAL_NAME_BYTES])
 {
     struct passwd entry, *found = NULL;
     char *bytes = memory_allocate_raw(PASSWD_BYTES);
-    if (bytes == NULL)
-        return false;
-    bool known = getpwuid_r(uid, &entry, bytes, PASSWD_BYTES, &found) == 0 && found != NULL &&
-                 strlen(found->pw_name) < PRINCIPAL_NAME_BYTES;
+    int cause = bytes == NULL ? ENOMEM : getpwuid_r(uid, &entry, bytes, PASSWD_BYTES, &found);
+    bool known = cause == 0 && found != NULL && strlen(found->pw_name) < PRINCIPAL_NAME_BYTES;
     if (known)
         memcpy(ret_name, found->pw_name, strlen(found->pw_name) + 1);
     memory_free(bytes);
+    errno = cause == ENOENT || cause == ESRCH ? 0 : cause;
     return known;
 }
 
@@ -348,14 +351,19 @@ static void user_ask(struct principals *principals, uid_t uid)
 {
     char name[sizeof prefix + PRINCIPAL_NAME_BYTES] = "User:";
     (void)pthread_mutex_unlock(&principals->lock);
+    errno = 0;
     bool known = principals->passwd(uid, name + strlen(prefix));
+    bool is_absent = !known && errno == 0;
     (void)pthread_mutex_lock(&principals->lock);
     struct user *user = user_find(principals, uid);
     if (user == NULL)
         return;
     struct principal *found = known ? principal_get(principals, name, strlen(name)) : NULL;
-    user->principal = found == NULL ? principals->anonymous : found;
-    user->asked_seconds = now_seconds();
+    /* After a failure the last name stays, because the user's DENY rules need it. */
+    bool has_failed = found == NULL && !is_absent;
+    if (!has_failed || user->principal == NULL)
+        user->principal = found == NULL ? principals->anonymous : found;
+    user->asked_seconds = now_seconds() - (has_failed ? NAME_AGE_SECONDS - NAME_RETRY_SECONDS : 0);
     user->wanted = false;
     (void)pthread_cond_broadcast(&principals->known);
 }

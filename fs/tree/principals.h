@@ -51,7 +51,7 @@ struct principals;
 
 enum { PRINCIPAL_NAME_BYTES = 256 };
 
-/* The passwd name of a user. False: there is none. */
+/* The passwd name of a user. False: there is none, or errno is set because the lookup failed. */
 typedef bool principals_passwd(uid_t uid, char ret_name[PRINCIPAL_NAME_BYTES]);
 
 struct principals_file {

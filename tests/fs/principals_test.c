@@ -3,6 +3,7 @@
 #include "fs/tree/principals.h"
 
 #include <cmocka.h>
+#include <errno.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -91,6 +92,27 @@ static void a_slow_name_service_holds_nobody(void **state)
     principals_free(principals);
 }
 
+static bool passwd_fails_once(uid_t uid, char ret_name[PRINCIPAL_NAME_BYTES])
+{
+    static int calls;
+    errno = EIO;
+    return calls++ > 0 && passwd(uid, ret_name);
+}
+
+/* "No such user" is remembered for a minute, but a failure is not. */
+static void a_failed_lookup_is_repeated(void **state)
+{
+    struct principals *principals;
+    time_t began = time(NULL);
+    (void)state;
+    assert_int_equal(
+        principals_new((struct principals_file){0}, passwd_fails_once, &principals, NULL),
+        ERROR_NONE);
+    wait_for_name(principals, ANN, "User:ann");
+    assert_true(time(NULL) - began < 50);
+    principals_free(principals);
+}
+
 static void wrong_lines_are_named(void **state)
 {
     (void)state;
@@ -148,6 +170,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(users_are_named),
         cmocka_unit_test(a_slow_name_service_holds_nobody),
+        cmocka_unit_test(a_failed_lookup_is_repeated),
         cmocka_unit_test(lines_of_release_0_1_keep_their_meaning),
         cmocka_unit_test(wrong_lines_are_named),
     };

@@ -54,10 +54,13 @@ static void file_send(const char *path, int out)
     }
     if (fstat(file, &status) == 0 && status.st_size > FILE_BYTES_MAX)
         (void)lseek(file, -FILE_BYTES_MAX, SEEK_END);
-    for (ssize_t got; (got = read(file, block, sizeof block)) > 0;) {
+    ssize_t got;
+    while ((got = read(file, block, sizeof block)) > 0) {
         if (write(out, block, (size_t)got) != got)
             return;
     }
+    if (got < 0)
+        (void)dprintf(out, "%s\n", strerror(errno));
 }
 
 /* In a process of its own: the last lines of the unit's journal. */

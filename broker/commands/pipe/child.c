@@ -228,9 +228,12 @@ static void state_read(struct child *child)
     struct child_run *run = child->run;
     struct stat status = {0};
     int descriptor = open(state_path(child), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    if (descriptor < 0 && (errno == EMFILE || errno == ENFILE || errno == ENOMEM))
+    bool has_failed = descriptor < 0 || fstat(descriptor, &status) != 0;
+    /* The program can cause only these errors. Any other must not be blamed on its records. */
+    if (has_failed && errno != ENOENT && errno != ENOTDIR && errno != EACCES && errno != ELOOP &&
+        errno != ENXIO)
         trouble(child, "open $STATE");
-    else if (descriptor < 0 || fstat(descriptor, &status) != 0 || !S_ISREG(status.st_mode))
+    else if (has_failed || !S_ISREG(status.st_mode))
         verdict_fail(run, CHILD_NO_STATE, "the program left no readable file at $STATE");
     while (descriptor >= 0 && run->outcome == CHILD_OK)
         text_collect(child, &descriptor, &run->new_state, run->state_bytes_max, "$STATE");

@@ -2,9 +2,12 @@
 /* The mark of a data directory that was created in format version 3 or later. */
 #include "config/node/data_origin.h"
 
+#include "base/directory_entry.h"
+
 #include "base/reserve_file.h"
 
 #include <dirent.h>
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -13,59 +16,79 @@
 #define KRAFT_NAME "__cluster_metadata-0"
 #define ADOPTED_NAME "__cluster_metadata.adopted"
 
-static bool has_entry(const char *directory, const char *name)
+struct probe {
+    const char *path;
+    int failed_errno;
+};
+
+/* With the other errors the directory cannot be locked, and that failure gives better advice. */
+static void errno_note(struct probe *directory)
 {
-    char path[PATH_MAX];
-    int size = snprintf(path, sizeof path, "%s/%s", directory, name);
-    return size > 0 && (size_t)size < sizeof path && access(path, F_OK) == 0;
+    if (errno != 0 && errno != ENOENT && errno != ENOTDIR && errno != EACCES &&
+        errno != ENAMETOOLONG)
+        directory->failed_errno = errno;
 }
 
-bool data_origin_is_earlier_release(const char *directory)
+static bool has_entry(struct probe *directory, const char *name)
+{
+    char path[PATH_MAX];
+    int size = snprintf(path, sizeof path, "%s/%s", directory->path, name);
+    if (size < 0 || (size_t)size >= sizeof path)
+        return false;
+    if (access(path, F_OK) == 0)
+        return true;
+    errno_note(directory);
+    return false;
+}
+
+static bool is_earlier_release(struct probe *directory)
 {
     /* meta.properties proves nothing: Apache Kafka writes one too. */
     bool has_run = has_entry(directory, DATA_RAFT_NAME) || has_entry(directory, RESERVE_FILE_NAME);
     return has_run && !has_entry(directory, MARK_NAME);
 }
 
-bool data_origin_has_run(const char *directory)
+static bool has_run(struct probe *directory)
 {
     return has_entry(directory, DATA_RAFT_NAME);
 }
 
-bool data_origin_ran_alone(const char *directory)
+static bool ran_alone(struct probe *directory)
 {
     return has_entry(directory, DATA_RAFT_NAME) && !has_entry(directory, "topicfs.founding");
 }
 
-static bool has_partition(const char *directory)
+static bool has_partition(struct probe *directory)
 {
-    DIR *listing = opendir(directory);
+    DIR *listing = opendir(directory->path);
     bool is_found = false;
-    for (struct dirent *entry;
-         listing != NULL && !is_found && (entry = readdir(listing)) != NULL;) {
-        const char *dash = strrchr(entry->d_name, '-');
+    for (struct storage_entry entry;
+         listing != NULL && !is_found && directory_entry_next(listing, &entry);) {
+        const char *dash = strrchr(entry.name, '-');
         is_found = dash != NULL && dash[1] != '\0' && dash[1 + strspn(dash + 1, "0123456789")] == 0;
     }
+    if (!is_found)
+        errno_note(directory);
     if (listing != NULL)
         (void)closedir(listing);
     return is_found;
 }
 
 /* A node's directory that has lost its metadata log still has one of these files. */
-static bool is_foreign(const char *directory)
+static bool is_foreign(struct probe *directory)
 {
     return has_entry(directory, "meta.properties") && !has_entry(directory, DATA_RAFT_NAME) &&
            !has_entry(directory, MARK_NAME) && !has_entry(directory, RESERVE_FILE_NAME) &&
            !has_entry(directory, "topicfs.founding");
 }
 
-static bool awaits_takeover(const char *directory)
+static bool awaits_takeover(struct probe *directory)
 {
     return has_entry(directory, KRAFT_NAME) || has_entry(directory, DATA_TAKING_OVER_NAME);
 }
 
 /* Earlier releases leave no mark. They rename Kafka's log, and make the reserve when they serve. */
-static bool has_served(const char *directory)
+static bool has_served(struct probe *directory)
 {
     bool is_renamed = has_entry(directory, ADOPTED_NAME) && !has_entry(directory, KRAFT_NAME);
     return has_entry(directory, DATA_RAFT_NAME) &&
@@ -73,7 +96,7 @@ static bool has_served(const char *directory)
             has_entry(directory, RESERVE_FILE_NAME));
 }
 
-bool data_origin_is_apache(const char *directory)
+static bool is_apache(struct probe *directory)
 {
     if (awaits_takeover(directory))
         return !has_served(directory);
@@ -81,16 +104,31 @@ bool data_origin_is_apache(const char *directory)
            (has_entry(directory, "recovery-point-offset-checkpoint") || has_partition(directory));
 }
 
-bool data_origin_is_formatted(const char *directory)
+static bool is_formatted(struct probe *directory)
 {
     return is_foreign(directory) && has_entry(directory, "bootstrap.checkpoint");
 }
 
-bool data_origin_is_earlier_takeover(const char *directory)
+static bool is_earlier_takeover(struct probe *directory)
 {
     return has_entry(directory, DATA_RAFT_NAME) && !has_entry(directory, DATA_TAKEN_OVER_NAME) &&
            (has_entry(directory, ADOPTED_NAME) ||
             (awaits_takeover(directory) && has_served(directory)));
+}
+
+struct data_origin data_origin_read(const char *directory)
+{
+    struct probe probe = {.path = directory};
+    struct data_origin origin = {
+        .is_earlier_release = is_earlier_release(&probe),
+        .has_run = has_run(&probe),
+        .ran_alone = ran_alone(&probe),
+        .is_apache = is_apache(&probe),
+        .is_formatted = is_formatted(&probe),
+        .is_earlier_takeover = is_earlier_takeover(&probe),
+    };
+    origin.failed_errno = probe.failed_errno;
+    return origin;
 }
 
 enum error data_origin_mark(struct storage *storage)

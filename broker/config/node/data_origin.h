@@ -12,24 +12,21 @@
 #define DATA_TAKING_OVER_NAME "topicfs.takeover.begun"
 #define DATA_TAKEN_OVER_NAME "topicfs.takeover"
 
-/* Whether a node has run in `directory` and it has no mark. False for a directory that is absent,
- * empty or Apache Kafka's. Only reads, and needs no lock. */
-bool data_origin_is_earlier_release(const char *directory);
+struct data_origin {
+    int failed_errno; /* Not 0: the disk has failed, and a node must not act on the rest. */
+    /* A node has run there, and it has no mark. False for a directory that is absent, empty or
+     * Apache Kafka's. */
+    bool is_earlier_release;
+    bool has_run;      /* A node of any release has begun a metadata log there. */
+    bool ran_alone;    /* A node has run there, and never as a member of a cluster. */
+    bool is_apache;    /* Apache Kafka has run there, and no takeover has ended since. */
+    bool is_formatted; /* Apache Kafka has formatted it, and no node has used it. */
+    /* A release before 0.4 took it over, and no later one has warned of that. */
+    bool is_earlier_takeover;
+};
 
-/* Whether a node of any release has begun a metadata log there. */
-bool data_origin_has_run(const char *directory);
-
-/* Whether a node has run in `directory`, and never as a member of a cluster. */
-bool data_origin_ran_alone(const char *directory);
-
-/* Whether Apache Kafka has run in `directory`, and no takeover has ended since. */
-bool data_origin_is_apache(const char *directory);
-
-/* Whether Apache Kafka has formatted `directory`, and no node has used it. */
-bool data_origin_is_formatted(const char *directory);
-
-/* Whether a release before 0.4 took `directory` over, and no later one has warned of that. */
-bool data_origin_is_earlier_takeover(const char *directory);
+/* Only reads, and needs no lock. */
+struct data_origin data_origin_read(const char *directory);
 
 /* Marks a new directory, unless it has the mark. The mark is on stable storage when this returns.
  * Call it before the metadata log is created. */

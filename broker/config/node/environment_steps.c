@@ -6,6 +6,7 @@
 #include "config/node/environment_internal.h"
 #include "config/node/settings.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -14,9 +15,11 @@
 
 enum { FILE_BYTES_MAX = 1 << 20, TRANSLATION_BYTES_MAX = 64 << 20 };
 
+/* After an unknown error the file counts as present, so that its settings are not left out. */
 static bool path_exists(const char *path)
 {
-    return access(path, F_OK) == 0;
+    return access(path, F_OK) == 0 ||
+           (errno != ENOENT && errno != ENOTDIR && errno != EACCES && errno != ENAMETOOLONG);
 }
 
 /* Linux tells the root of a mount since 5.8. Before, only the device shows it. */

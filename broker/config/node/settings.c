@@ -332,7 +332,8 @@ static enum error choose_data_directory(struct settings *settings, struct failur
     }
     if (settings->data_directory == NULL)
         return failure_because(failure, ERROR_INVALID_CONFIG, "log.dirs is too long a path");
-    settings->earlier_data = data_origin_is_earlier_release(settings->data_directory);
+    settings->data_origin = data_origin_read(settings->data_directory);
+    settings->earlier_data = settings->data_origin.is_earlier_release;
     static const char names[] = "topicfs.principal.earlier.names";
     char reason[CONFIG_REASON_BYTES];
     if (settings->earlier_data && config_set_get(settings->config, names) == NULL)

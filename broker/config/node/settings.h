@@ -7,6 +7,7 @@
 #include "config/config.h"
 #include "config/node/budgets.h"
 #include "config/node/cluster_settings.h"
+#include "config/node/data_origin.h"
 #include "config/node/endpoint.h"
 #include "config/node/options.h"
 #include "fs/tree/options.h"
@@ -19,10 +20,11 @@ struct node;
 struct settings {
     struct config_set *config;
     struct cluster_settings cluster;
-    int32_t node_id;      /* In a cluster -1 until it is agreed, unless it is set. */
-    char *data_directory; /* Absolute. */
-    bool earlier_data;    /* An earlier release made the data directory: data_origin.h. */
-    char *mount_point;    /* Absolute; NULL: none. */
+    int32_t node_id;                /* In a cluster -1 until it is agreed, unless it is set. */
+    char *data_directory;           /* Absolute. */
+    bool earlier_data;              /* An earlier release made the data directory: data_origin.h. */
+    char *mount_point;              /* Absolute; NULL: none. */
+    struct data_origin data_origin; /* When the settings were read. */
     struct mount_options mount_options;
     char *pid_file;    /* Absolute. */
     char *report_file; /* Absolute: where a daemon's standard error goes. */

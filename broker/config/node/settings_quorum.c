@@ -60,9 +60,8 @@ static bool stays_alone(const struct settings *settings)
 {
     if (!settings->container && settings->cluster.token_file == NULL)
         return true;
-    return data_origin_is_apache(settings->data_directory) ||
-           ((!settings->container || settings->earlier_data) &&
-            data_origin_ran_alone(settings->data_directory));
+    return settings->data_origin.is_apache ||
+           ((!settings->container || settings->earlier_data) && settings->data_origin.ran_alone);
 }
 
 static enum error list_read(struct settings *settings, struct failure *failure)
@@ -97,7 +96,7 @@ static enum error list_check(const struct settings *settings, struct failure *fa
         return failure_because(failure, ERROR_INVALID_CONFIG,
                                "%s needs node.id, to tell which controller this node is",
                                voters_key);
-    if (data_origin_is_apache(settings->data_directory))
+    if (settings->data_origin.is_apache)
         return failure_because(failure, ERROR_INVALID_CONFIG,
                                "%s holds data of an Apache Kafka cluster, and only a single node's "
                                "can be taken over: start with an empty directory",

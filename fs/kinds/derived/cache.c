@@ -113,8 +113,8 @@ static void file_free(struct derived_file *file)
 
 static void file_remove(struct derived_file *file)
 {
-    if (file->name[0] != '\0') /* If it fails, the next start finds the file again. */
-        (void)unlinkat(file->cache->directory, file->name, 0);
+    if (file->name[0] != '\0' && unlinkat(file->cache->directory, file->name, 0) != 0)
+        file->cache->has_strays |= errno != ENOENT; /* The next start finds the file again. */
     file_unname(file);
     if (file->descriptor < 0)
         file_free(file);
@@ -251,20 +251,21 @@ static int files_load(struct derived_cache *cache)
     DIR *names = opendir(cache->path);
     if (names == NULL)
         return errno;
-    for (const struct dirent *entry; (entry = readdir(names)) != NULL;) {
-        struct stat status;
-        if (strlen(entry->d_name) >= DERIVED_NAME_BYTES ||
-            fstatat(cache->directory, entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0 ||
-            !S_ISREG(status.st_mode))
+    for (const struct dirent *entry; errno = 0, (entry = readdir(names)) != NULL;) {
+        struct stat status = {0};
+        if (fstatat(cache->directory, entry->d_name, &status, AT_SYMLINK_NOFOLLOW) != 0)
+            cache->has_strays |= errno != ENOENT;
+        if (strlen(entry->d_name) >= DERIVED_NAME_BYTES || !S_ISREG(status.st_mode))
             continue;
         file = file_new(cache, entry->d_name);
         if (file == NULL) { /* It could not be counted. */
-            (void)unlinkat(cache->directory, entry->d_name, 0);
+            cache->has_strays |= unlinkat(cache->directory, entry->d_name, 0) != 0;
             continue;
         }
         file->used_at = status.st_mtime;
         file_resize(file, (uint64_t)status.st_size);
     }
+    cache->has_strays |= errno != 0;
     (void)closedir(names);
     HASH_SORT(cache->by_name, by_use);
     HASH_ITER(hh, cache->by_name, file, next)
@@ -436,7 +437,8 @@ bool derived_cache_sweep(struct derived_cache *cache, const char *prefix,
         file_remove(file);
         has_removed = true;
     }
-    bool is_durable = !has_removed || fsync(cache->directory) == 0;
+    cache->has_strays |= has_removed && fsync(cache->directory) != 0;
+    bool is_durable = !cache->has_strays;
     (void)pthread_mutex_unlock(&cache->lock);
     return is_durable;
 }

@@ -42,7 +42,8 @@ struct derived_cache {
 
     pthread_mutex_t lock; /* Around the rest. */
     bool has_keeper, is_ending;
-    int directory; /* -1 before the first use. */
+    bool has_strays; /* The disk may have files that are not in `by_name`. */
+    int directory;   /* -1 before the first use. */
     struct derived_file *by_name;
     struct list opened, closed, notes; /* The least recently used comes first. */
     struct list unwritten;

@@ -35,20 +35,20 @@ static int tear_down(void **state)
 static void absent_empty_and_kafka_directories_are_new(void **state)
 {
     struct fixture *fixture = *state;
-    assert_false(data_origin_is_earlier_release("/nonexistent/topicfs"));
-    assert_false(data_origin_is_earlier_release(fixture->root));
+    assert_false(data_origin_read("/nonexistent/topicfs").is_earlier_release);
+    assert_false(data_origin_read(fixture->root).is_earlier_release);
     assert_int_equal(storage_write_whole(fixture->storage, "meta.properties", "", 0), ERROR_NONE);
-    assert_false(data_origin_is_earlier_release(fixture->root));
+    assert_false(data_origin_read(fixture->root).is_earlier_release);
 }
 
 static void a_used_directory_without_the_mark_is_earlier(void **state)
 {
     struct fixture *fixture = *state;
     assert_int_equal(storage_make_directory(fixture->storage, "raft"), ERROR_NONE);
-    assert_true(data_origin_is_earlier_release(fixture->root));
+    assert_true(data_origin_read(fixture->root).is_earlier_release);
     assert_int_equal(storage_write_whole(fixture->storage, "topicfs.reserve", "", 0), ERROR_NONE);
     assert_int_equal(storage_remove(fixture->storage, "raft"), ERROR_NONE);
-    assert_true(data_origin_is_earlier_release(fixture->root));
+    assert_true(data_origin_read(fixture->root).is_earlier_release);
 }
 
 static void a_marked_directory_stays_new(void **state)
@@ -56,9 +56,9 @@ static void a_marked_directory_stays_new(void **state)
     struct fixture *fixture = *state;
     assert_int_equal(data_origin_mark(fixture->storage), ERROR_NONE);
     assert_int_equal(storage_make_directory(fixture->storage, "raft"), ERROR_NONE);
-    assert_false(data_origin_is_earlier_release(fixture->root));
+    assert_false(data_origin_read(fixture->root).is_earlier_release);
     assert_int_equal(data_origin_mark(fixture->storage), ERROR_NONE);
-    assert_false(data_origin_is_earlier_release(fixture->root));
+    assert_false(data_origin_read(fixture->root).is_earlier_release);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
