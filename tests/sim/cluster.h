@@ -221,6 +221,7 @@ struct cluster {
     uint32_t predecessors;                             /* Clusters that were lost before it. */
     bool rotten[CLUSTER_NODE_IDS][CLUSTER_PARTITIONS]; /* Replicas that may hold what has rotted. */
     uint64_t rots;
+    bool harmed[CLUSTER_NODES][CLUSTER_PARTITIONS]; /* It has ever rotted, or lost a file. */
     int64_t trash_next_ms; /* Of cluster_trash.c; 0: nobody deletes the topic. */
     int64_t trash_over_ms; /* By then every node knows that the topic is back. */
     /* Groups commit counters, which may lie beyond a log's end. A setback moves those there. This
@@ -545,8 +546,8 @@ bool cluster_racks_cut_is_over(struct cluster *cluster);
 
 /* ---- cluster_rot.c ---- */
 
-/* Some of what the node has stored may rot. */
 void cluster_rot_act(struct cluster_node *node);
+void cluster_rot_reported(struct cluster_node *node, const char *event, const char *topic, int at);
 /* Nothing rotten is left anywhere, and all are in sync. */
 bool cluster_rot_healed(struct cluster *cluster);
 

@@ -81,10 +81,22 @@ void cluster_rot_act(struct cluster_node *node)
     if (!flip_bit(node, index, synced))
         return;
     cluster->rotten[node->founding.node_id][index] = true;
+    cluster->harmed[node->number][index] = true;
     cluster->rots++;
     /* Found at the start, or while it runs. */
     if (random_chance(&cluster->random, 1, 3) && cluster_can_crash(node))
         cluster_node_crash(node, false);
+}
+
+/* Fails the run if the node reports damage on its disk that the run has not caused. */
+void cluster_rot_reported(struct cluster_node *node, const char *event, const char *topic, int at)
+{
+    struct cluster *cluster = node->cluster;
+    bool is_harmed = strcmp(topic, topic_name) == 0 && at < CLUSTER_PARTITIONS &&
+                     cluster->harmed[node->number][at];
+    if (strstr(event, "_damaged") != NULL && strcmp(event, "piece_damaged") != 0 && !is_harmed)
+        cluster_fail(cluster, "node %u reports %s for %s-%d without a cause", node->number, event,
+                     topic, at);
 }
 
 /* Whether it is as it was written: also where the rotten part was cut off, or went with the

@@ -71,9 +71,11 @@ static void damage_refuse(void *context, int64_t wall_clock_ms, const char *line
 {
     (void)context;
     (void)wall_clock_ms;
-    if (strstr(line, "event=journal_damaged") == NULL && strstr(line, "event=journal_gap") == NULL)
+    if (strstr(line, "event=journal_damaged") == NULL &&
+        strstr(line, "event=journal_gap") == NULL &&
+        strstr(line, "event=checkpoint_damaged") == NULL)
         return;
-    printf("\nBROKEN: a sound journal is called damaged: %s\n", line);
+    printf("\nBROKEN: a sound file is called damaged: %s\n", line);
     (void)fflush(stdout);
     _exit(1);
 }
