@@ -178,6 +178,8 @@ enum error batch_check_at(struct batch_check *check, struct segment *segment, ui
     }
     uint8_t *bytes;
     error = batch_copy(segment, position, start, header.size, &bytes);
+    if (error != ERROR_NONE && error != ERROR_CORRUPT_MESSAGE)
+        return error;
     if (error == ERROR_NONE) {
         error = batch_validate_log(bytes, header.size, CODEC_DECOMPRESSED_BYTES_MAX, &check->codec,
                                    &check->facts);

@@ -5,7 +5,7 @@
 #include "base/memory.h"
 
 enum error batch_source_open(struct batch_source *source, const struct file_place *place,
-                             uint64_t size_bytes)
+                             uint64_t size_bytes, struct sum headers)
 {
     batch_source_close(source);
     enum error error = segment_open(place, 0, &source->segment);
@@ -13,6 +13,7 @@ enum error batch_source_open(struct batch_source *source, const struct file_plac
         return error;
     source->position = 0;
     source->limit = size_bytes;
+    source->headers = headers;
     source->offset_min = place->base_offset;
     source->window_at = 0;
     source->window_size = 0;
@@ -50,8 +51,9 @@ static enum error window_need(struct batch_source *source, size_t buffer_bytes, 
 enum error batch_source_next(struct batch_source *source, size_t buffer_bytes,
                              struct batch_header *ret_header)
 {
-    if (source->position == source->limit)
-        return ERROR_NOT_FOUND;
+    if (source->position == source->limit) /* A changed offset must not get a new seal. */
+        return source->headers.is_known && source->headers.value != 0 ? ERROR_CORRUPT_MESSAGE
+                                                                      : ERROR_NOT_FOUND;
     struct batch_header header;
     enum error error = window_need(source, buffer_bytes, BATCH_HEADER_BYTES);
     if (error == ERROR_NONE)
@@ -70,6 +72,7 @@ enum error batch_source_next(struct batch_source *source, size_t buffer_bytes,
     if (error != ERROR_NONE)
         return error;
     source->position += header.size;
+    source->headers.value -= segment_header_term(&header);
     source->offset_min = batch_last_offset(&header) + 1;
     *ret_header = header;
     return ERROR_NONE;

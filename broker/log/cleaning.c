@@ -118,8 +118,9 @@ static bool segments_copy(struct log_cleaning *cleaning, const struct log *log)
     cleaning->segment_count = log->segment_count;
     for (uint32_t i = 0; i < log->segment_count; i++) {
         const struct segment *segment = log->segments[i];
-        cleaning->segments[i] = (struct cleaning_segment){
-            segment->place.base_offset, segment->next_offset, segment->size_bytes};
+        cleaning->segments[i] =
+            (struct cleaning_segment){segment->place.base_offset, segment->next_offset,
+                                      segment->size_bytes, segment->headers};
         if (i + 1 < log->segment_count && segment->next_offset <= cleaning->end_offset)
             cleaning->clean_count = i + 1;
     }
@@ -127,12 +128,9 @@ static bool segments_copy(struct log_cleaning *cleaning, const struct log *log)
 }
 
 enum error log_cleaning_new(struct log *log, const struct log_cleanable *cleanable,
-                            const struct log_cleaning_options *options, struct log_lookup *lookup,
+                            const struct log_cleaning_options *options,
                             struct log_cleaning **ret_cleaning)
 {
-    enum error error = log_aborted_wake(log, 0, INT64_MAX, lookup);
-    if (error != ERROR_NONE)
-        return error;
     struct log_cleaning *cleaning = memory_allocate(sizeof *cleaning);
     if (cleaning == NULL)
         return ERROR_OUT_OF_MEMORY;
@@ -183,16 +181,13 @@ static void undo(struct log_cleaning *cleaning)
     cleaning->phase = CLEANING_OVER;
 }
 
-/* The new names are on stable storage before anybody is told how far the log is compacted. */
 static enum error settle(struct log_cleaning *cleaning)
 {
     cleaning->bytes_after += cleaning->output->size_bytes;
     segment_unref(cleaning->output);
     cleaning->output = NULL;
-    enum error error = storage_sync_directory(cleaning->storage, cleaning->directory);
-    if (error == ERROR_NONE)
-        cleaning_group(cleaning);
-    return error;
+    cleaning_group(cleaning);
+    return ERROR_NONE;
 }
 
 static enum error work(struct log_cleaning *cleaning)

@@ -56,7 +56,7 @@ struct log_cleaning;
 
 /* OUT_OF_MEMORY, or an error of the look-up. */
 enum error log_cleaning_new(struct log *log, const struct log_cleanable *cleanable,
-                            const struct log_cleaning_options *options, struct log_lookup *lookup,
+                            const struct log_cleaning_options *options,
                             struct log_cleaning **ret_cleaning);
 
 /* Outside the monitor; uses nothing of the log but its files. */

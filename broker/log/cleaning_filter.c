@@ -296,7 +296,8 @@ enum error cleaning_filter(struct log_cleaning *cleaning)
         if (index == cleaning->group_first + cleaning->group_count)
             return group_end(cleaning);
         struct file_place place = cleaning_place(cleaning, index);
-        return batch_source_open(source, &place, cleaning->segments[index].size_bytes);
+        return batch_source_open(source, &place, cleaning->segments[index].size_bytes,
+                                 cleaning->segments[index].headers);
     }
     struct batch_header header;
     enum error error = batch_source_next(source, cleaning->options.buffer_bytes, &header);

@@ -94,7 +94,8 @@ enum error cleaning_map(struct log_cleaning *cleaning)
         if (index == cleaning->clean_count)
             return map_end(cleaning, cleaning->end_offset);
         struct file_place place = cleaning_place(cleaning, index);
-        return batch_source_open(source, &place, cleaning->segments[index].size_bytes);
+        return batch_source_open(source, &place, cleaning->segments[index].size_bytes,
+                                 cleaning->segments[index].headers);
     }
     struct batch_header header;
     enum error error = batch_source_next(source, cleaning->options.buffer_bytes, &header);

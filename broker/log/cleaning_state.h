@@ -17,7 +17,7 @@ enum cleaning_phase {
     CLEANING_MAP,     /* The newest offset of each. */
     CLEANING_FILTER,  /* A group of segments becomes one. */
     CLEANING_REPLACE, /* To be put in their place, inside the monitor. */
-    CLEANING_SETTLE,  /* That is brought to stable storage. */
+    CLEANING_SETTLE,  /* The next group is chosen. */
     CLEANING_UNDO,    /* What was written beside the log goes. */
     CLEANING_OVER
 };
@@ -27,6 +27,7 @@ struct cleaning_segment {
     int64_t base_offset;
     int64_t next_offset;
     uint64_t size_bytes;
+    struct sum headers;
 };
 
 /* What the log knows of a producer's last batch. */
@@ -42,6 +43,7 @@ struct batch_source {
     uint64_t position;       /* Of the next batch. */
     uint64_t limit;
     int64_t offset_min;
+    struct sum headers; /* Of the batches that are still to come. */
     uint8_t *window;
     size_t window_capacity;
     uint64_t window_at;
@@ -49,7 +51,7 @@ struct batch_source {
 };
 
 enum error batch_source_open(struct batch_source *source, const struct file_place *place,
-                             uint64_t size_bytes);
+                             uint64_t size_bytes, struct sum headers);
 /* The next batch, its checksum checked; valid until the next call. NOT_FOUND at the end,
  * CORRUPT_MESSAGE. Reads `buffer_bytes` at a time. */
 enum error batch_source_next(struct batch_source *source, size_t buffer_bytes,

@@ -104,6 +104,7 @@ void log_segment_join(struct log *log, struct segment *segment)
 {
     segment_add_last(log, segment);
     log->directory_unsynced = true;
+    log->list_is_stale = true;
     jitter_draw(log);
 }
 
@@ -126,151 +127,9 @@ enum error log_segment_add(struct log *log, int64_t base_offset)
 
 /* ---- opening ---- */
 
-/* Trusts what a clean stop or the recovery point vouches for; CORRUPT_MESSAGE, MALFORMED or
- * NOT_FOUND when a look says otherwise. */
-static enum error segment_trust(struct segment *segment, int64_t next_base)
+static void unsynced_names_note(struct log *log, const struct log_open_options *options,
+                                bool epochs_known)
 {
-    enum error error = sparse_index_load(&segment->lines, &segment->place);
-    if (error != ERROR_NONE)
-        return error;
-    const uint8_t *last = sparse_index_last(&segment->lines);
-    struct line_entry entry = {0};
-    if (last != NULL)
-        entry = line_entry_read(last);
-    if ((uint64_t)entry.position != segment->size_bytes || entry.text_position < 0)
-        return ERROR_CORRUPT_MESSAGE; /* Not sealed by us: its text must be counted. */
-    segment->text_bytes = entry.text_position;
-    error = transaction_index_load(&segment->aborted, &segment->place);
-    if (error != ERROR_NONE)
-        return error;
-    if (next_base < 0)
-        return segment_learn_tail(segment);
-    segment->next_offset = next_base;
-    /* The other two are looked at when first used, but must be there. */
-    error = sparse_index_load(&segment->offsets, &segment->place);
-    if (error == ERROR_NONE)
-        error = sparse_index_load(&segment->times, &segment->place);
-    if (error != ERROR_NONE)
-        return error;
-    last = sparse_index_last(&segment->offsets);
-    if (last == NULL)
-        return ERROR_NONE;
-    struct offset_entry offset = offset_entry_read(last);
-    if (offset.position <= 0 || (uint64_t)offset.position >= segment->size_bytes ||
-        offset.last_offset <= 0 || segment->place.base_offset + offset.last_offset >= next_base)
-        return ERROR_CORRUPT_MESSAGE;
-    return ERROR_NONE;
-}
-
-/* A power cut may leave the file of aborted transactions newer than the batches. */
-static enum error aborted_trust(struct segment *segment)
-{
-    const struct transaction_index *aborted = &segment->aborted;
-    if (transaction_index_find(aborted, segment->next_offset) == aborted->count)
-        return ERROR_NONE;
-    return transaction_index_truncate(&segment->aborted, &segment->place, segment->next_offset);
-}
-
-/* Removes the segments from listing->bases[first] on: what a crash left behind a hole. */
-static enum error segments_abandon(struct log *log, const struct log_listing *listing,
-                                   uint32_t first)
-{
-    for (uint32_t i = listing->count; i > first; i--) {
-        struct file_place place = {log->storage, log->directory, listing->bases[i - 1]};
-        enum error error = segment_remove_files(&place, "");
-        if (error != ERROR_NONE)
-            return error;
-    }
-    /* Or a second crash could bring them back behind what is appended until then. */
-    return storage_sync_directory(log->storage, log->directory);
-}
-
-static enum error segment_load(struct log *log, const struct log_open_options *options,
-                               int64_t base_offset, struct log_recovery *recovery,
-                               struct failure *failure)
-{
-    struct file_place place = {log->storage, log->directory, base_offset};
-    struct segment *segment;
-    enum error error = segment_open(&place, executor_wall_clock_ms(log->executor), &segment);
-    if (error != ERROR_NONE)
-        return failure_at(failure, error, "open segment %" PRId64, base_offset);
-    if (segment->size_bytes >= SEGMENT_PREALLOCATED_FROM) /* A crash leaves such blocks. */
-        (void)storage_preallocate(segment->file, 0);
-    /* The last segment too may lie below the recovery point: its line index then ends with it. */
-    bool trusted = options->clean || recovery->next_base <= options->recovery_point;
-    if (trusted) {
-        error = segment_trust(segment, recovery->next_base);
-        if (error == ERROR_NONE)
-            error = aborted_trust(segment);
-        trusted = error == ERROR_NONE &&
-                  (options->clean || segment->next_offset <= options->recovery_point);
-        if (error == ERROR_CORRUPT_MESSAGE || error == ERROR_MALFORMED || error == ERROR_NOT_FOUND)
-            error = ERROR_NONE;
-    }
-    recovery->producers_ready = recovery->producers_ready && !trusted;
-    if (error == ERROR_NONE && !trusted)
-        error = log_segment_recover(log, segment, recovery, failure);
-    if (error == ERROR_NONE && !options->clean && segment->next_offset > options->recovery_point)
-        segment->unsynced = true;
-    segment->used = false;
-    segment_rest(segment);
-    if (error == ERROR_NONE)
-        error = log_segment_push(log, segment);
-    if (error != ERROR_NONE) {
-        segment_unref(segment);
-        return failure_at(failure, error, "open segment %" PRId64, base_offset);
-    }
-    return ERROR_NONE;
-}
-
-/* A file that ends below the recovery point was shortened after its sync: the offsets that are
- * missing were given, and are not given again, unless all of them were deleted. */
-static void shortened_note(struct log *log, const struct log_open_options *options)
-{
-    struct segment *active = log_active(log);
-    if (log_damaged(log) || log->end_offset >= options->recovery_point ||
-        options->log_start_offset >= options->recovery_point)
-        return;
-    log->damage =
-        (struct log_damage){log->end_offset, active->place.base_offset, active->size_bytes, options->recovery_point};
-    active->next_offset = options->recovery_point;
-    log->end_offset = options->recovery_point;
-}
-
-static enum error segments_load(struct log *log, const struct log_open_options *options,
-                                bool epochs_known, bool *ret_epochs_changed,
-                                struct failure *failure)
-{
-    struct log_listing listing = {0};
-    struct log_recovery recovery = {.recovery_point = options->recovery_point,
-                                    .leader_epoch = options->leader_epoch,
-                                    .epochs_known = epochs_known};
-    enum error error = log->directory_made ? ERROR_NONE : log_files_list(log, &listing, failure);
-    if (error == ERROR_NONE && log->is_marked) {
-        error = log_tier_load(log, options->log_start_offset, &listing);
-        if (error != ERROR_NONE)
-            (void)failure_at(failure, error, "read %s", TIER_FILE_NAME);
-    }
-    for (uint32_t i = 0; error == ERROR_NONE && i < listing.count; i++) {
-        recovery.next_base = i + 1 < listing.count ? listing.bases[i + 1] : -1;
-        error = segment_load(log, options, listing.bases[i], &recovery, failure);
-        if (error == ERROR_NONE && recovery.cut) {
-            error = segments_abandon(log, &listing, i + 1);
-            break;
-        }
-    }
-    log_listing_done(&listing);
-    *ret_epochs_changed = recovery.epochs_changed;
-    if (error != ERROR_NONE)
-        return error;
-    if (log->segment_count == 0) {
-        int64_t base = options->log_start_offset > 0 ? options->log_start_offset : 0;
-        error = log_segment_add(log, base);
-        if (error != ERROR_NONE)
-            return failure_at(failure, error, "make the first segment");
-    }
-    log->end_offset = log_active(log)->next_offset;
-    shortened_note(log, options);
     /* A killed process may have left names that no sync has covered: what was synced below them
      * keeps them, the rest waits for the next sync (a power cut would take the whole file). So may
      * a making of this log that failed half way, which a clean stop knows nothing of. */
@@ -284,7 +143,16 @@ static enum error segments_load(struct log *log, const struct log_open_options *
         log->epochs_unsynced = true;
         log->directory_unsynced = true;
     }
-    return ERROR_NONE;
+}
+
+/* Whether the epoch file differs from the one that the list has summed. */
+static bool epochs_differ(const struct log *log, const struct log_open_options *options,
+                          const struct log_memory *memory)
+{
+    const struct segment_list *list = &memory->list;
+    return memory->has_list && list->count > 0 && list->epochs_from == options->log_start_offset &&
+           list->epochs_to <= options->recovery_point &&
+           list->epochs_sum != log_epochs_sum(log, list->epochs_from, list->epochs_to);
 }
 
 /* Epochs: the file if it can be trusted and fits the batches, else the batches. */
@@ -368,24 +236,33 @@ static void indexes_settle(struct log *log)
     }
 }
 
-static enum error log_load(struct log *log, const struct log_open_options *options,
-                           struct failure *failure)
+static enum error log_load(struct log *log, struct log_open_options *options,
+                           struct log_memory *memory, struct failure *failure)
 {
     enum error error = directory_make(log, options, failure);
-    if (error == ERROR_NONE)
-        error = log_metadata_agree(log, options, failure);
+    if (error != ERROR_NONE)
+        return error;
+    error = log_memory_read(log, options, memory);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, "read %s", SEGMENT_LIST_FILE_NAME);
+    error = log_metadata_agree(log, options, memory, failure);
     if (error != ERROR_NONE)
         return error;
     error = log->directory_made ? ERROR_NOT_FOUND
                                 : epoch_cache_load(&log->epochs, log->storage, log->directory);
-    bool epochs_known = error == ERROR_NONE;
+    bool epochs_known = error == ERROR_NONE && !epochs_differ(log, options, memory);
     if (error != ERROR_NONE && error != ERROR_NOT_FOUND && error != ERROR_MALFORMED &&
         error != ERROR_TOO_LARGE)
         return failure_at(failure, error, "read %s", EPOCH_FILE_NAME);
-    bool epochs_changed = false;
-    error = segments_load(log, options, epochs_known, &epochs_changed, failure);
+    struct log_recovery recovery = {.recovery_point = options->recovery_point,
+                                    .leader_epoch = options->leader_epoch,
+                                    .start_offset = options->log_start_offset,
+                                    .epochs_known = epochs_known};
+    error = log_segments_load(log, options, memory, &recovery, failure);
     if (error != ERROR_NONE)
         return error;
+    unsynced_names_note(log, options, epochs_known);
+    log->end_offset = log_active(log)->next_offset;
     log->start_offset = log->segments[0]->place.base_offset;
     if (options->log_start_offset > log->start_offset)
         log->start_offset = options->log_start_offset < log->end_offset ? options->log_start_offset
@@ -398,8 +275,12 @@ static enum error log_load(struct log *log, const struct log_open_options *optio
         log->synced_offset = options->recovery_point < 0 ? 0 : options->recovery_point;
     if (log->synced_offset < log->start_offset)
         log->synced_offset = log->start_offset;
+    error = log_losses_find(log);
+    if (error != ERROR_NONE)
+        return error;
     indexes_settle(log);
-    error = epochs_settle(log, epochs_known, epochs_changed, failure);
+    error = epochs_settle(log, epochs_known && !recovery.epochs_doubted, recovery.epochs_changed,
+                          failure);
     if (error == ERROR_NONE)
         error = log_producers_reload(log);
     if (error == ERROR_NONE)
@@ -421,6 +302,7 @@ static void log_free(struct log *log)
     memory_free(log->ring.points);
     memory_free(log->recent);
     memory_free(log->ended);
+    memory_free(log->losses);
     memory_free(log->segments);
     memory_free(log->snapshots);
     memory_free(log->removals);
@@ -428,35 +310,69 @@ static void log_free(struct log *log)
     memory_free(log);
 }
 
-enum error log_open(const struct log_open_options *options, struct log **ret_log,
-                    struct failure *failure)
+/* NULL: out of memory. */
+static struct log *log_new(const struct log_open_options *options)
 {
     struct log *log = memory_allocate(sizeof *log);
     if (log == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "open %s", options->directory);
+        return NULL;
     log->storage = options->storage;
     log->executor = options->executor;
     log->opened_ns = executor_monotonic_ns(options->executor);
     log->config = options->config;
     log->source = options->source;
     log->topic_id = options->topic_id;
-    log->damage = (struct log_damage){.offset = -1};
     log->sync_clip = INT64_MAX;
     epoch_cache_init(&log->epochs);
     producer_state_init(&log->producers);
     committed_text_init(&log->committed);
     log->committed.left_out = (int64_t)options->text_left_out;
-    enum error error = ERROR_OUT_OF_MEMORY;
     log->directory = memory_copy_text(options->directory, strlen(options->directory));
     if (log->directory != NULL)
-        error = log_load(log, options, failure);
+        return log;
+    log_free(log);
+    return NULL;
+}
+
+/* Loading reads some batches of trusted segments. If one is wrong, what was built on it is void:
+ * the next attempt scans that segment. */
+static enum error load_checked(struct log_open_options *options, struct log_memory *memory,
+                               struct log **ret_log, struct failure *failure)
+{
+    for (uint64_t tail_cut_bytes = 0;;) {
+        struct log *log = *ret_log = log_new(options);
+        bool again = false;
+        if (log == NULL)
+            return ERROR_OUT_OF_MEMORY;
+        log->tail_cut_bytes = tail_cut_bytes;
+        enum error error = log_load(log, options, memory, failure);
+        if ((error == ERROR_NONE || error == ERROR_CORRUPT_MESSAGE) &&
+            log_suspects_note(log, memory, &again) != ERROR_NONE)
+            return ERROR_OUT_OF_MEMORY;
+        if (!again)
+            return error;
+        tail_cut_bytes = log->tail_cut_bytes;
+        log_free(log);
+    }
+}
+
+enum error log_open(const struct log_open_options *options, struct log **ret_log,
+                    struct failure *failure)
+{
+    struct log_open_options known = *options;
+    struct log_memory memory = {0};
+    struct log *log;
+    enum error error = load_checked(&known, &memory, &log, failure);
+    segment_list_done(&memory.list);
+    log_listing_done(&memory.suspects);
     /* Rot took what came behind: offsets that were deleted, or given to records that were, are not
      * given again (Kafka: LogLoader, an end below the start begins anew at the start). */
-    if (error == ERROR_NONE && log->damage.offset < 0 &&
-        options->log_start_offset > log->end_offset)
-        error = log_reset(log, options->log_start_offset);
+    if (error == ERROR_NONE && known.log_start_offset > log->end_offset - (log->loss_count > 0))
+        error = log_reset(log, known.log_start_offset);
+    if (error == ERROR_NONE)
+        error = log_list_renew(log, memory.has_list, options->clean);
     if (error != ERROR_NONE) {
-        log_free(log);
+        log_discard(log);
         return failure_at(failure, error, "open %s", options->directory);
     }
     log_check(log);
@@ -481,7 +397,7 @@ void log_finish(struct log *log)
 {
     ASSERT(log->write == NULL);
     struct segment *active = log_active(log);
-    if (log->failed || active->torn || log_damaged(log))
+    if (log->failed || active->torn)
         return;
     for (uint32_t i = 0; i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
@@ -493,6 +409,8 @@ void log_finish(struct log *log)
     }
     (void)log_snapshot_take(log); /* Without it the next open reads more. */
     log->finished = true;
+    log_list_store(log);
+    log->list_unsynced = true;
 }
 
 void log_close(struct log *log, bool clean)
@@ -502,7 +420,7 @@ void log_close(struct log *log, bool clean)
     ASSERT(!log->sync_under_way);
     ASSERT(log->write == NULL);
     struct segment *active = log_active(log);
-    bool sound = !log->failed && !active->torn && !log_damaged(log);
+    bool sound = !log->failed && !active->torn;
     /* Only a clean close ends the active segment's line index: who finds it so may trust it. */
     for (uint32_t i = 0; clean && sound && i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
@@ -510,9 +428,11 @@ void log_close(struct log *log, bool clean)
             continue;
         sound = segment_seal(segment) == ERROR_NONE && segment_index_sync(segment) == ERROR_NONE;
     }
-    if (sound && clean)
+    if (sound && clean) {
         (void)log_snapshot_take(log); /* Without it the next open reads more. */
-    (void)log_preallocate(log, 0);    /* Else the next opening does it. */
+        log_list_store(log);
+    }
+    (void)log_preallocate(log, 0); /* Else the next opening does it. */
     if (!sound)
         log_distrust(log);
     log_free(log);
@@ -568,11 +488,6 @@ int64_t log_size_bytes(const struct log *log)
 uint32_t log_segment_count(const struct log *log)
 {
     return log->segment_count;
-}
-
-struct log_damage log_damage(const struct log *log)
-{
-    return log->damage;
 }
 
 uint64_t log_tail_cut_bytes(const struct log *log)

@@ -15,10 +15,11 @@
  *
  * Damage: a torn tail, as crashes leave it, is cut off at open. What no crash explains (sound
  * batches behind it, a batch that was written whole, anything missing or unsound below the recovery
- * point) is never cut and never served: open succeeds, `log_damage` says where, and no offset is given twice (damage.h). After any
- * failed write or sync the log is `failed`: reads of visible records go on, appends answer STORAGE
- * (DISK_FULL heals by itself: the next append that finds space works again, the partial tail being
- * cut first); a failed sync is final until the log is opened again. */
+ * point) is never cut and never served: open succeeds, `log_damage` says where, and no offset is
+ * given twice (damage.h). After any failed write or sync the log is `failed`: reads of visible
+ * records go on, appends answer STORAGE (DISK_FULL heals by itself: the next append that finds
+ * space works again, the partial tail being cut first); a failed sync is final until the log is
+ * opened again. */
 #ifndef BROKER_LOG_LOG_H
 #define BROKER_LOG_LOG_H
 
@@ -115,8 +116,8 @@ struct log_damage log_damage(const struct log *log);
 
 /* Reads about `max_bytes` of batches with their checksums, from one at or before `offset` on
  * (blocks). *ret_damage says where the first is that changed since it was written; offset -1: none
- * has. What is behind it is sound for all one knows. Indexes that fail their check are rebuilt. An error is the disk's
- * or memory's: nothing is known. */
+ * has. What is behind it is sound for all one knows. Indexes that fail their check are rebuilt. An
+ * error is the disk's or memory's: nothing is known. */
 enum error log_verify(struct log *log, int64_t offset, size_t max_bytes,
                       struct log_damage *ret_damage);
 /* Once it returns, the next log_open finds that damage, whatever stop there is before it (blocks).
@@ -269,7 +270,8 @@ enum log_read_limit { LOG_READ_VISIBLE, LOG_READ_END, LOG_READ_STABLE };
 /* The batches from the one that holds `offset` on, up to max_bytes. The first batch is whole. If it
  * does not fit, the slice is empty, or with `at_least_one` that batch alone. The last batch may be
  * cut short, with LOG_READ_END only where no index entry is near. Empty slice at the limit.
- * OFFSET_OUT_OF_RANGE below log start or above end. The batches are verified, unless they were just written. The slice ends before damage, and a read that begins there gets CORRUPT_MESSAGE. */
+ * OFFSET_OUT_OF_RANGE below log start or above end. The batches are verified, unless they were just
+ * written. The slice ends before damage, and a read that begins there gets CORRUPT_MESSAGE. */
 enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_least_one,
                     enum log_read_limit limit, struct log_lookup *lookup,
                     struct log_slice *ret_slice);

@@ -22,7 +22,8 @@ struct log_write {
     struct log_roll roll;
     struct log_epoch_change epoch;
     struct segment_flush flush;
-    struct log_trim *trim; /* NULL: no segment leaves the log. */
+    struct log_list_change *list; /* Owned; NULL: the list of segments is current. */
+    struct log_trim *trim;        /* NULL: no segment leaves the log. */
     bool rolls;
     bool flushes;
     bool has_written;
@@ -58,7 +59,7 @@ static int32_t last_written_epoch(const struct log *log)
 /* Whether a batch may be written at all. */
 static enum error check_first(const struct log *log, const struct batch_header *header)
 {
-    if (log_damaged(log))
+    if (log_damaged(log) && !log->tolerates_damage)
         return ERROR_CORRUPT_MESSAGE;
     if (log->failed)
         return ERROR_STORAGE;
@@ -95,7 +96,8 @@ static int64_t roll_base(const struct log *log, const struct batch_header *heade
 {
     const struct segment *active = log_active(log);
     struct log_fill fill = log_fill_of(active);
-    if (!log_should_roll(log, &fill, header))
+    bool is_damaged = active->size_bytes > 0 && (active->distrusted || segment_has_holes(active));
+    if (!is_damaged && !log_should_roll(log, &fill, header))
         return -1;
     bool near = batch_last_offset(header) - log->end_offset <= INT32_MAX;
     return near && active->size_bytes > 0 ? log->end_offset : header->base_offset;
@@ -125,9 +127,7 @@ static enum error segment_prepare(struct segment *segment, const struct log_writ
     enum error error = segment_reserve(segment, write->count);
     if (error != ERROR_NONE || write->marker_count == 0)
         return error;
-    error = transaction_index_wake(&segment->aborted, &segment->place);
-    return error == ERROR_NONE ? transaction_index_reserve(&segment->aborted, write->marker_count)
-                               : error;
+    return transaction_index_reserve(&segment->aborted, write->marker_count);
 }
 
 /* The steps that the first batch makes necessary. */
@@ -187,6 +187,8 @@ enum error log_write_begin(struct log *log, const struct batch_facts *const *bat
         memory_free(write);
         return error;
     }
+    if (log->list_is_stale && (write->list = memory_allocate(sizeof *write->list)) != NULL)
+        log_list_begin(log, false, write->list);
     log->finished = false;
     log->write = write;
     *ret_write = write;
@@ -276,6 +278,8 @@ void log_write_run(struct log_write *write)
         write->tail.torn = storage_truncate(write->tail.file, write->tail.position) != ERROR_NONE;
         write->tail.cut_unsynced = true;
     }
+    if (write->list != NULL && error == ERROR_NONE)
+        (void)log_list_run(&write->segment->place, write->list);
     write->error = error;
 }
 
@@ -303,6 +307,9 @@ static void batch_join(struct log *log, const struct batch_facts *facts)
 /* What became of the steps, whatever came of the write. */
 static void steps_end(struct log *log, struct log_write *write)
 {
+    if (write->list != NULL)
+        log_list_end(log, write->list);
+    memory_free(write->list);
     if (write->flushes)
         segment_flush_end(write->segment, &write->flush);
     if (write->rolls)
@@ -327,6 +334,9 @@ enum error log_write_end(struct log *log, struct log_write *write, bool counts)
         error = ERROR_STORAGE;
     if (write->count > 0 && write->error == ERROR_NONE && (error != ERROR_NONE || !counts))
         write->segment->torn = true; /* It goes before the next write. */
+    if (error == ERROR_NOT_FOUND)    /* Its file or its directory is gone. */
+        (void)segment_suspect(log_active(log), 0);
+    log_fresh_note(log);
     for (uint32_t i = 0; error == ERROR_NONE && counts && i < write->count; i++)
         batch_join(log, write->batches[i]);
     segment_unref(write->segment);

@@ -114,11 +114,12 @@ static uint64_t readable_end(const struct log *log, const struct segment *segmen
     return next->position < end ? next->position : end;
 }
 
-static void slice_end(const struct log *log, struct log_slice *slice, uint32_t gap)
+static enum error slice_end(const struct log *log, struct log_slice *slice, uint32_t gap)
 {
     uint64_t end = readable_end(log, slice->segment, gap);
     ASSERT(end > slice->position);
     slice->size = (size_t)(end - slice->position);
+    return log_slice_clip(log, slice);
 }
 
 enum error log_view_locate(struct log *log, enum log_view view, uint64_t position,
@@ -140,8 +141,7 @@ enum error log_view_locate(struct log *log, enum log_view view, uint64_t positio
     ret_location->text_position =
         (uint64_t)committed_of_all(log, (int64_t)ret_location->text_position);
     struct log_slice *slice = &ret_location->slice;
-    slice_end(log, slice, committed_text_gap_from(&log->committed, slice->base_offset + 1));
-    return ERROR_NONE;
+    return slice_end(log, slice, committed_text_gap_from(&log->committed, slice->base_offset + 1));
 }
 
 enum error log_view_extend(const struct log *log, enum log_view view, size_t max_bytes,
@@ -177,8 +177,7 @@ enum error log_view_extend(const struct log *log, enum log_view view, size_t max
                                                (uint32_t)(run->position_end - run->position)};
     }
     location->hole_count = count;
-    slice_end(log, slice, first + count);
-    return ERROR_NONE;
+    return slice_end(log, slice, first + count);
 }
 
 enum error log_view_of_offset(struct log *log, enum log_view view, int64_t offset,
@@ -231,12 +230,6 @@ enum error log_view_last(struct log *log, enum log_view view, int64_t end, int64
 {
     int64_t start = log_start_offset(log);
     struct log_last last = {.offset = end > start ? end : start};
-    if (log_damaged(log) && last.offset > log->damage.offset) {
-        /* Damaged batches cannot be counted: each of their offsets stands for a record. */
-        last.count =
-            last.offset - log->damage.offset < count ? last.offset - log->damage.offset : count;
-        last.offset -= last.count;
-    }
     while (last.count < count && last.offset > log->start_offset) {
         struct segment *segment = log->segments[log_segment_index(log, last.offset - 1)];
         if (segment->place.base_offset >= last.offset)
@@ -457,5 +450,5 @@ enum error log_committed_find(struct log *log)
     }
     arena_done(&arena);
     committed_text_settle(&log->committed, log->visible_offset);
-    return error == ERROR_NOT_FOUND || error == ERROR_CORRUPT_MESSAGE ? ERROR_NONE : error;
+    return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
 }

@@ -118,8 +118,6 @@ enum error log_epochs_rebuild(struct log *log)
             if (error == ERROR_NONE)
                 next_offset = batch_last_offset(&header) + 1;
         }
-        if (error == ERROR_CORRUPT_MESSAGE) /* Nothing behind it is served. */
-            return ERROR_NONE;
         if (error != ERROR_NOT_FOUND)
             return error;
     }

@@ -182,9 +182,7 @@ static enum error orphans_remove(struct log *log, struct file_list *list,
         bool is_index = false;
         for (size_t j = 0; j < sizeof suffixes / sizeof suffixes[0]; j++)
             is_index = is_index || strcmp(entry->suffix, suffixes[j]) == 0;
-        if (!is_index || entry->offset < 0 ||
-            bsearch(&entry->offset, listing->bases, listing->count, sizeof *listing->bases,
-                    base_compare) != NULL)
+        if (!is_index || entry->offset < 0 || log_listing_has(listing, entry->offset))
             continue;
         enum error error = entry_remove(log, entry);
         if (error != ERROR_NONE)
@@ -237,6 +235,12 @@ void log_listing_done(struct log_listing *listing)
 {
     memory_free(listing->bases);
     *listing = (struct log_listing){0};
+}
+
+bool log_listing_has(const struct log_listing *listing, int64_t base_offset)
+{
+    return listing->count > 0 && bsearch(&base_offset, listing->bases, listing->count,
+                                         sizeof *listing->bases, base_compare) != NULL;
 }
 
 struct storage *log_file_path(const struct log *log, const char *name, char *ret_path)
@@ -343,8 +347,8 @@ static enum error metadata_renew(struct log *log)
     return log_metadata_mark(&(struct file_place){log->storage, log->directory, 0}, &log->topic_id);
 }
 
-enum error log_metadata_agree(struct log *log, const struct log_open_options *options,
-                              struct failure *failure)
+static enum error metadata_read(struct log *log, const struct log_open_options *options,
+                                struct failure *failure)
 {
     char path[FILE_PATH_BYTES];
     file_path_in(log->directory, METADATA_FILE_NAME, path);
@@ -377,6 +381,26 @@ enum error log_metadata_agree(struct log *log, const struct log_open_options *op
     return ERROR_NONE;
 }
 
+enum error log_metadata_agree(struct log *log, const struct log_open_options *options,
+                              const struct log_memory *memory, struct failure *failure)
+{
+    const struct segment_list *list = &memory->list;
+    if (!memory->has_list || uuid_is_zero(&list->topic_id))
+        return metadata_read(log, options, failure);
+    log->topic_id = list->topic_id;
+    enum error error = metadata_read(log, options, NULL);
+    bool is_wrong = error == ERROR_INCONSISTENT_TOPIC_ID || error == ERROR_MALFORMED ||
+                    error == ERROR_TOO_LARGE;
+    bool lacks_mark = error == ERROR_NONE && !log->is_marked && list->count > 0 &&
+                      options->log_start_offset < list->seals[0].base_offset;
+    if (is_wrong || lacks_mark) {
+        log->is_marked = false;
+        log->rebuilt_count += is_wrong && options->recovery_point > 0;
+        error = metadata_renew(log);
+    }
+    return error == ERROR_NONE ? ERROR_NONE : failure_at(failure, error, "%s", METADATA_FILE_NAME);
+}
+
 enum error log_origin_read(struct storage *storage, const char *name, struct log_origin *ret_origin)
 {
     char path[FILE_PATH_BYTES];
@@ -393,6 +417,15 @@ enum error log_origin_read(struct storage *storage, const char *name, struct log
     bool sound =
         !has_id || (strlen(text) == size && metadata_parse(text, &origin.topic_id, &is_marked));
     memory_free(text);
+    struct segment_list list;
+    struct segment_list_file file;
+    if (segment_list_read(storage, name, &list, &file) == ERROR_NONE) {
+        if (!uuid_is_zero(&list.topic_id)) { /* This copy of the id has a checksum. */
+            origin.topic_id = list.topic_id;
+            has_id = sound = true;
+        }
+        segment_list_done(&list);
+    }
     struct epoch_cache epochs;
     epoch_cache_init(&epochs);
     error = sound ? epoch_cache_load(&epochs, storage, name) : ERROR_MALFORMED;

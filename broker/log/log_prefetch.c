@@ -11,7 +11,7 @@ void logs_prefetch(const struct log *const *logs, uint32_t count, bool appends)
         size_t from = appends ? 0 : offsetof(struct log, segments);
         size_t to = appends ? sizeof(struct log) : offsetof(struct log, committed);
         prefetch((const char *)logs[i] + from, to - from);
-        prefetch(&logs[i]->damage, 1);
+        prefetch(&logs[i]->loss_count, 1);
     }
     for (uint32_t i = 0; i < count; i++) {
         const struct log *log = logs[i];

@@ -96,8 +96,6 @@ enum error log_producer_reserve(struct log *log, struct segment *segment,
     if (error != ERROR_NONE || !batch_is_control(header))
         return error;
     error = log_ended_reserve(log, 1);
-    if (error == ERROR_NONE)
-        error = transaction_index_wake(&segment->aborted, &segment->place);
     return error == ERROR_NONE ? transaction_index_reserve(&segment->aborted, 1) : error;
 }
 
@@ -394,8 +392,6 @@ enum error log_producers_reload(struct log *log)
         return error;
     for (uint32_t i = log_segment_index(log, offset); i < log->segment_count; i++) {
         error = segment_replay(log, log->segments[i], offset);
-        if (error == ERROR_CORRUPT_MESSAGE) /* Nothing behind it is served or appended. */
-            return ERROR_NONE;
         if (error != ERROR_NOT_FOUND)
             return error;
     }

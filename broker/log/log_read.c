@@ -9,8 +9,6 @@ uint64_t log_read_end(const struct log *log, const struct segment *segment,
                       enum log_read_limit limit)
 {
     int64_t base = segment->place.base_offset;
-    if (log_damaged(log) && base > log->damage.segment_base_offset)
-        return 0;
     if (limit == LOG_READ_END)
         return segment->size_bytes;
     const struct log_point *last = limit == LOG_READ_STABLE ? &log->stable : &log->visible;
@@ -50,8 +48,6 @@ enum error log_ask_offset(struct log *log, enum question_kind kind, int64_t offs
                           struct log_lookup *lookup, struct segment **ret_segment,
                           struct answer *ret_answer)
 {
-    if (log_damaged(log) && offset >= log->damage.offset)
-        return ERROR_CORRUPT_MESSAGE;
     for (uint32_t i = log_segment_index(log, offset);
          i < log->segment_count && offset < log->end_offset; i++) {
         struct segment *segment = log->segments[i];
@@ -60,8 +56,6 @@ enum error log_ask_offset(struct log *log, enum question_kind kind, int64_t offs
         *ret_segment = segment;
         if (error != ERROR_NOT_FOUND)
             return error;
-        if (log_damaged(log) && segment->place.base_offset == log->damage.segment_base_offset)
-            return ERROR_CORRUPT_MESSAGE;
     }
     return ERROR_NOT_FOUND;
 }
@@ -82,6 +76,16 @@ enum error log_locate(struct log *log, int64_t offset, struct log_lookup *lookup
     return ERROR_NONE;
 }
 
+enum error log_locate_checked(struct log *log, int64_t offset, struct log_lookup *lookup,
+                              struct log_point *ret_point, struct batch_header *ret_header)
+{
+    enum error error = log_locate(log, offset, lookup, ret_point, ret_header);
+    if (error != ERROR_NOT_FOUND && (error != ERROR_NONE || ret_header->base_offset <= offset))
+        return error;
+    enum error checked = log_gap_check(log, offset, lookup);
+    return checked != ERROR_NONE ? checked : error;
+}
+
 /* For readers. A follower's next batch is in the ring; a consumer's will be among the recent ones,
  * if there is memory for them. */
 static enum error locate_next(struct log *log, int64_t offset, struct log_lookup *lookup,
@@ -92,7 +96,7 @@ static enum error locate_next(struct log *log, int64_t offset, struct log_lookup
         return ERROR_NONE;
     if (log->recent == NULL)
         log->recent = memory_allocate(sizeof *log->recent);
-    return log_locate(log, offset, lookup, ret_point, ret_header);
+    return log_locate_checked(log, offset, lookup, ret_point, ret_header);
 }
 
 /* A replica that catches up throws away the batch that is cut short: the read ends before it where
@@ -157,15 +161,16 @@ static enum error end_offset_find(struct log *log, struct log_slice *slice, uint
     return error == ERROR_PENDING ? error : ERROR_NONE;
 }
 
-enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_least_one,
-                    enum log_read_limit limit, struct log_lookup *lookup,
-                    struct log_slice *ret_slice)
+enum error log_slice_find(struct log *log, int64_t offset, size_t max_bytes, bool at_least_one,
+                          enum log_read_limit limit, struct log_lookup *lookup,
+                          struct log_slice *ret_slice)
 {
     if (log_is_remote(log, offset))
         return log_tier_read(log, offset, max_bytes, at_least_one, limit, lookup, ret_slice);
     if (offset < log->start_offset || offset > log->end_offset)
         return ERROR_OFFSET_OUT_OF_RANGE;
-    if (log_damaged(log) && offset >= log->damage.offset)
+    int64_t lost = log_damage_from(log, offset).offset;
+    if (lost >= 0 && lost <= offset)
         return ERROR_CORRUPT_MESSAGE;
     *ret_slice = (struct log_slice){0};
     int64_t limit_offset;
@@ -183,7 +188,8 @@ enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_l
     uint64_t end = log_read_end(log, point.segment, limit);
     if (point.position >= end)
         return ERROR_NONE;
-    ASSERT(header.size <= end - point.position);
+    if (header.size > end - point.position)
+        return segment_suspect(point.segment, point.position);
     /* A reader cannot get past a part of a batch, so the first one comes whole or not at all. */
     if (max_bytes < header.size) {
         if (!at_least_one)
@@ -206,14 +212,21 @@ enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_l
                                     .size = (size_t)size,
                                     .base_offset = header.base_offset,
                                     .end_offset = limit_offset};
-    if (!committed || !has_aborted(log, point.segment))
-        return ERROR_NONE;
-    error = end_offset_find(log, ret_slice, end, lookup);
-    if (error == ERROR_NONE)
-        error = log_aborted_wake(log, offset, ret_slice->end_offset, lookup); /* Asked for next. */
+    error = log_slice_clip(log, ret_slice);
+    if (error == ERROR_NONE && committed && has_aborted(log, point.segment))
+        error = end_offset_find(log, ret_slice, end, lookup);
     if (error != ERROR_NONE)
         log_slice_release(ret_slice);
     return error;
+}
+
+enum error log_read(struct log *log, int64_t offset, size_t max_bytes, bool at_least_one,
+                    enum log_read_limit limit, struct log_lookup *lookup,
+                    struct log_slice *ret_slice)
+{
+    enum error error =
+        log_slice_find(log, offset, max_bytes, at_least_one, limit, lookup, ret_slice);
+    return error == ERROR_NONE ? log_slice_check(log, lookup, ret_slice) : error;
 }
 
 enum error log_slice_bytes(struct log *log, const struct log_slice *slice,
@@ -245,12 +258,17 @@ enum error log_slice_batches(struct log *log, const struct log_slice *slice, int
         return error;
     *ret_batches = (const struct log_batch_place *)(const void *)answer.bytes.data;
     *ret_count = (uint32_t)(answer.bytes.size / sizeof **ret_batches);
+    const struct log_batch_place *last = &(*ret_batches)[*ret_count - 1];
+    struct log_slice sound = *slice;
+    (void)segment_ref(sound.segment);
     /* The answer may be that of an earlier attempt, which had a longer slice. */
-    while (*ret_count > 1 &&
-           (*ret_batches)[*ret_count - 1].position + (*ret_batches)[*ret_count - 1].size >
-               slice->size)
+    if (sound.size > last->position + last->size)
+        sound.size = last->position + last->size;
+    error = log_slice_check(log, lookup, &sound);
+    for (; *ret_count > 1 && last->position + last->size > sound.size; last--)
         (*ret_count)--;
-    return ERROR_NONE;
+    log_slice_release(&sound);
+    return error;
 }
 
 void log_slice_release(struct log_slice *slice)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Recovering a segment nobody vouches for: every batch is checked, the indexes are made anew, and
  * where the batches stop being sound it is decided whether that is the end of what was written
- * (cut) or damage to what was (kept, reported, not served).
+ * (cut) or damage to what was (a hole: kept, reported, not served).
  *
  * Above the recovery point:
  *   | sound | sound | ? ..               the file ends in it, or zeros in it: a torn tail, cut
@@ -15,6 +15,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "log/segment_check.h"
 
 #include <inttypes.h>
 
@@ -39,6 +40,9 @@ struct recover {
     uint64_t end;     /* Of the file. */
     int64_t expected; /* The offset behind the last sound batch. */
     int32_t epoch;    /* Of the last sound batch, -1 so far. */
+    uint64_t unsound; /* Where the last walk stopped. It may have dropped the batch before. */
+    bool is_vouched;  /* The headers are as the seal says. */
+    bool is_stranger; /* They are not, and nothing tells which batch is wrong. */
     bool foreign;     /* Written by Apache Kafka, whose compaction leaves gaps behind files. */
 };
 
@@ -53,8 +57,10 @@ static enum error epochs_agree(struct recover *recover, const struct batch_heade
     if (epoch < 0 || epoch_cache_at(epochs, last_offset) == epoch)
         return ERROR_NONE;
     bool synced = header->base_offset < recover->recovery->recovery_point;
-    if (synced && epoch <= epoch_cache_latest(epochs))
+    if (synced && epoch <= epoch_cache_latest(epochs)) {
+        recover->recovery->epochs_doubted |= last_offset >= recover->recovery->start_offset;
         return ERROR_NONE;
+    }
     recover->recovery->epochs_changed = true;
     epoch_cache_drop_above(epochs, epoch);
     if (epoch_cache_at(epochs, last_offset) == epoch)
@@ -89,6 +95,11 @@ static void pending_drop(struct recover *recover)
     recover->pending = (struct pending_batch){0};
 }
 
+static bool has_sum(const struct seal *seal)
+{
+    return (seal->flags & 1U << SEAL_HEADERS) != 0;
+}
+
 /* Takes the checked batch as the pending one. */
 static void pending_set(struct recover *recover, uint64_t position)
 {
@@ -101,10 +112,13 @@ static void pending_set(struct recover *recover, uint64_t position)
     /* What no sync has covered may have come without the file that says when its epoch began. */
     bool epoch_may_be = header->base_offset >= recovery->recovery_point &&
                         header->leader_epoch <= recovery->leader_epoch;
+    bool is_sealed = position < recovery->seal.size && has_sum(&recovery->seal);
+    bool has_epoch = recover->epoch >= 0 ||
+                     (recovery->epochs_known && epoch_cache_at(epochs, header->base_offset) >= 0);
     recover->pending = (struct pending_batch){
         .there = true,
-        .offset_jumps = header->base_offset > recover->expected,
-        .epoch_jumps = recover->epoch >= 0 && header->leader_epoch > recover->epoch &&
+        .offset_jumps = !is_sealed && header->base_offset > recover->expected,
+        .epoch_jumps = !is_sealed && has_epoch && header->leader_epoch > recover->epoch &&
                        !epoch_known && !epoch_may_be,
         .position = position,
         .bytes = recover->check.bytes,
@@ -129,6 +143,26 @@ static bool follows(const struct recover *recover)
            (header->leader_epoch < 0 || header->leader_epoch >= recover->epoch);
 }
 
+/* Where the headers are not as the seal says, this finds the changed one among sound batches. */
+static bool fits_seal(struct recover *recover, uint64_t position)
+{
+    const struct batch_header *header = &recover->check.facts.header;
+    const struct log_recovery *recovery = recover->recovery;
+    if (position >= recovery->seal.size || !has_sum(&recovery->seal) || recover->is_vouched)
+        return true;
+    if ((recovery->seal.flags & SEAL_HAS_GAPS) != 0) {
+        recover->is_stranger |= header->base_offset < recover->expected;
+    } else if (header->base_offset != recover->expected) {
+        return false;
+    }
+    const struct epoch_cache *epochs = &recover->log->epochs;
+    if (!recovery->epochs_known || epochs->count == 0)
+        return true;
+    int32_t epoch = epoch_cache_at(epochs, batch_last_offset(header));
+    return epoch >= 0 ? header->leader_epoch == epoch
+                      : header->leader_epoch <= epochs->entries[0].epoch;
+}
+
 static bool pending_jumps(const struct recover *recover)
 {
     return recover->pending.there &&
@@ -140,7 +174,11 @@ static bool pending_jumps(const struct recover *recover)
 static bool jump_holds(const struct recover *recover, uint64_t position, bool next_is_sound)
 {
     const struct log_recovery *recovery = recover->recovery;
-    if (recovery->recovery_point == recover->expected)
+    int32_t epoch = recover->pending.header.leader_epoch;
+    bool is_unheard_of = recover->pending.epoch_jumps && recovery->epochs_known &&
+                         epoch > epoch_cache_latest(&recover->log->epochs) &&
+                         epoch > recovery->leader_epoch;
+    if (recovery->recovery_point == recover->expected && !is_unheard_of)
         return true; /* Synced as it is. */
     /* What is behind it should have confirmed it. What is torn says nothing, and compaction leaves
      * gaps: the batch may be synced, and committed. */
@@ -158,7 +196,7 @@ static bool jump_holds(const struct recover *recover, uint64_t position, bool ne
 /* Walks the sound batches; *ret_position is where they end, *ret_offset the offset lost there. */
 static enum error batches_walk(struct recover *recover, uint64_t *ret_position)
 {
-    uint64_t position = 0;
+    uint64_t position = recover->segment->size_bytes;
     for (;;) {
         bool valid = false;
         enum error error = ERROR_NONE;
@@ -167,7 +205,8 @@ static enum error batches_walk(struct recover *recover, uint64_t *ret_position)
                 batch_check_at(&recover->check, recover->segment, position, recover->end, &valid);
         if (error != ERROR_NONE)
             return error;
-        bool next = valid && follows(recover);
+        bool next = valid && fits_seal(recover, position) && follows(recover);
+        recover->unsound = position;
         if (!next && pending_jumps(recover) && !jump_holds(recover, position, valid)) {
             *ret_position = recover->pending.position;
             pending_drop(recover);
@@ -235,16 +274,57 @@ static enum error segment_cut(struct recover *recover, uint64_t position)
     return error;
 }
 
-/* Keeps what follows `position` and serves nothing of it. Its offsets are not given again. */
-static void damage_note(struct recover *recover, uint64_t position, int64_t next_offset)
+static void doubted_add(void *context, const struct log_producer *producer)
+{
+    struct segment_hole *hole = context;
+    if (producer->current_transaction_start_offset >= 0)
+        hole->doubted[hole->doubted_count++] = (struct open_transaction){
+            producer->producer_id, producer->current_transaction_start_offset};
+}
+
+/* Keeps the bytes up to `end` and serves nothing of them. Their offsets are not given again. A
+ * search by time must not step over them, so they get the newest time that they may have had. */
+static enum error hole_add(struct recover *recover, uint64_t end, int64_t end_offset)
 {
     struct log *log = recover->log;
     struct segment *segment = recover->segment;
-    if (!log_damaged(log))
-        log->damage =
-            (struct log_damage){segment->next_offset, segment->place.base_offset, position, next_offset};
-    if (next_offset > segment->next_offset)
-        segment->next_offset = next_offset;
+    const struct seal *seal = &recover->recovery->seal;
+    bool is_sealed = seal->size > 0 && end_offset <= seal->next_offset;
+    struct segment_hole hole = {
+        .offset = segment->next_offset,
+        .end_offset = end_offset > segment->next_offset ? end_offset : segment->next_offset + 1,
+        .largest_timestamp = is_sealed ? seal->largest_timestamp : segment->created_ms,
+        .position = (uint32_t)segment->size_bytes,
+        .size = end > segment->size_bytes ? (uint32_t)(end - segment->size_bytes) : 1};
+    if (log->producers.open_count > 0 && !(is_sealed && seal->sums[SEAL_ABORTED] == 0)) {
+        hole.doubted = memory_allocate_array(log->producers.open_count, sizeof *hole.doubted);
+        if (hole.doubted == NULL)
+            return ERROR_OUT_OF_MEMORY;
+        log_producer_each(log, doubted_add, &hole);
+    }
+    enum error error = segment_hole_add(segment, hole);
+    if (error == ERROR_NONE)
+        segment->holes->seal = *seal;
+    recover->expected = hole.end_offset;
+    recover->epoch = -1;
+    return error;
+}
+
+/* A hole up to where sound batches go on. NOT_FOUND: they do not. */
+static enum error inner_hole_add(struct recover *recover, uint64_t position)
+{
+    struct segment *segment = recover->segment;
+    int64_t next_base = recover->recovery->next_base;
+    struct batch_header next;
+    if (segment->hole_count + 1 >= SEGMENT_HOLES_MAX)
+        return ERROR_NOT_FOUND;
+    /* Where gaps are ordinary, either of two batches that overlap may be the changed one. */
+    if (recover->log->config.compact_enabled)
+        position = recover->unsound;
+    enum error error =
+        segment_resumption_find(segment, position, segment->next_offset, recover->end,
+                                next_base < 0 ? INT64_MAX : next_base, &position, &next);
+    return error == ERROR_NONE ? hole_add(recover, position, next.base_offset) : error;
 }
 
 /* Whether a crash can have left this at `position`: never below the recovery point, which is
@@ -284,31 +364,53 @@ static enum error unsound_judge(struct recover *recover, uint64_t position)
         error = crash_explains(recover, position, found, found_at, &crash, &next_offset);
     if (error == ERROR_NONE && crash)
         return segment_cut(recover, position);
-    if (error == ERROR_NONE && found && recovery->next_base < 0)
-        error = damage_end(recover, found_at, &next_offset);
+    if (error == ERROR_NONE)
+        error = found ? inner_hole_add(recover, position) : ERROR_NOT_FOUND;
+    if (error != ERROR_NOT_FOUND)
+        return error;
+    error =
+        found && recovery->next_base < 0 ? damage_end(recover, found_at, &next_offset) : ERROR_NONE;
     if (error != ERROR_NONE)
         return error;
     if (next_offset < recovery->recovery_point)
         next_offset = recovery->recovery_point;
-    damage_note(recover, position, recovery->next_base < 0 ? next_offset : recovery->next_base);
-    return ERROR_NONE;
+    return hole_add(recover, recover->end,
+                    recovery->next_base < 0 ? next_offset : recovery->next_base);
+}
+
+/* The offset that the segment had reached, if its file has lost its end. */
+static int64_t promised_end(const struct recover *recover)
+{
+    const struct log_recovery *recovery = recover->recovery;
+    const struct seal *seal = &recovery->seal;
+    int64_t end = recovery->synced_end;
+    if (seal->size > 0 && seal->next_offset >= end)
+        end = recover->end < seal->size ? seal->next_offset : -1;
+    return recovery->next_base >= 0 && end > recovery->next_base ? recovery->next_base : end;
 }
 
 static enum error segment_walk(struct recover *recover)
 {
     struct segment *segment = recover->segment;
     const struct log_recovery *recovery = recover->recovery;
-    uint64_t position;
-    enum error error = batches_walk(recover, &position);
-    if (error != ERROR_NONE)
+    enum error error = ERROR_NONE;
+    while (error == ERROR_NONE && segment->size_bytes < recover->end && !recovery->cut) {
+        uint64_t position;
+        error = batches_walk(recover, &position);
+        if (error != ERROR_NONE || position == recover->end)
+            break;
+        ASSERT(position == segment->size_bytes);
+        /* All offsets up to the next file are there: what is behind them was written and never
+         * joined the log. */
+        if (segment->next_offset == recovery->next_base)
+            return position < recovery->seal.size ? ERROR_NONE : file_cut(recover, position);
+        error = unsound_judge(recover, position);
+    }
+    if (error != ERROR_NONE || recovery->cut)
         return error;
-    ASSERT(position == segment->size_bytes);
-    /* All offsets up to the next file are there: what is behind them was written and never joined
-     * the log. */
-    if (position < recover->end && segment->next_offset == recovery->next_base)
-        return file_cut(recover, position);
-    if (position < recover->end)
-        return unsound_judge(recover, position);
+    if (segment->next_offset < promised_end(recover))
+        return hole_add(recover, 0,
+                        recovery->next_base < 0 ? promised_end(recover) : recovery->next_base);
     /* Our own segments follow each other without a gap, compacted ones too: offsets missing above
      * the recovery point are the end of this file, lost in a crash that kept the next file. */
     if (recovery->next_base <= segment->next_offset ||
@@ -321,6 +423,36 @@ static enum error segment_walk(struct recover *recover)
     return ERROR_NONE;
 }
 
+static enum error seal_compare(struct recover *recover)
+{
+    const struct seal *seal = &recover->recovery->seal;
+    struct header_sum sum;
+    if (seal->size == 0 || seal->size > recover->end)
+        return ERROR_NONE;
+    enum error error = segment_headers_sum(recover->segment, 0, seal->size, &sum);
+    recover->is_vouched =
+        error == ERROR_NONE && (!has_sum(seal) || sum.value == seal->sums[SEAL_HEADERS]);
+    return error == ERROR_CORRUPT_MESSAGE ? ERROR_NONE : error;
+}
+
+/* Its batches look sound, but are not those of the seal: it is an older copy, or an offset has
+ * moved within a gap. All of it becomes a hole. */
+static enum error stranger_reject(struct recover *recover)
+{
+    struct segment *segment = recover->segment;
+    const struct log_recovery *recovery = recover->recovery;
+    int64_t end_offset = segment->next_offset;
+    if (end_offset < recovery->seal.next_offset)
+        end_offset = recovery->seal.next_offset;
+    if (recovery->next_base >= 0 && !recovery->cut)
+        end_offset = recovery->next_base;
+    log_ended_truncate(recover->log, segment->place.base_offset);
+    enum error error = log_producers_seek(recover->log, segment->place.base_offset);
+    if (error == ERROR_NONE)
+        error = segment_index_reset(segment);
+    return error == ERROR_NONE ? hole_add(recover, recover->end, end_offset) : error;
+}
+
 enum error log_segment_recover(struct log *log, struct segment *segment,
                                struct log_recovery *recovery, struct failure *failure)
 {
@@ -330,8 +462,8 @@ enum error log_segment_recover(struct log *log, struct segment *segment,
                               .end = segment->size_bytes,
                               .expected = segment->place.base_offset,
                               .epoch = -1};
-    enum error error = ERROR_NONE;
-    if (log->config.compact_enabled)
+    enum error error = seal_compare(&recover);
+    if (error == ERROR_NONE && log->config.compact_enabled)
         error = segment_is_foreign(segment, &recover.foreign);
     if (error == ERROR_NONE && !recovery->producers_ready)
         error = log_producers_seek(log, segment->place.base_offset);
@@ -345,9 +477,12 @@ enum error log_segment_recover(struct log *log, struct segment *segment,
     error = segment_walk(&recover);
     pending_drop(&recover);
     batch_check_done(&recover.check);
+    if (error == ERROR_NONE && recovery->seal.size > 0 && !recover.is_vouched &&
+        (recover.is_stranger || !segment_has_holes(segment)))
+        error = stranger_reject(&recover);
     if (error == ERROR_NONE && recovery->next_base >= 0 && !recovery->cut)
         error = segment_seal(segment);
-    recovery->producers_ready = true;
+    recovery->producers_ready = !segment_has_holes(segment); /* A snapshot may know more. */
     log->directory_unsynced = true;
     if (error == ERROR_UNSUPPORTED_FOR_MESSAGE_FORMAT)
         return failure_at(failure, error, "a message of Kafka before 0.11 (magic 0 or 1)");

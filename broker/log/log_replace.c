@@ -14,6 +14,7 @@
 #include "log/log_state.h"
 
 #include "base/assertion.h"
+#include "log/segment_check.h"
 
 /* As the log will have it: open already, for after step 2 nothing may fail for want of memory. */
 static enum error fresh_open(struct log *log, uint32_t first, uint32_t count,
@@ -39,6 +40,7 @@ static enum error fresh_open(struct log *log, uint32_t first, uint32_t count,
     fresh->largest_timestamp_offset = cleaned->largest_timestamp_offset;
     fresh->largest_timestamp_known = true;
     fresh->first_timestamp = cleaned->first_timestamp;
+    segment_sums_inherit(fresh, cleaned);
     *ret_segment = fresh;
     return ERROR_NONE;
 }
@@ -92,6 +94,8 @@ enum error log_segments_replace(struct log *log, uint32_t first, uint32_t count,
     if (error == ERROR_NONE)
         error = log_removals_reserve(log, count);
     if (error == ERROR_NONE)
+        error = log_list_retract(log, first, count);
+    if (error == ERROR_NONE)
         error = fresh_open(log, first, count, cleaned, &fresh);
     if (error != ERROR_NONE)
         return error;
@@ -103,6 +107,8 @@ enum error log_segments_replace(struct log *log, uint32_t first, uint32_t count,
         return error;
     }
     error = names_settle(log, first, count);
+    if (error == ERROR_NONE) /* Before the list has the new seal. */
+        error = storage_sync_directory(log->storage, log->directory);
     if (error != ERROR_NONE) {
         log->failed = true;
         log->cuts++; /* A look-up may have read the new files as the old ones. */
@@ -115,6 +121,7 @@ enum error log_segments_replace(struct log *log, uint32_t first, uint32_t count,
     committed_text_drop(&log->committed, place.base_offset, fresh->next_offset);
     text_close_up(log, first, text_end, text_bytes - fresh->text_bytes);
     (void)log_snapshots_prune(log); /* They are in nobody's way. */
+    log_list_store(log);
     log_check(log);
     return ERROR_NONE;
 }

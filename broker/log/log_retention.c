@@ -9,28 +9,24 @@
 
 /* The start moved up to `offset`; its text position is `text`. Epochs that end before it stay in
  * their file until the next one is stored: opening the log leaves them out. */
-static enum error start_set(struct log *log, int64_t offset, int64_t text)
+static void start_set(struct log *log, int64_t offset, int64_t text)
 {
     log_tier_start_move(log, offset);
     log->start_offset = offset;
     if (text > log->start_text)
         log->start_text = text;
     log_visible_advance(log, offset);
-    enum error error = ERROR_NONE;
-    if (log_damaged(log) && log->damage.segment_base_offset < log->segments[0]->place.base_offset) {
-        log->damage = (struct log_damage){.offset = -1};
-        error = log_visible_settle(log);
-    }
     log_check(log);
     if (epoch_cache_truncate_start(&log->epochs, offset))
         log->epochs_trimmed = true;
-    return error;
 }
 
 enum error log_start_advance(struct log *log, int64_t offset)
 {
     if (offset <= log->start_offset) {
         log_tier_start_move(log, offset);
+        if (log->tier != NULL)
+            log_list_store(log);
         return ERROR_NONE;
     }
     if (offset > log->visible_offset)
@@ -39,7 +35,9 @@ enum error log_start_advance(struct log *log, int64_t offset)
     enum error error = log_text_of_offset(log, offset, NULL, &text);
     if (error != ERROR_NONE)
         return error;
-    return start_set(log, offset, (int64_t)text);
+    start_set(log, offset, (int64_t)text);
+    log_list_store(log);
+    return ERROR_NONE;
 }
 
 /* ---- which segments go ---- */
@@ -61,9 +59,8 @@ static bool is_expired(const struct segment *segment, int64_t limit_ms, int64_t 
 }
 
 /* How many of the oldest segments go; the active one may be among them (Kafka:
- * deleteOldSegments). *ret_asked is a segment of which it cannot be told without its time index. */
-static uint32_t expired_count(const struct log *log, struct limits limits, int64_t wall_clock_ms,
-                              struct segment **ret_asked)
+ * deleteOldSegments). */
+static uint32_t expired_count(const struct log *log, struct limits limits, int64_t wall_clock_ms)
 {
     int64_t beyond_bytes = limits.bytes >= 0 ? log_local_bytes(log) - limits.bytes : 0;
     bool by_time = limits.ms >= 0; /* Until one is not expired: time has no holes. */
@@ -78,10 +75,7 @@ static uint32_t expired_count(const struct log *log, struct limits limits, int64
             break;
         bool goes = !is_active && segment->next_offset <= log->start_offset;
         if (!goes && by_time) {
-            if (!segment->largest_timestamp_known) {
-                *ret_asked = segment;
-                break;
-            }
+            ASSERT(segment->largest_timestamp_known);
             by_time = is_expired(segment, limits.ms, wall_clock_ms);
             goes = by_time;
         }
@@ -104,8 +98,7 @@ static struct limits retention_limits(const struct log *log)
 }
 
 /* Local retention, when nothing else is to go: the local start that pieces allow; -1: it stays. */
-static int64_t local_start_due(const struct log *log, int64_t wall_clock_ms,
-                               struct segment **ret_asked, bool *ret_rolls)
+static int64_t local_start_due(const struct log *log, int64_t wall_clock_ms, bool *ret_rolls)
 {
     const struct log_config *config = &log->config;
     int64_t covered = log_tier_covered(log);
@@ -114,12 +107,12 @@ static int64_t local_start_due(const struct log *log, int64_t wall_clock_ms,
     if (!config->remote_enabled || config->compact_enabled)
         return -1;
     struct limits limits = {config->local_retention_ms, config->local_retention_bytes, covered};
-    uint32_t count = expired_count(log, limits, wall_clock_ms, ret_asked);
+    uint32_t count = expired_count(log, limits, wall_clock_ms);
     /* A roll needs space, so the sealed segments go before it. */
     if (count == log->segment_count && count > 1)
         count--;
     *ret_rolls = count == log->segment_count;
-    if (count == 0 || *ret_rolls || *ret_asked != NULL)
+    if (count == 0 || *ret_rolls)
         return -1;
     int64_t base = log->segments[count]->place.base_offset;
     return base <= covered && base > log->start_offset ? base : -1;
@@ -182,7 +175,7 @@ static void oldest_leave(struct log *log, struct log_trim *trim)
     int64_t base = log->segments[0]->place.base_offset;
     committed_text_drop(&log->committed, 0, base);
     if (base > log->start_offset)
-        trim->error = start_set(log, base, text);
+        start_set(log, base, text);
 }
 
 /* Those whose files could not be renamed before. */
@@ -202,16 +195,13 @@ void log_rest(struct log *log)
 {
     if (log->write != NULL) /* Which has files in hand. */
         return;
-    for (uint32_t i = 0; i < log->segment_count; i++) {
+    for (uint32_t i = 0; i < log->segment_count; i++)
         segment_rest(log->segments[i]);
-        if (i + 1 < log->segment_count) /* To the last one markers are added. */
-            transaction_index_rest(&log->segments[i]->aborted);
-    }
 }
 
 enum error log_left_overs_retire(struct log *log)
 {
-    enum error error = ERROR_NONE;
+    enum error error = log_has_left_overs(log) ? log_list_retract(log, 0, 0) : ERROR_NONE;
     for (uint32_t i = 0; i < log->removal_count && error == ERROR_NONE; i++) {
         struct log_removal *removal = &log->removals[i];
         struct file_place place = {log->storage, log->directory, removal->base_offset};
@@ -268,35 +258,34 @@ static enum error trim_new(struct log *log, bool rolls, struct log_write **ret_w
 
 enum error log_retention_begin(struct log *log, int64_t wall_clock_ms, struct log_write **ret_write)
 {
-    struct segment *asked = NULL;
     *ret_write = NULL;
     log_rest(log);
     if (log->failed)
         return ERROR_NONE;
     uint32_t piece_count = log_tier_expire(log, wall_clock_ms);
-    uint32_t count = expired_count(log, retention_limits(log), wall_clock_ms, &asked);
+    uint32_t count = expired_count(log, retention_limits(log), wall_clock_ms);
     bool rolls = count == log->segment_count;
     int64_t local_start = -1;
-    if (count == 0 && asked == NULL && log->tier != NULL)
-        local_start = local_start_due(log, wall_clock_ms, &asked, &rolls);
+    if (count == 0 && log->tier != NULL)
+        local_start = local_start_due(log, wall_clock_ms, &rolls);
     if (local_start < 0 && log->tier != NULL)
         log_lookup_end(&log->tier->lookup);
-    if (count == 0 && asked == NULL && !rolls && local_start < 0 && !log_has_left_overs(log) &&
-        !log_tier_store_due(log))
+    bool only_lists = count == 0 && !rolls && local_start < 0 && !log_has_left_overs(log) &&
+                      !log_tier_store_due(log);
+    if (only_lists && !log->list_is_stale && !log->list_has_failed)
         return ERROR_NONE;
     struct log_trim *trim;
     enum error error = trim_new(log, rolls, ret_write, &trim);
     if (error != ERROR_NONE)
         return error;
     trim->piece_count = piece_count;
+    trim->only_lists = only_lists;
     if (trim->move != NULL)
         move_begin(log, trim, local_start);
-    if (asked != NULL)
-        trim->asked = segment_ref(asked);
     left_overs_take(log, trim);
-    while (!trim->rolls && count-- > 0 && trim->count < LOG_DELETED_MAX &&
-           trim->error == ERROR_NONE)
+    while (!trim->rolls && count-- > 0 && trim->count < LOG_DELETED_MAX)
         oldest_leave(log, trim);
+    log_list_begin(log, trim->count > 0, &trim->list);
     if (trim->count > 0 && log->snapshot_count > 0) /* The newest stays in any case. */
         trim->pruned_count = log_snapshots_needless(log, log->snapshots[log->snapshot_count - 1],
                                                     trim->pruned, LOG_DELETED_MAX);
@@ -312,6 +301,8 @@ void log_trim_run(struct log_trim *trim)
         if (trim->move->store.kind == TIER_STORE_REMOVE && trim->error == ERROR_NONE)
             trim->error = trim->move->store.error;
     }
+    if (trim->error == ERROR_NONE)
+        trim->error = log_list_run(&place, &trim->list);
     /* Oldest first: what a crash or an error leaves follows each other. */
     while (trim->renamed < trim->count && trim->error == ERROR_NONE) {
         place.base_offset = trim->base_offsets[trim->renamed];
@@ -325,8 +316,6 @@ void log_trim_run(struct log_trim *trim)
             break; /* It is in nobody's way. */
     }
     trim->pruned_count = pruned;
-    if (trim->asked != NULL && trim->error == ERROR_NONE)
-        trim->error = segment_newest_read(&trim->asked->place, &trim->newest);
 }
 
 enum error log_retention_end(struct log *log, struct log_write *write,
@@ -343,8 +332,7 @@ enum error log_retention_end(struct log *log, struct log_write *write,
     log->directory_unsynced = log->directory_unsynced || trim->renamed > 0;
     for (uint32_t i = 0; i < trim->pruned_count; i++)
         log_snapshot_forget(log, trim->pruned[i]);
-    if (trim->asked != NULL && trim->error == ERROR_NONE)
-        segment_newest_learn(trim->asked, trim->newest);
+    log_list_end(log, &trim->list);
     if (trim->move != NULL) {
         enum error moved = log_tier_move_end(log, trim->move);
         error = error == ERROR_NONE ? moved : error;
@@ -352,11 +340,10 @@ enum error log_retention_end(struct log *log, struct log_write *write,
     /* With a tier each turn may make another one due. */
     *ret_retained = (struct log_retained){
         .segments = trim->count + trim->piece_count,
-        .more = error == ERROR_NONE && (trim->rolls || trim->asked != NULL ||
-                                        trim->count == LOG_DELETED_MAX || trim->move != NULL),
+        .more = error == ERROR_NONE && !trim->only_lists &&
+                (trim->rolls || trim->count == LOG_DELETED_MAX || trim->move != NULL),
     };
     memory_free(trim->move);
-    segment_unref(trim->asked);
     memory_free(trim);
     return error;
 }

@@ -145,7 +145,7 @@ void log_roll_end(struct log *log, struct log_roll *roll)
 enum error log_roll(struct log *log)
 {
     ASSERT(log->write == NULL);
-    if (log_damaged(log))
+    if (log_damaged(log) && !log->tolerates_damage)
         return ERROR_CORRUPT_MESSAGE;
     if (log->failed)
         return ERROR_STORAGE;

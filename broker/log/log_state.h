@@ -9,8 +9,9 @@
 #define BROKER_LOG_LOG_STATE_H
 
 #include "log/committed_text.h"
+#include "log/damage.h"
 #include "log/epoch_cache.h"
-#include "log/log.h"
+#include "log/log_list.h"
 #include "log/producer_state.h"
 #include "log/question.h"
 #include "log/segment.h"
@@ -64,6 +65,15 @@ struct log_removal {
     bool is_renamed; /* Otherwise the files still have the names of a segment. */
 };
 
+/* The records from `offset` on count as just written until then (monotonic). */
+struct log_fresh {
+    int64_t offset;
+    int64_t until_ms;
+};
+
+/* A segment of ours ends where the next begins, unless the offsets jump at least this far. */
+enum { LOG_JUMP_OFFSETS = 1 << 30 };
+
 struct log_tier;
 struct tier_move;
 
@@ -107,21 +117,32 @@ struct log {
     struct log_removal *removals;
     uint32_t removal_count;
     uint32_t removal_capacity;
-    struct log_damage damage;
-    uint64_t tail_cut_bytes; /* At open. */
-    int64_t sync_clip;       /* The lowest truncation since the sync under way began. */
-    int64_t opened_ns;       /* Monotonic: tells a log from one that had its directory before. */
-    uint32_t text_moves;     /* Compactions since it was opened. */
-    uint32_t cuts;           /* Truncations so far: what was read before one means nothing. */
-    struct log_write *write; /* Under way; NULL: none. */
-    bool failed;             /* A sync failed: final. */
+    struct log_damage *losses; /* The offsets that holes have taken, ascending. */
+    void (*suspects)(void *context, int64_t offset); /* See log_watch. */
+    void *watcher;
+    uint64_t era;
+    struct segment_list_file list_file;
+    uint32_t rebuilt_count;
+    uint32_t loss_count;
+    struct log_fresh fresh[2]; /* The second is the newer. */
+    uint64_t tail_cut_bytes;   /* At open. */
+    int64_t sync_clip;         /* The lowest truncation since the sync under way began. */
+    int64_t opened_ns;         /* Monotonic: tells a log from one that had its directory before. */
+    uint32_t text_moves;       /* Compactions since it was opened. */
+    uint32_t cuts;             /* Truncations so far: what was read before one means nothing. */
+    struct log_write *write;   /* Under way; NULL: none. */
+    bool failed;               /* A sync failed: final. */
     bool sync_under_way;
     bool directory_unsynced; /* Names in it changed. */
     bool parent_unsynced;    /* The directory itself was made, and partition.metadata in it. */
     bool epochs_unsynced;    /* leader-epoch-checkpoint was written. */
     bool epochs_syncing;     /* The sync under way covers that file. */
     bool epochs_trimmed;     /* That file still has epochs that end before log start. */
-    bool finished;           /* The active segment is sealed: nothing was appended since. */
+    bool list_is_stale;      /* The next write stores the list of segments. */
+    bool list_has_failed;    /* It could not be stored. Retention tries again. */
+    bool list_unsynced;      /* The next sync takes it along. */
+    bool tolerates_damage;
+    bool finished; /* The active segment is sealed: nothing was appended since. */
 };
 
 void log_check(const struct log *log);
@@ -141,7 +162,7 @@ static inline void log_points_forget(struct log *log)
 
 static inline bool log_damaged(const struct log *log)
 {
-    return log->damage.offset >= 0;
+    return log->loss_count > 0 && log->losses[log->loss_count - 1].end_offset > log->start_offset;
 }
 
 /* The index of the segment that holds `offset`, which is at least the first base offset. */
@@ -171,9 +192,9 @@ struct log_trim {
     uint32_t renamed;                /* Result. */
     int64_t pruned[LOG_DELETED_MAX]; /* Producer snapshots that nobody needs any more. */
     uint32_t pruned_count;           /* Afterwards: that are gone. */
-    struct segment *asked;           /* Counted: its newest timestamp is to be read; NULL: none. */
-    struct time_entry newest;        /* Result. */
-    bool rolls; /* Every record is to go: the active segment is sealed first. */
+    struct log_list_change list;
+    bool only_lists; /* Nothing else is due. */
+    bool rolls;      /* Every record is to go: the active segment is sealed first. */
     struct log_tier *tier;
     struct tier_move *move; /* Owned; NULL: the log has no tier. */
     uint32_t piece_count;   /* That left the log. */
@@ -202,7 +223,7 @@ enum error log_empty_move(struct log *log, int64_t offset, int64_t text);
 /* Makes the names in the log's directory durable, and the directory itself, which may be new. */
 enum error log_names_sync(const struct log *log);
 
-/* Where reads end: a boundary in `segment`, for the limit and short of damage. */
+/* Where reads end: a boundary in `segment`, for the limit. */
 uint64_t log_read_end(const struct log *log, const struct segment *segment,
                       enum log_read_limit limit);
 
@@ -219,9 +240,29 @@ enum error log_ask_offset(struct log *log, enum question_kind kind, int64_t offs
  * size are set. NOT_FOUND at the end. */
 enum error log_locate(struct log *log, int64_t offset, struct log_lookup *lookup,
                       struct log_point *ret_point, struct batch_header *ret_header);
+/* The same for a reader, which must not step over an offset because of a changed header. */
+enum error log_locate_checked(struct log *log, int64_t offset, struct log_lookup *lookup,
+                              struct log_point *ret_point, struct batch_header *ret_header);
 
 /* The text position of a point (fills point->text). */
 enum error log_point_text(struct log_point *point);
+
+/* ---- damage ---- */
+
+/* Finds log->losses from the holes: after open and truncate. */
+enum error log_losses_find(struct log *log);
+/* Ends a slice before lost offsets. CORRUPT_MESSAGE: it begins among them, and is released. */
+enum error log_slice_clip(const struct log *log, struct log_slice *slice);
+/* No batch has `offset`. CORRUPT_MESSAGE: one had it. */
+enum error log_gap_check(struct log *log, int64_t offset, struct log_lookup *lookup);
+/* Before batches join the log. */
+void log_fresh_note(struct log *log);
+/* Where log_verify should look at this segment; -1: nowhere. */
+int64_t log_suspect_offset(const struct log *log, const struct segment *segment);
+/* Checks the segment's indexes, and rebuilds them if one fails (blocks). */
+enum error log_indexes_mend(struct log *log, struct segment *segment);
+/* A view of the epochs that the offsets from `offset` up to `end` have, for epoch_cache_at. */
+struct epoch_cache log_epochs_between(const struct log *log, int64_t offset, int64_t end);
 
 /* ---- the journal ---- */
 
@@ -246,8 +287,6 @@ bool log_ring_find(const struct log *log, int64_t offset, struct log_point *ret_
 enum error log_visible_restart(struct log *log);
 /* Back to `offset`, above log start: an unclean election gave up what was declared committed. */
 enum error log_visible_rewind(struct log *log, int64_t offset);
-/* Finds visible anew: damage that stood before it is gone. */
-enum error log_visible_settle(struct log *log);
 /* After the end went back: visible and the ring point at what is there. */
 void log_visible_truncate(struct log *log);
 /* The end of a sealed segment is the start of the next one. */
@@ -272,9 +311,6 @@ void log_ended_settle(struct log *log);
 void log_ended_truncate(struct log *log, int64_t offset);
 /* Finds log->stable, which lies below visible. */
 enum error log_stable_find(struct log *log, struct log_lookup *lookup);
-/* Has those in memory that log_aborted_between looks at (they may rest). */
-enum error log_aborted_wake(struct log *log, int64_t offset, int64_t end,
-                            struct log_lookup *lookup);
 
 /* Takes note of a batch that goes behind the active segment's others; room is reserved
  * (committed_text_reserve). */
@@ -333,11 +369,26 @@ struct log_listing {
 enum error log_files_list(struct log *log, struct log_listing *ret_listing,
                           struct failure *failure);
 void log_listing_done(struct log_listing *listing);
+bool log_listing_has(const struct log_listing *listing, int64_t base_offset);
+
+/* What an opening expects of the files. Zero-initialised. */
+struct log_memory {
+    bool has_list;
+    struct segment_list list;
+    struct log_listing suspects; /* An earlier attempt has met something wrong in these. */
+};
+
+/* Reads the list, and raises the log start and the recovery point of `options` to its own. */
+enum error log_memory_read(struct log *log, struct log_open_options *options,
+                           struct log_memory *memory);
+/* *ret_any: a trusted segment has failed a check, so the opening must begin again. */
+enum error log_suspects_note(const struct log *log, struct log_memory *memory, bool *ret_any);
 
 /* Reads partition.metadata, or writes it with the log's topic id: the next sync puts it on stable
- * storage. INCONSISTENT_TOPIC_ID also where a crash left it cut short. */
+ * storage. INCONSISTENT_TOPIC_ID also where a crash left it cut short. The list of segments has the
+ * id too, so with a list a wrong file is mended. */
 enum error log_metadata_agree(struct log *log, const struct log_open_options *options,
-                              struct failure *failure);
+                              const struct log_memory *memory, struct failure *failure);
 
 /* A last line in partition.metadata says that the log has pieces. Releases that know nothing of
  * pieces refuse such a file. Both are on stable storage when they return. */
@@ -349,14 +400,23 @@ struct log_recovery {
     int64_t recovery_point; /* Synced below it, as far as one knows. */
     int32_t leader_epoch;   /* None above it was ever written here, as far as the owner knows. */
     int64_t next_base;      /* Of the following segment; -1: this is the last. */
-    bool epochs_known;      /* The epoch file was read. */
-    bool producers_ready;   /* The producer state is as of this segment's start. */
-    bool epochs_changed;    /* Result: a batch began an epoch the file did not know. */
-    bool cut;               /* Result: the segment lost its end; what follows must go. */
+    int64_t start_offset;
+    int64_t synced_end;   /* The segment had the offsets below it. */
+    struct seal seal;     /* It had these bytes; size 0: unknown. */
+    bool epochs_doubted;  /* Result: the epoch file disagrees with synced batches. */
+    bool epochs_known;    /* The epoch file was read. */
+    bool producers_ready; /* The producer state is as of this segment's start. */
+    bool epochs_changed;  /* Result: a batch began an epoch the file did not know. */
+    bool cut;             /* Result: the segment lost its end; what follows must go. */
 };
 
-/* Scans the whole segment with checksums, rebuilding its indexes; cuts a torn tail or sets the
- * log's damage. */
+/* Gives the log its segments. */
+enum error log_segments_load(struct log *log, const struct log_open_options *options,
+                             struct log_memory *memory, struct log_recovery *recovery,
+                             struct failure *failure);
+
+/* Scans the whole segment with checksums, rebuilding its indexes; cuts a torn tail, and makes holes
+ * of damage. */
 enum error log_segment_recover(struct log *log, struct segment *segment,
                                struct log_recovery *recovery, struct failure *failure);
 

@@ -34,6 +34,7 @@ bool log_sync_begin(struct log *log, struct log_sync *sync)
         .directory = log->directory_unsynced,
         .parent = log->parent_unsynced,
         .epochs = log->epochs_unsynced,
+        .list = log->list_unsynced,
         .reach = {log_active(log)->place.base_offset, log_active(log)->size_bytes}};
     for (uint32_t i = first; i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
@@ -60,6 +61,7 @@ bool log_sync_begin(struct log *log, struct log_sync *sync)
     log->parent_unsynced = false;
     log->epochs_syncing = sync->epochs;
     log->epochs_unsynced = false;
+    log->list_unsynced = false;
     log->sync_under_way = true;
     log->sync_clip = INT64_MAX;
     return true;
@@ -175,6 +177,10 @@ static enum error notes_run(const struct log_sync *sync, enum file_step step)
         file_path_in(log->directory, METADATA_FILE_NAME, path);
         error = path_run(log->storage, path, step);
     }
+    if (error == ERROR_NONE && sync->list) {
+        file_path_in(log->directory, SEGMENT_LIST_FILE_NAME, path);
+        error = path_run(log->storage, path, step);
+    }
     if (error == ERROR_NONE && sync->epochs) {
         file_path_in(log->directory, EPOCH_FILE_NAME, path);
         error = path_run(log->storage, path, step);
@@ -261,6 +267,7 @@ enum error log_sync_end(struct log *log, struct log_sync *sync)
     ASSERT(log->sync_under_way);
     log->sync_under_way = false;
     log->epochs_syncing = false;
+    log->list_is_stale |= sync->index_mask != 0; /* The recovery point moves. */
     for (uint32_t i = 0; i < sync->segment_count; i++) {
         /* After a truncation meanwhile it may not be sealed any more, or anew. */
         if ((sync->index_mask & 1u << i) != 0 && sync->error == ERROR_NONE &&

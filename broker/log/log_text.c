@@ -83,7 +83,7 @@ enum error log_text_locate(struct log *log, uint64_t text_position, struct log_l
                                              .position = batch.position,
                                              .size = (size_t)(end - batch.position),
                                              .base_offset = batch.header.base_offset};
-    return ERROR_NONE;
+    return log_slice_clip(log, &ret_location->slice);
 }
 
 enum error log_text_of_offset(struct log *log, int64_t offset, struct log_lookup *lookup,
@@ -94,11 +94,6 @@ enum error log_text_of_offset(struct log *log, int64_t offset, struct log_lookup
     if (offset < log->start_offset || offset > log->end_offset)
         return ERROR_OFFSET_OUT_OF_RANGE;
     struct segment *segment;
-    if (log_damaged(log) && offset == log->damage.offset) { /* The end of the sound records. */
-        segment = log->segments[log_segment_index(log, log->damage.segment_base_offset)];
-        *ret_text_position = (uint64_t)(segment->text_position + segment->text_bytes);
-        return ERROR_NONE;
-    }
     struct answer answer;
     enum error error = log_ask_offset(log, QUESTION_TEXT, offset, lookup, &segment, &answer);
     if (error == ERROR_NOT_FOUND) {

@@ -104,20 +104,6 @@ static int first_offset_compare(const void *left, const void *right)
     return a->first_offset < b->first_offset ? -1 : a->first_offset > b->first_offset;
 }
 
-enum error log_aborted_wake(struct log *log, int64_t offset, int64_t end, struct log_lookup *lookup)
-{
-    for (uint32_t i = log_segment_index(log, offset); i < log->segment_count; i++) {
-        struct transaction_index *index = &log->segments[i]->aborted;
-        enum error error = log_ask_aborted(log, log->segments[i], lookup);
-        if (error != ERROR_NONE)
-            return error;
-        if (index->count > 0 && index->entries[index->count - 1].last_offset >= offset &&
-            index->entries[index->count - 1].last_stable_offset >= end)
-            break;
-    }
-    return ERROR_NONE;
-}
-
 /* Calls for all entries that lie between, until one says that no later one can: what was stable
  * when its marker came holds no record of a transaction that ended later (Kafka:
  * LogSegment.collectAbortedTxns). Fills `aborted` unless it is NULL. */
@@ -153,9 +139,6 @@ enum error log_aborted_between(struct log *log, int64_t offset, int64_t end, str
 enum error log_local_aborted(struct log *log, int64_t offset, int64_t end, struct arena *arena,
                              struct log_aborted **ret_aborted, uint32_t *ret_count)
 {
-    enum error error = log_aborted_wake(log, offset, end, NULL);
-    if (error != ERROR_NONE)
-        return error;
     uint32_t count = aborted_collect(log, offset, end, NULL);
     struct log_aborted *aborted = NULL;
     if (count > 0) {

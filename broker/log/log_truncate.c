@@ -108,6 +108,11 @@ enum error log_truncate(struct log *log, int64_t offset)
     enum error error = log_tier_untrust(log);
     if (error == ERROR_NONE)
         error = log_journal_leave(log);
+    uint32_t index = log_segment_index(log, offset);
+    if (error == ERROR_NONE) /* The cut believes the indexes. */
+        error = log_indexes_mend(log, log->segments[index]);
+    if (error == ERROR_NONE)
+        error = log_list_retract(log, index, log->segment_count - index);
     if (error != ERROR_NONE)
         return error;
     log->cuts++;
@@ -117,7 +122,6 @@ enum error log_truncate(struct log *log, int64_t offset)
         if (error != ERROR_NONE)
             return error;
     }
-    uint32_t index = log_segment_index(log, offset);
     /* Producer state and epochs must not outlive their batches: they go first. */
     error = log_snapshots_drop_above(log, offset + 1);
     if (error == ERROR_NONE)
@@ -134,8 +138,8 @@ enum error log_truncate(struct log *log, int64_t offset)
         log->synced_offset = log->end_offset;
     if (log->sync_clip > log->end_offset)
         log->sync_clip = log->end_offset;
-    if (log_damaged(log) && log->damage.offset >= log->end_offset)
-        log->damage = (struct log_damage){.offset = -1};
+    if (error == ERROR_NONE)
+        error = log_losses_find(log);
     log_visible_truncate(log);
     if (error == ERROR_NONE)
         error = log_committed_find(log);
@@ -176,7 +180,7 @@ enum error log_empty_move(struct log *log, int64_t offset, int64_t text)
     log->text_origin = offset;
     log->synced_offset = offset;
     log->sync_clip = offset;
-    log->damage = (struct log_damage){.offset = -1};
+    log->loss_count = 0;
     log_active(log)->text_position = text;
     log->start_text = text;
     return log_visible_restart(log);
@@ -209,6 +213,8 @@ enum error log_reset(struct log *log, int64_t offset)
     log->cuts++;
     log_points_forget(log);
     error = log_left_overs_retire(log);
+    if (error == ERROR_NONE)
+        error = log_list_clear(log);
     if (error == ERROR_NONE)
         error = log_snapshots_drop_above(log, 0);
     if (error != ERROR_NONE)

@@ -70,7 +70,7 @@ bool log_ring_find(const struct log *log, int64_t offset, struct log_point *ret_
                    size_t *ret_size, int64_t *ret_base_offset)
 {
     const struct log_ring *ring = &log->ring;
-    if (log_damaged(log) || log->visible.offset != ring->base_offset)
+    if (log->visible.offset != ring->base_offset)
         return false;
     uint32_t place = ring_above(ring, offset);
     if (place == ring->count)
@@ -93,8 +93,6 @@ void log_point_normalise(const struct log *log, struct log_point *point)
 {
     if (point->segment == log_active(log) || point->position < point->segment->size_bytes)
         return;
-    if (log_damaged(log) && point->segment->place.base_offset == log->damage.segment_base_offset)
-        return;
     uint32_t next = log_segment_index(log, point->segment->place.base_offset) + 1;
     ASSERT(next < log->segment_count);
     point->segment = log->segments[next];
@@ -102,16 +100,10 @@ void log_point_normalise(const struct log *log, struct log_point *point)
     point->text = point->segment->text_position;
 }
 
-/* The end of all that can be served. */
 static struct log_point end_point(const struct log *log)
 {
     struct segment *last = log_active(log);
-    int64_t offset = log->end_offset;
-    if (log_damaged(log)) {
-        last = log->segments[log_segment_index(log, log->damage.segment_base_offset)];
-        offset = log->damage.offset;
-    }
-    return (struct log_point){.offset = offset,
+    return (struct log_point){.offset = log->end_offset,
                               .segment = last,
                               .position = last->size_bytes,
                               .text = last->text_position + last->text_bytes};
@@ -123,7 +115,7 @@ static enum error point_find(struct log *log, int64_t offset, struct log_point *
     struct log_point point;
     struct batch_header header;
     enum error error = log_locate(log, offset, NULL, &point, &header);
-    if (error == ERROR_NOT_FOUND || (error == ERROR_CORRUPT_MESSAGE && log_damaged(log))) {
+    if (error == ERROR_NOT_FOUND) {
         *ret_point = end_point(log);
         if (ret_point->offset > offset) /* Offsets may be missing before the end. */
             ret_point->offset = offset;
@@ -188,8 +180,6 @@ enum error log_visible_restart(struct log *log)
     if (error != ERROR_NONE)
         return error;
     log->visible_offset = log->start_offset;
-    if (log->visible.offset > log->visible_offset) /* Damage below log start. */
-        log->visible.offset = log->visible_offset;
     return ERROR_NONE;
 }
 
@@ -206,16 +196,6 @@ enum error log_visible_rewind(struct log *log, int64_t offset)
     log->visible_offset = offset;
     log_points_forget(log);
     log_check(log);
-    return ERROR_NONE;
-}
-
-enum error log_visible_settle(struct log *log)
-{
-    log_ring_clear(log);
-    log_points_forget(log);
-    if (log->visible_offset < log->end_offset)
-        return point_find(log, log->visible_offset, &log->visible);
-    log->visible = end_point(log);
     return ERROR_NONE;
 }
 

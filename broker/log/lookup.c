@@ -9,12 +9,16 @@
 #include "base/memory.h"
 #include "base/table.h"
 #include "log/log_state.h"
+#include "log/segment_check.h"
 
 #include <string.h>
 
 enum {
     PATIENT_ROUNDS = 6,
     QUICK_QUESTIONS_MAX = 64, /* More are for the pool: the asking thread serves sockets too. */
+    CHECKED_BYTES_PER_WEIGHT = 32 << 10,
+    /* In one round. A request does not know yet how many of its partitions fit into its answer. */
+    CHECKED_BYTES_MAX = 16 << 20,
 };
 
 /* Hashed as bytes: it has no padding. */
@@ -35,7 +39,9 @@ struct asked {
     bool borrows_file;
     bool was_growing; /* The segment was not visible to its end. */
     struct question question;
-    struct text_gap *gaps; /* A copy of the question's, until it is answered. */
+    struct text_gap *gaps;      /* A copy of the question's, until it is answered. */
+    struct epoch_entry *epochs; /* A copy of the question's. */
+    bool is_learned;            /* The segment has the results of the copy's checks. */
     struct answer answer;
     enum error error;
     uint8_t copied[]; /* Index entries that are not in their files, and the directory's name. */
@@ -44,7 +50,8 @@ struct asked {
 struct log_questions {
     struct asked *all;
     struct list open;
-    uint32_t weight; /* Of the open ones. */
+    uint32_t weight;        /* Of the open ones. */
+    uint64_t checked_bytes; /* The same. */
     struct work work;
     struct executor *executor;
     bool is_running;           /* Another thread owns the open ones. */
@@ -86,7 +93,12 @@ static struct asked *asked_new(struct segment *segment)
     copy->size_bytes = segment->size_bytes;
     copy->next_offset = segment->next_offset;
     copy->text_bytes = segment->text_bytes;
-    copy->aborted.count = segment->aborted.count;
+    copy->aborted = segment->aborted;
+    copy->aborted.entries = NULL;
+    copy->headers = segment->headers;
+    copy->has_gaps = segment->has_gaps;
+    copy->holes = segment->holes;
+    copy->hole_count = segment->hole_count;
     copy->largest_timestamp = segment->largest_timestamp;
     copy->largest_timestamp_offset = segment->largest_timestamp_offset;
     copy->largest_timestamp_known = segment->largest_timestamp_known;
@@ -114,7 +126,7 @@ static void asked_file_close(struct asked *asked)
 static void asked_free(struct asked *asked)
 {
     asked_file_close(asked);
-    transaction_index_done(&asked->copy.aborted);
+    memory_free(asked->epochs);
     memory_free(asked->gaps);
     memory_free((void *)asked->answer.bytes.data);
     segment_unref(asked->segment);
@@ -157,6 +169,13 @@ static void asked_drop(struct log_questions *questions, struct asked *asked)
 static bool question_copy(struct asked *asked, const struct question *question)
 {
     asked->question = *question;
+    if (question->epochs.count > 0) {
+        size_t size = question->epochs.count * sizeof *asked->epochs;
+        asked->epochs = memory_allocate_raw(size);
+        if (asked->epochs == NULL)
+            return false;
+        asked->question.epochs.entries = memcpy(asked->epochs, question->epochs.entries, size);
+    }
     if (question->gap_count == 0)
         return true;
     asked->gaps = memory_allocate_array(question->gap_count, sizeof *asked->gaps);
@@ -189,6 +208,40 @@ static bool is_outdated(const struct log *log, const struct asked *asked,
            (log_lookup_is_patient(lookup) || asked->was_growing != is_growing(log, asked->segment));
 }
 
+/* A piece has no clock. Its checks count while it is open. */
+static int64_t now_ms(const struct log *log)
+{
+    return log->executor == NULL ? 0 : executor_monotonic_ms(log->executor);
+}
+
+static void findings_take(struct log *log, struct asked *asked)
+{
+    if (asked->is_learned || asked->error == ERROR_PENDING)
+        return;
+    asked->is_learned = true;
+    if (segment_checks_learn(asked->segment, &asked->copy, now_ms(log)))
+        log->list_is_stale = true;
+    asked->copy.is_suspect |= asked->error == ERROR_STORAGE;
+    int64_t offset = log_suspect_offset(log, &asked->copy);
+    if (offset >= 0 && !asked->segment->distrusted && log->suspects != NULL)
+        log->suspects(log->watcher, offset);
+}
+
+static void weight_add(struct log_questions *questions, const struct segment *segment,
+                       const struct question *question)
+{
+    enum question_kind kind = question->kind;
+    bool may_sum = segment->headers.state == SUM_UNCHECKED && segment->size_bytes > 1 << 20 &&
+                   (segment->has_gaps || kind == QUESTION_GAP);
+    bool may_scan = kind == QUESTION_TIMESTAMP || kind == QUESTION_NEWEST ||
+                    kind == QUESTION_LAST || kind == QUESTION_FILES || may_sum ||
+                    segment_index_has_failed(segment);
+    uint64_t bytes = kind == QUESTION_SOUND ? question->limit - (uint64_t)question->value : 0;
+    questions->checked_bytes += bytes;
+    questions->weight +=
+        may_scan ? QUICK_QUESTIONS_MAX + 1 : 1 + (uint32_t)(bytes / CHECKED_BYTES_PER_WEIGHT);
+}
+
 static enum error ask(struct log *log, struct segment *segment, const struct question *question,
                       struct log_lookup *lookup, struct asked **ret_asked)
 {
@@ -206,11 +259,15 @@ static enum error ask(struct log *log, struct segment *segment, const struct que
     HASH_FIND(hh, questions->all, &key, sizeof key, asked);
     if (asked != NULL && !is_outdated(log, asked, question, lookup)) {
         *ret_asked = asked;
+        findings_take(log, asked);
         return asked->error;
     }
     if (asked != NULL)
         asked_drop(questions, asked);
+    if (question->kind == QUESTION_SOUND && questions->checked_bytes >= CHECKED_BYTES_MAX)
+        return ERROR_PENDING;
 
+    segment_checks_expire(segment, now_ms(log));
     asked = asked_new(segment);
     if (asked == NULL)
         return ERROR_OUT_OF_MEMORY;
@@ -223,9 +280,7 @@ static enum error ask(struct log *log, struct segment *segment, const struct que
         return ERROR_OUT_OF_MEMORY;
     }
     list_push(&questions->open, &asked->link);
-    bool may_scan = question->kind == QUESTION_TIMESTAMP || question->kind == QUESTION_NEWEST ||
-                    question->kind == QUESTION_LAST;
-    questions->weight += may_scan ? QUICK_QUESTIONS_MAX + 1 : 1;
+    weight_add(questions, segment, question);
     return ERROR_PENDING;
 }
 
@@ -233,8 +288,12 @@ enum error log_ask(struct log *log, struct segment *segment, struct question que
                    struct log_lookup *lookup, struct answer *ret_answer)
 {
     struct asked *asked;
-    if (lookup == NULL)
-        return question_answer(segment, &question, ret_answer);
+    if (lookup == NULL) {
+        segment_checks_expire(segment, now_ms(log));
+        enum error error = question_answer(segment, &question, ret_answer);
+        (void)segment_checks_learn(segment, segment, now_ms(log));
+        return error;
+    }
     enum error error = ask(log, segment, &question, lookup, &asked);
     if (error == ERROR_NONE)
         *ret_answer = asked->answer;
@@ -254,26 +313,6 @@ enum error log_ask_file(struct log *log, struct segment *segment, struct log_loo
     return ERROR_NONE;
 }
 
-enum error log_ask_aborted(struct log *log, struct segment *segment, struct log_lookup *lookup)
-{
-    struct asked *asked;
-    struct transaction_index *index = &segment->aborted;
-    if (lookup == NULL || index->entries != NULL || index->count == 0)
-        return transaction_index_wake(index, &segment->place);
-    enum error error =
-        ask(log, segment, &(struct question){.kind = QUESTION_ABORTED}, lookup, &asked);
-    if (error != ERROR_NONE)
-        return error;
-    /* The answer keeps its own: the index may rest again before the last attempt. */
-    struct transaction_index woken = {.used = true};
-    error = transaction_index_reserve(&woken, asked->copy.aborted.count);
-    if (error != ERROR_NONE)
-        return error;
-    transaction_index_join(&woken, &asked->copy.aborted);
-    *index = woken;
-    return ERROR_NONE;
-}
-
 /* ---- waiting ---- */
 
 static void questions_answer(struct log_questions *questions, bool may_wait)
@@ -285,6 +324,7 @@ static void questions_answer(struct log_questions *questions, bool may_wait)
         list_remove(link);
     }
     questions->weight = 0;
+    questions->checked_bytes = 0;
 }
 
 static void questions_try(struct work *work)

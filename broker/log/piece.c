@@ -265,7 +265,6 @@ static struct piece_file *file_new(void)
     file->segment = segment;
     file->log.segments = &file->segment;
     file->log.segment_count = 1;
-    file->log.damage.offset = -1;
     committed_text_init(&file->log.committed);
     return file;
 }

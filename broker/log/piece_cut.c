@@ -49,18 +49,32 @@ static enum error slices_take(struct log_cut *cut, struct log *log, struct log_p
             break;
         if (position >= end)
             continue;
+        size_t size =
+            end - position < bytes - cut->size ? (size_t)(end - position) : bytes - cut->size;
+        struct log_slice *slice = &cut->slices[cut->slice_count];
         enum error error = log_ask_file(log, segment, lookup);
+        *slice = (struct log_slice){.segment = segment_ref(segment),
+                                    .file = segment->file,
+                                    .position = position,
+                                    .size = size,
+                                    .base_offset =
+                                        position > 0 ? point.offset : segment->place.base_offset};
+        if (error == ERROR_NONE)
+            error = log_slice_clip(log, slice);
+        if (error == ERROR_NONE)
+            error = log_slice_check(log, lookup, slice);
+        if (error != ERROR_NONE)
+            log_slice_release(slice);
+        if (error == ERROR_CORRUPT_MESSAGE && cut->slice_count > 0)
+            break; /* The piece ends before the damage. */
         if (error != ERROR_NONE && error != ERROR_PENDING)
             return error;
         if (error == ERROR_PENDING)
             result = error;
-        size_t size =
-            end - position < bytes - cut->size ? (size_t)(end - position) : bytes - cut->size;
-        cut->slices[cut->slice_count++] = (struct log_slice){.segment = segment_ref(segment),
-                                                             .file = segment->file,
-                                                             .position = position,
-                                                             .size = size};
-        cut->size += size;
+        cut->slice_count++;
+        cut->size += error == ERROR_NONE ? slice->size : size;
+        if (error == ERROR_NONE && slice->size < size)
+            break;
     }
     return result == ERROR_NONE && cut->slice_count == 0 ? ERROR_NOT_FOUND : result;
 }
@@ -83,9 +97,6 @@ static enum error aborted_take(struct log_cut *cut, struct log *log, struct log_
         if (error == ERROR_NONE && batch_last_offset(&answer.header) < end)
             end = batch_last_offset(&answer.header) + 1;
     }
-    enum error error = log_aborted_wake(log, base, end, lookup);
-    if (error != ERROR_NONE)
-        return error;
     return log_aborted_between(log, base, end, &cut->arena, &cut->aborted, &cut->aborted_count);
 }
 
@@ -117,7 +128,7 @@ enum error log_cut_begin(struct log *log, const struct log_cut_options *options,
         return ERROR_NOT_FOUND;
     struct log_point point;
     struct batch_header first;
-    enum error error = log_locate(log, options->base_offset, lookup, &point, &first);
+    enum error error = log_locate_checked(log, options->base_offset, lookup, &point, &first);
     if (error != ERROR_NONE)
         return error;
     if (first.base_offset >= end)

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "log/segment_check.h"
 #include "record/walk.h"
 
 /* ---- by time ---- */
@@ -64,17 +65,26 @@ static enum error record_of_time(struct segment *segment, const struct question 
     enum error error = position_before(segment, timestamp, question->limit, &position);
     struct segment_scan scan;
     segment_scan_init(&scan, segment, position, question->limit, segment->place.base_offset);
+    struct batch_range passed = {.position = position, .offset = -1};
     ret_found->offset = -1;
     while (error == ERROR_NONE && ret_found->offset < 0) {
         struct batch_header header;
         error = segment_scan_next(&scan, &header, &position);
+        if (error == ERROR_NONE && batch_last_offset(&header) < question->start_offset &&
+            segment_hole_at(segment, position) != NULL)
+            passed.position = scan.position; /* Its records were deleted anyway. */
         if (error == ERROR_NONE && header.max_timestamp >= timestamp &&
             batch_last_offset(&header) >= question->start_offset &&
             (with_markers || !batch_is_control(&header)))
             error = find_in_batch(segment, position, &header, timestamp, question->start_offset,
                                   ret_found);
     }
-    return error;
+    if (error != ERROR_NONE && error != ERROR_NOT_FOUND)
+        return error;
+    /* The search has believed the timestamps in the headers that it passed. */
+    passed.limit = scan.position;
+    enum error checked = segment_range_check(segment, &passed);
+    return checked != ERROR_NONE ? checked : error;
 }
 
 static enum error largest_by_headers(struct segment *segment, const struct question *question,
@@ -126,7 +136,12 @@ static enum error batch_of_text(struct segment *segment, int64_t text, struct an
     int64_t at = entry.text_position;
     struct segment_scan scan;
     segment_scan_init(&scan, segment, (uint64_t)entry.position, segment->size_bytes,
-                      segment->place.base_offset);
+                      segment->place.base_offset + (entry.position > 0 ? entry.first_offset : 0));
+    scan.exact_at = scan.position;
+    /* The reader checks the CRCs, and the offsets only where none is missing. */
+    error = segment->has_gaps ? segment_headers_check(segment) : ERROR_NONE;
+    if (error != ERROR_NONE)
+        return error;
     for (;;) {
         struct batch_header header;
         uint64_t position;
@@ -148,8 +163,11 @@ static enum error text_before(struct segment *segment, const struct question *qu
                               struct answer *answer)
 {
     int64_t inside = 0;
-    enum error error = segment_find_offset(segment, question->value, question->limit,
-                                           &answer->header, &answer->position);
+    bool needs_offsets = segment->has_gaps && question->value > segment->place.base_offset;
+    enum error error = needs_offsets ? segment_headers_check(segment) : ERROR_NONE;
+    if (error == ERROR_NONE)
+        error = segment_find_offset(segment, question->value, question->limit, &answer->header,
+                                    &answer->position);
     if (error != ERROR_NONE)
         return error;
     error = segment_text_at(segment, answer->position, &answer->text);
@@ -308,6 +326,8 @@ static enum error places_read(struct segment *segment, const struct question *qu
     segment_scan_init(&scan, segment, from, segment->size_bytes, segment->place.base_offset);
     do {
         enum error error = segment_scan_next(&scan, &header, &position);
+        if (error == ERROR_CORRUPT_MESSAGE && count > 0)
+            break;
         if (error != ERROR_NONE)
             return error == ERROR_NOT_FOUND ? ERROR_CORRUPT_MESSAGE : error;
         if (count > 0 && position + header.size > question->limit)
@@ -332,6 +352,24 @@ static enum error places_read(struct segment *segment, const struct question *qu
     return ERROR_NONE;
 }
 
+static enum error sound_end(struct segment *segment, const struct question *question,
+                            uint64_t *ret_position)
+{
+    struct batch_range range = {(uint64_t)question->value, question->limit_offset, question->limit,
+                                question->epochs};
+    enum error error = segment_range_check(segment, &range);
+    *ret_position = range.position;
+    return error == ERROR_CORRUPT_MESSAGE && range.position > (uint64_t)question->value ? ERROR_NONE
+                                                                                        : error;
+}
+
+static enum error gap_check(struct segment *segment)
+{
+    if (segment_is_dense(segment) && segment->headers.state == SUM_PASSED)
+        segment->headers.state = SUM_UNCHECKED;
+    return segment_headers_check(segment);
+}
+
 enum error question_answer(struct segment *segment, const struct question *question,
                            struct answer *ret_answer)
 {
@@ -340,8 +378,12 @@ enum error question_answer(struct segment *segment, const struct question *quest
     switch (question->kind) {
     case QUESTION_FILE:
         return segment_wake(segment);
-    case QUESTION_ABORTED:
-        return transaction_index_wake(&segment->aborted, &segment->place);
+    case QUESTION_FILES:
+        return segment_files_check(segment, (enum log_check_depth)value);
+    case QUESTION_SOUND:
+        return sound_end(segment, question, &ret_answer->position);
+    case QUESTION_GAP:
+        return gap_check(segment);
     case QUESTION_BYTES:
         return bytes_read(segment, (uint64_t)value, question->limit, &ret_answer->bytes);
     case QUESTION_PLACES:

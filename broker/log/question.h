@@ -4,19 +4,22 @@
 #define BROKER_LOG_QUESTION_H
 
 #include "log/committed_text.h"
+#include "log/epoch_cache.h"
 #include "log/log.h"
 #include "log/segment.h"
 
 /* What `value` is, and the fields of the answer. */
 enum question_kind {
-    QUESTION_FILE,          /* None: the .log file is open afterwards. */
-    QUESTION_ABORTED,       /* None: the aborted transactions are in memory afterwards. */
-    QUESTION_BYTES,         /* A position: `bytes` from there to the limit. Needs a lookup. */
-    QUESTION_PLACES,        /* A position: `bytes` are the log_batch_places up to the limits. */
-    QUESTION_BATCH,         /* An offset: `header` and `position` of segment_find_offset. */
-    QUESTION_BEGINNING,     /* A position: `position` of segment_find_beginning. */
-    QUESTION_BATCH_AT,      /* A position: `header` of the first batch that reaches it. */
-    QUESTION_TEXT,          /* An offset: the `text` before it. */
+    QUESTION_FILE,      /* None: the .log file is open afterwards. */
+    QUESTION_FILES,     /* A log_check_depth. */
+    QUESTION_SOUND,     /* The position of the limit offset: the `position` behind sound batches. */
+    QUESTION_GAP,       /* An offset that no batch has: an error unless the gap is honest. */
+    QUESTION_BYTES,     /* A position: `bytes` from there to the limit. Needs a lookup. */
+    QUESTION_PLACES,    /* A position: `bytes` are the log_batch_places up to the limits. */
+    QUESTION_BATCH,     /* An offset: `header` and `position` of segment_find_offset. */
+    QUESTION_BEGINNING, /* A position: `position` of segment_find_beginning. */
+    QUESTION_BATCH_AT,  /* A position: `header` of the first batch that reaches it. */
+    QUESTION_TEXT,      /* An offset: the `text` before it. */
     QUESTION_BATCH_OF_TEXT, /* A text position: `header`, `position` and `text` of its batch. */
     QUESTION_TIMESTAMP,     /* A timestamp: `found`, the first record that is not older. */
     QUESTION_NEWEST,        /* None: `found`, the first record with the largest timestamp. */
@@ -32,6 +35,7 @@ struct question {
     int64_t limit_offset;
     const struct text_gap *gaps; /* Borrowed: QUESTION_LAST does not count their records. */
     uint32_t gap_count;
+    struct epoch_cache epochs; /* Borrowed, for QUESTION_SOUND. */
 };
 
 struct answer {
@@ -52,9 +56,8 @@ enum error question_answer(struct segment *segment, const struct question *quest
 enum error log_ask(struct log *log, struct segment *segment, struct question question,
                    struct log_lookup *lookup, struct answer *ret_answer);
 
-/* Opens the segment's .log file if it rests; reads its aborted transactions if they do. */
+/* Opens the segment's .log file if it rests. */
 enum error log_ask_file(struct log *log, struct segment *segment, struct log_lookup *lookup);
-enum error log_ask_aborted(struct log *log, struct segment *segment, struct log_lookup *lookup);
 
 /* False after a few attempts. Questions that only refine a result may differ each time while the
  * log grows: they are left out then. */

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "log/segment_check.h"
 
 #include <stdio.h>
 
@@ -28,6 +29,7 @@ struct segment *segment_new(const struct file_place *place, int64_t now_ms)
     segment->next_offset = place->base_offset;
     segment->largest_timestamp = TIMESTAMP_NONE;
     segment->first_timestamp = TIMESTAMP_NONE;
+    segment->headers.is_known = true;
     segment->created_ms = segment->appended_ms = now_ms;
     sparse_index_init(&segment->offsets, OFFSET_INDEX_SUFFIX, OFFSET_ENTRY_BYTES);
     sparse_index_init(&segment->times, TIME_INDEX_SUFFIX, TIME_ENTRY_BYTES);
@@ -101,6 +103,7 @@ enum error segment_open_as(const struct file_place *place, const char *suffix, i
     if (error == ERROR_NONE)
         error = storage_size(segment->file, &segment->size_bytes);
     segment->sync_bytes = segment->size_bytes;
+    segment->headers.is_known = segment->size_bytes == 0;
     if (error == ERROR_NONE && segment->size_bytes > SEGMENT_FILES_MAX_BYTES)
         error = ERROR_MALFORMED;
     if (error != ERROR_NONE) {
@@ -137,6 +140,7 @@ void segment_unref(struct segment *segment)
     sparse_index_done(&segment->times);
     sparse_index_done(&segment->lines);
     transaction_index_done(&segment->aborted);
+    segment_holes_free(segment);
     memory_free(segment);
 }
 
@@ -160,7 +164,10 @@ void segment_file_adopt(struct segment *segment, struct storage_file *file)
 enum error segment_wake(struct segment *segment)
 {
     segment->used = true;
-    return segment->file != NULL ? ERROR_NONE : segment_file_open(&segment->place, &segment->file);
+    enum error error =
+        segment->file != NULL ? ERROR_NONE : segment_file_open(&segment->place, &segment->file);
+    /* To a search, NOT_FOUND would mean that the batch is in the next segment. */
+    return error == ERROR_NOT_FOUND ? segment_suspect(segment, 0) : error;
 }
 
 void segment_rest(struct segment *segment)
@@ -238,6 +245,8 @@ void segment_join(struct segment *segment, const struct batch_header *header, in
         line_entry_append(segment, header->base_offset);
         segment->bytes_since_entry = 0;
     }
+    segment->headers.value += segment_header_term(header);
+    segment->has_gaps |= header->base_offset != segment->next_offset;
     segment->bytes_since_entry += header->size;
     segment->size_bytes += header->size;
     segment->text_bytes += text_bytes;
@@ -369,7 +378,7 @@ enum error segment_close_entries(struct segment *segment)
         return error;
     time_entry_append(segment);
     const uint8_t *last = sparse_index_last(&segment->lines);
-    if (!segment->distrusted &&
+    if (!segment->distrusted && !segment_has_holes(segment) &&
         (last == NULL || (uint64_t)line_entry_read(last).position < segment->size_bytes))
         line_entry_append(segment, segment->next_offset);
     return ERROR_NONE;
@@ -381,26 +390,6 @@ enum error segment_seal(struct segment *segment)
     return error == ERROR_NONE ? segment_flush(segment) : error;
 }
 
-enum error segment_newest_read(const struct file_place *place, struct time_entry *ret_newest)
-{
-    struct sparse_index index;
-    sparse_index_init(&index, TIME_INDEX_SUFFIX, TIME_ENTRY_BYTES);
-    enum error error = sparse_index_load(&index, place);
-    const uint8_t *last = error == ERROR_NONE ? sparse_index_last(&index) : NULL;
-    *ret_newest = last == NULL ? (struct time_entry){TIMESTAMP_NONE, 0} : time_entry_read(last);
-    sparse_index_done(&index);
-    return error;
-}
-
-void segment_newest_learn(struct segment *segment, struct time_entry newest)
-{
-    if (segment->largest_timestamp_known)
-        return;
-    segment->largest_timestamp = newest.timestamp;
-    segment->largest_timestamp_offset = segment->place.base_offset + newest.last_offset;
-    segment->largest_timestamp_known = true;
-}
-
 enum error segment_largest_timestamp(struct segment *segment, int64_t *ret_timestamp,
                                      int64_t *ret_offset)
 {
@@ -409,8 +398,11 @@ enum error segment_largest_timestamp(struct segment *segment, int64_t *ret_times
         if (error != ERROR_NONE)
             return error;
         const uint8_t *last = sparse_index_last(&segment->times);
-        segment_newest_learn(segment, last == NULL ? (struct time_entry){TIMESTAMP_NONE, 0}
-                                                   : time_entry_read(last));
+        struct time_entry newest =
+            last == NULL ? (struct time_entry){TIMESTAMP_NONE, 0} : time_entry_read(last);
+        segment->largest_timestamp = newest.timestamp;
+        segment->largest_timestamp_offset = segment->place.base_offset + newest.last_offset;
+        segment->largest_timestamp_known = true;
     }
     *ret_timestamp = segment->largest_timestamp;
     *ret_offset = segment->largest_timestamp_offset;
@@ -429,6 +421,9 @@ enum error segment_index_reset(struct segment *segment)
     if (error != ERROR_NONE)
         return error;
     transaction_index_reset(&segment->aborted);
+    segment_holes_free(segment);
+    segment->headers = (struct sum){.is_known = true};
+    segment->has_gaps = false;
     segment->size_bytes = 0;
     segment->text_bytes = 0;
     segment->next_offset = segment->place.base_offset;
@@ -469,7 +464,10 @@ enum error segment_truncate(struct segment *segment, uint64_t position, int64_t 
 {
     ASSERT(position <= segment->size_bytes);
     int64_t relative = next_offset - segment->place.base_offset;
+    struct sum headers = {0};
     enum error error = segment_wake(segment);
+    if (error == ERROR_NONE)
+        error = segment_headers_below(segment, position, &headers);
     /* Indexes first: an entry beyond the file would be worse than one too few. */
     if (error == ERROR_NONE)
         error = sparse_index_truncate(&segment->offsets, &segment->place, OFFSET_KEY_POSITION,
@@ -483,6 +481,8 @@ enum error segment_truncate(struct segment *segment, uint64_t position, int64_t 
         error = storage_truncate(segment->file, position);
     if (error != ERROR_NONE)
         return error;
+    segment_holes_cut(segment, position);
+    segment->headers = headers;
     segment->preallocated_end = 0;
     segment->size_bytes = position;
     segment->text_bytes = text_bytes;
@@ -491,6 +491,7 @@ enum error segment_truncate(struct segment *segment, uint64_t position, int64_t 
     segment->unsynced = true;
     segment_check(segment);
     error = segment_learn_tail(segment);
+    segment->has_gaps = (position > 0 && segment->has_gaps) || segment->next_offset != next_offset;
     segment->next_offset = next_offset; /* Offsets may be missing before it. */
     return error;
 }

@@ -13,6 +13,7 @@
 #define BROKER_LOG_SEGMENT_H
 
 #include "log/index_entry.h"
+#include "log/segment_hole.h"
 #include "log/transaction_index.h"
 #include "record/batch.h"
 
@@ -52,16 +53,49 @@ struct segment {
     int64_t appended_ms;              /* Stands for timestamps where no record has one. */
     int64_t created_ms;               /* Made or opened. */
     uint64_t bytes_since_entry;       /* Appended since the last index entry. */
-    bool largest_timestamp_known;     /* Else it is the last entry of the time index. */
-    bool unsynced;                    /* The .log file. */
-    bool indexes_unsynced;            /* Sealed since; log_sync_run takes them along. */
-    bool torn;                        /* Bytes behind size_bytes are to be cut off. */
-    bool cut_unsynced;                /* Some were, and a power cut could bring them back. */
-    bool used;                        /* Since the last segment_rest. */
-    bool distrusted;                  /* Damaged: the next open is to scan it. */
-    bool is_piece;                    /* It never changes, and its indexes are in memory. */
-    struct log *piece_log;            /* Serves that piece (piece_format.h); NULL once closed. */
+    struct sum headers;               /* The offsets and epochs of its batches. */
+    struct segment_holes *holes;      /* Owned; NULL: it never had any. */
+    uint32_t hole_count;
+    uint32_t suspect_position;
+    bool has_gaps;                /* Offsets are missing in it. */
+    bool is_suspect;              /* A check has failed at suspect_position. */
+    bool is_reported;             /* log_suspicion_take has returned it. */
+    bool is_scanned;              /* The opening has checked each batch. */
+    bool is_unsealed;             /* Its file is being replaced. */
+    bool largest_timestamp_known; /* Else it is the last entry of the time index. */
+    bool unsynced;                /* The .log file. */
+    bool indexes_unsynced;        /* Sealed since; log_sync_run takes them along. */
+    bool torn;                    /* Bytes behind size_bytes are to be cut off. */
+    bool cut_unsynced;            /* Some were, and a power cut could bring them back. */
+    bool used;                    /* Since the last segment_rest. */
+    bool distrusted;              /* Damaged: the next open is to scan it. */
+    bool is_piece;                /* It never changes, and its indexes are in memory. */
+    struct log *piece_log;        /* Serves that piece (piece_format.h); NULL once closed. */
 };
+
+static inline bool segment_has_holes(const struct segment *segment)
+{
+    return segment->hole_count > 0;
+}
+
+/* Whether each batch is known to begin at the offset behind the last. */
+static inline bool segment_is_dense(const struct segment *segment)
+{
+    return segment->headers.is_known && !segment->has_gaps;
+}
+
+static inline uint32_t segment_header_term(const struct batch_header *header)
+{
+    return sum_term(header->base_offset, header->last_offset_delta, header->leader_epoch);
+}
+
+/* Notes a failed check, for log_verify. Returns CORRUPT_MESSAGE. */
+static inline enum error segment_suspect(struct segment *segment, uint64_t position)
+{
+    segment->is_suspect = true;
+    segment->suspect_position = (uint32_t)position;
+    return ERROR_CORRUPT_MESSAGE;
+}
 
 /* Without files. NULL: out of memory. */
 struct segment *segment_new(const struct file_place *place, int64_t now_ms);
@@ -170,11 +204,6 @@ bool segment_index_unsynced(const struct segment *segment);
 /* True when none of the three indexes has an entry. */
 bool segment_index_is_empty(const struct segment *segment);
 
-/* The newest timestamp of a sealed segment, from its time index, in two steps: the first in any
- * thread, the second inside the monitor. */
-enum error segment_newest_read(const struct file_place *place, struct time_entry *ret_newest);
-void segment_newest_learn(struct segment *segment, struct time_entry newest);
-
 /* The largest timestamp and the last offset of its batch, from the time index if need be. */
 enum error segment_largest_timestamp(struct segment *segment, int64_t *ret_timestamp,
                                      int64_t *ret_offset);
@@ -195,6 +224,8 @@ struct segment_scan {
     uint64_t position;  /* Of the next batch. */
     uint64_t limit;     /* Batches end here at the latest. */
     int64_t offset_min; /* The next batch begins here at the earliest. */
+    uint64_t exact_at;  /* In a dense segment, the batch here begins exactly at offset_min. */
+    bool allows_gaps;   /* Also in a dense segment. */
     uint64_t window_at;
     size_t window_size;
     uint8_t window[SEGMENT_SCAN_WINDOW_BYTES];
@@ -209,8 +240,8 @@ void segment_scan_init(struct segment_scan *scan, struct segment *segment, uint6
 enum error segment_scan_next(struct segment_scan *scan, struct batch_header *ret_header,
                              uint64_t *ret_position);
 
-/* Reads a whole batch into new memory; the header's bytes point there. The caller frees
- * *ret_bytes. */
+/* Reads a whole batch into new memory and checks its CRC; the header's bytes point there. The
+ * caller frees *ret_bytes. */
 enum error segment_read_batch(struct segment *segment, uint64_t position, size_t size,
                               uint8_t **ret_bytes, struct batch_header *ret_header);
 

@@ -12,6 +12,8 @@ void segment_scan_init(struct segment_scan *scan, struct segment *segment, uint6
     scan->position = position;
     scan->limit = limit;
     scan->offset_min = offset_min;
+    scan->exact_at = 0;
+    scan->allows_gaps = false;
     scan->window_at = 0;
     scan->window_size = 0;
 }
@@ -36,11 +38,13 @@ static enum error window_fill(struct segment_scan *scan)
     return size < BATCH_HEADER_BYTES ? ERROR_CORRUPT_MESSAGE : ERROR_NONE;
 }
 
-enum error segment_scan_next(struct segment_scan *scan, struct batch_header *ret_header,
-                             uint64_t *ret_position)
+static enum error header_next(struct segment_scan *scan, struct batch_header *ret_header)
 {
-    if (scan->position >= scan->limit)
-        return ERROR_NOT_FOUND;
+    const struct segment_hole *hole = segment_hole_at(scan->segment, scan->position);
+    if (hole != NULL) {
+        *ret_header = segment_hole_header(hole);
+        return ERROR_NONE;
+    }
     if (scan->limit - scan->position < BATCH_HEADER_BYTES)
         return ERROR_CORRUPT_MESSAGE;
     enum error error = window_fill(scan);
@@ -57,17 +61,35 @@ enum error segment_scan_next(struct segment_scan *scan, struct batch_header *ret
         __builtin_add_overflow(header.base_offset, header.last_offset_delta, &last_offset) ||
         last_offset - scan->segment->place.base_offset > INT32_MAX)
         return ERROR_CORRUPT_MESSAGE;
+    if (header.base_offset != scan->offset_min && scan->position == scan->exact_at &&
+        segment_is_dense(scan->segment) && !scan->allows_gaps)
+        return ERROR_CORRUPT_MESSAGE;
     header.bytes = NULL;
     *ret_header = header;
+    return ERROR_NONE;
+}
+
+enum error segment_scan_next(struct segment_scan *scan, struct batch_header *ret_header,
+                             uint64_t *ret_position)
+{
+    if (scan->position >= scan->limit)
+        return ERROR_NOT_FOUND;
+    enum error error = header_next(scan, ret_header);
+    if (error != ERROR_NONE)
+        return error == ERROR_CORRUPT_MESSAGE ? segment_suspect(scan->segment, scan->position)
+                                              : error;
     *ret_position = scan->position;
-    scan->position += header.size;
-    scan->offset_min = last_offset + 1;
+    scan->position += ret_header->size;
+    scan->exact_at = scan->position;
+    scan->offset_min = batch_last_offset(ret_header) + 1;
     return ERROR_NONE;
 }
 
 enum error segment_read_batch(struct segment *segment, uint64_t position, size_t size,
                               uint8_t **ret_bytes, struct batch_header *ret_header)
 {
+    if (segment_hole_at(segment, position) != NULL)
+        return ERROR_CORRUPT_MESSAGE;
     enum error error = segment_wake(segment);
     if (error != ERROR_NONE)
         return error;
@@ -76,10 +98,10 @@ enum error segment_read_batch(struct segment *segment, uint64_t position, size_t
         return ERROR_OUT_OF_MEMORY;
     size_t read;
     error = storage_read(segment->file, position, bytes, size, &read);
-    if (error == ERROR_NONE && read != size)
-        error = ERROR_CORRUPT_MESSAGE;
-    if (error == ERROR_NONE)
-        error = batch_header_read(bytes, size, ret_header);
+    if (error == ERROR_NONE &&
+        (read != size || batch_header_read(bytes, size, ret_header) != ERROR_NONE ||
+         !batch_crc_valid(bytes, size)))
+        error = segment_suspect(segment, position);
     if (error != ERROR_NONE) {
         memory_free(bytes);
         return error;
@@ -224,8 +246,16 @@ enum error segment_batch_text(struct segment *segment, uint64_t position,
                               const struct batch_header *header, int64_t offset_end,
                               int64_t *ret_text)
 {
-    if (header->base_offset >= offset_end || batch_is_control(header)) {
+    /* One flipped bit must not make a batch of records pass for a marker. */
+    enum { MARKER_BYTES = 78 };
+    bool is_marker =
+        batch_is_control(header) && batch_is_transactional(header) && header->size == MARKER_BYTES;
+    if (header->base_offset >= offset_end || is_marker) {
         *ret_text = 0;
+        return ERROR_NONE;
+    }
+    if (segment_hole_at(segment, position) != NULL) { /* Its text stands for its last offset. */
+        *ret_text = offset_end > batch_last_offset(header) ? HOLE_TEXT_BYTES : 0;
         return ERROR_NONE;
     }
     uint8_t *bytes;
@@ -240,7 +270,8 @@ enum error segment_batch_text(struct segment *segment, uint64_t position,
     int64_t text = 0;
     error = record_walk_init(&walk, &whole, &context, CODEC_DECOMPRESSED_BYTES_MAX);
     if (error == ERROR_NONE) {
-        while (record_walk_next(&walk, &record) && record.offset < offset_end)
+        while (!batch_is_control(&whole) && record_walk_next(&walk, &record) &&
+               record.offset < offset_end)
             text += (int64_t)record.value.size + 1;
         error = walk.error;
     }

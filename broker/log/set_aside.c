@@ -86,7 +86,7 @@ enum error set_aside_tail(struct log *log, int64_t offset, int64_t wall_clock_ms
         error = storage_sync_directory(log->storage, paths[i]);
     if (error != ERROR_NONE) /* The log still has the records, so a left-over only wastes space. */
         (void)storage_remove(log->storage, paths[DEPTH]);
-    return error;
+    return error == ERROR_NOT_FOUND ? ERROR_STORAGE : error; /* A file is gone, not the records. */
 }
 
 enum error set_aside_make(struct storage *storage)

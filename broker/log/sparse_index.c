@@ -8,7 +8,7 @@
 
 #include <string.h>
 
-enum { SPARSE_INDEX_BLOCK_BYTES = 4096 };
+enum { SPARSE_INDEX_BLOCK_BYTES = 4096, SUMMED_BYTES = 16 << 10 };
 
 int64_t sparse_key_read(struct sparse_key key, const uint8_t *entry)
 {
@@ -59,7 +59,73 @@ static enum error entries_read(struct sparse_index *index, uint32_t first, uint3
         storage_read(index->file, (uint64_t)first * index->entry_bytes, ret_entries, wanted, &size);
     if (error != ERROR_NONE)
         return error;
-    return size == wanted ? ERROR_NONE : ERROR_STORAGE;
+    return size == wanted ? ERROR_NONE : ERROR_MALFORMED;
+}
+
+/* The entries have the numbers from `first` on. */
+static uint32_t entries_sum(const struct sparse_index *index, const uint8_t *entries,
+                            uint32_t first, uint32_t count)
+{
+    uint32_t sum = 0;
+    for (uint32_t i = 0; i < count; i++, entries += index->entry_bytes)
+        sum += sum_term(first + i, load_be64(entries), load_be64(entries + index->entry_bytes - 8));
+    return sum;
+}
+
+/* Sums the entries from `first` on, in the open file and pending. */
+static enum error tail_sum(struct sparse_index *index, uint32_t first, uint32_t *ret_sum)
+{
+    uint8_t block[SUMMED_BYTES];
+    uint32_t most = SUMMED_BYTES / index->entry_bytes;
+    *ret_sum = 0;
+    while (first < index->file_count) {
+        uint32_t count = index->file_count - first < most ? index->file_count - first : most;
+        enum error error = entries_read(index, first, count, block);
+        if (error != ERROR_NONE)
+            return error;
+        *ret_sum += entries_sum(index, block, first, count);
+        first += count;
+    }
+    uint32_t skipped = first - index->file_count;
+    if (skipped < index->pending_count)
+        *ret_sum += entries_sum(index, index->pending + (size_t)skipped * index->entry_bytes, first,
+                                index->pending_count - skipped);
+    return ERROR_NONE;
+}
+
+/* A file that is gone or too short has failed its check. */
+static enum error failure_note(struct sparse_index *index, enum error error)
+{
+    if (error != ERROR_NOT_FOUND && error != ERROR_MALFORMED)
+        return error;
+    index->sum.state = SUM_FAILED;
+    return ERROR_NONE;
+}
+
+static enum error file_check(struct sparse_index *index)
+{
+    uint32_t sum;
+    enum error error = tail_sum(index, 0, &sum);
+    if (error == ERROR_NONE)
+        sum_judge(&index->sum, sum);
+    return error;
+}
+
+enum error sparse_index_check(struct sparse_index *index, const struct file_place *place)
+{
+    bool opened;
+    file_close(index, true); /* Another file may have its name by now. */
+    enum error error = file_open(index, place, &opened);
+    if (error == ERROR_NONE)
+        error = file_check(index);
+    file_close(index, opened);
+    return failure_note(index, error);
+}
+
+uint32_t sparse_index_end_sum(const struct sparse_index *index)
+{
+    const uint8_t *last = sparse_index_last(index);
+    return last == NULL ? 0 : entries_sum(index, last, sparse_index_count(index), 1);
 }
 
 enum error sparse_index_create(struct sparse_index *index, const struct file_place *place)
@@ -77,7 +143,7 @@ enum error sparse_index_create(struct sparse_index *index, const struct file_pla
     if (error == ERROR_NONE && size > 0)
         error = storage_truncate(index->file, 0);
     file_close(index, true);
-    index->loaded = index->unsynced = error == ERROR_NONE;
+    index->loaded = index->unsynced = index->sum.is_known = error == ERROR_NONE;
     return error;
 }
 
@@ -151,6 +217,7 @@ void sparse_index_append(struct sparse_index *index, const uint8_t *entry)
     memcpy(index->pending + (size_t)index->pending_count * index->entry_bytes, entry,
            index->entry_bytes);
     memcpy(index->last, entry, index->entry_bytes);
+    index->sum.value += entries_sum(index, entry, sparse_index_count(index), 1);
     index->pending_count++;
 }
 
@@ -170,7 +237,8 @@ enum error sparse_flush_run(struct sparse_flush *flush, const struct file_place 
     char path[FILE_PATH_BYTES];
     file_path(place, flush->suffix, path);
     struct storage_file *file;
-    enum error error = storage_open(place->storage, path, STORAGE_WRITE, &file);
+    /* A lost file must not stop the writes. Its next check fails, and it is rebuilt. */
+    enum error error = storage_open(place->storage, path, STORAGE_WRITE | STORAGE_CREATE, &file);
     if (error == ERROR_NONE) {
         error = storage_write(file, flush->at, flush->entries, flush->size);
         /* Part of it, left there, would be taken for entries when the file is loaded again. */
@@ -281,29 +349,30 @@ enum error sparse_index_floor(struct sparse_index *index, const struct file_plac
         *ret_found = true;
         return ERROR_NONE;
     }
-    if (index->file_count == 0) {
-        *ret_found = false;
+    *ret_found = false;
+    if (index->file_count == 0 || index->sum.state == SUM_FAILED)
         return ERROR_NONE;
-    }
     bool opened;
-    error = file_open(index, place, &opened);
-    if (error != ERROR_NONE)
-        return error;
+    uint32_t count = 0;
     index->used = true;
-    uint32_t count;
-    error = file_at_most(index, key, target, &count, ret_entry);
-    if (error != ERROR_NONE)
-        return error;
+    error = file_open(index, place, &opened);
+    if (error == ERROR_NONE && index->sum.state == SUM_UNCHECKED)
+        error = file_check(index);
+    if (error == ERROR_NONE && index->sum.state == SUM_PASSED)
+        error = file_at_most(index, key, target, &count, ret_entry);
     *ret_found = count > 0;
-    return ERROR_NONE;
+    return failure_note(index, error);
 }
 
 /* Cuts the entries in the file that are >= limit. */
-static enum error file_truncate(struct sparse_index *index, struct sparse_key key, int64_t limit)
+static enum error file_truncate(struct sparse_index *index, struct sparse_key key, int64_t limit,
+                                uint32_t *ret_cut_sum)
 {
     uint32_t count;
     uint8_t entry[SPARSE_INDEX_ENTRY_BYTES_MAX];
     enum error error = file_at_most(index, key, limit - 1, &count, entry);
+    if (error == ERROR_NONE)
+        error = tail_sum(index, count, ret_cut_sum);
     if (error == ERROR_NONE && count < index->file_count)
         error = storage_truncate(index->file, (uint64_t)count * index->entry_bytes);
     if (error != ERROR_NONE)
@@ -325,6 +394,8 @@ enum error sparse_index_truncate(struct sparse_index *index, const struct file_p
     if (last == NULL || sparse_key_read(key, last) < limit)
         return ERROR_NONE;
     uint32_t kept = entries_at_most(index, index->pending, index->pending_count, key, limit - 1);
+    uint32_t cut_sum;
+    (void)tail_sum(index, index->file_count + kept, &cut_sum); /* It reads no file. */
     if (kept > 0) {
         memcpy(index->last, index->pending + (size_t)(kept - 1) * index->entry_bytes,
                index->entry_bytes);
@@ -333,12 +404,13 @@ enum error sparse_index_truncate(struct sparse_index *index, const struct file_p
         error = file_open(index, place, &opened);
         if (error != ERROR_NONE)
             return error;
-        error = file_truncate(index, key, limit);
+        error = file_truncate(index, key, limit, &cut_sum);
         file_close(index, opened);
         if (error != ERROR_NONE)
             return error;
     }
     index->pending_count = kept;
+    index->sum.value -= cut_sum;
     return ERROR_NONE;
 }
 

@@ -12,6 +12,7 @@
 #define BROKER_LOG_SPARSE_INDEX_H
 
 #include "log/file_name.h"
+#include "log/sum.h"
 
 enum { SPARSE_INDEX_PENDING_MAX = 64, SPARSE_INDEX_ENTRY_BYTES_MAX = 16 };
 
@@ -31,7 +32,8 @@ struct sparse_index {
     uint8_t entry_bytes;
     bool loaded; /* file_count and last are known. */
     bool unsynced;
-    bool used; /* Since the last sparse_index_rest. */
+    bool used;      /* Since the last sparse_index_rest. */
+    struct sum sum; /* Of all entries. A search does without a file that has failed its check. */
     uint8_t last[SPARSE_INDEX_ENTRY_BYTES_MAX];
 };
 
@@ -68,6 +70,12 @@ void sparse_index_append(struct sparse_index *index, const uint8_t *entry);
 enum error sparse_index_floor(struct sparse_index *index, const struct file_place *place,
                               struct sparse_key key, int64_t target, uint8_t *ret_entry,
                               bool *ret_found);
+
+/* Reads the whole file, and sets sum.state. An error is the disk's or memory's. */
+enum error sparse_index_check(struct sparse_index *index, const struct file_place *place);
+
+/* A hash of the number of entries and of the last one. Loaded only. */
+uint32_t sparse_index_end_sum(const struct sparse_index *index);
 
 /* Drops the entries whose key is >= limit. */
 enum error sparse_index_truncate(struct sparse_index *index, const struct file_place *place,

@@ -135,16 +135,17 @@ enum error log_tier_read(struct log *log, int64_t offset, size_t max_bytes, bool
     if (limit != LOG_READ_END)
         offset = behind_empty_pieces(log, offset);
     if (offset >= log->start_offset)
-        return log_read(log, offset, max_bytes, at_least_one, limit, lookup, ret_slice);
+        return log_slice_find(log, offset, max_bytes, at_least_one, limit, lookup, ret_slice);
     enum error error = piece_get(log, index_of(log, offset), true, lookup, &piece);
     if (error == ERROR_NONE)
         error = log_locate(piece, offset, lookup, &point, &header);
     if (error != ERROR_NONE) /* A piece ends with a batch, so one must be found. */
         return error == ERROR_NOT_FOUND ? ERROR_CORRUPT_MESSAGE : error;
     if (point.position >= piece->visible.position) /* A gap reaches the local start. */
-        return log_read(log, log->start_offset, max_bytes, at_least_one, limit, lookup, ret_slice);
-    return log_read(piece, offset, max_bytes, at_least_one,
-                    limit == LOG_READ_STABLE ? limit : LOG_READ_VISIBLE, lookup, ret_slice);
+        return log_slice_find(log, log->start_offset, max_bytes, at_least_one, limit, lookup,
+                              ret_slice);
+    return log_slice_find(piece, offset, max_bytes, at_least_one,
+                          limit == LOG_READ_STABLE ? limit : LOG_READ_VISIBLE, lookup, ret_slice);
 }
 
 /* A transaction that overlaps two pieces is listed by both. */
@@ -333,7 +334,8 @@ enum error log_tier_find_timestamp(struct log *log, int64_t timestamp, struct lo
                          error == ERROR_NONE && found->offset < 0;
          i++) {
         struct log *piece;
-        if (tier->pieces[i].largest_timestamp < timestamp)
+        /* A piece without text has only markers, which the search leaves out. */
+        if (tier->pieces[i].largest_timestamp < timestamp || tier->pieces[i].text_bytes == 0)
             continue;
         error = piece_get(log, i, false, lookup, &piece);
         if (error == ERROR_NONE)

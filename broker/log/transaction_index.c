@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "log/sum.h"
 
 #include <string.h>
 
@@ -22,31 +23,39 @@ void transaction_index_reset(struct transaction_index *index)
     index->is_stale = true;
 }
 
-void transaction_index_rest(struct transaction_index *index)
+static uint32_t entries_sum(const struct transaction_entry *entries, uint32_t count)
 {
-    if (!index->used && !index->is_stale && index->file_count == index->count) {
-        memory_free(index->entries);
-        index->entries = NULL;
-        index->capacity = 0;
-    }
-    index->used = false;
+    uint32_t sum = 0;
+    for (uint32_t i = 0; i < count; i++)
+        sum += sum_term(sum_term(entries[i].producer_id, entries[i].first_offset, 0),
+                        entries[i].last_offset, entries[i].last_stable_offset);
+    return sum;
 }
 
-enum error transaction_index_wake(struct transaction_index *index, const struct file_place *place)
+enum error transaction_index_check(struct transaction_index *index, const struct file_place *place)
 {
-    index->used = true;
-    if (index->entries != NULL || index->count == 0)
+    /* The next opening checks a file that is still being written. */
+    if (index->is_stale || index->file_count < index->count || index->count == 0)
         return ERROR_NONE;
-    struct transaction_index read = {.used = true};
+    struct transaction_index read = {0};
     enum error error = transaction_index_load(&read, place);
-    if (error == ERROR_NONE && read.count != index->count)
-        error = ERROR_MALFORMED;
-    if (error != ERROR_NONE) {
-        transaction_index_done(&read);
+    if (error != ERROR_NONE && error != ERROR_MALFORMED)
         return error;
-    }
-    *index = read;
+    index->has_failed =
+        read.count < index->count || entries_sum(read.entries, index->count) != index->sum;
+    transaction_index_done(&read);
     return ERROR_NONE;
+}
+
+enum error transaction_index_rewrite(struct transaction_index *index,
+                                     const struct file_place *place)
+{
+    if (!index->has_failed)
+        return ERROR_NONE;
+    index->file_count = 0;
+    enum error error = transaction_index_save(index, place, TRANSACTION_INDEX_SUFFIX);
+    index->has_failed = error != ERROR_NONE;
+    return error;
 }
 
 enum error transaction_index_reserve(struct transaction_index *index, uint32_t count)
@@ -69,6 +78,7 @@ void transaction_index_append(struct transaction_index *index,
 {
     ASSERT(index->count < index->capacity);
     index->entries[index->count++] = *entry;
+    index->sum += entries_sum(entry, 1);
 }
 
 void transaction_index_join(struct transaction_index *index, const struct transaction_index *next)
@@ -77,6 +87,7 @@ void transaction_index_join(struct transaction_index *index, const struct transa
     if (next->count > 0)
         memcpy(index->entries + index->count, next->entries, next->count * sizeof *index->entries);
     index->count += next->count;
+    index->sum += next->sum;
     index->file_count += next->file_count;
     index->is_stale = index->is_stale || next->is_stale;
 }
@@ -141,6 +152,7 @@ enum error transaction_index_load(struct transaction_index *index, const struct 
     }
     index->count = count;
     index->file_count = count;
+    index->sum = entries_sum(index->entries, count);
     return ERROR_NONE;
 }
 
@@ -149,15 +161,12 @@ enum error transaction_index_load(struct transaction_index *index, const struct 
 enum error transaction_index_truncate(struct transaction_index *index,
                                       const struct file_place *place, int64_t offset)
 {
-    enum error error = transaction_index_wake(index, place);
-    if (error != ERROR_NONE)
-        return error;
     uint32_t kept = transaction_index_find(index, offset);
     char path[FILE_PATH_BYTES];
     file_path(place, TRANSACTION_INDEX_SUFFIX, path);
     struct storage_file *file;
     uint32_t in_file = kept < index->file_count ? kept : index->file_count;
-    error = storage_open(place->storage, path, STORAGE_WRITE, &file);
+    enum error error = storage_open(place->storage, path, STORAGE_WRITE, &file);
     if (error == ERROR_NONE) {
         error = storage_truncate(file, (uint64_t)in_file * TRANSACTION_ENTRY_BYTES);
         if (error == ERROR_NONE)
@@ -167,6 +176,7 @@ enum error transaction_index_truncate(struct transaction_index *index,
     if (error != ERROR_NONE && error != ERROR_NOT_FOUND)
         return error;
     index->count = kept;
+    index->sum = entries_sum(index->entries, kept);
     index->file_count = in_file;
     index->is_stale = false;
     return ERROR_NONE;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The aborted transactions whose marker lies in a segment, in marker order (Kafka:
  * TransactionIndex, AbortedTxn). They go to the file before entries of the line index do, and when
- * the segment is sealed: memory lets go of them while nobody asks.
+ * the segment is sealed. They stay in memory, so the file is read only at the opening.
  *
  *   .txnindex  | int16 version 0 | int64 producer id | int64 first offset | int64 last offset
  *              | int64 last stable offset |  = 34 bytes an entry
@@ -24,12 +24,13 @@ struct transaction_entry {
 };
 
 struct transaction_index {
-    struct transaction_entry *entries; /* By last_offset; NULL while there are none, or at rest. */
+    struct transaction_entry *entries; /* By last_offset; NULL while there are none. */
     uint32_t count;
     uint32_t capacity;
     uint32_t file_count; /* So many of them are in the file. */
+    uint32_t sum;        /* Of all entries: see sum.h. */
     bool is_stale;       /* The file may hold others, and is written anew. */
-    bool used;           /* Since the last transaction_index_rest. */
+    bool has_failed;     /* The file has failed a check. */
 };
 
 void transaction_index_done(struct transaction_index *index);
@@ -42,13 +43,13 @@ void transaction_index_reset(struct transaction_index *index);
  * no whole number of sound entries. */
 enum error transaction_index_load(struct transaction_index *index, const struct file_place *place);
 
-/* Forgets what the file has, if nobody used it since the last call; only the count stays. */
-void transaction_index_rest(struct transaction_index *index);
-/* Before entries are looked at or added: reads them again where they rest (blocks). MALFORMED when
- * the file is not what was written. */
-enum error transaction_index_wake(struct transaction_index *index, const struct file_place *place);
+/* Compares the file with the counts and the sum, and sets has_failed (blocks). */
+enum error transaction_index_check(struct transaction_index *index, const struct file_place *place);
+/* Writes a file anew that has failed (blocks). */
+enum error transaction_index_rewrite(struct transaction_index *index,
+                                     const struct file_place *place);
 
-/* Room for `count` more, in an index that is awake. */
+/* Room for `count` more. */
 enum error transaction_index_reserve(struct transaction_index *index, uint32_t count);
 /* Room is reserved; the marker lies behind all others. */
 void transaction_index_append(struct transaction_index *index,

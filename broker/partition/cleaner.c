@@ -275,7 +275,7 @@ static bool cleaning_begin(struct partition_table *table, const struct cleaner_c
         .now_ms = choice->now_ms,
     };
     if (log_cleaning_new(choice->partition->log, &choice->cleanable, &options,
-                         &table->cleaner.lookup, &cleaner->cleaning) != ERROR_NONE)
+                         &cleaner->cleaning) != ERROR_NONE)
         return false; /* Memory may be there the next time. */
     cleaner->partition = partition_ref(choice->partition);
     cleaner->bytes_read = cleaner->appended_bytes = 0;

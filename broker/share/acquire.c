@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* From the window to the log and back. */
 #include "share/acquire.h"
+#include "log/damage.h"
 
 /* One attempt. */
 struct reading {
@@ -164,9 +165,10 @@ static enum error records_acquire(struct reading *reading)
                        &reading->last) ||
         reading->first >= end)
         return error;
-    error = log_read(reading->log, reading->first, ask->max_bytes > 0 ? (size_t)ask->max_bytes : 0,
-                     ask->at_least_one, committed ? LOG_READ_STABLE : LOG_READ_VISIBLE, ask->lookup,
-                     &reading->slice);
+    error = log_slice_find(reading->log, reading->first,
+                           ask->max_bytes > 0 ? (size_t)ask->max_bytes : 0, ask->at_least_one,
+                           committed ? LOG_READ_STABLE : LOG_READ_VISIBLE, ask->lookup,
+                           &reading->slice);
     if (error != ERROR_NONE)
         return error;
     if (reading->slice.size > 0)

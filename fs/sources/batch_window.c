@@ -4,6 +4,7 @@
 
 #include "base/disk_wait.h"
 #include "base/memory.h"
+#include "log/damage.h"
 
 #include <string.h>
 
@@ -28,7 +29,9 @@ struct batch_window batch_window_of_log(const struct log_text_location *location
     return (struct batch_window){.slice = location->slice,
                                  .slice_begin = location->slice.position,
                                  .holes = location->holes,
-                                 .hole_count = location->hole_count};
+                                 .hole_count = location->hole_count,
+                                 .is_dense = log_slice_is_dense(&location->slice),
+                                 .next_offset = location->slice.base_offset};
 }
 
 enum error batch_window_hold(struct batch_window *window, struct buffer *frame, struct slice bytes,
@@ -148,6 +151,7 @@ static enum error holes_skip(struct batch_window *window)
         size_t unread = hole->size - in_window;
         if (unread > window->slice.size)
             unread = window->slice.size;
+        window->next_offset = -1;
         window->begin += in_window;
         window->slice.position += unread;
         window->slice.size -= unread;
@@ -194,7 +198,12 @@ enum error batch_window_next(struct batch_window *window, struct block_pool *poo
     error = batch_header_read(bytes, ret_header->size, ret_header);
     if (error == ERROR_NONE && !batch_crc_valid(bytes, ret_header->size))
         error = ERROR_CORRUPT_MESSAGE;
-    if (error == ERROR_NONE)
-        window->begin += ret_header->size;
-    return error;
+    if (error != ERROR_NONE)
+        return error;
+    if (window->is_dense && window->next_offset >= 0 &&
+        ret_header->base_offset != window->next_offset)
+        return ERROR_CORRUPT_MESSAGE;
+    window->next_offset = batch_last_offset(ret_header) + 1;
+    window->begin += ret_header->size;
+    return ERROR_NONE;
 }

@@ -23,7 +23,7 @@ static void every_batch_comes_once(void **state)
     struct file_place place = prepare(&fixture, &size);
     struct batch_source source = {0};
     for (size_t i = 0; i < sizeof buffers / sizeof buffers[0]; i++) {
-        assert_int_equal(batch_source_open(&source, &place, size), ERROR_NONE);
+        assert_int_equal(batch_source_open(&source, &place, size, (struct sum){0}), ERROR_NONE);
         struct batch_header header;
         int64_t offset = 0;
         enum error error;
@@ -48,13 +48,13 @@ static void rot_is_an_error(void **state)
     simulated_storage_rot(fixture.disk, FIXTURE_DIRECTORY "/00000000000000000000.log", size / 2, 3);
     struct batch_source source = {0};
     struct batch_header header;
-    assert_int_equal(batch_source_open(&source, &place, size), ERROR_NONE);
+    assert_int_equal(batch_source_open(&source, &place, size, (struct sum){0}), ERROR_NONE);
     enum error error;
     while ((error = batch_source_next(&source, 500, &header)) == ERROR_NONE)
         ;
     assert_int_equal(error, ERROR_CORRUPT_MESSAGE);
     /* So is a file that is shorter than it was. */
-    assert_int_equal(batch_source_open(&source, &place, size + 100), ERROR_NONE);
+    assert_int_equal(batch_source_open(&source, &place, size + 100, (struct sum){0}), ERROR_NONE);
     while ((error = batch_source_next(&source, 500, &header)) == ERROR_NONE)
         ;
     assert_int_equal(error, ERROR_CORRUPT_MESSAGE);

@@ -278,7 +278,7 @@ enum error keyed_clean(struct log *log, int64_t now_ms, uint64_t map_bytes, int6
     if (error == ERROR_NONE && cleanable.dirty_bytes == 0)
         return ERROR_NONE;
     if (error == ERROR_NONE)
-        error = log_cleaning_new(log, &cleanable, &options, NULL, &cleaning);
+        error = log_cleaning_new(log, &cleanable, &options, &cleaning);
     if (error != ERROR_NONE)
         return error;
     do

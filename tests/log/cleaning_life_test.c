@@ -32,7 +32,7 @@ static enum error clean_begin(struct life *life)
         log_cleanable(life->fixture.log, life->cleaned, life->now_ms, NULL, &cleanable);
     if (error != ERROR_NONE || cleanable.dirty_bytes == 0)
         return error;
-    return log_cleaning_new(life->fixture.log, &cleanable, &options, NULL, &life->cleaning);
+    return log_cleaning_new(life->fixture.log, &cleanable, &options, &life->cleaning);
 }
 
 static enum error clean_on(struct life *life)

@@ -109,6 +109,7 @@ static void another_topics_directory_is_refused(void **state)
     assert_int_equal(
         storage_write_whole(fixture.storage, AT("partition.metadata"), "version: 1\n", 11),
         ERROR_NONE);
+    assert_int_equal(storage_remove(fixture.storage, AT("topicfs.segments")), ERROR_NONE);
     /* Cut short where nothing was ever synced: nobody knows whose it is. */
     assert_int_equal(log_open(&options, &fixture.log, &failure), ERROR_INCONSISTENT_TOPIC_ID);
     options.clean = true; /* After a clean stop, too: of a log that could not be opened then. */

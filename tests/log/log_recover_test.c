@@ -504,7 +504,7 @@ static void a_spoilt_epoch_file_is_made_anew(void **state)
     side_file_is_made_anew(FIXTURE_DIRECTORY "/leader-epoch-checkpoint", false);
 }
 
-/* Damage with sound batches behind it is kept, told, and never served; before it all goes on. */
+/* Damage with sound batches behind it is kept, told, and never served. The rest is served. */
 static void damage_is_contained(void **state)
 {
     (void)state;
@@ -521,10 +521,13 @@ static void damage_is_contained(void **state)
     assert_int_equal(log_end_offset(fixture.log), end);
     assert_int_equal(served(&fixture), damage.offset);
     log_visible_advance(fixture.log, end);
-    assert_int_equal(log_text_end(fixture.log), fixture_text_between(0, damage.offset));
+    assert_int_equal(log_text_end(fixture.log), fixture_text_between(0, damage.offset) + 1 +
+                                                    fixture_text_between(damage.end_offset, end));
+    assert_int_equal(fixture_verify(fixture.log, damage.end_offset), end);
     struct log_slice slice;
-    assert_int_equal(log_read(fixture.log, end - 1, 100, true, LOG_READ_VISIBLE, NULL, &slice),
-                     ERROR_CORRUPT_MESSAGE);
+    assert_int_equal(
+        log_read(fixture.log, damage.end_offset - 1, 100, true, LOG_READ_VISIBLE, NULL, &slice),
+        ERROR_CORRUPT_MESSAGE);
     assert_int_equal(fixture_try_append(fixture.log, 1, 9), ERROR_CORRUPT_MESSAGE);
     assert_int_equal(size_of(&fixture, SEGMENT_ZERO ".log"), size);
     fixture_close(&fixture, true);

@@ -64,6 +64,7 @@ static void the_start_does_not_cross_a_gap_above_the_visible_offset(void **state
     log_close(fixture.log, true);
     assert_int_equal(file_remove(&first, LINE_INDEX_SUFFIX), ERROR_NONE);
     assert_int_equal(segment_remove_files(&second, ""), ERROR_NONE);
+    assert_int_equal(segment_list_remove(fixture.storage, FIXTURE_DIRECTORY), ERROR_NONE);
     fixture.config.retention_bytes = 1;
     fixture_open(&fixture, true, 200);
     log_visible_advance(fixture.log, second.base_offset);

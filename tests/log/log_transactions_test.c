@@ -246,39 +246,6 @@ static void readers_see_what_is_over(void **state)
     }
 }
 
-/* Only the active segment keeps what was aborted, until somebody reads. */
-static void aborted_transactions_rest(void **state)
-{
-    (void)state;
-    struct fixture fixture;
-    struct model model = {.end = 0};
-    fixture_init(&fixture, 3);
-    fixture.config.segment_bytes = 900;
-    fixture_open(&fixture, false, -1);
-    while (model.end < 100) {
-        append(fixture.log, &model, TRANSACTIONAL, 1);
-        append(fixture.log, &model, ABORT, 1);
-    }
-    assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
-    log_visible_advance(fixture.log, model.end);
-    uint32_t sealed = fixture.log->segment_count - 1;
-    assert_true(sealed > 3);
-    log_rest(fixture.log);
-    log_rest(fixture.log);
-    for (uint32_t i = 0; i < sealed; i++) {
-        assert_null(fixture.log->segments[i]->aborted.entries);
-        assert_true(fixture.log->segments[i]->aborted.count > 0);
-    }
-    struct log_slice slice;
-    assert_int_equal(log_read(fixture.log, 0, 100, true, LOG_READ_STABLE, NULL, &slice),
-                     ERROR_NONE);
-    log_slice_release(&slice);
-    assert_non_null(fixture.log->segments[0]->aborted.entries);
-    assert_null(fixture.log->segments[sealed - 1]->aborted.entries);
-    aborted_check(fixture.log, &model, 0, model.end);
-    fixture_done(&fixture);
-}
-
 /* A log whose start has passed the beginning of an open transaction is stable from its start on. */
 static void the_start_is_stable(void **state)
 {
@@ -337,7 +304,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(readers_see_what_is_over),
-        cmocka_unit_test(aborted_transactions_rest),
         cmocka_unit_test(the_start_is_stable),
         cmocka_unit_test(the_file_follows_the_segment),
     };

@@ -17,6 +17,7 @@ foreach name : [
     'cleaning_test',
     'cleaning_transactions_test',
     'crash_test',
+    'damage_test',
     'directory_test',
     'epoch_cache_test',
     'fault_test',

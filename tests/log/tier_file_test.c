@@ -247,7 +247,8 @@ static void test_a_change_costs_the_same_in_a_long_list(void **state)
     assert_int_equal(log_start_advance(tiered->log, twins->pieces[100].base_offset), ERROR_NONE);
     assert_int_equal(offload(twins, tiered->log, 0), ERROR_NONE);
     written = simulated_storage_counters(tiered->disk).bytes_written - written;
-    assert_in_range(written, 1, size_of(tiered, LIST_PATH) - size + 300);
+    /* The rest is headers, and the short list of segments. */
+    assert_in_range(written, 1, size_of(tiered, LIST_PATH) - size + 700);
 
     /* Once most records are dead the file shrinks. The start needs no checkpoint. */
     int64_t start = twins->pieces[350].base_offset;

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "handle/handlers.h"
 #include "handle/nodes/text_partition.h"
+#include "log/damage.h"
 #include "partition/found.h"
 #include "partition/tiering.h"
 #include "wire/api_text_read.h"
@@ -29,7 +30,7 @@ static void text_read_drop(struct request *request)
 }
 
 /* The slice is the response's afterwards, or released. */
-static enum error fill_records(struct request *request, struct log_slice *slice, size_t size_max)
+static enum error fill_records(struct request *request, struct log_slice *slice)
 {
     struct text_read_response *response = request->response;
     struct records_part *part = NULL;
@@ -42,7 +43,7 @@ static enum error fill_records(struct request *request, struct log_slice *slice,
     }
     *part = (struct records_part){.file = slice->file,
                                   .position = slice->position,
-                                  .size = slice->size < size_max ? slice->size : size_max,
+                                  .size = slice->size,
                                   .holder = slice->segment};
     response->records.parts = part;
     response->records.parts_count = 1;
@@ -114,11 +115,15 @@ static enum error text_read(struct request *request, struct partition *partition
         error = log_view_extend(log, view_of(body), size_max, &location);
     if (error == ERROR_NONE)
         error = fill_holes(request, &location);
+    if (location.slice.size > size_max)
+        location.slice.size = size_max;
+    if (error == ERROR_NONE)
+        error = log_slice_check(log, lookup, &location.slice);
     if (error != ERROR_NONE)
         return error;
     response->text_start = (int64_t)log_view_start(log, view_of(body));
     response->batch_position = (int64_t)location.text_position;
-    return fill_records(request, &location.slice, size_max);
+    return fill_records(request, &location.slice);
 }
 
 static enum error text_read_watched(struct request *request, struct partition *partition)
