@@ -77,6 +77,8 @@ struct core_options {
     void *context;
 };
 
+enum { CORE_LOOK_MS = 500 }; /* Between two looks at the disk and the verdicts. */
+
 /* See core_disk.c. */
 struct core_disk {
     struct timer timer;
@@ -101,6 +103,7 @@ struct core_verdict {
     struct work probing;
     int64_t probe_begun_ms;
     int64_t controller_seen_ms;
+    int64_t stepped_back_ms;
     int64_t tests_until_ms; /* Until then each probe makes a test write. */
     bool is_probing, probe_writes;
     bool is_active; /* The node has synced between the last two looks. */

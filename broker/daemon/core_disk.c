@@ -24,7 +24,6 @@
 #include <string.h>
 
 enum {
-    LOOK_MS = 500,
     LOOK_IDLE_MS = 5000, /* Of a node that is alone and well. */
     LOOK_SOON_MS = 20,
     /* A quota cannot be asked about: the next write shows whether there is room. */
@@ -185,7 +184,7 @@ static void give_way(struct core *core, const struct catalog_node *self)
     if (steps_back)
         controller_hand_over(core);
     if (core_disk_fails(core)) {
-        /* Its own catalog stands still, so only the heartbeat shows that the node is out. */
+        /* Its own catalog may stand still. Then only the heartbeat shows that it is out. */
         if (steps_back && !self->shutting_down && !heartbeat_fenced(core->heartbeat))
             leave(core);
         return;
@@ -216,7 +215,7 @@ static void look(struct timer *timer)
     core_verdict_update(core);
     bool is_idle =
         alone && !core->verdict.is_active && core->verdict.diagnosis.verdict.cause == VERDICT_WELL;
-    executor_timer_start(core->options.executor, timer, is_idle ? LOOK_IDLE_MS : LOOK_MS);
+    executor_timer_start(core->options.executor, timer, is_idle ? LOOK_IDLE_MS : CORE_LOOK_MS);
     shortage_look(core->broker.shortages, executor_monotonic_ms(core->options.executor),
                   executor_wall_clock_ms(core->options.executor));
     /* A node that is alone sets data aside only while it starts, or when a mirror is rewound. */

@@ -105,10 +105,20 @@ static void peer_survey(void *context, const struct catalog_node *node)
 
 /* ---- the verdict ---- */
 
+/* A new leader that had not heard the verdict yet would take this node back into the ISR. */
+static bool is_known_to_all(const struct core *core)
+{
+    int64_t beat_ms = config_node_number(core->options.config, "broker.heartbeat.interval.ms");
+    return executor_monotonic_ms(core->options.executor) - core->verdict.stepped_back_ms >=
+           2 * beat_ms + CORE_LOOK_MS;
+}
+
 static void step_back_survey(void *context, const struct catalog_node *node)
 {
     struct survey *survey = context;
     struct step_back *state = &survey->step_back;
+    if (node->id == survey->core->options.node_id && !is_known_to_all(survey->core))
+        return;
     if (verdict_of(survey->core->broker.cluster_view, node->id).steps_back &&
         state->node_count < STEP_BACK_NODES_MAX)
         state->nodes[state->node_count++] = node->id;
@@ -155,6 +165,8 @@ void core_verdict_update(struct core *core)
         symptom_add(&survey.symptoms, VERDICT_CLOCK, ahead_ms);
 
     diagnosis_update(&own->diagnosis, &survey.symptoms, now_ms);
+    if (!before.steps_back)
+        own->stepped_back_ms = now_ms;
     change_report(&before, &own->diagnosis);
     verdict_set_own(view, core->options.node_id, own->diagnosis.verdict, lifetime_ms);
     catalog_node_each(core->options.catalog, step_back_survey, &survey);

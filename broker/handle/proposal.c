@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "base/procedure.h"
+#include "handle/cluster/verdict.h"
 #include "handle/security/audit_request.h"
 
 struct proposal_flight {
@@ -58,11 +59,14 @@ static void refused(struct task *task)
 void proposal_start(struct broker *broker, const struct catalog_command *command,
                     int64_t timeout_ms, struct proposal *proposal)
 {
-    struct proposal_flight *flight = memory_allocate(sizeof *flight);
+    /* Such a node cannot apply the command, so a client would only wait for its timeout. */
+    bool is_gone = timeout_ms >= 0 && verdict_of(broker->cluster_view, broker->node_id).cause ==
+                                          VERDICT_DIRECTORY_GONE;
+    struct proposal_flight *flight = is_gone ? NULL : memory_allocate(sizeof *flight);
     list_init(&proposal->task.link);
     if (flight == NULL) {
-        proposal->outcome =
-            (struct catalog_outcome){.error = ERROR_OUT_OF_MEMORY, .producer_id_first = -1};
+        proposal->outcome = (struct catalog_outcome){
+            .error = is_gone ? ERROR_STORAGE : ERROR_OUT_OF_MEMORY, .producer_id_first = -1};
         proposal->task.run = refused;
         executor_post(broker->executor, &proposal->task);
         return;

@@ -19,7 +19,11 @@ struct proposal {
     struct task task;
 };
 
-enum { PROPOSAL_WITHOUT_DEADLINE = -1 };
+enum {
+    PROPOSAL_WITHOUT_DEADLINE = -1,
+    /* For a request without a timeout. A single node retries a refused write without end. */
+    PROPOSAL_DEFAULT_MS = 30000,
+};
 
 /* Encodes the command and proposes it; `done` (set first) comes exactly once, never from inside. */
 void proposal_start(struct broker *broker, const struct catalog_command *command,

@@ -42,7 +42,8 @@ hang_and_go_on() {
     check 'and in .health' wait_for 10 health_says "$number" "^disk hangs: node $number"
     check 'a topic can be made meanwhile' timeout 60 mkdir "$(mount_of $((number % 3 + 1)))/made-$number"
     check 'and written to' eval "echo record | timeout 60 tee -a $(mount_of $((number % 3 + 1)))/made-$number/0 > /dev/null"
-    check 'the hang outlasts a session' wait_for 20 grep -q fenced "$(mount_of $((number % 3 + 1)))/.brokers/$number/state"
+    # The node is fenced if the thread of its heartbeats hangs too. Otherwise it steps back.
+    check 'the hang outlasts a session' wait_for 20 health_says $((number % 3 + 1)) "^\(node down\|disk slow\): node $number"
     check_not 'no other node was fenced for it' grep -h "event=node_fenced node=[^$number]" <(tail -qn +"$((lines + 1))" "$TEST_DIR/$first/node.log")
     thaw
     unset "member_hidden[$number]"

@@ -280,7 +280,7 @@ static void change_start(struct rule_change *change, struct slice pattern, struc
                                       .pair_count = 1};
     change->proposal.done = change_done;
     request_hold(change->request);
-    proposal_start(change->request->broker, &command, PROPOSAL_WITHOUT_DEADLINE, &change->proposal);
+    proposal_start(change->request->broker, &command, PROPOSAL_DEFAULT_MS, &change->proposal);
 }
 
 /* The right is checked once: a request may remove the rule that allows it. */

@@ -184,7 +184,7 @@ static void change_start(struct quota_change *change)
     };
     change->proposal.done = change_done;
     request_hold(change->request);
-    proposal_start(change->request->broker, &command, PROPOSAL_WITHOUT_DEADLINE, &change->proposal);
+    proposal_start(change->request->broker, &command, PROPOSAL_DEFAULT_MS, &change->proposal);
 }
 
 /* Answers are in the order of the request, with the entity as it was named. False without memory.

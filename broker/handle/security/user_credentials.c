@@ -136,7 +136,7 @@ static void change_start(struct user_change *change, bool is_repeated)
     };
     change->proposal.done = change_done;
     request_hold(change->request);
-    proposal_start(change->request->broker, &command, PROPOSAL_WITHOUT_DEADLINE, &change->proposal);
+    proposal_start(change->request->broker, &command, PROPOSAL_DEFAULT_MS, &change->proposal);
     secret_wipe(text, sizeof text);
 }
 
