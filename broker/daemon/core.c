@@ -24,6 +24,7 @@
 #include "handle/topics/trash.h"
 #include "handle/transactions/coordination.h"
 #include "mirror/mirrors.h"
+#include "replicate/core/timekeeper.h"
 #include "registry/checks/checks.h"
 #include "registry/registry.h"
 
@@ -324,6 +325,7 @@ void core_stop_cluster(struct core *core)
     core_disk_stop(core);
     procedure_cancel(&core->start);
     listeners_stop(&core->listeners);
+    timekeeper_stop(core->timekeeper);
     if (core->heartbeat != NULL)
         heartbeat_stop(core->heartbeat);
     if (core->controller != NULL)
@@ -349,7 +351,7 @@ bool core_quiet(const struct core *core)
            share_link_idle(&core->broker) && registry_idle(core->broker.registry) &&
            schema_checks_idle(core->broker.write_checks) && backup_idle(core->backup) &&
            mirrors_idle(core->mirrors) && group_logs_idle(core->group_logs) &&
-           settling_idle(core->settling) && core->broker.page_waiters == 0;
+           settling_idle(core->settling) && timekeeper_idle(core->timekeeper) && core->broker.page_waiters == 0;
 }
 
 static void cluster_parts_free(struct core *core)
@@ -424,6 +426,9 @@ enum error core_close(struct core *core, bool clean)
     struct broker *broker = &core->broker;
     ASSERT(broker->groups == NULL);
     core_leftovers_done(core);
+    timekeeper_free(core->timekeeper);
+    core->timekeeper = NULL;
+    broker->clock = NULL;
     schema_checks_free(broker->write_checks);
     broker->write_checks = NULL;
     registry_free(broker->registry);

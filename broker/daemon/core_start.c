@@ -11,6 +11,7 @@
 #include "handle/security/access.h"
 #include "handle/topics/catch_up.h"
 #include "mirror/mirrors.h"
+#include "replicate/core/timekeeper.h"
 
 #include <stdio.h>
 
@@ -344,7 +345,10 @@ static void start_run(struct procedure *self)
     const struct core_options *options = &core->options;
     int64_t until_ms = executor_monotonic_ms(options->executor) +
                        2 * config_node_number(options->config, "broker.session.timeout.ms");
-    enum error error = cluster_name_await(core);
+    core->step = "compare the clocks";
+    enum error error = timekeeper_first_await(self, core->timekeeper);
+    if (error == ERROR_NONE)
+        error = cluster_name_await(core);
     if (error == ERROR_NONE)
         error = denial_set_await(core);
     if (error == ERROR_NONE)
@@ -427,6 +431,22 @@ static enum error cluster_parts_make(struct core *core)
     return ERROR_NONE;
 }
 
+static enum error timekeeper_make(struct core *core)
+{
+    struct timekeeper_options options = {
+        .executor = core->options.executor,
+        .caller = core->options.caller,
+        .quorum = core->options.quorum,
+        .catalog = core->options.catalog,
+        .node_id = core->options.node_id,
+        .call_timeout_ms = config_node_number(core->options.config, "broker.session.timeout.ms"),
+    };
+    enum error error = timekeeper_new(&options, &core->timekeeper);
+    if (error == ERROR_NONE)
+        core->broker.clock = timekeeper_state(core->timekeeper);
+    return error;
+}
+
 void core_init(struct core *core, struct executor *executor, struct catalog *catalog,
                const struct config_set *config)
 {
@@ -450,6 +470,8 @@ enum error core_start(struct core *core, const struct core_options *options)
     enum error error = cluster_view_new(options->executor, options->catalog, &broker->cluster_view);
     if (error == ERROR_NONE && options->caller != NULL)
         error = cluster_parts_make(core);
+    if (error == ERROR_NONE)
+        error = timekeeper_make(core);
     if (error == ERROR_NONE)
         procedure_start(&core->start, options->executor, start_run, NULL);
     return error;

@@ -6,6 +6,7 @@
 #include "base/report.h"
 #include "daemon/node.h"
 #include "replicate/recovery/changeover.h"
+#include "wire/api_node_heartbeat.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -505,6 +506,11 @@ bool node_admits(const struct request *request)
         return admits_nodes(node->settings, request->requester.listener_name);
     case API_CLUSTER_QUERY:
         return true;
+    case API_NODE_HEARTBEAT: /* Nodes that start together compare their clocks first. */
+        if (request->requester.peer_node_id >= 0 &&
+            ((const struct node_heartbeat_request *)request->body)->wants_clock)
+            return true;
+        break;
     default:
         break;
     }

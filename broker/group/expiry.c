@@ -152,7 +152,7 @@ void group_offsets_expire(struct timer *timer)
         container_of(timer, struct group_coordinator, expiry_timer);
     struct executor *executor = coordinator->options.executor;
     struct table_cursor *cursor = &coordinator->expiry_cursor;
-    int64_t now_ms = executor_wall_clock_ms(executor);
+    int64_t now_ms = executor_expiry_clock_ms(executor);
     if (!table_cursor_has_more(cursor))
         (void)group_cursor_start(coordinator, cursor);
     uint32_t size = executor_turn_size(executor, GROUP_TURN_OFFSETS);

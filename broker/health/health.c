@@ -12,6 +12,7 @@
 #include "handle/cluster/verdict.h"
 #include "health/aftermath.h"
 #include "health/backup_state.h"
+#include "health/clocks.h"
 #include "health/hanging.h"
 #include "health/login_state.h"
 #include "health/mirror_state.h"
@@ -103,7 +104,7 @@ static void add_shortages(struct health_lines *lines, struct broker *broker)
 static void add_certificate(struct health_lines *lines, const struct broker *broker)
 {
     enum { WARN_MS = 14 * 24 * 3600 * 1000 };
-    int64_t left_ms = broker->certificate_ends_ms - executor_wall_clock_ms(broker->executor);
+    int64_t left_ms = broker->certificate_ends_ms - executor_system_clock_ms(broker->executor);
     char when[TIME_TEXT_BYTES];
     if (broker->certificate_listener == NULL || left_ms > WARN_MS)
         return;
@@ -161,6 +162,7 @@ static void add_own_state(struct health_lines *lines, struct broker *broker)
     sickness_write_health(lines, broker);
     add_stall(lines, broker);
     add_shortages(lines, broker);
+    clocks_write_health(lines, broker);
 }
 
 static void add_own_health(struct health_lines *lines, struct broker *broker, uint32_t offline)

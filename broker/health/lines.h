@@ -23,6 +23,9 @@ enum health_audience {
     X(BACKUP_WAITS, "backup waits", OPERATORS)                                                     \
     X(CERTIFICATE_EXPIRED, "certificate expired", ALL)                                             \
     X(CERTIFICATE_EXPIRES, "certificate expires", ALL)                                             \
+    X(CLOCK_JUMPED, "clock jumped", ALL)                                                           \
+    X(CLOCK_UNCONFIRMED, "clock unconfirmed", ALL)                                                 \
+    X(CLOCK_WRONG, "clock wrong", ALL)                                                             \
     X(DAMAGED, "damaged", TOPIC)                                                                   \
     X(DEAD_LETTERS, "dead letters", OPERATORS)                                                     \
     X(DEGRADED, "degraded", ALL)                                                                   \

@@ -1,6 +1,7 @@
 health_library = static_library('health', files(
     'aftermath.c',
     'backup_state.c',
+    'clocks.c',
     'hanging.c',
     'health.c',
     'lines.c',

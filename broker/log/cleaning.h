@@ -50,6 +50,7 @@ struct log_cleaning_options {
     uint32_t buffer_bytes; /* For reading, and the same for writing. */
     uint64_t piece_bytes;  /* What one run reads before it comes back. */
     int64_t now_ms;
+    int64_t expiry_lag_ms; /* The clock for expiry is so far behind now_ms. */
 };
 
 struct log_cleaning;

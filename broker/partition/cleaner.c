@@ -60,7 +60,7 @@ struct cleaner_choice {
     struct partition *partition; /* NULL: none is due. */
     struct log_cleanable cleanable;
     double ratio;
-    int64_t now_ms;
+    int64_t expiry_ms;
     int64_t monotonic_ms;
     uint32_t opened;
 };
@@ -91,7 +91,7 @@ static void choice_consider(struct cleaner_choice *choice, struct partition *par
     int64_t limit = gate != NULL ? gate->limit(gate, partition) : INT64_MAX;
     /* What cannot be read now is looked at again after the next backoff. */
     if (log_cleanable_below(partition->log, limit, partition_cleaned_offset(partition),
-                            choice->now_ms, &table->cleaner.lookup, &cleanable) != ERROR_NONE ||
+                            choice->expiry_ms, &table->cleaner.lookup, &cleanable) != ERROR_NONE ||
         !log_cleanable_due(partition->log, &cleanable))
         return;
     /* Beyond the limit a tombstone could be removed before the backup has it. */
@@ -268,11 +268,13 @@ static void piece_done(struct work *work)
 static bool cleaning_begin(struct partition_table *table, const struct cleaner_choice *choice)
 {
     struct cleaner *cleaner = &table->cleaner;
+    int64_t now_ms = executor_wall_clock_ms(table->options.executor);
     struct log_cleaning_options options = {
         .map_bytes = table->options.cleaner.map_bytes,
         .buffer_bytes = table->options.cleaner.buffer_bytes,
         .piece_bytes = PIECE_BYTES,
-        .now_ms = choice->now_ms,
+        .now_ms = now_ms,
+        .expiry_lag_ms = now_ms - choice->expiry_ms,
     };
     if (log_cleaning_new(choice->partition->log, &choice->cleanable, &options,
                          &cleaner->cleaning) != ERROR_NONE)
@@ -318,7 +320,7 @@ static void cleaner_due(struct timer *timer)
     }
     struct executor *executor = table->options.executor;
     struct cleaner_choice choice = {.table = table,
-                                    .now_ms = executor_wall_clock_ms(executor),
+                                    .expiry_ms = executor_expiry_clock_ms(executor),
                                     .monotonic_ms = executor_monotonic_ms(executor)};
     struct partition_cursor next = window_look(&choice);
     bool begun = choice.partition != NULL && !log_lookup_is_pending(lookup) &&

@@ -437,7 +437,7 @@ static void trim_done(struct work *work)
 static bool trim_begin(struct partition *partition)
 {
     struct log_queue *queue = &partition->queue;
-    int64_t now_ms = executor_wall_clock_ms(partition->table->options.executor);
+    int64_t now_ms = executor_expiry_clock_ms(partition->table->options.executor);
     struct log_retained nothing = {0};
     enum error error = ERROR_NONE;
     queue->trim_due = false;

@@ -123,7 +123,7 @@ static enum error damaged_trim(struct log_loan *loan, struct log *log)
 {
     struct log_retained *retained = &container_of(loan, struct retention, loan)->retained;
     enum error error = log_retention(
-        log, executor_wall_clock_ms(loan->partition->table->options.executor), &retained->segments);
+        log, executor_expiry_clock_ms(loan->partition->table->options.executor), &retained->segments);
     retained->more = error == ERROR_NONE && retained->segments >= LOG_DELETED_MAX;
     return error;
 }
@@ -155,7 +155,7 @@ static void retain(struct partition *partition)
         due_end(partition);
         return;
     }
-    log_producer_expire(partition->log, executor_wall_clock_ms(table->options.executor));
+    log_producer_expire(partition->log, executor_expiry_clock_ms(table->options.executor));
     if (!is_offered)
         tiering_prepare(partition);
     retention->partition = partition_ref(partition);

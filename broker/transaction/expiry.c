@@ -15,11 +15,18 @@ static bool is_active(const struct transaction *transaction)
            transaction->coordinator->shards.each[transaction->shard].state == SHARD_ACTIVE;
 }
 
-static bool is_overdue(const struct transaction_record *record, int64_t now_ms)
+/* An open transaction blocks consumers. So the monotonic clock ends it too, while expiry waits or
+ * if a wrong clock has put its start into the future. */
+static bool timeout_check(struct transaction *transaction, int64_t expiry_ms, int64_t monotonic_ms)
 {
+    const struct transaction_record *record = &transaction->record;
+    if (transaction->seen_started_ms != record->started_ms) {
+        transaction->seen_started_ms = record->started_ms;
+        transaction->seen_since_ms = monotonic_ms;
+    }
     /* Kafka's two-phase commit has no timeout: INT32_MAX. */
     return record->state == TRANSACTION_ONGOING && record->timeout_ms != INT32_MAX &&
-           now_ms - record->started_ms > record->timeout_ms;
+           (expiry_ms - record->started_ms > record->timeout_ms || monotonic_ms - transaction->seen_since_ms > record->timeout_ms);
 }
 
 void transaction_timeouts_due(struct timer *timer)
@@ -28,6 +35,8 @@ void transaction_timeouts_due(struct timer *timer)
         container_of(timer, struct transaction_coordinator, timeout_timer);
     struct executor *executor = coordinator->options.executor;
     int64_t now_ms = executor_wall_clock_ms(executor);
+    int64_t expiry_ms = executor_expiry_clock_ms(executor);
+    int64_t monotonic_ms = executor_monotonic_ms(executor);
     struct table_cursor *cursor = &coordinator->timeout_cursor;
     if (!table_cursor_has_more(cursor)) {
         uint32_t count = coordinator->options.partition_count(coordinator->options.context, false);
@@ -40,7 +49,7 @@ void transaction_timeouts_due(struct timer *timer)
         struct transaction *transaction = table_cursor_next(cursor);
         if (!is_active(transaction) || transaction->writing)
             continue;
-        if (is_overdue(&transaction->record, now_ms)) {
+        if (timeout_check(transaction, expiry_ms, monotonic_ms)) {
             struct transaction_record fenced = transaction_fenced(&transaction->record, now_ms);
             /* Refused: the next look tries again. */
             (void)transaction_write(transaction, &fenced, NULL, ERROR_NONE);
@@ -68,7 +77,7 @@ void transaction_expiry_due(struct timer *timer)
     struct transaction_coordinator *coordinator =
         container_of(timer, struct transaction_coordinator, expiry_timer);
     struct executor *executor = coordinator->options.executor;
-    int64_t now_ms = executor_wall_clock_ms(executor);
+    int64_t now_ms = executor_expiry_clock_ms(executor);
     struct table_cursor *cursor = &coordinator->expiry_cursor;
     if (!table_cursor_has_more(cursor))
         (void)transaction_cursor_start(coordinator, cursor);

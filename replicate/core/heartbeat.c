@@ -289,7 +289,7 @@ static void request_fill(struct heartbeat *heartbeat)
     request->applied_index = catalog_applied_index(options->catalog);
     ASSERT(!catalog_is_paused(options->catalog)); /* Timers run on the thread that applies. */
     request->image_hash = (int64_t)catalog_hash(options->catalog);
-    request->wall_clock_ms = executor_wall_clock_ms(options->executor);
+    request->wall_clock_ms = executor_system_clock_ms(options->executor);
     request->software_version = slice_of(options->version);
     request->token_id = options->tokens.current;
     request->retiring_token_id = options->tokens.retiring;

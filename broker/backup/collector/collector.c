@@ -19,6 +19,7 @@
 #include "backup/transfers.h"
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "handle/cluster/clock_state.h"
 #include "catalog/note_check.h"
 
 #include <stdlib.h>
@@ -118,7 +119,7 @@ static enum error garbage_remove_await(struct procedure *self, void *context, si
 static int64_t not_in_future(const struct sweep *sweep, int64_t stored_ms)
 {
     int64_t latest_ms =
-        executor_wall_clock_ms(sweep->backup->broker->executor) + sweep->thinning.grace_ms / 4;
+        executor_expiry_clock_ms(sweep->backup->broker->executor) + sweep->thinning.grace_ms / 4;
     return stored_ms < latest_ms ? stored_ms : latest_ms;
 }
 
@@ -447,6 +448,9 @@ static void look(struct timer *timer)
         strcmp(status->checkpoint, collector->swept) == 0)
         return;
     int64_t now_ms = executor_wall_clock_ms(executor);
+    /* Checkpoints age by the time of the newest one, which a doubted clock has stamped. */
+    if (backup->broker->clock != NULL && backup->broker->clock->doubt != CLOCK_DOUBT_NONE)
+        return;
     if (collector->asked_ms == 0 || collector->asked_ms > now_ms)
         collector->asked_ms = now_ms;
     else if (status->current_ms >= collector->asked_ms)

@@ -92,7 +92,7 @@ static struct sealing_markers markers_make(struct copy *copy, int64_t end_offset
         return marking.markers;
     marking.markers.error = partition_log(copy->partition, &log);
     if (marking.markers.error == ERROR_NONE && !copy->keeps_transactions) {
-        log_producer_expire(log, now_ms);
+        log_producer_expire(log, executor_expiry_clock_ms(copy->restorer->broker->executor));
         log_producer_each(log, marker_add, &marking);
     }
     return marking.markers;

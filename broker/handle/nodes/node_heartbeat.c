@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* NodeHeartbeat: a node is alive. The controller's opinion of it is the answer, and with WantsNodes
  * what the controller has heard of all. */
+#include "handle/cluster/clock_state.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/cluster/verdict.h"
 #include "handle/handlers.h"
@@ -120,6 +121,14 @@ void handle_node_heartbeat(struct request *request)
         return;
     }
     response->nodes = NULL;
+    response->wall_clock_ms = executor_system_clock_ms(broker->executor);
+    if (body->wants_clock) { /* The core may not be open yet. */
+        const struct clock_state *clock = broker->clock;
+        if (clock != NULL && clock->is_confirmed && clock->doubt == CLOCK_DOUBT_NONE)
+            response->agreed_clock_ms = executor_expiry_clock_ms(broker->executor);
+        request_complete(request);
+        return;
+    }
     struct membership_answer answer = {.error = ERROR_NOT_CONTROLLER,
                                        .fenced = true,
                                        .term = -1,
@@ -139,7 +148,6 @@ void handle_node_heartbeat(struct request *request)
     response->term = answer.term;
     response->clock_ms = answer.clock_ms;
     response->proved_ms_ago = answer.proved_ms_ago;
-    response->wall_clock_ms = executor_wall_clock_ms(broker->executor);
     if (answer.error == ERROR_NONE && broker->cluster_view != NULL &&
         (!tell_obstacles(request, response) ||
          (body->wants_nodes && !tell_nodes(request, response)))) {

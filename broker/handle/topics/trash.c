@@ -146,7 +146,7 @@ static const struct catalog_topic *find_due(struct trash_keeper *keeper)
         executor_monotonic_ms(broker->executor) - keeper->began_ms < BEGINNING_MS)
         return NULL;
     keeper->reason = "its time was over";
-    if (trash_until_ms(broker, topic) <= executor_wall_clock_ms(broker->executor))
+    if (trash_until_ms(broker, topic) <= executor_expiry_clock_ms(broker->executor))
         return topic;
     keeper->reason = "the trash was full";
     return catalog_trash_partition_count(broker->catalog) > PARTITIONS_MAX &&

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Names each wrong clock, and says how long expiry still waits for a doubted one. */
+#include "health/clocks.h"
+
+#include "handle/broker.h"
+#include "handle/cluster/clock_state.h"
+
+#include <stdlib.h>
+
+/* Every start is without a confirmed time for a moment. */
+enum { MINUTE_MS = 60000, UNCONFIRMED_QUIET_MS = MINUTE_MS };
+
+static void distance_add(struct text *text, int64_t ahead_ms)
+{
+    static const struct {
+        const char *name;
+        long long ms;
+    } units[] = {{"days", 86400000}, {"hours", 3600000}, {"minutes", MINUTE_MS}, {"seconds", 1000}};
+    size_t i = 0;
+    while (i + 1 < sizeof units / sizeof *units && llabs(ahead_ms) < units[i].ms * 19 / 10)
+        i++;
+    text_add(text, "%lld %s %s", (llabs(ahead_ms) + units[i].ms / 2) / units[i].ms, units[i].name,
+             ahead_ms > 0 ? "ahead of" : "behind");
+}
+
+static void add_wrong(struct health_lines *lines, const struct broker *broker,
+                      const struct wrong_clock *clock)
+{
+    char name[CLUSTER_NODE_NAME_BYTES];
+    bool is_confirmed = broker->clock->is_confirmed;
+    struct text *text = health_add(lines, HEALTH_CLOCK_WRONG);
+    text_add(text, "%s is ", cluster_node_name(broker->catalog, clock->node_id, name));
+    distance_add(text, clock->ahead_ms);
+    text_add(text, " %s", is_confirmed ? "the cluster's time" : "this node");
+    text_add(health_remedy(lines, "; "), "set %s, for example with NTP",
+             is_confirmed ? "its clock" : "the wrong one of the two clocks");
+}
+
+void clocks_write_health(struct health_lines *lines, const struct broker *broker)
+{
+    const struct clock_state *state = broker->clock;
+    if (state == NULL)
+        return;
+    for (uint32_t i = 0; i < state->wrong_count; i++)
+        add_wrong(lines, broker, &state->wrong[i]);
+    int64_t waited_ms = executor_monotonic_ms(broker->executor) - state->doubt_since_ms;
+    long long minutes = (CLOCK_WAIT_MS - waited_ms + MINUTE_MS - 1) / MINUTE_MS;
+    if (state->doubt == CLOCK_DOUBT_JUMPED) {
+        struct text *text = health_add(lines, HEALTH_CLOCK_JUMPED);
+        text_add(text, "the clock of node %d is ", broker->node_id);
+        distance_add(text, state->jump_ms);
+        text_add(text, " its former time, and is accepted in %lld min", minutes);
+        text_add(health_remedy(lines, "; "),
+                 "if it is wrong, set it before then, and before you restart the node");
+    } else if (state->doubt == CLOCK_DOUBT_UNCONFIRMED &&
+               (state->wrong_count > 0 || waited_ms >= UNCONFIRMED_QUIET_MS)) {
+        text_add(health_add(lines, HEALTH_CLOCK_UNCONFIRMED),
+                 "no majority of the clocks agree, so nothing expires on node %d for %lld min",
+                 broker->node_id, minutes);
+        text_add(health_remedy(lines, "; "),
+                 "set the clocks before then, and start the nodes that are down");
+    }
+}
