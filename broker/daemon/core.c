@@ -24,9 +24,9 @@
 #include "handle/topics/trash.h"
 #include "handle/transactions/coordination.h"
 #include "mirror/mirrors.h"
-#include "replicate/core/timekeeper.h"
 #include "registry/checks/checks.h"
 #include "registry/registry.h"
+#include "replicate/core/timekeeper.h"
 
 #include <stdio.h>
 
@@ -351,7 +351,8 @@ bool core_quiet(const struct core *core)
            share_link_idle(&core->broker) && registry_idle(core->broker.registry) &&
            schema_checks_idle(core->broker.write_checks) && backup_idle(core->backup) &&
            mirrors_idle(core->mirrors) && group_logs_idle(core->group_logs) &&
-           settling_idle(core->settling) && timekeeper_idle(core->timekeeper) && core->broker.page_waiters == 0;
+           settling_idle(core->settling) && timekeeper_idle(core->timekeeper) &&
+           core->broker.page_waiters == 0;
 }
 
 static void cluster_parts_free(struct core *core)

@@ -226,7 +226,7 @@ static enum error tokens_read(struct node *node)
             "lost=nothing do=\"give all nodes the same secret file in topicfs.token.file\"");
     if (error != ERROR_NONE || cluster->token.retiring == NULL)
         return error;
-    broker->retiring_since_ms = executor_wall_clock_ms(executor_of(node));
+    broker->retiring_since_ms = executor_system_clock_ms(executor_of(node));
     report(REPORT_WARNING, "token_retiring", "",
            "reason=\"the token in %s.retiring is still accepted\" lost=nothing do=\"finish the "
            "change of the token: .cluster/token has the next step\"",

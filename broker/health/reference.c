@@ -26,7 +26,10 @@ static const struct entry health_lines[] = {
      "A certificate of this node expires within 14 days, or has expired. Put a new certificate "
      "into the listener's keystore; no restart is needed."},
     {"clock jumped, clock unconfirmed, clock wrong",
-     "clock wrong: the named node's clock is off by more than ten seconds. Set it, for example with NTP. clock jumped, clock unconfirmed: no majority of the nodes confirms this node's clock. If it is wrong, set it within the time that the line gives. See CLOCKS in topicfs-cluster(7)."},
+     "clock wrong: the named node's clock is off by more than ten seconds. Set it, for example "
+     "with NTP. clock jumped, clock unconfirmed: no majority of the nodes confirms this node's "
+     "clock. If it is wrong, set it within the time that the line gives. See CLOCKS in "
+     "topicfs-cluster(7)."},
     {"damaged",
      "Records of a replica on this node cannot be read. If another replica is up, there is nothing "
      "to do. Otherwise restore the partition from a backup."},
@@ -209,7 +212,8 @@ static const struct entry reports[] = {
      "client_refused also appears when a client connects to a controller's listener. Connect that "
      "client to a broker's listener."},
     {"clock_jumped, clock_skew, clock_wrong",
-     "A clock has jumped, or is off by more than ten seconds. The controller logs clock_skew about the named node, and the other two are about this node. See CLOCKS in topicfs-cluster(7)."},
+     "A clock has jumped, or is off by more than ten seconds. The controller logs clock_skew about "
+     "the named node, and the other two are about this node. See CLOCKS in topicfs-cluster(7)."},
     {"committed_records_given_up, unclean_election",
      "unclean_election: a replica that may lack committed records was made leader, by "
      "unclean.leader.election.enable or by an operator. committed_records_given_up: this replica "

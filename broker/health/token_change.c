@@ -130,7 +130,7 @@ void token_change_health(struct health_lines *lines, const struct broker *broker
                  survey.node_at[STAGE_OLD]);
     }
     if (broker->tokens.retiring != 0 &&
-        executor_wall_clock_ms(broker->executor) - broker->retiring_since_ms >=
+        executor_system_clock_ms(broker->executor) - broker->retiring_since_ms >=
             UNFINISHED_AFTER_MS) {
         text_add(health_add(lines, HEALTH_TOKEN_CHANGE),
                  "node %d accepts the retiring token since %s", broker->node_id,

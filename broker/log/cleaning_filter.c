@@ -28,7 +28,8 @@ static enum record_fate fate_by_horizon(const struct cleaning_fates *fates)
     if (fates->horizon_ms < 0)
         return RECORD_STAYS_FOR_NOW;
     const struct log_cleaning_options *options = &fates->cleaning->options;
-    return options->now_ms - options->expiry_lag_ms >= fates->horizon_ms ? RECORD_GOES : RECORD_STAYS;
+    return options->now_ms - options->expiry_lag_ms >= fates->horizon_ms ? RECORD_GOES
+                                                                         : RECORD_STAYS;
 }
 
 static enum record_fate fate(const struct batch_filter *filter, const struct record *record)

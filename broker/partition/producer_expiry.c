@@ -11,7 +11,8 @@ static void expire(struct partition_walk *walk, struct partition *partition)
 {
     if (partition->log != NULL && !partition->visible_lags && !partition->is_restoring &&
         !partition->sync_failed)
-        log_producer_expire(partition->log, executor_expiry_clock_ms(walk->table->options.executor));
+        log_producer_expire(partition->log,
+                            executor_expiry_clock_ms(walk->table->options.executor));
 }
 
 static void walked(struct partition_walk *walk)

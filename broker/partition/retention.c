@@ -122,8 +122,9 @@ void retention_trimmed(struct partition *partition, const struct log_retained *r
 static enum error damaged_trim(struct log_loan *loan, struct log *log)
 {
     struct log_retained *retained = &container_of(loan, struct retention, loan)->retained;
-    enum error error = log_retention(
-        log, executor_expiry_clock_ms(loan->partition->table->options.executor), &retained->segments);
+    enum error error =
+        log_retention(log, executor_expiry_clock_ms(loan->partition->table->options.executor),
+                      &retained->segments);
     retained->more = error == ERROR_NONE && retained->segments >= LOG_DELETED_MAX;
     return error;
 }

@@ -26,7 +26,8 @@ static bool timeout_check(struct transaction *transaction, int64_t expiry_ms, in
     }
     /* Kafka's two-phase commit has no timeout: INT32_MAX. */
     return record->state == TRANSACTION_ONGOING && record->timeout_ms != INT32_MAX &&
-           (expiry_ms - record->started_ms > record->timeout_ms || monotonic_ms - transaction->seen_since_ms > record->timeout_ms);
+           (expiry_ms - record->started_ms > record->timeout_ms ||
+            monotonic_ms - transaction->seen_since_ms > record->timeout_ms);
 }
 
 void transaction_timeouts_due(struct timer *timer)

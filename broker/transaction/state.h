@@ -77,8 +77,8 @@ struct transaction {
     struct list shard_link; /* Or in coordinator->stale. */
     struct list prepared_link;        /* In coordinator->prepared while its record says so. */
     struct transaction_record record; /* As it is committed; producer_epoch -1: nothing yet. */
-    int64_t seen_started_ms; /* The record's started_ms at the last check of timeouts. */
-    int64_t seen_since_ms;   /* Monotonic: the first check that saw this value. */
+    int64_t seen_started_ms;          /* The record's started_ms at the last check of timeouts. */
+    int64_t seen_since_ms;            /* Monotonic: the first check that saw this value. */
     bool has_no_abort; /* No transaction of the present epoch was aborted. False: not known. */
     bool is_repeated;  /* It counts as prepared, though Apache Kafka has completed it. */
     bool writing;

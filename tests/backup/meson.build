@@ -25,7 +25,7 @@ foreach name : ['refill_test', 'restore_doubts_test']
     test(name, executable(name, name + '.c', 'old_disks.c', 'restore_scene.c', dependencies: [backup_fixture_dep, page_dep],
         link_args: '-Wl,--wrap=engine_io_turn'), suite: 'unit')
 endforeach
-foreach name : ['malformed_notes_test', 'outage_test']
+foreach name : ['clock_jump_test', 'malformed_notes_test', 'outage_test']
     test(name, executable(name, name + '.c', dependencies: [backup_fixture_dep, page_dep]), suite: 'unit')
 endforeach
 test('round_restore_test', executable('round_restore_test', 'round_restore_test.c', dependencies: backup_fixture_dep), suite: 'unit')

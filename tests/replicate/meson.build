@@ -35,6 +35,7 @@ foreach name : [
     'route_test',
     'session_test',
     'late_beats_test',
+    'clock_vote_test',
     'defaults_test',
     'upkeep_test',
     'voters_test',

@@ -9,6 +9,7 @@
 #include "sim/cluster.h"
 
 #include "base/assertion.h"
+#include "sim/cluster_clocks.h"
 #include "sim/cluster_mirrors.h"
 #include "sim/node.h"
 #include "sim/process_memory.h"
@@ -252,6 +253,7 @@ static void step(struct cluster *cluster)
     cluster_health_check(cluster);
     cluster_faults_look(cluster);
     cluster_moment_act(cluster);
+    cluster_clocks_act(cluster);
     if (cluster->disaster == DISASTER_OLD_DISK)
         cluster_old_disk_act(cluster);
     cluster_racks_act(cluster);

@@ -2,6 +2,7 @@
 /* The everyday faults of a simulated cluster: crashes, pauses, cuts, failing and full disks. */
 #include "sim/cluster.h"
 
+#include "sim/cluster_clocks.h"
 #include "sim/cluster_mirrors.h"
 #include "sim/process_memory.h"
 
@@ -32,7 +33,7 @@ void cluster_faults_choose(struct cluster *cluster)
         .failed_syncs = !calm && random_chance(random, 1, 4),
         .full_disks = !calm && random_chance(random, 1, 5),
         .slow_disks = random_chance(random, 1, 3),
-        .clock_jumps = !calm && random_chance(random, 1, 3),
+        .clock_jumps = !calm && !cluster_has_wrong_clock(cluster) && random_chance(random, 1, 3),
         .losses = !calm && random_chance(random, 1, 2),
         .reassignments = random_chance(random, 1, 2),
         .joins = random_chance(random, 1, 2),
@@ -196,8 +197,10 @@ void cluster_fault_act(struct cluster *cluster)
 
 void cluster_faults_rest(struct cluster *cluster)
 {
-    for (uint32_t i = 0; i < cluster->node_count; i++)
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
         simulated_executor_work_takes(cluster->nodes[i].events, 2);
+        simulated_executor_skew(cluster->nodes[i].events, 0);
+    }
     simulated_network_heal(cluster->network);
     network_choose(cluster, true);
 }
@@ -221,9 +224,6 @@ void cluster_faults_end(struct cluster *cluster)
         }
         node->disk_failed = false;
         disk_limit(node, false);
-        /* A node refuses the dead letters of one whose clock is more than an hour ahead. */
-        if (cluster_has_groups(cluster))
-            simulated_executor_skew(node->events, 0);
     }
     cluster->spared += spared;
     cluster->faults.moments = false;

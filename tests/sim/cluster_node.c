@@ -10,6 +10,7 @@
 #include "config/node/cluster_settings.h"
 #include "replicate/engine/stored_metadata.h"
 #include "replicate/recovery/changeover.h"
+#include "sim/cluster_clocks.h"
 #include "sim/cluster_mirrors.h"
 #include "sim/node.h"
 #include "sim/process_memory.h"
@@ -124,6 +125,7 @@ static void config_make(struct cluster_node *node)
     enum error error = config_set_new(&node->config);
     ASSERT(error == ERROR_NONE);
     cluster_node_configure(node, rows, sizeof rows / sizeof *rows);
+    cluster_clocks_configure(node);
     if (!cluster_has_classic_clients(node->cluster))
         cluster_node_configure(node, group_rows, sizeof group_rows / sizeof *group_rows);
     if (cluster_has_mounts(node->cluster))

@@ -107,6 +107,7 @@ simulate_cluster = executable('simulate_cluster', [
     'cluster_call.c',
     'cluster_checks.c',
     'cluster_clients.c',
+    'cluster_clocks.c',
     'cluster_committers.c',
     'cluster_copiers.c',
     'cluster_copies.c',
@@ -165,6 +166,7 @@ simulate_cluster = executable('simulate_cluster', [
 foreach name, slice : {
     'backup': [simulate_cluster, '5000000', '6', '2'],
     'cluster': [simulate_cluster, '1', '20', '5'],
+    'clock': [simulate_cluster, '60000', '6', ''],
     'failover': [simulate_cluster, '80000', '10', ''],
     'group': [simulate_cluster, '10000000', '20', '5'],
     'client': [simulate_cluster, '30000000', '10', '2'],

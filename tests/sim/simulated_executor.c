@@ -409,8 +409,10 @@ void simulated_executor_drop_all(struct simulated_executor *simulated)
 void simulated_executor_restart(struct simulated_executor *simulated)
 {
     /* The teardown of a crashed node may have needed requests on these stacks. */
-    if (simulated->dropped)
+    if (simulated->dropped) {
         coroutines_drop(&simulated->base);
+        simulated->base.time.is_kept = false;
+    }
     simulated->dropped = false;
 }
 

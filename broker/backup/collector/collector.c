@@ -19,8 +19,8 @@
 #include "backup/transfers.h"
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "handle/cluster/clock_state.h"
 #include "catalog/note_check.h"
+#include "handle/cluster/clock_state.h"
 
 #include <stdlib.h>
 

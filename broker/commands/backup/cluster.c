@@ -293,6 +293,10 @@ int backup_prune_run(struct backup_command *command)
     char size[AMOUNT_BYTES];
     request.checkpoint = slice_of(command->checkpoint);
     struct session *session = backup_session_open(&backup, command);
+    /* On a machine whose clock is ahead, --before -7d would remove the whole history. */
+    if (command->typed_checkpoint[0] == '-')
+        request.checkpoint = slice_of(backup_command_checkpoint(
+            session->tool, command->typed_checkpoint, look(session)->now_ms));
     const struct backup_response *prune = work_follow(session, request, "pruning");
     tool_print("removed %d checkpoint%s and %s of other objects; the newest is %.*s\n",
                prune->pruned_checkpoints, plural(prune->pruned_checkpoints),

@@ -12,13 +12,13 @@
 #include <limits.h>
 #include <unistd.h>
 
-const char *backup_command_checkpoint(struct tool *tool, const char *typed)
+const char *backup_command_checkpoint(struct tool *tool, const char *typed, int64_t now_ms)
 {
     struct selector time;
     char text[CALENDAR_TEXT_BYTES];
     /* A number is rather the beginning of a name than milliseconds since 1970. */
     if (strchr(typed, '-') == NULL ||
-        !selector_parse(tool_format(tool, "@%s", typed), wall_clock_ms(), &time))
+        !selector_parse(tool_format(tool, "@%s", typed), now_ms, &time))
         return typed;
     struct calendar_time when = {time.value / 1000, (int32_t)(time.value % 1000) * 1000000};
     return tool_format(tool, "%.*s", (int)calendar_print(when, 3, text), text);
@@ -74,8 +74,9 @@ int backup_command_run(struct command_line *line)
         .line = line,
         .node = {.config_file = line_value(line, OPTION_CONFIG, NULL),
                  .container = access("/etc/topicfs/container", F_OK) == 0},
-        .checkpoint =
-            backup_command_checkpoint(&line->tool, line_value(line, OPTION_CHECKPOINT, "")),
+        .checkpoint = backup_command_checkpoint(
+            &line->tool, line_value(line, OPTION_CHECKPOINT, ""), wall_clock_ms()),
+        .typed_checkpoint = line_value(line, OPTION_CHECKPOINT, ""),
         .generation = line_value(line, OPTION_GENERATION, ""),
         .topic = line_value(line, OPTION_TOPIC, ""),
         .new_name = line_value(line, OPTION_AS, ""),

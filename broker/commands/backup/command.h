@@ -22,6 +22,7 @@ struct backup_command {
     char **target_overrides;
     size_t target_override_count;
     bool all, cancels, skips_damage, is_confirmed, is_forced, is_quick;
+    const char *typed_checkpoint; /* It may be a relative time, which `checkpoint` never is. */
 };
 
 /* The exit status. */
@@ -29,7 +30,7 @@ int backup_command_run(struct command_line *line);
 
 /* A checkpoint's name or a time, as backup_survey_choose takes it: the times of the mount's file
  * names, such as -2h, become RFC 3339. */
-const char *backup_command_checkpoint(struct tool *tool, const char *typed);
+const char *backup_command_checkpoint(struct tool *tool, const char *typed, int64_t now_ms);
 /* An s3:// address as it is, and a directory as an absolute path. */
 const char *backup_command_url(struct tool *tool, const char *typed);
 

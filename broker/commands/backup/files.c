@@ -131,7 +131,8 @@ static void mount_options_take(struct backup_files *files, char *list,
         if (strcmp(option, "rw") == 0)
             line_fail(line, "a backup is mounted read-only");
         else if (checkpoint != NULL)
-            files->order.checkpoint = backup_command_checkpoint(&files->tool, checkpoint);
+            files->order.checkpoint =
+                backup_command_checkpoint(&files->tool, checkpoint, wall_clock_ms());
         else if (mount_option_value(option, "generation") != NULL)
             files->order.generation = mount_option_value(option, "generation");
         else if (strcmp(option, "skip_damaged") == 0)

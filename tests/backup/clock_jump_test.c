@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A whole single node whose clock jumps: each kind of expiry waits, and then goes on. */
+#include "backup/fixture.h"
+#include "handle/cluster/clock_state.h"
+#include "health/health.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+enum { MINUTE_MS = 60000 };
+#define MONTH_MS INT64_C(2592000000)
+
+static int node_setup(void **state)
+{
+    static const struct node_setting settings[] = {
+        {"log.cleaner.backoff.ms", "5000"},
+        {"log.retention.check.interval.ms", "5000"},
+        {"offsets.retention.check.interval.ms", "5000"},
+        {"topicfs.backup.interval.ms", "20000"},
+        {"transaction.remove.expired.transaction.cleanup.interval.ms", "5000"},
+        {0}};
+    *state = backup_node_new(simulated_store_new(1), 1, settings);
+    backup_node_topic(*state, "orders", 1, "retention.ms=604800000");
+    return 0;
+}
+
+static int node_teardown(void **state)
+{
+    struct backup_node *node = *state;
+    struct simulated_store *store = node->store;
+    backup_node_free(node);
+    simulated_store_free(store);
+    return 0;
+}
+
+static void run_with_clock(struct backup_node *node, int64_t ahead_ms, int64_t ms)
+{
+    simulated_executor_skew(node->node.events, ahead_ms);
+    backup_node_run(node, ms);
+}
+
+static bool health_has(struct backup_node *node, const char *words)
+{
+    struct text text = {0};
+    health_write(&text, &node->node.core.broker, 10);
+    bool has = memmem(text.bytes, text.size, words, strlen(words)) != NULL;
+    text_done(&text);
+    return has;
+}
+
+static void everything_expires_only_after_the_wait(void **state)
+{
+    struct backup_node *node = *state;
+    (void)backup_node_produce(node, "orders", 0, "one");
+    backup_node_commit(node, NULL, "readers", "orders", 0, 1);
+    backup_node_topic(node, "old", 1, "");
+    backup_node_delete_topic(node, "old", true);
+    int64_t producer_id = backup_node_producer(node, "writer").id;
+
+    run_with_clock(node, MONTH_MS, CLOCK_WAIT_MS - MINUTE_MS);
+    assert_true(health_has(node, "30 days ahead of its former time"));
+    assert_string_equal(backup_node_read(node, "orders", 0, false), "0:one ");
+    assert_int_equal(backup_node_committed(node, "readers", "orders", 0), 1);
+    assert_int_equal(catalog_trash_count(node->node.catalog), 1);
+    assert_int_equal(backup_node_producer(node, "writer").id, producer_id);
+
+    backup_node_run(node, INT64_C(2) * MINUTE_MS);
+    assert_false(health_has(node, "clock"));
+    assert_string_equal(backup_node_read(node, "orders", 0, false), "");
+    assert_int_equal(backup_node_committed(node, "readers", "orders", 0), -1);
+    assert_int_equal(catalog_trash_count(node->node.catalog), 0);
+}
+
+static void data_from_a_slow_clock_outlives_its_correction(void **state)
+{
+    struct backup_node *node = *state;
+    simulated_executor_skew(node->node.events, -MONTH_MS);
+    backup_node_commit(node, NULL, "readers", "orders", 0, 0);
+    backup_node_run(node, MINUTE_MS);
+    assert_true(health_has(node, "30 days behind"));
+    backup_node_topic(node, "old", 1, "");
+    backup_node_delete_topic(node, "old", true);
+
+    run_with_clock(node, 0, MINUTE_MS);
+    assert_false(health_has(node, "clock"));
+    assert_int_equal(backup_node_committed(node, "readers", "orders", 0), 0);
+    assert_int_equal(catalog_trash_count(node->node.catalog), 1);
+}
+
+static void limits_by_size_go_on(void **state)
+{
+    struct backup_node *node = *state;
+    backup_node_configure(node, "orders", "retention.bytes=2000 segment.bytes=1024");
+    run_with_clock(node, MONTH_MS, MINUTE_MS);
+    backup_node_fill(node, "orders", 0, 40);
+    backup_node_run(node, MINUTE_MS);
+    assert_in_range(backup_node_offsets(node, "orders", 0).log_start_offset, 20, 39);
+}
+
+static bool tombstone_outlives_cleaning(struct backup_node *node)
+{
+    backup_node_fill(node, "keys", 0, 40);
+    backup_node_run(node, MINUTE_MS);
+    return strncmp(backup_node_read(node, "keys", 0, false), "1:gone= ", 8) == 0;
+}
+
+static void a_tombstone_waits_too(void **state)
+{
+    struct backup_node *node = *state;
+    backup_node_topic(node, "keys", 1, "cleanup.policy=compact segment.bytes=1024");
+    (void)backup_node_produce(node, "keys", 0, "gone=1 gone=");
+    assert_true(tombstone_outlives_cleaning(node));
+    simulated_executor_skew(node->node.events, MONTH_MS);
+    assert_true(tombstone_outlives_cleaning(node));
+    backup_node_stop(node); /* A restart accepts the clock. */
+    backup_node_start(node);
+    assert_false(tombstone_outlives_cleaning(node));
+}
+
+static void transactions_keep_their_timeout(void **state)
+{
+    struct backup_node *node = *state;
+    struct backup_producer producer = backup_node_producer(node, "writer");
+    (void)backup_node_produce_in(node, &producer, "orders", 0, "committed");
+    run_with_clock(node, MONTH_MS, MINUTE_MS / 2);
+    backup_node_end(node, &producer, true);
+    (void)backup_node_produce_in(node, &producer, "orders", 0, "abandoned");
+    run_with_clock(node, 0, INT64_C(16) * MINUTE_MS);
+    assert_int_equal(backup_node_offsets(node, "orders", 0).last_stable_offset, 4);
+    assert_string_equal(backup_node_read(node, "orders", 0, true), "0:committed ");
+}
+
+#define NODE_TEST(name) cmocka_unit_test_setup_teardown(name, node_setup, node_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        NODE_TEST(everything_expires_only_after_the_wait),
+        NODE_TEST(data_from_a_slow_clock_outlives_its_correction),
+        NODE_TEST(limits_by_size_go_on),
+        NODE_TEST(a_tombstone_waits_too),
+        NODE_TEST(transactions_keep_their_timeout),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

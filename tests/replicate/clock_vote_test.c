@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Each rule by which a node decides its time. The true time has the origin 0. */
+#include "replicate/core/clock_vote.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+enum { DAY_MS = 86400000, SILENT = INT32_MIN };
+
+/* Node i has clocks[i], and node 0 is this one. */
+static struct clock_round round_of(const int64_t *clocks, uint32_t count)
+{
+    struct clock_round round = {.node_count = count};
+    for (uint32_t i = 0; i < count; i++) {
+        if (clocks[i] != SILENT)
+            round.readings[round.count++] =
+                (struct clock_reading){.node_id = (int32_t)i, .origin_ms = clocks[i]};
+    }
+    return round;
+}
+
+static void take(struct clock_vote *vote, int64_t now_ms, uint32_t count, const int64_t *clocks)
+{
+    struct clock_round round = round_of(clocks, count);
+    clock_vote_take(vote, &round, now_ms);
+}
+
+static void any_two_clocks_of_five_are_outvoted(void **state)
+{
+    static const int64_t errors[] = {-DAY_MS, -10001, -9000, 0, 9000, 10001, DAY_MS};
+    (void)state;
+    for (uint32_t places = 0; places < 5 * 5; places++) {
+        for (uint32_t kinds = 0; kinds < 7 * 7; kinds++) {
+            int64_t clocks[5] = {0};
+            clocks[places / 5] = errors[kinds / 7];
+            clocks[places % 5] = errors[kinds % 7];
+            struct clock_vote vote = {.origin_ms = clocks[0]};
+            take(&vote, 0, 5, clocks);
+            assert_true(vote.state.is_confirmed);
+            assert_int_equal(vote.expiry_origin_ms, 0);
+            assert_true(llabs(vote.origin_ms) <= CLOCKS_APART_MS);
+            for (int32_t i = 0; i < 5; i++)
+                assert_int_equal(clock_state_ahead_ms(&vote.state, i),
+                                 llabs(clocks[i]) > CLOCKS_APART_MS ? clocks[i] : 0);
+        }
+    }
+}
+
+static void a_confirmed_time_lasts_until_a_majority_has_another(void **state)
+{
+    (void)state;
+    struct clock_vote vote = {0};
+    take(&vote, 0, 3, (int64_t[]){0, 0, SILENT});
+    take(&vote, 1, 3, (int64_t[]){DAY_MS, SILENT, SILENT});
+    take(&vote, DAY_MS, 3, (int64_t[]){DAY_MS, 0, -DAY_MS});
+    assert_int_equal(vote.origin_ms, 0);
+    assert_int_equal(vote.expiry_origin_ms, 0);
+    assert_int_equal(vote.state.wrong_count, 2);
+    take(&vote, DAY_MS, 3, (int64_t[]){DAY_MS, 0, DAY_MS});
+    assert_int_equal(vote.origin_ms, DAY_MS);
+    assert_int_equal(vote.expiry_origin_ms, DAY_MS);
+}
+
+static void a_starting_node_takes_the_confirmed_time_of_another(void **state)
+{
+    (void)state;
+    struct clock_vote vote = {.origin_ms = DAY_MS};
+    struct clock_round round = round_of((int64_t[]){DAY_MS, 0, SILENT}, 3);
+    round.readings[1].is_confirmed = true;
+    clock_vote_take(&vote, &round, 0);
+    assert_int_equal(vote.origin_ms, 0);
+    assert_int_equal(clock_state_ahead_ms(&vote.state, 0), DAY_MS);
+}
+
+static void expiry_waits_once_for_a_majority(void **state)
+{
+    static const int64_t clocks[] = {DAY_MS, 0, SILENT};
+    (void)state;
+    struct clock_vote vote = {.origin_ms = DAY_MS};
+    for (int64_t now_ms = 0; now_ms < DAY_MS; now_ms += CLOCK_WAIT_MS / 4) {
+        take(&vote, now_ms, 3, clocks);
+        assert_int_equal(vote.state.doubt,
+                         now_ms < CLOCK_WAIT_MS ? CLOCK_DOUBT_UNCONFIRMED : CLOCK_DOUBT_NONE);
+        assert_false(vote.state.is_confirmed);
+        assert_int_equal(clock_state_ahead_ms(&vote.state, 1), -DAY_MS);
+    }
+}
+
+static void further_jumps_do_not_prolong_the_wait(void **state)
+{
+    (void)state;
+    struct clock_vote vote = {0};
+    take(&vote, 0, 1, (int64_t[]){-DAY_MS});
+    assert_int_equal(vote.origin_ms, 0);
+    assert_int_equal(vote.expiry_origin_ms, -DAY_MS);
+    take(&vote, CLOCK_WAIT_MS - 1, 1, (int64_t[]){DAY_MS});
+    assert_int_equal(vote.expiry_origin_ms, 0);
+    take(&vote, CLOCK_WAIT_MS, 1, (int64_t[]){DAY_MS});
+    assert_int_equal(vote.expiry_origin_ms, DAY_MS);
+    assert_int_equal(vote.state.doubt, CLOCK_DOUBT_NONE);
+}
+
+static void delays_move_neither_the_time_nor_the_verdict(void **state)
+{
+    (void)state;
+    struct clock_vote vote = {0};
+    take(&vote, 0, 3, (int64_t[]){9990, -20, -20});
+    take(&vote, 0, 3, (int64_t[]){9990, -1, -1});
+    assert_int_equal(vote.origin_ms, 0);
+    assert_int_equal(vote.state.wrong_count, 1);
+    take(&vote, 0, 3, (int64_t[]){100, 0, 0});
+    assert_int_equal(vote.origin_ms, 100);
+    assert_int_equal(vote.state.wrong_count, 0);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(any_two_clocks_of_five_are_outvoted),
+        cmocka_unit_test(a_confirmed_time_lasts_until_a_majority_has_another),
+        cmocka_unit_test(a_starting_node_takes_the_confirmed_time_of_another),
+        cmocka_unit_test(expiry_waits_once_for_a_majority),
+        cmocka_unit_test(further_jumps_do_not_prolong_the_wait),
+        cmocka_unit_test(delays_move_neither_the_time_nor_the_verdict),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
