@@ -438,6 +438,7 @@ static enum error timekeeper_make(struct core *core)
         .caller = core->options.caller,
         .quorum = core->options.quorum,
         .catalog = core->options.catalog,
+        .view = core->broker.cluster_view,
         .node_id = core->options.node_id,
         .call_timeout_ms = config_node_number(core->options.config, "broker.session.timeout.ms"),
     };

@@ -207,7 +207,7 @@ static bool proof_digest(const struct web_login *login, struct proof *proof)
 
 static int64_t wall_clock_ms(const struct web_logins *logins)
 {
-    return executor_wall_clock_ms(logins->listener->broker->executor);
+    return executor_system_clock_ms(logins->listener->broker->executor);
 }
 
 static const struct cached_login *cache_find(struct web_logins *logins, const struct proof *proof,

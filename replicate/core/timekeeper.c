@@ -5,6 +5,7 @@
 
 #include "base/memory.h"
 #include "base/report.h"
+#include "handle/cluster/verdict.h"
 #include "replicate/core/clock_vote.h"
 #include "wire/api_node_heartbeat.h"
 
@@ -62,6 +63,7 @@ static void changes_report(const struct timekeeper *keeper, const struct clock_s
     int64_t ahead_ms = clock_state_ahead_ms(state, keeper->options.node_id);
     bool was_wrong = clock_state_ahead_ms(before, keeper->options.node_id) != 0;
     bool had_jumped = before->doubt == CLOCK_DOUBT_JUMPED;
+    verdict_note_clock(keeper->options.view, ahead_ms != 0, ahead_ms);
     if (ahead_ms != 0 && !was_wrong)
         report(REPORT_WARNING, "clock_wrong", "",
                "ahead_ms=%lld lost=nothing do=\"set this machine's clock (NTP); the node uses the "

@@ -13,6 +13,7 @@
 #include "replicate/core/quorum.h"
 #include "wire/call.h"
 
+struct cluster_view;
 struct timekeeper;
 
 struct timekeeper_options {
@@ -20,6 +21,7 @@ struct timekeeper_options {
     struct caller *caller; /* NULL: a cluster of one. */
     struct quorum *quorum; /* NULL with the caller. */
     const struct catalog *catalog;
+    struct cluster_view *view; /* Its verdict is told when this node's clock is wrong. */
     int32_t node_id;
     int64_t call_timeout_ms;
 };

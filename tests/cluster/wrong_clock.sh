@@ -2,9 +2,12 @@
 # SPDX-License-Identifier: Apache-2.0
 # One node of three has a wrong clock, while it runs and when it starts. Nothing expires early, its records get the true
 # time, and .health names it. The node is the only replica of one topic, so it leads that topic all the time.
+# Node 3 runs release 0.5.0 at first, and the majority needs its clock.
 limit_seconds=240
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
+release=c8bb96ed
+. "$(dirname "$0")/../released.sh"
 causes stepping_back 'the clock of one node is wrong'
 
 library=$(find /usr/lib -name libfaketimeMT.so.1 2> /dev/null | head -n 1)
@@ -42,7 +45,8 @@ cluster_settings=(log.retention.ms=7d log.retention.check.interval.ms=300 offset
     offsets.topic.num.partitions=3)
 set_clock +0
 launch_with_clock
-for number in 2 3; do member_launch "$number" "$cluster_list"; done
+member_launch 2 "$cluster_list"
+TOPICFS=$TOPICFS_OLD member_launch 3 "$cluster_list"
 for number in "${NODES[@]}"; do member_await "$number" || finish; done
 mounted=$(mount_of 1) lines=0
 make_placed orders 2,1,3
@@ -54,7 +58,7 @@ seq 100 >> "$mounted/orders/0"
 for group in a b c; do mkdir -p "$mounted/.groups/$group/orders" && echo 40 > "$mounted/.groups/$group/orders/0"; done
 
 set_clock +30d
-for number in "${NODES[@]}"; do
+for number in 1 2; do
     check "node $number names the clock" wait_for 30 health_says "$number" '^clock wrong: .*node 1\b.*ahead'
 done
 check_node 'a month ahead'

@@ -250,8 +250,8 @@ static void token_check(struct work *work)
     const struct request *request = attempt->request;
     const struct sasl_authenticate_request *body = request->body;
     attempt->error = oauth_check(request->login->oauth, body->auth_bytes,
-                                 executor_wall_clock_ms(request->broker->executor), &attempt->wait,
-                                 &attempt->user, &attempt->failure);
+                                 executor_system_clock_ms(request->broker->executor),
+                                 &attempt->wait, &attempt->user, &attempt->failure);
 }
 
 static void keys_wait_cancel(struct request *request)
@@ -284,7 +284,7 @@ static void token_checked(struct work *work)
     struct request *request = attempt->request;
     struct login *login = request->login;
     struct sasl_authenticate_response *response = request->response;
-    int64_t lasts_ms = attempt->user.ends_ms - executor_wall_clock_ms(request->broker->executor);
+    int64_t lasts_ms = attempt->user.ends_ms - executor_system_clock_ms(request->broker->executor);
     if (attempt->error == ERROR_PENDING) {
         keys_wait(&attempt->timer);
         return;
