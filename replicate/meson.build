@@ -52,6 +52,7 @@ replication_library = static_library('replication', files(
     'core/fetcher.c',
     'core/fetcher_answer.c',
     'core/fetcher_lanes.c',
+    'core/fetcher_repair.c',
     'core/fetcher_request.c',
     'core/fetcher_throttle.c',
     'core/founding.c',

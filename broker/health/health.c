@@ -20,6 +20,7 @@
 #include "health/sickness.h"
 #include "health/standing.h"
 #include "health/token_change.h"
+#include "partition/repairing.h"
 #include "share/leader.h"
 
 #include <stdio.h>
@@ -39,6 +40,24 @@ static void add_replica_health(struct health_survey *health, struct partition *p
             "it is copied from another replica when one is up; otherwise restore it from a copy");
     } else if (offset < 0 && partition_role(partition) == PARTITION_OFFLINE) {
         health->offline++;
+    }
+}
+
+static void add_repair(struct health_survey *health, const struct partition *partition,
+                       uint32_t partitions_max)
+{
+    const char *topic = partition_topic(partition);
+    int64_t unreadable = partition_unreadable_offset(partition);
+    if (unreadable >= 0 && health->damaged++ < partitions_max) {
+        text_add(health_add_about(&health->lines, HEALTH_DAMAGED, topic),
+                 "%s/%d on this node cannot be read at offset %lld", topic,
+                 partition_index(partition), (long long)unreadable);
+        text_add(health_remedy(&health->lines, ": "), "check the disk and the owner of the files");
+    } else if (partition_is_copied_anew(partition) && health->damaged++ < partitions_max) {
+        text_add(health_add_about(&health->lines, HEALTH_DAMAGED, topic),
+                 "%s/%d on this node is being copied anew from its leader", topic,
+                 partition_index(partition));
+        text_add(health_remedy(&health->lines, ": "), "wait, and check the disk");
     }
 }
 
@@ -498,6 +517,7 @@ static bool replicas_look(struct health_survey *survey, struct broker *broker,
             return true;
         add_replica_health(survey, partition, partitions_max);
         hanging_find(&survey->hanging, partition);
+        add_repair(survey, partition, partitions_max);
     }
     return false;
 }

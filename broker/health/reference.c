@@ -282,6 +282,8 @@ static const struct entry reports[] = {
      "The node cannot serve the address in topicfs.http.listener, and the line says why. For "
      "example, the port is in use or the host name is unknown. The node serves no probes, metrics "
      "or status page there. But if it only lacked memory for the pages, the probes work."},
+    {"index_damaged", "An index or another derived file of a log failed its check, and was rebuilt "
+                      "from the records. Nothing is lost; check the disk."},
     {"inspector_failed",
      "The helper process topicfs-inspect, which looks up other users' writers in /proc, has ended, "
      "does not answer, or could not be confined by seccomp. Until it answers again, the mount "
@@ -333,8 +335,9 @@ static const struct entry reports[] = {
      "The named listener serves other hosts without a login. Only a node in a container reports "
      "this. A container allows such listeners by default, as Apache Kafka's image does. CONTAINERS "
      "in topicfs(1) says how to secure them."},
-    {"log_damaged, batch_damaged, partition_offline",
-     "Records on the disk are damaged or missing; check the disk. The node copies them from "
+    {"log_damaged, log_unreadable, batch_damaged, partition_offline",
+     "Records on the disk are damaged, missing or unreadable; check the disk. The node copies them "
+     "from "
      "another replica. If there is none, restore the partition from a backup. partition_offline "
      "also appears if a disk error keeps a log from opening. Then the records may be intact, and "
      "the line says what to do."},
@@ -505,7 +508,8 @@ static const struct entry reports[] = {
     {"super_user_dead",
      "An entry of super.users probably matches nobody. Write each entry as User:NAME, without "
      "quotes or wildcards, and separate the entries with semicolons."},
-    {"sync_failed", "A sync to the disk has failed. Check the disk, then restart the node."},
+    {"sync_failed", "A sync to the disk has failed. Check the disk. The replica is copied anew "
+                    "from its leader; if it is the last one in sync, restart the node."},
     {"tail_cut", "After a crash the end of a log was incomplete; nothing to do."},
     {"tail_not_stored",
      "A program wrote to the mount, and its last line had no newline. That line could not be "
@@ -547,7 +551,7 @@ static const struct entry reports[] = {
      "transaction had committed, its records in other partitions stay visible."},
     {"truncation_failed",
      "A replica could not remove records that its leader does not have. Nothing is lost; check the "
-     "disk, then restart the node. Until then the replica takes no writes."},
+     "disk. The replica takes no writes until it is copied anew, or the node restarts."},
     {"unix_groups_unknown",
      "The name service does not know this user of the mount, or one of its groups, or the user has "
      "more than 1000 groups. Until that changes, the DENY rules of all groups apply to this user."},

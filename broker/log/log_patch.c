@@ -266,16 +266,16 @@ static enum error segments_patch(struct patching *patching, struct failure *fail
     return error;
 }
 
-static enum error source_open(struct patching *patching)
+/* Takes the file over. */
+static enum error source_take(struct patching *patching, struct storage_file *file)
 {
-    struct log *log = patching->log;
-    patching->source = segment_new(&log->segments[0]->place, 0);
-    if (patching->source == NULL)
+    patching->source = segment_new(&patching->log->segments[0]->place, 0);
+    if (patching->source == NULL) {
+        storage_close(file);
         return ERROR_OUT_OF_MEMORY;
-    enum error error =
-        storage_open(log->storage, patching->patch->path, STORAGE_READ, &patching->source->file);
-    return error == ERROR_NONE ? storage_size(patching->source->file, &patching->source->size_bytes)
-                               : error;
+    }
+    patching->source->file = file;
+    return storage_size(file, &patching->source->size_bytes);
 }
 
 enum error log_patch(const struct log_open_options *options, const struct log_patch *patch,
@@ -284,14 +284,22 @@ enum error log_patch(const struct log_open_options *options, const struct log_pa
     struct patching patching = {.patch = patch};
     struct log_open_options creating = *options;
     creating.create = true; /* A directory that is gone becomes one hole. */
-    enum error error = log_open(&creating, &patching.log, failure);
-    if (error != ERROR_NONE)
-        return error;
+    /* First, because the opening removes the temporary files in the log's directory. */
+    struct storage_file *file = NULL;
+    enum error error = patch->path == NULL
+                           ? ERROR_NONE
+                           : storage_open(options->storage, patch->path, STORAGE_READ, &file);
+    if (error == ERROR_NONE)
+        error = log_open(&creating, &patching.log, failure);
+    if (error != ERROR_NONE) {
+        storage_close(file);
+        return failure_at(failure, error, "patch %s", options->directory);
+    }
+    if (file != NULL)
+        error = source_take(&patching, file);
     patching.buffer = memory_allocate_raw(COPY_BYTES);
     if (patching.buffer == NULL)
         error = ERROR_OUT_OF_MEMORY;
-    if (error == ERROR_NONE && patch->path != NULL)
-        error = source_open(&patching);
     if (error == ERROR_NONE)
         error = segments_patch(&patching, failure);
     memory_free(patching.buffer);

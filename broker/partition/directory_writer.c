@@ -62,10 +62,7 @@ void directory_move_paths(const struct directory_move *move, char ret_from[MOVE_
     char unique[UUID_TEXT_BYTES];
     log_directory_name(move->topic, move->index, name);
     uuid_to_text(&move->unique, unique);
-    if (move->kind == MOVE_ASIDE_TO_DELETE)
-        (void)snprintf(ret_from, MOVE_PATH_BYTES, "%.200s.%s-stray", name, unique);
-    else
-        (void)snprintf(ret_from, MOVE_PATH_BYTES, "%s", name);
+    (void)snprintf(ret_from, MOVE_PATH_BYTES, "%s", name);
     if (move->kind == MOVE_TO_SET_ASIDE)
         (void)snprintf(ret_to, MOVE_PATH_BYTES, SET_ASIDE_DIRECTORY "/%.200s.%s", name, unique);
     else
@@ -83,8 +80,9 @@ static void round_run(struct work *work)
         struct directory_move *move = move_at(link);
         char from[MOVE_PATH_BYTES], to[MOVE_PATH_BYTES];
         directory_move_paths(move, from, to);
-        move->error = move->kind == MOVE_ASIDE ? writer->checkpoint.error : ERROR_NONE;
-        if (move->kind == MOVE_TO_SET_ASIDE)
+        move->error =
+            move->kind == MOVE_ASIDE || move->is_replaced ? writer->checkpoint.error : ERROR_NONE;
+        if (move->kind == MOVE_TO_SET_ASIDE && move->error == ERROR_NONE)
             move->error = set_aside_make(table->options.storage);
         if (move->error == ERROR_NONE && move->is_journaled) {
             bool keeps = move->kind != MOVE_TO_DELETE;
@@ -93,6 +91,9 @@ static void round_run(struct work *work)
         }
         if (move->error == ERROR_NONE)
             move->error = storage_rename(table->options.storage, from, to);
+        /* A power cut must not bring back a log of which the sweep has removed a part. */
+        if (move->error == ERROR_NONE && move->is_replaced)
+            move->error = storage_sync_directory(table->options.storage, "");
     }
 }
 
@@ -115,10 +116,10 @@ static void round_done(struct work *work)
     for (struct list *link; (link = list_take(&writer->moves_served)) != NULL;) {
         struct directory_move *move = move_at(link);
         list_remove(&move->name_link);
-        if (move->kind != MOVE_ASIDE_TO_DELETE &&
-            (move->error == ERROR_NONE || move->error == ERROR_NOT_FOUND))
+        if (move->error == ERROR_NONE || move->error == ERROR_NOT_FOUND)
             log_directory_note_absent(table->options.directory, move->topic, move->index);
-        sweeps = sweeps || (move->kind != MOVE_ASIDE && move->error == ERROR_NONE);
+        sweeps = sweeps ||
+                 (move->kind != MOVE_ASIDE && (move->error == ERROR_NONE || move->is_replaced));
         move->done(move);
     }
     if (sweeps)

@@ -36,6 +36,7 @@ void partition_resume(struct partition *partition)
         partition_discard_log(partition);
     } else if (partition->log != NULL) {
         log_configure(partition->log, &partition->topic->config.log);
+        renewal_take_findings(partition);
         mirrored_forget_producers(partition);
         if (partition->role == PARTITION_LEADER && partition->epoch_start < 0) {
             followers_epoch_begun(partition);

@@ -10,6 +10,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "partition/reopening.h"
 
 #include <stdio.h>
 
@@ -34,6 +35,7 @@ struct opening {
     struct work work;
     struct list batch; /* The openings that this one's work runs after it. */
     bool has_run;
+    struct partition_reopening *reopening; /* NULL: this is none. */
     char directory[LOG_DIRECTORY_NAME_BYTES];
     struct log_open_options options;
     int64_t high_watermark;
@@ -69,20 +71,34 @@ static void take_up(struct partition *partition, const struct opening *opening)
                          (long long)log_end_offset(log),
                          (unsigned long long)log_tail_cut_bytes(log));
     struct log_damage damage = log_damage(log);
-    if (damage.offset >= 0)
+    if (damage.offset >= 0 && damage.offset != partition->damage.offset)
         renewal_found(partition, &damage);
+    if (damage.offset >= 0 || opening->reopening != NULL) {
+        partition->damage = damage;
+        partition->damage_stored = true;
+    }
+    if (partition->role == PARTITION_OFFLINE) {
+        partition->disk_failed = false;
+        partition_report(partition, REPORT_NOTICE, "partition_online", "lost=nothing");
+        role_renewed(partition);
+    }
+    scrub_opened(partition);
     tiering_opened(partition);
 }
 
 static void go_offline(struct partition *partition, enum error error, const struct failure *reason,
                        const char *directory)
 {
+    bool is_told = partition->role == PARTITION_OFFLINE;
     partition->role = PARTITION_OFFLINE;
+    partition_abandon(partition, ERROR_STORAGE);
 
     if (error == ERROR_STORAGE) /* The records may be sound, or there is nowhere to copy them to. */
         partition->disk_failed = true;
     else
         partition->damage = (struct log_damage){.offset = 0};
+    if (is_told)
+        return;
     partition_report(partition, REPORT_ERROR, "partition_offline",
                      "directory=%s reason=\"%s\" lost=\"%s\" do=\"%s\"", directory, reason->where,
                      error == ERROR_NOT_FOUND ? "the records, unless another replica or a copy has "
@@ -98,6 +114,8 @@ static void opening_end(struct opening *opening, enum error error)
 {
     struct partition *partition = opening->partition;
     struct partition_table *table = partition->table;
+    if (opening->reopening != NULL)
+        reopening_end(partition, error);
     memory_free(opening);
     partition->opening = NULL;
     partition->open_error = error;
@@ -116,7 +134,7 @@ static enum error refusal_of(const struct partition *partition)
 {
     if (partition->deleted)
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (partition->role == PARTITION_OFFLINE)
+    if (partition->role == PARTITION_OFFLINE && !reopening_holds(partition))
         return ERROR_STORAGE;
     return partition->table->closing ? ERROR_CLOSING : ERROR_NONE;
 }
@@ -127,6 +145,9 @@ static void opening_run(struct opening *opening)
 {
     opening->has_run = true;
     opening->reason = (struct failure){0};
+    struct partition_reopening *reopening = opening->reopening;
+    if (opening->error == ERROR_NONE && reopening != NULL && reopening->change != NULL)
+        reopening->error = reopening->change(reopening, &opening->options, &reopening->failure);
     if (opening->error == ERROR_NONE)
         opening->error = log_open(&opening->options, &opening->log, &opening->reason);
     if (opening->error != ERROR_NONE)
@@ -205,6 +226,9 @@ static struct opening *opening_take(struct partition_table *table)
     const char *topic = partition->topic->directory;
     int64_t recovery_point =
         log_directory_recovery_point(options->directory, topic, partition->index);
+    /* That log was synced to its end, so a shorter one is damaged. */
+    if (opening->reopening != NULL && opening->reopening->end_offset > recovery_point)
+        recovery_point = opening->reopening->end_offset;
     opening->options = (struct log_open_options){
         .storage = options->storage,
         .executor = options->executor,
@@ -283,13 +307,16 @@ static void aside_done(struct directory_move *move)
         opening_end(opening, move->error);
         return;
     }
-    if (move->error == ERROR_NONE && partition->aside_due) {
-        partition->aside = move->unique;
+    if (move->error == ERROR_NONE && move->kind == MOVE_TO_SET_ASIDE) {
+        partition_report(partition, REPORT_WARNING, "records_set_aside",
+                         "file=%s reason=\"the replica is copied anew, and its old log may have "
+                         "records that the leader lacks\" do=\"see topicfs set-aside list\"",
+                         to);
+    } else if (partition->aside_due) {
         partition_report(
             partition, REPORT_INFO, "begun_anew",
-            "leader=%d renamed=%s reason=\"its log was damaged; the old one is removed "
-            "once this one is in sync\"",
-            (int)partition->leader, to);
+            "leader=%d reason=\"its log was damaged or had failed, and the leader's is whole\"",
+            (int)partition->leader);
     } else if (move->error == ERROR_NONE) {
         partition_report(
             partition, REPORT_WARNING, "stray_directory",
@@ -302,7 +329,7 @@ static void aside_done(struct directory_move *move)
     opening_prepare(opening);
 }
 
-/* A damaged log, a deletion that a crash cut short, a foreign directory: kept under another name,
+/* A damaged log, a deletion that a crash cut short, a foreign directory: moved away, and
  * never mixed with the new log (invariant 18). */
 static void aside_begin(struct opening *opening)
 {
@@ -316,6 +343,9 @@ static void aside_begin(struct opening *opening)
                                             .unique = uuid_random(table->options.executor),
                                             .is_journaled = is_pinning(partition),
                                             .done = aside_done};
+    opening->move.is_replaced = partition->aside_due;
+    if (partition->aside_due)
+        opening->move.kind = partition->repair.keeps_copy ? MOVE_TO_SET_ASIDE : MOVE_TO_DELETE;
     directory_move(table, &opening->move);
 }
 
@@ -365,21 +395,28 @@ bool partition_has_log(struct partition *partition)
 
 enum error partition_open(struct partition *partition)
 {
-    struct partition_table *table = partition->table;
     upkeep_files_check(partition);
+    if (partition->repair.reopening != NULL && reopening_holds(partition))
+        return partition->role == PARTITION_OFFLINE ? ERROR_STORAGE : ERROR_PENDING;
     if (partition->log != NULL && !partition->visible_lags)
         return rewinds_check(partition);
     if (refusal_of(partition) != ERROR_NONE)
         return refusal_of(partition);
     if (partition->visible_lags || queue_is_busy(partition))
         return ERROR_PENDING;
+    return opening_begin(partition);
+}
 
+enum error opening_begin(struct partition *partition)
+{
+    struct partition_table *table = partition->table;
     if (partition->sync == NULL)
         partition->sync = memory_allocate(sizeof *partition->sync);
     struct opening *opening = partition->sync == NULL ? NULL : memory_allocate(sizeof *opening);
     if (opening == NULL)
         return ERROR_OUT_OF_MEMORY;
     opening->partition = partition_ref(partition);
+    opening->reopening = reopening_holds(partition) ? partition->repair.reopening : NULL;
     log_directory_name(partition->topic->directory, partition->index, opening->directory);
     partition->opening = opening;
     partition->queue.begun_ms = INT64_MAX;

@@ -179,11 +179,11 @@ enum error partition_read_local(struct partition *partition, int64_t offset, siz
 
     struct log_slice slice = {0};
     if (offset < offsets.high_watermark)
-        error = log_read(partition->log, offset, max_bytes, at_least_one, limit, lookup, &slice);
+        error = partition_read_failed(
+            partition, offset,
+            log_read(partition->log, offset, max_bytes, at_least_one, limit, lookup, &slice));
     else
         error = partition_end_error(partition);
-    if (error == ERROR_CORRUPT_MESSAGE && offset >= log_local_start(partition->log))
-        partition_suspect(partition, offset, 1);
     if (error != ERROR_NONE)
         return error;
     *ret_slice = slice;

@@ -230,6 +230,8 @@ enum error queue_add(struct partition *partition, struct partition_append *appen
 
 static void write_failed(struct partition *partition, enum error error)
 {
+    if (partition->log != NULL && !partition->deleted) /* A file may be gone. */
+        renewal_take_findings(partition);
     if (error == ERROR_STORAGE) {
         partition->disk_failed = true;
         isr_consider(partition);

@@ -6,7 +6,7 @@
  *   a leader's disk fails ------------------------------------+--> REPLICA_YIELD
  *                                                                       | applied
  *                          another leads, if it led <-------------------+
- *                          damaged: set aside, all copied from the leader
+ *                          damaged: the leader's log is checked (repair.c), then copied
  *
  * Damage is remembered on disk before that is proposed, and a damaged log has no vote. The quorum
  * refuses where nobody else is up who has every committed record: then what is sound is served on,
@@ -15,6 +15,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "log/damage.h"
 #include "partition/cleaner.h"
 
 /* A leader whose disk failed, and who leads again, handed on to one no better off, or to one that
@@ -26,7 +27,8 @@ bool partition_is_damaged(const struct partition *partition)
     if (partition->damage.offset < 0)
         return false;
     /* Or retention, or a deletion of records, has taken it away. */
-    return partition->damage.offset >= loan_position(partition).log_start_offset;
+    int64_t start = loan_position(partition).log_start_offset;
+    return partition->damage.offset >= start || partition->damage.end_offset > start;
 }
 
 bool partition_disk_fails(const struct partition *partition)
@@ -36,13 +38,18 @@ bool partition_disk_fails(const struct partition *partition)
 
 int64_t partition_damage(const struct partition *partition)
 {
-    return partition_is_damaged(partition) ? partition->damage.offset : -1;
+    if (!partition_is_damaged(partition))
+        return -1;
+    int64_t start = loan_position(partition).log_start_offset;
+    return partition->damage.offset > start ? partition->damage.offset : start;
 }
 
 void renewal_found(struct partition *partition, const struct log_damage *damage)
 {
     partition->damage = *damage;
-    partition->damage_stored = false;
+    partition->damage_stored = log_damage(partition->log).offset == damage->offset;
+    partition->repair.is_exhausted = false;
+    partition->repair.next_hole = 0;
     partition_report(partition, REPORT_ERROR, "log_damaged",
                      "offset=%lld segment=%lld position=%llu lost=\"nothing that another replica "
                      "has\" do=\"check the disk; the partition is copied from a replica in sync; "
@@ -56,13 +63,12 @@ bool renewal_check_log(struct partition *partition, enum error error, const char
 {
     if (!log_has_failed(partition->log) || partition->sync_failed)
         return false;
-    partition->cut_met_damage = error == ERROR_CORRUPT_MESSAGE;
     partition->cut_met_shortage = error_is_shortage(error);
     partition_report(
         partition, REPORT_ERROR, event, "error=\"%s\" lost=nothing do=\"%s\"", error_text(error),
-        partition->cut_met_shortage
-            ? error_advice(error)
-            : "check the disk, then restart the node: until then this replica takes no writes");
+        partition->cut_met_shortage ? error_advice(error)
+                                    : "check the disk; this replica takes no writes until it is "
+                                      "copied from another, or the node restarts");
     partition->sync_failed = true;
     if (partition->cut_met_shortage) {
         isr_retry_later(partition); /* The end of the loan still needs the log. */
@@ -127,7 +133,17 @@ static void verify_done(struct log_loan *loan, struct partition *partition, enum
     bool found = error == ERROR_NONE && inspection->damage.offset >= 0 && !partition->deleted;
     if (found)
         renewal_found(partition, &inspection->damage);
-    inspection_end(inspection, found);
+    struct partition_repair *repair = &partition->repair;
+    bool is_unreadable = error == ERROR_STORAGE && partition->log != NULL && !partition->deleted;
+    if (is_unreadable && !repair->is_unreadable) {
+        repair->unreadable_offset = inspection->offset;
+        partition_report(partition, REPORT_ERROR, "log_unreadable",
+                         "offset=%lld lost=nothing do=\"%s\"", (long long)inspection->offset,
+                         error_advice(error));
+    }
+    if (is_unreadable || (error == ERROR_NONE && inspection->offset == repair->unreadable_offset))
+        repair->is_unreadable = is_unreadable;
+    inspection_end(inspection, found || is_unreadable);
 }
 
 void partition_suspect(struct partition *partition, int64_t offset, size_t bytes)
@@ -143,6 +159,39 @@ void partition_suspect(struct partition *partition, int64_t offset, size_t bytes
     inspection->bytes = bytes;
 }
 
+static void suspected(void *partition, int64_t offset)
+{
+    partition_suspect(partition, offset, SUSPECT_BYTES);
+}
+
+enum error partition_read_failed(struct partition *partition, int64_t offset, enum error error)
+{
+    if ((error != ERROR_CORRUPT_MESSAGE && error != ERROR_STORAGE) ||
+        offset < log_local_start(partition->log))
+        return error;
+    suspected(partition, offset);
+    return partition_client_error(partition, error);
+}
+
+void renewal_take_findings(struct partition *partition)
+{
+    struct log *log = partition->log;
+    log_watch(log, suspected, partition);
+    uint32_t rebuilt = log_rebuilt_take(log);
+    if (rebuilt > 0)
+        partition_report(
+            partition, REPORT_WARNING, "index_damaged",
+            "files=%u lost=nothing do=\"check the disk; the files were rebuilt from the records\"",
+            rebuilt);
+    /* Retention may have removed one hole of several. */
+    struct log_damage hole = log_damage(log);
+    if (hole.offset >= 0 && !partition_is_damaged(partition))
+        renewal_found(partition, &hole);
+    int64_t offset = partition->inspecting ? -1 : log_suspicion_take(log);
+    if (offset >= 0)
+        suspected(partition, offset);
+}
+
 static enum error remember_run(struct log_loan *loan, struct log *log)
 {
     return log_damage_remember(log, &inspection_of(loan)->damage);
@@ -151,19 +200,24 @@ static enum error remember_run(struct log_loan *loan, struct log *log)
 static void remember_checkpointed(struct checkpoint_wait *wait, enum error error)
 {
     struct inspection *inspection = container_of(wait, struct inspection, checkpoint);
-    inspection->partition->damage_stored = error == ERROR_NONE;
-    inspection_end(inspection, error == ERROR_NONE);
+    (void)error; /* See remember_done. */
+    inspection->partition->damage_stored = true;
+    inspection_end(inspection, true);
 }
 
-/* The recovery point goes along: damage above it may be taken for a write that a crash cut off. */
+/* The recovery point goes along: damage above it may be taken for a write that a crash cut off.
+ * A disk that stores nothing must not keep this replica in the lead. Reads find the damage again.
+ */
 static void remember_done(struct log_loan *loan, struct partition *partition, enum error error)
 {
+    if (partition->log != NULL)
+        (void)renewal_check_log(partition, error, "sync_failed");
     if (error == ERROR_NONE)
         error = partition_note_checkpoint(partition);
     if (error == ERROR_NONE)
         checkpoint_await(partition->table, &inspection_of(loan)->checkpoint, remember_checkpointed);
     else
-        inspection_end(inspection_of(loan), false);
+        remember_checkpointed(&inspection_of(loan)->checkpoint, error);
 }
 
 /* ---- giving up the place ---- */
@@ -171,10 +225,10 @@ static void remember_done(struct log_loan *loan, struct partition *partition, en
 /* Whether the next open will find the damage. If not, that is seen to. */
 static bool remember(struct partition *partition)
 {
-    static const struct log_loan_kind kind = {.run = remember_run, .done = remember_done};
-    bool found_at_open = partition->log != NULL ? log_damage(partition->log).offset >= 0
-                                                : partition->lent.log == NULL;
-    if (found_at_open || partition->damage_stored)
+    static const struct log_loan_kind kind = {
+        .run = remember_run, .done = remember_done, .rewrites = true};
+    bool is_offline = partition->log == NULL && partition->lent.log == NULL;
+    if (is_offline || partition->damage_stored)
         return true;
     (void)inspection_begin(partition, &kind);
     return false;
@@ -184,27 +238,29 @@ static void yield(struct partition *partition)
 {
     struct partition_quorum *quorum = partition->table->options.quorum;
     bool damaged = partition_is_damaged(partition);
+    bool is_lost = damaged || partition->repair.is_spare;
     if ((damaged && !remember(partition)) ||
-        quorum->yield(quorum, partition, !damaged) != ERROR_NONE) {
+        quorum->yield(quorum, partition, !is_lost) != ERROR_NONE) {
         isr_retry_later(partition);
         return;
     }
-    partition->yields_damaged = damaged;
+    partition->yields_damaged = is_lost;
     partition->isr_changing = true;
     list_remove(&partition->isr_link);
 }
 
 /* ---- beginning anew ---- */
 
-/* False: the log is still in use, and the partition is considered again later. */
-static bool log_let_go(struct partition *partition)
+bool renewal_log_is_used(const struct partition *partition)
 {
-    if (partition->syncing || partition->journal.is_member || queue_is_busy(partition) ||
-        partition->inspecting || partition->rewind_check.runs ||
-        partition->advance.partition != NULL || partition_is_being_cleaned(partition)) {
-        isr_retry_later(partition);
-        return false;
-    }
+    return partition->syncing || partition->journal.is_member || partition->journal.is_rewritten ||
+           queue_is_busy(partition) || !list_empty(&partition->queue.waiting) ||
+           partition->inspecting || partition->rewind_check.runs ||
+           partition->advance.partition != NULL || partition_is_being_cleaned(partition);
+}
+
+void renewal_log_drop(struct partition *partition)
+{
     if (partition->log != NULL) {
         partition->text_start = log_text_start(partition->log);
         partition->text_left_out =
@@ -212,6 +268,16 @@ static bool log_let_go(struct partition *partition)
     }
     log_discard(partition->log);
     partition->log = NULL;
+}
+
+/* False: the log is still in use, and the partition is considered again later. */
+static bool log_let_go(struct partition *partition)
+{
+    if (renewal_log_is_used(partition)) {
+        isr_retry_later(partition);
+        return false;
+    }
+    renewal_log_drop(partition);
     return true;
 }
 
@@ -230,19 +296,14 @@ static void reopen(struct partition *partition)
         partition_tell(partition, PARTITION_NEWS_END | PARTITION_NEWS_START);
 }
 
-static void begin_anew(struct partition *partition)
+void renewal_begin_anew(struct partition *partition)
 {
-    if (partition->leader == partition->table->options.node_id) {
-        partition->yielded = false; /* An unclean election chose it after all. */
-        return;
-    }
-    /* After a failed sync no disk is to be trusted before a restart. */
-    if (partition->sync_failed && !partition->cut_met_damage)
-        return;
     if (!log_let_go(partition))
         return;
-    if (partition->cut_met_damage)
-        partition->cut_met_damage = partition->sync_failed = partition->disk_failed = false;
+    partition->cut_met_shortage = partition->sync_failed = partition->disk_failed = false;
+    partition->queue.error = ERROR_NONE;
+    partition->repair.is_spare = partition->repair.is_unreadable = false;
+    partition->repair.is_copied = true;
     partition->high_watermark = 0;
     partition->damage = (struct log_damage){.offset = -1};
     partition->aside_due = true;
@@ -251,38 +312,8 @@ static void begin_anew(struct partition *partition)
     partition->yielded = false;
     list_remove(&partition->isr_link);
     role_renewed(partition);
-    (void)partition_open(partition); /* Sets the old log aside; if that fails, the next use does. */
+    (void)partition_open(partition); /* Moves the old log away; if that fails, the next use does. */
     partition_wake_waits(partition);
-}
-
-struct aside_removal {
-    struct directory_move move;
-    struct partition *partition; /* Counted. */
-};
-
-static void aside_removed(struct directory_move *move)
-{
-    struct aside_removal *removal = container_of(move, struct aside_removal, move);
-    removal_report(removal->partition, move);
-    partition_unref(removal->partition);
-    memory_free(removal);
-}
-
-void renewal_finish(struct partition *partition)
-{
-    if (uuid_is_zero(&partition->aside))
-        return;
-    struct aside_removal *removal = memory_allocate(sizeof *removal);
-    if (removal == NULL)
-        return; /* With the next assignment. */
-    removal->partition = partition_ref(partition);
-    removal->move = (struct directory_move){.kind = MOVE_ASIDE_TO_DELETE,
-                                            .topic = partition->topic->directory,
-                                            .index = partition->index,
-                                            .unique = partition->aside,
-                                            .done = aside_removed};
-    partition->aside = UUID_ZERO;
-    directory_move(partition->table, &removal->move);
 }
 
 /* ---- when ---- */
@@ -291,25 +322,37 @@ bool renewal_consider(struct partition *partition)
 {
     struct partition_quorum *quorum = partition->table->options.quorum;
     bool leads = partition->leader == partition->table->options.node_id;
+    struct partition_repair *repair = &partition->repair;
+    if (repair->reopening != NULL)
+        return true;
     if (partition->cut_met_shortage) {
         reopen(partition);
         isr_retry_later(partition);
         return true;
     }
-    bool damaged = partition_is_damaged(partition);
-    if (!damaged && !(partition_disk_fails(partition) && leads))
+    bool is_lost = partition_is_damaged(partition) || repair->is_spare;
+    bool is_unfit = leads ? partition_disk_fails(partition) || repair->is_unreadable
+                          : partition->disk_failed && repair->is_in_isr;
+    partition->yielded = partition->yielded && is_lost;
+    if (!is_lost && !is_unfit && !partition->disk_failed && !repair->is_unreadable)
         return false;
     int64_t now_ms = executor_monotonic_ms(partition->table->options.executor);
-    bool rests = !damaged && now_ms < partition->yield_rests_ms;
-    if (damaged && partition->yielded)
-        begin_anew(partition);
-    else if (!rests && quorum->may_yield(quorum, partition))
+    bool yields = is_lost ? !partition->yielded : is_unfit && now_ms >= partition->yield_rests_ms;
+    if (partition->yielded && repair->is_spare) {
+        repair_replace_soon(partition);
+        return true;
+    }
+    if (yields && quorum->may_yield(quorum, partition)) {
         yield(partition);
-    else
-        /* It leads on. Nobody joins on the word of one that cannot write, or lacks its end. */
-        return partition_disk_fails(partition) || partition->log == NULL ||
-               log_damage(partition->log).offset >= 0;
-    return true;
+        return true;
+    }
+    repair->is_spare = false;
+    /* Also a replica that stays: its next records must not go into a file that is gone. */
+    if (!partition_is_damaged(partition) || remember(partition))
+        repair_attempt(partition);
+    /* A leader that cannot write, or may lack its end, adds nobody to the ISR. */
+    return partition_disk_fails(partition) || partition->log == NULL ||
+           log_damage(partition->log).offset >= 0;
 }
 
 void partition_yield_ended(struct partition *partition, enum error error)
@@ -324,7 +367,8 @@ void partition_yield_ended(struct partition *partition, enum error error)
     }
     /* Damage that was found meanwhile the quorum has not heard of: it still counts upon this copy.
      */
-    partition->yielded = partition->yields_damaged && partition_is_damaged(partition);
+    partition->yielded =
+        partition->yields_damaged && !partition->repair.is_in_isr && !partition->is_eligible;
     if (!partition->yields_damaged)
         partition->yield_rests_ms =
             executor_monotonic_ms(partition->table->options.executor) + YIELD_REST_MS;

@@ -135,8 +135,8 @@ enum error partition_read_replica(struct partition *partition, int32_t leader_ep
     if (reads)
         error =
             log_read(partition->log, offset, max_bytes, at_least_one, LOG_READ_END, lookup, &slice);
-    if (error == ERROR_CORRUPT_MESSAGE)
-        partition_suspect(partition, offset, 1);
+    if (reads)
+        error = partition_read_failed(partition, offset, error);
     if (error != ERROR_NONE)
         return error;
     *ret_slice = slice;
@@ -214,7 +214,7 @@ enum error replica_follows(const struct partition *partition, int32_t leader_epo
     if (partition->deleted)
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     if (partition->role == PARTITION_OFFLINE || partition->sync_failed ||
-        partition_is_damaged(partition))
+        partition->repair.is_spare || partition_is_damaged(partition))
         return ERROR_STORAGE;
     if (partition->table->closing)
         return ERROR_CLOSING;
@@ -394,7 +394,7 @@ enum error partition_replica_high_watermark(struct partition *partition, int32_t
 
 enum error partition_position(struct partition *partition, struct partition_position *ret_position)
 {
-    if (partition->sync_failed)
+    if (partition->sync_failed || partition->repair.is_spare)
         return ERROR_STORAGE; /* No vote of it counts any more. */
     if (partition->table->full)
         return ERROR_DISK_FULL; /* What it would be sent it could not store. */

@@ -12,6 +12,7 @@
 #include "partition/pacer.h"
 #include "partition/refusals.h"
 #include "partition/rejoin.h"
+#include "partition/repair.h"
 #include "partition/retention.h"
 #include "partition/step_back.h"
 #include "partition/sync.h"
@@ -90,7 +91,7 @@ struct lent_log {
 };
 
 /* A partition directory that gets another name: see directory_writer.c. */
-enum move_kind { MOVE_ASIDE, MOVE_TO_DELETE, MOVE_ASIDE_TO_DELETE, MOVE_TO_SET_ASIDE };
+enum move_kind { MOVE_ASIDE, MOVE_TO_DELETE, MOVE_TO_SET_ASIDE };
 enum { MOVE_PATH_BYTES = LOG_DIRECTORY_NAME_BYTES + 80, MOVE_BUCKETS = 256 };
 struct directory_move {
     struct list link;
@@ -100,8 +101,9 @@ struct directory_move {
     const char *topic;  /* What the directory is named after; stays until `done`. */
     struct uuid unique; /* Part of the new name. */
     bool is_journaled;  /* The journal may have entries for it. */
-    bool is_held;       /* Its files are still being written: directory_move_release follows. */
-    enum error error;   /* Result. */
+    bool is_replaced; /* A new log takes its name: the move needs the checkpoint, and is synced. */
+    bool is_held;     /* Its files are still being written: directory_move_release follows. */
+    enum error error; /* Result. */
     void (*done)(struct directory_move *move);
 };
 
@@ -128,8 +130,7 @@ struct partition {
     bool was_clean; /* How to open the log: trust it, or scan from the recovery point. */
 
     bool sync_failed;      /* Reported once; final until the log is opened again. */
-    bool cut_met_damage;   /* Why sync_failed is set: the disk is sound, a new log ends it. */
-    bool cut_met_shortage; /* The same, and opening the log again ends it. */
+    bool cut_met_shortage; /* Why sync_failed is set: opening the log again ends it. */
     bool disk_failed;      /* It, or a refused write or opening: another should lead. */
     bool nothing_stored;   /* Looked: there is no log, not even an empty one. */
     bool recovering;       /* To be ended by the leader's next ISR change. */
@@ -189,8 +190,8 @@ struct partition {
     int64_t advance_start;  /* `leader_start` for the `advance` under way. */
     struct directory_move removal;
     struct commit_sample commit_sample;
-    uint64_t open_failure;   /* table->open_failures when its last opening failed; 0: it did not. */
-    struct uuid aside;       /* Names the damaged copy until this one is in sync; zero: none. */
+    uint64_t open_failure; /* table->open_failures when its last opening failed; 0: it did not. */
+    struct partition_repair repair;
     uint64_t text_start;     /* For a log that begins anew under readers. */
     uint64_t text_left_out;  /* The same. */
     int64_t yield_rests_ms;  /* Until then the lead is not handed on for a failed disk again. */
@@ -309,6 +310,7 @@ struct partition_table {
     uint64_t open_failures; /* So far, from 1. */
     struct cleaner cleaner;
     struct scrub scrub;
+    struct table_repairs repairs;
     struct preallocation preallocation;
     struct directory_writer writer;
     int64_t files_scarce_until_ms; /* Until then a write may have to wait for a descriptor. */
@@ -505,9 +507,6 @@ bool renewal_check_log(struct partition *partition, enum error error, const char
  * False: there is no reason to, or nobody who could take it. */
 bool renewal_consider(struct partition *partition);
 
-/* This replica is in sync: the damaged copy it took the place of can go. */
-void renewal_finish(struct partition *partition);
-
 /* ---- replica.c ---- */
 
 /* Whether this node follows that epoch and its log takes more: UNKNOWN_TOPIC_OR_PARTITION, STORAGE,
@@ -529,7 +528,7 @@ void truncation_restart(struct partition *partition, int32_t leader_epoch, int64
 /* Takes up what the quorum agreed. OUT_OF_MEMORY: only a lost leadership was given up. */
 enum error role_assign(struct partition *partition, const struct partition_assignment *assignment);
 
-/* Its log has begun anew: an offline one follows again. */
+/* Its log has begun anew, or has opened after all: an offline one gets its role back. */
 void role_renewed(struct partition *partition);
 
 /* Lets a follower fetch, unless it does or must wait. OUT_OF_MEMORY. */

@@ -59,6 +59,10 @@ static enum error check_run(struct log_loan *loan, struct log *log)
     struct storage *storage = log_file_path(log, REWIND_FILE_NAME, path);
     int64_t followed;
     enum error error = file_read(storage, path, &followed);
+    /* A batch of a later epoch was written after that rewind's check, so losing the file must not
+     * cut it. */
+    if (followed < log_epoch_latest(log) - 1)
+        followed = log_epoch_latest(log) - 1;
     checking->offset = INT64_MAX;
     for (uint32_t i = 0; i < due->count; i++)
         if (due->epochs[i] > followed && due->offsets[i] < checking->offset)

@@ -110,6 +110,22 @@ static void rejoin_follow(struct partition *partition, bool is_in_isr)
         feed_end(partition);
 }
 
+/* An offline leader keeps track of its followers, because its log may open later. */
+static enum error assign_offline(struct partition *partition,
+                                 const struct partition_assignment *assignment)
+{
+    bool same_epoch = assignment->leader_epoch == partition->leader_epoch;
+    if (assignment->leader != partition->table->options.node_id) {
+        memory_free(partition->followers);
+        partition->followers = NULL;
+    } else if (followers_assign(partition, assignment, same_epoch) != ERROR_NONE) {
+        return ERROR_OUT_OF_MEMORY;
+    }
+    take_fields(partition, assignment);
+    isr_consider(partition);
+    return ERROR_NONE;
+}
+
 static enum error assign(struct partition *partition, const struct partition_assignment *assignment)
 {
     ASSERT(assignment->replica_count <= PARTITION_REPLICAS_MAX);
@@ -118,11 +134,9 @@ static enum error assign(struct partition *partition, const struct partition_ass
         (assignment->leader_epoch == partition->leader_epoch &&
          assignment->partition_epoch < partition->partition_epoch))
         return ERROR_NONE;
-    if (partition->role == PARTITION_OFFLINE) {
-        take_fields(partition, assignment);
-        isr_consider(partition);
-        return ERROR_NONE;
-    }
+    repair_assigned(partition, assignment);
+    if (partition->role == PARTITION_OFFLINE)
+        return assign_offline(partition, assignment);
     bool led = partition->role == PARTITION_LEADER;
     bool leads = assignment->leader == partition->table->options.node_id;
     bool same_epoch = assignment->leader_epoch == partition->leader_epoch;
@@ -159,11 +173,7 @@ static enum error assign(struct partition *partition, const struct partition_ass
         partition_tell(partition, PARTITION_NEWS_ROLE);
     if (moved || compared)
         partition_wake_waits(partition);
-    bool is_in_isr =
-        followers_hold(assignment->isr, assignment->isr_count, partition->table->options.node_id);
-    rejoin_follow(partition, is_in_isr);
-    if (is_in_isr)
-        renewal_finish(partition);
+    rejoin_follow(partition, partition->repair.is_in_isr);
     partition_commit(partition);
     isr_consider(partition);
     partition_check(partition);
@@ -217,12 +227,21 @@ void role_renewed(struct partition *partition)
         return; /* It has been fed all the while, and had nothing to say. */
     feed_end(partition);
     partition->role = PARTITION_FOLLOWER;
+    partition->epoch_start = -1;
+    if (partition->leader == partition->table->options.node_id) {
+        followers_begin_anew(partition);
+        lead(partition, false);
+        tiering_consider(partition);
+    }
+    rejoin_follow(partition, partition->repair.is_in_isr);
+    partition_tell(partition, PARTITION_NEWS_ROLE);
     (void)role_feed(partition); /* Without memory: with the next assignment. */
 }
 
 void role_end(struct partition *partition)
 {
     ASSERT(partition->deleted);
+    repair_stop(partition);
     rejoin_end(partition);
     feed_end(partition);
     list_remove(&partition->isr_link);

@@ -6,11 +6,13 @@
  *     ^                                                       '--> not sound: read once more
  *     '--- a step's bytes are used up; all were read: until the next round is due
  *
- * Partitions whose log is not open are passed over: nobody uses them, and reading would open them.
+ * The first round opens no log, which keeps a start cheap. A log that is opened later gets another
+ * pass of the same round. Replication opens all logs that have other replicas.
  */
 #include "partition/replica.h"
 
 #include "base/assertion.h"
+#include "log/damage.h"
 
 enum {
     READ_BYTES = 1 << 20,
@@ -46,17 +48,25 @@ static void scrub_run(struct work *work)
 
 /* ---- which is next ---- */
 
-static bool is_scrubbed(const struct partition *partition)
+static bool is_scrubbed(const struct scrub *scrub, struct partition *partition)
 {
-    return (partition->log != NULL || partition->lent.log != NULL) &&
-           !partition_is_damaged(partition);
+    bool is_open = partition->log != NULL || partition->lent.log != NULL;
+    return partition->repair.scrubbed_round != scrub->round && !partition_is_damaged(partition) &&
+           (is_open || (scrub->round > 1 && partition_has_log(partition)));
 }
 
 /* The cursor is still at the partition's place, even if that was deleted. */
 static void scrub_pass(struct scrub *scrub, struct partition *partition)
 {
     partition->scrubbed_offset = 0;
+    scrub->unchecked_offset = 0;
     scrub->cursor.index++;
+}
+
+static void scrub_finish(struct scrub *scrub, struct partition *partition)
+{
+    partition->repair.scrubbed_round = scrub->round;
+    scrub_pass(scrub, partition);
 }
 
 /* False: nothing more of it is to be read in this round. */
@@ -68,10 +78,16 @@ static bool read_next(struct scrub *scrub)
         return false;
     if (offset < log_local_start(partition->log))
         offset = log_local_start(partition->log);
+    if (offset >= scrub->unchecked_offset) { /* The log tells its watcher what it finds. */
+        int64_t next = -1;
+        if (log_segment_check(partition->log, offset, LOG_CHECK_SUMS, &scrub->lookup, &next) ==
+            ERROR_PENDING)
+            return false;
+        scrub->unchecked_offset = next < 0 ? INT64_MAX : next;
+    }
     enum error error = log_read(partition->log, offset, READ_BYTES, true, LOG_READ_END,
                                 &scrub->lookup, &scrub->slice);
-    if (error == ERROR_CORRUPT_MESSAGE) /* Not even its header is. */
-        partition_suspect(partition, offset, READ_BYTES);
+    error = partition_read_failed(partition, offset, error);
     return error == ERROR_NONE && scrub->slice.size > 0;
 }
 
@@ -80,6 +96,38 @@ static void scrub_rest(struct partition_table *table, int64_t ms)
     table->scrub.spent = 0;
     log_lookup_end(&table->scrub.lookup);
     executor_timer_start(table->options.executor, &table->scrub.timer, ms);
+}
+
+/* Until the next round is due. */
+static int64_t round_left_ms(const struct partition_table *table)
+{
+    return table->options.scrub_interval_ms -
+           (executor_monotonic_ms(table->options.executor) - table->scrub.round_ended_ms);
+}
+
+static void pass_end(struct partition_table *table)
+{
+    struct scrub *scrub = &table->scrub;
+    if (scrub->round_ended_ms < 0)
+        scrub->round_ended_ms = executor_monotonic_ms(table->options.executor);
+    int64_t left_ms = round_left_ms(table);
+    scrub->cursor = (struct partition_cursor){0};
+    scrub->is_between_passes = true;
+    scrub_rest(table, scrub->has_missed || left_ms < 0 ? STEP_MS : left_ms);
+}
+
+void scrub_opened(struct partition *partition)
+{
+    struct partition_table *table = partition->table;
+    struct scrub *scrub = &table->scrub;
+    if (log_end_offset(partition->log) == 0) {
+        partition->repair.scrubbed_round = scrub->round;
+        return;
+    }
+    partition->repair.scrubbed_round = 0;
+    if (scrub->is_between_passes && !scrub->has_missed && !table->closing)
+        scrub_rest(table, STEP_MS);
+    scrub->has_missed = true;
 }
 
 static void scrub_proceed(struct partition_table *table);
@@ -96,11 +144,10 @@ static void scrub_proceed(struct partition_table *table)
     while (scrub->spent < STEP_BYTES) {
         struct partition *partition = partition_cursor_peek(table, &scrub->cursor);
         if (partition == NULL) {
-            scrub->cursor = (struct partition_cursor){0};
-            scrub_rest(table, table->options.scrub_interval_ms);
+            pass_end(table);
             return;
         }
-        if (!is_scrubbed(partition)) {
+        if (!is_scrubbed(scrub, partition)) {
             scrub_pass(scrub, partition);
             if (--passes_left > 0)
                 continue;
@@ -121,7 +168,7 @@ static void scrub_proceed(struct partition_table *table)
             executor_work_as(table->options.executor, WORK_UPKEEP, &scrub->work);
             return;
         }
-        scrub_pass(scrub, partition);
+        scrub_finish(scrub, partition);
         scrub->partition = NULL;
     }
     scrub_rest(table, STEP_MS);
@@ -138,12 +185,13 @@ static void scrub_done(struct work *work)
     scrub->spent += size;
     table->works_under_way--;
     /* What was cut meanwhile looks as bad as what rotted: it is read again. */
-    if (scrub->error == ERROR_CORRUPT_MESSAGE && !partition->deleted)
+    if ((scrub->error == ERROR_CORRUPT_MESSAGE || scrub->error == ERROR_STORAGE) &&
+        !partition->deleted)
         partition_suspect(partition, partition->scrubbed_offset, size);
     if (scrub->error == ERROR_NONE)
         partition->scrubbed_offset = scrub->next_offset;
     else
-        scrub_pass(scrub, partition);
+        scrub_finish(scrub, partition);
     partition_unref(partition);
     if (!table->closing)
         scrub_proceed(table);
@@ -151,13 +199,24 @@ static void scrub_done(struct work *work)
 
 static void scrub_due(struct timer *timer)
 {
-    scrub_proceed(container_of(timer, struct partition_table, scrub.timer));
+    struct partition_table *table = container_of(timer, struct partition_table, scrub.timer);
+    struct scrub *scrub = &table->scrub;
+    if (scrub->is_between_passes) {
+        scrub->is_between_passes = scrub->has_missed = false;
+        if (round_left_ms(table) <= 0) {
+            scrub->round++;
+            scrub->round_ended_ms = -1;
+        }
+    }
+    scrub_proceed(table);
 }
 
 void scrub_start(struct partition_table *table)
 {
     struct scrub *scrub = &table->scrub;
     codec_context_init(&scrub->codec);
+    scrub->round = 1;
+    scrub->round_ended_ms = -1;
     scrub->timer.fire = scrub_due;
     scrub->work = (struct work){.run = scrub_run, .done = scrub_done};
     if (table->options.scrub_interval_ms > 0)

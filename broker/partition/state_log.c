@@ -71,6 +71,8 @@ static enum state_log_progress apply_slice(struct state_log_reader *reader,
     enum state_log_progress progress = STATE_LOG_WAITS;
     size_t at = 0;
     struct batch_header header;
+    if (batch_header_read(bytes.data, bytes.size, &header) != ERROR_NONE)
+        progress = STATE_LOG_LOST; /* The first batch of a slice is whole. */
     while (batch_header_read(bytes.data + at, bytes.size - at, &header) == ERROR_NONE) {
         if (!batch_crc_valid(header.bytes, header.size)) {
             progress = STATE_LOG_LOST; /* Bits rotted: nothing of it is believed. */
@@ -83,7 +85,8 @@ static enum state_log_progress apply_slice(struct state_log_reader *reader,
         at += header.size;
     }
     codec_context_done(&context);
-
+    if (progress == STATE_LOG_LOST)
+        partition_suspect(partition, reader->next_offset, STEP_BYTES);
     return progress;
 }
 

@@ -152,12 +152,13 @@ void sync_finish(struct partition *partition)
     } else if (error != ERROR_NONE) {
         /* The kernel may have thrown the pages away and would call the next sync a success. */
         if (!partition->sync_failed)
-            partition_report(partition, REPORT_ERROR, "sync_failed",
-                             "error=\"%s\" lost=\"nothing acknowledged\" do=\"check the disk, then "
-                             "restart the node: until then this replica takes no writes\"",
-                             error_text(error));
+            partition_report(
+                partition, REPORT_ERROR, "sync_failed",
+                "error=\"%s\" lost=\"nothing acknowledged\" do=\"check the disk; this replica "
+                "takes no writes until it is copied from another, or the node restarts\"",
+                error_text(error));
         partition->sync_failed = true;
-        partition->cut_met_damage = partition->cut_met_shortage = false;
+        partition->cut_met_shortage = false;
         partition->disk_failed = true;
         isr_consider(partition);
         queue_revoke(partition, error); /* A log that failed takes no write, begun or not. */

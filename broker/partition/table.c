@@ -289,7 +289,6 @@ static void removal_done(struct directory_move *move)
                          "error=\"%s\" directory=%s lost=nothing do=\"move it by hand\"",
                          error_text(move->error), from);
     pins_release(partition);
-    renewal_finish(partition);
     partition_unref(partition);
 }
 
@@ -445,6 +444,7 @@ bool partition_table_idle(const struct partition_table *table)
 static void stop_one(void *context, struct partition *partition)
 {
     (void)context;
+    repair_stop(partition);
     rejoin_end(partition);
     handover_end(partition);
     partition_abandon(partition, ERROR_CLOSING);

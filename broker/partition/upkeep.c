@@ -89,6 +89,7 @@ void upkeep_start(struct partition_table *table)
     retention_start(table);
     cleaner_start(table);
     scrub_start(table);
+    patrol_start(table);
     preallocation_start(table);
 }
 
@@ -99,5 +100,6 @@ void upkeep_stop(struct partition_table *table)
     retention_stop(table);
     cleaner_stop(table);
     scrub_stop(table);
+    patrol_stop(table);
     preallocation_stop(table);
 }

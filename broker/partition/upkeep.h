@@ -42,7 +42,12 @@ struct scrub {
     struct codec_context codec;
     enum error error;
     int64_t next_offset;
-    size_t spent;                   /* Bytes, in the step under way. */
+    int64_t unchecked_offset; /* The base of the next segment whose checksums are to be checked. */
+    uint32_t round;           /* From 1. */
+    int64_t round_ended_ms;   /* Monotonic; -1: its first pass is under way. */
+    bool is_between_passes;
+    bool has_missed; /* A log was opened during this pass, perhaps behind the cursor. */
+    size_t spent;    /* Bytes, in the step under way. */
     struct partition_cursor cursor; /* At the partition that is read. */
 };
 

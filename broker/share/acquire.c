@@ -2,6 +2,7 @@
 /* From the window to the log and back. */
 #include "share/acquire.h"
 #include "log/damage.h"
+#include "partition/repairing.h"
 
 /* One attempt. */
 struct reading {
@@ -201,7 +202,9 @@ enum error share_acquire(struct share_partition *share, const struct share_ask *
         return error;
     reading.rules = share_partition_rules(share, &reading.settings);
     uint64_t changed = share->window.changed;
-    error = share->phase == SHARE_UNPLACED ? start_place(&reading) : records_acquire(&reading);
+    error = share->phase == SHARE_UNPLACED
+                ? start_place(&reading)
+                : partition_client_error(share->partition, records_acquire(&reading));
     /* This also wakes the fetch again if it has only skipped. */
     if (ret_acquired->range_count > 0 || reading.has_skipped || share->window.changed != changed)
         share_partition_changed(share);

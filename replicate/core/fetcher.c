@@ -318,6 +318,7 @@ enum error fetchers_new(const struct fetchers_options *options, struct fetchers 
     fetchers->feed = (struct partition_feed){.follow = follow, .unfollow = unfollow};
     list_init(&fetchers->list);
     throttle_init(fetchers);
+    repair_calls_init(fetchers);
     if (partition_table_feed(options->partitions, &fetchers->feed) != ERROR_NONE) {
         fetchers_stop(fetchers);
         fetchers_free(fetchers);
@@ -340,6 +341,7 @@ void fetchers_stop(struct fetchers *fetchers)
     if (fetchers == NULL || fetchers->stopping)
         return;
     fetchers->stopping = true;
+    repair_calls_stop(fetchers);
     (void)partition_table_feed(fetchers->options.partitions, NULL);
     throttle_stop(fetchers);
     list_for_each(link, &fetchers->list)
@@ -354,7 +356,7 @@ void fetchers_stop(struct fetchers *fetchers)
 bool fetchers_idle(const struct fetchers *fetchers)
 {
     ASSERT(fetchers->stopping);
-    if (fetchers->view.truncating > 0)
+    if (fetchers->view.truncating > 0 || !list_empty(&fetchers->repair_calls))
         return false;
     list_for_each(link, &fetchers->list)
     {

@@ -190,7 +190,7 @@ static void part_end(struct flight_part *part, enum error error)
         if (error == ERROR_NONE)
             error = partition_replica_high_watermark(fetched->partition, fetched->leader_epoch,
                                                      part->high_watermark, part->log_start_offset);
-        if (part->error == ERROR_CORRUPT_MESSAGE)
+        if (error == ERROR_CORRUPT_MESSAGE)
             fetched->unsound_offset = part->from_offset;
         if (error != ERROR_NONE) {
             fetched_fail(fetched, error);

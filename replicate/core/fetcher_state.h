@@ -13,6 +13,7 @@
 #include "base/memory.h"
 #include "base/partition_map.h"
 #include "base/rate_limit.h"
+#include "partition/peer_read.h"
 #include "partition/tiering.h"
 #include "record/codec.h"
 #include "replicate/core/fetcher.h"
@@ -162,11 +163,18 @@ struct fetchers {
     uint32_t settings; /* Counts the calls of fetchers_configure. */
     struct fetchers_options options;
     struct partition_feed feed;
+    struct partition_peers peers;
+    struct list repair_calls;
     struct list list;
     struct quota quotas[FETCH_THROTTLES];
     struct fetchers_view view;
     bool stopping;
 };
+
+/* ---- fetcher_repair.c ---- */
+
+void repair_calls_init(struct fetchers *fetchers);
+void repair_calls_stop(struct fetchers *fetchers);
 
 /* ---- fetcher.c ---- */
 

@@ -2,6 +2,8 @@
 /* A damaged replica gives up its place first and its records then. What comes of it in a cluster is
  * in tests/replicate/renewal_test.c. */
 #include "pair_fixture.h"
+#include "partition/peer_read.h"
+#include "partition/repairing.h"
 #include "partition_fixture.h"
 #include "sim/settled.h"
 
@@ -12,11 +14,37 @@
 
 enum { RECORDS = 10, LAG_MS = 30000 };
 
+static struct peer_read *asked;
+
+static enum error peer_ask(struct partition_peers *peers, struct peer_read *read)
+{
+    (void)peers;
+    if (read->question.fills_hole)
+        return ERROR_NETWORK;
+    assert_null(asked);
+    asked = read;
+    return ERROR_NONE;
+}
+
+/* The leader ends the check of its log, which ends at `end`. */
+static void leader_answers(struct partition_fixture *f, enum error error, int64_t end)
+{
+    const struct peer_answer answer = {.end_offset = end, .epoch = 5, .epoch_end_offset = end};
+    simulated_executor_run_for(f->events, 1000);
+    struct peer_read *read = asked;
+    assert_non_null(read);
+    asked = NULL;
+    read->done(read, error, &answer, SLICE_EMPTY);
+    simulated_executor_run_for(f->events, 1000);
+}
+
 /* This node leads with others in sync; they have all. */
 static struct partition *lead(struct partition_fixture *f)
 {
     struct partition_assignment assignment = fixture_assignment(0, 5, 10, "012");
     struct partition *partition = fixture_take(f, &assignment);
+    static struct partition_peers peers = {peer_ask};
+    partition_table_peers(f->table, &peers);
     for (int i = 0; i < RECORDS; i++) {
         struct fixture_append append;
         fixture_append_start(f, partition, &append, 1, 1, FIXTURE_WAIT_MS);
@@ -49,6 +77,9 @@ static int copies_aside(struct partition_fixture *f)
     assert_int_equal(
         OUTSIDE(storage_list(simulated_storage_seam(f->disk), "", count_aside, &count)),
         ERROR_NONE);
+    enum error error =
+        OUTSIDE(storage_list(simulated_storage_seam(f->disk), "set-aside", count_aside, &count));
+    assert_true(error == ERROR_NONE || error == ERROR_NOT_FOUND);
     return count;
 }
 
@@ -65,8 +96,7 @@ static void a_sound_log_is_not_suspected_for_long(void **state)
     assert_string_equal(f->reported, "");
 }
 
-/* Not a byte is moved before the quorum has agreed; then the log begins anew under another leader,
- * and the old copy goes once the new one is in sync. */
+/* Not a byte is moved before the quorum has agreed and the leader's log has proved whole. */
 static void a_damaged_leader_steps_down_and_begins_anew(void **state)
 {
     struct partition_fixture *f = *state;
@@ -84,18 +114,47 @@ static void a_damaged_leader_steps_down_and_begins_anew(void **state)
     assert_int_equal(settled_position(partition, &position), ERROR_STORAGE); /* No vote. */
     fixture_run(f);
     assert_int_equal(copies_aside(f), 0);
+    assert_null(asked);
     fixture_isr_ended(f, ERROR_NONE);
+    leader_answers(f, ERROR_CORRUPT_MESSAGE, RECORDS);
+    assert_int_equal(fixture_end(partition), RECORDS);
+    leader_answers(f, ERROR_NONE, RECORDS);
     assert_int_equal(settled_position(partition, &position), ERROR_NONE);
     assert_int_equal(position.end_offset, 0);
     assert_int_equal(partition_damage(partition), -1);
     fixture_run(f);
-    assert_int_equal(copies_aside(f), 1);
+    assert_int_equal(copies_aside(f), 0);
+    assert_true(partition_is_copied_anew(partition));
 
     struct partition_assignment joined = fixture_assignment(1, 6, 12, "012");
     (void)fixture_take(f, &joined);
     fixture_run(f);
-    assert_int_equal(copies_aside(f), 0);
+    assert_false(partition_is_copied_anew(partition));
     assert_string_equal(f->reported, "log_damaged orders-0;");
+}
+
+static void expect_set_aside(struct partition_fixture *f, enum error answer, int64_t leader_end)
+{
+    struct partition *partition = lead(f);
+    f->quorum.may_yield = true;
+    rot(f, partition);
+    struct partition_assignment other = fixture_assignment(1, 6, 11, "12");
+    (void)fixture_take(f, &other);
+    fixture_isr_ended(f, ERROR_NONE);
+    leader_answers(f, answer, leader_end);
+    assert_int_equal(fixture_end(partition), 0);
+    assert_int_equal(copies_aside(f), 1);
+    assert_string_equal(f->reported, "log_damaged orders-0;records_set_aside orders-0;");
+}
+
+static void committed_records_that_the_leader_lacks_are_set_aside(void **state)
+{
+    expect_set_aside(*state, ERROR_NONE, RECORDS - 1);
+}
+
+static void a_copy_is_set_aside_if_the_leader_is_too_old_to_be_checked(void **state)
+{
+    expect_set_aside(*state, ERROR_UNSUPPORTED_VERSION, RECORDS);
 }
 
 /* Nobody else has the records: it leads on, takes more, and asks again now and then. */
@@ -209,6 +268,7 @@ static void a_truncation_that_meets_damage_begins_anew(void **state)
     fixture_run(f);
     assert_true(f->quorum.yielding && !f->quorum.sound);
     fixture_isr_ended(f, ERROR_NONE);
+    leader_answers(f, ERROR_NONE, RECORDS);
     assert_int_equal(settled_position(partition, &position), ERROR_NONE);
     assert_int_equal(position.end_offset, 0);
 }
@@ -221,6 +281,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         RENEWAL_TEST(a_sound_log_is_not_suspected_for_long),
         RENEWAL_TEST(a_damaged_leader_steps_down_and_begins_anew),
+        RENEWAL_TEST(committed_records_that_the_leader_lacks_are_set_aside),
+        RENEWAL_TEST(a_copy_is_set_aside_if_the_leader_is_too_old_to_be_checked),
         RENEWAL_TEST(the_last_copy_stays),
         RENEWAL_TEST(a_truncation_that_meets_damage_begins_anew),
         RENEWAL_TEST(who_is_elected_after_all_keeps_its_records),

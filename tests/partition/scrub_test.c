@@ -42,6 +42,33 @@ static void rot_is_found_in_the_next_round(void **state)
     assert_string_equal(f->reported, "log_damaged orders-0;"); /* Once. */
 }
 
+static void a_log_that_opens_after_the_round_is_read_at_once(void **state)
+{
+    struct partition_fixture *f = *state;
+    open_again(f);
+    (void)filled(f, "orders", 1);
+    open_again(f);
+    simulated_storage_rot(f->disk, "orders-0/00000000000000000000.log", 100, 1);
+    struct partition *partition = fixture_assign(f, "orders", 1, 0);
+    simulated_executor_run_for(f->events, ROUND_MS / 4);
+    assert_int_equal(partition_damage(partition), -1);
+    assert_int_equal(fixture_end(partition), 20);
+    simulated_executor_run_for(f->events, ROUND_MS / 4);
+    assert_int_equal(partition_damage(partition), 1);
+}
+
+static void the_second_round_opens_an_unused_log(void **state)
+{
+    struct partition_fixture *f = *state;
+    open_again(f);
+    (void)filled(f, "orders", 1);
+    open_again(f);
+    simulated_storage_rot(f->disk, "orders-0/00000000000000000000.log", 100, 1);
+    struct partition *partition = fixture_assign(f, "orders", 1, 0);
+    simulated_executor_run_for(f->events, 2 * ROUND_MS);
+    assert_int_equal(partition_damage(partition), 1);
+}
+
 /* A table that stops ends what is being read. */
 static void a_stop_does_not_wait_for_the_round(void **state)
 {
@@ -64,6 +91,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         SCRUB_TEST(rot_is_found_in_the_next_round),
+        SCRUB_TEST(a_log_that_opens_after_the_round_is_read_at_once),
+        SCRUB_TEST(the_second_round_opens_an_unused_log),
         SCRUB_TEST(a_stop_does_not_wait_for_the_round),
     };
     return cmocka_run_group_tests_name("scrub", tests, NULL, NULL);

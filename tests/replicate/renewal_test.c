@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Replicas whose records rot: found, replaced by a copy of what another has, and never believed
  * again, whatever crash comes between. */
+#include "partition/repairing.h"
 #include "replicas_fixture.h"
 #include "sim/settled.h"
 
@@ -34,10 +35,11 @@ static void rot(struct replicas *c, int32_t node)
 
 static void count_aside(void *context, const struct storage_entry *entry)
 {
-    *(int *)context += strstr(entry->name, "-stray") != NULL;
+    *(int *)context +=
+        strstr(entry->name, "orders-0.") != NULL || strcmp(entry->name, "set-aside") == 0;
 }
 
-/* Old copies that wait for the new one to be in sync. */
+/* Old copies that a repair has left. */
 static int copies_aside(struct replicas *c, int32_t node)
 {
     int count = 0;
@@ -130,11 +132,10 @@ static void the_last_copy_is_kept(void **state)
     assert_int_equal(c->yields, 0);
     replicas_append(c, 0, 0, 1, 500, -1, ERROR_NONE);
 
-    /* They have what is damaged here, copy the rest, and are in sync. */
+    /* They have what is damaged here. */
     replicas_start(c, 1);
     replicas_start(c, 2);
     replicas_run_for(c, 3 * REPLICAS_LAG_MS);
-    assert_true(c->yields > 0);
     expect_all_sound(c);
 }
 
@@ -170,6 +171,214 @@ static void no_stop_brings_the_damage_back(void **state)
     }
 }
 
+static void restart_all(struct replicas *c)
+{
+    for (int32_t i = 0; i < REPLICAS_NODES; i++) {
+        replicas_stop(c, i, true, false);
+        replicas_start(c, i);
+    }
+}
+
+static void file_remove(struct replicas *c, int32_t node, const char *path)
+{
+    assert_int_equal(storage_remove(simulated_storage_seam(c->nodes[node].disk), path), ERROR_NONE);
+}
+
+/* Empty batches in place of lost ones would make a log smaller. */
+static int64_t bytes_at(struct replicas *c, int32_t node)
+{
+    struct log *log;
+    assert_int_equal(settled_log(replicas_at(c, node, 0), &log), ERROR_NONE);
+    return log_size_bytes(log);
+}
+
+static void rot_apart(struct replicas *c)
+{
+    for (int32_t i = 0; i < REPLICAS_NODES; i++)
+        simulated_storage_rot(c->nodes[i].disk, FIRST_SEGMENT, 2000 + 3000 * (uint64_t)i, 3);
+}
+
+/* Only one knows of its damage, and only it has the first batch. */
+static void replicas_that_are_damaged_in_different_places_lose_nothing(void **state)
+{
+    struct replicas *c = *state;
+    make_records(c);
+    int64_t bytes = bytes_at(c, 0);
+    c->scrub_interval_ms = 0;
+    restart_all(c);
+    assert_true(replicas_settle(c, 0, 5000));
+    rot_apart(c);
+    simulated_storage_rot(c->nodes[0].disk, FIRST_SEGMENT, 200, 3);
+    simulated_storage_rot(c->nodes[1].disk, FIRST_SEGMENT, 200, 3);
+    partition_suspect(replicas_at(c, 2, 0), 0, SIZE_MAX);
+    expect_all_sound(c);
+    assert_int_equal(bytes_at(c, 0), bytes);
+}
+
+static void no_crash_in_a_repair_of_all_replicas_loses_records(void **state)
+{
+    struct replicas *c = *state;
+    make_records(c);
+    int64_t bytes = bytes_at(c, 0);
+    for (int round = 0; round < 40; round++) {
+        rot_apart(c);
+        for (int32_t i = 0; i < REPLICAS_NODES; i++)
+            partition_suspect(replicas_at(c, i, 0), 0, SIZE_MAX);
+        replicas_run_for(c, 4 * round);
+        int32_t victim = (c->agreed[0].leader + (round % 4 == 3)) % REPLICAS_NODES;
+        replicas_stop(c, victim, false, round % 2 == 1);
+        replicas_start(c, victim);
+        expect_all_sound(c);
+        assert_int_equal(bytes_at(c, 0), bytes);
+        restart_all(c); /* The recovery points are stored. */
+        assert_true(replicas_settle(c, 0, 5000));
+    }
+}
+
+/* Node 0 is the last in sync, and starts without that path while the others are down. */
+static void last_loses(struct replicas *c, const char *path)
+{
+    replicas_stop(c, 1, true, false);
+    replicas_stop(c, 2, true, false);
+    replicas_elect(c, 0, 0, "0");
+    replicas_stop(c, 0, true, false);
+    file_remove(c, 0, path);
+    replicas_start(c, 0);
+    (void)partition_need_log(replicas_at(c, 0, 0), NULL);
+    replicas_run_for(c, ROUND_MS);
+    assert_int_equal(partition_damage(replicas_at(c, 0, 0)), 0);
+    assert_false(repair_is_exhausted(replicas_at(c, 0, 0)));
+    replicas_start(c, 1);
+    replicas_start(c, 2);
+}
+
+static void the_last_in_sync_gets_lost_files_back(void **state)
+{
+    static const char *const paths[] = {FIRST_SEGMENT, "orders-0"};
+    struct replicas *c = *state;
+    make_records(c);
+    int64_t bytes = bytes_at(c, 0);
+    for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
+        last_loses(c, paths[i]);
+        expect_all_sound(c);
+        assert_int_equal(bytes_at(c, 0), bytes);
+        assert_string_equal(c->nodes[1].reported, "");
+    }
+}
+
+static void note_cleaned(struct replicas *c, int32_t node)
+{
+    assert_int_equal(log_directory_note_cleaned(c->nodes[node].directory, "orders", 0, RECORDS / 2),
+                     ERROR_NONE);
+}
+
+static void a_hole_is_not_filled_from_a_log_that_may_lack_tombstones(void **state)
+{
+    struct replicas *c = *state;
+    c->config.log.delete_retention_ms = 0;
+    make_records(c);
+    note_cleaned(c, 1);
+    note_cleaned(c, 2);
+    last_loses(c, FIRST_SEGMENT);
+    replicas_run_for(c, 2 * REPLICAS_LAG_MS);
+    assert_int_equal(partition_damage(replicas_at(c, 0, 0)), 0);
+    note_cleaned(c, 0);
+    expect_all_sound(c);
+}
+
+static enum error read_at(struct replicas *c, int32_t node, int64_t offset)
+{
+    struct log_slice slice = {0};
+    struct partition_offsets offsets;
+    enum error error = partition_read_local(replicas_at(c, node, 0), offset, 1, true,
+                                            PARTITION_READ_UNCOMMITTED, NULL, &slice, &offsets);
+    log_slice_release(&slice);
+    return error;
+}
+
+static void clients_retry_until_no_replica_proves_to_have_the_records(void **state)
+{
+    struct replicas *c = *state;
+    make_records(c);
+    restart_all(c);
+    assert_true(replicas_settle(c, 0, 5000));
+    for (int32_t i = 0; i < REPLICAS_NODES; i++)
+        simulated_storage_rot(c->nodes[i].disk, FIRST_SEGMENT, 200, 3);
+    assert_int_equal(read_at(c, 0, 0), ERROR_STORAGE);
+    replicas_run_for(c, 3 * REPLICAS_LAG_MS);
+    assert_int_equal(read_at(c, c->agreed[0].leader, 0), ERROR_CORRUPT_MESSAGE);
+    for (int32_t i = 0; i < REPLICAS_NODES; i++)
+        assert_int_equal(read_at(c, i, RECORDS - 1), ERROR_NONE);
+}
+
+static void a_deleted_file_is_found_long_before_the_next_scrub(void **state)
+{
+    struct replicas *c = *state;
+    make_records(c);
+    c->scrub_interval_ms = 86400000;
+    restart_all(c);
+    replicas_run_for(c, ROUND_MS);
+    file_remove(c, 1, FIRST_SEGMENT);
+    expect_all_sound(c);
+    assert_string_equal(c->nodes[1].reported, "log_damaged orders-0;");
+}
+
+static void fail_calls(struct replicas *c, int32_t node, unsigned operations, const char *path)
+{
+    const struct simulated_fault fault = {
+        .operations = operations, .path_part = path, .error = ERROR_STORAGE, .persistent = true};
+    simulated_storage_fail(c->nodes[node].disk, &fault);
+}
+
+/* The fault belongs to the old files, so it ends with them. */
+static void expect_replaced(struct replicas *c, int32_t node)
+{
+    for (int ms = 0; !partition_is_copied_anew(replicas_at(c, node, 0)); ms++) {
+        assert_true(ms < 60000);
+        replicas_run_for(c, 1);
+    }
+    simulated_storage_fail_end(c->nodes[node].disk);
+    expect_all_sound(c);
+    assert_int_equal(copies_aside(c, node), 0);
+}
+
+static void a_replica_whose_files_keep_failing_is_copied_anew(void **state)
+{
+    struct replicas *c = *state;
+    make_records(c);
+    fail_calls(c, 1, SIMULATED_SYNC, ".log");
+    replicas_append(c, 0, 0, 1, 500, -1, ERROR_NONE);
+    expect_replaced(c, 1);
+
+    fail_calls(c, 2, SIMULATED_WRITE, ".log");
+    replicas_append(c, 0, 0, 1, 500, -1, ERROR_NONE);
+    expect_replaced(c, 2);
+
+    fail_calls(c, 0, SIMULATED_READ, FIRST_SEGMENT);
+    expect_replaced(c, 0);
+
+    replicas_stop(c, 1, true, false);
+    fail_calls(c, 1, SIMULATED_OPEN, FIRST_SEGMENT);
+    replicas_start(c, 1);
+    expect_replaced(c, 1);
+}
+
+static void an_offline_leader_returns_when_its_log_opens(void **state)
+{
+    struct replicas *c = *state;
+    make_records(c);
+    replicas_stop(c, 0, true, false);
+    replicas_elect(c, 0, 0, "0");
+    fail_calls(c, 0, SIMULATED_OPEN, "orders-0/");
+    replicas_start(c, 0);
+    replicas_run_for(c, REPLICAS_LAG_MS);
+    assert_int_equal(partition_role(replicas_at(c, 0, 0)), PARTITION_OFFLINE);
+    simulated_storage_fail_end(c->nodes[0].disk);
+    expect_all_sound(c);
+    replicas_append(c, 0, 0, 1, 500, -1, ERROR_NONE);
+    assert_string_equal(c->nodes[0].reported, "partition_offline orders-0;");
+}
+
 #define RENEWAL_TEST(name) cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown)
 
 int main(void)
@@ -181,6 +390,14 @@ int main(void)
         RENEWAL_TEST(the_last_copy_is_kept),
         RENEWAL_TEST(a_missing_log_is_copied_anew),
         RENEWAL_TEST(no_stop_brings_the_damage_back),
+        RENEWAL_TEST(replicas_that_are_damaged_in_different_places_lose_nothing),
+        RENEWAL_TEST(no_crash_in_a_repair_of_all_replicas_loses_records),
+        RENEWAL_TEST(the_last_in_sync_gets_lost_files_back),
+        RENEWAL_TEST(a_hole_is_not_filled_from_a_log_that_may_lack_tombstones),
+        RENEWAL_TEST(clients_retry_until_no_replica_proves_to_have_the_records),
+        RENEWAL_TEST(a_deleted_file_is_found_long_before_the_next_scrub),
+        RENEWAL_TEST(a_replica_whose_files_keep_failing_is_copied_anew),
+        RENEWAL_TEST(an_offline_leader_returns_when_its_log_opens),
     };
     return cmocka_run_group_tests_name("renewal", tests, NULL, NULL);
 }

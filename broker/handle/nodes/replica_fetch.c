@@ -10,6 +10,7 @@
 #include "base/assertion.h"
 #include "handle/handlers.h"
 #include "handle/nodes/replica_session.h"
+#include "partition/peer_read.h"
 #include "partition/prefetch.h"
 
 enum {
@@ -314,6 +315,48 @@ static void refuse(struct request *request, enum error error)
     request_complete(request);
 }
 
+/* Another replica reads batches for its repair. It has no session, and casts no vote. */
+static void repair_read(struct request *request)
+{
+    const struct replica_fetch_request *body = request->body;
+    const struct peer_question question = {body->repair.offset, body->repair.epoch,
+                                           body->repair.fills_hole, body->repair.is_unsound};
+    struct partition *partition = partition_table_find_id(
+        request->broker->partitions, &body->repair.topic_id, body->repair.partition_index);
+    struct peer_answer found;
+    struct log_slice slice;
+    enum error error = question.offset < 0 ? ERROR_INVALID_REQUEST : ERROR_UNKNOWN_TOPIC_ID;
+    if (partition != NULL && question.offset >= 0)
+        error = partition_peer_answer(partition, &question, &request->lookup, &found, &slice);
+    if (error != ERROR_NONE) {
+        if (!request_wait_for_disk(request, repair_read))
+            refuse(request, error);
+        return;
+    }
+    struct replica_fetch_response *response = request_response(request);
+    struct replica_fetch_response_replica_partition *answer =
+        arena_allocate(&request->arena, sizeof *answer);
+    if (response == NULL || answer == NULL ||
+        (response->topics = arena_allocate(&request->arena, sizeof *response->topics)) == NULL) {
+        log_slice_release(&slice);
+        request_fail(request);
+        return;
+    }
+    struct filling filling = {.arena = &request->arena, .response = response};
+    replica_fetch_response_replica_partition_init(answer);
+    answer->partition_index = body->repair.partition_index;
+    answer->records.data = SLICE_EMPTY;
+    answer->log_end_offset = found.end_offset;
+    answer->high_watermark = found.high_watermark;
+    answer->diverging_epoch = found.epoch;
+    answer->diverging_end_offset = found.epoch_end_offset;
+    response->cleaned_offset = found.reach.cleaned_offset;
+    response->purged_offset = found.reach.purged_offset;
+    topic_for(&filling, &body->repair.topic_id, answer)->partitions_count++;
+    request->drop_response = drop;
+    request_end(request, fill_records(&filling, &slice, answer));
+}
+
 /* No follower says otherwise: its end is neither below zero nor above what it asks for. */
 static bool is_sound(const struct replica_fetch_request *body)
 {
@@ -347,6 +390,10 @@ void handle_replica_fetch(struct request *request)
     }
     if (!is_sound(body)) {
         refuse(request, ERROR_INVALID_REQUEST);
+        return;
+    }
+    if (body->session_id < 0 && body->repair.partition_index >= 0) {
+        repair_read(request);
         return;
     }
     struct replica_session *session;

@@ -6,6 +6,7 @@
 #include "handle/nodes/text_partition.h"
 #include "log/damage.h"
 #include "partition/found.h"
+#include "partition/repairing.h"
 #include "partition/tiering.h"
 #include "wire/api_text_read.h"
 
@@ -158,7 +159,7 @@ void handle_text_read(struct request *request)
     if (body->position < 0 || body->max_bytes <= 0)
         error = ERROR_INVALID_REQUEST;
     if (error == ERROR_NONE)
-        error = text_read_watched(request, partition);
+        error = partition_client_error(partition, text_read_watched(request, partition));
     response->error_code = error_to_kafka(error);
     request_end_attempt(request, true, handle_text_read);
 }

@@ -4,6 +4,7 @@
 #include "handle/records/leader_hint.h"
 #include "handle/request_walk.h"
 #include "handle/security/access.h"
+#include "partition/repairing.h"
 #include "partition/tiering.h"
 #include "wire/api_list_offsets.h"
 
@@ -92,7 +93,7 @@ static enum error find(struct partition *partition, int64_t timestamp,
         found = (struct log_found){.offset = -1, .timestamp = -1, .leader_epoch = -1};
     if (error == ERROR_NONE)
         *ret_found = found;
-    return error;
+    return partition_client_error(partition, error);
 }
 
 static bool is_overdue(struct request *request)

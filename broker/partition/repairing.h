@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What readers and .health learn about the repair of a replica. Inside the monitor. */
+#ifndef BROKER_PARTITION_REPAIRING_H
+#define BROKER_PARTITION_REPAIRING_H
+
+#include "partition/partition.h"
+
+/* The replica has dropped its log, and the new copy is not in sync yet. */
+bool partition_is_copied_anew(const struct partition *partition);
+
+/* The offset at which the disk refuses to read the log; -1: none. */
+int64_t partition_unreadable_offset(const struct partition *partition);
+
+/* Every other replica was asked for each hole of this leader, and none can fill one. */
+bool repair_is_exhausted(const struct partition *partition);
+
+/* The error for a client. Damage is STORAGE while another replica may have the records: clients
+ * retry after that, and find the next leader. */
+enum error partition_client_error(const struct partition *partition, enum error error);
+
+#endif
