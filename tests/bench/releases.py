@@ -11,12 +11,15 @@ more than 5 % worse.
   remote       three nodes: `cat` through a node that has no replica
   readers      `all` and `next` of 1,000 partitions, on a node's mount and with the requests for any Kafka
   port         durability `replicated`: rate and CPU of produce and fetch
+  checks       what the checks of stored bytes cost: produce and a consumer that keeps up, a read
+               from the disk and from the cache after a restart, a clean start with 20,000 partitions
   floor        fetches of 1 MiB beside `bare_node` instead of the other program
   client       `topicfs mount` of a node, also with the requests for any Kafka: its start, `echo >>`
                and `cat >>`
 """
 
 import argparse
+import functools
 import os
 import pathlib
 import time
@@ -25,6 +28,7 @@ import typing
 import contenders
 import table
 from cluster import leader_of
+from cold import evict, read_old
 from figures import cpu_per_gib, latency, mib_rate
 from figures_wait import ECHO
 from table import Bench, Contender, Result
@@ -261,8 +265,54 @@ def measure_start(bench: Bench) -> None:
               table.MILLISECONDS)
 
 
+def measure_checks(bench: Bench) -> None:
+    sides, mib = single_nodes(bench), int(256 * bench.scale)
+
+    def keep_up(side: Contender) -> Result:
+        topic = f"new-{time.monotonic_ns()}"
+        side.create(topic, 2)
+        written = mib_rate(produce(bench, side, topic, 65536, 4000))
+        return {"written": written, "read": mib_rate(fetch(bench, side, topic))}
+
+    def read(side: Contender, way: str, is_cold: bool) -> Result:
+        side.stop()
+        if is_cold:
+            evict(side)
+        side.start(durability=None, mount=True)
+        result: Result = read_old(side, way, 1, mib)
+        return result
+
+    def start(side: Contender) -> Result:
+        seconds = side.time_daemon(durability=None)
+        side.stop_daemon()
+        return {"ms": seconds * 1e3}
+
+    with table.stopped_afterwards(*sides):
+        for side in sides:
+            side.start(durability=None, mount=True)
+            side.create("old")
+            side.drive("produce", "--topic", "old", "--in-flight", 5, "--batch-bytes", 16384, "--requests", 64 * mib)
+        results = bench.take_turns(sides, keep_up, TOUCH_BYTES // 2)
+        table.print_row("produce", results, latency("written"), table.MIB_PER_SECOND, 1 / 1.03)
+        table.print_row("fetch of records that were just written", results, latency("read"), table.MIB_PER_SECOND, 1 / 1.03)
+        for way, title in ("clear", "fetch"), ("the mount", "`dd`"):
+            for is_cold in True, False:
+                results = bench.take_turns(sides, functools.partial(read, way=way, is_cold=is_cold))
+                table.print_row(f"{title} from the {'disk' if is_cold else 'cache'}, after a restart", results, mib_rate,
+                                table.MIB_PER_SECOND, 1 / 1.2 if is_cold else None)
+        for side in sides:
+            for number in range(max(1, int(20 * bench.scale))):
+                side.create(f"many-{number}", 1000)
+                side.drive("produce", "--topic", f"many-{number}", "--partitions", 1000, "--requests", 1000,
+                           "--batch-bytes", 100, "--record-bytes", 100, "--in-flight", 5)
+            side.stop()
+        table.print_row("a clean start with 20,000 partitions", bench.take_turns(sides, start), latency("ms"),
+                        table.MILLISECONDS, 1.1)
+
+
 FIGURES = {"start": measure_start, "mount": measure_mount, "shell": measure_shell, "remote": measure_remote,
-           "readers": measure_readers, "client": measure_client, "port": measure_port, "floor": measure_floor}
+           "readers": measure_readers, "client": measure_client, "port": measure_port, "checks": measure_checks,
+           "floor": measure_floor}
 
 
 def measure_all(bench: Bench) -> None:
