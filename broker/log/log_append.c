@@ -96,7 +96,9 @@ static int64_t roll_base(const struct log *log, const struct batch_header *heade
 {
     const struct segment *active = log_active(log);
     struct log_fill fill = log_fill_of(active);
-    bool is_damaged = active->size_bytes > 0 && (active->distrusted || segment_has_holes(active));
+    /* New records must not go into a file that may be gone. */
+    bool is_damaged = active->size_bytes > 0 &&
+                      (active->distrusted || active->is_suspect || segment_has_holes(active));
     if (!is_damaged && !log_should_roll(log, &fill, header))
         return -1;
     bool near = batch_last_offset(header) - log->end_offset <= INT32_MAX;

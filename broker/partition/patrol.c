@@ -38,8 +38,7 @@ static void patrol_proceed(struct log_lookup *lookup)
             patrol_rest(table, ROUND_PAUSE_MS);
             return;
         }
-        bool checks =
-            partition->log != NULL && !partition->sync_failed && !partition_is_damaged(partition);
+        bool checks = partition->log != NULL && !partition->sync_failed;
         int64_t next = checks ? segment_check(repairs, partition) : -1;
         if (log_lookup_wait(lookup, table->options.executor, patrol_proceed))
             return;

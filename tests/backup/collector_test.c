@@ -50,21 +50,21 @@ static void work_for(struct backup_node *node, int64_t ms)
     }
 }
 
-struct verdict {
+struct judgement {
     struct backup_verify verify;
     bool is_done;
 };
 
 static void verified(struct backup_verify *verify)
 {
-    container_of(verify, struct verdict, verify)->is_done = true;
+    container_of(verify, struct judgement, verify)->is_done = true;
 }
 
 /* No sweep may run meanwhile: it would remove the oldest of these. */
 static void assert_all_sound(struct scene *scene)
 {
     static struct checkpoint_name names[CHECKPOINTS_MAX];
-    struct verdict verdict = {
+    struct judgement verdict = {
         .verify = {.bucket = scene->node->bucket, .checkpoints = names, .done = verified}};
     backup_node_run(scene->node, 3 * GRACE_MS);
     for (const struct simulated_object *object = NULL;

@@ -414,6 +414,23 @@ static void appends_go_on_behind_a_lost_active_segment(void **state)
     trial_free(trial);
 }
 
+static void no_record_goes_into_a_file_that_is_gone(void **state)
+{
+    (void)state;
+    struct trial *trial = trial_new(false);
+    struct log *log = trial_open(trial);
+    int64_t next, end = trial->end + 1;
+    fixture_append(log, 1, 9);
+    HOLDS(file_remove(&log_active(log)->place, LOG_SUFFIX) == ERROR_NONE);
+    HOLDS(log_segment_check(log, end, LOG_CHECK_SIZES, NULL, &next) == ERROR_NONE);
+    fixture_append(log, 1, 9);
+    trial_close(trial);
+    trial->end = end + 1;
+    log = trial_open(trial);
+    HOLDS(log_damage(log).end_offset == end && fixture_verify(log, end) == end + 1);
+    trial_free(trial);
+}
+
 static void a_segment_that_is_put_back_ends_the_damage(void **state)
 {
     (void)state;
@@ -496,6 +513,7 @@ int main(void)
         cmocka_unit_test(no_fault_changes_an_answer_of_a_compacted_log),
         cmocka_unit_test(an_accepted_loss_shows_no_aborted_record),
         cmocka_unit_test(appends_go_on_behind_a_lost_active_segment),
+        cmocka_unit_test(no_record_goes_into_a_file_that_is_gone),
         cmocka_unit_test(a_segment_that_is_put_back_ends_the_damage),
         cmocka_unit_test(another_programs_retention_is_no_damage),
         cmocka_unit_test(retention_frees_a_disk_that_refuses_the_list),
