@@ -80,6 +80,9 @@ add_records 500 1999
 check 'a full bucket is named' wait_for 20 health_says 'the bucket is full'
 manual prune
 check_equal 'a prune keeps the checkpoints that are younger' '0 removed 0' "$status ${said:0:9}"
+faketime=(/usr/lib/*/faketime/libfaketimeMT.so.1)
+LD_PRELOAD=${faketime[0]} FAKETIME=+30d FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_FORCE_MONOTONIC_FIX=0 manual prune --before -7d
+check_equal 'also on a machine whose clock is a month ahead' '0 removed 0' "$status ${said:0:9}"
 manual prune --before -0s
 check 'after a prune of all, the backup catches up' now
 rm "$disk/other"

@@ -81,8 +81,16 @@ launch_with_clock
 member_await 1 || finish
 check_node 'started a month behind, with a node down'
 
-set_clock +0
+for number in 1 2; do member_kill "$number"; done
+set_clock +30d
+launch_with_clock
+member_start 2 && member_await 1 || finish
+check 'two nodes that start with different clocks say that expiry waits' wait_for 30 health_says 1 '^clock unconfirmed'
 member_start 3
+check 'the third clock decides' wait_for 30 health_says 1 "^clock wrong: .*node 1\b.*ahead of the cluster's time"
+check_node 'all started, and one a month ahead'
+
+set_clock +0
 for number in "${NODES[@]}"; do check "node $number is well after the correction" wait_for 60 health_says "$number" '^ok$'; done
 check_node corrected
 member_stop 2
