@@ -120,10 +120,8 @@ void scrub_opened(struct partition *partition)
 {
     struct partition_table *table = partition->table;
     struct scrub *scrub = &table->scrub;
-    if (log_end_offset(partition->log) == 0) {
-        partition->repair.scrubbed_round = scrub->round;
+    if (log_end_offset(partition->log) == 0)
         return;
-    }
     partition->repair.scrubbed_round = 0;
     if (scrub->is_between_passes && !scrub->has_missed && !table->closing)
         scrub_rest(table, STEP_MS);
