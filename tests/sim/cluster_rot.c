@@ -92,8 +92,9 @@ void cluster_rot_act(struct cluster_node *node)
 void cluster_rot_reported(struct cluster_node *node, const char *event, const char *topic, int at)
 {
     struct cluster *cluster = node->cluster;
-    bool is_harmed = strcmp(topic, topic_name) == 0 && at < CLUSTER_PARTITIONS &&
-                     cluster->harmed[node->number][at];
+    size_t size = strcspn(topic, "@"); /* In the trash a time follows the name. */
+    bool is_harmed = size == strlen(topic_name) && strncmp(topic, topic_name, size) == 0 &&
+                     at < CLUSTER_PARTITIONS && cluster->harmed[node->number][at];
     if (strstr(event, "_damaged") != NULL && strcmp(event, "piece_damaged") != 0 && !is_harmed)
         cluster_fail(cluster, "node %u reports %s for %s-%d without a cause", node->number, event,
                      topic, at);
