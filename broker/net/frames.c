@@ -97,6 +97,11 @@ static enum frames_result frame_take(struct connection *connection, struct buffe
     if (error == ERROR_POLICY_VIOLATION)
         return frames_refuse(connection, "no room for another client: raise max.connections, "
                                          "max.connections.per.ip or connection_creation_rate");
+    if (error == ERROR_ILLEGAL_SASL_STATE && connection->login->state == LOGIN_DONE &&
+        !atomic_load(&connection->login->is_revoked))
+        return frames_refuse(
+            connection,
+            "its token or connections.max.reauth.ms has expired, and it did not log in again");
     if (error == ERROR_ILLEGAL_SASL_STATE)
         return frames_refuse(connection, "it has to log in first: sasl.mechanism is not set there, "
                                          "or its session has ended");

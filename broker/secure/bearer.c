@@ -140,6 +140,9 @@ static enum error times_check(const struct bearer_rules *rules, const json_t *cl
         return refuse(failure, "the token is not valid yet (nbf)");
     if (issued > latest)
         return refuse(failure, "the token was issued in the future: check the clocks (iat)");
+    /* A login that ended at once would be of no use, so it gets the rest of the allowed skew. */
+    if (ends <= now_ms / 1000 + 1)
+        ends += rules->skew_seconds;
     *ret_ends_ms = ends > INT64_MAX / 1000 ? INT64_MAX : ends * 1000;
     return ERROR_NONE;
 }

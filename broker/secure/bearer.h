@@ -34,7 +34,7 @@ struct bearer_rules {
 
 struct bearer_user {
     char name[USER_NAME_BYTES_MAX + 1];
-    int64_t ends_ms;       /* Wall clock: the token's end. */
+    int64_t ends_ms;       /* Wall clock: the login's end. */
     struct buffer *groups; /* After a success: NULL, or one reference for the caller. */
     /* Follows the reason of a refusal: " (user ann, issuer ..., audience ...)". Not escaped. It is
      * empty unless the provider has signed the token. */

@@ -117,6 +117,19 @@ static void the_right_claims_let_in(void **state)
     }
 }
 
+static void a_token_at_its_end_gets_the_rest_of_the_skew(void **state)
+{
+    (void)state;
+    struct bearer_user user;
+    char claims[200];
+    for (int ends = 999971; ends <= 1000001; ends++) {
+        (void)snprintf(claims, sizeof claims, "{\"iat\":1,\"exp\":%d," PLACES ",\"sub\":\"ann\"}",
+                       ends);
+        assert_int_equal(judge(&usual, claims, &user), ERROR_NONE);
+        assert_int_equal(user.ends_ms, (ends + usual.skew_seconds) * 1000);
+    }
+}
+
 static void any_other_claims_do_not(void **state)
 {
     (void)state;
@@ -194,6 +207,7 @@ int main(void)
         cmocka_unit_test(a_token_has_a_largest_size),
         cmocka_unit_test(a_refused_token_is_described),
         cmocka_unit_test(the_right_claims_let_in),
+        cmocka_unit_test(a_token_at_its_end_gets_the_rest_of_the_skew),
         cmocka_unit_test(any_other_claims_do_not),
         cmocka_unit_test(rules_may_be_fewer_or_have_other_names),
     };

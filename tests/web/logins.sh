@@ -11,7 +11,7 @@ start_with() {
     start_http_node "listeners=PLAINTEXT://127.0.0.1:$PORT,SASL_SSL://127.0.0.1:0,SSL://127.0.0.1:0" "topicfs.files.listener=$1://127.0.0.1:0" \
         "ssl.keystore.location=$PWD/node.pem" "ssl.truststore.location=$PWD/authority.crt" listener.name.ssl.ssl.client.auth=required \
         sasl.enabled.mechanisms=SCRAM-SHA-512,OAUTHBEARER "sasl.oauthbearer.jwks.endpoint.url=file://$PWD/keys.json" \
-        sasl.oauthbearer.clock.skew.seconds=0 topicfs.audit=true
+        sasl.oauthbearer.clock.skew.seconds=0 topicfs.audit=true "${@:2}"
     URL=${URL/http/https}
 }
 
@@ -51,6 +51,14 @@ check 'the other stream goes on' wait_for 20 grep -q two ann.out
 stop_node
 check 'and fails when the node stops' was_cut ann
 check_not 'no password is in the log' grep -q secret-of "$NODE_LOG"
+
+start_with SASL_SSL sasl.oauthbearer.clock.skew.seconds=600
+follow late --oauth2-bearer "$(token job -5)"
+follow later --oauth2-bearer "$(token job $((-595 + 2 * ${PATIENCE:-1})))"
+check 'the stream of an expired token fails when the skew is over' was_cut later
+echo three >> "$MOUNT/orders/0"
+check 'and goes on until then' wait_for 20 grep -q three late.out
+stop_node
 
 start_with SSL
 check_status 'a certificate names the user' '200 User:CN=dora' http /user --cert dora.pem
