@@ -125,6 +125,11 @@ NODE_NUMBER(INT, "topicfs.connection.requests.max", "64", 1, 100000, FIXED,
 NODE_NUMBER(LONG, "topicfs.connection.bytes.max", "16777216", 65536, INT64_MAX, FIXED,
             "The node stops reading from a connection while its unfinished requests, or its unsent "
             "answers, take this many bytes. The two are counted separately."),
+NODE_NUMBER(LONG, "topicfs.producers.bytes.max", "2147483648", 0, INT64_MAX, FIXED,
+            "Bytes of memory for the state of idempotent producers. A producer counts 448 bytes in "
+            "each partition that it writes to. When half is used, the partitions with the most "
+            "producers forget those that were idle for 15 minutes. When all is used, new producers "
+            "of those partitions have to wait."),
 NODE_NUMBER(LONG, "topicfs.clients.bytes.max", "1073741824", 1048576, INT64_MAX, FIXED,
             "Bytes of memory for the requests and answers of all clients. A value below twice "
             "socket.request.max.bytes is raised to that. When half is used, each connection may "

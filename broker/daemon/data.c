@@ -7,6 +7,7 @@
 #include "base/tree_move.h"
 #include "config/node/data_origin.h"
 #include "daemon/reserve.h"
+#include "log/producer_budget.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -218,6 +219,7 @@ static enum error takeover_prepare(const struct settings *settings, struct execu
 enum error data_open(const struct settings *settings, struct executor *executor, struct data *data,
                      struct failure *failure)
 {
+    producer_budget_set(config_node_number(settings->config, "topicfs.producers.bytes.max"));
     enum error error = takeover_prepare(settings, executor, data);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "take over %s from Apache Kafka",
@@ -255,6 +257,12 @@ enum error data_watch(const struct settings *settings, const struct data *data,
     enum error error = disk_probe_open(ret_probe, settings->data_directory, data->disk, data->lock);
     disk_probe_add_journal(ret_probe, data->journal_disk, data->journal_lock);
     return error;
+}
+
+bool data_has_crashed(const struct data *data)
+{
+    bool has_run = !data->fresh || log_directory_registration(data->directory) >= 0;
+    return has_run && !log_directory_was_clean(data->directory);
 }
 
 void data_forget(struct data *data)

@@ -72,4 +72,7 @@ void data_close(struct data *data);
 /* Replaces the pid file's contents by this process's id. */
 enum error pid_file_write(const char *path, struct failure *failure);
 
+/* Ask before the node registers again. */
+bool data_has_crashed(const struct data *data);
+
 #endif

@@ -55,6 +55,18 @@ static enum error image_read(struct node *node, const char *directory, struct fa
     return error;
 }
 
+static bool is_refused_by_most(struct node *node)
+{
+    const struct cluster_settings *settings = &node->settings->cluster;
+    uint32_t refusing = 0;
+    monitor_enter(node->control.monitor);
+    for (uint32_t i = 0; i < settings->node_count; i++)
+        refusing += sightings_refuses(node->cluster.sightings, settings->nodes[i].host,
+                                      settings->nodes[i].port);
+    monitor_leave(node->control.monitor);
+    return 2 * refusing > settings->node_count;
+}
+
 static bool catalog_load(struct node *node)
 {
     const struct founding *founding = &node->cluster.founding;
@@ -69,9 +81,15 @@ static bool catalog_load(struct node *node)
                failure.where);
         return false;
     }
-    report(REPORT_WARNING, "started_without_majority", "",
-           "reason=\"no controller was elected: writes are refused\" lost=nothing do=\"start the "
-           "other nodes; if they are gone for good, see topicfs recover in topicfs-cluster(7)\"");
+    if (is_refused_by_most(node))
+        report(REPORT_WARNING, "started_without_majority", "",
+               "reason=\"the other nodes refuse this node, so it serves no records\" lost=nothing "
+               "do=\"copy their topicfs.token.file, or see node_not_reached for another cause\"");
+    else
+        report(
+            REPORT_WARNING, "started_without_majority", "",
+            "reason=\"no controller was elected: writes are refused\" lost=nothing do=\"start the "
+            "other nodes; if they are gone for good, see topicfs recover in topicfs-cluster(7)\"");
     return true;
 }
 

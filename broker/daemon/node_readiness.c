@@ -71,6 +71,11 @@ static bool vote_is_missing(struct node *node, const struct catalog_node *self)
 static void judge_running(struct node *node, struct probes *probes)
 {
     struct census census = {.catalog = node->catalog, .node_id = node->core.broker.node_id};
+    char cause[CLUSTER_CAUSE_BYTES];
+    if (cluster_cause_locked_out(&node->core.broker, cause)) {
+        probes_set_unready(probes, "the other nodes refuse this node: check topicfs.token.file");
+        return;
+    }
     if (node->core.broker.only_reads) {
         probes_set_unready(probes, "waiting for a majority of the nodes; serving reads only");
         return;

@@ -552,7 +552,7 @@ static enum error core_begin(struct node *node)
     };
     storage_directory_guard(node->data.disk, node->control.monitor);
     monitor_enter(node->control.monitor);
-    node->core.broker.has_crashed = !options.fresh && !log_directory_was_clean(options.directory);
+    node->core.broker.has_crashed = data_has_crashed(&node->data);
     enum error error =
         only_reads ? core_start_reading(&node->core, &options) : core_start(&node->core, &options);
     monitor_leave(node->control.monitor);

@@ -98,6 +98,7 @@ static uint32_t voters(struct quorum_describe *seam, struct quorum_voter *ret_vo
         ret_voters[count++] = (struct quorum_voter){
             .node_id = members[i].node_id,
             .silent = !is_self && sightings_silent(*description->sightings, at.host, at.port),
+            .refuses = !is_self && sightings_refuses(*description->sightings, at.host, at.port),
             .is_old = is_self ? engine_quorum_is_old(description->quorum)
                               : sightings_old(*description->sightings, at.host, at.port),
         };

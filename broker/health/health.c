@@ -16,6 +16,7 @@
 #include "health/hanging.h"
 #include "health/login_state.h"
 #include "health/mirror_state.h"
+#include "health/producers.h"
 #include "health/rack_loss.h"
 #include "health/sickness.h"
 #include "health/standing.h"
@@ -168,9 +169,10 @@ static void add_dead_letters(struct health_lines *lines, const struct broker *br
 
 static void add_own_state(struct health_lines *lines, struct broker *broker)
 {
+    char cause[CLUSTER_CAUSE_BYTES];
     if (broker->stopping)
         (void)health_add(lines, HEALTH_STOPPING);
-    if (broker->only_reads) {
+    if (broker->only_reads && !cluster_cause_locked_out(broker, cause)) {
         text_add(health_add(lines, HEALTH_WRITES_REFUSED),
                  "this node started without a majority, and only serves reads");
         text_add(health_remedy(lines, "; "), "start the other nodes, or, if they are gone for "
@@ -182,6 +184,7 @@ static void add_own_state(struct health_lines *lines, struct broker *broker)
     add_stall(lines, broker);
     add_shortages(lines, broker);
     clocks_write_health(lines, broker);
+    producers_write_health(lines, broker);
 }
 
 static void add_own_health(struct health_lines *lines, struct broker *broker, uint32_t offline)

@@ -63,6 +63,7 @@ enum health_audience {
     X(STALE_METADATA, "stale metadata", ALL)                                                       \
     X(STOPPING, "stopping", ALL)                                                                   \
     X(TOKEN_CHANGE, "token change", OPERATORS)                                                     \
+    X(TOO_MANY_PRODUCERS, "too many producers", TOPIC)                                             \
     X(TOPIC_DELETED, "topic deleted", OPERATORS)                                                   \
     X(TRANSACTION_HANGS, "transaction hangs", OPERATORS)                                           \
     X(UNDER_REPLICATED, "under-replicated", TOPIC)                                                 \

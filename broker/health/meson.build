@@ -7,6 +7,7 @@ health_library = static_library('health', files(
     'lines.c',
     'login_state.c',
     'mirror_state.c',
+    'producers.c',
     'rack_loss.c',
     'reference.c',
     'sickness.c',

@@ -127,6 +127,11 @@ static const struct entry health_lines[] = {
                      "node stopped accepting the old token while another still uses it, or this "
                      "node has accepted two tokens for more than a day. .cluster/token has each "
                      "node's next step; see \"The token has leaked\" in topicfs-cluster(7)."},
+    {"too many producers",
+     "The memory for idempotent producers is used up, so the partitions with the most producers "
+     "take no new one. Usually an application makes a producer for each request: let it reuse one. "
+     "Otherwise raise topicfs.producers.bytes.max. A producer makes room when it has been idle for "
+     "15 minutes."},
     {"topic deleted",
      "_schemas, __consumer_offsets, __transaction_state or __share_group_state was deleted, and "
      "the line says what was lost. The line disappears when _schemas comes back from .trash or "

@@ -40,6 +40,10 @@ void standing_write_health(struct health_lines *lines, const struct broker *brok
     }
     text_add(health_add(lines, absence.lacks_majority ? HEALTH_NO_MAJORITY : HEALTH_NO_CONTROLLER),
              "%s", absence.finding);
+    if (absence.is_locked_out) { /* A recovery would split a cluster that works. */
+        text_add(health_remedy(lines, ". "), "%s", absence.remedy);
+        return;
+    }
     text_add(health_remedy(lines, ". "),
              "%s. Until then writes wait, and this node serves the committed records that it "
              "has. If a majority is gone for good, run topicfs recover (man topicfs-cluster)",

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "log/producer_budget.h"
 
 #include <string.h>
 
@@ -79,8 +80,23 @@ bool log_oldest_transaction(const struct log *log, struct log_producer *ret_prod
 void log_producer_expire(struct log *log, int64_t wall_clock_ms)
 {
     producer_state_expire(&log->producers, wall_clock_ms, log->config.producer_id_expiration_ms);
-    if (log->producers.count == 0 && log->write == NULL) /* Whose room is reserved. */
+    producer_budget_count(&log->producers, log->producers.count);
+    if (log->write != NULL) /* It has reserved room. */
+        return;
+    if (log->producers.count == 0)
         producer_state_clear(&log->producers);
+    else
+        producer_state_shrink(&log->producers);
+}
+
+void log_producers_shed(struct log *log)
+{
+    producer_budget_shed(&log->producers);
+}
+
+uint32_t log_producers_at_limit(const struct log *log)
+{
+    return producer_budget_is_full(&log->producers) ? log->producers.count : 0;
 }
 
 void log_producers_forget_below(struct log *log, int64_t offset)
@@ -92,6 +108,7 @@ void log_producers_forget_below(struct log *log, int64_t offset)
 enum error log_producer_reserve(struct log *log, struct segment *segment,
                                 const struct batch_header *header)
 {
+    log_producers_shed(log);
     enum error error = producer_state_reserve(&log->producers, header);
     if (error != ERROR_NONE || !batch_is_control(header))
         return error;
@@ -103,6 +120,7 @@ void log_producer_note(struct log *log, struct segment *segment, const struct ba
 {
     struct producer_end end;
     producer_state_update(&log->producers, header, &end);
+    producer_budget_count(&log->producers, log->producers.count);
     if (!end.is_end)
         return;
     log_ended_add(log, &end);
@@ -258,6 +276,7 @@ static enum error batch_replay(struct log *log, struct segment *segment, uint64_
 {
     if (!batch_has_producer(header))
         return ERROR_NONE;
+    log_producers_shed(log);
     enum error error = producer_state_reserve(&log->producers, header);
     if (error != ERROR_NONE)
         return error;
@@ -317,6 +336,7 @@ static void segment_recall(struct log *log, struct segment *segment, uint64_t fr
  * read back. What cannot be read is out of order when it comes again, as with Kafka. */
 static void producers_recall(struct log *log, int64_t offset)
 {
+    producer_budget_count(&log->producers, log->producers.count);
     if (log->producers.count == 0 || log->segment_count == 0 ||
         offset <= log->segments[0]->place.base_offset)
         return;

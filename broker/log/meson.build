@@ -51,6 +51,7 @@ log_sources = files(
     'piece_cut.c',
     'properties.c',
     'question.c',
+    'producer_budget.c',
     'producer_snapshot.c',
     'producer_state.c',
     'segment.c',

@@ -7,6 +7,7 @@
 #include "base/crc32c.h"
 #include "base/memory.h"
 #include "log/file_name.h"
+#include "log/producer_budget.h"
 
 enum {
     SNAPSHOT_VERSION = 1,
@@ -137,8 +138,14 @@ enum error producer_snapshot_sync(struct storage *storage, const char *directory
     return error;
 }
 
-enum error producer_snapshot_parse(const uint8_t *bytes, size_t size,
-                                   struct producer_state *ret_state)
+static bool entry_at(const void *bytes, uint32_t place, struct producer *ret_producer)
+{
+    const uint8_t *entries = (const uint8_t *)bytes + SNAPSHOT_HEADER_BYTES;
+    return entry_read(entries + (size_t)place * SNAPSHOT_ENTRY_BYTES, ret_producer);
+}
+
+static enum error parse(const uint8_t *bytes, size_t size, bool obeys_budget,
+                        struct producer_state *ret_state)
 {
     if (size < SNAPSHOT_HEADER_BYTES || load_be16(bytes) != SNAPSHOT_VERSION)
         return ERROR_MALFORMED;
@@ -149,16 +156,27 @@ enum error producer_snapshot_parse(const uint8_t *bytes, size_t size,
     if ((size - SNAPSHOT_HEADER_BYTES) % SNAPSHOT_ENTRY_BYTES != 0 ||
         (size - SNAPSHOT_HEADER_BYTES) / SNAPSHOT_ENTRY_BYTES != count)
         return ERROR_MALFORMED;
-    /* The entries are in the order of their hashes: in a table that grows they would cluster. */
-    enum error error = count == 0 ? ERROR_NONE : producer_state_reserve_new(ret_state, count);
-    for (uint32_t i = 0; error == ERROR_NONE && i < count; i++) {
-        struct producer producer;
-        if (!entry_read(bytes + SNAPSHOT_HEADER_BYTES + (size_t)i * SNAPSHOT_ENTRY_BYTES,
-                        &producer))
+    int64_t cutoff = obeys_budget ? producer_budget_cutoff(ret_state, entry_at, bytes, count) : 0;
+    struct producer producer;
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!entry_at(bytes, i, &producer))
             return ERROR_MALFORMED;
-        error = producer_state_restore(ret_state, &producer);
+        kept += !producer_is_cut_off(&producer, cutoff);
+    }
+    /* The entries are in the order of their hashes: in a table that grows they would cluster. */
+    enum error error = kept == 0 ? ERROR_NONE : producer_state_reserve_new(ret_state, kept);
+    for (uint32_t i = 0; error == ERROR_NONE && i < count; i++) {
+        if (entry_at(bytes, i, &producer) && !producer_is_cut_off(&producer, cutoff))
+            error = producer_state_restore(ret_state, &producer);
     }
     return error;
+}
+
+enum error producer_snapshot_parse(const uint8_t *bytes, size_t size,
+                                   struct producer_state *ret_state)
+{
+    return parse(bytes, size, false, ret_state);
 }
 
 enum error producer_state_load(struct producer_state *state, struct storage *storage,
@@ -174,7 +192,7 @@ enum error producer_state_load(struct producer_state *state, struct storage *sto
         return error == ERROR_TOO_LARGE ? ERROR_MALFORMED : error;
     struct producer_state loaded;
     producer_state_init(&loaded);
-    error = producer_snapshot_parse((const uint8_t *)bytes, size, &loaded);
+    error = parse((const uint8_t *)bytes, size, true, &loaded);
     memory_free(bytes);
     if (error != ERROR_NONE) {
         producer_state_done(&loaded);

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "log/producer_budget.h"
 #include "log/set_aside.h"
 #include "record/walk.h"
 
@@ -18,6 +19,7 @@ void producer_state_init(struct producer_state *state)
 
 void producer_state_done(struct producer_state *state)
 {
+    producer_budget_count(state, 0);
     memory_free(state->table);
     memory_free(state->open);
     producer_state_init(state);
@@ -82,6 +84,17 @@ enum error producer_state_reserve_new(struct producer_state *state, uint32_t cou
         capacity *= 2;
     }
     return capacity == state->capacity ? ERROR_NONE : table_rebuild(state, capacity);
+}
+
+void producer_state_shrink(struct producer_state *state)
+{
+    uint32_t capacity = state->capacity;
+    while (capacity > PRODUCER_SHARE_MIN && state->count < capacity / 4)
+        capacity /= 2;
+    if (capacity == state->capacity)
+        return;
+    state->shed_count = 0;
+    (void)table_rebuild(state, capacity); /* Without memory the larger table stays. */
 }
 
 static struct producer *table_add(struct producer_state *state, int64_t id)
@@ -427,18 +440,20 @@ enum error producer_state_restore(struct producer_state *state, const struct pro
 /* Timestamps are the client's, and those of a backfill are old from the start. So the producer must
  * also have been idle by our clock, or its retry of a stored batch would be stored again. */
 static bool is_expired(const struct producer *producer, int64_t wall_clock_ms,
-                       int64_t expiration_ms)
+                       int64_t expiration_ms, bool is_crowded)
 {
-    enum { RETRIES_OVER_MS = 15 * 60 * 1000 };
     int64_t idle_ms = wall_clock_ms - producer->idle_since_ms;
+    if (is_crowded && idle_ms >= PRODUCER_RETRIES_OVER_MS)
+        return true;
     return wall_clock_ms - producer->last_timestamp >= expiration_ms &&
-           (idle_ms >= expiration_ms || idle_ms >= RETRIES_OVER_MS);
+           (idle_ms >= expiration_ms || idle_ms >= PRODUCER_RETRIES_OVER_MS);
 }
 
 void producer_state_expire(struct producer_state *state, int64_t wall_clock_ms,
                            int64_t expiration_ms)
 {
     uint32_t restorers = 0;
+    bool is_crowded = producer_budget_is_crowded(state);
     if (expiration_ms < 0)
         return;
     for (uint32_t place = 0; place < state->capacity;) {
@@ -450,7 +465,18 @@ void producer_state_expire(struct producer_state *state, int64_t wall_clock_ms,
         bool stays = expiration_ms > 0 && set_aside_is_restorer(producer->id) &&
                      restorers++ < RESTORERS_KEPT_MAX;
         if (producer->id != PRODUCER_ID_NONE && !stays && producer->transaction_start_offset < 0 &&
-            is_expired(producer, wall_clock_ms, expiration_ms))
+            is_expired(producer, wall_clock_ms, expiration_ms, is_crowded))
+            table_remove(state, place); /* Another may have moved here. */
+        else
+            place++;
+    }
+}
+
+void producer_state_cut_off(struct producer_state *state, int64_t cutoff)
+{
+    for (uint32_t place = 0; place < state->capacity;) {
+        const struct producer *producer = &state->table[place];
+        if (producer->id != PRODUCER_ID_NONE && producer_is_cut_off(producer, cutoff))
             table_remove(state, place); /* Another may have moved here. */
         else
             place++;

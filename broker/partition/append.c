@@ -7,6 +7,7 @@
 #include "base/memory.h"
 #include "base/report.h"
 #include "partition/deletion.h"
+#include "partition/producer_expiry.h"
 
 /* A producer's timeout is meant for replication and may be 0: opening the log gets this long. */
 enum { HELD_MS_MIN = 1000 };
@@ -210,6 +211,8 @@ static enum error take(struct partition *partition, struct partition_append *app
     case LOG_PRODUCER_REFUSE:
         return error;
     case LOG_PRODUCER_APPEND:
+        if (producer_lacks_room(partition, append))
+            return ERROR_REQUEST_TIMED_OUT; /* Every client sends it again. */
         if (append->keeps_offsets && (queue_end_offset(partition) != append->end_expected ||
                                       append->facts.header.base_offset < append->end_expected))
             return ERROR_DUPLICATE_RESOURCE;

@@ -5,6 +5,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "partition/producer_expiry.h"
 #include "partition/restoring.h"
 
 /* ---- epochs ---- */
@@ -258,6 +259,7 @@ static void replica_append_go_on(struct partition_replica_append *append, enum e
     if (error == ERROR_NONE && append->next < count)
         error = replica_follows(partition, append->leader_epoch);
     if (error == ERROR_NONE && append->next < count) {
+        producers_shed_copied(partition);
         error = queue_write_replica(partition, append, count - append->next);
         if (error == ERROR_NONE)
             return;

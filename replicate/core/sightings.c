@@ -18,6 +18,7 @@ struct place {
     bool asked;
     bool foreign; /* A node of another cluster. */
     bool silent;  /* Its last answer did not come. */
+    bool refuses; /* It is silent because it does not accept this node's token. */
     bool is_old;  /* Its last answer told of an old disk. */
     bool apart;   /* Its last answer came from a node that was recovered separately. */
     bool watched; /* It was apart, and no other answer has come since. */
@@ -132,6 +133,12 @@ bool sightings_silent(const struct sightings *sightings, const char *host, int32
 {
     int32_t at = listed_at(sightings, host, port);
     return at >= 0 && sightings->places[at].silent;
+}
+
+bool sightings_refuses(const struct sightings *sightings, const char *host, int32_t port)
+{
+    int32_t at = listed_at(sightings, host, port);
+    return at >= 0 && sightings->places[at].refuses;
 }
 
 bool sightings_old(const struct sightings *sightings, const char *host, int32_t port)
@@ -293,6 +300,7 @@ static void query_ended(struct call *call)
     place->asked = false;
     place->foreign = call->error == ERROR_INCONSISTENT_CLUSTER_ID;
     place->silent = call->error != ERROR_NONE && !place->foreign;
+    place->refuses = call->error == ERROR_CLUSTER_AUTHORIZATION_FAILED;
     place->is_old = call->error == ERROR_NONE && response->disk_is_old;
     place->apart = false;
     place->watched = place->watched && place->silent;

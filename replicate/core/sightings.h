@@ -81,6 +81,8 @@ bool sightings_find(struct sightings *sightings, int32_t node_id,
 
 /* Whether a node of the list is there and did not answer when it was asked last. Accepts NULL. */
 bool sightings_silent(const struct sightings *sightings, const char *host, int32_t port);
+/* Whether the reason is that it does not accept this node's token. */
+bool sightings_refuses(const struct sightings *sightings, const char *host, int32_t port);
 
 /* Whether a node of the list is there, and told of an old disk when it was asked last. Accepts
  * NULL. */

@@ -46,6 +46,7 @@ foreach name : [
     'log_verify_test',
     'log_visible_test',
     'piece_test',
+    'producer_budget_test',
     'producer_snapshot_test',
     'lookup_test',
     'producer_state_test',

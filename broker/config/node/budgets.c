@@ -19,7 +19,7 @@ enum {
     SHARES = 16,
 };
 
-enum { CLIENTS, BUDGET_COUNT = 5 };
+enum { CLIENTS, PRODUCERS = 5, BUDGET_COUNT };
 
 /* The shares left over are for the page cache, sockets, groups and the allocator's gaps. */
 static const struct {
@@ -27,9 +27,12 @@ static const struct {
     int shares;
     int least_mib;
 } table[BUDGET_COUNT] = {
-    [CLIENTS] = {"topicfs.clients.bytes.max", 5, 4}, {"topicfs.write.queue.bytes.max", 2, 1},
-    {"topicfs.batch.decompressed.bytes.max", 2, 2},  {"log.cleaner.dedupe.buffer.size", 2, 1},
+    [CLIENTS] = {"topicfs.clients.bytes.max", 5, 4},
+    {"topicfs.write.queue.bytes.max", 2, 1},
+    {"topicfs.batch.decompressed.bytes.max", 2, 2},
+    {"log.cleaner.dedupe.buffer.size", 2, 1},
     {"replica.fetch.response.max.bytes", 1, 1},
+    [PRODUCERS] = {"topicfs.producers.bytes.max", 2, 0},
 };
 
 static const char request_key[] = "socket.request.max.bytes";
@@ -91,7 +94,8 @@ static enum error default_lower(struct budgets *budgets, struct config_set *conf
 {
     if (config_set_get(config, key) != NULL || bytes >= config_node_number(config, key))
         return ERROR_NONE;
-    budgets->are_lowered = true;
+    /* That default is so large that nearly every limit lowers it. */
+    budgets->are_lowered |= key != table[PRODUCERS].key;
     return number_put(config, key, bytes);
 }
 

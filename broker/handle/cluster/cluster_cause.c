@@ -65,6 +65,8 @@ static void add_voters(struct sentence *sentence, const struct broker *broker,
         if (only_silent && !voters[i].silent)
             continue;
         add(sentence, "%s%s", before, cluster_node_name(broker->catalog, voters[i].node_id, name));
+        if (voters[i].refuses)
+            add(sentence, " with another token or other security settings");
         before = ", ";
     }
 }
@@ -88,14 +90,23 @@ bool cluster_controller_absence(const struct broker *broker, struct controller_a
     if (broker_controller_id(broker) >= 0)
         return false;
     uint32_t count = quorum == NULL ? 0 : quorum->ops->voters(quorum, voters, VOTERS_MAX);
-    uint32_t silent = 0, old = 0;
+    uint32_t silent = 0, old = 0, refusing = 0;
     bool votes = false;
     for (uint32_t i = 0; i < count; i++) {
         silent += voters[i].silent;
+        refusing += voters[i].refuses;
         old += voters[i].is_old && !voters[i].silent;
         votes = votes || voters[i].node_id == broker->node_id;
     }
     ret_absence->lacks_majority = silent > 0 && 2 * (count - silent - old) <= count;
+    ret_absence->is_locked_out = 2 * refusing > count;
+    if (ret_absence->is_locked_out) {
+        add(&sentence, "%u of %u voters run, but refuse this node's token or its security settings",
+            refusing, count);
+        add(&remedy, "Copy their topicfs.token.file to this node, and restart it. The report "
+                     "node_not_reached in its log has their answer");
+        return true;
+    }
     if (!ret_absence->lacks_majority) {
         add(&sentence, "the voters are electing one, half of them or more are down, or this node "
                        "is cut off from them");
@@ -121,6 +132,13 @@ bool cluster_cause_no_controller(const struct broker *broker, char out[CLUSTER_C
     add(&(struct sentence){.text = out}, "%s: %s. %s",
         absence.lacks_majority ? "no majority" : "no controller", absence.finding, absence.remedy);
     return true;
+}
+
+bool cluster_cause_locked_out(const struct broker *broker, char out[CLUSTER_CAUSE_BYTES])
+{
+    struct controller_absence absence;
+    return broker->quorum_describe != NULL && cluster_controller_absence(broker, &absence) &&
+           absence.is_locked_out && cluster_cause_no_controller(broker, out);
 }
 
 /* ---- no lease ---- */

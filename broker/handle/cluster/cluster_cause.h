@@ -40,6 +40,8 @@ struct controller_absence {
 bool cluster_controller_absence(const struct broker *broker,
                                 struct controller_absence *ret_absence);
 bool cluster_cause_no_controller(const struct broker *broker, char out[CLUSTER_CAUSE_BYTES]);
+/* The same, but false unless this node is locked out. */
+bool cluster_cause_locked_out(const struct broker *broker, char out[CLUSTER_CAUSE_BYTES]);
 
 /* What has kept this node from writing partitions that it leads for longer than a failover. */
 enum write_obstacle cluster_own_obstacle(const struct broker *broker);

@@ -26,9 +26,9 @@ struct quorum_state {
 /* A voter as this node reaches it, while it knows no leader. */
 struct quorum_voter {
     int32_t node_id;
-    bool silent; /* It was asked just now and did not answer. */
+    bool silent;  /* It was asked just now and did not answer. */
     bool refuses; /* It is silent because it does not accept this node's token. */
-    bool is_old; /* Its disk is old or was empty: its vote counts only when all voters agree. */
+    bool is_old;  /* Its disk is old or was empty: its vote counts only when all voters agree. */
 };
 
 struct quorum_describe;

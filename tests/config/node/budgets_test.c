@@ -41,6 +41,7 @@ static int64_t total(const struct config_set *config)
     return config_node_number(config, "topicfs.clients.bytes.max") +
            config_node_number(config, "topicfs.write.queue.bytes.max") +
            config_node_number(config, "topicfs.batch.decompressed.bytes.max") +
+           config_node_number(config, "topicfs.producers.bytes.max") +
            config_node_number(config, "log.cleaner.dedupe.buffer.size") +
            config_node_number(config, "replica.fetch.response.max.bytes");
 }
