@@ -202,6 +202,7 @@ fs_sources = files(
     'tree/kept.c',
     'tree/late.c',
     'tree/ledger.c',
+    'tree/lockout.c',
     'tree/members.c',
     'tree/op.c',
     'tree/op_request.c',

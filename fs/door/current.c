@@ -4,6 +4,7 @@
 
 #include "base/backoff.h"
 #include "fs/sources/lag.h"
+#include "fs/tree/lockout.h"
 #include "handle/broker.h"
 #include "partition/partition.h"
 #include "wire/api_node_heartbeat.h"
@@ -15,19 +16,6 @@ enum {
     PAUSE_MS_MAX = 100,
     STALLED_CHECKS_MAX = 3,
 };
-
-/* An operator needs these files most when the node is cut off. */
-static bool tells_of_node(const char *path)
-{
-    static const char *const names[] = {".access", ".brokers", ".cluster", ".config",
-                                        ".errors", ".health",  ".help",    ".metrics"};
-    struct slice first = slice_from(path, strcspn(path, "/"));
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (slice_equals_text(first, names[i]))
-            return true;
-    }
-    return false;
-}
 
 static bool leads_to_records(const char *path)
 {
@@ -42,7 +30,7 @@ static bool is_strict(const struct session *session)
 {
     return (session->action == FILES_OPEN || session->action == FILES_OPEN_DIRECTORY) &&
            (session->front_end->serves_operators ? leads_to_records(session->rest)
-                                                 : !tells_of_node(session->rest));
+                                                 : !path_tells_of_node(session->rest));
 }
 
 static bool is_controller(const struct broker *broker)
@@ -79,6 +67,7 @@ static int64_t controller_index_await(struct node_op *op)
 static void catch_up_run(struct node_op *op)
 {
     const struct broker *broker = op->op.tree->broker;
+    char cause[CLUSTER_CAUSE_BYTES];
     int64_t index = -1, pause_ms = 0;
     int64_t until_ms = executor_monotonic_ms(broker->executor) +
                        (op->must_be_current ? STRICT_WAIT_MS : LENIENT_WAIT_MS);
@@ -92,6 +81,8 @@ static void catch_up_run(struct node_op *op)
         bool is_late = executor_monotonic_ms(broker->executor) >= until_ms;
         if (is_current || (!op->must_be_current && (is_late || index < 0)))
             node_op_done(op, ERROR_NONE);
+        else if (op->must_be_current && cluster_cause_locked_out(broker, cause))
+            node_op_fail(op, ERROR_PENDING, "%s", cause);
         else if (is_late)
             node_op_fail(op, ERROR_PENDING, CUT_OFF_REASON);
         pause_ms = backoff_next(pause_ms, 1, PAUSE_MS_MAX);

@@ -19,6 +19,7 @@ struct source_lag {
     bool has_target;
     int64_t target_offset; /* All records that were acknowledged at `noted_ms` lie before it. */
     int64_t noted_ms;
+    int32_t leader_epoch; /* At that time. */
 };
 
 /* Call it after a find, and again until it returns NULL. The extent then has all records that were

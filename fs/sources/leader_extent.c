@@ -54,6 +54,10 @@ static void find_answered(struct remote_look *look)
 {
     struct source_find *find = container_of(look, struct source_find, look);
     const struct remote_partition *known = known_of(find->source);
+    if (look->error != ERROR_NONE && find->source->replica != NULL) {
+        source_find_attempt(find);
+        return;
+    }
     if (look->error == ERROR_NONE && known != NULL && known->settling_until_ms != 0 &&
         !source_find_bears_lag(find,
                                "the new leader does not know the partition's end yet: see .health"))
@@ -70,15 +74,17 @@ void leader_find(struct source_find *find)
     if (!find->only_opens && !source_find_settle(find))
         return;
     if (find->only_opens ||
-        (find->place_count == 0 &&
+        (find->place_count == 0 && find->lag_delay_ms == 0 &&
          remote_is_fresh(source->tree, &source->topic_id, source->index, find->age_ms))) {
         source_find_finish(find, ERROR_NONE);
         return;
     }
+    int64_t left_ms = find->deadline_ms - sources_now_ms(source->tree);
     find->look = (struct remote_look){.topic_id = source->topic_id,
                                       .index = source->index,
                                       .place_count = find->place_count,
-                                      .timeout_ms = find->timeout_ms,
+                                      .source = find->source,
+                                      .timeout_ms = left_ms > 0 ? left_ms : 0,
                                       .done = find_answered};
     memcpy(find->look.places, find->places, sizeof find->places);
     remote_look_start(source->tree, &find->look);

@@ -15,7 +15,7 @@ static int64_t time_left_ms(const struct source_read *read)
 static void look_done(struct remote_look *look)
 {
     struct source_read *read = container_of(look, struct source_read, look);
-    if (look->error == ERROR_NONE)
+    if (look->error == ERROR_NONE || read->cursor->source->replica != NULL)
         source_read_attempt(read);
     else
         source_read_finish(read, look->error);
@@ -30,6 +30,7 @@ static void read_go_on(struct source_read *read, enum error error)
         read->damage.kind = CLIENT_DAMAGE_NONE;
         read->look = (struct remote_look){.topic_id = read->cursor->source->topic_id,
                                           .index = read->cursor->source->index,
+                                          .source = read->cursor->source,
                                           .timeout_ms = time_left_ms(read),
                                           .done = look_done};
         remote_look_start(read->tree, &read->look);

@@ -7,8 +7,8 @@
 #include "partition/found.h"
 #include "partition/tiering.h"
 
-/* Around the position where a read came upon damage: it reads ahead less than that. */
-enum { SUSPECT_BYTES = 2 << 20 };
+/* A follower that leaves the ISR wakes no wait. */
+enum { CHECK_AGAIN_MS = 2000 };
 
 static struct log *local_log(const struct source *source)
 {
@@ -65,6 +65,11 @@ static bool local_is_settled(const struct source *source)
 {
     return partition_await_stored(source->replica, NULL) != ERROR_PENDING &&
            (partition_is_settled(source->replica) || sources_are_past_settling(source->tree));
+}
+
+static bool local_is_current(const struct source *source)
+{
+    return local_is_settled(source) && sources_recovery_ms(source->tree) == 0;
 }
 
 /* ---- finding ---- */
@@ -159,8 +164,16 @@ static void local_find(struct source_find *find)
             return;
         error = places_find(find);
     }
-    if (!log_lookup_wait(&find->lookup, tree_executor(find->source->tree), find_resumed))
+    struct tree *tree = find->source->tree;
+    if (log_lookup_wait(&find->lookup, tree_executor(tree), find_resumed))
+        return;
+    if (find->miss.code == ERROR_NONE && source_has_spare(find->source, error) &&
+        sources_now_ms(tree) < find->deadline_ms) {
+        log_lookup_end(&find->lookup);
+        executor_timer_start(tree_executor(tree), &find->timer, REPEAT_PAUSE_MS);
+    } else {
         source_find_finish(find, error);
+    }
 }
 
 static void local_refresh(struct source_find *find)
@@ -205,6 +218,9 @@ static enum error batches_locate(struct source_cursor *cursor, const struct sour
                 : log_view_locate(log, tree_view(tree), wanted, lookup, &location);
     if (error == ERROR_NONE && location.slice.size == 0)
         error = partition_end_error(cursor->source->replica);
+    if (error == ERROR_NONE && location.slice.size == 0 && cursor->needs_true_end &&
+        source_end_doubt(cursor->source) != NULL)
+        error = ERROR_OFFSET_NOT_AVAILABLE;
     if (error == ERROR_NONE)
         error = log_view_extend(log, tree_view(tree), SIZE_MAX, &location);
     if (error != ERROR_NONE)
@@ -233,9 +249,11 @@ static enum error direct_attempt(struct source_cursor *cursor, const struct sour
         return ERROR_PENDING;
     struct piece_watch watch = piece_watch_begin(source->tree->broker->partitions, lookup);
     enum error error = batches_locate(cursor, at, lookup, ret_batches);
-    if (error == ERROR_NONE || piece_watch_miss(&watch) == NULL)
+    bool must_wait = error == ERROR_OFFSET_NOT_AVAILABLE || source_has_spare(source, error);
+    if (error == ERROR_NONE || (piece_watch_miss(&watch) == NULL && !must_wait))
         return error;
-    /* No thread waits for the bucket: the read becomes an op, which can be interrupted. */
+    /* No thread waits for the bucket or a leader: the read becomes an op, which can be interrupted.
+     */
     log_lookup_end(lookup);
     return ERROR_PENDING;
 }
@@ -280,6 +298,16 @@ static void local_read(struct source_read *read)
         if (error != ERROR_NONE && piece_watch_miss(&watch) != NULL)
             read->miss = *piece_watch_miss(&watch);
     }
+    bool is_early_end = error == ERROR_OFFSET_NOT_AVAILABLE;
+    if (sources_now_ms(tree) < read->deadline_ms && read->miss.code == ERROR_NONE &&
+        (is_early_end ? sources_expect_leaders(tree) : source_read_repeats(read, error))) {
+        source_read_pause(read);
+        return;
+    }
+    if (is_early_end) {
+        read->lag_reason = source_end_doubt(read->cursor->source);
+        error = ERROR_REQUEST_TIMED_OUT;
+    }
     bool is_overdue = read->miss.code == ERROR_PENDING && sources_now_ms(tree) >= read->deadline_ms;
     if (error == ERROR_NONE || is_overdue ||
         !log_lookup_wait(&read->lookup, tree_executor(tree), read_resumed))
@@ -315,8 +343,18 @@ static void has_grown(struct task *task)
     source_wait_finish(wait, -1);
 }
 
+static void check_due(struct timer *timer)
+{
+    struct source_wait *wait = container_of(timer, struct source_wait, timer);
+    if (replica_is_passed_over(wait->tree, wait->replica, false))
+        source_wait_finish(wait, -1);
+    else
+        executor_timer_start(tree_executor(wait->tree), timer, CHECK_AGAIN_MS);
+}
+
 static void wait_stop(struct source_wait *wait)
 {
+    executor_timer_stop(tree_executor(wait->tree), &wait->timer);
     partition_wait_remove(&wait->growth);
     partition_unref(wait->replica);
 }
@@ -330,6 +368,9 @@ static void local_wait(struct source_wait *wait, struct source *source, int64_t 
     wait->stop = wait_stop;
     wait->replica = partition_ref(source->replica);
     partition_wait_add(wait->replica, &wait->growth);
+    wait->timer.fire = check_due;
+    if (partition_role(wait->replica) != PARTITION_LEADER)
+        executor_timer_start(tree_executor(wait->tree), &wait->timer, CHECK_AGAIN_MS);
 }
 
 const struct source_ops local_source = {
@@ -342,7 +383,7 @@ const struct source_ops local_source = {
     .read = local_read,
     .wait = local_wait,
     .supply = local_supply,
-    .is_current = local_is_settled,
+    .is_current = local_is_current,
     .has_grown = local_has_grown,
     .read_direct = local_read_direct,
     .suspect = local_suspect,

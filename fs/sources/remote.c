@@ -357,6 +357,13 @@ static enum error call_prepare(struct client_request *request, int32_t wait_ms)
     return ERROR_NONE;
 }
 
+static bool call_should_retry(struct client_request *request, enum error error)
+{
+    const struct remote_look *look = container_of(request, struct remote_call, request)->look;
+    return error_is_retriable(error) &&
+           (look == NULL || look->source == NULL || !source_choose(look->source)->has_live_extent);
+}
+
 static enum error call_init_for(struct remote_call *call, struct remote_look *look)
 {
     struct client_request *request = &call->request;
@@ -391,6 +398,7 @@ static enum error call_init_for(struct remote_call *call, struct remote_look *lo
     client_request_spare(request);
     request->prepare = call_prepare;
     request->error_of = call_error_of;
+    request->should_retry = call_should_retry;
     request->done = call_ended;
     bool is_made = call->topic.partitions != NULL && call->places != NULL && call->anchors != NULL;
     return is_made ? ERROR_NONE : ERROR_OUT_OF_MEMORY;

@@ -17,6 +17,7 @@
 #include "catalog/catalog.h"
 #include "fs/sources/text_position.h"
 
+struct source;
 struct tree;
 
 struct remote_partition {
@@ -59,7 +60,8 @@ struct remote_look {
     int32_t index;
     uint32_t place_count;
     struct source_place places[SOURCE_PLACES_MAX];
-    int64_t timeout_ms; /* From the start. Then REQUEST_TIMED_OUT. */
+    struct source *source; /* May be NULL. The look fails early once this has a replica. */
+    int64_t timeout_ms;    /* From the start. Then REQUEST_TIMED_OUT. */
     /* NONE: the partition is known as of now, places are found. UNKNOWN_TOPIC_OR_PARTITION: it was
      * deleted. Others as the leader says. */
     enum error error;

@@ -3,6 +3,7 @@
 #include "fs/sources/rows.h"
 
 #include "base/memory.h"
+#include "catalog/ids.h"
 #include "catalog/restoring.h"
 
 #include <semaphore.h>
@@ -17,6 +18,24 @@ static bool is_incomplete(const struct source *source)
         if (partition.adding[i] == broker->node_id)
             return true;
     return catalog_is_restoring(broker->catalog, &source->topic_id, source->index);
+}
+
+bool replica_is_passed_over(struct tree *tree, struct partition *replica, bool accepts_stale)
+{
+    struct catalog_partition partition;
+    const struct broker *broker = tree->broker;
+    int32_t leader = partition_leader(replica);
+    if (leader < 0 || leader == broker->node_id || broker->only_reads)
+        return false;
+    if (partition_role(replica) == PARTITION_OFFLINE || partition_damage(replica) >= 0)
+        return true;
+    const struct uuid topic_id = partition_topic_id(replica);
+    const struct catalog_topic *topic = catalog_held_find_id(broker->catalog, &topic_id);
+    return !accepts_stale && topic != NULL &&
+           catalog_partition_find(broker->catalog, topic, partition_index(replica), &partition) &&
+           ids_contain(partition.replicas, partition.replica_count, broker->node_id) &&
+           !ids_contain(partition.isr, partition.isr_count, broker->node_id) &&
+           sources_expect_leaders(tree);
 }
 
 /* The replica went: what it said last is where the file goes on from elsewhere. Without memory the
@@ -38,7 +57,9 @@ static void replica_leave(struct tree *tree, struct source *source)
 
 static bool replica_is_gone(const struct source *source)
 {
-    return source->replica != NULL && partition_deleted(source->replica);
+    return source->replica != NULL &&
+           (partition_deleted(source->replica) ||
+            replica_is_passed_over(source->tree, source->replica, source->stale_cursors > 0));
 }
 
 void tree_leave_replicas(struct tree *tree)
@@ -61,12 +82,17 @@ static bool shift_find(struct tree *tree, const struct remote_partition *known,
     struct partition_offsets offsets;
     if (partition_need_log(partition, lookup) != ERROR_NONE ||
         partition_log(partition, &log) != ERROR_NONE ||
-        partition_offsets(partition, &offsets) != ERROR_NONE ||
-        tree_end_offset(tree, offsets.high_watermark, offsets.last_stable_offset) <
-            known->anchor_offset)
+        partition_offsets(partition, &offsets) != ERROR_NONE)
+        return false;
+    /* After an unclean election the leader never gets the records up to the anchor. */
+    bool is_lost = partition_leads(partition) && offsets.log_end_offset < known->anchor_offset;
+    if (!is_lost && tree_end_offset(tree, offsets.high_watermark, offsets.last_stable_offset) <
+                        known->anchor_offset)
         return false;
     enum log_view view = tree_view(tree);
-    if (known->anchor_offset < offsets.log_start_offset)
+    if (is_lost)
+        text = log_view_end(log, view);
+    else if (known->anchor_offset < offsets.log_start_offset)
         text = log_view_start(log, view);
     else if (log_view_of_offset(log, view, known->anchor_offset, lookup, &text) != ERROR_NONE)
         return false;
@@ -125,19 +151,48 @@ static bool replica_measure(struct tree *tree, struct source *source, struct par
     return found;
 }
 
+/* The replica may be copied anew before it is read again, so its shift is forgotten. */
+static void detour_note(struct source *source)
+{
+    struct remote_partition *known = remote_find(source->tree, &source->topic_id, source->index);
+    source->tree->sources->detours++;
+    if (known != NULL && known->replica != NULL) {
+        partition_unref(known->replica);
+        known->replica = NULL;
+    }
+}
+
+/* Another file of the partition may have read the leader meanwhile. All must count alike. */
+static void shift_confirm(struct source *source)
+{
+    const struct remote_partition *known =
+        remote_find(source->tree, &source->topic_id, source->index);
+    source->detours = source->tree->sources->detours;
+    if (known != NULL && source->stale_cursors == 0 &&
+        (known->replica != source->replica || known->replica_shift != source->shift))
+        source_replica_drop(source);
+}
+
 void replica_attach(struct source *source)
 {
     struct tree *tree = source->tree;
-    if (replica_is_gone(source))
+    if (source->inode == NULL) /* A glance keeps its choice. */
+        return;
+    if (replica_is_gone(source)) {
         tree_leave_replicas(tree); /* Open files first: their positions have to stay. */
-    if (replica_is_gone(source))
-        replica_leave(tree, source);
-    if (source->replica == NULL && !is_incomplete(source)) {
-        struct partition *partition =
-            partition_table_find_id(tree->broker->partitions, &source->topic_id, source->index);
-        if (partition != NULL && replica_measure(tree, source, partition))
-            source->replica = partition_ref(partition);
+        if (source->replica != NULL)
+            replica_leave(tree, source);
     }
+    if (source->replica != NULL && source->detours != tree->sources->detours)
+        shift_confirm(source);
+    if (source->replica != NULL || is_incomplete(source))
+        return;
+    struct partition *partition =
+        partition_table_find_id(tree->broker->partitions, &source->topic_id, source->index);
+    if (partition != NULL && replica_is_passed_over(tree, partition, source->stale_cursors > 0))
+        detour_note(source);
+    else if (partition != NULL && replica_measure(tree, source, partition))
+        source->replica = partition_ref(partition);
 }
 
 void source_close(struct source *source)

@@ -6,10 +6,16 @@
 #include "fs/sources/source.h"
 #include "handle/broker.h"
 
+/* Around the position where a read came upon damage: it reads ahead less than that. */
+enum { SUSPECT_BYTES = 2 << 20 };
+enum { REPEAT_PAUSE_MS = 50 };
+
 /* tree->sources. */
 struct sources {
     struct list cursors;
     struct remotes remotes;
+    int64_t started_ms; /* Monotonic. */
+    uint64_t detours;   /* How often a replica on this node was passed over. */
     /* See pacing.c. */
     struct list asking; /* struct source_read.turn_link: these have their turn. */
     uint32_t asking_count;
@@ -36,6 +42,7 @@ bool sources_are_past_settling(struct tree *tree);
 /* A row that has waited calls these, so that the row is chosen again. */
 void source_find_attempt(struct source_find *find);
 void source_read_attempt(struct source_read *read);
+void source_read_pause(struct source_read *read); /* The attempt comes a moment later. */
 
 /* False: the source is not settled, and the find has ended or gets another attempt. */
 bool source_find_settle(struct source_find *find);
@@ -54,12 +61,24 @@ extern const struct abilities own_cluster_abilities;
 extern const struct cluster_help own_cluster_help, other_topicfs_help, any_kafka_help;
 extern const struct client_name client_names[];
 
+/* ---- lag.c ---- */
+
+/* False: the node knows that no leader can be elected or reached. */
+bool sources_expect_leaders(struct tree *tree);
+/* Whether a find with LAG_SHORT goes on although source_lag_check has a reason. */
+bool source_lag_is_borne(const struct source_find *find);
+/* Says why the replica's end may not be the partition's. NULL: a reader may end there. */
+const char *source_end_doubt(const struct source *source);
+
 /* ---- supply.c ---- */
 
 void local_supply(struct source_supply *supply, struct source *source);
 void leader_supply(struct source_supply *supply, struct source *source);
 
 /* ---- replica.c ---- */
+
+/* Whether the leader is read in place of this replica, which is damaged or out of sync. */
+bool replica_is_passed_over(struct tree *tree, struct partition *replica, bool accepts_stale);
 
 /* Brings source.replica up to date. */
 void replica_attach(struct source *source);

@@ -4,9 +4,10 @@
 
 #include "base/backoff.h"
 #include "base/memory.h"
+#include "catalog/ids.h"
 #include "fs/sources/leader.h"
 
-enum { SETTLING_RETRY_MS = 2, LAG_RETRY_MS_MAX = 100, SHORT_LAG_MS = 1000 };
+enum { SETTLING_RETRY_MS = 2, LAG_RETRY_MS_MAX = 100, TAKEOVER_MS = 10000 };
 
 /* No other file names a row. */
 extern const struct source_ops local_source, node_source, kafka_source;
@@ -79,7 +80,7 @@ int32_t source_setback_epoch(const struct source *source)
 
 bool sources_are_past_settling(struct tree *tree)
 {
-    int64_t age_ms = executor_wall_clock_ms(tree_executor(tree)) - tree->started_ms;
+    int64_t age_ms = sources_now_ms(tree) - tree->sources->started_ms;
     return catalog_node_count(tree->broker->catalog) > 1 && age_ms > PARTITION_STAT_WAIT_MS;
 }
 
@@ -120,9 +121,8 @@ bool source_find_bears_lag(struct source_find *find, const char *reason)
 {
     struct tree *tree = find->source->tree;
     int64_t now_ms = sources_now_ms(tree);
-    bool is_short = find->lag.has_target && now_ms - find->lag.noted_ms < SHORT_LAG_MS &&
-                    now_ms < find->deadline_ms;
-    if (reason == NULL || (find->allowed_lag != LAG_NONE && !is_short))
+    if (reason == NULL || find->allowed_lag == LAG_ANY ||
+        (find->allowed_lag == LAG_SHORT && source_lag_is_borne(find)))
         return true;
     if (now_ms < find->deadline_ms) {
         find->lag_delay_ms = backoff_next(find->lag_delay_ms, 1, LAG_RETRY_MS_MAX);
@@ -189,6 +189,15 @@ void source_cursor_close(struct source_cursor *cursor)
         return;
     source_cursor_rest(cursor, false);
     list_remove(&cursor->link);
+    cursor->source->stale_cursors -= cursor->accepts_stale;
+    cursor->accepts_stale = false;
+}
+
+void source_cursor_accept_stale(struct source_cursor *cursor)
+{
+    cursor->accepts_stale = true;
+    cursor->needs_true_end = false;
+    cursor->source->stale_cursors++;
 }
 
 void source_cursor_rely(struct source_cursor *cursor, int64_t offset, int32_t epoch)
@@ -229,12 +238,49 @@ void source_read_attempt(struct source_read *read)
 {
     struct catalog_partition partition;
     const struct source_ops *ops = source_choose(read->cursor->source);
+    read->is_repeated = false;
     if (!source_assignment(read->cursor->source, &partition))
         source_read_finish(read, ERROR_STALE);
     else if (source_cursor_is_due(read->cursor))
         leader_place_check(read);
     else
         ops->read(read);
+}
+
+static void read_due(struct timer *timer)
+{
+    source_read_attempt(container_of(timer, struct source_read, repeat_timer));
+}
+
+void source_read_pause(struct source_read *read)
+{
+    log_lookup_end(&read->lookup);
+    read->repeat_timer.fire = read_due;
+    executor_timer_start(tree_executor(read->tree), &read->repeat_timer, REPEAT_PAUSE_MS);
+}
+
+bool source_has_spare(const struct source *source, enum error error)
+{
+    struct catalog_partition partition;
+    const struct broker *broker = source->tree->broker;
+    return (client_error_is_damage(error) || error == ERROR_STORAGE) &&
+           tree_can(source->tree)->has_replicas && source_assignment(source, &partition) &&
+           ids_contain(partition.replicas, partition.replica_count, broker->node_id) &&
+           partition.isr_count >
+               (uint32_t)ids_contain(partition.isr, partition.isr_count, broker->node_id) &&
+           sources_expect_leaders(source->tree);
+}
+
+bool source_read_repeats(struct source_read *read, enum error error)
+{
+    const struct source *source = read->cursor->source;
+    if (!source_has_spare(source, error))
+        return false;
+    int64_t now_ms = sources_now_ms(source->tree);
+    if (read->repeats_until_ms == 0)
+        read->repeats_until_ms = now_ms + TAKEOVER_MS;
+    read->is_repeated = now_ms < read->repeats_until_ms;
+    return read->is_repeated;
 }
 
 void source_read_start(struct source_read *read)
@@ -246,7 +292,11 @@ void source_read_start(struct source_read *read)
     read->cut_offset = -1;
     read->miss.code = ERROR_NONE;
     read->asked_bytes = 0;
-    source_read_attempt(read);
+    read->lag_reason = NULL;
+    if (read->is_repeated)
+        source_read_pause(read);
+    else
+        source_read_attempt(read);
 }
 
 void source_read_finish(struct source_read *read, enum error error)
@@ -263,6 +313,8 @@ void source_read_finish(struct source_read *read, enum error error)
 void source_read_end(struct source_read *read)
 {
     log_lookup_end(&read->lookup);
+    if (timer_running(&read->repeat_timer))
+        executor_timer_stop(tree_executor(read->tree), &read->repeat_timer);
     leader_read_stop(read);
 }
 
@@ -278,6 +330,8 @@ void source_read_blame(struct source_read *read, int64_t offset)
             (struct client_damage){CLIENT_DAMAGE_RECEIVED, partition.leader, source->index, -1};
     if (offset > read->damage.offset)
         read->damage.offset = offset;
+    if (source->replica != NULL && offset >= 0)
+        partition_suspect(source->replica, offset, SUSPECT_BYTES);
 }
 
 /* ---- life ---- */
@@ -287,6 +341,7 @@ enum error sources_init(struct tree *tree)
     struct sources *sources = tree->sources = memory_allocate(sizeof *sources);
     if (sources == NULL)
         return ERROR_OUT_OF_MEMORY;
+    sources->started_ms = sources_now_ms(tree);
     list_init(&sources->cursors);
     list_init(&sources->asking);
     list_init(&sources->queued);

@@ -41,8 +41,10 @@ struct source {
     uint64_t anchor_text;
 
     /* Private. */
+    uint32_t stale_cursors;      /* While there are any, a replica that lags is read. */
     struct partition *replica;   /* Counted. NULL: this node has none that can be read yet. */
     int64_t shift;               /* The replica's text positions less the file's. */
+    uint64_t detours;            /* sources.detours when that shift was last confirmed. */
     struct measuring *measuring; /* Owned; NULL unless that shift waits for the disk. */
 };
 
@@ -83,8 +85,8 @@ struct source_find {
     int64_t timeout_ms; /* For other nodes and the bucket. */
     bool only_opens;    /* Waits for the disk only, and asks no other node. */
     bool makes_log;     /* A replica that has no log yet gets one. */
-    /* The extent may lack acknowledged records. SHORT waits only for a replica in sync, which is
-     * about to hear that they are committed. NONE waits for any, and fails after the timeout. */
+    /* The extent may lack acknowledged records. NONE waits for them, and fails after the timeout.
+     * SHORT does so too, but not on a node that is cut off: see source_lag_is_borne. */
     enum source_lag_allowed { LAG_ANY, LAG_SHORT, LAG_NONE } allowed_lag;
     void (*done)(struct source_find *find);
     enum error error;       /* Results. UNKNOWN_TOPIC_OR_PARTITION: the topic is deleted. */
@@ -104,8 +106,10 @@ struct source_find {
 struct source_cursor {
     struct source *source;      /* NULL: it is not open. */
     struct client_place *place; /* The reader relies on the records before it. */
+    bool needs_true_end;        /* A read fails at an end that may be too early. */
 
     /* Private. */
+    bool accepts_stale;
     struct list link;
     struct client_place own_place;
     int32_t fetch_bytes;   /* Grows while the reader goes straight on. 0: begin anew. */
@@ -152,6 +156,7 @@ struct source_read {
     int32_t epoch;                 /* The epoch of the last leader asked. */
     int64_t cut_offset;            /* The first lost record; -1: not known. */
     struct failure miss;           /* Set if an object in the bucket is the reason. */
+    const char *lag_reason;        /* Set if `needs_true_end` is the reason. */
     struct client_damage damage;   /* The sender and the place of the last answer. */
 
     /* Private. */
@@ -160,6 +165,9 @@ struct source_read {
     int32_t least_bytes; /* The first batch is so large, or less holds no record. */
     int32_t asked_bytes; /* The limit of the fetch that brought the batches; 0: none did. */
     bool has_fetched;
+    int64_t repeats_until_ms; /* 0: it was not repeated yet. */
+    bool is_repeated;
+    struct timer repeat_timer;
     struct log_lookup lookup;
     struct remote_look look;
     struct fetch *fetch; /* It waits for this one. */
@@ -287,6 +295,8 @@ void source_wait_stop(struct source_wait *wait);
 /* `is_alone`: no other reader has the inode, so the reader may use source.place. */
 void source_cursor_open(struct source_cursor *cursor, struct source *source, bool is_alone);
 void source_cursor_close(struct source_cursor *cursor);
+/* The reader wants this node's copy, even if it lags. */
+void source_cursor_accept_stale(struct source_cursor *cursor);
 
 /* The reader relies on the records before `offset`, none of which is newer than `epoch`. After a
  * setback it reads no more until that is checked. */
@@ -317,6 +327,11 @@ void source_read_end(struct source_read *read);
 bool source_read_widen(struct source_read *read);
 /* Fills `damage` for a batch that the reader could not decode. `offset` may be -1. */
 void source_read_blame(struct source_read *read, int64_t offset);
+/* Whether the error may come from this node's disk, and another replica is in sync. */
+bool source_has_spare(const struct source *source, enum error error);
+/* After such an error. True: start the read again, because another replica is about to take over.
+ */
+bool source_read_repeats(struct source_read *read, enum error error);
 
 /* The next three are called outside the monitor. */
 static inline bool source_reads_direct(const struct source *source)
@@ -347,6 +362,10 @@ static inline void source_suspect(struct source_cursor *cursor, uint64_t text)
 
 /* Chooses the cluster's row, for tree_setup. Any thread. */
 const struct abilities *cluster_abilities(const struct broker *broker);
+
+/* For the mount's timeo after a crash, sizes wait for the leaders as reads do. Returns the rest of
+ * that time, or 0. */
+int64_t sources_recovery_ms(struct tree *tree);
 
 enum error sources_init(struct tree *tree);
 /* After tree_done. */

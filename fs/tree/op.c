@@ -9,6 +9,7 @@
 #include "fs/tree/activity.h"
 #include "fs/tree/guard.h"
 #include "fs/tree/kept.h"
+#include "fs/tree/lockout.h"
 #include "fs/tree/own_inode.h"
 #include "fs/tree/tree.h"
 #include "handle/broker.h"
@@ -368,7 +369,7 @@ static void run_checked(struct node_op *op)
     else if (op->start == NULL)
         node_op_fail(op, ERROR_NOT_PERMITTED,
                      "the node generates this directory: nothing can be made or removed here");
-    else
+    else if (!lockout_refuses(op))
         op->start(op);
 }
 

@@ -32,7 +32,7 @@ value_on $follower > "$TEST_DIR/value" 2>&1 &
 asker=$!
 check_error 'a query fails on a replica that is out of sync' 'timed out' rows_on $follower
 check_not 'and so does a look-up' wait $asker
-for name in keys parquet; do check ".errors says why for .$name" grep -q "\.$name.*use another node" "$near/.errors"; done
+for name in keys parquet; do check ".errors says why for .$name" grep -q "\.$name.*leader" "$near/.errors"; done
 member_stop $follower
 heal $follower
 put $leader 31

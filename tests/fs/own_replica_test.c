@@ -157,7 +157,10 @@ static int write_end(struct following *f, struct writing *writing)
 
 static void assert_text(struct following *f, const char *expected)
 {
+    /* The fixture's catalog lacks this replica, so an ordinary read would wait for it. */
+    f->e.near.broker.only_reads = true;
     assert_int_equal(kernel_cat(&f->e.kernel, "orders/0", f->text, sizeof f->text), 0);
+    f->e.near.broker.only_reads = false;
     assert_string_equal(f->text, expected);
 }
 
@@ -196,7 +199,7 @@ static void a_write_that_is_shown_already_is_answered_at_once(void **state)
     following_end(&f);
 }
 
-/* Out of sync, the own replica shows old records anyway, and writers are not held up by it. */
+/* Out of sync, the own replica is not read, and writers are not held up by it. */
 static void a_replica_that_is_behind_is_not_waited_for(void **state)
 {
     static struct following f;

@@ -77,8 +77,11 @@ static bool places_prepare(struct node_op *op, struct inode *inode, bool wants_s
 void range_ask(struct node_op *op, struct inode *inode, int64_t timeout_ms,
                void (*done)(struct node_op *op))
 {
-    if (places_prepare(op, inode, true))
-        leader_stats_gather(op, timeout_ms, done);
+    int64_t recovery_ms = sources_recovery_ms(op->op.tree);
+    if (!places_prepare(op, inode, true))
+        return;
+    leader_stats_of(op)->must_be_exact = recovery_ms > 0;
+    leader_stats_gather(op, recovery_ms > timeout_ms ? recovery_ms : timeout_ms, done);
 }
 
 void range_ask_to_open(struct node_op *op, struct inode *inode, void (*done)(struct node_op *op))
@@ -86,7 +89,7 @@ void range_ask_to_open(struct node_op *op, struct inode *inode, void (*done)(str
     if (!places_prepare(op, inode, true))
         return;
     leader_stats_of(op)->waits_for_leaders = true;
-    leader_stats_of(op)->must_be_exact = op->must_be_current;
+    leader_stats_of(op)->must_be_exact = !reader_accepts_stale(op);
     leader_stats_gather(op, op->op.tree->options.answer_timeout_ms, done);
 }
 

@@ -237,8 +237,8 @@ static void ends_poll(struct timer *timer)
             key_round_follow(index); /* The replica has left this node. */
             return;
         }
-        const char *lag =
-            error == ERROR_NONE ? source_lag_check(&part->lag, part->source, &extent) : NULL;
+        const char *lag = error == ERROR_NONE ? source_lag_check(&part->lag, part->source, &extent)
+                                              : part->find.lag_reason;
         if (error == ERROR_PENDING || lag != NULL || (error == ERROR_NONE && extent.may_lag)) {
             waits = true;
             error = waited_ms < part->find.timeout_ms ? ERROR_NONE : ERROR_REQUEST_TIMED_OUT;
@@ -295,6 +295,7 @@ void key_round_follow(struct key_index *index)
         part->find = (struct source_find){
             .source = part->source,
             .timeout_ms = tree_answer_wait_ms(tree, tree->options.write_timeout_ms),
+            .allowed_lag = LAG_SHORT,
             .done = find_ended};
         source_find_start(&part->find);
     }

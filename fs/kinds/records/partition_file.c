@@ -137,6 +137,7 @@ enum error partition_file_extent(struct tree *tree, struct inode *inode, uint64_
         return extent.error;
     growth_note(tree, records, extent.text_end);
     if (inode->class->is_selection) {
+        (void)source_anchor_note(&records->source, &extent);
         *ret_size = view_size(inode, extent.text_end);
         return ERROR_NONE;
     }
@@ -153,10 +154,16 @@ bool reader_must_miss_nothing(const struct node_op *op, bool follows)
     return op->offsets != NULL || (op->op.tree->guard.visitors != NULL && !follows);
 }
 
+bool reader_accepts_stale(const struct node_op *op)
+{
+    return op->op.tree->guard.visitors != NULL && !op->must_be_current;
+}
+
 void partition_file_connect(struct tree *tree, struct open_file *file)
 {
     source_cursor_open(&partition_file_of(file)->cursor, source_of(tree, file->inode),
                        tree_pins_files(tree) && !file->inode->class->follows);
+    partition_file_of(file)->cursor.needs_true_end = !file->inode->class->follows;
 }
 
 enum error partition_file_open(struct tree *tree, struct open_file *file)

@@ -151,6 +151,10 @@ static void open_start(struct node_op *op, struct inode *inode, bool is_empty)
     partition_file_connect(op->op.tree, file);
     look->makes_log = true;
     look->allowed_lag = op->must_be_current ? LAG_NONE : LAG_SHORT;
+    if (file->keeps_positions && reader_accepts_stale(op)) {
+        look->allowed_lag = LAG_ANY;
+        source_cursor_accept_stale(&partition_file_of(file)->cursor);
+    }
     records_of(inode)->looked_up_by = 0;
     if (file->keeps_positions && tree_pins_files(op->op.tree))
         pinned_file_renew(op, open_looked);

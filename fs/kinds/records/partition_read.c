@@ -228,6 +228,14 @@ static void reply_text(struct tree *tree, struct fuse_req *request, struct open_
     open_file_release_outside(tree, file);
 }
 
+static bool has_spare(struct tree *tree, struct open_file *file, enum error error)
+{
+    monitor_enter(tree->monitor);
+    bool has = source_has_spare(partition_file_of(file)->cursor.source, error);
+    monitor_leave(tree->monitor);
+    return has;
+}
+
 void partition_file_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
                          const struct file_io *io)
 {
@@ -256,6 +264,11 @@ void partition_file_read(struct tree *tree, struct fuse_req *request, struct ope
     if (client_error_is_damage(error))
         error = feed_read(&feed, position, block, size, &got);
     bool waits = got == 0 && open_file_follows(file);
+    if (error != ERROR_NONE && has_spare(tree, file, error)) {
+        feed.text.is_cold = true; /* The op reads the disk again, and reports the damage. */
+        read_op_start(&feed, request, io, block, 0);
+        return;
+    }
     if (error == ERROR_NONE && (feed.starved || feed.text.paused || waits)) {
         read_op_start(&feed, request, io, block, got);
         return;

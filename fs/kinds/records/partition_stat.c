@@ -85,6 +85,30 @@ static void appenders_note_look_up(const struct node_op *op)
     }
 }
 
+static void size_look(struct node_op *op, struct inode *inode, void (*looked)(struct node_op *op))
+{
+    int64_t wait_ms = sources_recovery_ms(op->op.tree);
+    struct op_look *look = op_look_of(op);
+    if (look == NULL)
+        return;
+    look->allowed_lag = wait_ms > 0 ? LAG_SHORT : LAG_ANY;
+    node_op_look(op, inode, wait_ms > 0 ? 0 : PARTITION_STAT_AGE_MS,
+                 wait_ms > PARTITION_STAT_WAIT_MS ? wait_ms : PARTITION_STAT_WAIT_MS, looked);
+}
+
+/* True: that wait was in vain, and the op has failed. The door leaves this to its open. */
+static bool size_is_overdue(struct node_op *op)
+{
+    const struct source_find *find = &op_look_of(op)->find;
+    if (find->allowed_lag == LAG_ANY || find->error != ERROR_REQUEST_TIMED_OUT ||
+        find->miss.code != ERROR_NONE || op->op.tree->guard.visitors != NULL)
+        return false;
+    op->op.verb = "stat"; /* So that .errors has the reason. */
+    node_op_fail(op, find->error,
+                 "no leader has told the partition's end since this node's crash: see .health");
+    return true;
+}
+
 static void stat_counted(struct file_count *count)
 {
     struct node_op *op = container_of(count, struct op_look, count)->op;
@@ -99,6 +123,8 @@ static void stat_looked(struct node_op *op)
     struct op_look *look = op_look_of(op);
     struct inode *inode = op->op.inode;
     enum error error = look->find.error;
+    if (size_is_overdue(op))
+        return;
     if (inode->class->is_selection)
         view_looked(inode, &look->find);
     if (inode->class->format != NULL && error == ERROR_NONE && !is_by_appender(op)) {
@@ -120,7 +146,7 @@ static void partition_getattr(struct node_op *op)
     if (tree_pins_files(op->op.tree))
         pinned_file_getattr(op);
     else
-        node_op_look(op, op->op.inode, PARTITION_STAT_AGE_MS, PARTITION_STAT_WAIT_MS, stat_looked);
+        size_look(op, op->op.inode, stat_looked);
 }
 
 /* ---- look-ups ---- */
@@ -143,6 +169,8 @@ static void found_looked(struct node_op *op)
     struct tree *tree = op->op.tree;
     struct op_look *look = op_look_of(op);
     const struct inode_class *class = op->found->class;
+    if (size_is_overdue(op))
+        return;
     if (class->is_selection)
         view_looked(op->found, &look->find);
     else if (!op->by_notifier)
@@ -176,7 +204,7 @@ bool selection_is_refused(struct node_op *op)
 
 static void found_look(struct node_op *op)
 {
-    node_op_look(op, op->found, PARTITION_STAT_AGE_MS, PARTITION_STAT_WAIT_MS, found_looked);
+    size_look(op, op->found, found_looked);
 }
 
 static void partition_found(struct node_op *op)

@@ -108,6 +108,8 @@ static void source_failed(struct read_op *read, enum error error)
         read_fail(read, ERROR_STALE,
                   "the partition now ends before the reader's offset: its log was cut or made "
                   "anew; open the file again");
+    } else if (read->source.lag_reason != NULL) {
+        read_fail(read, error, read->source.lag_reason);
     } else if (is_patient(read, error)) {
         read_wait(read);
     } else if (error != ERROR_STALE && read->source.miss.code != ERROR_NONE) {
@@ -237,7 +239,7 @@ static void walk_run(struct work *work)
     if (read->error == ERROR_NONE)
         read->used += got;
     if (read->error == ERROR_CORRUPT_MESSAGE && read->feed.text.may_wait && read->used == 0 &&
-        !counts)
+        !counts && read->source.repeats_until_ms == 0)
         read_report_damage(read->file, read->position);
     if (counts && read->error == ERROR_NONE && !read->feed.text.paused && !read->feed.starved)
         marks_file_save(&read->feed);
@@ -282,6 +284,8 @@ static void read_go_on(struct read_op *read)
         source_read_blame(&read->source, feed->text.failed_offset);
     if (feed->is_overtaken)
         read_fail(read, ERROR_STALE, OVERTAKEN_REASON);
+    else if (source_read_repeats(&read->source, read->error))
+        read_ask(read);
     else if (more && is_overgrown(read))
         read_end(read, ERROR_TOO_LARGE);
     else if (more && feed->text.schemas.wanted_count > 0)

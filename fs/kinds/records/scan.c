@@ -165,6 +165,18 @@ static void walk_start(struct scan *scan)
     executor_work_as(executor_of(scan), scan->class, &scan->work);
 }
 
+static void walk_failed(struct scan *scan)
+{
+    source_read_blame(&scan->read, scan->offset);
+    if (!source_read_repeats(&scan->read, scan->error)) {
+        scan_fail(scan, scan->error);
+        return;
+    }
+    window_drop(scan);
+    scan->error = ERROR_NONE;
+    read_start(scan);
+}
+
 static void walk_done(struct work *work)
 {
     struct scan *scan = container_of(work, struct scan, work);
@@ -179,8 +191,7 @@ static void walk_done(struct work *work)
     } else if (scan->is_refused || scan->offset >= scan->limit_offset) {
         scan_end(scan, scan->error);
     } else if (scan->error != ERROR_NONE) {
-        source_read_blame(&scan->read, scan->offset);
-        scan_fail(scan, scan->error);
+        walk_failed(scan);
     } else if (scan->has_window) {
         walk_start(scan);
     } else {

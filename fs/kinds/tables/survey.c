@@ -264,8 +264,8 @@ static void found(struct source_find *find)
     enum error error = find->error;
     if (error == ERROR_NONE && extent.error != ERROR_PENDING)
         error = extent.error;
-    const char *lag =
-        error == ERROR_NONE ? source_lag_check(&survey->lag, &survey->source, &extent) : NULL;
+    const char *lag = error == ERROR_NONE ? source_lag_check(&survey->lag, &survey->source, &extent)
+                                          : find->lag_reason;
     if (lag != NULL || (error == ERROR_NONE && !end_is_known(&survey->source, &extent))) {
         survey->since_ms = executor_monotonic_ms(executor_of(survey));
         if (survey->since_ms < survey->deadline_ms) {
@@ -312,6 +312,7 @@ static void find_start(struct survey *survey)
         .places = {{.kind = SOURCE_OFFSET, .value = ranges->head.text_offset}},
         .age_ms = executor_monotonic_ms(executor_of(survey)) - survey->since_ms,
         .timeout_ms = tree->options.answer_timeout_ms,
+        .allowed_lag = LAG_SHORT,
         .done = found};
     source_find_start(&survey->find);
 }
