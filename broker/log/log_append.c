@@ -274,14 +274,14 @@ void log_write_run(struct log_write *write)
         error = segment_tail_cut(&write->tail);
     if (error == ERROR_NONE)
         error = log_epoch_run(write->log, &write->epoch);
+    if (error == ERROR_NONE && write->list != NULL)
+        error = log_list_run(&write->segment->place, write->list);
     if (error == ERROR_NONE && write->count > 0)
         error = batches_write(write);
     if (error != ERROR_NONE && write->has_written) {
         write->tail.torn = storage_truncate(write->tail.file, write->tail.position) != ERROR_NONE;
         write->tail.cut_unsynced = true;
     }
-    if (write->list != NULL && error == ERROR_NONE)
-        (void)log_list_run(&write->segment->place, write->list);
     write->error = error;
 }
 

@@ -46,6 +46,11 @@ void log_list_begin(struct log *log, bool retracts, struct log_list_change *ret_
         for (; list.count < log->segment_count; list.count++)
             list.seals[list.count] = segment_seal_of(log->segments[list.count]);
         end_note(log, &list);
+        /* No checkpoint may know yet that the active segment has a synced record. */
+        const struct segment *active = log_active(log);
+        if (list.seals[list.count - 1].size == 0 && active->size_bytes > 0 &&
+            log_recovery_point(log) > active->place.base_offset)
+            list.synced_offset = active->place.base_offset + 1;
     }
     log->list_is_stale = false;
     *ret_change = (struct log_list_change){.list = list,
@@ -66,8 +71,10 @@ static enum error change_write(const struct file_place *place, struct log_list_c
 
 enum error log_list_run(const struct file_place *place, struct log_list_change *change)
 {
-    if (!change->is_due || change_write(place, change) == ERROR_NONE || !change->retracts)
+    if (!change->is_due || change_write(place, change) == ERROR_NONE)
         return ERROR_NONE;
+    if (!change->retracts)
+        return error_is_shortage(change->error) ? ERROR_NONE : change->error;
     /* A full copy-on-write filesystem refuses even an overwrite, and retention must free it. */
     change->file.is_known = false;
     return segment_list_remove(place->storage, place->directory);

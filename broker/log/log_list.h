@@ -21,7 +21,7 @@ struct log_list_change {
 };
 
 void log_list_begin(struct log *log, bool retracts, struct log_list_change *ret_change);
-/* Only a retraction can fail. If it cannot write the list, it removes it. */
+/* Growth waits out a shortage. A retraction that cannot write the list removes it. */
 enum error log_list_run(const struct file_place *place, struct log_list_change *change);
 void log_list_end(struct log *log, struct log_list_change *change);
 

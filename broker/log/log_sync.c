@@ -285,6 +285,9 @@ enum error log_sync_end(struct log *log, struct log_sync *sync)
         end = log->end_offset;
     if (end > log->synced_offset)
         log->synced_offset = end;
+    /* The list notes the first sync of a segment. */
+    log->list_is_stale |=
+        log->durable.base_offset != sync->reach.base_offset && sync->reach.base_offset >= 0;
     if (sync->ticket != 0)
         log->ticket = sync->ticket;
     if (log->sync_clip == INT64_MAX)

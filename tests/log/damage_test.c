@@ -431,6 +431,23 @@ static void no_record_goes_into_a_file_that_is_gone(void **state)
     trial_free(trial);
 }
 
+static void a_segment_newer_than_the_checkpoint_is_missed(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    fixture_init(&fixture, 1);
+    fixture_open(&fixture, false, -1);
+    for (int i = 0; i < 2; i++) {
+        fixture_append(fixture.log, 2, 0);
+        assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
+    }
+    assert_int_equal(segment_remove_files(&log_active(fixture.log)->place, ""), ERROR_NONE);
+    fixture_close(&fixture, false);
+    fixture_open(&fixture, false, -1);
+    assert_int_equal(log_damage(fixture.log).offset, 0);
+    fixture_done(&fixture);
+}
+
 static void a_segment_that_is_put_back_ends_the_damage(void **state)
 {
     (void)state;
@@ -514,6 +531,7 @@ int main(void)
         cmocka_unit_test(an_accepted_loss_shows_no_aborted_record),
         cmocka_unit_test(appends_go_on_behind_a_lost_active_segment),
         cmocka_unit_test(no_record_goes_into_a_file_that_is_gone),
+        cmocka_unit_test(a_segment_newer_than_the_checkpoint_is_missed),
         cmocka_unit_test(a_segment_that_is_put_back_ends_the_damage),
         cmocka_unit_test(another_programs_retention_is_no_damage),
         cmocka_unit_test(retention_frees_a_disk_that_refuses_the_list),
