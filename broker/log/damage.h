@@ -29,6 +29,10 @@ int64_t log_suspicion_take(struct log *log);
 /* How many derived files have failed their check and were rebuilt since the last call. */
 uint32_t log_rebuilt_take(struct log *log);
 
+/* The list of segments has a second copy of the last rewind that a mirrored log has followed,
+ * because losing that would cut the log. Raises it to `epoch`, and returns it (blocks). */
+int32_t log_rewind_keep(struct log *log, int32_t epoch);
+
 enum log_check_depth {
     LOG_CHECK_SIZES, /* The files are there and have their sizes. */
     LOG_CHECK_SUMS,  /* Also the checksums of the indexes and of the batch headers. */

@@ -39,6 +39,7 @@ void log_list_begin(struct log *log, bool retracts, struct log_list_change *ret_
 {
     struct segment_list list = {.topic_id = log->topic_id,
                                 .era = log->era,
+                                .rewind_epoch = log->rewind_epoch,
                                 .start_offset = log_start_offset(log),
                                 .epochs_from = log_start_offset(log)};
     list.seals = memory_allocate_array(log->segment_count, sizeof *list.seals);
@@ -155,4 +156,13 @@ enum error log_list_clear(struct log *log)
     change.list.start_offset = change.list.synced_offset = change.list.epochs_from = -1;
     log->list_is_stale = true;
     return change_finish(log, &change);
+}
+
+int32_t log_rewind_keep(struct log *log, int32_t epoch)
+{
+    if (epoch > log->rewind_epoch) {
+        log->rewind_epoch = epoch;
+        log_list_store(log);
+    }
+    return log->rewind_epoch;
 }

@@ -335,6 +335,7 @@ enum error log_memory_read(struct log *log, struct log_open_options *options,
         segment_list_done(list);
         return ERROR_NONE;
     }
+    log->rewind_epoch = list->rewind_epoch;
     if (list->start_offset > options->log_start_offset)
         options->log_start_offset = list->start_offset;
     if (list->synced_offset > options->recovery_point)

@@ -122,6 +122,7 @@ struct log {
     void *watcher;
     uint64_t era;
     struct segment_list_file list_file;
+    int32_t rewind_epoch;
     uint32_t rebuilt_count;
     uint32_t loss_count;
     struct log_fresh fresh[2]; /* The second is the newer. */

@@ -17,10 +17,11 @@ enum {
     EPOCHS_FROM_AT = 48,
     EPOCHS_TO_AT = 56,
     EPOCHS_SUM_AT = 64,
-    COUNT_AT = 68,
-    SEALS_CRC_AT = 72,
-    HEADER_CRC_AT = 76,
-    HEADER_BYTES = 80,
+    REWIND_AT = 68,
+    COUNT_AT = 72,
+    SEALS_CRC_AT = 76,
+    HEADER_CRC_AT = 80,
+    HEADER_BYTES = 84,
     SEAL_SUMS_AT = 32,
     SEAL_BYTES = SEAL_SUMS_AT + 4 * SEAL_SUMS,
     FILE_BYTES_MAX = 256 << 20,
@@ -71,6 +72,7 @@ static enum error list_decode(const uint8_t *bytes, size_t size, struct segment_
                                 .epochs_from = (int64_t)load_be64(bytes + EPOCHS_FROM_AT),
                                 .epochs_to = (int64_t)load_be64(bytes + EPOCHS_TO_AT),
                                 .epochs_sum = load_be32(bytes + EPOCHS_SUM_AT),
+                                .rewind_epoch = (int32_t)load_be32(bytes + REWIND_AT),
                                 .count = load_be32(bytes + COUNT_AT)};
     memcpy(&list.topic_id, bytes + TOPIC_ID_AT, ERA_AT - TOPIC_ID_AT);
     if (list.count > (size - HEADER_BYTES) / SEAL_BYTES ||
@@ -151,6 +153,7 @@ static void list_encode(const struct segment_list *list, uint8_t *bytes)
     store_be64(bytes + EPOCHS_FROM_AT, (uint64_t)list->epochs_from);
     store_be64(bytes + EPOCHS_TO_AT, (uint64_t)list->epochs_to);
     store_be32(bytes + EPOCHS_SUM_AT, list->epochs_sum);
+    store_be32(bytes + REWIND_AT, (uint32_t)list->rewind_epoch);
     store_be32(bytes + COUNT_AT, list->count);
     store_be32(bytes + SEALS_CRC_AT, seals_crc(bytes, list->count));
     store_be32(bytes + HEADER_CRC_AT, crc32c(0, bytes, HEADER_CRC_AT));

@@ -2,7 +2,8 @@
 /* The file `topicfs.segments`: the start of a log, its segments, and a seal for each finished one.
  *
  *   header  "TFSSEGS1", topic id, uint64 era, int64 log start, synced offset, first and end offset
- *           of the epochs' sum, uint32 that sum, count, CRC-32C of the seals, CRC-32C of the header
+ *           of the epochs' sum, uint32 that sum, last rewind, count, CRC-32C of the seals,
+ *           CRC-32C of the header
  *   seal    int64 base offset, next offset, newest time, uint32 size, flags, six sums
  *
  * It is overwritten in place, so a shorter list needs no free block and no inode. A torn list
@@ -50,6 +51,7 @@ struct segment_list {
     int64_t epochs_from;
     int64_t epochs_to;
     uint32_t epochs_sum;
+    int32_t rewind_epoch;
     uint32_t count;
     struct seal *seals; /* Owned; by base offset. */
 };

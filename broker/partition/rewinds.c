@@ -6,6 +6,7 @@
 #include "partition/rewinds.h"
 
 #include "base/report.h"
+#include "log/damage.h"
 #include "log/file_name.h"
 #include "partition/replica.h"
 
@@ -59,6 +60,10 @@ static enum error check_run(struct log_loan *loan, struct log *log)
     struct storage *storage = log_file_path(log, REWIND_FILE_NAME, path);
     int64_t followed;
     enum error error = file_read(storage, path, &followed);
+    /* A number above the last rewind is damage, or from a newer catalog. */
+    int32_t last = due->epochs[due->count - 1];
+    followed =
+        log_rewind_keep(log, followed < last ? (int32_t)(followed > 0 ? followed : 0) : last);
     /* A batch of a later epoch was written after that rewind's check, so losing the file must not
      * cut it. */
     if (followed < log_epoch_latest(log) - 1)
@@ -70,8 +75,11 @@ static enum error check_run(struct log_loan *loan, struct log *log)
     checking->needs_cut = log_end_offset(log) > checking->offset;
     if (error != ERROR_NONE || checking->needs_cut || checking->offset == INT64_MAX)
         return error;
-    int size = snprintf(text, sizeof text, "%" PRId32 "\n", due->epochs[due->count - 1]);
-    return storage_write_whole(storage, path, text, (size_t)size);
+    int size = snprintf(text, sizeof text, "%" PRId32 "\n", last);
+    error = storage_write_whole(storage, path, text, (size_t)size);
+    if (error == ERROR_NONE)
+        (void)log_rewind_keep(log, last);
+    return error;
 }
 
 /* After an error the waiters are told, and the next use of the log tries again. */

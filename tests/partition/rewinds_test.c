@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A log that has missed a mirror's rewind is cut before it is used, and no other log is. */
 #include "handle/cluster/noted_rewinds.h"
+#include "log/file_name.h"
 #include "pair_fixture.h"
 #include "partition/mirrored.h"
 #include "sim/settled.h"
@@ -37,6 +38,23 @@ static void each_rewind_is_followed_once(void **state)
     pair_append(f, pair_lead(f, 'a', 3), 6);
     assert_int_equal(fixture_end(restart(f, 4, "2 3")), 9);
     assert_int_equal(fixture_end(restart(f, 9, "2 3 5 6 7 8")), 6);
+}
+
+static void a_lost_file_cuts_nothing(void **state)
+{
+    struct partition_fixture *f = *state;
+    char path[FILE_PATH_BYTES];
+    struct log *log;
+    pair_append(f, pair_lead(f, 'a', 1), 9);
+    struct partition *a = restart(f, 2, "2 3");
+    assert_int_equal(fixture_end(a), 3);
+    pair_append(f, a, 6);
+    assert_int_equal(partition_log(a, &log), ERROR_NONE);
+    struct storage *storage = log_file_path(log, "topicfs.rewind", path);
+    fixture_close(f, true);
+    assert_int_equal(storage_remove(storage, path), ERROR_NONE);
+    fixture_open(f);
+    assert_int_equal(fixture_end(restart(f, 3, "2 3")), 9);
 }
 
 static void a_full_disk_only_delays_the_cut(void **state)
@@ -81,6 +99,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(each_rewind_is_followed_once, partition_fixture_setup,
                                         partition_fixture_teardown),
         cmocka_unit_test_setup_teardown(a_full_disk_only_delays_the_cut, partition_fixture_setup,
+                                        partition_fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_lost_file_cuts_nothing, partition_fixture_setup,
                                         partition_fixture_teardown),
         cmocka_unit_test(old_rewinds_are_joined),
     };
