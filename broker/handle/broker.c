@@ -19,6 +19,7 @@
 #include "handle/share/share_state.h"
 #include "handle/topics/tier_keys.h"
 #include "partition/mirrored.h"
+#include "partition/repairing.h"
 #include "partition/restoring.h"
 #include "partition/unsettled.h"
 #include "record/codec.h"
@@ -240,7 +241,7 @@ _Static_assert((int)PARTITION_REPLICAS_MAX == (int)CATALOG_REPLICAS_MAX, "the sa
 static bool leads(const struct broker *broker, const struct catalog_topic *topic, int32_t index)
 {
     const struct partition *local = partition_table_find_id(broker->partitions, &topic->id, index);
-    return local != NULL && partition_leads(local);
+    return local != NULL && (partition_leads(local) || partition_leads_offline(local));
 }
 
 static bool is_closed(const struct broker *broker, const struct catalog_topic *topic, int32_t index)

@@ -26,6 +26,13 @@ bool partition_is_copied_anew(const struct partition *partition)
     return partition->repair.is_copied;
 }
 
+bool partition_leads_offline(const struct partition *partition)
+{
+    return partition->role == PARTITION_OFFLINE &&
+           partition->leader == partition->table->options.node_id && !partition->comparing &&
+           !partition->is_restoring;
+}
+
 int64_t partition_unreadable_offset(const struct partition *partition)
 {
     return partition->repair.is_unreadable ? partition->repair.unreadable_offset : -1;

@@ -8,6 +8,10 @@
 /* The replica has dropped its log, and the new copy is not in sync yet. */
 bool partition_is_copied_anew(const struct partition *partition);
 
+/* Only its offline log keeps the replica from leading. That begins and ends without a change of the
+ * metadata. */
+bool partition_leads_offline(const struct partition *partition);
+
 /* The offset at which the disk refuses to read the log; -1: none. */
 int64_t partition_unreadable_offset(const struct partition *partition);
 

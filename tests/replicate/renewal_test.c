@@ -373,6 +373,7 @@ static void an_offline_leader_returns_when_its_log_opens(void **state)
     replicas_start(c, 0);
     replicas_run_for(c, REPLICAS_LAG_MS);
     assert_int_equal(partition_role(replicas_at(c, 0, 0)), PARTITION_OFFLINE);
+    assert_true(partition_leads_offline(replicas_at(c, 0, 0)));
     simulated_storage_fail_end(c->nodes[0].disk);
     expect_all_sound(c);
     replicas_append(c, 0, 0, 1, 500, -1, ERROR_NONE);
