@@ -120,4 +120,9 @@ void clock_vote_take(struct clock_vote *vote, const struct clock_round *round, i
         confirm(vote, round, other->confirmed_origin_ms);
     else
         follow_own(vote, round, now_ms);
+    int64_t lead_ms = reached_by(round, 1) - vote->origin_ms;
+    if (state->doubt != CLOCK_DOUBT_UNCONFIRMED)
+        vote->lead_ms = 0;
+    else if (round->count > 1 && llabs(lead_ms - vote->lead_ms) > JITTER_MS)
+        vote->lead_ms = lead_ms > CLOCKS_APART_MS ? lead_ms : 0;
 }

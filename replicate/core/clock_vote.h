@@ -6,7 +6,8 @@
  *  2. If a majority of the clocks agree, their time is confirmed.
  *  3. A confirmed time runs on with the monotonic clock.
  *  4. A node takes the confirmed time of another node.
- *  5. Otherwise rule 1 applies, and nothing expires during the first CLOCK_WAIT_MS.
+ *  5. Otherwise rule 1 applies, and nothing expires during the first CLOCK_WAIT_MS. Meanwhile the
+ *     node stamps with the latest clock that it hears, because an early stamp would lose data.
  *
  * All times are origins: a clock's reading minus this node's monotonic clock. */
 #ifndef REPLICATE_CORE_CLOCK_VOTE_H
@@ -31,6 +32,7 @@ struct clock_round {
 struct clock_vote {
     struct clock_state state;
     int64_t origin_ms, expiry_origin_ms;
+    int64_t lead_ms; /* Stamps are so far ahead of origin_ms, by rule 5. */
     bool has_waited; /* The wait of rule 5 is over. */
 };
 

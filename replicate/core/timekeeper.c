@@ -83,7 +83,7 @@ static void publish(const struct timekeeper *keeper)
 {
     const struct clock_vote *vote = &keeper->vote;
     struct kept_time *kept = &keeper->options.executor->time;
-    kept->origin_ms = vote->origin_ms;
+    kept->origin_ms = vote->origin_ms + vote->lead_ms;
     kept->expiry_origin_ms = vote->expiry_origin_ms;
     kept->follows_forward = keeper->round.node_count == 1 || !vote->state.is_confirmed;
     kept->expiry_waits = !keeper->has_judged || vote->state.doubt == CLOCK_DOUBT_UNCONFIRMED;

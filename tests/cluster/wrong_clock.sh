@@ -84,7 +84,8 @@ check_node 'started a month behind, with a node down'
 for number in 1 2; do member_kill "$number"; done
 set_clock +30d
 launch_with_clock
-member_start 2 && member_await 1 || finish
+member_start 2
+member_await 1 || finish
 check 'two nodes that start with different clocks say that expiry waits' wait_for 30 health_says 1 '^clock unconfirmed'
 member_start 3
 check 'the third clock decides' wait_for 30 health_says 1 "^clock wrong: .*node 1\b.*ahead of the cluster's time"

@@ -90,6 +90,17 @@ static void expiry_waits_once_for_a_majority(void **state)
     }
 }
 
+static void without_a_majority_the_latest_clock_stamps(void **state)
+{
+    (void)state;
+    struct clock_vote vote = {.origin_ms = -DAY_MS};
+    take(&vote, 0, 3, (int64_t[]){-DAY_MS, 0, SILENT});
+    take(&vote, 1, 3, (int64_t[]){-DAY_MS, SILENT, SILENT});
+    assert_int_equal(vote.origin_ms + vote.lead_ms, 0);
+    take(&vote, 2, 3, (int64_t[]){-DAY_MS, 0, -DAY_MS});
+    assert_int_equal(vote.origin_ms + vote.lead_ms, -DAY_MS);
+}
+
 static void further_jumps_do_not_prolong_the_wait(void **state)
 {
     (void)state;
@@ -124,6 +135,7 @@ int main(void)
         cmocka_unit_test(a_confirmed_time_lasts_until_a_majority_has_another),
         cmocka_unit_test(a_starting_node_takes_the_confirmed_time_of_another),
         cmocka_unit_test(expiry_waits_once_for_a_majority),
+        cmocka_unit_test(without_a_majority_the_latest_clock_stamps),
         cmocka_unit_test(further_jumps_do_not_prolong_the_wait),
         cmocka_unit_test(delays_move_neither_the_time_nor_the_verdict),
     };
