@@ -4,6 +4,7 @@
 
 #include "sim/cluster_clocks.h"
 #include "sim/cluster_mirrors.h"
+#include "sim/cluster_rot.h"
 #include "sim/process_memory.h"
 
 enum { RESET_SEEDS_END = 90000 };
@@ -39,7 +40,7 @@ void cluster_faults_choose(struct cluster *cluster)
         .joins = random_chance(random, 1, 2),
         .drains = random_chance(random, 1, 3),
         .lost_disks = (!calm && random_chance(random, 1, 3)) || cluster_has_fixed_ids(cluster),
-        .rot = !calm && random_chance(random, 1, 3),
+        .rot = (!calm && random_chance(random, 1, 3)) || cluster_loses_files(cluster),
     };
     cluster->replicated = random_chance(random, 1, 5);
     cluster->faults.moments =
@@ -165,7 +166,8 @@ void cluster_fault_act(struct cluster *cluster)
     bool up = cluster_node_is_up(node);
     int64_t skew_ms = cluster->backups != NULL ? cluster_backups_skew_max_ms(cluster) : 3600000;
     uint64_t kind = random_below(random, 12);
-    if (kind == 11 && faults->rot)
+    if (faults->rot && (kind == 11 || (cluster_loses_files(cluster) && cluster->rots == 0 &&
+                                       random_chance(random, 2, 3))))
         cluster_rot_act(node);
     else if (kind == 10)
         fail_calls(node);

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Bits that rot on the disks of a simulated cluster, and whether the cluster heals.
+/* Bits that rot and files that get lost in a simulated cluster, and whether the cluster heals.
  *
  * A replica rots only where the promise covers it: another one in sync or eligible has the records
  * on a sound disk. It rots below the recovery point: above it what a power cut leaves cannot be
  * told from rot. */
-#include "sim/cluster.h"
+#include "sim/cluster_rot.h"
 
+#include "base/assertion.h"
+#include "log/file_name.h"
 #include "record/batch.h"
 #include "sim/process_memory.h"
 
@@ -24,10 +26,12 @@ static struct partition *replica_of(const struct cluster_node *node, int32_t ind
     return cluster_replica(node, index);
 }
 
-/* One segment file of a directory, each as likely as the others. */
+/* One file with that suffix of a segment that begins below `end`, each as likely as the others. */
 struct some_file {
     struct random *random;
     const char *directory;
+    const char *suffix;
+    int64_t end;
     char path[PATH_BYTES];
     uint32_t seen;
 };
@@ -35,8 +39,10 @@ struct some_file {
 static void file_found(void *context, const struct storage_entry *entry)
 {
     struct some_file *some = context;
-    size_t length = strlen(entry->name);
-    if (length < 4 || strcmp(entry->name + length - 4, ".log") != 0)
+    const char *suffix;
+    int64_t base;
+    if (!file_name_parse(entry->name, &base, &suffix) || strcmp(suffix, some->suffix) != 0 ||
+        base >= some->end)
         return;
     if (random_below(some->random, ++some->seen) == 0)
         (void)snprintf(some->path, PATH_BYTES, "%s/%s", some->directory, entry->name);
@@ -47,7 +53,8 @@ static bool flip_bit(struct cluster_node *node, int32_t index, int64_t end)
 {
     char directory[PATH_BYTES];
     struct random *random = &node->cluster->random;
-    struct some_file file = {.random = random, .directory = directory};
+    struct some_file file = {
+        .random = random, .directory = directory, .suffix = ".log", .end = INT64_MAX};
     (void)snprintf(directory, sizeof directory, "%s-%d", topic_name, index);
     (void)OUTSIDE(storage_list(simulated_storage_seam(node->disk), directory, file_found, &file));
     struct batch_header header;
@@ -70,6 +77,32 @@ static bool flip_bit(struct cluster_node *node, int32_t index, int64_t end)
     return false;
 }
 
+/* The node is killed, and loses a segment, an index or its list of segments. False: it has none. */
+static bool lose_file(struct cluster_node *node, int32_t index, int64_t end)
+{
+    static const char *const suffixes[] = {
+        ".log", ".log", ".log", ".log", ".index", ".timeindex", ".lineindex", ".txnindex", NULL};
+    char directory[PATH_BYTES];
+    struct storage *storage = simulated_storage_seam(node->disk);
+    struct some_file file = {.random = &node->cluster->random, .directory = directory, .end = end};
+    uint64_t size;
+    (void)snprintf(directory, sizeof directory, "%s-%d", topic_name, index);
+    file.suffix = suffixes[random_below(file.random, sizeof suffixes / sizeof *suffixes)];
+    if (file.suffix != NULL)
+        (void)OUTSIDE(storage_list(storage, directory, file_found, &file));
+    else
+        (void)snprintf(file.path, PATH_BYTES, "%s-%d/topicfs.segments", topic_name, index);
+    if (simulated_storage_contents(node->disk, file.path, &size) == NULL)
+        return false;
+    cluster_node_crash(node, false);
+    cluster_say(node->cluster, "node %u loses %s", node->number, file.path);
+    enum error error = storage_remove(storage, file.path);
+    if (error == ERROR_NONE)
+        error = storage_sync_directory(storage, directory);
+    ASSERT(error == ERROR_NONE);
+    return true;
+}
+
 void cluster_rot_act(struct cluster_node *node)
 {
     struct cluster *cluster = node->cluster;
@@ -78,13 +111,16 @@ void cluster_rot_act(struct cluster_node *node)
     if (replica == NULL || !partition_has_log(replica) || !cluster_can_rot(node))
         return;
     int64_t synced = log_directory_recovery_point(node->directory, topic_name, index);
-    if (!flip_bit(node, index, synced))
+    bool loses = cluster_loses_files(cluster);
+    if (loses && (synced <= 0 || node->disk_failed || !cluster_can_crash(node)))
+        return;
+    if (!(loses ? lose_file(node, index, synced) : flip_bit(node, index, synced)))
         return;
     cluster->rotten[node->founding.node_id][index] = true;
     cluster->harmed[node->number][index] = true;
     cluster->rots++;
     /* Found at the start, or while it runs. */
-    if (random_chance(&cluster->random, 1, 3) && cluster_can_crash(node))
+    if (!loses && random_chance(&cluster->random, 1, 3) && cluster_can_crash(node))
         cluster_node_crash(node, false);
 }
 

@@ -167,6 +167,7 @@ foreach name, slice : {
     'backup': [simulate_cluster, '5000000', '6', '2'],
     'cluster': [simulate_cluster, '1', '20', '5'],
     'clock': [simulate_cluster, '60000', '6', ''],
+    'lost_file': [simulate_cluster, '70000', '10', ''],
     'failover': [simulate_cluster, '80000', '10', ''],
     'group': [simulate_cluster, '10000000', '20', '5'],
     'client': [simulate_cluster, '30000000', '10', '2'],
