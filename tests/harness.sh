@@ -149,10 +149,10 @@ node_logs() {
 }
 
 check_alarms() {
-    local cause logs said
-    mapfile -t logs < <(node_logs)
+    local cause log_files said
+    mapfile -t log_files < <(node_logs)
     for cause in "${!alarms[@]}"; do
-        said=$(grep -asE -D skip -m 3 "event=(${alarms[$cause]})( |\$)" /dev/null "${logs[@]}")
+        said=$(grep -asE -D skip -m 3 "event=(${alarms[$cause]})( |\$)" /dev/null "${log_files[@]}")
         [ -z "$said" ] || { echo "$said" && fail "no node reports ${cause/_/ } without a cause that the test declares"; }
     done
 }
