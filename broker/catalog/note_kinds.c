@@ -18,6 +18,8 @@ const struct note_kind note_kinds[] = {
     {NOTE_GAPS, NOTE_OF_CLUSTER, &gaps_format, note_stops_backup},
     {NOTE_BEHIND, NOTE_OF_CLUSTER, &behind_note_format, only_shown},
     {NOTE_AHEAD, NOTE_OF_CLUSTER, &ahead_note_format, "the backup keeps the lost records"},
+    {NOTE_ACCEPTED, NOTE_OF_PARTITION, &accepted_note_format,
+     "the checkpoints with the lost records expire as usual"},
     {NOTE_MISSING, NOTE_OF_CLUSTER, &text_note_format, only_shown},
     {NOTE_LOST, NOTE_OF_PARTITION, &loss_format, "the disks keep the records that are uploaded"},
 
@@ -136,6 +138,11 @@ FORMAT(ahead_note, NOTE_IN_ORDER, NULL,
     NUMBER("/", ahead_note, partition),
     NUMBER(" has lost records below offset ", ahead_note, end_offset),
     FIELD(WORD, ", which are in checkpoint ", ahead_note, checkpoint),
+    END(""));
+
+FORMAT(accepted_note, NOTE_IN_ORDER, NULL,
+    NUMBER("", accepted_note, offset),
+    FIELD(WORD, " ", accepted_note, checkpoint),
     END(""));
 
 static const struct note_field gap_fields[] = {

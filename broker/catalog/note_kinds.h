@@ -69,6 +69,16 @@ struct ahead_note {
     char checkpoint[NOTE_CHECKPOINT_BYTES];
 };
 
+/* The operator has accepted a loss of records from `offset` on, and later uploads may replace the
+ * backup's copy of them. The controller names the checkpoint that it keeps, and then removes the
+ * note. */
+#define NOTE_ACCEPTED "accepted"
+#define ACCEPTED_UNNAMED "-"
+struct accepted_note {
+    int64_t offset;
+    char checkpoint[NOTE_CHECKPOINT_BYTES];
+};
+
 #define NOTE_GAPS "gaps" /* See backup/gaps.h. */
 struct gaps {
     uint32_t count;
@@ -217,7 +227,7 @@ struct rewinds_note {
     X(fork_note) X(gaps) X(generation_note) X(ledger_entry) X(loss) X(manifest_head)               \
     X(mirror_loss) X(mirror_missed) X(mirrored_topic) X(offsets_note) X(opened_entry)              \
     X(origin_note) X(parent_note) X(passes_note) X(recovered_note) X(repeated_note)                \
-    X(restore_note) X(restoring_note) X(rewinds_note) X(text_note) X(drill_note)
+    X(restore_note) X(restoring_note) X(rewinds_note) X(text_note) X(drill_note) X(accepted_note)
 /* clang-format on */
 
 #define NOTE_FORMAT_DECLARE(tag) extern const struct note_format tag##_format;

@@ -64,6 +64,7 @@ handle_library = static_library('handle', files(
     'nodes/text_read.c',
     'nodes/text_stat.c',
     'proposal.c',
+    'records/accept_loss.c',
     'records/delete_records.c',
     'records/describe_producers.c',
     'records/duplicates.c',

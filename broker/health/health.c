@@ -13,6 +13,7 @@
 #include "health/aftermath.h"
 #include "health/backup_state.h"
 #include "health/clocks.h"
+#include "health/damage_state.h"
 #include "health/hanging.h"
 #include "health/login_state.h"
 #include "health/mirror_state.h"
@@ -21,46 +22,11 @@
 #include "health/sickness.h"
 #include "health/standing.h"
 #include "health/token_change.h"
-#include "partition/repairing.h"
 #include "share/leader.h"
 
 #include <stdio.h>
 
 /* ---- this node ---- */
-
-static void add_replica_health(struct health_survey *health, struct partition *partition,
-                               uint32_t partitions_max)
-{
-    int64_t offset = partition_damage(partition);
-    if (offset >= 0 && health->damaged++ < partitions_max) {
-        text_add(health_add_about(&health->lines, HEALTH_DAMAGED, partition_topic(partition)),
-                 "%s/%d on this node, from offset %lld on", partition_topic(partition),
-                 partition_index(partition), (long long)offset);
-        text_add(
-            health_remedy(&health->lines, ": "),
-            "it is copied from another replica when one is up; otherwise restore it from a copy");
-    } else if (offset < 0 && partition_role(partition) == PARTITION_OFFLINE) {
-        health->offline++;
-    }
-}
-
-static void add_repair(struct health_survey *health, const struct partition *partition,
-                       uint32_t partitions_max)
-{
-    const char *topic = partition_topic(partition);
-    int64_t unreadable = partition_unreadable_offset(partition);
-    if (unreadable >= 0 && health->damaged++ < partitions_max) {
-        text_add(health_add_about(&health->lines, HEALTH_DAMAGED, topic),
-                 "%s/%d on this node cannot be read at offset %lld", topic,
-                 partition_index(partition), (long long)unreadable);
-        text_add(health_remedy(&health->lines, ": "), "check the disk and the owner of the files");
-    } else if (partition_is_copied_anew(partition) && health->damaged++ < partitions_max) {
-        text_add(health_add_about(&health->lines, HEALTH_DAMAGED, topic),
-                 "%s/%d on this node is being copied anew from its leader", topic,
-                 partition_index(partition));
-        text_add(health_remedy(&health->lines, ": "), "wait, and check the disk");
-    }
-}
 
 static void add_disk(struct health_lines *lines, struct broker *broker, int32_t node_id,
                      struct disk_dated disk, uint64_t total, uint64_t free)
@@ -518,9 +484,8 @@ static bool replicas_look(struct health_survey *survey, struct broker *broker,
         struct partition *partition = partition_cursor_next(broker->partitions, &survey->cursor);
         if (partition == NULL)
             return true;
-        add_replica_health(survey, partition, partitions_max);
+        damage_survey(survey, broker, partition, partitions_max);
         hanging_find(&survey->hanging, partition);
-        add_repair(survey, partition, partitions_max);
     }
     return false;
 }

@@ -2,6 +2,7 @@ health_library = static_library('health', files(
     'aftermath.c',
     'backup_state.c',
     'clocks.c',
+    'damage_state.c',
     'hanging.c',
     'health.c',
     'lines.c',

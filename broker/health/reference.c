@@ -32,7 +32,8 @@ static const struct entry health_lines[] = {
      "topicfs-cluster(7)."},
     {"damaged",
      "Records of a replica on this node cannot be read. If another replica is up, there is nothing "
-     "to do. Otherwise restore the partition from a backup."},
+     "to do. Otherwise restore them from a backup, or accept their loss with the command in the "
+     "line. See \"Records are damaged\" in topicfs-cluster(7)."},
     {"dead letters",
      "A share group's dead letter topic is missing, or refuses the records that the group has "
      "given up. .errors names the group and the reason; see topicfs-groups(7)."},
@@ -350,6 +351,8 @@ static const struct entry reports[] = {
      "A password, ticket or token was not accepted; the line says why, and where from. If the "
      "node could verify a token's signature, the line also has the token's user, issuer and "
      "audience."},
+    {"loss_accepted",
+     "An operator has given up damaged records with accept-loss. Readers now skip their offsets."},
     {"memory_limit_small",
      "The cgroup's memory limit is less than the memory that the node's settings allow it to use, "
      "so the system may kill the node under load. The line has the figures and the key to change. "

@@ -16,6 +16,10 @@
  * begins with the oldest transaction whose abort marker it may have taken. */
 struct log_damage log_damage_from(const struct log *log, int64_t offset);
 
+/* Whether a transaction is open whose marker may lie in a hole. A read of committed records then
+ * fails at the stable offset, because that is not their end. */
+bool log_damage_holds_stable(const struct log *log);
+
 /* A log with holes refuses appends, unless its owner allows them here. */
 void log_damage_tolerate(struct log *log, bool tolerates);
 

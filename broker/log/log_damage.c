@@ -85,6 +85,12 @@ struct log_damage log_damage(const struct log *log)
     return log_damage_from(log, 0);
 }
 
+bool log_damage_holds_stable(const struct log *log)
+{
+    return log->loss_count > 0 && log_stable_offset(log) < log_visible_offset(log) &&
+           log_damage_from(log, log_stable_offset(log)).offset >= 0;
+}
+
 void log_damage_tolerate(struct log *log, bool tolerates)
 {
     log->tolerates_damage = tolerates;

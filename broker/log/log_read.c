@@ -170,7 +170,9 @@ enum error log_slice_find(struct log *log, int64_t offset, size_t max_bytes, boo
     if (offset < log->start_offset || offset > log->end_offset)
         return ERROR_OFFSET_OUT_OF_RANGE;
     int64_t lost = log_damage_from(log, offset).offset;
-    if (lost >= 0 && lost <= offset)
+    if ((lost >= 0 && lost <= offset) ||
+        (limit == LOG_READ_STABLE && log_damage_holds_stable(log) &&
+         offset >= log_stable_offset(log)))
         return ERROR_CORRUPT_MESSAGE;
     *ret_slice = (struct log_slice){0};
     int64_t limit_offset;

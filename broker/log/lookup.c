@@ -227,6 +227,17 @@ static void findings_take(struct log *log, struct asked *asked)
         log->suspects(log->watcher, offset);
 }
 
+/* True once for a piece whose cached file has failed. The question is then asked again, so that
+ * there is another attempt, in which the source replaces the file. */
+static bool piece_distrust(const struct asked *asked)
+{
+    bool has_failed = asked->error == ERROR_CORRUPT_MESSAGE || asked->error == ERROR_STORAGE;
+    if (!asked->segment->is_piece || asked->segment->distrusted || !has_failed)
+        return false;
+    asked->segment->distrusted = true;
+    return true;
+}
+
 static void weight_add(struct log_questions *questions, const struct segment *segment,
                        const struct question *question)
 {
@@ -257,7 +268,7 @@ static enum error ask(struct log *log, struct segment *segment, const struct que
                             question->kind};
     struct asked *asked = NULL;
     HASH_FIND(hh, questions->all, &key, sizeof key, asked);
-    if (asked != NULL && !is_outdated(log, asked, question, lookup)) {
+    if (asked != NULL && !is_outdated(log, asked, question, lookup) && !piece_distrust(asked)) {
         *ret_asked = asked;
         findings_take(log, asked);
         return asked->error;

@@ -350,6 +350,11 @@ bool piece_file_is_pinned(const struct piece_file *file)
     return atomic_load(&file->segment->references) > 1;
 }
 
+bool piece_file_is_damaged(const struct piece_file *file)
+{
+    return file->segment->distrusted;
+}
+
 void piece_file_close(struct piece_file *file)
 {
     if (file == NULL)

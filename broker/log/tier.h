@@ -29,6 +29,8 @@ enum error piece_file_open(struct storage *storage, const char *path, const stru
  * Nobody is told when that ends. One look-up holds up to three pieces of a log, and a search by
  * time also those in which only markers are new enough. */
 bool piece_file_is_pinned(const struct piece_file *file);
+/* Inside the monitor. A read of the file has failed, so the source should download it again. */
+bool piece_file_is_damaged(const struct piece_file *file);
 /* Inside the monitor, at any time: a pinned file lives on until its last user ends. Accepts NULL.
  */
 void piece_file_close(struct piece_file *file);

@@ -235,6 +235,25 @@ static uint32_t index_of_text(const struct log *log, enum log_view view, int64_t
     return low;
 }
 
+/* The reader checks the batches too, but only a look-up gets a damaged file replaced. */
+static enum error cached_slice_check(struct log *piece, struct log_lookup *lookup,
+                                     struct log_slice *slice)
+{
+    enum { CHECKED_BYTES = 1 << 20 };
+    struct answer answer;
+    struct question question = {
+        .kind = QUESTION_SOUND,
+        .value = (int64_t)slice->position,
+        .limit = slice->position + (slice->size < CHECKED_BYTES ? slice->size : CHECKED_BYTES),
+        .limit_offset = slice->base_offset};
+    enum error error = log_ask(piece, slice->segment, question, lookup, &answer);
+    if (error != ERROR_NONE)
+        log_slice_release(slice);
+    else if (answer.position - slice->position < slice->size)
+        slice->size = (size_t)(answer.position - slice->position);
+    return error;
+}
+
 enum error log_tier_locate(struct log *log, enum log_view view, uint64_t position,
                            struct log_lookup *lookup, struct log_text_location *ret_location)
 {
@@ -256,7 +275,8 @@ enum error log_tier_locate(struct log *log, enum log_view view, uint64_t positio
     if (error != ERROR_NONE)
         return error;
     ret_location->text_position += base;
-    return ret_location->slice.size > 0 ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
+    return ret_location->slice.size > 0 ? cached_slice_check(piece, lookup, &ret_location->slice)
+                                        : ERROR_CORRUPT_MESSAGE;
 }
 
 enum error log_tier_of_offset(struct log *log, enum log_view view, int64_t offset,

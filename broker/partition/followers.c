@@ -12,6 +12,7 @@
 #include "partition/replica.h"
 
 #include "base/assertion.h"
+#include "partition/found.h"
 
 static int64_t stored_end(const struct partition *partition)
 {
@@ -23,7 +24,7 @@ static int64_t stored_end(const struct partition *partition)
 int64_t partition_own_vote(const struct partition *partition)
 {
     int64_t damaged = log_damage(partition->log).offset, vote = stored_end(partition);
-    return damaged >= 0 && damaged < vote ? damaged : vote;
+    return damaged >= 0 && damaged < vote && !found_damage_is_tolerated(partition) ? damaged : vote;
 }
 
 static int64_t own_end(const struct partition *partition)

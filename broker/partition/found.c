@@ -2,6 +2,8 @@
 /* What readers are told while the high watermark is below the records found at the opening. */
 #include "partition/found.h"
 
+#include "log/damage.h"
+#include "partition/repairing.h"
 #include "partition/replica.h"
 
 /* The end of the records that the open log had at its opening, and still has. */
@@ -9,6 +11,11 @@ static int64_t found_end(const struct partition *partition)
 {
     int64_t end = log_end_offset(partition->log);
     return partition->found_end < end ? partition->found_end : end;
+}
+
+bool found_damage_is_tolerated(const struct partition *partition)
+{
+    return partition->role == PARTITION_LEADER && partition_isr_size(partition) == 1;
 }
 
 bool found_records_are_known(const struct partition *partition)
@@ -23,20 +30,37 @@ bool found_records_are_known(const struct partition *partition)
     return is_sole && log_synced_offset(partition->log) >= found;
 }
 
-enum error partition_end_error(const struct partition *partition)
+static bool lacks_marker(const struct partition *partition, enum log_view view)
 {
-    if (partition->role != PARTITION_LEADER)
-        return ERROR_NONE;
-    /* A client retries after STORAGE, and another replica may take over meanwhile. */
-    if (log_damage(partition->log).offset >= 0)
-        return partition->followers == NULL ? ERROR_CORRUPT_MESSAGE : ERROR_STORAGE;
-    return partition->sync_failed && partition->high_watermark < found_end(partition)
+    return view == LOG_VIEW_COMMITTED && log_damage_holds_stable(partition->log);
+}
+
+static bool ends_at_damage(const struct partition *partition)
+{
+    return partition->role == PARTITION_LEADER && partition->followers != NULL &&
+           partition->high_watermark < found_end(partition) &&
+           log_damage(partition->log).offset >= 0;
+}
+
+enum error partition_end_error(const struct partition *partition, enum log_view view)
+{
+    if (lacks_marker(partition, view) || ends_at_damage(partition))
+        return partition_client_error(partition, ERROR_CORRUPT_MESSAGE);
+    return partition->role == PARTITION_LEADER && partition->sync_failed &&
+                   partition->high_watermark < found_end(partition)
                ? ERROR_STORAGE
                : ERROR_NONE;
 }
 
 uint64_t partition_text_end(const struct partition *partition, enum log_view view)
 {
-    bool has_more = partition->followers == NULL && partition_end_error(partition) != ERROR_NONE;
+    bool has_more =
+        partition_end_error(partition, view) != ERROR_NONE && repair_is_exhausted(partition);
     return log_view_end(partition->log, view) + has_more;
+}
+
+int64_t partition_committed_end(const struct partition *partition)
+{
+    return lacks_marker(partition, LOG_VIEW_COMMITTED) ? partition->high_watermark
+                                                       : log_stable_offset(partition->log);
 }

@@ -12,10 +12,17 @@ bool found_records_are_known(const struct partition *partition);
 
 /* The answer to a reader who has reached the last visible record. It is an error if this leader
  * will never show all of them, because they are damaged or their sync has failed. */
-enum error partition_end_error(const struct partition *partition);
+enum error partition_end_error(const struct partition *partition, enum log_view view);
 
-/* Where the text ends for readers. In a sole replica the records that will never be shown count as
+/* Where the text ends for readers. Records that no replica will show count as
  * one byte, so that a reader who trusts the size meets that error too. */
 uint64_t partition_text_end(const struct partition *partition, enum log_view view);
+
+/* The last stable offset for readers. If a lost marker holds it back, this is the high watermark,
+ * so that a reader who stops at an offset meets the error too. */
+int64_t partition_committed_end(const struct partition *partition);
+
+/* A leader that is alone in its ISR takes and commits records behind its holes. */
+bool found_damage_is_tolerated(const struct partition *partition);
 
 #endif

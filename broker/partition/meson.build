@@ -17,6 +17,7 @@ partition_sources = files(
     'journal/ring.c',
     'journal/witness.c',
     'loan.c',
+    'loss.c',
     'marker.c',
     'mirrored.c',
     'obstacle.c',

@@ -108,7 +108,7 @@ enum error partition_offsets(struct partition *partition, struct partition_offse
     *ret_offsets = (struct partition_offsets){
         .log_start_offset = log_start_offset(partition->log),
         .high_watermark = partition->high_watermark,
-        .last_stable_offset = log_stable_offset(partition->log),
+        .last_stable_offset = partition_committed_end(partition),
         .log_end_offset = log_end_offset(partition->log),
         .leader_epoch = partition->leader_epoch,
     };
@@ -183,7 +183,8 @@ enum error partition_read_local(struct partition *partition, int64_t offset, siz
             partition, offset,
             log_read(partition->log, offset, max_bytes, at_least_one, limit, lookup, &slice));
     else
-        error = partition_end_error(partition);
+        error = partition_end_error(partition,
+                                    limit == LOG_READ_STABLE ? LOG_VIEW_COMMITTED : LOG_VIEW_ALL);
     if (error != ERROR_NONE)
         return error;
     *ret_slice = slice;

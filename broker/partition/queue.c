@@ -15,6 +15,8 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "log/damage.h"
+#include "partition/found.h"
 
 enum {
     WRITE_LOOK_MAX = 256, /* Batches offered to one write. */
@@ -331,6 +333,7 @@ static enum error write_begin(struct partition *partition, const struct batch_fa
                               uint32_t count)
 {
     struct log_queue *queue = &partition->queue;
+    log_damage_tolerate(partition->log, found_damage_is_tolerated(partition));
     enum error error =
         log_write_begin(partition->log, batches, count, &queue->write, &queue->count);
     if (error != ERROR_NONE)

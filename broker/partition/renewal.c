@@ -53,7 +53,7 @@ void renewal_found(struct partition *partition, const struct log_damage *damage)
     partition_report(partition, REPORT_ERROR, "log_damaged",
                      "offset=%lld segment=%lld position=%llu lost=\"nothing that another replica "
                      "has\" do=\"check the disk; the partition is copied from a replica in sync; "
-                     "where there is none restore it from a copy\"",
+                     "where there is none, see .health\"",
                      (long long)damage->offset, (long long)damage->segment_base_offset,
                      (unsigned long long)damage->position);
 }

@@ -10,6 +10,8 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "log/damage.h"
+#include "partition/found.h"
 
 enum {
     PARTITIONS_IN_A_TURN = 64,
@@ -161,6 +163,7 @@ static void retain(struct partition *partition)
         tiering_prepare(partition);
     retention->partition = partition_ref(partition);
     retention->retained = (struct log_retained){0};
+    log_damage_tolerate(partition->log, found_damage_is_tolerated(partition));
     if (log_damage(partition->log).offset >= 0)
         loan_ask(partition, &retention->loan, &damaged);
     else

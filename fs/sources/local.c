@@ -3,6 +3,7 @@
 #include "fs/sources/rows.h"
 
 #include "handle/cluster/backup_service.h"
+#include "log/damage.h"
 #include "partition/cleaner.h"
 #include "partition/found.h"
 #include "partition/tiering.h"
@@ -76,10 +77,13 @@ static bool local_is_current(const struct source *source)
 
 /* A place, inside what is there. It becomes an offset at once: the end moves on between attempts.
  */
-static enum error place_find(struct tree *tree, struct log *log, struct source_place *place,
-                             struct log_lookup *lookup)
+static enum error place_find(struct tree *tree, const struct partition *replica, struct log *log,
+                             struct source_place *place, struct log_lookup *lookup)
 {
     int64_t end = tree_end_offset(tree, log_visible_offset(log), log_stable_offset(log));
+    bool is_sound = place->kind == SOURCE_OFFSET && place->value <= end;
+    if (!is_sound && tree_view(tree) == LOG_VIEW_COMMITTED && log_damage_holds_stable(log))
+        return partition_end_error(replica, LOG_VIEW_COMMITTED);
     if (place->kind == SOURCE_TIME) {
         struct log_found found;
         enum error error = log_find_timestamp(log, place->value, lookup, &found);
@@ -130,7 +134,7 @@ static enum error places_find(struct source_find *find)
     struct piece_watch watch = piece_watch_begin(tree->broker->partitions, &find->lookup);
     enum error error = ERROR_NONE;
     for (uint32_t i = 0; error == ERROR_NONE && i < find->place_count; i++) {
-        error = place_find(tree, log, &find->places[i], &find->lookup);
+        error = place_find(tree, find->source->replica, log, &find->places[i], &find->lookup);
         find->places[i].text -= (uint64_t)find->source->shift;
     }
     const struct failure *miss = piece_watch_miss(&watch);
@@ -217,7 +221,7 @@ static enum error batches_locate(struct source_cursor *cursor, const struct sour
                 ? ERROR_PENDING
                 : log_view_locate(log, tree_view(tree), wanted, lookup, &location);
     if (error == ERROR_NONE && location.slice.size == 0)
-        error = partition_end_error(cursor->source->replica);
+        error = partition_end_error(cursor->source->replica, tree_view(tree));
     if (error == ERROR_NONE && location.slice.size == 0 && cursor->needs_true_end &&
         source_end_doubt(cursor->source) != NULL)
         error = ERROR_OFFSET_NOT_AVAILABLE;

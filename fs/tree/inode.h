@@ -49,11 +49,12 @@ struct inode_class {
     /* Parameters that only the kinds read. */
     bool is_selection; /* Shows only the records at a place: P@SEL. */
     bool follows;      /* Reading waits for the next record where others read the end. */
-    const struct record_format *format; /* How records are shown; NULL: their values. */
-    enum value_kind value_kind;         /* How the text written to a small file is read. */
-    size_t value_bytes_max;             /* 0: VALUE_TEXT_BYTES_MAX. */
-    bool render_waits;                  /* `render` runs as the op's procedure. */
-    bool needs_controller;              /* A stored value changes the cluster's metadata. */
+    const struct record_format *format;     /* How records are shown; NULL: their values. */
+    enum value_kind value_kind;             /* How the text written to a small file is read. */
+    bool (*is_order)(struct slice written); /* This write counts as VALUE_ORDER. May be NULL. */
+    size_t value_bytes_max;                 /* 0: VALUE_TEXT_BYTES_MAX. */
+    bool render_waits;                      /* `render` runs as the op's procedure. */
+    bool needs_controller;                  /* A stored value changes the cluster's metadata. */
     /* False once what it stands for is gone. NULL: as alive as its parent. */
     bool (*alive)(struct tree *tree, const struct inode *inode);
     /* Whether a user has a right that the table of fs/tree/guard.h does not give. NULL: no. */

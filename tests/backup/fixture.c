@@ -259,7 +259,8 @@ void backup_node_delete_records(struct backup_node *node, const char *topic, int
         backup_node_request(node, &exchange, API_DELETE_RECORDS, 2);
     struct delete_records_request_delete_records_partition part = {partition, offset};
     struct delete_records_request_delete_records_topic named = {slice_of(topic), &part, 1};
-    *body = (struct delete_records_request){&named, 1, 30000};
+    *body =
+        (struct delete_records_request){.topics = &named, .topics_count = 1, .timeout_ms = 30000};
     const struct delete_records_response *answer = backup_node_answer(node, &exchange);
     assert_kafka_error(answer->topics->partitions->error_code, ERROR_NONE);
     exchange_done(&exchange);

@@ -5,5 +5,5 @@
 . "$source_root/tests/manual/guides.bash"
 
 needs addr2line readelf
-run_scenes crashed
+run_scenes crashed damaged
 finish

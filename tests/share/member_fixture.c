@@ -191,7 +191,8 @@ void rig_delete_records(struct share_rig *rig, int64_t below)
     struct delete_records_request_delete_records_partition partition = {0, below};
     struct delete_records_request_delete_records_topic topic = {slice_of("orders"), &partition, 1};
     struct delete_records_request *body = exchange_begin(rig->f, &exchange, API_DELETE_RECORDS, 2);
-    *body = (struct delete_records_request){&topic, 1, 1000};
+    *body =
+        (struct delete_records_request){.topics = &topic, .topics_count = 1, .timeout_ms = 1000};
     exchange_start(rig->f, &exchange);
     const struct delete_records_response *answer = exchange_wait(rig->f, &exchange);
     assert_kafka_error(answer->topics[0].partitions[0].error_code, ERROR_NONE);

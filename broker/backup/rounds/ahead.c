@@ -41,6 +41,20 @@ static bool is_kept(const struct rounds *rounds, const struct catalog_topic *top
     return false;
 }
 
+static struct catalog_note accepted_place(const struct checkpoint_row *row)
+{
+    return (struct catalog_note){NOTE_ACCEPTED, row->topic_id, row->partition};
+}
+
+/* Whether this checkpoint is kept because the operator has accepted a loss in the row's log. */
+static bool has_accepted_records(const struct rounds *rounds, const struct checkpoint *saved,
+                                 const struct checkpoint_row *row)
+{
+    struct accepted_note note;
+    return note_find(rounds->broker->catalog, accepted_place(row), &note) == NOTE_FOUND &&
+           note.offset < row->end_offset && strcmp(note.checkpoint, saved->name.text) == 0;
+}
+
 /* The topic of a row of the last checkpoint or the witness, if its partition has lost records.
  * Else NULL. */
 static const struct catalog_topic *loser_of(const struct rounds *rounds,
@@ -57,6 +71,7 @@ static const struct catalog_topic *loser_of(const struct rounds *rounds,
     bool has_lost =
         entry == NULL || (entry->answer != NULL &&
                           (is_witness ? entry->answer->lacks_witness : entry->answer->has_lost));
+    has_lost = has_lost || has_accepted_records(rounds, saved, row);
     if (!has_lost || row->start_offset >= row->end_offset)
         return NULL;
     const struct catalog_topic *topic =
@@ -184,6 +199,31 @@ static void loss_keep(const struct rounds *rounds, const struct checkpoint *base
                          detail);
 }
 
+/* No checkpoint is written while an accepted loss names none, so `base` is from before the loss.
+ * True: a note is getting its name. */
+static bool accepted_notes_advance(struct rounds *rounds, const struct checkpoint *base)
+{
+    bool waits = false;
+    for (uint32_t i = 0; base != NULL && i < base->row_count; i++) {
+        struct catalog_note place = accepted_place(&base->rows[i]);
+        const char *present = catalog_note_find(rounds->broker->catalog, place);
+        struct accepted_note note;
+        char text[NOTE_SHORT_BYTES];
+        if (note_read(present, &note) != NOTE_FOUND ||
+            strcmp(note.checkpoint, base->name.text) == 0)
+            continue;
+        bool is_new = strcmp(note.checkpoint, ACCEPTED_UNNAMED) == 0;
+        memcpy(note.checkpoint, base->name.text, sizeof note.checkpoint);
+        struct catalog_command command = catalog_note_command(
+            place, -1, present, is_new ? note_write(&note, text, sizeof text) : NULL);
+        propose(rounds, &command);
+        waits |= is_new;
+    }
+    if (waits)
+        round_note(&rounds->round, ERROR_REQUEST_TIMED_OUT, "an accepted loss is being noted");
+    return waits;
+}
+
 struct losses_found {
     size_t count;
     bool is_noted, waits;
@@ -227,7 +267,7 @@ enum error ahead_fill(struct rounds *rounds, const struct checkpoint *base, stru
 {
     const struct checkpoint *witness = rounds->round.witness;
     uint32_t topic_count = witness == NULL ? 0 : witness->live_count;
-    struct losses_found found = {0};
+    struct losses_found found = {.waits = accepted_notes_advance(rounds, base)};
     losses_find(rounds, base, &found);
     losses_find(rounds, witness, &found);
     bool notes = found.topic != NULL && !found.is_noted;

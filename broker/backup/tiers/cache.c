@@ -32,6 +32,7 @@ enum {
     TOLD_MS = 20,    /* The readers that waited for a failure all get it within this time. */
     FILES_MAX = 256, /* Each holds a descriptor. */
     AHEAD_MAX = 16,
+    REPLACEMENTS_MAX = 8,          /* Of a damaged file, each within TURN_MS of the last. */
     RUNNING_BYTES_MAX = 256 << 20, /* Downloads are in memory. */
 };
 
@@ -49,7 +50,8 @@ struct entry {
     int64_t reviewed_ms;
     struct uuid next_id; /* The piece behind it, if a reader was likely to go on. */
     uint32_t depth;      /* So many pieces are read ahead of it. */
-    bool is_unread;      /* It was read ahead. */
+    uint32_t replacements;
+    bool is_unread; /* It was read ahead. */
     bool is_passed;
     int64_t told_ms; /* When a reader first got its failure; -1: none has. */
     struct work removal;
@@ -337,22 +339,11 @@ static bool room_make(struct cache *cache, enum claim claim, int64_t bytes)
     return claim != CLAIM_AHEAD || cache->held_bytes + bytes <= limit;
 }
 
-/* The cache never fills the disk so far that the node refuses records. */
-static bool disk_has_room(const struct cache *cache, int64_t bytes)
-{
-    struct storage_space space;
-    uint64_t needed = (uint64_t)(cache->running_bytes + bytes);
-    if (storage_space(cache->backup->broker->storage, &space) != ERROR_NONE)
-        return true; /* The write will tell. */
-    return space.free_bytes > needed &&
-           disk_level_of(space.total_bytes, space.free_bytes - needed, DISK_FULL) != DISK_FULL;
-}
-
 /* False: it waits for files to be removed, or has failed. */
 static bool disk_make_room(struct entry *entry)
 {
     struct cache *cache = entry->cache;
-    if (disk_has_room(cache, bytes_of(entry)))
+    if (room_is_on_disk(cache->backup->broker, cache->running_bytes + bytes_of(entry)))
         return true;
     shrink(cache, CLAIM_READER, cache->held_bytes / 2, FILES_MAX);
     if (cache->works > 0 || now_ms(cache) - entry->state_ms < 2 * IN_USE_MS)
@@ -463,7 +454,8 @@ static void read_ahead(struct cache *cache, const struct log_piece *pieces, uint
         if (entry != NULL)
             continue;
         if (!list_empty(&cache->queued) || !may_start(cache, bytes) ||
-            !room_make(cache, CLAIM_AHEAD, bytes) || !disk_has_room(cache, bytes))
+            !room_make(cache, CLAIM_AHEAD, bytes) ||
+            !room_is_on_disk(cache->backup->broker, cache->running_bytes + bytes))
             return;
         entry = entry_new(cache, &pieces[i]);
         if (entry == NULL)
@@ -494,10 +486,19 @@ static enum error entry_answer(struct entry *entry, struct log_lookup *lookup,
                            "%s has not arrived from the bucket", key);
 }
 
+/* A disk that spoils every file must give the reader an error, and not endless downloads. */
+static uint32_t replacements_of(const struct entry *entry)
+{
+    return now_ms(entry->cache) - entry->state_ms < TURN_MS ? entry->replacements : 0;
+}
+
 /* A later reader must not get an old answer: the object may be back. Asking for a missing one is
  * cheap, while a damaged one would be downloaded whole each time. */
 static bool is_worth_asking_again(const struct entry *entry)
 {
+    if (entry->state == ENTRY_READY)
+        return piece_file_is_damaged(entry->download.file) &&
+               replacements_of(entry) < REPLACEMENTS_MAX;
     return entry->state == ENTRY_FAILED && entry->download.failure.code == ERROR_NOT_FOUND &&
            entry->told_ms >= 0 && now_ms(entry->cache) - entry->told_ms >= TOLD_MS;
 }
@@ -508,16 +509,16 @@ enum error cache_get(struct cache *cache, const struct log_piece *pieces, uint32
     if (cache->backup->is_stopped)
         return failure_at(why, ERROR_CLOSING, "read from the bucket");
     struct entry *entry = entry_find(cache, &pieces[0].id);
+    uint32_t replacements = 0;
     if (entry != NULL && lookup != NULL && is_worth_asking_again(entry)) {
+        replacements = replacements_of(entry) + (entry->state == ENTRY_READY);
         entry_drop(entry);
         entry = NULL;
     }
     if (entry == NULL && lookup == NULL)
         return failure_because(why, ERROR_STORAGE, "the piece is not in the cache");
     bool is_new = entry == NULL;
-    if (is_new)
-        entry = entry_new(cache, &pieces[0]);
-    if (entry == NULL)
+    if (is_new && (entry = entry_new(cache, &pieces[0])) == NULL)
         return failure_at(why, ERROR_OUT_OF_MEMORY, "read from the bucket");
     if (entry->is_unread || entry->is_passed || now_ms(cache) - entry->used_ms >= IN_USE_MS)
         note_order(entry);
@@ -526,6 +527,7 @@ enum error cache_get(struct cache *cache, const struct log_piece *pieces, uint32
     if (count > 1)
         entry->next_id = pieces[1].id;
     if (is_new) {
+        entry->replacements = replacements;
         note_backwards(cache, pieces + 1, count - 1);
         cache_wake(cache);
     }

@@ -97,3 +97,13 @@ enum error room_admit(struct partition_tiers *seam, size_t bytes, size_t queued_
         executor_timer_start(executor, &tiers->room_timer, POLL_MS);
     return ERROR_PENDING;
 }
+
+bool room_is_on_disk(const struct broker *broker, int64_t bytes)
+{
+    struct storage_space space;
+    uint64_t needed = (uint64_t)bytes;
+    if (storage_space(broker->storage, &space) != ERROR_NONE)
+        return true; /* The write will tell. */
+    return space.free_bytes > needed &&
+           disk_level_of(space.total_bytes, space.free_bytes - needed, DISK_FULL) != DISK_FULL;
+}

@@ -48,6 +48,8 @@ struct tiers {
 int64_t room_margin_bytes(const struct storage_space *space);
 /* How many bytes the cache of pieces may hold, including those that it has stored. */
 int64_t room_for_cache(const struct broker *broker, int64_t stored_bytes);
+/* Whether the cache can write so many more bytes before the node refuses records. */
+bool room_is_on_disk(const struct broker *broker, int64_t bytes);
 enum error room_admit(struct partition_tiers *seam, size_t bytes, size_t queued_bytes,
                       bool may_wait);
 

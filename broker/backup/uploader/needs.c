@@ -110,6 +110,8 @@ struct upload_view upload_view_of(struct upload_entry *entry)
 
 bool upload_has_shrunk(const struct upload_entry *entry, const struct upload_view *view)
 {
+    if (partition_damage(entry->partition) >= 0) /* Missing segments make a log smaller too. */
+        return false;
     return partition_config(entry->partition)->log.compact_enabled && entry->known.is_measured &&
            entry->known.from.offset == view->from_offset &&
            entry->known.shrink_ms <= executor_monotonic_ms(entry->uploader->executor) &&

@@ -111,7 +111,7 @@ static enum error text_read(struct request *request, struct partition *partition
         body->max_bytes < TEXT_READ_BYTES_MAX ? (size_t)body->max_bytes : TEXT_READ_BYTES_MAX;
     error = log_view_locate(log, view_of(body), position, lookup, &location);
     if (error == ERROR_NONE && location.slice.size == 0)
-        error = partition_end_error(partition);
+        error = partition_end_error(partition, view_of(body));
     if (error == ERROR_NONE && body->takes_holes)
         error = log_view_extend(log, view_of(body), size_max, &location);
     if (error == ERROR_NONE)

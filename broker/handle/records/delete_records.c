@@ -6,6 +6,7 @@
  *                                               yes -> waits, woken as they report -> answer */
 #include "base/assertion.h"
 #include "handle/handlers.h"
+#include "handle/records/accept_loss.h"
 #include "handle/records/leader_hint.h"
 #include "handle/security/access.h"
 #include "handle/security/audit_request.h"
@@ -216,6 +217,10 @@ void handle_delete_records(struct request *request)
 {
     const struct delete_records_request *body = request->body;
     struct deletions *deletions;
+    if (body->loss_topic.size > 0) {
+        accept_loss_handle(request);
+        return;
+    }
     if (!deletions_make(request, &deletions)) {
         request_end(request, false);
         return;

@@ -283,8 +283,7 @@ void partition_file_read(struct tree *tree, struct fuse_req *request, struct ope
     block_pool_give(&tree->blocks, block);
     if (error == ERROR_CORRUPT_MESSAGE) {
         read_report_damage(file, position);
-        reply_refusal(tree, request, file->inode, "read", NULL, ERROR_STORAGE,
-                      "a batch on the disk is damaged; the records before it can be read");
+        reply_refusal(tree, request, file->inode, "read", NULL, ERROR_STORAGE, DAMAGE_REASON);
     } else {
         reply_refusal(tree, request, file->inode, "read", NULL, error,
                       feed.is_overtaken ? OVERTAKEN_REASON : NULL);

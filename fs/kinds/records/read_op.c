@@ -75,6 +75,13 @@ static void read_end(struct read_op *read, enum error error)
         read_fail(read, error, reason);
         return;
     }
+    /* A read that had to wait for this node's log fails like a direct one. */
+    if (error == ERROR_CORRUPT_MESSAGE &&
+        source_of(read->op.tree, read->op.inode)->replica != NULL &&
+        !open_file_follows(read->file)) {
+        read_fail(read, ERROR_STORAGE, DAMAGE_REASON);
+        return;
+    }
     if (read->used > 0 && !read->needs_all)
         error = ERROR_NONE;
     if (error == ERROR_NONE && rewrite != NULL)

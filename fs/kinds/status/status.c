@@ -237,12 +237,17 @@ static void node_disk_render(struct node_op *op)
 static void control_store_await(struct node_op *op)
 {
     struct catalog_command command = {.kind = CATALOG_NODE_DRAIN, .node_id = op->op.inode->index};
+    if (accept_loss_is_meant(op->input)) {
+        accept_loss_await(op);
+        return;
+    }
     if (slice_equals_text(op->input, "drain")) {
         command.draining = true;
     } else if (slice_equals_text(op->input, "remove")) {
         command.kind = CATALOG_NODE_UNREGISTER;
     } else if (!slice_equals_text(op->input, "undrain")) {
-        node_op_fail(op, ERROR_INVALID_REQUEST, "unknown command: write drain, undrain or remove");
+        node_op_fail(op, ERROR_INVALID_REQUEST,
+                     "unknown command: write drain, undrain, remove or accept-loss");
         return;
     }
     if (op->only_checks) {
@@ -264,6 +269,7 @@ static const struct inode_class control_class = {
     .mode = S_IFREG | 0200,
     .file = &value_file_ops,
     .needs_controller = true,
+    .is_order = accept_loss_is_meant,
     .store_await = control_store_await,
 };
 

@@ -19,6 +19,10 @@ extern const struct inode_class brokers_class;
 /* .health of a mount without a node: ok, or a line for each broker that is not reached. */
 void foreign_health_await(struct node_op *op);
 
+/* The order "accept-loss TOPIC/PARTITION@FROM:TO" in .brokers/N/.ctl. */
+bool accept_loss_is_meant(struct slice input);
+void accept_loss_await(struct node_op *op);
+
 struct config_row;
 struct incremental_alter_configs_request_alter_configs_resource;
 

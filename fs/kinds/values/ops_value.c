@@ -254,7 +254,9 @@ static void value_write(struct tree *tree, struct fuse_req *request, struct open
 {
     struct slice piece = io->bytes;
     off_t position = (off_t)io->position;
-    bool is_order = file->inode->class->value_kind == VALUE_ORDER;
+    const struct inode_class *class = file->inode->class;
+    bool is_order =
+        class->value_kind == VALUE_ORDER || (class->is_order != NULL && class->is_order(piece));
     if (is_order && order_answer_again(tree, request, file, piece.size))
         return;
     (void)pthread_mutex_lock(&state_of(file)->writing);

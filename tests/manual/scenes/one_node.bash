@@ -51,3 +51,13 @@ scene_crashed() {
     scene_node && NODE_PID=$(cat /var/lib/topicfs/topicfs.pid) && kill -SEGV "$NODE_PID" && wait_for 10 node_ended &&
         topicfs /mnt/kafka >> "$NODE_LOG" 2>&1
 }
+
+# The second of three segments of `orders` was deleted.
+scene_damaged() {
+    local first
+    causes damage 'it removes a segment'
+    scene_node && mkdir /mnt/kafka/orders && echo 2000 > /mnt/kafka/orders/.config/internal.segment.bytes || return
+    for first in 0 100 200; do seq -f 'order %g' $first $((first + 99)) >> /mnt/kafka/orders/0; done
+    NODE_PID=$(cat /var/lib/topicfs/topicfs.pid) && kill "$NODE_PID" && wait_for 20 node_ended &&
+        rm /var/lib/topicfs/orders-0/*100.log && topicfs /mnt/kafka >> "$NODE_LOG" 2>&1
+}

@@ -1,0 +1,199 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Replaces the damaged records of a replica with empty batches.
+ *
+ *   check --> measure, check again --> a note for the backup --> a setback --> patch the log
+ *
+ * The setback makes the registry skip ids, and ends transactions whose marker is lost. It and the
+ * note come first, so that no crash leaves a patched log without them. */
+#include "handle/records/accept_loss.h"
+
+#include "base/procedure.h"
+#include "catalog/note_kinds.h"
+#include "catalog/setback.h"
+#include "handle/handlers.h"
+#include "handle/proposal.h"
+#include "handle/security/access.h"
+#include "handle/security/audit_request.h"
+#include "log/lookup_await.h"
+#include "partition/loss.h"
+#include "partition/repairing.h"
+#include "wire/api_delete_records.h"
+
+#include <stdio.h>
+
+enum { PROPOSAL_MS = 10000 };
+
+struct acceptance {
+    struct procedure procedure;
+    struct request *request;
+    struct partition *partition; /* Counted. */
+    struct loss_extent loss;
+    struct text why; /* Explains `error`. */
+    enum error error;
+};
+
+bool accept_loss_has_doubt(const struct broker *broker, const struct partition *partition,
+                           struct text *why)
+{
+    struct uuid id = partition_topic_id(partition);
+    const struct catalog_topic *topic = catalog_held_find_id(broker->catalog, &id);
+    struct catalog_partition place;
+    if (topic == NULL ||
+        !catalog_partition_find(broker->catalog, topic, partition_index(partition), &place)) {
+        text_add(why, "its topic is being deleted");
+        return true;
+    }
+    if (place.leader != broker->node_id ||
+        catalog_partition_is_held_without(broker->catalog, &place, broker->node_id)) {
+        text_add(why, "it is copied from another replica when a sound one leads");
+        return true;
+    }
+    for (uint32_t i = 0; i < place.replica_count; i++) {
+        const struct catalog_node *node = catalog_node_find(broker->catalog, place.replicas[i]);
+        if (node != NULL && node->id != broker->node_id && node->fenced) {
+            text_add(why, "node %d is down and may have the records; start it, or replace it",
+                     node->id);
+            return true;
+        }
+    }
+    if (place.replica_count == 1 || repair_is_exhausted(partition))
+        return false;
+    text_add(why, "the other replicas are being asked for the records");
+    return true;
+}
+
+static enum error check_await(struct procedure *self, struct acceptance *acceptance)
+{
+    const struct delete_records_request *body = acceptance->request->body;
+    struct awaited_lookup awaited = {0};
+    enum error error;
+    do
+        error = partition_need_log(acceptance->partition, &awaited.lookup);
+    while (log_lookup_await(self, &awaited));
+    acceptance->loss = loss_extent_of(acceptance->partition);
+    if (acceptance->loss.count == 0) {
+        if (error != ERROR_NONE)
+            return error;
+        text_add(&acceptance->why, "no damage is known in this replica");
+        return ERROR_INVALID_REQUEST;
+    }
+    if (accept_loss_has_doubt(acceptance->request->broker, acceptance->partition, &acceptance->why))
+        return ERROR_POLICY_VIOLATION;
+    if (acceptance->loss.offset >= body->loss_offset &&
+        acceptance->loss.end_offset <= body->loss_end_offset)
+        return procedure_error(self);
+    text_add(&acceptance->why, "the damage is at %lld:%lld, and the order must name all of it",
+             (long long)acceptance->loss.offset, (long long)acceptance->loss.end_offset);
+    return ERROR_INVALID_REQUEST;
+}
+
+/* Pieces stay until retention passes them, unless the topic is compacted. Tails are replaced. */
+static enum error backup_tell_await(struct procedure *self, const struct acceptance *acceptance)
+{
+    struct broker *broker = acceptance->request->broker;
+    struct catalog_note place = {NOTE_MANIFEST, partition_topic_id(acceptance->partition),
+                                 partition_index(acceptance->partition)};
+    struct manifest_head head;
+    if (catalog_note_find(broker->catalog, catalog_cluster_note(NOTE_GENERATION)) == NULL ||
+        (!partition_config(acceptance->partition)->compacted &&
+         note_find(broker->catalog, place, &head) == NOTE_FOUND &&
+         head.end_offset >= acceptance->loss.end_offset))
+        return ERROR_NONE;
+    place.kind = NOTE_ACCEPTED;
+    const char *present = catalog_note_find(broker->catalog, place);
+    struct accepted_note earlier, note = {acceptance->loss.offset, ACCEPTED_UNNAMED};
+    char text[NOTE_SHORT_BYTES];
+    if (note_read(present, &earlier) == NOTE_FOUND && earlier.offset < note.offset)
+        note.offset = earlier.offset;
+    struct catalog_command command =
+        catalog_note_command(place, -1, present, note_write(&note, text, sizeof text));
+    return proposal_await(self, broker, &command, PROPOSAL_MS, NULL);
+}
+
+static enum error setback_await(struct procedure *self, const struct acceptance *acceptance)
+{
+    struct broker *broker = acceptance->request->broker;
+    struct uuid id = partition_topic_id(acceptance->partition);
+    struct catalog_command command = catalog_setback_command(
+        &id, partition_index(acceptance->partition), partition_leader_epoch(acceptance->partition));
+    if (catalog_level(broker->catalog) < CATALOG_LEVEL_SETBACKS)
+        return ERROR_UNSUPPORTED_VERSION;
+    return proposal_await(self, broker, &command, PROPOSAL_MS, NULL);
+}
+
+static void acceptance_run(struct procedure *self)
+{
+    struct acceptance *acceptance = container_of(self, struct acceptance, procedure);
+    enum error error = check_await(self, acceptance);
+    if (error == ERROR_NONE)
+        error = loss_measure_await(self, acceptance->partition);
+    if (error == ERROR_NONE)
+        error = check_await(self, acceptance);
+    if (error == ERROR_NONE)
+        error = backup_tell_await(self, acceptance);
+    if (error == ERROR_NONE)
+        error = setback_await(self, acceptance);
+    if (error == ERROR_NONE &&
+        partition_leader(acceptance->partition) != acceptance->request->broker->node_id)
+        error = ERROR_NOT_LEADER_OR_FOLLOWER;
+    if (error == ERROR_NONE)
+        error = loss_accept_await(self, acceptance->partition, acceptance->loss, &acceptance->why);
+    acceptance->error = error;
+}
+
+static void answer(struct request *request, enum error error, const char *why)
+{
+    struct delete_records_response *response = request->response;
+    struct slice message = arena_copy(&request->arena, slice_of(why));
+    response->loss_error_code = error_to_kafka(error);
+    if (!slice_is_null(message))
+        response->loss_error_message = message;
+    request->cancel = NULL;
+    request_complete(request);
+}
+
+static void acceptance_ended(struct procedure *procedure)
+{
+    struct acceptance *acceptance = container_of(procedure, struct acceptance, procedure);
+    const struct delete_records_request *body = acceptance->request->body;
+    struct text why = acceptance->why; /* The answer frees the acceptance. */
+    char change[96];
+    (void)snprintf(change, sizeof change, "accept-loss %d@%lld:%lld", body->loss_partition,
+                   (long long)acceptance->loss.offset, (long long)acceptance->loss.end_offset);
+    if (acceptance->error == ERROR_NONE)
+        audit_done(acceptance->request, "TOPIC", body->loss_topic, slice_of(change));
+    partition_unref(acceptance->partition);
+    answer(acceptance->request, acceptance->error,
+           why.size > 0 && !why.failed ? why.bytes : error_text(acceptance->error));
+    text_done(&why);
+}
+
+static void acceptance_cancel(struct request *request)
+{
+    procedure_cancel(request->handler_state);
+}
+
+void accept_loss_handle(struct request *request)
+{
+    const struct delete_records_request *body = request->body;
+    struct acceptance *acceptance = arena_allocate(&request->arena, sizeof *acceptance);
+    if (request_response(request) == NULL || acceptance == NULL) {
+        request_fail(request);
+        return;
+    }
+    if (!access_allowed(request, ACL_TOPIC, body->loss_topic)) {
+        answer(request, ERROR_TOPIC_AUTHORIZATION_FAILED, "it needs the right Delete on the topic");
+        return;
+    }
+    struct partition *partition =
+        partition_table_find(request->broker->partitions, body->loss_topic, body->loss_partition);
+    if (partition == NULL) {
+        answer(request, ERROR_INVALID_REQUEST, "this node has no replica of such a partition");
+        return;
+    }
+    *acceptance = (struct acceptance){.request = request, .partition = partition_ref(partition)};
+    request->handler_state = &acceptance->procedure;
+    request->cancel = acceptance_cancel;
+    procedure_start(&acceptance->procedure, request->broker->executor, acceptance_run,
+                    acceptance_ended);
+}
