@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# Each node in turn steps back and returns without a restart: after failed syncs, after failed writes, and without inodes.
+# shellcheck disable=SC2317 # check and wait_for call the functions.
+limit_seconds=240
+. "$(dirname "$0")/../harness.sh"
+. "$(dirname "$0")/sickness.bash"
+
+causes damage 'a failed sync may lose bytes'
+sick_cluster_start sick/failing_disk.c
+check 'a sound cluster takes writes' write_round
+
+sick=$(settled controller)
+echo 'sync 61 *' > "$TEST_DIR/$sick/rules"
+check "writes survive failed syncs on the controller" write_round
+check_steps_back "$sick" disk_fails 'disk fails' 'No data available'
+check 'a topic can be made meanwhile' mkdir "$(mount_of "$(living)")/meanwhile"
+rm "$TEST_DIR/$sick/rules"
+check_returns "$sick"
+check 'its metadata log has caught up' test -d "$(mount_of "$sick")/meanwhile"
+
+sick=$((sick % 3 + 1))
+echo 'write 5 *' > "$TEST_DIR/$sick/rules"
+check 'writes survive failed writes on a node' write_round
+check_steps_back "$sick" disk_fails 'disk fails' 'Input/output error'
+rm "$TEST_DIR/$sick/rules"
+check_returns "$sick"
+
+sick=$((sick % 3 + 1))
+mkdir "$TEST_DIR/$sick/data/lost+found"
+touch "$TEST_DIR/$sick/data/lost+found/"{1..1000} 2> /dev/null
+check_steps_back "$sick" no_inodes 'disk full' 'no free inodes'
+rm -r "$TEST_DIR/$sick/data/lost+found"
+check_returns "$sick"
+
+check_records
+check 'the replicas agree' "$source_root/tests/cluster/check_replicas.py" orders 3 "$TEST_DIR"/[123]/data
+for number in "${NODES[@]}"; do
+    check_equal "node $number has returned once" 1 "$(grep -c event=node_returns "$TEST_DIR/$number/node.log")"
+done
+
+rm -r "${TEST_DIR:?}/$sick/data/"*
+check_steps_back "$sick" directory_gone 'directory gone' deleted
+check_records
+finish

@@ -1,0 +1,51 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A node names a file of another owner. It refuses writes while its data directory is replaced or deleted.
+# shellcheck disable=SC2317 # check and wait_for call the functions.
+TEST_LOGS=/tmp
+. "$(dirname "$0")/../harness.sh"
+data=$TEST_DIR/data
+
+says() {
+    grep -q "$1" "$MOUNT/.health"
+}
+
+write_once() {
+    kcat -Pq -b "$BOOTSTRAP" -t "$1" -p 0 -X retries=0 -X message.timeout.ms=10000 <<< "$2" 2> /dev/null
+}
+
+needs kcat
+use_service_rights
+start_node
+mkdir "$MOUNT"/{orders,owned}
+check 'a sound node takes writes' write_once owned first
+stop_node
+
+chown 0 "$data"/owned-0/*.log
+start_node
+check_not 'a log of another owner takes no write' write_once owned refused
+check 'health names the owner' wait_for 15 says '^permission denied: .*wrong owner'
+check_not 'and does not blame the disk' says '^disk fails'
+check 'the report names the file' grep -q 'event=file_denied .*owned-0/0*\.log' "$NODE_LOG"
+check 'other topics take writes' write_once orders first
+chown -R --reference="$data" "$data"
+check 'chown ends it' wait_for 40 says '^ok'
+
+mv "$data" "$data.moved" && cp -a "$data.moved" "$data"
+check 'health names a directory that a copy has replaced' wait_for 10 says '^directory gone: '
+check_not 'writes are refused' write_once orders refused
+rm -r "$data" && mv "$data.moved" "$data"
+check 'the node is well when the directory is back' wait_for 40 says '^ok'
+check 'and takes writes' write_once orders second
+check_equal 'it has the acknowledged records' $'first\nsecond' "$(consume orders 0)"
+
+rm -r "${data:?}"/*
+check 'health names a directory that was emptied' wait_for 10 says '^directory gone: '
+check_not 'writes are refused' write_once orders refused
+check_error 'and so are new topics' 'Input/output error' mkdir "$MOUNT/late"
+kill -TERM "$NODE_PID"
+wait "$NODE_PID"
+check_equal 'the stop fails' 1 $?
+NODE_PID=
+check 'and names the loss' grep -q 'event=stop_unclean .*lost="all records' "$NODE_LOG"
+finish
