@@ -10,7 +10,9 @@ enum { COPIES_MIN = 2 };
 
 static void reconsider(void *context, struct partition *partition)
 {
-    (void)context;
+    const bool *disk_is_back = context;
+    if (*disk_is_back) /* Otherwise .health would show the error until the next write. */
+        partition->queue.error = ERROR_NONE;
     isr_retry_later(partition);
 }
 
@@ -20,8 +22,9 @@ void partition_table_step_back(struct partition_table *table, const struct step_
     if (known->disk_fails == state->disk_fails && known->node_count == state->node_count &&
         memcmp(known->nodes, state->nodes, state->node_count * sizeof *state->nodes) == 0)
         return;
+    bool disk_is_back = known->disk_fails && !state->disk_fails;
     table->step_back = *state;
-    partition_table_each(table, reconsider, NULL);
+    partition_table_each(table, reconsider, &disk_is_back);
 }
 
 static bool steps_back(const struct partition *partition, int32_t node_id)

@@ -5,6 +5,7 @@
 
 #include "catalog/ids.h"
 #include "fs/sources/rows.h"
+#include "handle/cluster/node_address.h"
 
 enum { HEARING_MS = 1000, FAILOVER_MS = 5000 };
 
@@ -96,6 +97,10 @@ const char *source_end_doubt(const struct source *source)
     if (partition_role(source->replica) != PARTITION_LEADER &&
         partition_damage(source->replica) >= 0)
         return "the replica on this node is damaged, and no leader is reached: see .health";
+    struct catalog_partition partition;
+    if (node_is_sick_and_stale(broker) && source_assignment(source, &partition) &&
+        partition.replica_count > 1)
+        return "this node has stepped back, and may lack the newest records: use another node";
     if (broker->has_crashed && !partition_is_settled(source->replica))
         return "more records follow, but since its crash this node has not learnt whether they "
                "are committed: start the other nodes, or see .health";

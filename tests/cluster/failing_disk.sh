@@ -19,14 +19,23 @@ rm "$TEST_DIR/$sick/rules"
 check_returns "$sick"
 check 'its metadata log has caught up' test -d "$(mount_of "$sick")/meanwhile"
 
-sick=$((sick % 3 + 1))
+# This controller cannot store its successor's term, so its metadata stays stale.
+first=$sick sick=$(settled controller)
+[ "$sick" != "$first" ] || sick=$((first % 3 + 1))
 echo 'write 5 *' > "$TEST_DIR/$sick/rules"
-check 'writes survive failed writes on a node' write_round
+check 'a topic can be made beside failed writes' mkdir "$(mount_of "$first")/trigger"
 check_steps_back "$sick" disk_fails 'disk fails' 'Input/output error'
+rounds=$((rounds + 1))
+for partition in 0 1 2; do
+    check 'its own mount reaches the new leader' append_line "$(mount_of "$sick")/orders/$partition" $rounds
+done
+said=$(timeout 3 cat "$(mount_of "$sick")/orders/0") || said=failed
+[ "$said" = failed ] || check_equal 'and a read that succeeds there has all records' "$(seq $rounds)" "$said"
+BOOTSTRAP=$(address_of "$sick") check_records
 rm "$TEST_DIR/$sick/rules"
 check_returns "$sick"
 
-sick=$((sick % 3 + 1))
+sick=$((6 - first - sick))
 mkdir "$TEST_DIR/$sick/data/lost+found"
 touch "$TEST_DIR/$sick/data/lost+found/"{1..1000} 2> /dev/null
 check_steps_back "$sick" no_inodes 'disk full' 'no free inodes'

@@ -63,7 +63,7 @@ check_steps_back() {
     check 'it is not ready' wait_for 10 answers "$1" readyz '^not ready: stepped back'
     check 'but alive' answers "$1" livez '^alive'
     check 'its metric has the cause' answers "$1" metrics "^topicfs_sick{cause=\"$2\"} 1"
-    check 'writes go on' write_round
+    BOOTSTRAP=$(address_of "$1") check 'writes go on, also for clients that ask this node first' write_round
 }
 
 check_returns() {

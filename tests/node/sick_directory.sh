@@ -4,6 +4,7 @@
 # shellcheck disable=SC2317 # check and wait_for call the functions.
 TEST_LOGS=/tmp
 . "$(dirname "$0")/../harness.sh"
+causes damage 'the data is deleted'
 data=$TEST_DIR/data
 
 says() {

@@ -188,6 +188,7 @@ struct cluster {
     struct simulated_network *network;
     struct cluster_node nodes[CLUSTER_NODES];
     struct cluster_faults faults;
+    bool has_moved_a_clock;
     enum cluster_disaster disaster;
     struct cluster_old_disk old_disk;
     struct cluster_moment moment;

@@ -38,9 +38,22 @@ static void node_check(struct cluster_node *node)
     }
 }
 
+/* The simulated disks have no probe, so a clock is the only cause. */
+static void verdicts_check(struct cluster *cluster)
+{
+    if (cluster->has_moved_a_clock || cluster_has_wrong_clock(cluster))
+        return;
+    for (uint32_t i = 0; i < cluster->node_count; i++) {
+        const struct cluster_node *node = &cluster->nodes[i];
+        if (node->core.verdict.diagnosis.verdict.steps_back)
+            cluster_fail(cluster, "node %u steps back without a cause", node->number);
+    }
+}
+
 void cluster_clocks_act(struct cluster *cluster)
 {
     static const int64_t seconds[] = {0, 8, 15, 7200, 2592000, 31536000};
+    verdicts_check(cluster);
     if (!cluster_has_wrong_clock(cluster))
         return;
     for (uint32_t i = 0; i < cluster->node_count; i++) {

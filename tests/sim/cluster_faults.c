@@ -166,6 +166,7 @@ void cluster_fault_act(struct cluster *cluster)
     bool up = cluster_node_is_up(node);
     int64_t skew_ms = cluster->backups != NULL ? cluster_backups_skew_max_ms(cluster) : 3600000;
     uint64_t kind = random_below(random, 12);
+    cluster->has_moved_a_clock |= kind == 9 && faults->clock_jumps;
     if (faults->rot && (kind == 11 || (cluster_loses_files(cluster) && cluster->rots == 0 &&
                                        random_chance(random, 2, 3))))
         cluster_rot_act(node);

@@ -4,6 +4,7 @@
 
 #include "handle/ask/backend.h"
 #include "handle/broker.h"
+#include "handle/cluster/node_address.h"
 
 bool client_groups_exist(const struct broker *broker)
 {
@@ -21,7 +22,8 @@ static enum error leader_find(const struct broker *broker, const struct client_t
     if (topic == NULL ||
         !catalog_partition_find(broker->catalog, topic, target->partition, &partition))
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
-    *ret_route = (struct client_route){partition.leader, partition.leader_epoch};
+    *ret_route =
+        (struct client_route){node_likely_leader(broker, &partition), partition.leader_epoch};
     return partition.leader < 0 ? ERROR_LEADER_NOT_AVAILABLE : ERROR_NONE;
 }
 

@@ -2,6 +2,9 @@
 /* From a node and the requester's listener to an address. */
 #include "handle/cluster/node_address.h"
 
+#include "catalog/ids.h"
+#include "handle/cluster/verdict.h"
+
 bool node_address_find(const struct request *request, const struct catalog_node *node,
                        struct node_address *ret_address)
 {
@@ -21,9 +24,31 @@ bool node_address_find(const struct request *request, const struct catalog_node 
     return true;
 }
 
+bool node_is_sick_and_stale(const struct broker *broker)
+{
+    struct verdict verdict = verdict_of(broker->cluster_view, broker->node_id);
+    return verdict.steps_back &&
+           catalog_applied_index(broker->catalog) < cluster_standing_of(broker).controller_index &&
+           (verdict.cause == VERDICT_DISK_FAILS || verdict.cause == VERDICT_DIRECTORY_GONE ||
+            !partition_table_is_leased(broker->partitions));
+}
+
+int32_t node_likely_leader(const struct broker *broker, const struct catalog_partition *known)
+{
+    if (known->leader != broker->node_id || !node_is_sick_and_stale(broker))
+        return known->leader;
+    for (uint32_t i = 0; i < known->replica_count; i++) {
+        int32_t id = known->replicas[i];
+        if (id != broker->node_id && ids_contain(known->isr, known->isr_count, id))
+            return id;
+    }
+    return known->leader;
+}
+
 bool node_leadership_is_lost(const struct broker *broker, const struct catalog_partition *known)
 {
-    return known->leader == broker->node_id && !partition_table_is_leased(broker->partitions);
+    return node_likely_leader(broker, known) == broker->node_id &&
+           !partition_table_is_leased(broker->partitions);
 }
 
 bool node_address_of_leader(const struct request *request, const struct catalog_partition *known,
@@ -32,6 +57,8 @@ bool node_address_of_leader(const struct request *request, const struct catalog_
     if (node_leadership_is_lost(request->broker, known))
         return false;
     const struct catalog_node *node =
-        known->leader < 0 ? NULL : catalog_node_find(request->broker->catalog, known->leader);
+        known->leader < 0 ? NULL
+                          : catalog_node_find(request->broker->catalog,
+                                              node_likely_leader(request->broker, known));
     return node != NULL && node_address_find(request, node, ret_address);
 }

@@ -16,7 +16,14 @@ struct node_address {
 bool node_address_find(const struct request *request, const struct catalog_node *node,
                        struct node_address *ret_address);
 
-/* The same for the leader of a partition; false also when there is none, or it is not known. */
+/* This node has stepped back, and may be unable to store the command that took its partitions. */
+bool node_is_sick_and_stale(const struct broker *broker);
+
+/* The leader in the catalog. Instead of itself, a sick and stale node names the replica that an
+ * election chooses first. A client with no other connection would otherwise wait without end. */
+int32_t node_likely_leader(const struct broker *broker, const struct catalog_partition *known);
+
+/* The address of that leader of a partition; false also when there is none, or it is not known. */
 bool node_address_of_leader(const struct request *request, const struct catalog_partition *known,
                             struct node_address *ret_address);
 

@@ -79,7 +79,7 @@ static enum error find(struct request *request, int8_t key_type,
     struct slice host = arena_copy(&request->arena, slice_of(address.host));
     if (host.data == NULL)
         return refuse(ERROR_COORDINATOR_NOT_AVAILABLE, error_text(ERROR_OUT_OF_MEMORY), ret_text);
-    answer->node_id = place.leader;
+    answer->node_id = node_likely_leader(request->broker, &place);
     answer->host = host;
     answer->port = address.port;
     return ERROR_NONE;

@@ -73,7 +73,7 @@ bool partition_nodes_copy(struct request *request, const struct catalog_partitio
     };
     if (nodes.replicas == NULL || nodes.isr == NULL || nodes.offline == NULL)
         return false;
-    nodes.leader = nodes.error == ERROR_NONE ? known->leader : -1;
+    nodes.leader = nodes.error == ERROR_NONE ? node_likely_leader(request->broker, known) : -1;
     memcpy(nodes.replicas, known->replicas, replicas * sizeof(int32_t));
     memcpy(nodes.isr, known->isr, known->isr_count * sizeof(int32_t));
     for (uint32_t i = 0; i < replicas; i++) {
