@@ -563,6 +563,9 @@ static const struct entry reports[] = {
     {"unix_groups_unknown",
      "The name service does not know this user of the mount, or one of its groups, or the user has "
      "more than 1000 groups. Until that changes, the DENY rules of all groups apply to this user."},
+    {"vote_damaged",
+     "The file raft/vote was lost, or is older than the metadata log. The node has made it anew "
+     "from that log. Nothing is lost; check the disk."},
     {"zookeeper_silent",
      "zookeeper.connect is set, but ZooKeeper does not answer. So the node cannot tell whether it "
      "is one of several brokers. If it is, each broker would run as a separate cluster. For a "

@@ -458,7 +458,7 @@ enum error engine_begin(struct engine *engine, const struct engine_options *opti
                                                    : raft_errmsg(&engine->raft),
                             failure);
     if (raft_last_index(&engine->raft) == 0 && !options->join && !engine_io_history(io)->is_old)
-        return failure_at(failure, ERROR_NOT_FOUND, "it is empty, and founding was not asked for");
+        return failure_because(failure, ERROR_NOT_FOUND, "it is missing or empty");
     old_disk_begin(engine);
     engine->ready = options->ready;
     state_publish(engine);

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "base/report.h"
 #include "replicate/engine/raft_snapshot.h"
 #include "replicate/engine/version1.h"
 
@@ -15,6 +16,8 @@ enum {
     FORMAT = 2,
     FORMAT_BYTES = 32 /* A shorter file is one that format 1 did not finish, and removes. */
 };
+
+#define VOTE_FORGOTTEN UINT64_MAX /* No member has this id. */
 
 static const char format_name[] = "metadata1";
 
@@ -105,7 +108,10 @@ static enum error take_over(struct raft_files *files, struct failure *failure)
     enum error error = version1_read(files->storage, files->directory, &old, failure);
     if (error != ERROR_NONE)
         return error;
-    error = leavings_remove(files);
+    /* With nothing to take over, any files of format 2 are the log itself: only the file that
+     * names their format was lost. */
+    if (old.term > 0 || old.snapshot != NULL)
+        error = leavings_remove(files);
     if (error == ERROR_NONE && old.snapshot != NULL)
         error = raft_snapshot_write(files->storage, files->directory, old.snapshot);
     if (error == ERROR_NONE && old.term > 0)
@@ -177,6 +183,22 @@ static enum error entries_match(struct raft_files *files, struct failure *failur
     return error == ERROR_NONE ? raft_log_restart(log, index + 1) : error;
 }
 
+/* A term is stored before any entry of that term, so a lower one comes from a lost or old file.
+ * The member may have voted in the log's last term, and must not vote in it again. */
+static void term_match(struct raft_files *files)
+{
+    const struct raft_log *log = &files->log;
+    uint64_t term =
+        log->count > 0 ? raft_log_term_of(log, raft_log_next_index(log) - 1) : files->snapshot_term;
+    if (files->votes.term >= term)
+        return;
+    report(REPORT_WARNING, "vote_damaged", "",
+           "term=%" PRIu64 " log_term=%" PRIu64 " lost=nothing do=\"check the disk\"",
+           files->votes.term, term);
+    files->votes.term = term;
+    files->votes.voted_for = VOTE_FORGOTTEN;
+}
+
 static enum error files_match(struct raft_files *files, struct failure *failure)
 {
     struct votes *votes = &files->votes;
@@ -211,6 +233,7 @@ enum error raft_files_open(struct raft_files *files, struct storage *storage, co
     if (error == ERROR_NONE)
         error = files_match(files, failure);
     if (error == ERROR_NONE) {
+        term_match(files);
         version1_remove(storage, directory);
         return ERROR_NONE;
     }

@@ -124,6 +124,26 @@ static void what_was_stored_is_there_again(void **state)
     assert_int_equal(raft_log_term_of(&files->log, MANY + 1), 0);
 }
 
+static void a_lost_format_file_loses_no_entry(void **state)
+{
+    struct fixture *fixture = *state;
+    what_was_stored_is_there_again(state);
+    assert_int_equal(storage_remove(fixture->storage, "raft/metadata1"), ERROR_NONE);
+    assert_int_equal(reopen(fixture), ERROR_NONE);
+    assert_int_equal(fixture->files.votes.voted_for, 2);
+    assert_int_equal(check_loaded(&fixture->files), MANY);
+}
+
+static void a_lost_vote_is_not_given_again(void **state)
+{
+    struct fixture *fixture = *state;
+    what_was_stored_is_there_again(state);
+    assert_int_equal(storage_remove(fixture->storage, "raft/vote"), ERROR_NONE);
+    assert_int_equal(reopen(fixture), ERROR_NONE);
+    assert_int_equal(fixture->files.votes.term, 3);
+    assert_true(fixture->files.votes.voted_for > UINT32_MAX);
+}
+
 static void entries_are_cut_and_trimmed(void **state)
 {
     struct fixture *fixture = *state;
@@ -355,6 +375,8 @@ int main(void)
 #define ON_DISK(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
         ON_DISK(what_was_stored_is_there_again),
+        ON_DISK(a_lost_format_file_loses_no_entry),
+        ON_DISK(a_lost_vote_is_not_given_again),
         ON_DISK(entries_are_cut_and_trimmed),
         ON_DISK(entries_that_a_snapshot_replaces_are_dropped),
         ON_DISK(what_a_failed_write_left_is_written_over),
