@@ -160,8 +160,9 @@ enum error data_check_identity(const struct settings *settings, const struct log
         known->node_id == settings->node_id)
         return error;
     return failure_because(failure, ERROR_INVALID_CONFIG,
-                           "%s belongs to node %d, but node.id is %d", settings->data_directory,
-                           known->node_id, settings->node_id);
+                           "%s belongs to node %d, but node.id is %d: correct the id, or use that "
+                           "node's directory or an empty one",
+                           settings->data_directory, known->node_id, settings->node_id);
 }
 
 bool data_is_identified(const struct data *data)
@@ -216,8 +217,8 @@ static enum error takeover_prepare(const struct settings *settings, struct execu
     return origin.has_run ? takeover_settle(data->storage, origin.is_earlier_takeover) : ERROR_NONE;
 }
 
-enum error data_open(const struct settings *settings, struct executor *executor, struct data *data,
-                     struct failure *failure)
+static enum error directory_open(const struct settings *settings, struct executor *executor,
+                                 struct data *data, struct failure *failure)
 {
     producer_budget_set(config_node_number(settings->config, "topicfs.producers.bytes.max"));
     enum error error = takeover_prepare(settings, executor, data);
@@ -236,19 +237,46 @@ enum error data_open(const struct settings *settings, struct executor *executor,
     error = settings->earlier_data ? ERROR_NONE : data_origin_mark(data->storage);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "mark %s as new", settings->data_directory);
-    if (!data_is_identified(data)) {
-        data->fresh = true;
-        return settings->cluster.node_count > 0 ? ERROR_NONE
-                                                : identify_alone(settings, executor, data, failure);
-    }
-    /* A first start that was cut off between the identity and the metadata log left nothing that
-     * founding again could lose. */
     bool has_partitions = false;
     error = log_directory_each(data->directory, note_partition, ignore_stray, &has_partitions);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "list %s", settings->data_directory);
-    data->fresh = !has_partitions;
-    return ERROR_NONE;
+    /* A first start that was cut off between the identity and the metadata log left nothing that
+     * founding again could lose. */
+    data->fresh = !has_partitions || !data_is_identified(data);
+    if (data_is_identified(data) || settings->cluster.node_count > 0)
+        return ERROR_NONE;
+    if (has_partitions && data_origin_read(settings->data_directory).has_run)
+        return failure_because(failure, ERROR_NOT_FOUND, "%s/meta.properties is missing",
+                               settings->data_directory);
+    return identify_alone(settings, executor, data, failure);
+}
+
+enum error data_open(const struct settings *settings, struct executor *executor, struct data *data,
+                     struct failure *failure)
+{
+    return data_blame(data, directory_open(settings, executor, data, failure));
+}
+
+enum error data_blame(struct data *data, enum error error)
+{
+    data->is_blamed = error != ERROR_NONE;
+    return error;
+}
+
+const char *data_advice(const struct settings *settings, const struct data *data,
+                        const struct failure *failure)
+{
+    /* A refusal for the journal names its own step, which loses less. */
+    if (!data->is_blamed || error_is_shortage(failure->code) ||
+        failure->code == ERROR_INVALID_CONFIG || strstr(failure->where, JOURNAL_KEY) != NULL)
+        return "";
+    if (settings->cluster.node_count > 1)
+        return ". Check the disk and the files' owner. If a file is damaged or lost, move the data "
+               "directory away and start with an empty one: the node then copies its replicas from "
+               "the other nodes";
+    return ". Check the disk and the files' owner. If a file is damaged or lost, restore the data "
+           "directory from a copy, or the backup into an empty one";
 }
 
 enum error data_watch(const struct settings *settings, const struct data *data,
@@ -274,6 +302,7 @@ void data_forget(struct data *data)
                           .storage = data->storage,
                           .journal_disk = data->journal_disk,
                           .journal_lock = data->journal_lock,
+                          .is_blamed = data->is_blamed,
                           .lock = data->lock};
 }
 
@@ -295,6 +324,10 @@ enum error pid_file_write(const char *path, struct failure *failure)
     char text[16];
     int size = snprintf(text, sizeof text, "%d\n", (int)getpid());
     int file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    if (file < 0 && errno == EACCES) { /* A run as another user may have left it. */
+        (void)unlink(path);
+        file = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    }
     enum error error = ERROR_NONE;
     if (file < 0 || write(file, text, (size_t)size) != size)
         error = failure_because(failure, ERROR_STORAGE, "%s: %s", path, strerror(errno));

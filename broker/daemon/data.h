@@ -22,6 +22,7 @@ struct data {
     int lock;   /* Held while the node runs; -1: not. */
     bool fresh; /* Identified just now, or holds no partition: a cluster may be founded. */
     struct takeover *takeover; /* Of Apache Kafka's directory; NULL: it is none. */
+    bool is_blamed;            /* The start has failed at one of its files. */
 };
 
 /* Before data_lock. Plans the takeover of Apache Kafka's directory, or refuses it and tells the
@@ -74,5 +75,12 @@ enum error pid_file_write(const char *path, struct failure *failure);
 
 /* Ask before the node registers again. */
 bool data_has_crashed(const struct data *data);
+
+/* Notes the result of a step that reads the directory's files, for data_advice. Returns `error`. */
+enum error data_blame(struct data *data, enum error error);
+
+/* What the operator can do about a failed start, to be appended to its message. May be empty. */
+const char *data_advice(const struct settings *settings, const struct data *data,
+                        const struct failure *failure);
 
 #endif

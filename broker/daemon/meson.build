@@ -23,6 +23,7 @@ daemon_sources = files(
     'mount_point.c',
     'naming_digests.c',
     'node.c',
+    'node_applied.c',
     'node_cluster.c',
     'node_formation.c',
     'node_haste.c',

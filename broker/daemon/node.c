@@ -41,7 +41,10 @@ static void reopen_by_signal(void *context)
 
 static void refuse(struct node *node)
 {
-    background_refuse(node->background, node->failure.where);
+    char line[2 * sizeof node->failure.where];
+    (void)snprintf(line, sizeof line, "%s%s", node->failure.where,
+                   data_advice(node->settings, &node->data, &node->failure));
+    background_refuse(node->background, line);
 }
 
 /* From node_start to node_done. */

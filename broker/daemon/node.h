@@ -194,6 +194,10 @@ void node_readiness_update(struct node *node);
 enum error node_instance_read(struct node *node);
 void node_instance_store(struct node *node);
 
+/* For a node that runs alone: once it has applied its metadata log, and at its stop. Both block. */
+enum error node_applied_check(struct node *node);
+void node_applied_store(const struct node *node);
+
 /* The cluster has removed this node. Any thread may call it, also more than once. */
 void node_removed(struct node *node);
 

@@ -240,7 +240,7 @@ enum error node_cluster_open(struct node *node)
     const struct cluster_settings *settings = &node->settings->cluster;
     enum error error = tokens_read(node);
     if (error == ERROR_NONE)
-        error = founding_take(node);
+        error = data_blame(&node->data, founding_take(node));
     if (error == ERROR_NONE)
         error = node_instance_read(node);
     if (error == ERROR_NONE)

@@ -263,7 +263,7 @@ static enum error engine_begin(struct node *node)
     if (in_cluster(node))
         node_cluster_engine_options(node, &options, members);
     enum error error = engine_open(&options, &node->engine, &node->failure);
-    if (error != ERROR_NONE)
+    if (data_blame(&node->data, error) != ERROR_NONE)
         return failure_at(&node->failure, error, "open %s", settings->data_directory);
     monitor_enter(node->control.monitor);
     node->cluster.quorum.engine = node->engine;
@@ -587,7 +587,8 @@ void node_start(struct node *node)
         return;
     /* The node is a member of the quorum, and its catalog holds all that was committed before. */
     node_instance_store(node);
-    if (in_cluster(node) && !step_take(node, node_cluster_identify(node), "say whose data this is"))
+    enum error error = in_cluster(node) ? node_cluster_identify(node) : node_applied_check(node);
+    if (!step_take(node, error, "say whose data this is"))
         return;
     if (!step_take(node, core_begin(node), "put the node together") ||
         !node_wait(node, &node->core_started, CONTROL_FOREVER) ||

@@ -35,6 +35,8 @@ void node_start_failed(struct node *node, enum error error, const char *step)
 {
     if (node->failure.code == ERROR_NONE)
         (void)failure_at(&node->failure, error, "%s", step);
+    if (step == node->core_step && error == ERROR_INCONSISTENT_CLUSTER_ID)
+        (void)data_blame(&node->data, error);
     node_stop(node);
 }
 
@@ -277,6 +279,7 @@ void node_shut_down(struct node *node)
     event_wait(&port_closed);
     links_close(node);
     partitions_stop(node);
+    node_applied_store(node);
     partitions_close(node);
     loop_end(node);
 }

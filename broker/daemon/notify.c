@@ -38,7 +38,7 @@ void notify_service_manager(const char *state)
 
 void notify_refusal(const char *line)
 {
-    char state[400];
+    char state[500];
     (void)fprintf(stderr, "topicfs: %s\n", line);
     (void)snprintf(state, sizeof state, "STATUS=%s", line);
     notify_service_manager(state);

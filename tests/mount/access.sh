@@ -127,7 +127,7 @@ check_error 'without it the node does not start' 'principals is missing' timeout
     --override "listeners=PLAINTEXT://127.0.0.1:$PORT" --override "${ruled[0]}" --override "${ruled[1]}" "$MOUNT"
 
 # ---- the data of release 0.1 ----
-rm "$TEST_DIR/data/topicfs.origin"
+rm "$TEST_DIR/data/topicfs.origin"{,.copy}
 start_node "${ruled[@]}"
 check 'it starts without the map, with a warning' grep -q 'event=principals_missing' "$NODE_LOG"
 stop_node

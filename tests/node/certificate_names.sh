@@ -63,7 +63,7 @@ start 'ssl.principal.mapping.rules=RULE:^.*CN=([^,]*).*$/$1/'
 sees 'a value that holds CN= does not name the user' eve 'all shared'
 stop_node
 
-rm data/topicfs.origin # Release 0.1 did not write it.
+rm data/topicfs.origin{,.copy} # Release 0.1 did not write them.
 start "$named"
 sees 'with the data of release 0.1 the earlier name also allows' ann 'all ann earlier'
 check 'and is reported' wait_for 10 grep -q 'event=earlier_name_used.*name="User:ann"' "$NODE_LOG"

@@ -57,7 +57,7 @@ refuses_to_start 'a # in a continued line' $'x required \\\n # user_ann="sesame"
 refuses_to_start 'a // that hides the continued lines' $'x required \\\n // user_ann="sesame" \\\n user_bob="b";' 'a slash hides the rest'
 refuses_to_start 'a missing semicolon' 'x required user_ann="sesame"' 'the closing ; is missing'
 
-rm "$TEST_DIR/data/topicfs.origin" # Release 0.1 did not write it.
+rm "$TEST_DIR/data/topicfs.origin"{,.copy} # Release 0.1 did not write them.
 start_node
 logs_in 'with the data of release 0.1 the text without a semicolon goes on' ann sesame
 check 'with a warning' grep -q "event=jaas_malformed.*key=$key" "$NODE_LOG"

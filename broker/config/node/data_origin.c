@@ -13,6 +13,8 @@
 #include <unistd.h>
 
 #define MARK_NAME "topicfs.origin"
+/* One lost file must not bring back the rules of release 0.1, such as its names of principals. */
+#define SECOND_MARK_NAME "topicfs.origin.copy"
 #define KRAFT_NAME "__cluster_metadata-0"
 #define ADOPTED_NAME "__cluster_metadata.adopted"
 
@@ -45,7 +47,7 @@ static bool is_earlier_release(struct probe *directory)
 {
     /* meta.properties proves nothing: Apache Kafka writes one too. */
     bool has_run = has_entry(directory, DATA_RAFT_NAME) || has_entry(directory, RESERVE_FILE_NAME);
-    return has_run && !has_entry(directory, MARK_NAME);
+    return has_run && !has_entry(directory, MARK_NAME) && !has_entry(directory, SECOND_MARK_NAME);
 }
 
 static bool has_run(struct probe *directory)
@@ -131,7 +133,7 @@ struct data_origin data_origin_read(const char *directory)
     return origin;
 }
 
-enum error data_origin_mark(struct storage *storage)
+static enum error first_mark_make(struct storage *storage)
 {
     static const char text[] = "created.format.version=3\n";
     struct storage_file *file = NULL;
@@ -143,4 +145,14 @@ enum error data_origin_mark(struct storage *storage)
     storage_close(file);
     /* The last start may have ended between the rename and its sync. */
     return storage_sync_directory(storage, "");
+}
+
+enum error data_origin_mark(struct storage *storage)
+{
+    struct storage_file *file = NULL;
+    /* A node starts on a full disk too. A later start then makes the second mark. */
+    if (storage_open(storage, SECOND_MARK_NAME, STORAGE_WRITE | STORAGE_CREATE, &file) ==
+        ERROR_NONE)
+        storage_close(file);
+    return first_mark_make(storage);
 }

@@ -24,7 +24,7 @@ static int set_up(void **state)
 static int tear_down(void **state)
 {
     static const char *const names[] = {"raft", "meta.properties", "topicfs.origin",
-                                        "topicfs.reserve"};
+                                        "topicfs.origin.copy", "topicfs.reserve"};
     struct fixture *fixture = *state;
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         (void)storage_remove(fixture->storage, names[i]);
@@ -58,6 +58,8 @@ static void a_marked_directory_stays_new(void **state)
     assert_int_equal(storage_make_directory(fixture->storage, "raft"), ERROR_NONE);
     assert_false(data_origin_read(fixture->root).is_earlier_release);
     assert_int_equal(data_origin_mark(fixture->storage), ERROR_NONE);
+    assert_false(data_origin_read(fixture->root).is_earlier_release);
+    assert_int_equal(storage_remove(fixture->storage, "topicfs.origin"), ERROR_NONE);
     assert_false(data_origin_read(fixture->root).is_earlier_release);
 }
 

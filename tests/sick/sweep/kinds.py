@@ -46,6 +46,7 @@ OF_NODE = [
     named("meta.properties", is_vital=True),
     named("topicfs.founding", is_vital=True, is_rewritten=False),
     named("topicfs.origin", is_vital=True, is_rewritten=False),
+    named("topicfs.origin.copy", is_rewritten=False),
     named("topicfs.registration", is_vital=True),
     named(".lock", is_vital=True),
     named("raft/metadata1", is_vital=True, is_rewritten=False),
@@ -54,6 +55,7 @@ OF_NODE = [
     named("raft/snapshot", is_vital=True, is_rewritten=False),
     Kind("journal", r"topicfs\.journal\.\d+", is_vital=True),
     named(".kafka_cleanshutdown"),
+    named("topicfs.applied"),
     named("topicfs.pid", is_rewritten=False),
     named("topicfs.reserve", is_rewritten=False),
     *map(named, CHECKPOINTS),
@@ -64,7 +66,7 @@ OF_NODE = [
 DIRECTORIES = [Kind(DIRECTORY, "", is_vital=True), named("raft", is_vital=True), Kind("checksums-folder", r"topicfs\.checksums-delete")]
 KINDS = {kind.name: kind for kind in OF_SEGMENT + OF_PARTITION + OF_NODE + DIRECTORIES}
 # A kill can leave a known file under the name that it has while it is written or removed.
-UNFINISHED = re.compile(r"\.(tmp|new|deleted|cleaned|swap)$")
+UNFINISHED = r"\.(tmp|new|deleted|cleaned|swap)"
 
 
 def kind_of(target: str) -> Kind:
@@ -72,8 +74,8 @@ def kind_of(target: str) -> Kind:
 
 
 def unknown_files(data: Path) -> list[Path]:
-    return [file for file in data.rglob("*") if not file.is_dir()
-            and not any(kind.matches(data, Path(UNFINISHED.sub("", str(file)))) for kind in KINDS.values())]
+    known = re.compile(f"{re.escape(str(data))}/({'|'.join(kind.pattern for kind in KINDS.values())})({UNFINISHED})?")
+    return [file for file in data.rglob("*") if not known.fullmatch(str(file)) and not file.is_dir()]
 
 
 def targets_in(data: Path, subject: Subject | None) -> dict[str, Path]:
