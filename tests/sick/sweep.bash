@@ -2,7 +2,7 @@
 # Prepares and runs the sweep. Source it after harness.sh.
 . "$source_root/tests/crash/disk.sh"
 
-# The nodes get ext4 with its page cache, on an image in memory. So their many syncs do not slow the machine's disk.
+# The nodes get tmpfs, or ext4 on an image in it. So their many syncs do not slow the machine's disk.
 make_sweep_disk() {
     local device
     mkdir "$TEST_DIR"/{memory,disk} && mount -t tmpfs memory "$TEST_DIR/memory" &&

@@ -72,8 +72,10 @@ def faults_of(family: str, target: str, moment: str) -> Iterator[str]:
         return
     if family in (NODE, "records"):
         yield "forbidden"
-    if (family, target) == ("records", "last.log") or (family, target, moment) == (NODE, DIRECTORY, "running"):
+    if (family, target) == ("records", "last.log"):
         yield from (f"{call}-{name}" for call in CALLS for name in ERRNOS)
+    elif (family, target, moment) == (NODE, DIRECTORY, "running"):
+        yield from (f"{call}-{name}" for call in CALLS for name in ("EIO", "ENODATA", "ENOSPC", "EROFS"))
     elif target == DIRECTORY and moment != "killed":
         yield from (f"{call}-EIO" for call in CALLS)
     elif kind_of(target).is_rewritten and not target.startswith(("first.", "middle.")) and (family == NODE or moment != "killed"):

@@ -150,9 +150,9 @@ class Client:
                  "Configs": [{"Name": key, "Value": value} for key, value in settings.items()]}
         return bytes(self.insist(SICK, "create_topics", 7, {"Topics": [topic]})["Topics"][0]["TopicId"])
 
-    def configure(self, topic: str, key: str, value: object) -> None:
+    def configure(self, topic: str, key: str, value: object, node: int | None = None) -> None:
         resource = {"ResourceType": 2, "ResourceName": topic, "Configs": [{"Name": key, "Value": str(value)}]}
-        self.ask(self.informant.number, "incremental_alter_configs", 0, {"Resources": [resource]})
+        self.ask(node or self.informant.number, "incremental_alter_configs", 0, {"Resources": [resource]})
 
     def consume(self, topic: str) -> list[bytes]:
         """Offset, key and value of the committed records, as librdkafka gives them."""

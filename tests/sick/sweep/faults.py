@@ -13,7 +13,7 @@ from pathlib import Path
 from .batches import split
 from .nodes import TEST_DIR, Node, copy_tree
 
-OF_BYTES = ("missing", "empty", "cut", "zeroed", "flipped", "older")
+OF_BYTES = ("missing", "empty", "cut", "zeroed", "flipped", "flipped-id", "older")
 # A batch's checksum leaves out these fields. Each has the position of its lowest byte here.
 FIELDS = {"flipped-offset": 7, "flipped-length": 11, "flipped-epoch": 15}
 OF_SEGMENTS = ("cut-between", *FIELDS)
@@ -56,6 +56,10 @@ def spoiled(content: bytes, fault: str, olders: list[Path], draw: random.Random)
         # In a text, a changed digit is the worst: the file still parses.
         digits = [found.start() for found in re.finditer(rb"\d$", content, re.M)] if b"\0" not in content else []
         return flipped(content, draw.choice(digits), 0) if digits else flipped(content, at, draw.randrange(8))
+    if fault == "flipped-id":
+        # The id stays well-formed.
+        letters = [found.end() - 1 for found in re.finditer(rb"^[a-z._]*id(=|: )(?=\S{22}$)\S*?[b-yB-Y]", content[:SECTOR_BYTES], re.M)]
+        return flipped(content, draw.choice(letters), 0) if letters else content
     starts = [start for start, _ in split(content)]
     if fault == "cut-between":
         return content[:draw.choice(starts[1:])] if starts[1:] else content
@@ -67,7 +71,7 @@ def is_possible(file: Path, fault: str, olders: list[Path]) -> bool:
         return fault in ("missing", "empty", "older", "forbidden") or nature_of(fault) in CALLS
     if fault in OF_SEGMENTS and file.suffix != ".log":
         return False
-    if fault in ("older", "zeroed", "cut-between"):
+    if fault in ("older", "zeroed", "flipped-id", "cut-between"):
         content = file.read_bytes()
         return spoiled(content, fault, olders, random.Random(0)) != content
     return file.stat().st_size > 0 or fault == "missing" or nature_of(fault) in ("forbidden", "write", "sync")

@@ -7,7 +7,8 @@ from typing import Callable
 
 from .client import Client
 from .nodes import SICK, TEST_DIR, Cluster, copy_tree, enter_own_network, stop, wait_until
-from .states import JOBS, LEDGER, Offsets, Queues, Rights, Schemas, Transactions, create_shared_topics
+from .states import (JOBS, LEDGER, OFFSETS, SEGMENT_BYTES, TRANSACTIONS, Offsets, Queues, Rights, Schemas, Transactions,
+                     create_shared_topics)
 from .subject import STEPS, Subject
 from .topics import Keys, Records, Tiered, Views
 
@@ -32,7 +33,7 @@ class Image:
 
     @property
     def home(self) -> Path:
-        return TEST_DIR / "disk" / f"image-{self.size}-{self.layout}"
+        return TEST_DIR / "memory" / f"image-{self.size}-{self.layout}"
 
     def cluster_at(self, home: Path) -> Cluster:
         slots = LAYOUTS[self.layout]
@@ -75,7 +76,12 @@ def fill(image: Image, cluster: Cluster) -> None:
                 create_shared_topics(client, slots)
                 list(pool.map(lambda subject: subject.create(client), image.subjects))
             settle(client, image.subjects)
-            list(pool.map(lambda subject: subject.fill(client, step), image.subjects))
+            # The other families write much into these two topics, which would make hundreds of small segments.
+            for is_own_turn in (False, True):
+                for topic in (OFFSETS, TRANSACTIONS):
+                    client.configure(topic, "internal.segment.bytes", SEGMENT_BYTES if is_own_turn else 1 << 20, SICK)
+                due = [subject for subject in image.subjects if (subject.place[0] in (OFFSETS, TRANSACTIONS)) == is_own_turn]
+                list(pool.map(lambda subject: subject.fill(client, step), due))
         if step != STEPS[-1]:
             # The first copy has the files of a running node, such as the journal. The others have the checkpoints.
             if step == 0:
@@ -83,8 +89,8 @@ def fill(image: Image, cluster: Cluster) -> None:
             else:
                 stop(cluster.nodes)
             copy_tree(cluster.sick.data, image.older_copies()[step])
-    for subject in image.subjects:
-        learn_answers(client, subject)
+    with ThreadPoolExecutor(len(image.subjects)) as pool:
+        list(pool.map(lambda subject: learn_answers(client, subject), image.subjects))
     cluster.kill()
     copy_tree(cluster.stored, image.home / "killed")
     cluster.start()

@@ -72,8 +72,7 @@ class Node:
         self.data = home / "stored" / str(number)
         self.mount = home / f"mount{number}"
         self.log = home / f"{number}.log"
-        self.settings = {**settings, "node.id": str(number), "log.dirs": str(self.data),
-                         "listeners": f"PLAINTEXT://{address_of(number)}"}
+        self.settings = {**settings, "node.id": str(number), "listeners": f"PLAINTEXT://{address_of(number)}"}
         self.environment: dict[str, str] = {}
         self.options: list[str] = []
         self.process: subprocess.Popen[bytes] | None = None
@@ -84,7 +83,7 @@ class Node:
         self.kill()
         # Without these capabilities root is refused a file of another owner, as the service's user is.
         command = ["setpriv", "--pdeathsig=KILL", "--bounding-set=-dac_override,-dac_read_search,-fowner",
-                   os.environ["TOPICFS"], "-f"]
+                   os.environ["TOPICFS"], "-f", "--override", f"log.dirs={self.data}"]
         for key, value in self.settings.items():
             command += ["--override", f"{key}={value}"]
         command += [*self.options, str(self.mount)]
@@ -138,8 +137,6 @@ def stop(nodes: list[Node]) -> None:
 
 
 class Cluster:
-    """All that the nodes store is below `stored`."""
-
     def __init__(self, home: Path, size: int, settings: dict[str, str]) -> None:
         self.home, self.stored = home, home / "stored"
         (self.stored / "bucket").mkdir(parents=True)

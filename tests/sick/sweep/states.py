@@ -3,6 +3,7 @@
 import base64
 import itertools
 import json
+from concurrent.futures import ThreadPoolExecutor
 from typing import Iterable, Iterator
 
 import kafka
@@ -39,7 +40,7 @@ def create_shared_topics(client: Client, slots: dict[str, int]) -> None:
     for topic, count in ((OFFSETS, slots["offsets"]), (TRANSACTIONS, slots["transactions"]), (QUEUES, slots["queues"]), (SCHEMAS, 1)):
         places = [{"PartitionIndex": index, "Replicas": [node.number for node in client.cluster.nodes]} for index in range(count)]
         client.insist(SICK, "alter_partition_reassignments", 0, {"Topics": [{"Name": topic, "Partitions": places}]})
-        client.configure(topic, "internal.segment.bytes", SEGMENT_BYTES)
+        client.configure(topic, "internal.segment.bytes", SEGMENT_BYTES, SICK)
 
 
 class Producer:
@@ -266,8 +267,9 @@ class Rights(State):
             write_line(node, ".acls", f"remove {self.rule_for(user)}")
             (node.mount / ".users" / user).rmdir()
             del self.values[user]
-        for turn in range(self.ENTRIES_TO_SNAPSHOT if step in (0, 1) else 0):
-            client.configure(LEDGER, "retention.ms", DAY_MS + turn)
+        with ThreadPoolExecutor(16) as pool:
+            list(pool.map(lambda turn: client.configure(LEDGER, "retention.ms", DAY_MS + turn, SICK),
+                          range(self.ENTRIES_TO_SNAPSHOT if step in (0, 1) else 0)))
         self.expected = {name: [*sorted(self.values)] for name in ("rules", "users")}
 
     def write(self, client: Client) -> None:
@@ -291,4 +293,5 @@ class Rights(State):
 
     def by_mount(self, node: Node) -> Questions:
         return {"rule file": lambda: sorted(without_late(read_lines(node, ".acls"))),
+                "naming of principals": lambda: (line for line in read_lines(node, ".config") if b"topicfs.principal." in line),
                 "users": lambda: (name for name in list_names(node, ".users") if not name.startswith("."))}

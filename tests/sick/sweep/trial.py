@@ -12,7 +12,7 @@ from concurrent import futures
 from pathlib import Path
 from typing import Callable
 
-from .cases import NO_FAULT, Case, Plan, older_files
+from .cases import NO_FAULT, NODE, Case, Plan, older_files
 from .client import Client, Failed, FailedRead, Wrong
 from .faults import CALLS, Disk, nature_of, passes
 from .kinds import targets_in
@@ -23,14 +23,19 @@ from .subject import Questions, Subject
 # How long a sick node is offered the lead before the questions begin, and how long a single node's errors are tried again.
 CHANCE_SECONDS = 3
 HANG_SECONDS = 30
-STEP = re.compile(r"\b(restore|remove|move|empty|chown|check|free|put|give|start|set)\b (it|topicfs|the|this|that|with|some|log\.dirs|-R|/)", re.I)
+STEP = re.compile(r"an empty (one|log.dirs)|set topicfs.journal.lost=|run the node as the owner|check the disk|restore |see FILES", re.I)
 
 
 class Trial:
     def __init__(self, plan: Plan, seconds: int) -> None:
         self.image, self.cases, self.seconds = plan.image, plan.cases, seconds
         self.first = plan.cases[0]
-        self.cluster = self.image.cluster_at(Path(tempfile.mkdtemp(prefix="trial-", dir=TEST_DIR / "disk")))
+        self.is_live = self.first.moment in ("running", "serving")
+        # tmpfs is cheaper, but there no page can leave the cache, and the node syncs in another way.
+        needs_ext4 = self.is_live and self.first.family != NODE or nature_of(self.first.fault) == "sync"
+        self.cluster = self.image.cluster_at(Path(tempfile.mkdtemp(prefix="trial-", dir=TEST_DIR / "memory")))
+        if needs_ext4:
+            self.cluster.sick.data = TEST_DIR / "disk" / self.cluster.home.name
         self.sick, self.sound = self.cluster.sick, self.cluster.sound
         self.disk = Disk(self.sick, self.cluster.home)
         self.client = Client(self.cluster)
@@ -53,7 +58,7 @@ class Trial:
     def note(self, subject: Subject | None, outcome: Outcome, detail: str) -> None:
         if outcome.rank > self.outcome_of(subject).rank:
             place = "" if subject is None else f"{subject.directory(Path())}, "
-            self.seen[subject] = outcome, f"{place}{self.stage}: {detail}".replace(f"{self.cluster.stored}/", "")
+            self.seen[subject] = outcome, f"{place}{self.stage}: {detail}".replace(str(self.sick.data), "DATA")
 
     def seconds_for(self, subject: Subject) -> float:
         """No time is spent on waiting for a subject that has failed already."""
@@ -205,17 +210,18 @@ class Trial:
 
     def run(self) -> None:
         moment, nature = self.first.moment, nature_of(self.first.fault)
-        is_live = moment in ("running", "serving")
-        copy_tree(self.image.home / ("killed" if moment == "killed" else "stopped"), self.cluster.stored)
+        own = self.image.data("killed" if moment == "killed" else "stopped")
+        for source in own.parent.iterdir():
+            copy_tree(source, self.sick.data if source == own else self.cluster.stored / source.name)
         if nature in (*CALLS, "unreadable"):
             self.disk.intercept_calls()
         if not self.sound:
             self.sick.options = ["-o", "timeo=2"]  # It answers many questions only with a timeout.
-        if is_live:
+        if self.is_live:
             self.cluster.start()
             self.for_all("before the fault", self.prepare)
         self.inject()
-        if not is_live:
+        if not self.is_live:
             self.start("at the start")
         if self.is_serving():
             self.for_all("with the fault", self.use)
@@ -224,7 +230,7 @@ class Trial:
             self.is_failing = False
             self.for_all("after the fault has ended", self.use_repaired)
         # A running node may have all that it needs in memory. Its next start shows what the disk has.
-        if is_live or passes(self.first.fault):
+        if self.is_live or passes(self.first.fault):
             self.stop_sick_node(signal.SIGTERM)
             self.disk.heal()
             self.is_failing = False
@@ -271,10 +277,10 @@ def run_plan(plan: Plan, seconds: int) -> tuple[list[Result], list[Plan]]:
             trial.cluster.kill()
         if len(plan.cases) > 1 and trial.has_unknown_culprit():
             half = len(plan.cases) // 2
-            print("# SPLIT", plan.cases[0], len(plan.cases), [v for k, v in trial.seen.items() if k is None or k in trial.bystanders][:2], trial.cluster.keep_logs().name)
             return [], [Plan(plan.image, plan.cases[:half]), Plan(plan.image, plan.cases[half:])]
         return [result if result.is_allowed() else result._replace(detail=f"{result.detail} ({trial.cluster.keep_logs().name})")
                 for result in trial.results()], []
     finally:
         trial.disk.heal()
+        shutil.rmtree(trial.sick.data, ignore_errors=True)  # The fault may have removed it.
         shutil.rmtree(trial.cluster.home)
