@@ -18,7 +18,7 @@ backup() {
 # restores TOPIC COUNT [OPTION...]
 restores() {
     local copy=copy$((++copies))
-    backup restore --topic "$1" --as $copy "${@:3}" && cmp <(seq 0 $(($2 - 1))) "$old/$copy/0"
+    backup restore --topic "$1" --as "$copy" "${@:3}" && cmp <(seq 0 $(($2 - 1))) "$old/$copy/0"
 }
 copies=0
 

@@ -59,7 +59,7 @@ mkdir "$MOUNT"/.groups/{readers,queue}
 echo share > "$MOUNT/.groups/queue/.type"
 for group in readers queue; do
     check "the group $group stops at the hole" meets_damage cat "$MOUNT/.groups/$group/middle/next"
-    check_empty 'and gets nothing from behind it' awk '$1 >= 100' "$TEST_DIR/read"
+    check_empty 'and gets nothing from behind it' grep '[0-9][0-9][0-9]' "$TEST_DIR/read"
 done
 check '.health names the offsets' health_has '^damaged: middle/0 .*from offset 100 on, up to 399 (200 offsets in 2 places)'
 check_equal 'the other records are served' "$(seq 0 99; seq 200 299; seq 400 499)" "$(cat "$MOUNT"/middle/0@{0:100,200:300,400} 2>&1)"

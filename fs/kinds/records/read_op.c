@@ -77,7 +77,7 @@ static void read_end(struct read_op *read, enum error error)
     }
     /* A read that had to wait for this node's log fails like a direct one. */
     if (error == ERROR_CORRUPT_MESSAGE &&
-        source_of(read->op.tree, read->op.inode)->replica != NULL &&
+        source_reads_direct(source_of(read->op.tree, read->op.inode)) &&
         !open_file_follows(read->file)) {
         read_fail(read, ERROR_STORAGE, DAMAGE_REASON);
         return;
