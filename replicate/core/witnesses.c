@@ -159,9 +159,17 @@ static void doubt_begin(struct witnesses *witnesses, int32_t controller_id)
     executor_timer_start(witnesses->options->executor, &witnesses->timer, 0);
 }
 
+/* The lease outlasts the controller that gave it. Until this node has sent a heartbeat to the next
+ * one, any node may be that one, or may take this node for it. */
+static bool is_between_controllers(const struct witnesses *witnesses, int32_t controller_id)
+{
+    return controller_id >= 0 && quorum_leader_id(witnesses->options->quorum) != controller_id;
+}
+
 bool witnesses_note_loss(struct witnesses *witnesses, int32_t controller_id, int32_t node_id)
 {
-    if (controller_id != node_id && controller_id != witnesses->options->node_id)
+    if (controller_id != node_id && controller_id != witnesses->options->node_id &&
+        !is_between_controllers(witnesses, controller_id))
         return false;
     if (witnesses->controller_id < 0)
         doubt_begin(witnesses, controller_id);
@@ -173,8 +181,34 @@ bool witnesses_note_loss(struct witnesses *witnesses, int32_t controller_id, int
     return true;
 }
 
+static bool misses_voter(const struct witnesses *witnesses)
+{
+    list_for_each(link, &witnesses->voters)
+    {
+        if (witness_at(link)->is_voter && witness_at(link)->is_missed)
+            return true;
+    }
+    return false;
+}
+
+/* This node has lost a voter during its own election, so its own answer proves nothing. The lease
+ * keeps its limit until most voters confirm that they follow this node. */
+static void doubt_continue_as_controller(struct witnesses *witnesses)
+{
+    int64_t limit_ms = witnesses_limit_ms(witnesses);
+    doubt_begin(witnesses, witnesses->options->node_id);
+    witnesses->begun_ms = limit_ms - WITNESS_LEASE_MS;
+    list_for_each(link, &witnesses->voters)
+    {
+        witness_at(link)->until_ms = NEVER;
+    }
+}
+
 void witnesses_note_answer(struct witnesses *witnesses, int32_t controller_id, int64_t sent_ms)
 {
+    if (controller_id == witnesses->options->node_id && witnesses_miss_controller(witnesses) &&
+        misses_voter(witnesses))
+        doubt_continue_as_controller(witnesses);
     bool is_own_word =
         controller_id == witnesses->options->node_id && controller_id == witnesses->controller_id;
     if (is_own_word || sent_ms <= witnesses->lost_ms)

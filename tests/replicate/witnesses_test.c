@@ -90,6 +90,51 @@ static void a_controller_needs_most_voters(void **state)
     expect_early_end(f);
 }
 
+/* Node 0 has won the vote, but has not applied its term's barrier, so it sends no heartbeat. */
+static void win_election(struct fixture *f)
+{
+    serve_under(f, 1);
+    cluster_elect(&f->cluster, 0);
+    f->cluster.barrier = false;
+}
+
+static void a_winner_that_is_cut_off_gives_its_old_lease_up(void **state)
+{
+    struct fixture *f = *state;
+    win_election(f);
+    f->cluster.nodes[1].reach = CLUSTER_REFUSED;
+    lose(f, 2);
+    expect_early_end(f);
+}
+
+static void a_winner_cannot_end_the_doubt_with_its_own_answer(void **state)
+{
+    struct fixture *f = *state;
+    win_election(f);
+    lose(f, 1);
+    lose(f, 2);
+    f->cluster.barrier = true;
+    expect_early_end(f);
+}
+
+static void a_winner_that_most_voters_follow_keeps_its_lease(void **state)
+{
+    struct fixture *f = *state;
+    win_election(f);
+    lose(f, 2);
+    f->cluster.barrier = true;
+    expect_no_lapse(f, (int64_t)WITNESS_SESSIONS * SESSION_MS + LEASE_MS);
+}
+
+static void a_voter_that_is_cut_off_in_an_election_gives_its_lease_up(void **state)
+{
+    struct fixture *f = *state;
+    serve_under(f, 1);
+    cluster_elect(&f->cluster, -1);
+    lose(f, 2);
+    expect_early_end(f);
+}
+
 #define WITNESSES_TEST(name)                                                                       \
     cmocka_unit_test_setup_teardown(name, heartbeat_fixture_setup, teardown)
 
@@ -100,6 +145,10 @@ int main(void)
         WITNESSES_TEST(the_lease_stays_while_the_controller_answers),
         WITNESSES_TEST(the_lease_stays_while_most_voters_miss_the_controller),
         WITNESSES_TEST(a_controller_needs_most_voters),
+        WITNESSES_TEST(a_winner_that_is_cut_off_gives_its_old_lease_up),
+        WITNESSES_TEST(a_winner_cannot_end_the_doubt_with_its_own_answer),
+        WITNESSES_TEST(a_winner_that_most_voters_follow_keeps_its_lease),
+        WITNESSES_TEST(a_voter_that_is_cut_off_in_an_election_gives_its_lease_up),
     };
     return cmocka_run_group_tests_name("witnesses", tests, NULL, NULL);
 }
