@@ -90,8 +90,9 @@ struct storage {
 
 struct storage_file {
     struct storage *storage;
-    atomic_uint cuts;          /* See storage_note_cut. */
-    _Atomic uint64_t cut_size; /* After the last cut. */
+    atomic_uint cuts;            /* See storage_note_cut. */
+    atomic_bool has_failed_send; /* An answer that refers to it could not be read. */
+    _Atomic uint64_t cut_size;   /* After the last cut. */
 };
 
 /* Free bytes do not tell of a quota, nor of inodes that have run out: refused calls do. */

@@ -211,7 +211,7 @@ enum error log_slice_check(struct log *log, struct log_lookup *lookup, struct lo
     if (slice->segment->is_piece)
         log = slice->segment->piece_log;
     ASSERT(log != NULL);
-    if (is_fresh(log, slice->base_offset))
+    if (is_fresh(log, slice->base_offset) && !slice->file->has_failed_send)
         return ERROR_NONE;
     struct answer answer;
     struct question question = {

@@ -21,12 +21,16 @@ struct load {
     struct connection *connection;
     size_t size; /* From the first unsent byte. After a failure, up to the range that failed. */
     const char *failure; /* NULL: none. */
+    struct storage_file *failed_file;
     size_t count;
     struct load_range ranges[];
 };
 
-enum error loading_report(const struct connection *connection, const char *reason)
+enum error loading_report(const struct connection *connection, struct storage_file *file,
+                          const char *reason)
 {
+    if (file != NULL) /* The log verifies the next read, and so learns the cause. */
+        file->has_failed_send = true;
     report(REPORT_ERROR, "answer_unreadable", "",
            "peer=%s reason=\"%s\" lost=nothing do=\"check the disk\"", connection->client_host + 1,
            reason);
@@ -69,6 +73,7 @@ static void load_run(struct work *work)
         enum error error = storage_load(range->file, range->position, range->size, &got);
         if (error != ERROR_NONE || got < range->size) {
             load->failure = error == ERROR_NONE ? "the file ends" : "the disk refused a read";
+            load->failed_file = range->file;
             load->size = range->before;
             return;
         }
@@ -82,7 +87,7 @@ static void load_back(struct loop_errand *errand)
     struct connection *connection = load->connection;
     enum error error = ERROR_NONE;
     if (load->failure != NULL && (load->size == 0 || load->size < connection->refused_bytes))
-        error = loading_report(connection, load->failure);
+        error = loading_report(connection, load->failed_file, load->failure);
     connection->cached_bytes = load->size;
     connection->cached_ms = loop_now_ms(connection->loop);
     memory_free(load);

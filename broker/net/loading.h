@@ -9,11 +9,13 @@
 #include "base/error.h"
 
 struct connection;
+struct storage_file;
 
 /* connection_loaded follows, unless memory is out. */
 enum error loading_start(struct connection *connection);
 
 /* Reports that a file of an answer cannot be sent. Returns STORAGE. */
-enum error loading_report(const struct connection *connection, const char *reason);
+enum error loading_report(const struct connection *connection, struct storage_file *file,
+                          const char *reason);
 
 #endif

@@ -184,7 +184,7 @@ static enum error send_copied(struct connection *connection, const struct chunk 
     size_t got = 0;
     enum error error = storage_read(chunk->file, chunk->position, scratch, wanted, &got);
     if (error != ERROR_NONE || got == 0)
-        return loading_report(connection,
+        return loading_report(connection, chunk->file,
                               error == ERROR_NONE ? "the file ends" : error_text(error));
     ssize_t result = send(connection->descriptor, scratch, got, MSG_NOSIGNAL);
     (void)took(connection, result, &error);
@@ -226,9 +226,9 @@ static enum error send_file(struct connection *connection, const struct chunk *c
                          : sendfile(connection->descriptor, descriptor, &position, wanted);
     storage_descriptor_release(chunk->file);
     if (result == 0)
-        return loading_report(connection, "the file ends");
+        return loading_report(connection, chunk->file, "the file ends");
     if (result < 0 && !is_error_of_socket(errno))
-        return loading_report(connection, "the disk refused a read");
+        return loading_report(connection, chunk->file, "the disk refused a read");
     enum error error = ERROR_NONE;
     (void)took(connection, result, &error);
     return error;
@@ -252,6 +252,8 @@ static size_t copy_chunk(struct connection *connection, const struct chunk *chun
     if (chunk->size > COPIED_BYTES_MAX && tls_session_sends_files(connection->tls))
         return 0;
     *ret_error = range_read(connection, chunk, used, to, &wanted);
+    if (*ret_error != ERROR_NONE && *ret_error != ERROR_PENDING && *ret_error != ERROR_STALE)
+        chunk->file->has_failed_send = true;
     return *ret_error == ERROR_NONE ? wanted : 0;
 }
 
@@ -291,7 +293,7 @@ static enum error send_encrypted(struct connection *connection, const struct chu
             return loading_start(connection);
         return unread == ERROR_STALE
                    ? file_was_cut(connection)
-                   : loading_report(connection, "the file ends, or the disk refused a read");
+                   : loading_report(connection, NULL, "the file ends, or the disk refused a read");
     }
     enum error error = ERROR_NONE;
     for (size_t at = 0; at < size;) {

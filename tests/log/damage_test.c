@@ -448,6 +448,25 @@ static void a_segment_newer_than_the_checkpoint_is_missed(void **state)
     fixture_done(&fixture);
 }
 
+static void fresh_records_are_read_only_after_a_failed_send(void **state)
+{
+    (void)state;
+    struct trial *trial = trial_new(false);
+    struct log *log = trial_open(trial);
+    struct log_slice slice;
+    fixture_append(log, 1, 9);
+    simulated_storage_fail(trial->fixture.disk,
+                           &(struct simulated_fault){.operations = SIMULATED_READ,
+                                                     .error = ERROR_STORAGE,
+                                                     .persistent = true});
+    HOLDS(log_read(log, trial->end, 1, true, LOG_READ_END, NULL, &slice) == ERROR_NONE);
+    slice.file->has_failed_send = true;
+    log_slice_release(&slice);
+    HOLDS(log_read(log, trial->end, 1, true, LOG_READ_END, NULL, &slice) == ERROR_STORAGE);
+    HOLDS(log_suspicion_take(log) >= 0);
+    trial_free(trial);
+}
+
 static void a_segment_that_is_put_back_ends_the_damage(void **state)
 {
     (void)state;
@@ -532,6 +551,7 @@ int main(void)
         cmocka_unit_test(appends_go_on_behind_a_lost_active_segment),
         cmocka_unit_test(no_record_goes_into_a_file_that_is_gone),
         cmocka_unit_test(a_segment_newer_than_the_checkpoint_is_missed),
+        cmocka_unit_test(fresh_records_are_read_only_after_a_failed_send),
         cmocka_unit_test(a_segment_that_is_put_back_ends_the_damage),
         cmocka_unit_test(another_programs_retention_is_no_damage),
         cmocka_unit_test(retention_frees_a_disk_that_refuses_the_list),
