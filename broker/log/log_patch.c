@@ -181,6 +181,31 @@ static enum error output_fill(struct patching *patching, struct segment *segment
 
 /* ---- the log ---- */
 
+/* The old seal does not fit the new file. But only a seal rejects a file whose batches look sound,
+ * such as an older copy. So a segment that is one hole gets the new file's seal. */
+static enum error seal_replace(struct segment *segment)
+{
+    const struct segment_hole *hole = segment_hole_at(segment, 0);
+    segment->is_unsealed = hole == NULL || hole->size < segment->size_bytes;
+    if (segment->is_unsealed)
+        return ERROR_NONE;
+    struct segment *output;
+    struct header_sum sum;
+    enum error error = segment_open_as(&segment->place, LOG_SUFFIX CLEANED_SUFFIX, 0, &output);
+    if (error != ERROR_NONE)
+        return error;
+    error = segment_headers_sum(output, 0, output->size_bytes, &sum);
+    segment->holes->seal =
+        (struct seal){.base_offset = segment->place.base_offset,
+                      .next_offset = sum.next_offset,
+                      .largest_timestamp = hole->largest_timestamp,
+                      .size = (uint32_t)output->size_bytes,
+                      .flags = 1U << SEAL_HEADERS | SEAL_HAS_GAPS,
+                      .sums = {[SEAL_HEADERS] = sum.value, [SEAL_ABORTED] = hole->doubted_count}};
+    segment_unref(output);
+    return error;
+}
+
 static enum error segment_patch(struct patching *patching, struct segment *segment)
 {
     struct log *log = patching->log;
@@ -196,10 +221,10 @@ static enum error segment_patch(struct patching *patching, struct segment *segme
     if (error == ERROR_NONE)
         error = storage_sync(patching->output);
     storage_close(patching->output);
-    if (error == ERROR_NONE) {
-        segment->is_unsealed = true;
+    if (error == ERROR_NONE)
+        error = seal_replace(segment);
+    if (error == ERROR_NONE)
         error = log_list_sync(log);
-    }
     if (error == ERROR_NONE)
         error = storage_rename(log->storage, from, to);
     if (error == ERROR_NONE)
@@ -254,7 +279,8 @@ static enum error segments_patch(struct patching *patching, struct failure *fail
     for (uint32_t i = 0; error == ERROR_NONE && i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         int64_t base = segment->place.base_offset;
-        bool changes = doubted_from(patching, PRODUCER_ID_NONE, base) < segment->next_offset;
+        bool changes = doubted_from(patching, PRODUCER_ID_NONE, base) < segment->next_offset &&
+                       segment_sound_bytes(segment) > 0;
         for (uint32_t j = 0; j < segment->hole_count; j++)
             changes = changes || is_patched(patching, &segment->holes->each[j]);
         error = lost_segments_absorb(patching, i);

@@ -223,7 +223,10 @@ static void findings_take(struct log *log, struct asked *asked)
         log->list_is_stale = true;
     asked->copy.is_suspect |= asked->error == ERROR_STORAGE;
     int64_t offset = log_suspect_offset(log, &asked->copy);
-    if (offset >= 0 && !asked->segment->distrusted && log->suspects != NULL)
+    /* If a rebuild has failed, the next check of the files retries it, and not every read. */
+    bool is_news = asked->copy.is_suspect || !asked->segment->is_reported ||
+                   asked->question.kind == QUESTION_FILES;
+    if (offset >= 0 && is_news && !asked->segment->distrusted && log->suspects != NULL)
         log->suspects(log->watcher, offset);
 }
 

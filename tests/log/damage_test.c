@@ -467,6 +467,27 @@ static void fresh_records_are_read_only_after_a_failed_send(void **state)
     trial_free(trial);
 }
 
+static void an_older_copy_stays_a_hole_if_its_patch_fails(void **state)
+{
+    (void)state;
+    struct trial *trial = trial_new(true);
+    const struct file *file = trial->image.files;
+    while (!is_segment(file))
+        file++;
+    fault_apply(trial, file, OLDER, 0);
+    struct log_open_options options = options_of(trial);
+    struct log_damage damage = log_damage(trial_open(trial));
+    HOLDS(damage.offset == START);
+    trial_close(trial);
+    simulated_storage_fail(trial->fixture.disk,
+                           &(struct simulated_fault){.operations = SIMULATED_RENAME,
+                                                     .path_part = LOG_SUFFIX,
+                                                     .error = ERROR_STORAGE});
+    HOLDS(log_patch(&options, &(struct log_patch){START, trial->end, NULL}, NULL) == ERROR_STORAGE);
+    HOLDS(log_damage(trial_open(trial)).offset == START);
+    trial_free(trial);
+}
+
 static void a_segment_that_is_put_back_ends_the_damage(void **state)
 {
     (void)state;
@@ -552,6 +573,7 @@ int main(void)
         cmocka_unit_test(no_record_goes_into_a_file_that_is_gone),
         cmocka_unit_test(a_segment_newer_than_the_checkpoint_is_missed),
         cmocka_unit_test(fresh_records_are_read_only_after_a_failed_send),
+        cmocka_unit_test(an_older_copy_stays_a_hole_if_its_patch_fails),
         cmocka_unit_test(a_segment_that_is_put_back_ends_the_damage),
         cmocka_unit_test(another_programs_retention_is_no_damage),
         cmocka_unit_test(retention_frees_a_disk_that_refuses_the_list),

@@ -11,6 +11,7 @@
 #include "handle/records/fetch_response.h"
 #include "handle/records/fetch_session.h"
 #include "handle/records/read_replica.h"
+#include "log/damage.h"
 
 enum { FETCH_WAIT_MS_MAX = 600000 };
 
@@ -55,8 +56,8 @@ static int64_t part_readable(const struct fetch_part *part, struct log *log, boo
     if (available <= limit || (limit > 0 && limit >= wanted) || !first)
         return available < limit ? available : limit;
     struct log_slice slice;
-    enum error error = log_read(log, part->fetch_offset, (size_t)limit, true, last,
-                                &part->set->request->lookup, &slice);
+    enum error error = log_slice_find(log, part->fetch_offset, (size_t)limit, true, last,
+                                      &part->set->request->lookup, &slice);
     if (error != ERROR_NONE)
         return error == ERROR_PENDING ? 0 : wanted; /* The answer tells why. */
     int64_t readable = (int64_t)slice.size;
@@ -72,7 +73,8 @@ static int64_t part_available(struct fetch_part *part, struct log *log, bool fir
     enum error error = ERROR_NONE;
     if (part->fetch_offset < log_local_start(log)) {
         struct log_slice slice;
-        error = log_read(log, part->fetch_offset, 1, true, LOG_READ_VISIBLE, watch.lookup, &slice);
+        error = log_slice_find(log, part->fetch_offset, 1, true, LOG_READ_VISIBLE, watch.lookup,
+                               &slice);
         if (error == ERROR_NONE)
             log_slice_release(&slice);
     }
