@@ -37,13 +37,14 @@ struct recover {
     struct log_recovery *recovery;
     struct batch_check check;
     struct pending_batch pending;
-    uint64_t end;     /* Of the file. */
-    int64_t expected; /* The offset behind the last sound batch. */
-    int32_t epoch;    /* Of the last sound batch, -1 so far. */
-    uint64_t unsound; /* Where the last walk stopped. It may have dropped the batch before. */
-    bool is_vouched;  /* The headers are as the seal says. */
-    bool is_stranger; /* They are not, and nothing tells which batch is wrong. */
-    bool foreign;     /* Written by Apache Kafka, whose compaction leaves gaps behind files. */
+    uint64_t end;      /* Of the file. */
+    int64_t expected;  /* The offset behind the last sound batch. */
+    int32_t epoch;     /* Of the last sound batch, -1 so far. */
+    uint64_t unsound;  /* Where the last walk stopped. It may have dropped the batch before. */
+    int64_t lost_text; /* The first hole gets it. */
+    bool is_vouched;   /* The headers are as the seal says. */
+    bool is_stranger;  /* They are not, and nothing tells which batch is wrong. */
+    bool foreign;      /* Written by Apache Kafka, whose compaction leaves gaps behind files. */
 };
 
 /* Above the recovery point the batch is right: no sync has covered it, and the epoch file may be
@@ -294,6 +295,7 @@ static enum error hole_add(struct recover *recover, uint64_t end, int64_t end_of
         .offset = segment->next_offset,
         .end_offset = end_offset > segment->next_offset ? end_offset : segment->next_offset + 1,
         .largest_timestamp = is_sealed ? seal->largest_timestamp : segment->created_ms,
+        .text_bytes = 1 + (segment_has_holes(segment) ? 0 : recover->lost_text),
         .position = (uint32_t)segment->size_bytes,
         .size = end > segment->size_bytes ? (uint32_t)(end - segment->size_bytes) : 1};
     if (log->producers.open_count > 0 && !(is_sealed && seal->sums[SEAL_ABORTED] == 0)) {
@@ -453,19 +455,14 @@ static enum error stranger_reject(struct recover *recover)
     return error == ERROR_NONE ? hole_add(recover, recover->end, end_offset) : error;
 }
 
-enum error log_segment_recover(struct log *log, struct segment *segment,
-                               struct log_recovery *recovery, struct failure *failure)
+/* Takes its own copy of the state, so that it can run twice. */
+static enum error segment_scan_whole(struct recover recover)
 {
-    struct recover recover = {.log = log,
-                              .segment = segment,
-                              .recovery = recovery,
-                              .end = segment->size_bytes,
-                              .expected = segment->place.base_offset,
-                              .epoch = -1};
-    enum error error = seal_compare(&recover);
-    if (error == ERROR_NONE && log->config.compact_enabled)
-        error = segment_is_foreign(segment, &recover.foreign);
-    if (error == ERROR_NONE && !recovery->producers_ready)
+    struct log *log = recover.log;
+    struct segment *segment = recover.segment;
+    struct log_recovery *recovery = recover.recovery;
+    enum error error = ERROR_NONE;
+    if (!recovery->producers_ready)
         error = log_producers_seek(log, segment->place.base_offset);
     if (error == ERROR_NONE)
         error = segment_index_reset(segment);
@@ -480,9 +477,34 @@ enum error log_segment_recover(struct log *log, struct segment *segment,
     if (error == ERROR_NONE && recovery->seal.size > 0 && !recover.is_vouched &&
         (recover.is_stranger || !segment_has_holes(segment)))
         error = stranger_reject(&recover);
+    recovery->producers_ready = !segment_has_holes(segment); /* A snapshot may know more. */
+    return error;
+}
+
+enum error log_segment_recover(struct log *log, struct segment *segment,
+                               struct log_recovery *recovery, struct failure *failure)
+{
+    struct recover recover = {.log = log,
+                              .segment = segment,
+                              .recovery = recovery,
+                              .end = segment->size_bytes,
+                              .expected = segment->place.base_offset,
+                              .epoch = -1};
+    enum error error = seal_compare(&recover);
+    if (error == ERROR_NONE && log->config.compact_enabled)
+        error = segment_is_foreign(segment, &recover.foreign);
+    if (error == ERROR_NONE)
+        error = segment_scan_whole(recover);
+    /* A program that resumes at a byte position must find the same records behind a hole. Only now
+     * is it known how much text the hole has taken. */
+    recover.lost_text = recovery->seal.text_bytes - segment->text_bytes;
+    if (error == ERROR_NONE && segment_has_holes(segment) && recover.lost_text > 0 &&
+        segment->next_offset == recovery->seal.next_offset && recover.end <= recovery->seal.size) {
+        log_ended_truncate(log, segment->place.base_offset);
+        error = segment_scan_whole(recover);
+    }
     if (error == ERROR_NONE && recovery->next_base >= 0 && !recovery->cut)
         error = segment_seal(segment);
-    recovery->producers_ready = !segment_has_holes(segment); /* A snapshot may know more. */
     log->directory_unsynced = true;
     if (error == ERROR_UNSUPPORTED_FOR_MESSAGE_FORMAT)
         return failure_at(failure, error, "a message of Kafka before 0.11 (magic 0 or 1)");

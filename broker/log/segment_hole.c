@@ -33,7 +33,7 @@ enum error segment_hole_add(struct segment *segment, struct segment_hole hole)
     segment->holes->each[segment->hole_count++] = hole;
     struct batch_header header = segment_hole_header(&hole);
     /* It gets no index entry: one at the end of the file would mark the segment as finished. */
-    enum error error = segment_note(segment, &header, HOLE_TEXT_BYTES, INT64_MAX);
+    enum error error = segment_note(segment, &header, hole.text_bytes, INT64_MAX);
     segment->next_offset = hole.end_offset;
     return error;
 }

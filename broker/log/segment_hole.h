@@ -9,10 +9,7 @@
 #include "log/segment_list.h"
 #include "record/batch.h"
 
-enum {
-    SEGMENT_HOLES_MAX = 32, /* The last one reaches to the end of the segment. */
-    HOLE_TEXT_BYTES = 1,    /* So that readers of files meet the error too. */
-};
+enum { SEGMENT_HOLES_MAX = 32 }; /* The last one reaches to the end of the segment. */
 
 struct segment;
 
@@ -25,6 +22,7 @@ struct segment_hole {
     int64_t offset;
     int64_t end_offset;
     int64_t largest_timestamp;
+    int64_t text_bytes; /* At least 1, so that readers of files meet the error too. */
     uint32_t position;
     uint32_t size; /* At least 1, so it may reach beyond the file. */
     /* Owned: the transactions whose abort marker it may have taken. */

@@ -22,7 +22,7 @@ enum {
     SEALS_CRC_AT = 76,
     HEADER_CRC_AT = 80,
     HEADER_BYTES = 84,
-    SEAL_SUMS_AT = 32,
+    SEAL_SUMS_AT = 40,
     SEAL_BYTES = SEAL_SUMS_AT + 4 * SEAL_SUMS,
     FILE_BYTES_MAX = 256 << 20,
 };
@@ -53,8 +53,9 @@ static bool seal_decode(const uint8_t *at, int64_t previous_base, struct seal *s
     seal->base_offset = (int64_t)load_be64(at);
     seal->next_offset = (int64_t)load_be64(at + 8);
     seal->largest_timestamp = (int64_t)load_be64(at + 16);
-    seal->size = load_be32(at + 24);
-    seal->flags = load_be32(at + 28);
+    seal->text_bytes = (int64_t)load_be64(at + 24);
+    seal->size = load_be32(at + 32);
+    seal->flags = load_be32(at + 36);
     for (size_t i = 0; i < SEAL_SUMS; i++)
         seal->sums[i] = load_be32(at + SEAL_SUMS_AT + 4 * i);
     return seal->base_offset > previous_base && seal->next_offset >= seal->base_offset &&
@@ -135,8 +136,9 @@ static void seal_encode(const struct seal *seal, uint8_t *at)
     store_be64(at, (uint64_t)seal->base_offset);
     store_be64(at + 8, (uint64_t)seal->next_offset);
     store_be64(at + 16, (uint64_t)seal->largest_timestamp);
-    store_be32(at + 24, seal->size);
-    store_be32(at + 28, seal->flags);
+    store_be64(at + 24, (uint64_t)seal->text_bytes);
+    store_be32(at + 32, seal->size);
+    store_be32(at + 36, seal->flags);
     for (size_t i = 0; i < SEAL_SUMS; i++)
         store_be32(at + SEAL_SUMS_AT + 4 * i, seal->sums[i]);
 }

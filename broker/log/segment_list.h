@@ -4,7 +4,7 @@
  *   header  "TFSSEGS1", topic id, uint64 era, int64 log start, synced offset, first and end offset
  *           of the epochs' sum, uint32 that sum, last rewind, count, CRC-32C of the seals,
  *           CRC-32C of the header
- *   seal    int64 base offset, next offset, newest time, uint32 size, flags, six sums
+ *   seal    int64 base offset, next offset, newest time, text, uint32 size, flags, six sums
  *
  * It is overwritten in place, so a shorter list needs no free block and no inode. A torn list
  * fails its checksum and counts as none. Only broker/log includes this. */
@@ -38,6 +38,7 @@ struct seal {
     int64_t base_offset;
     int64_t next_offset;
     int64_t largest_timestamp;
+    int64_t text_bytes;
     uint32_t size;
     uint32_t flags;
     uint32_t sums[SEAL_SUMS];

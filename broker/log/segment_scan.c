@@ -254,8 +254,9 @@ enum error segment_batch_text(struct segment *segment, uint64_t position,
         *ret_text = 0;
         return ERROR_NONE;
     }
-    if (segment_hole_at(segment, position) != NULL) { /* Its text stands for its last offset. */
-        *ret_text = offset_end > batch_last_offset(header) ? HOLE_TEXT_BYTES : 0;
+    const struct segment_hole *hole = segment_hole_at(segment, position);
+    if (hole != NULL) { /* Its text stands for its last offset. */
+        *ret_text = offset_end > batch_last_offset(header) ? hole->text_bytes : 0;
         return ERROR_NONE;
     }
     uint8_t *bytes;

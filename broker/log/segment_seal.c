@@ -45,6 +45,7 @@ struct seal segment_seal_of(const struct segment *segment)
         return seal;
     seal.next_offset = segment->next_offset;
     seal.largest_timestamp = segment->largest_timestamp;
+    seal.text_bytes = segment->text_bytes;
     seal.size = (uint32_t)segment->size_bytes;
     seal.flags =
         (segment->has_gaps ? SEAL_HAS_GAPS : 0) | (segment->distrusted ? SEAL_DISTRUSTED : 0);

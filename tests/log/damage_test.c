@@ -32,6 +32,7 @@ struct trial {
     struct log_config config;
     struct image older, image;
     int64_t end;
+    uint64_t text_bytes;
     uint64_t era;
     int64_t answers[OFFSETS_MAX][ASKINGS];
     int32_t epochs[OFFSETS_MAX];
@@ -230,6 +231,7 @@ static struct trial *trial_new(bool compacts)
         for (enum asking asking = 0; asking < ASKINGS; asking++)
             HOLDS(answer(fixture->log, offset, asking, &trial->answers[offset][asking]) == 0);
     }
+    trial->text_bytes = log_text_end(fixture->log) - log_text_start(fixture->log);
     trial_close(trial);
     image_take(fixture, &trial->image);
     return trial;
@@ -317,6 +319,9 @@ static void case_run(struct trial *trial, const struct file *file, enum fault fa
     if (log_damage(log).offset >= 0) {
         struct log_open_options options = options_of(trial);
         HOLDS(is_segment(file));
+        /* A lost marker gets one byte of text. */
+        HOLDS(fault == OLDER || log_damage(log).offset == START ||
+              log_text_end(log) - log_text_start(log) - trial->text_bytes <= 1);
         trial_close(trial);
         HOLDS(log_patch(&options, &(struct log_patch){START, trial->end, PATCH_PATH}, NULL) == 0);
         log = trial_open(trial);
@@ -554,7 +559,7 @@ static void a_long_list_is_not_written_whole(void **state)
     list.seals[list.count++ - 1].size = 77;
     assert_int_equal(segment_list_write(fixture.storage, FIXTURE_DIRECTORY, &list, false, &file),
                      0);
-    assert_in_range(simulated_storage_counters(fixture.disk).bytes_written - written, 1, 200);
+    assert_in_range(simulated_storage_counters(fixture.disk).bytes_written - written, 1, 250);
     assert_int_equal(segment_list_read(fixture.storage, FIXTURE_DIRECTORY, &read, &file), 0);
     assert_int_equal(read.count, list.count);
     assert_memory_equal(read.seals, list.seals, list.count * sizeof *list.seals);
