@@ -71,7 +71,7 @@ def print_counts(results: list[Result]) -> None:
 
 def main() -> int:
     options = parse_arguments()
-    images = [Image(size, layout) for size in SIZES for layout in (SLICE if options.slice else LAYOUTS)
+    images = [Image(size, layout) for size in SIZES for layout in (list(SLICE) if options.slice else list(LAYOUTS))
               if any(is_chosen(options.patterns, size, None, family) for family in LAYOUT_OF if LAYOUT_OF[family] == layout)]
     with futures.ProcessPoolExecutor(options.jobs, multiprocessing.get_context("fork")) as pool:
         plans = [plan for image in list(pool.map(build, images)) for plan in plans_for(image, options)]

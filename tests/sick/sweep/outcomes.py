@@ -29,6 +29,9 @@ class Outcome(enum.Enum):
 
 # Patterns of cases, with the reason why no node can detect them. The manual's page on durability lists the same.
 UNDETECTABLE: dict[str, str] = {
+    "1/*/node/directory/missing": "a node without a data directory looks like a new one",
+    "1/*/node/directory/empty": "a node with an empty data directory looks like a new one",
+    "1/*/node/directory/older": "all files of an old copy of the data directory agree with each other",
 }
 
 
@@ -38,6 +41,8 @@ class Result(NamedTuple):
     detail: str
 
     def excused(self) -> "Result":
+        if "with the fault:" in self.detail and self.case.moment == "running":
+            return self  # Until it restarts, the node knows what it had.
         for pattern, reason in UNDETECTABLE.items():
             if self.outcome is Outcome.WRONG and fnmatch.fnmatchcase(str(self.case), pattern):
                 return Result(self.case, Outcome.UNDETECTABLE, reason)

@@ -52,7 +52,7 @@ class Producer:
         answer = client.insist(self.coordinator, "init_producer_id", 1, {"TransactionalId": name, "TransactionTimeoutMs": DAY_MS})
         self.id: int = answer["ProducerId"]
         self.epoch: int = answer["ProducerEpoch"]
-        self.identity = {"TransactionalId": name, "ProducerId": self.id, "ProducerEpoch": self.epoch}
+        self.identity: Fields = {"TransactionalId": name, "ProducerId": self.id, "ProducerEpoch": self.epoch}
 
     def begin(self, topic: str) -> None:
         fields = {**self.identity, "Topics": [{"Name": topic, "Partitions": [0]}]}
