@@ -119,11 +119,25 @@ void node_cluster_raft_accepted(void *context, int descriptor, int32_t node_id, 
 
 /* ---- opening ---- */
 
+/* Neither file has a checksum. With another cluster's id the node would wait for ever. */
+static enum error founding_check(struct node *node)
+{
+    const struct founding *founding = &node->cluster.founding;
+    const struct log_identity *known = log_directory_identity(node->data.directory);
+    if (!founding->agreed || !data_is_identified(&node->data) ||
+        uuid_equals(&founding->cluster_id, &known->cluster_id))
+        return ERROR_NONE;
+    return failure_at(&node->failure, ERROR_INCONSISTENT_CLUSTER_ID,
+                      "compare topicfs.founding and meta.properties");
+}
+
 /* A node that was alone until now is a cluster of one that others may join. */
 static enum error founding_take(struct node *node)
 {
     struct founding *founding = &node->cluster.founding;
     enum error error = founding_load(node->data.storage, founding, &node->failure);
+    if (error == ERROR_NONE)
+        error = founding_check(node);
     if (error == ERROR_NONE)
         return changeover_finish(node->data.storage, founding, &node->failure);
     if (error != ERROR_NOT_FOUND)
