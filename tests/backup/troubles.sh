@@ -95,7 +95,11 @@ add_records 2000 4999
 for topic in orders kept late; do check "$topic leaves the leader's disk" wait_for 30 has_shed "$topic" 3500; done
 now
 member_stop 3
-rm -r "${bucket:?}"/* && mv "$disk/old"/* "$bucket"
+# A node that wrote between the two steps would keep the older copy from arriving.
+for node in 1 2; do member_pause $node; done
+rm -r "${bucket:?}"/*
+check 'the older copy takes the place of the bucket' mv "$disk/old"/* "$bucket"
+for node in 1 2; do member_resume $node; done
 manual 'repair$'
 check_equal 'a repair says that records are lost' 3 "$status"
 check 'health names them' wait_for 10 health_says 'lacks orders/0, offsets [0-9]* to [0-9]*; .*--give-up orders/0'
