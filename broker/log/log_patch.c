@@ -3,7 +3,10 @@
  *
  *   X.log.cleaned is written and synced --> X loses its seal --> X.log.cleaned becomes X.log
  *
- * The next opening scans a segment without a seal, and makes its indexes. */
+ * The next opening scans a segment without a seal, and makes its indexes.
+ *
+ * Another replica's batches may end within a hole. A batch with a wrong checksum then stands for
+ * the rest, so every opening finds a hole there. */
 #include "log/log_state.h"
 
 #include "base/memory.h"
@@ -29,9 +32,10 @@ static bool is_patched(const struct patching *patching, const struct segment_hol
 {
     const struct log_patch *patch = patching->patch;
     int64_t start = patching->log->start_offset;
+    int64_t needed_end = patching->source != NULL ? hole->offset + 1 : hole->end_offset;
     return hole->end_offset <= start ||
            ((hole->offset >= patch->offset || patch->offset <= start) &&
-            hole->end_offset <= patch->end_offset);
+            needed_end <= patch->end_offset);
 }
 
 /* The first offset that an accepted loss takes from the transactions before its hole, for one
@@ -80,6 +84,26 @@ static enum error bytes_copy(struct patching *patching, struct segment *segment,
     return error;
 }
 
+static enum error empty_add(struct patching *patching, int64_t offset, int64_t end, bool is_hole)
+{
+    struct batch_options options = batch_options_default();
+    struct batch_builder builder;
+    struct buffer *batch = NULL;
+    options.base_offset = offset;
+    options.last_offset_delta =
+        end - offset > INT32_MAX ? INT32_MAX - 1 : (int32_t)(end - offset - 1);
+    options.leader_epoch = epoch_cache_at(&patching->log->epochs, offset);
+    batch_builder_init(&builder, &options);
+    enum error error = batch_builder_finish(&builder, NULL, &batch);
+    batch_builder_done(&builder);
+    if (error == ERROR_NONE && is_hole)
+        batch->data[BATCH_CRC_AT] ^= UINT8_MAX;
+    if (error == ERROR_NONE)
+        error = output_add(patching, batch->data, BATCH_HEADER_BYTES);
+    buffer_unref(batch);
+    return error;
+}
+
 /* One empty batch for each leader epoch, as compaction leaves them. Readers step over those. */
 static enum error empties_add(struct patching *patching, int64_t offset, int64_t end)
 {
@@ -91,21 +115,18 @@ static enum error empties_add(struct patching *patching, int64_t offset, int64_t
             if (epochs.entries[i].start_offset > offset && epochs.entries[i].start_offset < stop)
                 stop = epochs.entries[i].start_offset;
         }
-        struct batch_options options = batch_options_default();
-        struct batch_builder builder;
-        struct buffer *batch = NULL;
-        options.base_offset = offset;
-        options.last_offset_delta = (int32_t)(stop - offset - 1);
-        options.leader_epoch = epoch_cache_at(&epochs, offset);
-        batch_builder_init(&builder, &options);
-        error = batch_builder_finish(&builder, NULL, &batch);
-        batch_builder_done(&builder);
-        if (error == ERROR_NONE)
-            error = output_add(patching, batch->data, BATCH_HEADER_BYTES);
-        buffer_unref(batch);
+        error = empty_add(patching, offset, stop, false);
         offset = stop;
     }
     return error;
+}
+
+static int64_t filled_end(const struct patching *patching, const struct segment_hole *hole)
+{
+    int64_t end = patching->patch->end_offset;
+    return hole->end_offset < end || hole->end_offset <= patching->log->start_offset
+               ? hole->end_offset
+               : end;
 }
 
 /* Copies the patch's batches for the hole, and moves *offset behind them. */
@@ -120,7 +141,7 @@ static enum error source_copy(struct patching *patching, struct batch_check *che
             batch_check_at(check, source, patching->source_position, source->size_bytes, &is_sound);
         if (error != ERROR_NONE || !is_sound)
             return error != ERROR_NONE ? error : ERROR_CORRUPT_MESSAGE;
-        if (header->base_offset >= hole->end_offset)
+        if (header->base_offset >= filled_end(patching, hole))
             break;
         patching->source_position += header->size;
         if (batch_last_offset(header) < hole->offset)
@@ -147,7 +168,12 @@ static enum error hole_fill(struct patching *patching, const struct segment_hole
         error = source_copy(patching, &check, hole, &offset);
         batch_check_done(&check);
     }
-    return error == ERROR_NONE ? empties_add(patching, offset, hole->end_offset) : error;
+    int64_t end = offset > filled_end(patching, hole) ? offset : filled_end(patching, hole);
+    if (error == ERROR_NONE)
+        error = empties_add(patching, offset, end);
+    if (error == ERROR_NONE && end < hole->end_offset)
+        error = empty_add(patching, end, hole->end_offset, true);
+    return error;
 }
 
 static enum error output_fill(struct patching *patching, struct segment *segment)
@@ -183,7 +209,7 @@ static enum error output_fill(struct patching *patching, struct segment *segment
 
 /* The old seal does not fit the new file. But only a seal rejects a file whose batches look sound,
  * such as an older copy. So a segment that is one hole gets the new file's seal. */
-static enum error seal_replace(struct segment *segment)
+static enum error seal_replace(const struct patching *patching, struct segment *segment)
 {
     const struct segment_hole *hole = segment_hole_at(segment, 0);
     segment->is_unsealed = hole == NULL || hole->size < segment->size_bytes;
@@ -195,13 +221,18 @@ static enum error seal_replace(struct segment *segment)
     if (error != ERROR_NONE)
         return error;
     error = segment_headers_sum(output, 0, output->size_bytes, &sum);
+    /* The rest of a hole may have the marker of a transaction that the patch begins. */
+    bool is_partial = filled_end(patching, hole) < hole->end_offset;
+    bool may_abort = hole->doubted_count > 0 || is_partial;
+    int64_t text_bytes = is_partial ? segment->holes->seal.text_bytes : 0;
     segment->holes->seal =
         (struct seal){.base_offset = segment->place.base_offset,
                       .next_offset = sum.next_offset,
                       .largest_timestamp = hole->largest_timestamp,
+                      .text_bytes = text_bytes,
                       .size = (uint32_t)output->size_bytes,
                       .flags = 1U << SEAL_HEADERS | SEAL_HAS_GAPS,
-                      .sums = {[SEAL_HEADERS] = sum.value, [SEAL_ABORTED] = hole->doubted_count}};
+                      .sums = {[SEAL_HEADERS] = sum.value, [SEAL_ABORTED] = may_abort}};
     segment_unref(output);
     return error;
 }
@@ -222,7 +253,7 @@ static enum error segment_patch(struct patching *patching, struct segment *segme
         error = storage_sync(patching->output);
     storage_close(patching->output);
     if (error == ERROR_NONE)
-        error = seal_replace(segment);
+        error = seal_replace(patching, segment);
     if (error == ERROR_NONE)
         error = log_list_sync(log);
     if (error == ERROR_NONE)

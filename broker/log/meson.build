@@ -26,6 +26,7 @@ log_sources = files(
     'log_epoch.c',
     'log_files.c',
     'log_find.c',
+    'log_gaps.c',
     'log_list.c',
     'log_load.c',
     'log_patch.c',

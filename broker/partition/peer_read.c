@@ -17,16 +17,19 @@ struct compaction_reach partition_compaction_reach(struct partition *partition,
                                                    struct log_lookup *lookup)
 {
     int64_t cleaned = partition_cleaned_offset(partition);
-    if (cleaned <= 0)
-        return (struct compaction_reach){0};
+    struct compaction_reach reach = {cleaned > 0 ? cleaned : 0, INT64_MAX};
+    /* The cleaned offset is no limit: its checkpoint can be lost, and a copy has none. */
+    if (cleaned <= 0 && !partition->topic->config.log.compact_enabled)
+        return reach;
     /* A tombstone stays for at least delete.retention.ms after it was written. */
     int64_t since_ms = executor_wall_clock_ms(partition->table->options.executor) -
                        partition->topic->config.log.delete_retention_ms;
     struct log_found young;
     enum error error =
         log_find_timestamp(partition->log, since_ms > 0 ? since_ms : 0, lookup, &young);
-    bool has_young = error == ERROR_NONE && young.offset >= 0 && young.offset < cleaned;
-    return (struct compaction_reach){cleaned, has_young ? young.offset : cleaned};
+    if (error == ERROR_NONE && young.offset >= 0)
+        reach.purged_offset = young.offset;
+    return reach;
 }
 
 /* After a mirror's rewind, other records have the same offsets and epochs. */

@@ -9,7 +9,7 @@
 /* How far a replica has compacted its log. */
 struct compaction_reach {
     int64_t cleaned_offset; /* The tombstones below it have removed their values. */
-    int64_t purged_offset;  /* Tombstones and markers below it may be gone themselves. */
+    int64_t purged_offset; /* No replica has dropped an expired tombstone or marker from here on. */
 };
 
 struct peer_question {

@@ -14,6 +14,7 @@
 
 enum {
     RUNNING_MAX = 16, /* On one node. Each holds one answer of a peer in memory. */
+    CHECKS_MAX = 12,  /* A check reads a whole log. The other slots are for clients who wait. */
     PAUSE_MIN_MS = 100,
     PAUSE_MAX_MS = 5000,
     FAILURE_PAUSE_MS = 1000,
@@ -43,6 +44,11 @@ bool repair_is_exhausted(const struct partition *partition)
     return !partition->repair.is_replicated || partition->repair.is_exhausted;
 }
 
+bool repair_needs_election(const struct partition *partition)
+{
+    return partition->role == PARTITION_OFFLINE && partition->repair.needs_election;
+}
+
 enum error partition_client_error(const struct partition *partition, enum error error)
 {
     bool is_own = partition->inspecting || partition_is_damaged(partition); /* Not the bucket's. */
@@ -59,7 +65,7 @@ void repair_assigned(struct partition *partition, const struct partition_assignm
         followers_hold(assignment->isr, assignment->isr_count, partition->table->options.node_id);
     if (assignment->leader != partition->leader ||
         assignment->doubted_epoch != partition->doubted_epoch)
-        repair->is_spare = repair->is_exhausted = false;
+        repair->is_spare = repair->is_exhausted = repair->needs_election = false;
     if (!repair->is_in_isr)
         return;
     partition->yielded = false; /* An unclean election may have chosen it after all. */
@@ -172,7 +178,7 @@ static attempt_begin *attempt_choose(const struct partition *partition)
         if (!is_offline)
             return transfer_fill_hole;
         /* Only after a clean stop does the checkpoint say where the log ended. */
-        return partition->was_clean ? open_again : NULL;
+        return partition->was_clean ? open_again : transfer_ask_followers;
     }
     if (!partition->disk_failed && !repair->is_unreadable)
         return NULL;
@@ -200,7 +206,8 @@ void repair_attempt(struct partition *partition)
     if (table->step_back.disk_fails || table->disk_stalled || !(is_damaged || repair->has_paused)) {
         repair->has_paused = true;
         pause_for(partition, FAILURE_PAUSE_MS);
-    } else if (table->repairs.running == RUNNING_MAX) {
+    } else if (table->repairs.running >=
+               (begin == transfer_check_leader ? CHECKS_MAX : RUNNING_MAX)) {
         pause_for(partition, PAUSE_MIN_MS);
     } else {
         repair->has_paused = false;

@@ -29,6 +29,7 @@ struct partition_repair {
     bool is_wait_told;
     bool has_missed_peer; /* This pass over the holes has not heard from every replica. */
     bool is_exhausted;    /* repair_is_exhausted */
+    bool needs_election;  /* repair_needs_election */
 };
 
 struct table_repairs {
@@ -55,12 +56,14 @@ void repair_stop(struct partition *partition);
 /* The end of what repair_attempt began. */
 void repair_ended(struct partition *partition, bool has_progressed);
 
-/* ---- transfer.c: both end with repair_ended ---- */
+/* ---- transfer.c: all end with repair_ended ---- */
 
 /* Reads the leader's log, and sets `is_spare` if all of it is sound. */
 void transfer_check_leader(struct partition *partition);
 /* Fills the next hole with the other replicas' batches. */
 void transfer_fill_hole(struct partition *partition);
+/* For an offline leader: asks whether any other replica has records. */
+void transfer_ask_followers(struct partition *partition);
 
 /* ---- reopening.c ---- */
 

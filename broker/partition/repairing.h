@@ -18,6 +18,10 @@ int64_t partition_unreadable_offset(const struct partition *partition);
 /* Every other replica was asked for each hole of this leader, and none can fill one. */
 bool repair_is_exhausted(const struct partition *partition);
 
+/* This leader has lost its log and does not know where that ended. Another replica has records, but
+ * perhaps not all, so only an unclean election lets it lead. */
+bool repair_needs_election(const struct partition *partition);
+
 /* The error for a client. Damage is STORAGE while another replica may have the records: clients
  * retry after that, and find the next leader. */
 enum error partition_client_error(const struct partition *partition, enum error error);

@@ -59,7 +59,7 @@ static bool is_scrubbed(const struct scrub *scrub, struct partition *partition)
 static void scrub_pass(struct scrub *scrub, struct partition *partition)
 {
     partition->scrubbed_offset = 0;
-    scrub->unchecked_offset = 0;
+    scrub->unchecked_offset = scrub->end_offset = 0;
     scrub->cursor.index++;
 }
 
@@ -85,6 +85,11 @@ static bool read_next(struct scrub *scrub)
             return false;
         scrub->unchecked_offset = next < 0 ? INT64_MAX : next;
     }
+    /* The end is fixed when the turn begins, because producers may be faster than the scrub. */
+    if (scrub->end_offset == 0 || partition->scrubbed_offset == 0)
+        scrub->end_offset = log_end_offset(partition->log);
+    if (offset >= scrub->end_offset)
+        return false;
     enum error error = log_read(partition->log, offset, READ_BYTES, true, LOG_READ_END,
                                 &scrub->lookup, &scrub->slice);
     error = partition_read_failed(partition, offset, error);

@@ -7,6 +7,8 @@
 #include "base/report.h"
 #include "log/damage.h"
 #include "log/file_name.h"
+#include "log/log_gaps.h"
+#include "partition/cleaner.h"
 #include "partition/peer_read.h"
 #include "partition/reopening.h"
 #include "partition/replica.h"
@@ -26,7 +28,20 @@ struct transfer {
     bool has_more_than_leader;
     struct log_lookup lookup;
     struct log_patch patch;
-    struct compaction_reach reach; /* The lowest cleaned and the highest purged offset so far. */
+    /* See gaps_plan. The three cleaned offsets are INT64_MAX for no batches. */
+    bool is_compacted;
+    int32_t source_id;      /* The peer whose batches were stored last. */
+    int64_t source_cleaned; /* The lowest of all peers whose batches were stored. */
+    int64_t front_cleaned;  /* The lowest of the batches before those of `source_id`. */
+    int64_t peer_cleaned;   /* Of the answer that is checked. */
+    int64_t purged_offset;
+    struct gap_search own_gaps, peer_gaps;
+    struct log_damage hole;
+    int64_t lost_offset; /* The hole's first offset without a batch. */
+    int64_t shared_end;  /* The peer that is read has our records up to here. */
+    int32_t last_epoch;  /* Of the hole. */
+    struct log_loan loan;
+    struct checkpoint_wait checkpoint;
     struct partition_reopening reopening;
     bool is_patched;
     /* While `work` is under way the pool thread owns the rest, and the question's offset. */
@@ -40,11 +55,20 @@ struct transfer {
     enum error error;
 };
 
+static int64_t lower(int64_t a, int64_t b)
+{
+    return a < b ? a : b;
+}
+
+static int64_t higher(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
 /* ---- the end ---- */
 
-static void transfer_free(struct work *work)
+static void transfer_free(struct transfer *transfer)
 {
-    struct transfer *transfer = container_of(work, struct transfer, work);
     struct partition *partition = transfer->read.partition;
     repair_ended(partition, transfer->is_patched || partition->repair.is_spare);
     memory_free(transfer);
@@ -59,11 +83,16 @@ static void patch_remove(struct work *work)
     (void)storage_remove(transfer->storage, transfer->path); /* Or the next opening does it. */
 }
 
+static void patch_removed(struct work *work)
+{
+    transfer_free(container_of(work, struct transfer, work));
+}
+
 static void transfer_end(struct transfer *transfer)
 {
-    transfer->work = (struct work){.run = patch_remove, .done = transfer_free};
+    transfer->work = (struct work){.run = patch_remove, .done = patch_removed};
     if (transfer->file == NULL)
-        transfer_free(&transfer->work);
+        transfer_free(transfer);
     else
         executor_work_as(transfer->read.partition->table->options.executor, WORK_LOG,
                          &transfer->work);
@@ -91,9 +120,10 @@ static void patch_done(struct partition_reopening *reopening)
     struct transfer *transfer = container_of(reopening, struct transfer, reopening);
     struct partition *partition = transfer->read.partition;
     const struct log_patch *patch = &transfer->patch;
-    int64_t left = partition->log != NULL ? log_damage_from(partition->log, patch->offset).offset
+    int64_t left = partition->log != NULL ? log_hole_first(partition->log, patch->offset, INT64_MAX)
                                           : partition_damage(partition);
-    transfer->is_patched = reopening->error == ERROR_NONE && (left < 0 || left > patch->offset);
+    transfer->is_patched =
+        reopening->error == ERROR_NONE && (left < 0 || left > transfer->lost_offset);
     if (!transfer->is_patched) {
         transfer_fail(transfer,
                       reopening->error != ERROR_NONE ? reopening->error : ERROR_CORRUPT_MESSAGE);
@@ -104,17 +134,36 @@ static void patch_done(struct partition_reopening *reopening)
     transfer_end(transfer);
 }
 
+static void patch_begin(struct checkpoint_wait *wait, enum error error)
+{
+    struct transfer *transfer = container_of(wait, struct transfer, checkpoint);
+    transfer->reopening = (struct partition_reopening){.change = patch_run, .done = patch_done};
+    if (error != ERROR_NONE)
+        transfer_fail(transfer, error);
+    else if (!partition_reopen(transfer->read.partition, &transfer->reopening))
+        transfer_end(transfer);
+}
+
 static void transfer_complete(struct transfer *transfer)
 {
     struct partition *partition = transfer->read.partition;
-    transfer->reopening = (struct partition_reopening){.change = patch_run, .done = patch_done};
     if (!transfer->read.question.fills_hole) {
         partition->repair.is_spare = true;
         partition->repair.keeps_copy = transfer->has_more_than_leader;
-    } else if (partition_reopen(partition, &transfer->reopening)) {
+        transfer_end(transfer);
         return;
     }
-    transfer_end(transfer);
+    /* The patch may have values that our tombstones delete, so the cleaner must map those again. */
+    int64_t cleaned = higher(transfer->source_cleaned, transfer->patch.offset);
+    enum error error = ERROR_NONE;
+    if (cleaned < partition_cleaned_offset(partition))
+        error = log_directory_note_cleaned(partition->table->options.directory,
+                                           partition->topic->directory, partition->index, cleaned);
+    /* An earlier attempt may have lowered it and failed to store it. */
+    if (error == ERROR_NONE && partition_cleaned_offset(partition) >= 0)
+        checkpoint_await(partition->table, &transfer->checkpoint, patch_begin);
+    else
+        patch_begin(&transfer->checkpoint, error);
 }
 
 /* ---- asking ---- */
@@ -179,7 +228,17 @@ static void peer_failed(struct transfer *transfer, enum error error)
     if (!lacks && quorum->node_epoch(quorum, transfer->read.node_id) >= 0)
         partition->repair.has_missed_peer = true;
     transfer->read.question.is_unsound = false;
+    transfer->read.question.epoch = transfer->last_epoch;
     if (peer_next(transfer)) {
+        transfer_proceed(transfer);
+        return;
+    }
+    if (transfer->read.question.offset > transfer->lost_offset &&
+        !partition->repair.has_missed_peer) {
+        /* Nobody has more than this beginning of the hole. */
+        transfer->end_offset = transfer->patch.end_offset = transfer->read.question.offset;
+        transfer->obstacle = NULL;
+        partition->repair.is_exhausted = false;
         transfer_proceed(transfer);
         return;
     }
@@ -192,9 +251,17 @@ static void peer_failed(struct transfer *transfer, enum error error)
 static enum error batches_store(struct transfer *transfer, const struct partition_batches *batches)
 {
     size_t size = 0;
-    for (uint32_t i = 0;
-         i < batches->count && batches->facts[i].header.base_offset < transfer->end_offset; i++)
-        size += batches->facts[i].header.size;
+    int64_t offset = transfer->read.question.offset;
+    for (uint32_t i = 0; i < batches->count && offset < transfer->shared_end; i++) {
+        const struct batch_header *header = &batches->facts[i].header;
+        bool is_ours = header->base_offset < transfer->shared_end;
+        gap_search_add(&transfer->peer_gaps, offset, header);
+        size += is_ours ? header->size : 0;
+        offset = is_ours ? batch_last_offset(header) + 1 : transfer->shared_end;
+    }
+    if (transfer->peer_gaps.is_found)
+        return ERROR_NONE;
+    transfer->read.question.offset = offset;
     enum error error = ERROR_NONE;
     if (transfer->file == NULL)
         error = storage_open(transfer->storage, transfer->path,
@@ -218,7 +285,7 @@ static void batches_run(struct work *work)
         error = ERROR_CORRUPT_MESSAGE;
     if (error == ERROR_NONE && question->fills_hole)
         error = batches_store(transfer, &batches);
-    if (error == ERROR_NONE)
+    else if (error == ERROR_NONE)
         question->offset = batch_last_offset(&batches.facts[batches.count - 1].header) + 1;
     transfer->error = error;
     partition_batches_done(&batches);
@@ -226,10 +293,23 @@ static void batches_run(struct work *work)
     memory_free(transfer->bytes);
 }
 
+static void gap_refuse(struct transfer *transfer)
+{
+    transfer->obstacle =
+        "the replicas are compacted too differently, so a deleted key could return";
+    peer_failed(transfer, ERROR_NONE);
+}
+
 static void batches_done(struct work *work)
 {
     struct transfer *transfer = container_of(work, struct transfer, work);
-    if (transfer->error == ERROR_NONE) {
+    if (transfer->peer_gaps.is_found) {
+        gap_refuse(transfer);
+    } else if (transfer->error == ERROR_NONE) {
+        if (transfer->source_id != transfer->read.node_id)
+            transfer->front_cleaned = lower(transfer->front_cleaned, transfer->source_cleaned);
+        transfer->source_id = transfer->read.node_id;
+        transfer->source_cleaned = lower(transfer->source_cleaned, transfer->peer_cleaned);
         transfer->refusals = 0;
         transfer->obstacle = NULL;
         transfer_proceed(transfer);
@@ -241,8 +321,29 @@ static void batches_done(struct work *work)
     }
 }
 
+static enum error search_run(struct log_loan *loan, struct log *log)
+{
+    struct transfer *transfer = container_of(loan, struct transfer, loan);
+    return log_gaps_search(log, &transfer->hole, &transfer->own_gaps);
+}
+
+static void search_done(struct log_loan *loan, struct partition *partition, enum error error)
+{
+    struct transfer *transfer = container_of(loan, struct transfer, loan);
+    if (error == ERROR_NONE && !transfer->own_gaps.is_found) {
+        executor_work_as(partition->table->options.executor, WORK_LOG, &transfer->work);
+        return;
+    }
+    memory_free(transfer->bytes);
+    if (error == ERROR_NONE)
+        gap_refuse(transfer);
+    else
+        transfer_fail(transfer, error);
+}
+
 static void batches_take(struct transfer *transfer, struct slice records)
 {
+    static const struct log_loan_kind search = {.run = search_run, .done = search_done};
     transfer->bytes = memory_allocate_raw(records.size);
     if (transfer->bytes == NULL) {
         transfer_fail(transfer, ERROR_OUT_OF_MEMORY);
@@ -251,7 +352,11 @@ static void batches_take(struct transfer *transfer, struct slice records)
     memcpy(transfer->bytes, records.data, records.size);
     transfer->size = records.size;
     transfer->work = (struct work){.run = batches_run, .done = batches_done};
-    executor_work_as(transfer->read.partition->table->options.executor, WORK_LOG, &transfer->work);
+    if (transfer->own_gaps.from < transfer->own_gaps.to)
+        loan_ask(transfer->read.partition, &transfer->loan, &search);
+    else
+        executor_work_as(transfer->read.partition->table->options.executor, WORK_LOG,
+                         &transfer->work);
 }
 
 /* NULL: out of memory, and the attempt has ended. */
@@ -328,43 +433,68 @@ void transfer_check_leader(struct partition *partition)
 /* ---- filling a hole ---- */
 
 /* Each replica compacts by itself. If one has dropped a tombstone that another has not applied yet,
- * a log that is made of both could have the deleted value without its tombstone. */
-static bool reach_join(struct transfer *transfer, struct compaction_reach reach)
+ * a log that is made of both could have the deleted value without its tombstone. So no part of the
+ * patched log may lack an old record above the cleaned offset of a part before it. */
+static void gaps_plan(struct transfer *transfer, struct compaction_reach peer)
 {
-    if (reach.cleaned_offset > transfer->reach.cleaned_offset)
-        reach.cleaned_offset = transfer->reach.cleaned_offset;
-    if (reach.purged_offset < transfer->reach.purged_offset)
-        reach.purged_offset = transfer->reach.purged_offset;
-    if (reach.purged_offset > reach.cleaned_offset && reach.purged_offset > transfer->patch.offset)
-        return false;
-    transfer->reach = reach;
-    return true;
+    transfer->peer_cleaned = peer.cleaned_offset;
+    transfer->is_compacted |= peer.cleaned_offset > 0;
+    if (!transfer->is_compacted)
+        return;
+    transfer->purged_offset = lower(transfer->purged_offset, peer.purged_offset);
+    int64_t front = transfer->front_cleaned;
+    if (transfer->source_id != transfer->read.node_id)
+        front = lower(front, transfer->source_cleaned);
+    transfer->peer_gaps =
+        (struct gap_search){.from = higher(front, transfer->lost_offset),
+                            .to = lower(transfer->purged_offset, transfer->shared_end)};
+    /* Our log was searched from `source_cleaned` on for an earlier answer. */
+    transfer->own_gaps =
+        (struct gap_search){.from = higher(peer.cleaned_offset, transfer->lost_offset),
+                            .to = lower(transfer->purged_offset, transfer->source_cleaned)};
 }
 
 /* Two logs with the same epoch at an offset are equal up to there. A log that has lost its epochs
- * takes what the other replica knows to be committed. */
-static bool has_our_records(const struct transfer *transfer, const struct peer_answer *peer)
+ * takes what the other replica knows to be committed. NOT_FOUND: the peer lacks the epoch, and the
+ * question now names an earlier one. */
+static enum error shared_end_find(struct transfer *transfer, const struct peer_answer *peer)
 {
-    int32_t epoch = transfer->read.question.epoch;
-    return epoch < 0 ? peer->high_watermark >= transfer->end_offset
-                     : peer->epoch == epoch && peer->epoch_end_offset >= transfer->end_offset;
+    struct peer_question *question = &transfer->read.question;
+    int64_t end = question->epoch < 0 ? peer->high_watermark : peer->epoch_end_offset;
+    transfer->shared_end = lower(end, transfer->end_offset);
+    bool has_epoch = peer->epoch == question->epoch;
+    if (question->epoch < 0 || (has_epoch && question->epoch == transfer->last_epoch))
+        return ERROR_NONE;
+    int32_t epoch;
+    enum error error = partition_epoch_end(
+        transfer->read.partition, has_epoch ? question->epoch : question->epoch - 1, &epoch, &end);
+    if (error != ERROR_NONE)
+        return error;
+    transfer->shared_end = has_epoch ? lower(transfer->shared_end, end) : -1;
+    if (has_epoch || epoch < 0 || epoch >= question->epoch || end <= question->offset)
+        return ERROR_NONE;
+    question->epoch = epoch;
+    return ERROR_NOT_FOUND;
 }
 
 static void follower_answered(struct peer_read *read, enum error error,
                               const struct peer_answer *answer, struct slice records)
 {
     struct transfer *transfer = container_of(read, struct transfer, read);
-    if (error != ERROR_NONE || records.size == 0 || !has_our_records(transfer, answer)) {
+    bool has_records = error == ERROR_NONE && records.size > 0;
+    enum error own_error = has_records ? shared_end_find(transfer, answer) : ERROR_NONE;
+    if (own_error == ERROR_NOT_FOUND) {
+        transfer_proceed(transfer);
+    } else if (own_error != ERROR_NONE) {
+        transfer_fail(transfer, own_error);
+    } else if (has_records && transfer->shared_end > read->question.offset) {
+        gaps_plan(transfer, answer->reach);
+        batches_take(transfer, records);
+    } else {
         if (transfer->obstacle == NULL)
             transfer->obstacle = "no other replica that is up has these records";
-    } else if (!reach_join(transfer, answer->reach)) {
-        transfer->obstacle =
-            "the replicas are compacted too differently, so a deleted key could return";
-    } else {
-        batches_take(transfer, records);
-        return;
+        peer_failed(transfer, error);
     }
-    peer_failed(transfer, error);
 }
 
 static void hole_measure(struct log_lookup *lookup)
@@ -372,13 +502,16 @@ static void hole_measure(struct log_lookup *lookup)
     struct transfer *transfer = container_of(lookup, struct transfer, lookup);
     struct partition *partition = transfer->read.partition;
     enum error error = partition_need_log(partition, lookup);
+    struct compaction_reach reach = {0};
     if (error == ERROR_NONE)
-        transfer->reach = partition_compaction_reach(partition, lookup);
+        reach = partition_compaction_reach(partition, lookup);
     if (log_lookup_wait(lookup, partition->table->options.executor, hole_measure))
         return;
     log_lookup_end(lookup);
     transfer->read.question.fills_hole = true;
-    if (error != ERROR_NONE || !partition_is_damaged(partition) || !peer_next(transfer)) {
+    /* A cleaning that began before the damage was found would still raise the cleaned offset. */
+    if (error != ERROR_NONE || !partition_is_damaged(partition) ||
+        partition_is_being_cleaned(partition) || !peer_next(transfer)) {
         transfer_end(transfer);
         return;
     }
@@ -391,6 +524,15 @@ static void hole_measure(struct log_lookup *lookup)
     transfer->end_offset = hole.end_offset;
     transfer->read.question.offset = hole.offset > start ? hole.offset : start;
     transfer->read.question.epoch = log_epoch_at(partition->log, hole.end_offset - 1);
+    transfer->last_epoch = transfer->read.question.epoch;
+    transfer->hole = hole;
+    transfer->lost_offset = higher(transfer->read.question.offset,
+                                   log_hole_first(partition->log, hole.offset, hole.end_offset));
+    transfer->is_compacted =
+        partition->topic->config.log.compact_enabled || reach.cleaned_offset > 0;
+    transfer->purged_offset = reach.purged_offset;
+    transfer->front_cleaned = transfer->lost_offset > start ? reach.cleaned_offset : INT64_MAX;
+    transfer->source_cleaned = INT64_MAX;
     transfer->read.done = follower_answered;
     transfer_proceed(transfer);
 }
@@ -400,4 +542,43 @@ void transfer_fill_hole(struct partition *partition)
     struct transfer *transfer = transfer_new(partition);
     if (transfer != NULL)
         hole_measure(&transfer->lookup);
+}
+
+/* ---- a leader without a log ---- */
+
+static void end_answered(struct peer_read *read, enum error error, const struct peer_answer *answer,
+                         struct slice records)
+{
+    (void)records;
+    struct transfer *transfer = container_of(read, struct transfer, read);
+    struct partition_repair *repair = &read->partition->repair;
+    struct partition_quorum *quorum = read->partition->table->options.quorum;
+    bool has_records = error == ERROR_NONE && answer->end_offset > 0;
+    repair->has_missed_peer |= error != ERROR_NONE && error != ERROR_CORRUPT_MESSAGE &&
+                               quorum->node_epoch(quorum, read->node_id) >= 0;
+    if (read->partition->leader_epoch != transfer->leader_epoch ||
+        (!has_records && peer_next(transfer))) {
+        transfer_proceed(transfer);
+        return;
+    }
+    repair->needs_election = has_records;
+    repair->is_exhausted = !has_records && !repair->has_missed_peer;
+    repair->has_missed_peer = false;
+    transfer_end(transfer);
+}
+
+void transfer_ask_followers(struct partition *partition)
+{
+    struct transfer *transfer = transfer_new(partition);
+    if (transfer == NULL)
+        return;
+    transfer->end_offset = INT64_MAX;
+    /* No records come from behind the end of a log, and its holes cause no error. */
+    transfer->read.question =
+        (struct peer_question){.offset = INT64_MAX - 1, .epoch = -1, .fills_hole = true};
+    transfer->read.done = end_answered;
+    if (peer_next(transfer))
+        transfer_proceed(transfer);
+    else
+        transfer_end(transfer);
 }

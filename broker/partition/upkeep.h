@@ -42,6 +42,7 @@ struct scrub {
     struct codec_context codec;
     enum error error;
     int64_t next_offset;
+    int64_t end_offset;       /* The log's end when its turn began; 0: it has not begun. */
     int64_t unchecked_offset; /* The base of the next segment whose checksums are to be checked. */
     uint32_t round;           /* From 1. */
     int64_t round_ended_ms;   /* Monotonic; -1: its first pass is under way. */

@@ -164,6 +164,8 @@ static enum error text_answer(struct log *log, int64_t offset, int64_t *ret_answ
     uint64_t text;
     struct log_text_location location;
     enum error error = log_view_of_offset(log, LOG_VIEW_COMMITTED, offset, NULL, &text);
+    if (error == 0 && log_damage_holds_stable(log) && text == log_view_end(log, LOG_VIEW_COMMITTED))
+        return ERROR_CORRUPT_MESSAGE; /* As partition_end_error tells readers. */
     if (error == ERROR_NONE)
         error = log_view_locate(log, LOG_VIEW_COMMITTED, text, NULL, &location);
     if (error != ERROR_NONE)
@@ -322,7 +324,14 @@ static void case_run(struct trial *trial, const struct file *file, enum fault fa
         /* A lost marker gets one byte of text. */
         HOLDS(fault == OLDER || log_damage(log).offset == START ||
               log_text_end(log) - log_text_start(log) - trial->text_bytes <= 1);
+        int64_t middle = (log_damage(log).offset + log_damage(log).end_offset) / 2;
         trial_close(trial);
+        if (is_open) { /* The rest of the hole must stay an error. */
+            HOLDS(log_patch(&options, &(struct log_patch){START, middle, PATCH_PATH}, NULL) == 0);
+            log = trial_open(trial);
+            HOLDS((answers_compare(trial) >= 0) == (log_damage(log).offset >= 0));
+            trial_close(trial);
+        }
         HOLDS(log_patch(&options, &(struct log_patch){START, trial->end, PATCH_PATH}, NULL) == 0);
         log = trial_open(trial);
         HOLDS(answers_compare(trial) < 0);

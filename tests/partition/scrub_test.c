@@ -69,6 +69,29 @@ static void the_second_round_opens_an_unused_log(void **state)
     assert_int_equal(partition_damage(partition), 1);
 }
 
+static void a_log_that_grows_faster_than_it_is_read_holds_no_other_up(void **state)
+{
+    struct partition_fixture *f = *state;
+    open_again(f);
+    struct partition *busy = fixture_assign(f, "orders", 1, 0);
+    struct partition *rotten = fixture_assign(f, "orders", 1, 1);
+    for (int i = 0; i < 20; i++)
+        (void)fixture_append_one(f, rotten);
+    simulated_storage_rot(f->disk, "orders-1/00000000000000000000.log", 100, 1);
+    for (int second = 0; second < 6; second++) {
+        /* Each batch fills a segment, and the scrub reads at most 64 segments a second. */
+        struct fixture_append appends[100];
+        for (int i = 0; i < 100; i++)
+            fixture_append_large(busy, &appends[i], 300);
+        simulated_executor_run_for(f->events, 1000);
+        for (int i = 0; i < 100; i++) {
+            assert_int_equal(appends[i].done, 1);
+            fixture_append_done(&appends[i]);
+        }
+    }
+    assert_int_equal(partition_damage(rotten), 1);
+}
+
 /* A table that stops ends what is being read. */
 static void a_stop_does_not_wait_for_the_round(void **state)
 {
@@ -93,6 +116,7 @@ int main(void)
         SCRUB_TEST(rot_is_found_in_the_next_round),
         SCRUB_TEST(a_log_that_opens_after_the_round_is_read_at_once),
         SCRUB_TEST(the_second_round_opens_an_unused_log),
+        SCRUB_TEST(a_log_that_grows_faster_than_it_is_read_holds_no_other_up),
         SCRUB_TEST(a_stop_does_not_wait_for_the_round),
     };
     return cmocka_run_group_tests_name("scrub", tests, NULL, NULL);

@@ -266,26 +266,6 @@ static void the_last_in_sync_gets_lost_files_back(void **state)
     }
 }
 
-static void note_cleaned(struct replicas *c, int32_t node)
-{
-    assert_int_equal(log_directory_note_cleaned(c->nodes[node].directory, "orders", 0, RECORDS / 2),
-                     ERROR_NONE);
-}
-
-static void a_hole_is_not_filled_from_a_log_that_may_lack_tombstones(void **state)
-{
-    struct replicas *c = *state;
-    c->config.log.delete_retention_ms = 0;
-    make_records(c);
-    note_cleaned(c, 1);
-    note_cleaned(c, 2);
-    last_loses(c, FIRST_SEGMENT);
-    replicas_run_for(c, 2 * REPLICAS_LAG_MS);
-    assert_int_equal(partition_damage(replicas_at(c, 0, 0)), 0);
-    note_cleaned(c, 0);
-    expect_all_sound(c);
-}
-
 static enum error read_at(struct replicas *c, int32_t node, int64_t offset)
 {
     struct log_slice slice = {0};
@@ -394,7 +374,6 @@ int main(void)
         RENEWAL_TEST(replicas_that_are_damaged_in_different_places_lose_nothing),
         RENEWAL_TEST(no_crash_in_a_repair_of_all_replicas_loses_records),
         RENEWAL_TEST(the_last_in_sync_gets_lost_files_back),
-        RENEWAL_TEST(a_hole_is_not_filled_from_a_log_that_may_lack_tombstones),
         RENEWAL_TEST(clients_retry_until_no_replica_proves_to_have_the_records),
         RENEWAL_TEST(a_deleted_file_is_found_long_before_the_next_scrub),
         RENEWAL_TEST(a_replica_whose_files_keep_failing_is_copied_anew),

@@ -58,7 +58,11 @@ bool accept_loss_has_doubt(const struct broker *broker, const struct partition *
     }
     if (place.replica_count == 1 || repair_is_exhausted(partition))
         return false;
-    text_add(why, "the other replicas are being asked for the records");
+    if (repair_needs_election(partition))
+        text_add(why, "the end of the lost log is not known, and another replica has records; "
+                      "stop this node, hold an unclean election, and start the node again");
+    else
+        text_add(why, "the other replicas are being asked for the records");
     return true;
 }
 
