@@ -481,6 +481,16 @@ static enum error segment_scan_whole(struct recover recover)
     return error;
 }
 
+/* The epoch of the last batch of the segments so far; -1: unknown. */
+static int32_t epoch_before(const struct log *log, const struct log_recovery *recovery)
+{
+    const struct segment *last = log->segment_count > 0 ? log_active(log) : NULL;
+    if (last == NULL || last->size_bytes == 0 || !segment_is_dense(last) ||
+        segment_has_holes(last) || !recovery->epochs_known || recovery->epochs_doubted)
+        return -1;
+    return epoch_cache_at(&log->epochs, last->next_offset - 1);
+}
+
 enum error log_segment_recover(struct log *log, struct segment *segment,
                                struct log_recovery *recovery, struct failure *failure)
 {
@@ -489,7 +499,7 @@ enum error log_segment_recover(struct log *log, struct segment *segment,
                               .recovery = recovery,
                               .end = segment->size_bytes,
                               .expected = segment->place.base_offset,
-                              .epoch = -1};
+                              .epoch = epoch_before(log, recovery)};
     enum error error = seal_compare(&recover);
     if (error == ERROR_NONE && log->config.compact_enabled)
         error = segment_is_foreign(segment, &recover.foreign);

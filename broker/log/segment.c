@@ -246,7 +246,7 @@ void segment_join(struct segment *segment, const struct batch_header *header, in
         segment->bytes_since_entry = 0;
     }
     segment->headers.value += segment_header_term(header);
-    segment->has_gaps |= header->base_offset != segment->next_offset;
+    segment->has_gaps |= segment_batch_has_gap(header, segment->next_offset);
     segment->bytes_since_entry += header->size;
     segment->size_bytes += header->size;
     segment->text_bytes += text_bytes;

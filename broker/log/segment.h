@@ -84,6 +84,12 @@ static inline bool segment_is_dense(const struct segment *segment)
     return segment->headers.is_known && !segment->has_gaps;
 }
 
+/* Whether offsets are missing before the batch, which should begin at `offset`, or inside it. */
+static inline bool segment_batch_has_gap(const struct batch_header *header, int64_t offset)
+{
+    return header->base_offset != offset || header->record_count <= header->last_offset_delta;
+}
+
 static inline uint32_t segment_header_term(const struct batch_header *header)
 {
     return sum_term(header->base_offset, header->last_offset_delta, header->leader_epoch);

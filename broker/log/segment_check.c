@@ -23,7 +23,8 @@ enum error segment_headers_sum(struct segment *segment, uint64_t position, uint6
     segment_scan_init(&scan, segment, position, limit, segment->place.base_offset);
     while ((error = segment_scan_next(&scan, &header, &position)) == ERROR_NONE) {
         ret_sum->value += segment_header_term(&header);
-        ret_sum->has_gaps = ret_sum->has_gaps || header.base_offset != ret_sum->next_offset;
+        ret_sum->has_gaps =
+            ret_sum->has_gaps || segment_batch_has_gap(&header, ret_sum->next_offset);
         ret_sum->next_offset = batch_last_offset(&header) + 1;
     }
     return error == ERROR_NOT_FOUND ? ERROR_NONE : error;

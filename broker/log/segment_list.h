@@ -28,7 +28,7 @@ enum seal_sum {
 
 /* The low bits of the flags say which sums are known. */
 enum seal_flags {
-    SEAL_HAS_GAPS = 1 << 8,     /* Offsets are missing before or between its batches. */
+    SEAL_HAS_GAPS = 1 << 8,     /* Offsets are missing before, between or inside its batches. */
     SEAL_REACHES_NEXT = 1 << 9, /* It ends where the next segment begins. */
     SEAL_DISTRUSTED = 1 << 10,  /* The next opening scans it. */
 };

@@ -8,6 +8,7 @@ enum {
     INDEXES = 3,
     CHECKED_SUMS = SEAL_ABORTED,
     RECHECK_BYTES_PER_MS = 64, /* Repeated checks read no more of one file. */
+    ALWAYS_CHECKED_BYTES = 16 << 10,
 };
 
 /* In the order of enum seal_sum. */
@@ -119,7 +120,9 @@ bool segment_checks_learn(struct segment *segment, const struct segment *copy, i
         } else if (found[i]->state == SUM_PASSED && found[i]->until_ms == 0 &&
                    sums[i]->state != SUM_FAILED) {
             sums[i]->state = SUM_PASSED;
-            sums[i]->until_ms = now_ms + (int64_t)(bytes[i] / RECHECK_BYTES_PER_MS);
+            sums[i]->until_ms = now_ms;
+            if (bytes[i] > ALWAYS_CHECKED_BYTES)
+                sums[i]->until_ms += (int64_t)(bytes[i] / RECHECK_BYTES_PER_MS);
         }
     }
     segment->has_gaps = segment->has_gaps || copy->has_gaps;

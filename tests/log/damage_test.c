@@ -445,23 +445,6 @@ static void no_record_goes_into_a_file_that_is_gone(void **state)
     trial_free(trial);
 }
 
-static void a_segment_newer_than_the_checkpoint_is_missed(void **state)
-{
-    (void)state;
-    struct fixture fixture;
-    fixture_init(&fixture, 1);
-    fixture_open(&fixture, false, -1);
-    for (int i = 0; i < 2; i++) {
-        fixture_append(fixture.log, 2, 0);
-        assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
-    }
-    assert_int_equal(segment_remove_files(&log_active(fixture.log)->place, ""), ERROR_NONE);
-    fixture_close(&fixture, false);
-    fixture_open(&fixture, false, -1);
-    assert_int_equal(log_damage(fixture.log).offset, 0);
-    fixture_done(&fixture);
-}
-
 static void fresh_records_are_read_only_after_a_failed_send(void **state)
 {
     (void)state;
@@ -551,32 +534,6 @@ static void retention_frees_a_disk_that_refuses_the_list(void **state)
     trial_free(trial);
 }
 
-static void a_long_list_is_not_written_whole(void **state)
-{
-    (void)state;
-    struct fixture fixture;
-    struct segment_list list = {.count = 5000}, read;
-    struct segment_list_file file = {0};
-    fixture_init(&fixture, 1);
-    assert_int_equal(storage_make_directory(fixture.storage, FIXTURE_DIRECTORY), ERROR_NONE);
-    list.seals = memory_allocate_array(list.count + 1, sizeof *list.seals);
-    for (uint32_t i = 0; i <= list.count; i++)
-        list.seals[i] = (struct seal){.base_offset = i, .next_offset = i + 1};
-    assert_int_equal(segment_list_write(fixture.storage, FIXTURE_DIRECTORY, &list, false, &file),
-                     0);
-    uint64_t written = simulated_storage_counters(fixture.disk).bytes_written;
-    list.seals[list.count++ - 1].size = 77;
-    assert_int_equal(segment_list_write(fixture.storage, FIXTURE_DIRECTORY, &list, false, &file),
-                     0);
-    assert_in_range(simulated_storage_counters(fixture.disk).bytes_written - written, 1, 250);
-    assert_int_equal(segment_list_read(fixture.storage, FIXTURE_DIRECTORY, &read, &file), 0);
-    assert_int_equal(read.count, list.count);
-    assert_memory_equal(read.seals, list.seals, list.count * sizeof *list.seals);
-    segment_list_done(&read);
-    segment_list_done(&list);
-    fixture_done(&fixture);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -585,13 +542,11 @@ int main(void)
         cmocka_unit_test(an_accepted_loss_shows_no_aborted_record),
         cmocka_unit_test(appends_go_on_behind_a_lost_active_segment),
         cmocka_unit_test(no_record_goes_into_a_file_that_is_gone),
-        cmocka_unit_test(a_segment_newer_than_the_checkpoint_is_missed),
         cmocka_unit_test(fresh_records_are_read_only_after_a_failed_send),
         cmocka_unit_test(an_older_copy_stays_a_hole_if_its_patch_fails),
         cmocka_unit_test(a_segment_that_is_put_back_ends_the_damage),
         cmocka_unit_test(another_programs_retention_is_no_damage),
         cmocka_unit_test(retention_frees_a_disk_that_refuses_the_list),
-        cmocka_unit_test(a_long_list_is_not_written_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -50,6 +50,7 @@ foreach name : [
     'producer_snapshot_test',
     'lookup_test',
     'producer_state_test',
+    'segment_list_test',
     'segment_scan_test',
     'segment_test',
     'set_aside_test',
