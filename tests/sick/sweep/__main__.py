@@ -81,7 +81,8 @@ def main() -> int:
         if options.list:
             print(*(case for plan in plans for case in plan.cases), sep="\n")
             return 0
-        random.Random(0).shuffle(plans)  # Trials that compute then run beside trials that wait.
+        random.Random(0).shuffle(plans)  # Trials that compute then run beside trials that wait. The long ones begin first.
+        plans.sort(key=lambda plan: len(plan.cases) < 10)
         results = run_plans(pool, plans, options.seconds)
     print_counts(results)
     return 0 if all(result.is_allowed() for result in results) else 1
