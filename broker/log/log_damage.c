@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "log/hole_text.h"
 #include "log/segment_check.h"
 
 /* Records are served unchecked for this long after their write. They are still in memory, and a
@@ -83,6 +84,30 @@ struct log_damage log_damage_from(const struct log *log, int64_t offset)
 struct log_damage log_damage(const struct log *log)
 {
     return log_damage_from(log, 0);
+}
+
+/* A seal has only the sum of a segment's text. It does not tell how much of that was aborted, lay
+ * below the log start, or belongs to each of several holes. */
+bool log_holes_move_text(const struct log *log, enum log_view view, int64_t offset,
+                         int64_t end_offset)
+{
+    bool has_aborts = false; /* In this segment or a later one. */
+    offset = offset > log->start_offset ? offset : log->start_offset;
+    for (uint32_t i = log->loss_count > 0 ? log->segment_count : 0; i > 0; i--) {
+        const struct segment *segment = log->segments[i - 1];
+        has_aborts = has_aborts || segment->aborted.count > 0;
+        if (!segment_has_holes(segment))
+            continue;
+        const struct seal *seal = &segment->holes->seal;
+        int64_t first = segment->holes->each[0].offset;
+        int64_t end = segment->holes->each[segment->hole_count - 1].end_offset;
+        has_aborts = has_aborts || seal->sums[SEAL_ABORTED] != 0;
+        if (first < end_offset && end > offset &&
+            (seal->size == 0 || seal->text_bytes != segment->text_bytes || first < offset ||
+             end > end_offset || (has_aborts && view == LOG_VIEW_COMMITTED)))
+            return true;
+    }
+    return false;
 }
 
 bool log_damage_holds_stable(const struct log *log)

@@ -51,6 +51,8 @@ static enum error fill_partition(struct request *request, struct slice topic, in
         error = partition_log(partition, &log);
     if (error != ERROR_NONE)
         return error;
+    if (log_damage(log).offset >= 0) /* A hole may have taken a producer's last batches. */
+        return ERROR_STORAGE;
     struct producers producers = {.answer = answer};
     log_producer_each(log, count_producer, &producers);
     answer->active_producers =

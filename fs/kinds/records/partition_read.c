@@ -9,6 +9,7 @@
 #include "fs/kinds/records/reason.h"
 #include "fs/tree/activity.h"
 #include "handle/broker.h"
+#include "log/hole_text.h"
 
 #include <stdio.h>
 #include <time.h>
@@ -31,6 +32,24 @@ static bool is_overtaken(const struct feed *feed)
     return feed->wanted.anchor.offset < start;
 }
 
+/* A program that resumes at a byte position behind such a hole would skip or repeat records. */
+static bool seeks_past_hole_of_unknown_size(const struct feed *feed)
+{
+    struct log *log;
+    const struct log_slice *found = &feed->batches.window.slice;
+    if (feed->wanted.anchor.offset >= 0 || feed->wanted.text == feed->text.base ||
+        open_file_follows(feed->file))
+        return false;
+    monitor_enter(feed->tree->monitor);
+    struct partition *replica = partition_file_of(feed->file)->cursor.source->replica;
+    bool is_past = replica != NULL && partition_damage(replica) >= 0 &&
+                   partition_log(replica, &log) == ERROR_NONE &&
+                   log_holes_move_text(log, tree_view(feed->tree), feed->text.first_offset,
+                                       found->size > 0 ? found->base_offset : INT64_MAX);
+    monitor_leave(feed->tree->monitor);
+    return is_past;
+}
+
 static enum error feed_locate(struct text_source *text, const struct source_point *at,
                               struct source_batches *ret_batches)
 {
@@ -45,9 +64,9 @@ static enum error feed_locate(struct text_source *text, const struct source_poin
     feed->wanted = *at;
     feed->starved = error == ERROR_PENDING && !text->is_cold;
     feed->is_overtaken = error == ERROR_NONE && is_overtaken(feed);
-    if (feed->is_overtaken) {
+    if (feed->is_overtaken || (error == ERROR_NONE && seeks_past_hole_of_unknown_size(feed))) {
         batch_window_close(&feed->batches.window);
-        return ERROR_STALE;
+        return feed->is_overtaken ? ERROR_STALE : ERROR_CORRUPT_MESSAGE;
     }
     *ret_batches = feed->batches;
     feed->batches.window = (struct batch_window){0};
