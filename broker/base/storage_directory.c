@@ -295,6 +295,9 @@ static struct page_notes *notes_of(struct storage_file *file)
 
 static enum error read_result(struct storage_file *file, ssize_t got, size_t *ret_size)
 {
+    /* Callers wait for a shortage to end. A replica that cannot be read must give way instead. */
+    if (got < 0 && error_is_shortage(last_error()))
+        errno = EIO;
     if (got < 0)
         return file_error(file->storage, false);
     *ret_size = (size_t)got;

@@ -31,7 +31,8 @@ static enum error advance_run(struct log_loan *loan, struct log *log)
     return log_start_advance(log, loan->partition->advance_start);
 }
 
-/* After a read error the next high watermark tries again. */
+/* After a read error the log still has purged records, so this replica must not stay in sync. The
+ * next high watermark tries again. */
 static void advance_done(struct log_loan *loan, struct partition *partition, enum error error)
 {
     (void)loan;
@@ -41,6 +42,8 @@ static void advance_done(struct log_loan *loan, struct partition *partition, enu
     else if (error == ERROR_NONE &&
              partition->advance_start > partition->lent.position.log_start_offset)
         partition_tell(partition, PARTITION_NEWS_START);
+    else if (error == ERROR_STORAGE)
+        partition_suspect(partition, partition->advance_start, 1);
 }
 
 void partition_advance(struct partition *partition)
