@@ -75,10 +75,10 @@ class Subject(abc.ABC):
         """Makes the nodes write as many of the partition's files as it can."""
         self.write(client)
 
-    def stored(self, node: Node) -> object:
+    def stored(self, node: Node) -> list[object]:
         """What whole replicas agree in. Each compacts its own log, so that is the last value of each key."""
         last = {record.key: record for record in stored_records(self.directory(node.data)) if not record.attributes & CONTROL}
-        return {key: record for key, record in last.items() if record.value is not None}
+        return [record for record in sorted(last.values()) if record.value is not None]
 
     def compare(self, name: str, answer: Iterable[object]) -> None:
         """Compares item by item, because what comes before an error must be right too."""

@@ -185,7 +185,7 @@ class Records(Topic):
     def by_consumer(self, client: Client) -> Questions:
         return {"kcat": lambda: client.consume(self.topic)}
 
-    def stored(self, node: Node) -> object:
+    def stored(self, node: Node) -> list[object]:
         return [record for record in stored_records(self.directory(node.data)) if record.offset >= self.start]
 
 
@@ -211,7 +211,7 @@ class Tiered(Topic):
     def by_mount(self, node: Node) -> Questions:
         return {"file": lambda: self.lines(node, "0")}
 
-    def stored(self, node: Node) -> object:
+    def stored(self, node: Node) -> list[object]:
         """Each replica has its own local start, and may have left all records to the bucket."""
         return list(self.lines(node, "0"))
 

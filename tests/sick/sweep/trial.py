@@ -2,6 +2,7 @@
 """Runs the cases of one plan on a copy of its image. README.md describes the stages."""
 import contextlib
 import copy
+import itertools
 import os
 import random
 import re
@@ -134,8 +135,10 @@ class Trial:
     def check_files(self, subject: Subject) -> None:
         self.check_lead(subject)
         sick, *sound = (subject.stored(node) for node in self.cluster.nodes)
-        if any(sick != other for other in sound):
-            raise Failed("their segments have different records")
+        for other in sound:
+            for own, theirs in itertools.zip_longest(sick, other):
+                if own != theirs:
+                    raise Failed(f"node 1 stores {own!r:.130}, and another {theirs!r:.130}")
 
     def prepare(self, subject: Subject) -> None:
         self.await_lead(subject)
