@@ -34,7 +34,7 @@ static bool is_synced(const struct loading *loading, const struct seal *seal)
 static bool is_lost(const struct loading *loading, const struct seal *seal, int64_t next_base)
 {
     int64_t end = next_base >= 0 ? next_base : loading->options->recovery_point;
-    if (end <= loading->options->log_start_offset)
+    if (!loading->memory->has_list || end <= loading->options->log_start_offset)
         return false;
     if (seal->size == 0 && next_base - seal->base_offset >= LOG_JUMP_OFFSETS)
         return false; /* Such a jump replaces an empty segment. */
@@ -317,6 +317,20 @@ enum error log_segments_load(struct log *log, const struct log_open_options *opt
 
 /* ---- what the log remembers of itself ---- */
 
+/* Another program may have changed any segment, but has not brought lost records back. */
+static void damaged_keep(struct segment_list *list)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < list->count; i++) {
+        int64_t base = list->seals[i].base_offset;
+        if ((list->seals[i].flags & SEAL_DISTRUSTED) != 0)
+            list->seals[count++] = (struct seal){.base_offset = base,
+                                                 .next_offset = base,
+                                                 .flags = SEAL_DISTRUSTED | SEAL_REACHES_NEXT};
+    }
+    list->count = count;
+}
+
 enum error log_memory_read(struct log *log, struct log_open_options *options,
                            struct log_memory *memory)
 {
@@ -332,7 +346,7 @@ enum error log_memory_read(struct log *log, struct log_open_options *options,
         (uuid_is_zero(&options->topic_id) || uuid_equals(&options->topic_id, &list->topic_id));
     log->era = options->era != 0 ? options->era : list->era;
     if (!memory->has_list) {
-        segment_list_done(list);
+        damaged_keep(list);
         return ERROR_NONE;
     }
     log->rewind_epoch = list->rewind_epoch;

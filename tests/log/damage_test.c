@@ -511,6 +511,9 @@ static void another_programs_retention_is_no_damage(void **state)
     trial_close(trial);
     (void)segments_lose(trial, 0, 1);
     HOLDS(log_damage(trial_open(trial)).offset == start); /* It has a new list. */
+    trial_close(trial);
+    trial->era = 3;
+    HOLDS(log_damage(trial_open(trial)).offset == start); /* Known damage stays. */
     trial_free(trial);
 }
 
