@@ -55,7 +55,8 @@ class Result(NamedTuple):
         if self.case.fault == NO_FAULT:
             return self.outcome is Outcome.RIGHT
         if self.outcome is Outcome.REFUSED:
-            return self.case.size == 1 or self.case.is_of_node and kind_of(self.case.target).is_vital
+            is_read_at_start = self.case.is_of_node or (self.case.target, self.case.moment) == ("ticket", "killed")
+            return self.case.size == 1 or is_read_at_start and kind_of(self.case.target).is_vital
         if self.outcome is Outcome.ERROR:
             return self.case.size == 1
         return self.outcome in (Outcome.UNMET, Outcome.RIGHT, Outcome.RIGHT_LATER, Outcome.UNDETECTABLE)
