@@ -310,7 +310,7 @@ static void batch_answered(struct client_batch *batch, enum error error, bool le
         part_begin(batch, client_halves_split(&batch->halves, producer_attempt_header(batch)));
     } else if (is_out_of_sequence(error)) {
         batch_out_of_sequence(batch);
-    } else if (error_is_retriable(error) && is_repeatable && !batch->is_withdrawn &&
+    } else if (producer_may_retry(batch, error) && is_repeatable && !batch->is_withdrawn &&
                now_of(queue) < batch->deadline_ms) {
         batch->error = error;
         batch_put_back(batch);

@@ -187,3 +187,15 @@ void producer_attempt_cancel(struct client_batch *batch)
     else
         partition_append_cancel(&batch->append);
 }
+
+/* A leader whose disk fails gives way, if the partition has another replica. */
+bool producer_may_retry(const struct client_batch *batch, enum error error)
+{
+    const struct catalog *catalog = batch->broker->catalog;
+    if (error != ERROR_STORAGE || catalog == NULL)
+        return error_is_retriable(error);
+    const struct catalog_topic *topic = catalog_held_find_id(catalog, &batch->topic_id);
+    struct catalog_partition place;
+    return topic != NULL && catalog_partition_find(catalog, topic, batch->partition, &place) &&
+           place.replica_count > 1;
+}

@@ -30,4 +30,7 @@ void producer_attempt_append(struct client_batch *batch, struct partition *repli
 /* Whether a leader on this node has taken the checked batch, and so knows its epoch. */
 bool producer_attempt_is_queued(const struct client_batch *batch);
 
+/* Whether another attempt may succeed after this error. */
+bool producer_may_retry(const struct client_batch *batch, enum error error);
+
 #endif

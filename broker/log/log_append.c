@@ -274,10 +274,10 @@ void log_write_run(struct log_write *write)
         error = segment_tail_cut(&write->tail);
     if (error == ERROR_NONE)
         error = log_epoch_run(write->log, &write->epoch);
-    if (error == ERROR_NONE && write->list != NULL)
-        error = log_list_run(&write->segment->place, write->list);
     if (error == ERROR_NONE && write->count > 0)
         error = batches_write(write);
+    if (error == ERROR_NONE && write->list != NULL)
+        error = log_list_run(&write->segment->place, write->list);
     if (error != ERROR_NONE && write->has_written) {
         write->tail.torn = storage_truncate(write->tail.file, write->tail.position) != ERROR_NONE;
         write->tail.cut_unsynced = true;
@@ -336,8 +336,10 @@ enum error log_write_end(struct log *log, struct log_write *write, bool counts)
         error = ERROR_STORAGE;
     if (write->count > 0 && write->error == ERROR_NONE && (error != ERROR_NONE || !counts))
         write->segment->torn = true; /* It goes before the next write. */
-    if (error == ERROR_NOT_FOUND)    /* Its file or its directory is gone. */
+    if (error == ERROR_NOT_FOUND) {  /* Its file or its directory is gone. */
         (void)segment_suspect(log_active(log), 0);
+        error = ERROR_STORAGE;
+    }
     log_fresh_note(log);
     for (uint32_t i = 0; error == ERROR_NONE && counts && i < write->count; i++)
         batch_join(log, write->batches[i]);

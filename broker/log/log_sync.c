@@ -278,6 +278,8 @@ enum error log_sync_end(struct log *log, struct log_sync *sync)
     sync->segment_count = 0;
     if (sync->error != ERROR_NONE) {
         log->failed = true;
+        if (sync->error == ERROR_NOT_FOUND) /* Its directory is gone, not its topic. */
+            sync->error = ERROR_STORAGE;
         return sync->error;
     }
     int64_t end = sync->end_offset < log->sync_clip ? sync->end_offset : log->sync_clip;

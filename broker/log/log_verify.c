@@ -262,8 +262,9 @@ enum error log_damage_remember(struct log *log, const struct log_damage *damage)
     if (segment_has_holes(segment) || log_damage_from(log, damage->offset).offset != damage->offset)
         segment->distrusted = true;
     enum error error = log->failed ? ERROR_NONE : log_journal_leave(log);
-    if (error == ERROR_NONE)
-        error = log_list_sync(log);
+    if (error != ERROR_NONE)
+        return error == ERROR_NOT_FOUND ? ERROR_STORAGE : error;
+    error = log_list_sync(log);
     /* Without its directory the log does not open at all. */
     return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
 }

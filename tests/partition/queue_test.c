@@ -32,7 +32,8 @@ static void five_batches_in_flight_are_in_order(void **state)
 
     fixture_run(f);
 
-    assert_int_equal(simulated_storage_counters(f->disk).writes, writes + 2);
+    /* The third write notes the segment's first sync in the list of segments. */
+    assert_int_equal(simulated_storage_counters(f->disk).writes, writes + 3);
     for (int i = 0; i < IN_FLIGHT; i++)
         expect(&appends[i], ERROR_NONE, 1 + 2 * i);
     assert_int_equal(fixture_end(partition), 1 + 2 * IN_FLIGHT);

@@ -40,8 +40,7 @@ enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t 
 
 /* Has this node's disk checked. A leader elsewhere checks its own. */
 void read_report_damage(const struct open_file *file, uint64_t position);
-#define DAMAGE_REASON                                                                              \
-    "a batch on the disk is damaged; the records before it can be read: see .health"
+#define DAMAGE_REASON "records on the disk are damaged or missing; .health names their offsets"
 
 /* file_ops.read. */
 void partition_file_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
