@@ -160,6 +160,23 @@ static enum error steps_begin(struct log *log, struct log_write *write, int64_t 
     return ERROR_NONE;
 }
 
+/* After a crash, a gap before the last batch looks like a changed offset. So the list says on
+ * stable storage that the log has gaps, before the first one is written. */
+static void list_begin(struct log *log, struct log_write *write)
+{
+    bool jumps = false;
+    int64_t end = log->end_offset;
+    for (uint32_t i = 0; !log->has_jumps && !log->config.compact_enabled && i < write->count; i++) {
+        jumps = jumps || write->batches[i]->header.base_offset != end;
+        end = batch_last_offset(&write->batches[i]->header) + 1;
+    }
+    if ((jumps || log->list_is_stale) &&
+        (write->list = memory_allocate(sizeof *write->list)) != NULL) {
+        log->has_jumps = log->has_jumps || jumps;
+        log_list_begin(log, jumps, write->list);
+    }
+}
+
 enum error log_write_begin(struct log *log, const struct batch_facts *const *batches,
                            uint32_t count, struct log_write **ret_write, uint32_t *ret_count)
 {
@@ -189,8 +206,7 @@ enum error log_write_begin(struct log *log, const struct batch_facts *const *bat
         memory_free(write);
         return error;
     }
-    if (log->list_is_stale && (write->list = memory_allocate(sizeof *write->list)) != NULL)
-        log_list_begin(log, false, write->list);
+    list_begin(log, write);
     log->finished = false;
     log->write = write;
     *ret_write = write;
@@ -274,9 +290,11 @@ void log_write_run(struct log_write *write)
         error = segment_tail_cut(&write->tail);
     if (error == ERROR_NONE)
         error = log_epoch_run(write->log, &write->epoch);
+    if (error == ERROR_NONE && write->list != NULL && write->list->retracts)
+        error = log_list_run(&write->segment->place, write->list);
     if (error == ERROR_NONE && write->count > 0)
         error = batches_write(write);
-    if (error == ERROR_NONE && write->list != NULL)
+    if (error == ERROR_NONE && write->list != NULL && !write->list->retracts)
         error = log_list_run(&write->segment->place, write->list);
     if (error != ERROR_NONE && write->has_written) {
         write->tail.torn = storage_truncate(write->tail.file, write->tail.position) != ERROR_NONE;

@@ -27,7 +27,7 @@ static void end_note(const struct log *log, struct segment_list *list)
 {
     struct seal *last = &list->seals[list->count - 1];
     int64_t point = log_recovery_point(log);
-    last->flags |= SEAL_REACHES_NEXT;
+    last->flags |= SEAL_REACHES_NEXT | (log->has_jumps ? SEAL_LOG_JUMPS : 0);
     list->synced_offset = point < last->base_offset ? point : last->base_offset;
     if (list->count == 1) /* The base of a first segment is no proof of a sync. */
         list->synced_offset = -1;
@@ -152,6 +152,7 @@ enum error log_list_clear(struct log *log)
 {
     struct log_list_change change;
     log_list_begin(log, true, &change);
+    log->has_jumps = false;
     change.list.count = 0;
     change.list.start_offset = change.list.synced_offset = change.list.epochs_from = -1;
     log->list_is_stale = true;

@@ -349,6 +349,7 @@ enum error log_memory_read(struct log *log, struct log_open_options *options,
         damaged_keep(list);
         return ERROR_NONE;
     }
+    log->has_jumps = list->count > 0 && (list->seals[list->count - 1].flags & SEAL_LOG_JUMPS) != 0;
     log->rewind_epoch = list->rewind_epoch;
     if (list->start_offset > options->log_start_offset)
         options->log_start_offset = list->start_offset;

@@ -164,6 +164,11 @@ static bool fits_seal(struct recover *recover, uint64_t position)
                       : header->leader_epoch <= epochs->entries[0].epoch;
 }
 
+static bool may_have_gaps(const struct log *log)
+{
+    return log->config.compact_enabled || log->has_jumps;
+}
+
 static bool pending_jumps(const struct recover *recover)
 {
     return recover->pending.there &&
@@ -183,11 +188,11 @@ static bool jump_holds(const struct recover *recover, uint64_t position, bool ne
         return true; /* Synced as it is. */
     /* What is behind it should have confirmed it. What is torn says nothing, and compaction leaves
      * gaps: the batch may be synced, and committed. */
-    if (position < recover->end && (next_is_sound || !recover->log->config.compact_enabled))
+    if (position < recover->end && (next_is_sound || !may_have_gaps(recover->log)))
         return false;
     if (recovery->next_base >= 0)
         return recovery->next_base >= recover->expected;
-    if (recover->pending.offset_jumps && !recover->log->config.compact_enabled)
+    if (recover->pending.offset_jumps && !may_have_gaps(recover->log))
         return false;
     /* Invariant 5: the epoch file would know the epoch. */
     return !recovery->epochs_known || !recover->pending.epoch_jumps ||
@@ -321,7 +326,7 @@ static enum error inner_hole_add(struct recover *recover, uint64_t position)
     if (segment->hole_count + 1 >= SEGMENT_HOLES_MAX)
         return ERROR_NOT_FOUND;
     /* Where gaps are ordinary, either of two batches that overlap may be the changed one. */
-    if (recover->log->config.compact_enabled)
+    if (may_have_gaps(recover->log))
         position = recover->unsound;
     enum error error =
         segment_resumption_find(segment, position, segment->next_offset, recover->end,

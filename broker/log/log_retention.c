@@ -13,6 +13,7 @@ static void start_set(struct log *log, int64_t offset, int64_t text)
 {
     log_tier_start_move(log, offset);
     log->start_offset = offset;
+    log->lacks_start_text = false;
     if (text > log->start_text)
         log->start_text = text;
     log_visible_advance(log, offset);
@@ -27,17 +28,33 @@ enum error log_start_advance(struct log *log, int64_t offset)
         log_tier_start_move(log, offset);
         if (log->tier != NULL)
             log_list_store(log);
-        return ERROR_NONE;
+        return log_start_text_find(log);
     }
     if (offset > log->visible_offset)
         return ERROR_OFFSET_OUT_OF_RANGE;
-    uint64_t text;
+    uint64_t text = 0;
     enum error error = log_text_of_offset(log, offset, NULL, &text);
-    if (error != ERROR_NONE)
+    if (error != ERROR_NONE && error != ERROR_STORAGE)
         return error;
-    start_set(log, offset, (int64_t)text);
+    /* The start moves also after a disk error, or this replica would bring the records back. */
+    struct segment *segment = log->segments[log_segment_index(log, offset)];
+    start_set(log, offset, error == ERROR_NONE ? (int64_t)text : segment->text_position);
+    log->lacks_start_text = error != ERROR_NONE;
+    if (log->lacks_start_text)
+        (void)segment_suspect(segment, segment->size_bytes);
     log_list_store(log);
-    return ERROR_NONE;
+    return error;
+}
+
+enum error log_start_text_find(struct log *log)
+{
+    uint64_t text;
+    if (!log->lacks_start_text)
+        return ERROR_NONE;
+    enum error error = log_text_of_offset(log, log->start_offset, NULL, &text);
+    if (error == ERROR_NONE)
+        start_set(log, log->start_offset, (int64_t)text);
+    return error;
 }
 
 /* ---- which segments go ---- */

@@ -142,6 +142,8 @@ struct log {
     bool list_is_stale;      /* The next write stores the list of segments. */
     bool list_has_failed;    /* It could not be stored. Retention tries again. */
     bool list_unsynced;      /* The next sync takes it along. */
+    bool has_jumps; /* A batch was appended behind a gap, as in a copy that keeps its offsets. */
+    bool lacks_start_text; /* The disk refused the read that would have found start_text. */
     bool tolerates_damage;
     bool finished; /* The active segment is sealed: nothing was appended since. */
 };
@@ -256,6 +258,8 @@ enum error log_losses_find(struct log *log);
 enum error log_slice_clip(const struct log *log, struct log_slice *slice);
 /* No batch has `offset`. CORRUPT_MESSAGE: one had it. */
 enum error log_gap_check(struct log *log, int64_t offset, struct log_lookup *lookup);
+/* Finds start_text if the log lacks it (blocks). */
+enum error log_start_text_find(struct log *log);
 /* Before batches join the log. */
 void log_fresh_note(struct log *log);
 /* Where log_verify should look at this segment; -1: nowhere. */

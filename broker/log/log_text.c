@@ -56,6 +56,8 @@ enum error log_text_locate(struct log *log, uint64_t text_position, struct log_l
                            struct log_text_location *ret_location)
 {
     int64_t text = log->start_text;
+    if (log->lacks_start_text)
+        return ERROR_STORAGE;
     if (text_position < (uint64_t)text && log_has_pieces(log))
         return log_tier_locate(log, LOG_VIEW_ALL, text_position, lookup, ret_location);
     if (text_position > (uint64_t)text)

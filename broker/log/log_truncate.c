@@ -181,6 +181,7 @@ enum error log_empty_move(struct log *log, int64_t offset, int64_t text)
     log->synced_offset = offset;
     log->sync_clip = offset;
     log->loss_count = 0;
+    log->lacks_start_text = false;
     log_active(log)->text_position = text;
     log->start_text = text;
     return log_visible_restart(log);

@@ -249,6 +249,8 @@ enum error log_verify(struct log *log, int64_t offset, size_t max_bytes,
          i < log->segment_count;
          i++)
         error = segment_verify(&verify, i);
+    if (error == ERROR_NONE && verify.damage.offset < 0)
+        error = log_start_text_find(log);
     if (error == ERROR_NONE)
         *ret_damage = verify.damage;
     return error;

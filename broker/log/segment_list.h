@@ -31,6 +31,7 @@ enum seal_flags {
     SEAL_HAS_GAPS = 1 << 8,     /* Offsets are missing before, between or inside its batches. */
     SEAL_REACHES_NEXT = 1 << 9, /* It ends where the next segment begins. */
     SEAL_DISTRUSTED = 1 << 10,  /* The next opening scans it. */
+    SEAL_LOG_JUMPS = 1 << 11,   /* In the last seal: a batch was appended behind a gap. */
 };
 
 /* The first `size` bytes of a segment. With size 0 it says only that the file exists. */

@@ -31,8 +31,7 @@ static enum error advance_run(struct log_loan *loan, struct log *log)
     return log_start_advance(log, loan->partition->advance_start);
 }
 
-/* After a read error the log still has purged records, so this replica must not stay in sync. The
- * next high watermark tries again. */
+/* After a read error the inspection finds out whether the failure lasts. */
 static void advance_done(struct log_loan *loan, struct partition *partition, enum error error)
 {
     (void)loan;

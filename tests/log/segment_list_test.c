@@ -94,6 +94,46 @@ static void an_older_copy_with_the_same_offsets_is_not_served(void **state)
     fixture_done(&fixture);
 }
 
+static void a_copy_that_begins_behind_a_gap_is_no_damage(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    struct batch_facts facts = {0};
+    struct buffer *batch = fixture_batch(3, 2, CODEC_NONE);
+    fixture_init(&fixture, 1);
+    fixture_open(&fixture, false, -1);
+    assert_int_equal(log_batch_number(batch->data, batch->size, 3, 0, &facts), ERROR_NONE);
+    assert_int_equal(log_append_replica(fixture.log, &facts, 1), ERROR_NONE);
+    assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
+    fixture_close(&fixture, false);
+    simulated_storage_crash_losing_all(fixture.disk);
+    fixture_open(&fixture, false, -1);
+    assert_int_equal(log_damage(fixture.log).offset, -1);
+    assert_int_equal(fixture_verify(fixture.log, 3), 5);
+    buffer_unref(batch);
+    fixture_done(&fixture);
+}
+
+static void a_read_error_keeps_no_purged_record(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    struct log_text_location location;
+    struct log_damage damage;
+    fixture_init(&fixture, 1);
+    fixture_open(&fixture, false, -1);
+    fixture_append(fixture.log, 5, 0);
+    log_visible_advance(fixture.log, 5);
+    simulated_storage_fail(fixture.disk, &(struct simulated_fault){.operations = SIMULATED_READ,
+                                                                   .error = ERROR_STORAGE});
+    assert_int_equal(log_start_advance(fixture.log, 2), ERROR_STORAGE);
+    assert_int_equal(log_start_offset(fixture.log), 2);
+    assert_int_equal(log_text_locate(fixture.log, 0, NULL, &location), ERROR_STORAGE);
+    assert_int_equal(log_verify(fixture.log, log_suspicion_take(fixture.log), 1, &damage), 0);
+    assert_int_equal(log_text_start(fixture.log), fixture_text_between(0, 2));
+    fixture_done(&fixture);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -101,6 +141,8 @@ int main(void)
         cmocka_unit_test(a_segment_newer_than_the_checkpoint_is_missed),
         cmocka_unit_test(an_epoch_does_not_go_back_between_segments),
         cmocka_unit_test(an_older_copy_with_the_same_offsets_is_not_served),
+        cmocka_unit_test(a_copy_that_begins_behind_a_gap_is_no_damage),
+        cmocka_unit_test(a_read_error_keeps_no_purged_record),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
