@@ -124,8 +124,13 @@ static enum error founding_check(struct node *node)
 {
     const struct founding *founding = &node->cluster.founding;
     const struct log_identity *known = log_directory_identity(node->data.directory);
-    if (!founding->agreed || !data_is_identified(&node->data) ||
-        uuid_equals(&founding->cluster_id, &known->cluster_id))
+    if (!founding->agreed || !data_is_identified(&node->data))
+        return ERROR_NONE;
+    if (!uuid_equals(&founding->node_uuid, &known->directory_id))
+        return failure_because(
+            &node->failure, ERROR_MALFORMED,
+            "node.uuid in topicfs.founding differs from directory.id in meta.properties");
+    if (uuid_equals(&founding->cluster_id, &known->cluster_id))
         return ERROR_NONE;
     return failure_at(&node->failure, ERROR_INCONSISTENT_CLUSTER_ID,
                       "compare topicfs.founding and meta.properties");
