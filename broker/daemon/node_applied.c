@@ -55,7 +55,8 @@ static int64_t index_now(const struct node *node)
 enum error node_applied_check(struct node *node)
 {
     int64_t stored = index_load(node), index = index_now(node);
-    if (index < stored && !node->data.fresh)
+    /* A takeover that was interrupted begins a new metadata log. */
+    if (index < stored && !node->data.fresh && node->data.takeover == NULL)
         return failure_because(&node->failure, ERROR_STALE,
                                "raft/ is an old copy: restore the newer one. To give up all later "
                                "changes of topics and rights, remove %s/" APPLIED_FILE,
