@@ -60,6 +60,7 @@ cp "$TEST_DIR/killed/data/topicfs.witness" "$data"
 check_restored 'after these refusals the right journal restores the records' "$key"
 
 cp "$TEST_DIR/old"/topicfs.journal.* "$journal"
+cp "$TEST_DIR/killed/data/topicfs.witness" "$data" # The last run may have begun another journal.
 check_restored 'files that a stop did not remove are no obstacle' "$key"
 
 restore
