@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "catalog/ids.h"
 #include "fs/sources/leader.h"
+#include "log/hole_text.h"
 
 enum { SETTLING_RETRY_MS = 2, LAG_RETRY_MS_MAX = 100, TAKEOVER_MS = 10000 };
 
@@ -281,6 +282,14 @@ bool source_read_repeats(struct source_read *read, enum error error)
         read->repeats_until_ms = now_ms + TAKEOVER_MS;
     read->is_repeated = now_ms < read->repeats_until_ms;
     return read->is_repeated;
+}
+
+bool source_holes_move_text(const struct source *source, int64_t offset, int64_t end_offset)
+{
+    struct log *log;
+    return source->replica != NULL && partition_damage(source->replica) >= 0 &&
+           partition_log(source->replica, &log) == ERROR_NONE &&
+           log_holes_move_text(log, tree_view(source->tree), offset, end_offset);
 }
 
 void source_read_start(struct source_read *read)

@@ -332,6 +332,8 @@ bool source_has_spare(const struct source *source, enum error error);
 /* After such an error. True: start the read again, because another replica is about to take over.
  */
 bool source_read_repeats(struct source_read *read, enum error error);
+/* Whether damage between these offsets has made the byte positions behind it uncertain. */
+bool source_holes_move_text(const struct source *source, int64_t offset, int64_t end_offset);
 
 /* The next three are called outside the monitor. */
 static inline bool source_reads_direct(const struct source *source)

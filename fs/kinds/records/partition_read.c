@@ -9,7 +9,6 @@
 #include "fs/kinds/records/reason.h"
 #include "fs/tree/activity.h"
 #include "handle/broker.h"
-#include "log/hole_text.h"
 
 #include <stdio.h>
 #include <time.h>
@@ -35,17 +34,14 @@ static bool is_overtaken(const struct feed *feed)
 /* A program that resumes at a byte position behind such a hole would skip or repeat records. */
 static bool seeks_past_hole_of_unknown_size(const struct feed *feed)
 {
-    struct log *log;
     const struct log_slice *found = &feed->batches.window.slice;
     if (feed->wanted.anchor.offset >= 0 || feed->wanted.text == feed->text.base ||
         open_file_follows(feed->file))
         return false;
     monitor_enter(feed->tree->monitor);
-    struct partition *replica = partition_file_of(feed->file)->cursor.source->replica;
-    bool is_past = replica != NULL && partition_damage(replica) >= 0 &&
-                   partition_log(replica, &log) == ERROR_NONE &&
-                   log_holes_move_text(log, tree_view(feed->tree), feed->text.first_offset,
-                                       found->size > 0 ? found->base_offset : INT64_MAX);
+    bool is_past = source_holes_move_text(partition_file_of(feed->file)->cursor.source,
+                                          feed->text.first_offset,
+                                          found->size > 0 ? found->base_offset : INT64_MAX);
     monitor_leave(feed->tree->monitor);
     return is_past;
 }
