@@ -3,6 +3,7 @@
 # A run ends with the name, the seed and the logs of each failed test, of every kind, and a seed repeats a script's choices.
 # shellcheck source=../harness.sh
 . "$(dirname "$0")/../harness.sh"
+causes damage 'a planted bug loses the vote of a simulated node'
 needs meson clang kcat
 programs=${TOPICFS%/broker/daemon/topicfs}/tests/sim
 cd "$TEST_DIR" || exit
