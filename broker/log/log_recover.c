@@ -119,8 +119,8 @@ static void pending_set(struct recover *recover, uint64_t position)
     recover->pending = (struct pending_batch){
         .there = true,
         .offset_jumps = !is_sealed && header->base_offset > recover->expected,
-        .epoch_jumps = !is_sealed && has_epoch && header->leader_epoch > recover->epoch &&
-                       !epoch_known && !epoch_may_be,
+        .epoch_jumps = !is_sealed && !segment_has_holes(recover->segment) && has_epoch &&
+                       header->leader_epoch > recover->epoch && !epoch_known && !epoch_may_be,
         .position = position,
         .bytes = recover->check.bytes,
         .header = *header,
@@ -369,7 +369,8 @@ static enum error unsound_judge(struct recover *recover, uint64_t position)
     bool crash = false;
     if (error == ERROR_NONE)
         error = crash_explains(recover, position, found, found_at, &crash, &next_offset);
-    if (error == ERROR_NONE && crash)
+    /* A damaged file stays as it is, so that each opening finds the same holes and the same end. */
+    if (error == ERROR_NONE && crash && !segment_has_holes(segment))
         return segment_cut(recover, position);
     if (error == ERROR_NONE)
         error = found ? inner_hole_add(recover, position) : ERROR_NOT_FOUND;

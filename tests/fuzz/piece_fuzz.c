@@ -32,7 +32,12 @@ static void batches_read(struct twins *twins, struct log *log, int64_t offset)
     struct log_aborted *aborted;
     struct arena arena;
     uint32_t count;
-    TWINS_MUST(twins, log_read(log, offset, 200, true, LOG_READ_STABLE, &twins->lookup, &slice));
+    enum error error;
+    TWINS_ASK(twins, error,
+              log_read(log, offset, 200, true, LOG_READ_STABLE, &twins->lookup, &slice));
+    if (error == ERROR_CORRUPT_MESSAGE) /* Only the read checks the batches' CRCs. */
+        return;
+    ASSERT(error == ERROR_NONE);
     ASSERT(slice.size > 0 && slice.position + slice.size <= twins->pieces[0].batch_bytes);
     arena_init(&arena, SIZE_MAX);
     ASSERT(log_aborted_between(log, offset, slice.end_offset, &arena, &aborted, &count) ==
