@@ -133,6 +133,29 @@ enum error checkpoint_table_set(struct checkpoint_table *table, const char *topi
     return ERROR_NONE;
 }
 
+enum error checkpoint_table_raise(struct checkpoint_table *table, const char *topic,
+                                  int32_t partition, int64_t recovery_point)
+{
+    const int64_t offsets[CHECKPOINT_KINDS] = {
+        [CHECKPOINT_RECOVERY_POINT] = recovery_point, -1, -1, -1};
+    if (recovery_point <= checkpoint_table_get(table, topic, partition, CHECKPOINT_RECOVERY_POINT))
+        return ERROR_NONE;
+    return checkpoint_table_set(table, topic, partition, offsets);
+}
+
+enum error checkpoint_table_raise_all(struct checkpoint_table *table,
+                                      const struct checkpoint_table *from)
+{
+    enum error error = table_reserve(table, from->count);
+    for (uint32_t i = 0; error == ERROR_NONE && i < from->capacity; i++) {
+        const struct checkpoint_row *row = from->rows[i];
+        if (row != NULL)
+            error = checkpoint_table_raise(table, row->topic, row->partition,
+                                           row->offsets[CHECKPOINT_RECOVERY_POINT]);
+    }
+    return error;
+}
+
 void checkpoint_table_forget(struct checkpoint_table *table, const char *topic, int32_t partition)
 {
     if (table->capacity == 0)

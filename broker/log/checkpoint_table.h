@@ -39,6 +39,12 @@ int64_t checkpoint_table_get(const struct checkpoint_table *table, const char *t
 /* -1 leaves an offset as it is. OUT_OF_MEMORY for a partition not known yet. */
 enum error checkpoint_table_set(struct checkpoint_table *table, const char *topic,
                                 int32_t partition, const int64_t offsets[CHECKPOINT_KINDS]);
+/* Sets the recovery point, unless the table has a higher one. */
+enum error checkpoint_table_raise(struct checkpoint_table *table, const char *topic,
+                                  int32_t partition, int64_t recovery_point);
+/* The same for each row of `from`. */
+enum error checkpoint_table_raise_all(struct checkpoint_table *table,
+                                      const struct checkpoint_table *from);
 void checkpoint_table_forget(struct checkpoint_table *table, const char *topic, int32_t partition);
 
 void checkpoint_table_each(const struct checkpoint_table *table,

@@ -26,7 +26,8 @@ struct log_directory {
     struct log_identity identity;
     struct checkpoint_store store; /* The thread of `writing` owns all of it but the era. */
     struct checkpoint_table table;
-    struct checkpoint_table present;      /* A row for each partition directory. */
+    struct checkpoint_table replayed; /* The journal's recovery points, until `table` is read. */
+    struct checkpoint_table present;  /* A row for each partition directory. */
     const struct log_checkpoint *writing; /* NULL: none is under way. */
     int64_t registration;
     bool has_journal;   /* meta.properties may name one. */
@@ -70,7 +71,8 @@ static enum error journal_recover(struct log_directory *directory, const struct 
                            : journal_disk_check(storage, disk, mark->id, &is_on_disk, failure);
     if (error != ERROR_NONE || mark->id == 0)
         return error;
-    return journal_replay(storage, is_on_disk ? disk : storage, mark, ret_is_damaged, failure);
+    return journal_replay(storage, is_on_disk ? disk : storage, mark, &directory->replayed,
+                          ret_is_damaged, failure);
 }
 
 /* The segments have all that the journal held. */
@@ -241,7 +243,9 @@ static enum error directory_load(struct log_directory *directory, const char *lo
                                   &directory->table, failure);
     if (error != ERROR_NONE)
         return error;
-    error = present_load(directory);
+    error = checkpoint_table_raise_all(&directory->table, &directory->replayed);
+    if (error == ERROR_NONE)
+        error = present_load(directory);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "list the partitions");
     error = clean_mark_take(directory);
@@ -272,7 +276,9 @@ enum error log_directory_open_with(struct storage *storage, struct storage *jour
     directory->executor = executor;
     checkpoint_table_init(&directory->table);
     checkpoint_table_init(&directory->present);
+    checkpoint_table_init(&directory->replayed);
     enum error error = directory_load(directory, lost_journal, failure);
+    checkpoint_table_done(&directory->replayed);
     if (error != ERROR_NONE) {
         log_directory_close(directory);
         return error;

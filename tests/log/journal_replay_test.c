@@ -150,6 +150,40 @@ static void a_shortened_segment_gets_no_hole(void **state)
     expect_damaged(c);
 }
 
+/* Opens the log with the recovery point that the replay leaves. */
+static struct log_damage damage_after_replay(struct crashed *c)
+{
+    struct log_directory *directory;
+    assert_int_equal(log_directory_open(c->disk.storage, c->disk.executor, &directory, NULL),
+                     ERROR_NONE);
+    fixture_open(&c->disk, false, log_directory_recovery_point(directory, "orders", 3));
+    log_directory_close(directory);
+    assert_int_equal(log_end_offset(c->disk.log), CRASH_END);
+    return log_damage(c->disk.log);
+}
+
+static void a_loss_before_an_entry_does_not_pass_for_a_torn_write(void **state)
+{
+    struct crashed *c = *state;
+    assert_int_equal(damage_after_replay(c).offset, -1);
+
+    crash_again(c);
+    fixture_open(&c->disk, false, -1);
+    uint64_t size = (uint64_t)log_size_bytes(c->disk.log);
+    crash_again(c);
+    file_resize(c->disk.storage, FIRST_SEGMENT, 0);
+    file_resize(c->disk.storage, FIRST_SEGMENT, size);
+    assert_int_equal(damage_after_replay(c).end_offset, CRASH_IN_PLACE);
+
+    crash_again(c);
+    file_resize(c->disk.storage, FIRST_SEGMENT, size - 1);
+    assert_int_equal(damage_after_replay(c).end_offset, CRASH_END);
+
+    crash_again(c);
+    assert_int_equal(storage_remove(c->disk.storage, FIRST_SEGMENT), ERROR_NONE);
+    assert_int_equal(damage_after_replay(c).end_offset, CRASH_END);
+}
+
 static void a_missing_file_stops_the_start_until_the_loss_is_accepted(void **state)
 {
     struct crashed *c = *state;
@@ -258,7 +292,7 @@ static enum error sweep_replay_alone(struct storage *storage, void *context)
 {
     struct crashed *c = context;
     bool is_damaged;
-    return journal_replay(storage, storage, &c->writer.mark, &is_damaged, NULL);
+    return journal_replay(storage, storage, &c->writer.mark, NULL, &is_damaged, NULL);
 }
 
 static void sweep_check(struct storage *storage, void *context, enum error got)
@@ -311,6 +345,7 @@ int main(void)
         TEST(a_shortened_file_is_damage),
         TEST(a_rotten_ticket_is_damage),
         TEST(a_shortened_segment_gets_no_hole),
+        TEST(a_loss_before_an_entry_does_not_pass_for_a_torn_write),
         TEST(a_missing_file_stops_the_start_until_the_loss_is_accepted),
         TEST(a_file_of_another_node_or_place_stops_the_start),
         TEST(a_segment_that_cannot_be_synced_stops_the_start),

@@ -12,8 +12,10 @@
 #include "base/crc32c.h"
 #include "base/report.h"
 #include "base/table.h"
+#include "log/checkpoint_table.h"
 #include "log/directory.h"
 #include "log/journal/format.h"
+#include "log/partition_name.h"
 #include "log/segment.h"
 #include "log/set_aside.h"
 
@@ -40,6 +42,7 @@ struct found_record {
 struct target {
     uint8_t key[ENTRY_POSITION_AT]; /* The ticket and the base offset, as in an entry. */
     bool is_void;                   /* It was cut, replaced or deleted since. */
+    bool has_ticket;                /* Its directory still has that ticket. */
     bool has_gap;
     bool is_uncached; /* Reads show what the disk has, and the writes of this replay. */
     uint64_t size;
@@ -54,6 +57,7 @@ struct replay {
     uint64_t witnessed;    /* That record was on stable storage; 0: unknown. */
     const struct journal_mark *mark;
     const struct journal_rewrite *rewrite; /* NULL: after a crash, for all logs. */
+    struct checkpoint_table *synced;       /* Result, after a crash. */
     struct failure *failure;
     uint8_t *bytes; /* Holds file `loaded`, which has `size` bytes. */
     uint32_t loaded;
@@ -212,7 +216,8 @@ static enum error target_check(struct replay *replay, struct target *target, con
                                (int64_t)load_be64(target->key + ENTRY_BASE_OFFSET_AT)};
     file_path(&place, LOG_SUFFIX, target->path);
     enum error error = journal_ticket_read(replay->storage, directory, &ticket);
-    target->is_void = error != ERROR_NONE || ticket != load_be64(target->key);
+    target->has_ticket = error == ERROR_NONE && ticket == load_be64(target->key);
+    target->is_void = !target->has_ticket;
     if (error == ERROR_MALFORMED) {
         target_give_up(replay, target, TICKET_FILE_NAME " is damaged");
         return ERROR_NONE;
@@ -308,6 +313,29 @@ static enum error target_write(struct replay *replay, struct target *target, uin
     return error;
 }
 
+/* An entry proves that the log was durable up to its end, so no crash explains damage before it.
+ * If the entry was written, the start of its last batch is enough. At its end the segment may have
+ * rolled, and a recovery point there would also vouch for the indexes. */
+static enum error synced_note(struct replay *replay, const struct target *target,
+                              const char *directory, struct slice batches)
+{
+    char topic[PARTITION_TOPIC_BYTES];
+    int32_t partition;
+    int64_t point = -1;
+    bool is_written = !target->is_void && !target->has_gap;
+    if (replay->synced == NULL || !target->has_ticket ||
+        !partition_name_parse(directory, topic, &partition))
+        return ERROR_NONE;
+    struct batch_header header;
+    for (size_t at = 0; at < batches.size; at += header.size) {
+        if (batch_header_peek(batches.data + at, batches.size - at, &header) != ERROR_NONE ||
+            header.base_offset < 0 || header.base_offset > INT64_MAX / 2)
+            break;
+        point = is_written ? header.base_offset : batch_last_offset(&header) + 1;
+    }
+    return checkpoint_table_raise(replay->synced, topic, partition, point);
+}
+
 enum target_step { WRITE_BACK_START, WRITE_BACK_WAIT, SYNC_FILE };
 
 static enum error targets_run(struct replay *replay, enum target_step step)
@@ -358,12 +386,13 @@ static enum error entries_write(struct replay *replay, const uint8_t *entry, siz
         if (size > left || !name_take(name, directory) ||
             (int64_t)load_be64(entry + ENTRY_BASE_OFFSET_AT) < 0)
             break;
+        struct slice batches = slice_from(name.data + name.size, load_be32(entry + ENTRY_SIZE_AT));
         struct target *target;
         enum error error = target_get(replay, entry, directory, &target);
         if (error == ERROR_NONE)
-            error =
-                target_write(replay, target, load_be32(entry + ENTRY_POSITION_AT),
-                             slice_from(name.data + name.size, load_be32(entry + ENTRY_SIZE_AT)));
+            error = target_write(replay, target, load_be32(entry + ENTRY_POSITION_AT), batches);
+        if (error == ERROR_NONE)
+            error = synced_note(replay, target, directory, batches);
         if (error != ERROR_NONE)
             return failure_at(replay->failure, error, "replay the journal into %s", directory);
         entry += size;
@@ -485,10 +514,11 @@ static void replay_done(struct replay *replay)
 }
 
 enum error journal_replay(struct storage *storage, struct storage *files,
-                          const struct journal_mark *mark, bool *ret_is_damaged,
-                          struct failure *failure)
+                          const struct journal_mark *mark, struct checkpoint_table *synced,
+                          bool *ret_is_damaged, struct failure *failure)
 {
-    struct replay replay = {.storage = storage, .files = files, .mark = mark, .failure = failure};
+    struct replay replay = {
+        .storage = storage, .files = files, .mark = mark, .synced = synced, .failure = failure};
     struct journal_witness witness;
     enum error error = journal_witness_read(storage, &witness, failure);
     replay.witnessed = witness.id == mark->id ? witness.sequence : 0;

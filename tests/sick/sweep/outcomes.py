@@ -32,9 +32,9 @@ UNDETECTABLE: dict[str, str] = {
     "1/*/node/directory/missing": "a node without a data directory looks like a new one",
     "1/*/node/directory/empty": "a node with an empty data directory looks like a new one",
     "1/*/node/directory/older": "all files of an old copy of the data directory agree with each other",
-    **{f"1/killed/*/{fault}": "after a crash only the newest segment says where the log ended, and a lost end looks like a torn write"
+    **{f"1/killed/*/{fault}": "behind the last checkpoint and the journal's last entry, lost bytes look like a torn write"
        for fault in ("last.log/cut*", "last.log/older", "last.log/empty", "last.log/missing",
-                     "directory/empty", "directory/older")},
+                     "last.log/zeroed", "directory/empty", "directory/older")},
 }
 
 
