@@ -119,14 +119,10 @@ static bool scan_from_entry(struct segment_scan *scan, struct segment *segment,
     if (entry.position < 0 || (uint64_t)entry.position >= limit)
         return false;
     struct batch_header header;
-    uint64_t position;
     segment_scan_init(scan, segment, (uint64_t)entry.position, limit, base_offset);
-    if (segment_scan_next(scan, &header, &position) != ERROR_NONE)
-        return false;
-    /* Back to this batch. Its header stays in the window and is not read again. */
-    scan->position = position;
-    scan->offset_min = base_offset;
-    return batch_last_offset(&header) - base_offset == entry.last_offset;
+    /* The header stays in the window, and is not read again. */
+    return header_next(scan, &header) == ERROR_NONE &&
+           batch_last_offset(&header) - base_offset == entry.last_offset;
 }
 
 static bool entry_holds(struct segment *segment, struct offset_entry entry, uint64_t limit)

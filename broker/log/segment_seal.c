@@ -121,7 +121,8 @@ bool segment_checks_learn(struct segment *segment, const struct segment *copy, i
                    sums[i]->state != SUM_FAILED) {
             sums[i]->state = SUM_PASSED;
             sums[i]->until_ms = now_ms;
-            if (bytes[i] > ALWAYS_CHECKED_BYTES)
+            /* An entry of the offset index is also compared with its batch at each use. */
+            if (bytes[i] > ALWAYS_CHECKED_BYTES || sums[i] == &segment->offsets.sum)
                 sums[i]->until_ms += (int64_t)(bytes[i] / RECHECK_BYTES_PER_MS);
         }
     }
