@@ -381,6 +381,41 @@ enum error batch_hole_at(struct segment *segment, uint64_t position, uint64_t en
     return error;
 }
 
+/* Whether the checksum in `start` holds for the rest of the file. That is then one batch, whatever
+ * its offset, length and magic say, unless a crash has lost the sector that they begin in. */
+static enum error is_last_batch(struct segment *segment, uint64_t position, uint64_t end,
+                                const uint8_t *start, int64_t offset, bool *ret_is_last)
+{
+    size_t piece = HOLE_SECTOR_BYTES - (size_t)(position & (HOLE_SECTOR_BYTES - 1));
+    *ret_is_last = false;
+    bool may_lack_start =
+        piece > BATCH_LENGTH_AT ||
+        ((int64_t)load_be64(start) < offset && start_has_contents(offset | INT32_MAX, piece));
+    if (may_lack_start && piece < BATCH_HEADER_BYTES && is_zero(start, piece))
+        return ERROR_NONE;
+    uint8_t *window = memory_allocate_raw(CHECK_WINDOW_BYTES);
+    if (window == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    uint32_t crc = 0;
+    bool whole;
+    enum error error = bytes_sum(segment, position, end - position, window, &crc, &whole);
+    memory_free(window);
+    *ret_is_last = error == ERROR_NONE && whole && crc == load_be32(start + BATCH_CRC_AT);
+    return error;
+}
+
+/* The number of offsets in a damaged batch. Two fields give it, and either may have changed. */
+static int64_t offsets_count(const uint8_t *start, uint64_t size)
+{
+    uint64_t by_delta = (uint64_t)load_be32(start + BATCH_LAST_OFFSET_DELTA_AT) + 1;
+    uint64_t by_count = load_be32(start + BATCH_RECORD_COUNT_AT);
+    uint64_t most = by_delta > by_count ? by_delta : by_count;
+    uint64_t least = by_delta + by_count - most;
+    if (most == least || most <= size)
+        return (int64_t)most;
+    return least > 0 && least <= size ? (int64_t)least : 1;
+}
+
 enum error batch_was_whole(struct segment *segment, uint64_t position, uint64_t end, int64_t offset,
                            bool *ret_whole, int64_t *ret_end_offset)
 {
@@ -396,20 +431,27 @@ enum error batch_was_whole(struct segment *segment, uint64_t position, uint64_t 
      * gaps before a batch, and a lost start of an offset makes it smaller, never larger. */
     int64_t base_offset = (int64_t)load_be64(start + BATCH_BASE_OFFSET_AT);
     int32_t length = (int32_t)load_be32(start + BATCH_LENGTH_AT);
-    if (base_offset < offset || base_offset - segment->place.base_offset > INT32_MAX ||
-        length < BATCH_LENGTH_MIN || start[BATCH_MAGIC_AT] != BATCH_MAGIC)
-        return ERROR_NONE;
-    uint64_t size = (uint64_t)length + BATCH_LENGTH_ENDS_AT;
-    if (size > end - position)
-        return ERROR_NONE;
-    bool hole;
-    error = batch_hole_at(segment, position, position + size, offset, &hole);
-    if (error != ERROR_NONE || hole)
+    bool has_offset =
+        base_offset >= offset && base_offset - segment->place.base_offset <= INT32_MAX;
+    uint64_t size = end - position;
+    bool is_last;
+    error = is_last_batch(segment, position, end, start, offset, &is_last);
+    if (error != ERROR_NONE)
         return error;
-    int32_t delta = (int32_t)load_be32(start + BATCH_LAST_OFFSET_DELTA_AT);
-    bool plausible = delta >= 0 && (uint64_t)delta < size &&
-                     base_offset + delta - segment->place.base_offset <= INT32_MAX;
+    if (!is_last) {
+        size = (uint64_t)length + BATCH_LENGTH_ENDS_AT;
+        if (!has_offset || length < BATCH_LENGTH_MIN || start[BATCH_MAGIC_AT] != BATCH_MAGIC ||
+            size > end - position)
+            return ERROR_NONE;
+        bool hole;
+        error = batch_hole_at(segment, position, position + size, offset, &hole);
+        if (error != ERROR_NONE || hole)
+            return error;
+    }
+    base_offset = has_offset ? base_offset : offset;
+    int64_t count = offsets_count(start, size);
     *ret_whole = true;
-    *ret_end_offset = base_offset + 1 + (plausible ? delta : 0);
+    *ret_end_offset =
+        base_offset + (base_offset - segment->place.base_offset + count <= INT32_MAX ? count : 1);
     return ERROR_NONE;
 }

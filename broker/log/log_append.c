@@ -166,7 +166,7 @@ static void list_begin(struct log *log, struct log_write *write)
 {
     bool jumps = false;
     int64_t end = log->end_offset;
-    for (uint32_t i = 0; !log->has_jumps && !log->config.compact_enabled && i < write->count; i++) {
+    for (uint32_t i = 0; !log->has_jumps && i < write->count; i++) {
         jumps = jumps || write->batches[i]->header.base_offset != end;
         end = batch_last_offset(&write->batches[i]->header) + 1;
     }

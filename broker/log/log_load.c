@@ -347,6 +347,7 @@ enum error log_memory_read(struct log *log, struct log_open_options *options,
     log->era = options->era != 0 ? options->era : list->era;
     if (!memory->has_list) {
         damaged_keep(list);
+        log->has_jumps = log->config.compact_enabled && !log->directory_made;
         return ERROR_NONE;
     }
     log->has_jumps = list->count > 0 && (list->seals[list->count - 1].flags & SEAL_LOG_JUMPS) != 0;

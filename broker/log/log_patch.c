@@ -304,6 +304,8 @@ static enum error segments_patch(struct patching *patching, struct failure *fail
     /* The producers that were found around a hole lack its batches and markers. */
     int64_t outdated = patching->source != NULL ? patching->patch->offset
                                                 : doubted_from(patching, PRODUCER_ID_NONE, -1);
+    /* The source may have compacted the last batches. */
+    log->has_jumps = log->has_jumps || log->config.compact_enabled;
     enum error error = log_names_sync(log);
     if (error == ERROR_NONE && outdated < log->end_offset)
         error = log_snapshots_drop_above(log, outdated + 1);

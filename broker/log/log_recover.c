@@ -141,7 +141,7 @@ static bool follows(const struct recover *recover)
     return header->base_offset >= recover->expected &&
            (next_base < 0 || batch_last_offset(header) < next_base) &&
            batch_last_offset(header) - recover->segment->place.base_offset <= INT32_MAX &&
-           (header->leader_epoch < 0 || header->leader_epoch >= recover->epoch);
+           (header->leader_epoch == -1 || header->leader_epoch >= recover->epoch);
 }
 
 /* Where the headers are not as the seal says, this finds the changed one among sound batches. */
@@ -192,7 +192,10 @@ static bool jump_holds(const struct recover *recover, uint64_t position, bool ne
         return false;
     if (recovery->next_base >= 0)
         return recovery->next_base >= recover->expected;
-    if (recover->pending.offset_jumps && !may_have_gaps(recover->log))
+    /* Compaction makes gaps only in what is synced. Later ones were appended. */
+    if (recover->pending.offset_jumps &&
+        !(recover->expected > recovery->recovery_point ? recover->log->has_jumps
+                                                       : may_have_gaps(recover->log)))
         return false;
     /* Invariant 5: the epoch file would know the epoch. */
     return !recovery->epochs_known || !recover->pending.epoch_jumps ||

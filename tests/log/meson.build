@@ -35,6 +35,7 @@ foreach name : [
     'log_producer_test',
     'log_read_test',
     'log_recover_test',
+    'log_recover_tail_test',
     'log_replace_test',
     'log_retention_test',
     'log_roll_test',
