@@ -40,6 +40,7 @@ void log_list_begin(struct log *log, bool retracts, struct log_list_change *ret_
     struct segment_list list = {.topic_id = log->topic_id,
                                 .era = log->era,
                                 .rewind_epoch = log->rewind_epoch,
+                                .expired_offset = log->expired_offset,
                                 .start_offset = log_start_offset(log),
                                 .epochs_from = log_start_offset(log)};
     list.seals = memory_allocate_array(log->segment_count, sizeof *list.seals);
@@ -153,6 +154,7 @@ enum error log_list_clear(struct log *log)
     struct log_list_change change;
     log_list_begin(log, true, &change);
     log->has_jumps = false;
+    log->expired_offset = change.list.expired_offset = 0;
     change.list.count = 0;
     change.list.start_offset = change.list.synced_offset = change.list.epochs_from = -1;
     log->list_is_stale = true;

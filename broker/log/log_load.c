@@ -352,6 +352,7 @@ enum error log_memory_read(struct log *log, struct log_open_options *options,
     }
     log->has_jumps = list->count > 0 && (list->seals[list->count - 1].flags & SEAL_LOG_JUMPS) != 0;
     log->rewind_epoch = list->rewind_epoch;
+    log->expired_offset = list->expired_offset;
     if (list->start_offset > options->log_start_offset)
         options->log_start_offset = list->start_offset;
     if (list->synced_offset > options->recovery_point)

@@ -79,9 +79,13 @@ bool log_oldest_transaction(const struct log *log, struct log_producer *ret_prod
 
 void log_producer_expire(struct log *log, int64_t wall_clock_ms)
 {
-    producer_state_expire(&log->producers, wall_clock_ms, log->config.producer_id_expiration_ms);
+    bool has_many = log->producers.count >= PRODUCER_SHARE_MIN;
+    int64_t expired_offset = producer_state_expire(&log->producers, wall_clock_ms,
+                                                   log->config.producer_id_expiration_ms);
+    if (has_many) /* A few producers are not worth a write of the list of segments. */
+        log_producers_expire_below(log, expired_offset);
     producer_budget_count(&log->producers, log->producers.count);
-    if (log->write != NULL) /* It has reserved room. */
+    if (log->write != NULL) /* A write has reserved room in the table. */
         return;
     if (log->producers.count == 0)
         producer_state_clear(&log->producers);
@@ -89,20 +93,11 @@ void log_producer_expire(struct log *log, int64_t wall_clock_ms)
         producer_state_shrink(&log->producers);
 }
 
-void log_producers_shed(struct log *log)
-{
-    producer_budget_shed(&log->producers);
-}
-
-uint32_t log_producers_at_limit(const struct log *log)
-{
-    return producer_budget_is_full(&log->producers) ? log->producers.count : 0;
-}
-
 void log_producers_forget_below(struct log *log, int64_t offset)
 {
     log->forgotten_offset = offset;
     producer_state_forget_below(&log->producers, offset);
+    producer_budget_count(&log->producers, log->producers.count);
 }
 
 enum error log_producer_reserve(struct log *log, struct segment *segment,
@@ -336,7 +331,6 @@ static void segment_recall(struct log *log, struct segment *segment, uint64_t fr
  * read back. What cannot be read is out of order when it comes again, as with Kafka. */
 static void producers_recall(struct log *log, int64_t offset)
 {
-    producer_budget_count(&log->producers, log->producers.count);
     if (log->producers.count == 0 || log->segment_count == 0 ||
         offset <= log->segments[0]->place.base_offset)
         return;
@@ -400,7 +394,7 @@ enum error log_producers_seek(struct log *log, int64_t offset)
     return ERROR_NONE;
 }
 
-enum error log_producers_reload(struct log *log)
+static enum error producers_reload(struct log *log)
 {
     int64_t offset;
     enum error error = snapshot_load(log, &offset);
@@ -416,4 +410,11 @@ enum error log_producers_reload(struct log *log)
             return error;
     }
     return ERROR_NONE;
+}
+
+enum error log_producers_reload(struct log *log)
+{
+    enum error error = producers_reload(log);
+    log_producers_rebuilt(log);
+    return error;
 }

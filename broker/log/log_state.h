@@ -105,6 +105,7 @@ struct log {
     int64_t roll_jitter_ms;    /* Of the active segment. */
     struct epoch_cache epochs;
     int64_t forgotten_offset; /* See log_producers_forget_below. */
+    int64_t expired_offset;   /* See producer_budget.h. */
     struct producer_state producers;
     struct log_ended *ended; /* Both offsets ascend: one that begins later and ends earlier than
                                 another changes nothing, and is left out. */

@@ -105,6 +105,8 @@ enum error log_truncate(struct log *log, int64_t offset)
     if ((offset <= log->start_offset && offset < log->visible_offset) ||
         holds_nothing_below(log, offset))
         return log_reset(log, log->start_offset);
+    if (log->expired_offset > offset) /* New producers will write there. */
+        log->expired_offset = offset;
     enum error error = log_tier_untrust(log);
     if (error == ERROR_NONE)
         error = log_journal_leave(log);

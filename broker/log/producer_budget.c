@@ -2,13 +2,14 @@
 /* Counts the producers of all logs, and chooses those that a rebuilt state leaves out. */
 #include "log/producer_budget.h"
 
+#include "log/log_state.h"
 #include "log/set_aside.h"
 
 #include <stdatomic.h>
 
 static _Atomic int64_t limit = INT64_MAX / PRODUCER_COST_BYTES;
 static _Atomic int64_t total;
-static _Atomic int64_t log_count; /* Only logs with producers. */
+static _Atomic int64_t log_count; /* Counts only the logs that have producers. */
 
 void producer_budget_set(int64_t bytes)
 {
@@ -25,12 +26,14 @@ void producer_budget_count(struct producer_state *state, uint32_t count)
     state->counted = count;
 }
 
-/* Whether `amount` is used up if the state has `count` producers, and they are its share or more.
- */
-static bool has_share_of(const struct producer_state *state, int64_t count, int64_t amount)
+/* Returns an equal share of `amount`, or 0 while the logs together have fewer producers. */
+static uint32_t share_of(int64_t amount)
 {
-    return count >= PRODUCER_SHARE_MIN && total - state->counted + count >= amount &&
-           count * (log_count + (state->counted == 0)) >= amount;
+    int64_t logs = log_count;
+    if (total < amount || logs <= 0)
+        return 0;
+    int64_t share = (amount + logs - 1) / logs;
+    return share < PRODUCER_SHARE_MIN ? PRODUCER_SHARE_MIN : (uint32_t)share;
 }
 
 bool producer_budget_is_tight(void)
@@ -40,12 +43,13 @@ bool producer_budget_is_tight(void)
 
 bool producer_budget_is_crowded(const struct producer_state *state)
 {
-    return has_share_of(state, state->count, limit / 2);
+    uint32_t share = share_of(limit / 2);
+    return share > 0 && state->count >= share;
 }
 
-bool producer_budget_is_full(const struct producer_state *state)
+uint32_t producer_budget_log_max(void)
 {
-    return has_share_of(state, state->count, limit);
+    return share_of(limit);
 }
 
 /* ---- rebuilt state ---- */
@@ -56,16 +60,25 @@ struct producers {
     uint32_t places;
 };
 
-/* The highest offset from which on at least `count` producers have their last batch. */
-static int64_t offset_of_newest(const struct producers *all, int64_t count, int64_t high)
+int64_t producer_newest_offset(const struct producer *producer)
+{
+    int64_t offset = producer_last_offset(producer);
+    return producer->marker_end > offset ? producer->marker_end - 1 : offset;
+}
+
+/* Returns the highest cutoff that keeps at least `count` producers. */
+static int64_t offset_of_newest(const struct producers *all, int64_t count)
 {
     struct producer producer;
-    int64_t low = 0;
+    int64_t low = 0, high = 0;
+    for (uint32_t i = 0; i < all->places; i++)
+        if (all->read(all->context, i, &producer) && producer_newest_offset(&producer) > high)
+            high = producer_newest_offset(&producer);
     while (low < high) {
         int64_t middle = high - (high - low) / 2, found = 0;
         for (uint32_t i = 0; i < all->places; i++)
-            found +=
-                all->read(all->context, i, &producer) && producer_last_offset(&producer) >= middle;
+            found += all->read(all->context, i, &producer) &&
+                     producer_newest_offset(&producer) >= middle;
         if (found >= count)
             low = middle;
         else
@@ -74,53 +87,24 @@ static int64_t offset_of_newest(const struct producers *all, int64_t count, int6
     return low;
 }
 
-/* Every batch behind a recent one is recent too, whatever its own timestamp says. */
-static int64_t offset_of_recent(const struct producers *all, const struct producer *newest)
+/* A leader admits fewer, even with the batches that were queued when the budget ran out. */
+static int64_t kept_max(void)
 {
-    struct producer producer;
-    int64_t first = producer_last_offset(newest);
-    if (newest->last_timestamp < 0)
-        return 0;
-    for (uint32_t i = 0; i < all->places; i++) {
-        if (all->read(all->context, i, &producer) && producer.batch_count > 0 &&
-            producer.last_timestamp >= newest->last_timestamp - PRODUCER_RETRIES_OVER_MS &&
-            producer_last_offset(&producer) < first)
-            first = producer_last_offset(&producer);
-    }
-    return first;
+    return limit + limit / 4;
 }
 
-int64_t producer_budget_cutoff(const struct producer_state *state, producer_reader *read,
-                               const void *context, uint32_t places)
+int64_t producer_budget_cutoff(producer_reader *read, const void *context, uint32_t count)
 {
-    const struct producers all = {read, context, places};
-    struct producer producer, newest = {0};
-    int64_t count = 0;
-    if (!has_share_of(state, places, limit / 2))
-        return 0;
-    for (uint32_t i = 0; i < places; i++) {
-        if (!read(context, i, &producer))
-            continue;
-        count++;
-        if (producer_last_offset(&producer) > producer_last_offset(&newest))
-            newest = producer;
-    }
-    if (!has_share_of(state, count, limit / 2) || newest.batch_count == 0)
-        return 0;
-    /* The timestamps are the clients', so they decide only between two bounds. The upper one is
-     * more than a leader admits. */
-    int64_t least = count < limit ? count / 2 : limit / 2, most = limit + limit / 4;
-    int64_t end = producer_last_offset(&newest), recent = offset_of_recent(&all, &newest);
-    int64_t lowest = count > most ? offset_of_newest(&all, most, end) : 0;
-    return recent <= lowest ? lowest : offset_of_newest(&all, least, recent);
+    const struct producers all = {read, context, count};
+    return count > kept_max() ? offset_of_newest(&all, kept_max()) : 0;
 }
 
 bool producer_is_cut_off(const struct producer *producer, int64_t cutoff)
 {
-    /* A snapshot does not say where a marker is. A producer with nothing else stays. */
-    bool has_place = producer->batch_count > 0 || producer->marker_end > 0;
-    return has_place && producer_last_offset(producer) < cutoff && producer->marker_end <= cutoff &&
-           producer->transaction_start_offset < 0 && !set_aside_is_restorer(producer->id);
+    /* A snapshot does not store the offset of a marker, so a producer without a batch stays. */
+    int64_t offset = producer_newest_offset(producer);
+    return offset >= 0 && offset < cutoff && producer->transaction_start_offset < 0 &&
+           !set_aside_is_restorer(producer->id);
 }
 
 static bool table_read(const void *context, uint32_t place, struct producer *ret_producer)
@@ -132,12 +116,67 @@ static bool table_read(const void *context, uint32_t place, struct producer *ret
     return true;
 }
 
-void producer_budget_shed(struct producer_state *state)
+/* ---- a log ---- */
+
+static int64_t cutoff_keeping(const struct producer_state *state, int64_t count)
 {
-    if (state->count >= state->shed_count && producer_budget_is_crowded(state)) {
-        producer_state_cut_off(
-            state, producer_budget_cutoff(state, table_read, state->table, state->capacity));
-        state->shed_count = state->count + state->count / 4;
-    }
+    return offset_of_newest(&(struct producers){table_read, state->table, state->capacity}, count);
+}
+
+static void cut_off(struct log *log, int64_t cutoff)
+{
+    struct producer_state *state = &log->producers;
+    if (cutoff > 0)
+        producer_state_cut_off(state, cutoff);
+    state->shed_count = state->count + state->count / 4;
     producer_budget_count(state, state->count);
+    if (log->write == NULL) /* A write has reserved room in the table. */
+        producer_state_shrink(state);
+}
+
+int64_t log_expired_offset(const struct log *log)
+{
+    return log->expired_offset;
+}
+
+void log_producers_expire_below(struct log *log, int64_t offset)
+{
+    if (offset > log->end_offset)
+        offset = log->end_offset;
+    if (offset <= log->expired_offset)
+        return;
+    log->expired_offset = offset;
+    log->list_is_stale = true;
+    cut_off(log, offset);
+}
+
+void log_producers_shed(struct log *log)
+{
+    struct producer_state *state = &log->producers;
+    if (state->count < PRODUCER_SHARE_MIN || state->count < state->shed_count)
+        return;
+    cut_off(log, log->expired_offset);
+    if (state->count > kept_max())
+        cut_off(log, cutoff_keeping(state, kept_max()));
+}
+
+void log_producers_rebuilt(struct log *log)
+{
+    if (log->expired_offset > log->end_offset) /* A crash or a truncation has shortened the log. */
+        log->expired_offset = log->end_offset;
+    cut_off(log, log->expired_offset);
+}
+
+void log_producers_halve(struct log *log)
+{
+    struct producer_state *state = &log->producers;
+    if (state->count < state->shed_count || !producer_budget_is_crowded(state))
+        return;
+    state->shed_count = state->count + state->count / 4;
+    log_producers_expire_below(log, cutoff_keeping(state, state->count / 2));
+}
+
+uint32_t log_producer_count(const struct log *log)
+{
+    return log->producers.count;
 }

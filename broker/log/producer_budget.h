@@ -2,12 +2,17 @@
 /* Bounds the producer state of all logs of the process (topicfs.producers.bytes.max).
  *
  *   half of the budget is used   crowded logs forget the producers that have stopped retrying
- *   all of it is used            crowded logs that lead take no new producer
+ *   all of it is used            the leaders of crowded logs take no new producer
  *
  * A log is crowded if it has an equal share of that amount or more. So a client that makes a
  * producer for each request harms only the partitions that it writes to.
  *
- * Any thread that owns the state. */
+ * Rebuilding the state from batches would bring forgotten producers back. Their timestamps cannot
+ * tell which are idle, because clients choose them. So each log has an *expired offset*: the
+ * producers that wrote only below it are forgotten. The list of segments stores it, and followers
+ * learn it from their leader.
+ *
+ * Call these from the thread that owns the state. */
 #ifndef BROKER_LOG_PRODUCER_BUDGET_H
 #define BROKER_LOG_PRODUCER_BUDGET_H
 
@@ -27,29 +32,35 @@ void producer_budget_count(struct producer_state *state, uint32_t count);
 
 bool producer_budget_is_tight(void); /* Half of it is used. */
 bool producer_budget_is_crowded(const struct producer_state *state);
-bool producer_budget_is_full(const struct producer_state *state);
+/* A log with this many producers has no room for another. 0: the budget is not used up. */
+uint32_t producer_budget_log_max(void);
 
-/* ---- state that is rebuilt from a snapshot or from stored batches ----
- *
- * These bring back producers that were forgotten, and do not say when a batch arrived. So the
- * order of the log and its timestamps stand in for the node's clock. */
+/* ---- state that is rebuilt from a snapshot or from stored batches ---- */
 
 /* Reads the producer at `place`. False: there is none. */
 typedef bool producer_reader(const void *context, uint32_t place, struct producer *ret_producer);
 
-/* The offset below which producers are left out. 0: all stay. `state` is the one they go into. */
-int64_t producer_budget_cutoff(const struct producer_state *state, producer_reader *read,
-                               const void *context, uint32_t places);
+/* An earlier release had no budget, so its snapshot may have more producers than a leader admits
+ * now. Returns the offset below which they are left out, or 0. */
+int64_t producer_budget_cutoff(producer_reader *read, const void *context, uint32_t count);
 bool producer_is_cut_off(const struct producer *producer, int64_t cutoff);
+/* Returns the offset of its last batch or marker, or -1. */
+int64_t producer_newest_offset(const struct producer *producer);
 
-/* Applies the cutoff each time the state has grown by a quarter. Reserved room stays. */
-void producer_budget_shed(struct producer_state *state);
+/* ---- a log ---- */
 
-/* ---- the same for a log ---- */
+uint32_t log_producer_count(const struct log *log);
+int64_t log_expired_offset(const struct log *log);
+/* Raises the expired offset, at most to the log's end. */
+void log_producers_expire_below(struct log *log, int64_t offset);
 
+/* Call it between replayed batches. Each time the state has grown by a quarter, it applies the
+ * expired offset and the bound of producer_budget_cutoff. */
 void log_producers_shed(struct log *log);
-/* The number of its producers if it takes no new one, and otherwise 0. */
-uint32_t log_producers_at_limit(const struct log *log);
+/* Call it after the last replayed batch. */
+void log_producers_rebuilt(struct log *log);
+/* Forgets the older half of a crowded log's producers, whether they are idle or not. */
+void log_producers_halve(struct log *log);
 
 /* ---- producer_state.c ---- */
 

@@ -156,7 +156,7 @@ static enum error parse(const uint8_t *bytes, size_t size, bool obeys_budget,
     if ((size - SNAPSHOT_HEADER_BYTES) % SNAPSHOT_ENTRY_BYTES != 0 ||
         (size - SNAPSHOT_HEADER_BYTES) / SNAPSHOT_ENTRY_BYTES != count)
         return ERROR_MALFORMED;
-    int64_t cutoff = obeys_budget ? producer_budget_cutoff(ret_state, entry_at, bytes, count) : 0;
+    int64_t cutoff = obeys_budget ? producer_budget_cutoff(entry_at, bytes, count) : 0;
     struct producer producer;
     uint32_t kept = 0;
     for (uint32_t i = 0; i < count; i++) {

@@ -93,7 +93,6 @@ void producer_state_shrink(struct producer_state *state)
         capacity /= 2;
     if (capacity == state->capacity)
         return;
-    state->shed_count = 0;
     (void)table_rebuild(state, capacity); /* Without memory the larger table stays. */
 }
 
@@ -449,13 +448,14 @@ static bool is_expired(const struct producer *producer, int64_t wall_clock_ms,
            (idle_ms >= expiration_ms || idle_ms >= PRODUCER_RETRIES_OVER_MS);
 }
 
-void producer_state_expire(struct producer_state *state, int64_t wall_clock_ms,
-                           int64_t expiration_ms)
+int64_t producer_state_expire(struct producer_state *state, int64_t wall_clock_ms,
+                              int64_t expiration_ms)
 {
     uint32_t restorers = 0;
+    int64_t expired_end = 0, oldest_kept = INT64_MAX;
     bool is_crowded = producer_budget_is_crowded(state);
     if (expiration_ms < 0)
-        return;
+        return 0;
     for (uint32_t place = 0; place < state->capacity;) {
         struct producer *producer = &state->table[place];
         if (producer->idle_since_ms == 0)
@@ -464,12 +464,22 @@ void producer_state_expire(struct producer_state *state, int64_t wall_clock_ms,
          */
         bool stays = expiration_ms > 0 && set_aside_is_restorer(producer->id) &&
                      restorers++ < RESTORERS_KEPT_MAX;
-        if (producer->id != PRODUCER_ID_NONE && !stays && producer->transaction_start_offset < 0 &&
-            is_expired(producer, wall_clock_ms, expiration_ms, is_crowded))
-            table_remove(state, place); /* Another may have moved here. */
-        else
+        if (producer->id == PRODUCER_ID_NONE || stays || producer->transaction_start_offset >= 0) {
             place++;
+            continue;
+        }
+        int64_t offset = producer_newest_offset(producer);
+        if (is_expired(producer, wall_clock_ms, expiration_ms, is_crowded)) {
+            if (offset >= expired_end && offset < INT64_MAX)
+                expired_end = offset + 1;
+            table_remove(state, place); /* Another may have moved here. */
+        } else {
+            if (offset >= 0 && offset < oldest_kept)
+                oldest_kept = offset;
+            place++;
+        }
     }
+    return expired_end < oldest_kept ? expired_end : oldest_kept;
 }
 
 void producer_state_cut_off(struct producer_state *state, int64_t cutoff)

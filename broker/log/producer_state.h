@@ -46,7 +46,7 @@ struct producer_state {
     uint32_t open_count;
     uint32_t open_capacity;
     uint32_t counted;    /* Its part of the node's total: see producer_budget.h. */
-    uint32_t shed_count; /* producer_budget_shed looks again at this count. */
+    uint32_t shed_count; /* The next pass over rebuilt state is due at this count. */
 };
 
 /* A transaction that a marker ended. An aborted one becomes an entry of the transaction index. */
@@ -104,9 +104,9 @@ enum error log_producer_copy(const struct log *log, int64_t id, struct producer_
 /* Puts a producer read from a snapshot into the state. */
 enum error producer_state_restore(struct producer_state *state, const struct producer *producer);
 
-/* Room that was reserved stays. */
-void producer_state_expire(struct producer_state *state, int64_t wall_clock_ms,
-                           int64_t expiration_ms);
+/* Room that was reserved stays. Returns an expired offset (producer_budget.h), or 0. */
+int64_t producer_state_expire(struct producer_state *state, int64_t wall_clock_ms,
+                              int64_t expiration_ms);
 
 /* Forgets one, which has no open transaction. */
 void producer_state_forget(struct producer_state *state, int64_t id);

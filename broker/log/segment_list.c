@@ -20,8 +20,9 @@ enum {
     REWIND_AT = 68,
     COUNT_AT = 72,
     SEALS_CRC_AT = 76,
-    HEADER_CRC_AT = 80,
-    HEADER_BYTES = 84,
+    EXPIRED_AT = 80,
+    HEADER_CRC_AT = 88,
+    HEADER_BYTES = 92,
     SEAL_SUMS_AT = 40,
     SEAL_BYTES = SEAL_SUMS_AT + 4 * SEAL_SUMS,
     FILE_BYTES_MAX = 256 << 20,
@@ -74,6 +75,7 @@ static enum error list_decode(const uint8_t *bytes, size_t size, struct segment_
                                 .epochs_to = (int64_t)load_be64(bytes + EPOCHS_TO_AT),
                                 .epochs_sum = load_be32(bytes + EPOCHS_SUM_AT),
                                 .rewind_epoch = (int32_t)load_be32(bytes + REWIND_AT),
+                                .expired_offset = (int64_t)load_be64(bytes + EXPIRED_AT),
                                 .count = load_be32(bytes + COUNT_AT)};
     memcpy(&list.topic_id, bytes + TOPIC_ID_AT, ERA_AT - TOPIC_ID_AT);
     if (list.count > (size - HEADER_BYTES) / SEAL_BYTES ||
@@ -158,6 +160,7 @@ static void list_encode(const struct segment_list *list, uint8_t *bytes)
     store_be32(bytes + REWIND_AT, (uint32_t)list->rewind_epoch);
     store_be32(bytes + COUNT_AT, list->count);
     store_be32(bytes + SEALS_CRC_AT, seals_crc(bytes, list->count));
+    store_be64(bytes + EXPIRED_AT, (uint64_t)list->expired_offset);
     store_be32(bytes + HEADER_CRC_AT, crc32c(0, bytes, HEADER_CRC_AT));
 }
 

@@ -3,7 +3,7 @@
  *
  *   header  "TFSSEGS1", topic id, uint64 era, int64 log start, synced offset, first and end offset
  *           of the epochs' sum, uint32 that sum, last rewind, count, CRC-32C of the seals,
- *           CRC-32C of the header
+ *           int64 expired offset, uint32 CRC-32C of the header
  *   seal    int64 base offset, next offset, newest time, text, uint32 size, flags, six sums
  *
  * It is overwritten in place, so a shorter list needs no free block and no inode. A torn list
@@ -49,7 +49,8 @@ struct segment_list {
     struct uuid topic_id;
     uint64_t era;
     int64_t start_offset;
-    int64_t synced_offset; /* A recovery point, which may be newer than the checkpoint's. */
+    int64_t synced_offset;  /* A recovery point, which may be newer than the checkpoint's. */
+    int64_t expired_offset; /* See producer_budget.h. */
     int64_t epochs_from;
     int64_t epochs_to;
     uint32_t epochs_sum;

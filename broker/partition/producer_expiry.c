@@ -60,14 +60,39 @@ void producer_expiry_stop(struct producer_expiry *expiry)
     expiry->table = NULL;
 }
 
-bool partition_producers_are_many(void)
+uint32_t partition_producers_max(void)
 {
-    return producer_budget_is_tight();
+    return producer_budget_log_max();
 }
 
-uint32_t partition_producers_at_limit(const struct partition *partition)
+void partition_follower_producers_max(struct partition *partition, int32_t node_id, uint32_t most)
 {
-    return partition->log == NULL ? 0 : log_producers_at_limit(partition->log);
+    struct followers *followers = partition->followers;
+    for (uint32_t i = 0; followers != NULL && i < followers->count; i++)
+        if (followers->each[i].node_id == node_id)
+            followers->each[i].producers_max = most;
+}
+
+uint32_t partition_producer_count(const struct partition *partition)
+{
+    return partition->log == NULL ? 0 : log_producer_count(partition->log);
+}
+
+int32_t partition_node_without_room(const struct partition *partition)
+{
+    const struct followers *followers = partition->followers;
+    uint32_t count = partition_producer_count(partition);
+    if (count < PRODUCER_SHARE_MIN)
+        return -1;
+    uint32_t most = producer_budget_log_max();
+    if (most > 0 && count >= most)
+        return partition->table->options.node_id;
+    for (uint32_t i = 0; followers != NULL && i < followers->count; i++) {
+        const struct follower *follower = &followers->each[i];
+        if (follower->in_isr && follower->producers_max > 0 && count >= follower->producers_max)
+            return follower->node_id;
+    }
+    return -1;
 }
 
 bool producer_lacks_room(const struct partition *partition, const struct partition_append *append)
@@ -75,14 +100,29 @@ bool producer_lacks_room(const struct partition *partition, const struct partiti
     struct log_producer known;
     const struct batch_header *header = &append->facts.header;
     return append->is_of_client && batch_has_producer(header) &&
-           partition_producers_at_limit(partition) > 0 &&
+           partition_node_without_room(partition) >= 0 &&
            !queue_find_producer(partition, header->producer_id, &known);
+}
+
+int64_t partition_expired_offset(const struct partition *partition)
+{
+    return partition->log == NULL ? 0 : log_expired_offset(partition->log);
+}
+
+void partition_producers_expire_below(struct partition *partition, int64_t offset)
+{
+    if (offset > 0 && partition->log != NULL)
+        log_producers_expire_below(partition->log, offset);
 }
 
 void producers_shed_copied(struct partition *partition)
 {
-    /* A follower in sync gets each batch as it arrives, so its clock tells which are active. */
-    if (partition->log != NULL &&
-        (partition->role != PARTITION_FOLLOWER || !partition->repair.is_in_isr))
+    if (partition->log == NULL)
+        return;
+    /* A leader copies for a mirror or a restore. No producer writes to it, and it cannot refuse
+     * the source's. A follower that catches up may have a leader of an earlier release. */
+    if (partition->role != PARTITION_FOLLOWER)
+        log_producers_halve(partition->log);
+    else if (!partition->repair.is_in_isr)
         log_producers_shed(partition->log);
 }

@@ -21,10 +21,21 @@ void producer_expiry_stop(struct producer_expiry *expiry);
 
 struct partition_append;
 
-/* These apply log/producer_budget.h to the replicas. */
-bool partition_producers_are_many(void);
-uint32_t partition_producers_at_limit(const struct partition *partition);
+/* ---- These apply log/producer_budget.h to the replicas. ---- */
+
+/* A replica on this node with so many producers has no room for another. 0: all have room. */
+uint32_t partition_producers_max(void);
+/* Tells the leader that figure of a follower. */
+void partition_follower_producers_max(struct partition *partition, int32_t node_id, uint32_t most);
+uint32_t partition_producer_count(const struct partition *partition);
+/* Returns this node or a follower in sync if it has no room for a new producer, or else -1. */
+int32_t partition_node_without_room(const struct partition *partition);
 bool producer_lacks_room(const struct partition *partition, const struct partition_append *append);
+
+/* The leader sends its expired offset with its batches, and the follower applies it after them. */
+int64_t partition_expired_offset(const struct partition *partition);
+void partition_producers_expire_below(struct partition *partition, int64_t offset);
+/* Call it before batches of another log are appended. */
 void producers_shed_copied(struct partition *partition);
 
 #endif

@@ -12,6 +12,7 @@
 #include "base/assertion.h"
 #include "base/prefetch.h"
 #include "partition/prefetch.h"
+#include "partition/producer_expiry.h"
 #include "replicate/core/fetcher_state.h"
 
 /* ---- truncations ---- */
@@ -196,6 +197,7 @@ static void part_end(struct flight_part *part, enum error error)
             fetched_fail(fetched, error);
             return;
         }
+        partition_producers_expire_below(fetched->partition, part->expired_offset);
         part_succeed(part);
         const struct batch_facts *last = &part->batches.facts[part->batches.count - 1];
         silent = fetched_vote_can_wait(fetched, batch_last_offset(&last->header) + 1);
@@ -340,6 +342,7 @@ static void part_add(struct flight *flight, struct fetched *fetched,
         .records = answer->records.data,
         .high_watermark = answer->high_watermark,
         .log_start_offset = answer->log_start_offset,
+        .expired_offset = answer->expired_offset,
     };
     if (early != NULL) {
         part->batches = early->batches;

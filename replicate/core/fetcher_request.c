@@ -2,6 +2,7 @@
 /* When the next request goes out, and what it names. */
 #include "base/assertion.h"
 #include "partition/prefetch.h"
+#include "partition/producer_expiry.h"
 #include "replicate/core/fetcher_state.h"
 
 enum {
@@ -188,6 +189,7 @@ static bool build(struct fetch_lane *lane, struct flight *flight)
     body->session_epoch = lane->session_epoch;
     body->max_wait_ms = (int32_t)options->config.wait_max_ms;
     body->max_bytes = answer_bytes_max(fetcher);
+    body->producers_max = (int32_t)partition_producers_max();
     body->lane = lane->number;
     body->sequence = fetcher_has_lanes(fetcher) ? (int64_t)flight->number : 0;
     return true;

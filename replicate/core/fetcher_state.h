@@ -72,6 +72,7 @@ struct flight_part {
     struct slice records;
     int64_t high_watermark;
     int64_t log_start_offset;
+    int64_t expired_offset;
     struct partition_batches batches;
     enum error error;
     struct flight *flight;

@@ -3,7 +3,7 @@
 #include "log/fixture.h"
 #include "log/producer_budget.h"
 
-enum { LIMIT = 1000, MANY = 20 * LIMIT, DAY_MS = 86400000 };
+enum { LIMIT = 1000, MANY = 4 * LIMIT, DAY_MS = 86400000 };
 
 static void batch_note(struct producer_state *state, struct batch_header header)
 {
@@ -14,15 +14,13 @@ static void batch_note(struct producer_state *state, struct batch_header header)
 }
 
 /* Producer N writes offset N. Producer 0 leaves a transaction open. */
-static void fill(struct producer_state *state, int64_t count, int64_t step_ms, bool sheds)
+static void fill(struct producer_state *state, int64_t count)
 {
     for (int64_t id = 0; id < count; id++) {
-        if (sheds)
-            producer_budget_shed(state);
         batch_note(state, (struct batch_header){.base_offset = id,
                                                 .producer_id = id,
                                                 .attributes = id == 0 ? 0x10 : 0,
-                                                .max_timestamp = DAY_MS + id * step_ms});
+                                                .max_timestamp = DAY_MS});
     }
 }
 
@@ -30,13 +28,13 @@ static void only_idle_producers_of_a_crowded_log_make_room(void **unused)
 {
     (void)unused;
     struct producer_state crowded = {0}, modest = {0};
-    fill(&modest, 200, 0, false);
-    fill(&crowded, LIMIT - 200, 0, false);
-    assert_false(producer_budget_is_full(&modest));
+    fill(&modest, 200);
+    fill(&crowded, LIMIT - 200);
+    assert_int_equal(producer_budget_log_max(), LIMIT / 2);
     producer_state_expire(&modest, DAY_MS, DAY_MS);
     producer_state_expire(&crowded, DAY_MS, DAY_MS);
     producer_state_expire(&crowded, DAY_MS + PRODUCER_RETRIES_OVER_MS - 1, DAY_MS);
-    assert_true(producer_budget_is_full(&crowded));
+    assert_int_equal(crowded.count, LIMIT - 200);
 
     batch_note(&crowded,
                (struct batch_header){.base_offset = LIMIT, .producer_id = 7, .base_sequence = 1});
@@ -53,50 +51,109 @@ static void only_idle_producers_of_a_crowded_log_make_room(void **unused)
     producer_state_done(&modest);
 }
 
-static void assert_keeps(struct producer_state *state, int64_t newest, uint32_t most)
+static void log_begin(struct fixture *fixture)
 {
-    assert_in_range(state->count, newest, most);
-    assert_true(state->capacity <= 4096);
-    assert_non_null(producer_state_find(state, 0));
-    for (int64_t id = MANY - newest; id < MANY; id++)
-        assert_non_null(producer_state_find(state, id));
-    producer_state_done(state);
+    fixture_init(fixture, 1);
+    fixture->config.producer_id_expiration_ms = DAY_MS;
+    fixture_open(fixture, false, -1);
 }
 
-static void rebuilt_state_is_bounded_whatever_the_timestamps(void **unused)
+/* Each new producer writes one record, and has its offset as its id. */
+static void producers_add(struct log *log, int count)
+{
+    for (int i = 0; i < count; i++)
+        (void)fixture_append_producer(log, log_end_offset(log), 0, 0, 1);
+}
+
+static void restart(struct fixture *fixture, bool is_clean)
+{
+    int64_t end = log_end_offset(fixture->log);
+    assert_int_equal(fixture_sync(fixture->log), ERROR_NONE);
+    fixture_close(fixture, is_clean);
+    fixture_open(fixture, is_clean, is_clean ? end : 0);
+}
+
+static void assert_keeps(const struct log *log, int64_t newest, uint32_t most)
+{
+    struct log_producer producer;
+    assert_in_range(log_producer_count(log), newest, most);
+    for (int64_t id = log_end_offset(log) - newest; id < log_end_offset(log); id++)
+        assert_true(log_producer_find(log, id, &producer));
+}
+
+static void a_restart_keeps_exactly_the_active_producers(void **unused)
 {
     (void)unused;
-    static const struct {
-        int64_t step_ms, newest;
-        uint32_t most;
-    } cases[] = {
-        {0, LIMIT, 2 * LIMIT},
-        {-1000, LIMIT, 2 * LIMIT},
-        {PRODUCER_RETRIES_OVER_MS / 600, 600, LIMIT - 1},
-        {DAY_MS, LIMIT / 4, LIMIT - 1},
-    };
-    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct producer_state state = {0};
-        fill(&state, MANY, cases[i].step_ms, true);
-        assert_keeps(&state, cases[i].newest, cases[i].most);
-
-        struct simulated_storage *disk = simulated_storage_new(1);
-        struct storage *storage = simulated_storage_seam(disk);
-        assert_int_equal(storage_make_directory(storage, "t-0"), ERROR_NONE);
-        fill(&state, MANY, cases[i].step_ms, false);
-        assert_int_equal(producer_state_save(&state, storage, "t-0", MANY), ERROR_NONE);
-        producer_state_clear(&state);
-        assert_int_equal(producer_state_load(&state, storage, "t-0", MANY), ERROR_NONE);
-        assert_keeps(&state, cases[i].newest, cases[i].most);
-        simulated_storage_free(disk);
+    struct fixture fixture;
+    log_begin(&fixture);
+    for (int round = 1; round <= 4; round++) {
+        producers_add(fixture.log, 400);
+        log_producer_expire(fixture.log, (int64_t)round * PRODUCER_RETRIES_OVER_MS);
     }
+    producers_add(fixture.log, 300);
+    assert_keeps(fixture.log, 700, 700);
+    for (int round = 0; round < 3; round++) {
+        restart(&fixture, round == 1);
+        assert_keeps(fixture.log, 700, 700);
+    }
+    fixture_done(&fixture);
+}
+
+static void producers_at_reused_offsets_are_active(void **unused)
+{
+    (void)unused;
+    enum error (*const cuts[])(struct log *, int64_t) = {log_truncate, log_reset};
+    for (size_t i = 0; i < sizeof cuts / sizeof cuts[0]; i++) {
+        struct fixture fixture;
+        log_begin(&fixture);
+        producers_add(fixture.log, 600);
+        log_producers_expire_below(fixture.log, MANY);
+        producers_add(fixture.log, 1);
+        assert_int_equal(log_expired_offset(fixture.log), 600);
+        assert_int_equal(cuts[i](fixture.log, 200), ERROR_NONE);
+        producers_add(fixture.log, 600);
+        restart(&fixture, false);
+        assert_keeps(fixture.log, 600, 600);
+        fixture_done(&fixture);
+    }
+}
+
+static void a_log_from_before_the_budget_keeps_its_newest_producers(void **unused)
+{
+    (void)unused;
+    for (int is_clean = 0; is_clean < 2; is_clean++) {
+        struct fixture fixture;
+        log_begin(&fixture);
+        producers_add(fixture.log, MANY);
+        restart(&fixture, is_clean);
+        assert_keeps(fixture.log, LIMIT, 2 * LIMIT);
+        fixture_done(&fixture);
+    }
+}
+
+static void a_copy_of_another_cluster_stays_within_the_budget(void **unused)
+{
+    (void)unused;
+    struct fixture fixture;
+    log_begin(&fixture);
+    for (int i = 0; i < MANY; i += 50) {
+        log_producers_halve(fixture.log);
+        producers_add(fixture.log, 50);
+        assert_int_equal(producer_budget_log_max(), 0);
+    }
+    restart(&fixture, false);
+    assert_keeps(fixture.log, LIMIT / 4, LIMIT - 1);
+    fixture_done(&fixture);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_idle_producers_of_a_crowded_log_make_room),
-        cmocka_unit_test(rebuilt_state_is_bounded_whatever_the_timestamps),
+        cmocka_unit_test(a_restart_keeps_exactly_the_active_producers),
+        cmocka_unit_test(producers_at_reused_offsets_are_active),
+        cmocka_unit_test(a_log_from_before_the_budget_keeps_its_newest_producers),
+        cmocka_unit_test(a_copy_of_another_cluster_stays_within_the_budget),
     };
     producer_budget_set((int64_t)LIMIT * PRODUCER_COST_BYTES);
     return cmocka_run_group_tests(tests, NULL, NULL);

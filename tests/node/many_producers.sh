@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A producer for each request stays within the budget, also after a restart, and no retry is stored twice.
+# A producer for each request stays within the budget, also after a restart, and no retry is stored twice,
+# whatever the timestamps say.
 . "$(dirname "$0")/../harness.sh"
 needs python3
 
-send() { python3 -B "$source_root/tests/hostile/many_producers.py" "$PORT" "$@"; }
+send() { python3 -B "$source_root/tests/hostile/many_producers.py" "$BOOTSTRAP" "$@"; }
 start_for() { start_node topicfs.durability=replicated "topicfs.producers.bytes.max=$(($1 * 448))"; }
 remembered() { awk '/^too many producers: flood.0 has/ { print $6 }' "$MOUNT/.health"; }
 

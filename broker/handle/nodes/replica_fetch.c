@@ -12,6 +12,7 @@
 #include "handle/nodes/replica_session.h"
 #include "partition/peer_read.h"
 #include "partition/prefetch.h"
+#include "partition/producer_expiry.h"
 
 enum {
     REPLICA_WAIT_MS_MAX = 60000,
@@ -123,6 +124,8 @@ static bool fill(struct filling *filling, struct replica_entry *entry,
         answer->log_end_offset = offsets.log_end_offset;
     if (error == ERROR_OFFSET_OUT_OF_RANGE)
         answer->diverging_end_offset = offsets.log_end_offset;
+    if (slice.size > 0)
+        answer->expired_offset = partition_expired_offset(entry->partition);
     *ret_acts = error != ERROR_NONE || divergence.epoch >= 0 || slice.size > 0;
     return fill_records(filling, &slice, answer);
 }

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "base/prefetch.h"
 #include "partition/prefetch.h"
+#include "partition/producer_expiry.h"
 
 /* How long a high watermark alone waits for company. Each telling wakes both nodes, and where
  * records come one after the other, no further apart than RECORDS_COMING_MS, the next ones take it
@@ -419,6 +420,7 @@ static void entry_vote(struct log_lookup *lookup)
     }
     int64_t synced =
         said->synced_offset < said->end_offset ? said->synced_offset : said->end_offset;
+    partition_follower_producers_max(entry->partition, session->node_id, session->producers_max);
     partition_replica_progress(entry->partition, session->node_id, session->node_epoch,
                                said->end_offset, synced, said->log_start_offset);
     if (on_their_way)
@@ -485,10 +487,25 @@ static void votes_prefetch(struct replica_session *session,
     partition_prefetch_finish(&group);
 }
 
+/* The limit also holds for the partitions that the request does not name. */
+static void producers_max_take(struct replica_session *session, uint32_t most)
+{
+    if (most == session->producers_max)
+        return;
+    session->producers_max = most;
+    list_for_each(link, &session->all)
+    {
+        struct partition *partition = container_of(link, struct replica_entry, all_link)->partition;
+        if (partition != NULL)
+            partition_follower_producers_max(partition, session->node_id, most);
+    }
+}
+
 enum error replica_session_take(struct replica_session *session,
                                 const struct replica_fetch_request *body)
 {
     forget(session, body);
+    producers_max_take(session, (uint32_t)body->producers_max);
     votes_prefetch(session, body);
     for (uint32_t i = 0; i < body->topics_count; i++) {
         const struct replica_fetch_request_replica_topic *topic = &body->topics[i];

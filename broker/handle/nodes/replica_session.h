@@ -62,7 +62,8 @@ struct replica_session {
     int32_t node_id;
     int64_t node_epoch;
     int32_t id;
-    int32_t epoch; /* Expected of the next request. */
+    int32_t epoch;          /* Expected of the next request. */
+    uint32_t producers_max; /* ProducersMax of the last request. */
     struct partition_map by_key;
     struct list all;
     struct list urgent;
