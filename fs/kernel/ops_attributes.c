@@ -39,8 +39,10 @@ static bool size_as_opened(struct tree *tree, const struct inode *inode, pid_t c
 /* lseek(2) to the end names the file, stat(2) does not. */
 static void note_end_told(struct open_file *file, const struct stat *stat)
 {
-    if (file != NULL)
-        atomic_store(&file->end_told, (uint64_t)stat->st_size);
+    if (file == NULL)
+        return;
+    atomic_store(&file->end_told, (uint64_t)stat->st_size);
+    file->seeks = true;
 }
 
 /* Without exact sizes a size of 0 may mean "not known". The kernel would keep it, and sendfile(2)

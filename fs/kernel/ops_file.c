@@ -67,6 +67,17 @@ static void open_info(struct node_op *op, struct fuse_file_info *ret_info)
     open_keep(&op->op, op->file);
 }
 
+/* tac seeks the end of a small file, and then reads from position 0 as cat does. The kernel tells
+ * of that seek only if it has no cached size. See read_needs_all. */
+static void small_size_forget(struct tree *tree, const struct open_file *file)
+{
+    enum { TAC_BLOCK_BYTES = 8192 };
+    uint64_t size = file->end_told;
+    /* The call fails only if the kernel has forgotten the inode. */
+    if (!file->is_writable && size > 0 && size < TAC_BLOCK_BYTES)
+        (void)fuse_lowlevel_notify_inval_inode(tree->session, file->inode->kernel_number, -1, 0);
+}
+
 static bool reply_open(struct op *op)
 {
     struct node_op *node = node_op_of(op);
@@ -75,6 +86,7 @@ static bool reply_open(struct op *op)
     if (!ops_reply_failed(op)) {
         struct fuse_file_info info;
         open_info(node, &info);
+        small_size_forget(op->tree, file);
         taken = fuse_reply_open(op->fuse, &info) == 0;
     }
     if (!taken && file != NULL)
@@ -171,12 +183,21 @@ static void ops_create(fuse_req_t request, fuse_ino_t parent, const char *name, 
 
 /* ---- reading and writing ---- */
 
+/* A read normally gives the bytes before a failure, and the next read fails. But the page cache
+ * fills a short read up with zeros, and programs that seek, such as tac, take it for the end. */
+static bool read_needs_all(struct open_file *file, off_t position, bool for_page_cache)
+{
+    if (!atomic_exchange(&file->was_read, true) && position > 0)
+        file->seeks = true;
+    return for_page_cache || file->seeks;
+}
+
 static void ops_read(fuse_req_t request, fuse_ino_t number, size_t size, off_t position,
                      struct fuse_file_info *info)
 {
     struct tree *tree = tree_of(request);
     struct open_file *file = file_of(tree, info);
-    const struct file_io io = {
+    struct file_io io = {
         .position = (uint64_t)position,
         .size = size < tree->blocks.block_size ? size : tree->blocks.block_size,
         .waits = !(info->flags & O_NONBLOCK),
@@ -184,6 +205,7 @@ static void ops_read(fuse_req_t request, fuse_ino_t number, size_t size, off_t p
     };
     if (ops_file_forbidden(request, number, file, "read", NEED_READ))
         return;
+    io.needs_all = read_needs_all(file, position, io.for_page_cache);
     activity_begin_file(tree, request, file);
     if (file->ops->read == NULL)
         (void)fuse_reply_err(request, EBADF);

@@ -23,7 +23,7 @@ struct batch_window {
     uint32_t hole_count;
     uint32_t hole_next;
     bool is_dense;       /* No offset is missing in the slice. The CRC does not cover offsets. */
-    int64_t next_offset; /* Of the next batch in a dense slice; -1 behind a hole. */
+    int64_t next_offset; /* The next batch of a dense slice begins here; -1 behind a hole. */
     uint8_t *bytes;      /* Those from `begin` to `end` are read and not parsed yet. */
     size_t capacity;
     size_t begin;

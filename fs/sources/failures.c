@@ -21,8 +21,8 @@ static void finding_add(const struct client_damage *damage, const struct abiliti
         text_add(text, "%s %d found the records damaged%s", sender, damage->node_id,
                  can->damage_advice);
     else if (damage->kind == CLIENT_DAMAGE_RECEIVED)
-        text_add(text, "this mount found a damaged batch among the records from %s %d", sender,
-                 damage->node_id);
+        text_add(text, "this mount found a damaged batch among the records from %s %d%s", sender,
+                 damage->node_id, can->has_replicas ? ": see its .health" : "");
     else
         text_add(text, "this mount found only earlier records in the answers of %s %d", sender,
                  damage->node_id);
@@ -190,9 +190,8 @@ static const char *reason_of_silence(struct tree *tree, const struct inode *inod
     return out;
 }
 
-/* A read explains damage itself. Here the leader has refused to look up an offset or a time. */
-static const char *reason_of_look(struct tree *tree, const struct inode *inode, int32_t index,
-                                  char out[REASON_BYTES])
+const char *reason_of_look(struct tree *tree, const struct inode *inode, int32_t index,
+                           char out[REASON_BYTES])
 {
     struct catalog_partition partition = {.leader = -1};
     (void)catalog_partition_find(tree->broker->catalog, inode_topic(tree, inode), index,

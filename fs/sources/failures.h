@@ -9,6 +9,9 @@
 /* Names the partition, the offset and the side that found the damage. NULL: there is no damage. */
 const char *reason_of_damage(struct tree *tree, const struct uuid *topic_id,
                              const struct client_damage *damage, char out[REASON_BYTES]);
+/* Explains damage at an unknown offset, as after the search for a time. The topic must exist. */
+const char *reason_of_look(struct tree *tree, const struct inode *inode, int32_t index,
+                           char out[REASON_BYTES]);
 
 /* For the rows of own_cluster.c and other_cluster.c. */
 const char *failure_explain_as_node(struct tree *tree, const struct inode *inode, int32_t index,

@@ -8,7 +8,7 @@
 #include "partition/found.h"
 #include "partition/tiering.h"
 
-/* A follower that leaves the ISR wakes no wait. */
+/* A waiting reader is not woken when its replica leaves the ISR, so it checks this often. */
 enum { CHECK_AGAIN_MS = 2000 };
 
 static struct log *local_log(const struct source *source)
@@ -322,7 +322,7 @@ static void local_suspect(struct source_cursor *cursor, uint64_t text)
 {
     struct source_batches batches = {0};
     const struct source *source = cursor->source;
-    const struct source_point at = {text, {.offset = -1}};
+    const struct source_point at = {.text = text, .anchor = {.offset = -1}};
     if (local_read_direct(cursor, &at, &batches, NULL) != ERROR_NONE)
         return;
     monitor_enter(source->tree->monitor);

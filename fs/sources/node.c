@@ -16,6 +16,8 @@ static enum error node_fill(struct fetch *fetch)
     body->takes_holes = true;
     body->position = position < 0 ? 0 : position;
     body->offset = fetch->at.anchor.offset;
+    if (fetch->at.is_sought)
+        body->counted_from = fetch->at.first_offset > 0 ? fetch->at.first_offset : 0;
     body->max_bytes = fetch->max_bytes;
     return ERROR_NONE;
 }

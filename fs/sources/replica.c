@@ -162,7 +162,8 @@ static void detour_note(struct source *source)
     }
 }
 
-/* Another file of the partition may have read the leader meanwhile. All must count alike. */
+/* Another file of the partition may have read the leader meanwhile. All files of a partition
+ * must use the same text positions. */
 static void shift_confirm(struct source *source)
 {
     const struct remote_partition *known =
@@ -176,7 +177,7 @@ static void shift_confirm(struct source *source)
 void replica_attach(struct source *source)
 {
     struct tree *tree = source->tree;
-    if (source->inode == NULL) /* A glance keeps its choice. */
+    if (source->inode == NULL) /* A source without an inode is temporary, and keeps its replica. */
         return;
     if (replica_is_gone(source)) {
         tree_leave_replicas(tree); /* Open files first: their positions have to stay. */

@@ -6,7 +6,7 @@
 #include "fs/sources/source.h"
 #include "handle/broker.h"
 
-/* Around the position where a read came upon damage: it reads ahead less than that. */
+/* So many bytes are inspected where a read has met damage. A reader reads ahead less than that. */
 enum { SUSPECT_BYTES = 2 << 20 };
 enum { REPEAT_PAUSE_MS = 50 };
 

@@ -231,8 +231,8 @@ bool source_cursor_is_due(const struct source_cursor *cursor)
 struct source_point source_point_at(const struct source *source, int64_t offset)
 {
     bool has_text = tree_can(source->tree)->has_text_positions;
-    return (struct source_point){has_text ? source_extent(source).text_start : (uint64_t)offset,
-                                 {.offset = offset, .moves = UINT32_MAX}};
+    uint64_t text = has_text ? source_extent(source).text_start : (uint64_t)offset;
+    return (struct source_point){.text = text, .anchor = {.offset = offset, .moves = UINT32_MAX}};
 }
 
 void source_read_attempt(struct source_read *read)

@@ -124,6 +124,9 @@ struct source_cursor {
 struct source_point {
     uint64_t text;
     struct text_anchor anchor;
+    /* A program has sought this byte position in a file that begins at `first_offset`. */
+    bool is_sought;
+    int64_t first_offset;
 };
 
 struct source_batches {
@@ -329,8 +332,8 @@ bool source_read_widen(struct source_read *read);
 void source_read_blame(struct source_read *read, int64_t offset);
 /* Whether the error may come from this node's disk, and another replica is in sync. */
 bool source_has_spare(const struct source *source, enum error error);
-/* After such an error. True: start the read again, because another replica is about to take over.
- */
+/* Call it after a failed read. True: start the read again, because another replica is about to take
+ * over. */
 bool source_read_repeats(struct source_read *read, enum error error);
 /* Whether damage between these offsets has made the byte positions behind it uncertain. */
 bool source_holes_move_text(const struct source *source, int64_t offset, int64_t end_offset);

@@ -37,6 +37,8 @@ struct open_file {
     uint64_t written_request;  /* The last write(2) that the program before has carried out, */
     uint64_t written_bytes;    /* and its result. */
     _Atomic uint64_t end_told; /* The size that this file was last told. Any thread. */
+    atomic_bool was_read;
+    atomic_bool seeks; /* The program has sought the end, or has begun to read behind the start. */
 
     /* Its release may store something, such as a last line without a newline. Any thread. */
     atomic_bool is_unended;

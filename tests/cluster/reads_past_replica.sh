@@ -4,7 +4,8 @@
 limit_seconds=240
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
-causes damage 'it changes bytes of a segment'
+. "$(dirname "$0")/../crash/holes.bash"
+causes damage 'it changes bytes of a segment, and removes one'
 cd "$TEST_DIR" || exit 1
 
 append() { seq "$1" "$2" >> "1/mount/$3/0"; }
@@ -47,5 +48,20 @@ for node in 2 1; do
     check_same "a read passes damage on node $node" <(bulk) $node/mount/file$node/0
     damaged key$node $node
     check 'and so does a key' has $node/mount/key$node/.keys/k "$(bulk | tail -n 1)"
+done
+
+# The only replica loses an aborted transaction, so the size of the hole is not known.
+MOUNT=$TEST_DIR/3/mount
+make_placed sole 3
+make_segmented sole && fill sole 0 100
+{ seq -f '{"topic":"sole","key":"a key","payload":"%g"}' 100; echo abort; } > "$MOUNT/.tx"
+fill sole 201 501
+member_stop 3
+check 'a segment is lost' lose_segments 3/data/sole-0 100
+member_start 3
+for node in 3 2; do
+    check_equal "node $node seeks in the records behind the hole" "$(seq 202 500)" "$(tail -c +5 $node/mount/sole/0@201)"
+    check 'but not across the hole' meets_damage tail -c +1000 $node/mount/sole/0
+    check 'and tac does not end at it' meets_damage tac $node/mount/sole/0
 done
 finish

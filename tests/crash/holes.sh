@@ -17,6 +17,10 @@ settings=(log.retention.check.interval.ms=200 "topicfs.files.listener=$web" topi
     group.initial.rebalance.delay.ms=0
     {offsets.topic,transaction.state.log,share.coordinator.state.topic}.num.partitions=1)
 
+send_file='import os, sys
+file = os.open(sys.argv[1], os.O_RDONLY)
+while os.sendfile(1, file, None, 1 << 20): pass'
+
 order() {
     echo "accept-loss $*" > "$MOUNT/.brokers/1/.ctl"
 }
@@ -52,9 +56,18 @@ for topic in middle old last marker; do
     check "$topic: so does the list of keys" meets_damage find "$MOUNT/$topic/.keys"
     check "$topic: a table" meets_damage find "$MOUNT/$topic/.parquet" -type f -exec cat {} +
     check "$topic: a consumer" meets_damage kcat -C -q -e -b "$BOOTSTRAP" -t $topic -p 0
-    check "$topic: topicfs files" meets_damage "$TOPICFS" files -b "$BOOTSTRAP" cat $topic/0
+    for file in 0 0@-1h .follow/0@-1h .keys/k7; do
+        check "$topic/$file: topicfs files" meets_damage "$TOPICFS" files -b "$BOOTSTRAP" cat $topic/$file
+        check 'which points to .health' grep -qF .health "$TEST_DIR/said"
+    done
+    for file in 0 .json/0 .all; do
+        check "$topic/$file: tac" meets_damage tac "$MOUNT/$topic/$file"
+        check "$topic/$file: sendfile" meets_damage python3 -Sc "$send_file" "$MOUNT/$topic/$file"
+    done
     check "$topic: HTTP" grep -qE '^curl: \((18|56)\)|error: 500' <(curl -fsS "http://$web/files/$topic/0" 2>&1 > /dev/null)
 done
+check 'a read from the middle does not end at the hole' meets_damage dd if="$MOUNT/last/0" bs=1000 skip=1 count=1
+check 'a selection that may begin in a hole has no size' meets_damage stat "$MOUNT/old/0@-1h"
 mkdir "$MOUNT"/.groups/{readers,queue}
 echo share > "$MOUNT/.groups/queue/.type"
 for group in readers queue; do

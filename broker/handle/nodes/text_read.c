@@ -5,6 +5,7 @@
 #include "handle/handlers.h"
 #include "handle/nodes/text_partition.h"
 #include "log/damage.h"
+#include "log/hole_text.h"
 #include "partition/found.h"
 #include "partition/repairing.h"
 #include "partition/tiering.h"
@@ -112,6 +113,12 @@ static enum error text_read(struct request *request, struct partition *partition
     error = log_view_locate(log, view_of(body), position, lookup, &location);
     if (error == ERROR_NONE && location.slice.size == 0)
         error = partition_end_error(partition, view_of(body));
+    if (error == ERROR_NONE && body->counted_from >= 0 &&
+        log_holes_move_text(log, view_of(body), body->counted_from,
+                            location.slice.size > 0 ? location.slice.base_offset : INT64_MAX)) {
+        log_slice_release(&location.slice);
+        return ERROR_CORRUPT_MESSAGE;
+    }
     if (error == ERROR_NONE && body->takes_holes)
         error = log_view_extend(log, view_of(body), size_max, &location);
     if (error == ERROR_NONE)

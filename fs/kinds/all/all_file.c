@@ -369,8 +369,7 @@ static void all_read(struct tree *tree, struct fuse_req *request, struct open_fi
     if (all_file_of(file)->all_reader == NULL)
         (void)reply_error(tree, request, ERROR_STALE);
     else
-        all_reader_read(tree, request, all_file_of(file)->all_reader, io->size, io->position,
-                        io->waits);
+        all_reader_read(tree, request, all_file_of(file)->all_reader, io);
 }
 
 static bool all_poll(struct tree *tree, struct open_file *file, bool notifies)

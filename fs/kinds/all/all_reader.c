@@ -21,6 +21,7 @@ struct read_op {
     size_t size;
     size_t used;
     bool waits;
+    bool needs_all;
     bool has_looked;   /* For new records behind the end. */
     bool has_searched; /* A search answers after one read of the stream. */
     bool would_wait;   /* And the file is open with O_NONBLOCK. */
@@ -151,13 +152,13 @@ static void read_answer(struct all_reader *reader, struct read_op *read, enum er
     op_complete(&read->op, error, reason);
 }
 
-/* The first read ends with it, unless it has got something. */
+/* Fails the first read, unless it may return the bytes that it has. */
 static void read_fail(struct all_reader *reader, enum error error, const char *reason)
 {
     if (list_empty(&reader->waiting))
         return;
     struct read_op *read = container_of(reader->waiting.next, struct read_op, link);
-    read_answer(reader, read, read->used > 0 ? ERROR_NONE : error, reason);
+    read_answer(reader, read, read->used > 0 && !read->needs_all ? ERROR_NONE : error, reason);
 }
 
 static void poll_wake(struct all_reader *reader)
@@ -415,11 +416,11 @@ static bool read_reply(struct op *op)
 }
 
 void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_reader *reader,
-                     size_t size, uint64_t position, bool waits)
+                     const struct file_io *io)
 {
     bool is_exact =
         reader->owner.search != NULL || (reader->follows && tree->guard.visitors != NULL);
-    size_t exact_size = is_exact ? size : 0;
+    size_t exact_size = is_exact ? io->size : 0;
     struct read_op *read = memory_allocate_raw(sizeof *read + exact_size);
     uint8_t *block = read == NULL     ? NULL
                      : exact_size > 0 ? read->exact
@@ -437,17 +438,19 @@ void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_rea
     read->op.release = read_release;
     read->op.is_interruptible = reader->follows;
     read->reader = reader;
-    read->file_position = read->position = position;
+    read->file_position = read->position = io->position;
     read->block = block;
-    read->size = size < tree->blocks.block_size ? size : tree->blocks.block_size;
-    read->waits = waits;
+    read->size = io->size < tree->blocks.block_size ? io->size : tree->blocks.block_size;
+    read->waits = io->waits;
+    read->needs_all = io->needs_all && !reader->follows;
     list_init(&read->link);
     monitor_enter(tree->monitor);
     op_enter(&read->op);
     reader->exact_size = exact_size;
     list_push(&reader->waiting, &read->link);
     reader_serve(reader);
-    if (!waits && reader->follows && !read->op.complete && !all_stream_is_ready(reader->stream)) {
+    if (!io->waits && reader->follows && !read->op.complete &&
+        !all_stream_is_ready(reader->stream)) {
         read->would_wait = true;
         read_cancel(&read->op);
     }

@@ -40,7 +40,7 @@ void all_reader_close(struct all_reader *reader);
 
 /* Answers read(2). On a thread of the mount. */
 void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_reader *reader,
-                     size_t size, uint64_t position, bool waits);
+                     const struct file_io *io);
 
 /* Whether a read would give something at once. */
 bool all_reader_is_ready(struct all_reader *reader);

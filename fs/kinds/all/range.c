@@ -108,7 +108,7 @@ static enum error answer_error(struct node_op *op, const struct inode *inode,
         return ERROR_STALE;
     char reason[REASON_BYTES];
     if (error == ERROR_CORRUPT_MESSAGE &&
-        reason_of_records(op->op.tree, inode, stat->index, error, reason) != NULL) {
+        reason_of_read(op->op.tree, inode, stat->index, error, reason) != NULL) {
         (void)snprintf(op->reason, sizeof op->reason, "%.*s", (int)sizeof op->reason - 1, reason);
         return error;
     }

@@ -244,9 +244,9 @@ static void ends_poll(struct timer *timer)
             error = waited_ms < part->find.timeout_ms ? ERROR_NONE : ERROR_REQUEST_TIMED_OUT;
         }
         if (error != ERROR_NONE) {
-            reason_set(index, lag != NULL ? lag
-                                          : reason_of_records(tree, index->directory, (int32_t)i,
-                                                              error, out));
+            reason_set(index, lag != NULL
+                                  ? lag
+                                  : reason_of_read(tree, index->directory, (int32_t)i, error, out));
             key_round_end(index, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
             return;
         }

@@ -188,7 +188,7 @@ static void piece_want(struct feed *feed, const struct mark *last)
     marks_load_again(feed->text.marks);
     feed->starved = feed->has_awaited_marks = true;
     feed->has_batches = false;
-    feed->wanted = (struct source_point){last->text, {.offset = -1}};
+    feed->wanted = (struct source_point){.text = last->text, .anchor = {.offset = -1}};
 }
 
 static void contents_take(struct feed *feed, uint64_t origin, const char *bytes, size_t size)

@@ -9,6 +9,7 @@
 #include "fs/kinds/records/partition_read.h"
 #include "fs/kinds/records/pinned_file.h"
 #include "fs/kinds/records/poll.h"
+#include "fs/kinds/records/reason.h"
 #include "fs/kinds/records/rewrite.h"
 #include "handle/broker.h"
 #include "wire/api_text_stat.h"
@@ -111,6 +112,7 @@ static void open_looked(struct node_op *op)
     const struct source_find *look = &op_look_of(op)->find;
     enum error error = look->error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : look->error;
     uint64_t end = 0;
+    char reason[REASON_BYTES];
     if (inode->class->is_selection)
         view_looked(inode, look);
     if (error == ERROR_NONE &&
@@ -137,6 +139,8 @@ static void open_looked(struct node_op *op)
         node_op_fail(op, error, "%s", op_look_of(op)->find.miss.where);
     else if (look->lag_reason != NULL)
         node_op_fail(op, error, "%s", look->lag_reason);
+    else if (error == ERROR_CORRUPT_MESSAGE)
+        op_complete(&op->op, error, reason_of_read(tree, inode, inode->index, error, reason));
     else
         node_op_done(op, error);
 }

@@ -35,8 +35,7 @@ static bool is_overtaken(const struct feed *feed)
 static bool seeks_past_hole_of_unknown_size(const struct feed *feed)
 {
     const struct log_slice *found = &feed->batches.window.slice;
-    if (feed->wanted.anchor.offset >= 0 || feed->wanted.text == feed->text.base ||
-        open_file_follows(feed->file))
+    if (!feed->wanted.is_sought)
         return false;
     monitor_enter(feed->tree->monitor);
     bool is_past = source_holes_move_text(partition_file_of(feed->file)->cursor.source,
@@ -58,6 +57,9 @@ static enum error feed_locate(struct text_source *text, const struct source_poin
     }
     feed->has_batches = false;
     feed->wanted = *at;
+    feed->wanted.is_sought =
+        at->anchor.offset < 0 && at->text != text->base && !open_file_follows(feed->file);
+    feed->wanted.first_offset = text->first_offset;
     feed->starved = error == ERROR_PENDING && !text->is_cold;
     feed->is_overtaken = error == ERROR_NONE && is_overtaken(feed);
     if (feed->is_overtaken || (error == ERROR_NONE && seeks_past_hole_of_unknown_size(feed))) {
@@ -160,12 +162,15 @@ enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t 
     }
     if (kept == size && feed->text.is_cold) /* Only the bytes behind these are not cached. */
         feed->text.paused = feed->text.is_cold = false;
+    feed->text.failure = ERROR_NONE;
     if (kept < size)
         error = text_reader_read(&state->reader, &feed->text, position + kept, out + kept,
                                  size - kept, &got);
     *ret_size = kept + (error == ERROR_NONE ? got : 0);
     if (kept > 0 && !feed->starved)
         error = ERROR_NONE;
+    if (feed->needs_all && error == ERROR_NONE)
+        error = feed->text.failure;
     if (feed->text.may_wait)
         state->cold_reads--;
     (void)pthread_mutex_unlock(&state->reading);
@@ -273,6 +278,7 @@ void partition_file_read(struct tree *tree, struct fuse_req *request, struct ope
     size_t got;
     struct feed feed;
     feed_init(&feed, tree, file);
+    feed.needs_all = io->needs_all && !open_file_follows(file);
     enum error error = feed_read(&feed, position, block, size, &got);
     /* The batch may have come from the leader. A second attempt then fetches it again, so that the
      * failure names the sender and not this node's disk. */

@@ -22,6 +22,7 @@ struct feed {
     struct open_file *file;
     struct source_point wanted; /* Where the reader has last asked for batches. */
     bool starved;               /* Result: it needs source_read_start for them. */
+    bool needs_all;             /* The caller takes fewer bytes for the end of the file. */
     bool has_batches;
     struct source_batches
         batches;            /* For `wanted`. Their numbers stay when the reader takes them. */

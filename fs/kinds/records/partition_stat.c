@@ -5,6 +5,7 @@
 #include "fs/kinds/records/op_look.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/pinned_file.h"
+#include "fs/kinds/records/reason.h"
 #include "fs/kinds/records/schema_fetch.h"
 
 enum { STAT_BLOCK_BYTES = 512 };
@@ -96,7 +97,8 @@ static void size_look(struct node_op *op, struct inode *inode, void (*looked)(st
                  wait_ms > PARTITION_STAT_WAIT_MS ? wait_ms : PARTITION_STAT_WAIT_MS, looked);
 }
 
-/* True: that wait was in vain, and the op has failed. The door leaves this to its open. */
+/* Fails the op and returns true if size_look has waited for a leader in vain. A caller of the door
+ * gets that error from its open instead. */
 static bool size_is_overdue(struct node_op *op)
 {
     const struct source_find *find = &op_look_of(op)->find;
@@ -118,6 +120,21 @@ static void stat_counted(struct file_count *count)
     node_op_done(op, count->error);
 }
 
+/* Whether damage hides where a selection begins or ends. */
+static bool misses_place(const struct inode *inode, const struct source_find *find)
+{
+    return inode->class->is_selection && !inode->class->follows &&
+           find->error == ERROR_CORRUPT_MESSAGE;
+}
+
+static void stat_fail(struct node_op *op, enum error error)
+{
+    char reason[REASON_BYTES];
+    const struct inode *inode = op->op.inode;
+    op->op.verb = "stat"; /* So that .errors has the reason. */
+    op_complete(&op->op, error, reason_of_read(op->op.tree, inode, inode->index, error, reason));
+}
+
 static void stat_looked(struct node_op *op)
 {
     struct op_look *look = op_look_of(op);
@@ -135,6 +152,8 @@ static void stat_looked(struct node_op *op)
     guard_stat(op->op.tree, op->op.caller, inode, &op->found_stat);
     if (look->find.miss.code != ERROR_NONE) /* A size of 0 would pass for an empty selection. */
         node_op_fail(op, error, "%s", look->find.miss.where);
+    else if (misses_place(inode, &look->find))
+        stat_fail(op, error);
     else
         node_op_done(op, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : ERROR_NONE);
 }
@@ -177,7 +196,7 @@ static void found_looked(struct node_op *op)
         op->found = partition_file_renew(tree, op->found);
     guard_stat(tree, op->op.caller, op->found, &op->found_stat);
     bool is_counted = class->format != NULL && !class->follows;
-    if (is_counted)
+    if (is_counted || misses_place(op->found, &look->find))
         op->found_stat.st_size = VIEW_SIZE_UNKNOWN;
     look->count.done = found_counted;
     struct inode_records *records = records_of(op->found);

@@ -29,7 +29,6 @@ struct read_op {
     size_t used;
     size_t size;
     bool waits;               /* At the end of a file that is followed. */
-    bool needs_all;           /* The caller takes fewer bytes for the end of the file. */
     struct rewrite *rewrite;  /* Owned: compared with what was read. May be NULL. */
     struct file_count *count; /* It waits to know where the file ends. May be NULL. */
 
@@ -63,7 +62,7 @@ static void read_fail(struct read_op *read, enum error error, const char *reason
 {
     if (read->count != NULL)
         read->op.verb = "stat"; /* So that .errors has the reason. */
-    op_complete(&read->op, read->used > 0 && !read->needs_all ? ERROR_NONE : error, reason);
+    op_complete(&read->op, read->used > 0 && !read->feed.needs_all ? ERROR_NONE : error, reason);
 }
 
 static void read_end(struct read_op *read, enum error error)
@@ -82,7 +81,13 @@ static void read_end(struct read_op *read, enum error error)
         read_fail(read, ERROR_STORAGE, DAMAGE_REASON);
         return;
     }
-    if (read->used > 0 && !read->needs_all)
+    if (error == ERROR_CORRUPT_MESSAGE) {
+        read_fail(
+            read, error,
+            reason_of_read(read->op.tree, read->op.inode, read->op.inode->index, error, reason));
+        return;
+    }
+    if (read->used > 0 && !read->feed.needs_all)
         error = ERROR_NONE;
     if (error == ERROR_NONE && rewrite != NULL)
         error = rewrite_compare(read->file, rewrite, rewrite->bytes,
@@ -120,7 +125,8 @@ static void source_failed(struct read_op *read, enum error error)
     } else if (is_patient(read, error)) {
         read_wait(read);
     } else if (error != ERROR_STALE && read->source.miss.code != ERROR_NONE) {
-        read->needs_all = true; /* The page cache takes a short read for the end of the file. */
+        read->feed.needs_all =
+            true; /* The page cache takes a short read for the end of the file. */
         read_fail(read, ERROR_STORAGE, read->source.miss.where);
     } else {
         read_end(read, error);
@@ -401,6 +407,7 @@ static void read_start(struct read_op *read, const struct feed *feed, struct fus
     read->block = block;
     read->used = used;
     read->feed.wanted = feed->wanted;
+    read->feed.needs_all = feed->needs_all || read->rewrite != NULL;
     read->feed.text.is_cold = feed->text.is_cold;
     if (open_file_follows(feed->file))
         block_give(read); /* The walk may queue behind those of many other followers. */
@@ -422,7 +429,6 @@ void read_op_start(const struct feed *feed, struct fuse_req *fuse, const struct 
         read->position = io->position;
         read->size = io->size;
         read->waits = io->waits;
-        read->needs_all = io->for_page_cache && !open_file_follows(feed->file);
     }
     read_start(read, feed, fuse, block, used);
 }
@@ -439,7 +445,6 @@ void read_op_compare(const struct feed *feed, struct fuse_req *fuse, const struc
         *copy = *rewrite;
         memcpy(copy->bytes, bytes, rewrite->size);
         read->rewrite = copy;
-        read->needs_all = true;
         read->position = rewrite->position;
         read->size = rewrite_read_size(rewrite);
     }

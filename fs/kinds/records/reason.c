@@ -3,6 +3,7 @@
 #include "fs/kinds/records/reason.h"
 
 #include "fs/kinds/records/append.h"
+#include "fs/sources/failures.h"
 
 #include <stdio.h>
 
@@ -35,6 +36,14 @@ const char *reason_of_records(struct tree *tree, const struct inode *inode, int3
                        append_line_bytes_max(&settings, NULL), settings.batch_bytes_max,
                        topic_around(inode)->file_name);
     return out;
+}
+
+const char *reason_of_read(struct tree *tree, const struct inode *inode, int32_t index,
+                           enum error error, char out[REASON_BYTES])
+{
+    if (error == ERROR_CORRUPT_MESSAGE && index >= 0 && inode_topic(tree, inode) != NULL)
+        return reason_of_look(tree, inode, index, out);
+    return reason_of_records(tree, inode, index, error, out);
 }
 
 const char *reason_of(struct tree *tree, const struct inode *inode, enum error error,

@@ -22,4 +22,8 @@ const char *reason_of_records(struct tree *tree, const struct inode *inode, int3
 const char *reason_of_cut(const struct inode *inode, int32_t index, int64_t offset,
                           char out[REASON_BYTES]);
 
+/* As reason_of_records, for a read. There CORRUPT_MESSAGE means damage, and not a bad input. */
+const char *reason_of_read(struct tree *tree, const struct inode *inode, int32_t index,
+                           enum error error, char out[REASON_BYTES]);
+
 #endif

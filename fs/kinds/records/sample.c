@@ -112,9 +112,9 @@ static void found(struct source_find *find)
     } else {
         error = error == ERROR_NONE ? ERROR_LEADER_NOT_AVAILABLE : error;
         sample_fail(sample, error,
-                    find->miss.code != ERROR_NONE ? find->miss.where
-                                                  : reason_of_records(sample->tree, sample->inode,
-                                                                      sample->index, error, out));
+                    find->miss.code != ERROR_NONE
+                        ? find->miss.where
+                        : reason_of_read(sample->tree, sample->inode, sample->index, error, out));
         step_post(sample);
     }
 }

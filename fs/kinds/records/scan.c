@@ -50,6 +50,7 @@ static void end_tell(struct task *task)
 static void scan_end(struct scan *scan, enum error error)
 {
     source_read_end(&scan->read);
+    scan->read.repeats_until_ms = 0; /* The next run waits for another replica anew. */
     if (error != ERROR_PENDING)
         window_drop(scan);
     scan->error = error;
@@ -67,7 +68,7 @@ static void scan_fail(struct scan *scan, enum error error)
     if (client_error_is_damage(error))
         reason = reason_of_damage(source->tree, &source->topic_id, &scan->read.damage, out);
     if (reason == NULL)
-        reason = reason_of_records(source->tree, source->inode, source->index, error, out);
+        reason = reason_of_read(source->tree, source->inode, source->index, error, out);
     (void)snprintf(scan->reason, sizeof scan->reason, "%s", reason == NULL ? "" : reason);
     scan_end(scan, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error);
 }

@@ -396,7 +396,7 @@ static enum error batch_copy(struct text_reader *reader, struct text_source *sou
 static enum error text_reader_locate(struct text_reader *reader, struct text_source *source)
 {
     struct source_batches batches;
-    const struct source_point at = {reader->text_position, reader->anchor};
+    const struct source_point at = {.text = reader->text_position, .anchor = reader->anchor};
     if (source->text_is_offsets && (int64_t)reader->text_position >= source->limit_offset)
         return ERROR_NOT_FOUND;
     if (at.anchor.offset >= source->limit_offset) /* Damage behind a range must not fail it. */
@@ -549,8 +549,8 @@ static enum error records_read(struct text_reader *reader, struct text_source *s
         text_reader_unlocate(reader,
                              source->pool); /* The end too: an idle reader holds no block. */
     source->paused = source->paused || error == ERROR_PENDING;
-    if (error == ERROR_NOT_FOUND || error == ERROR_PENDING || used > 0)
-        error = ERROR_NONE;
+    source->failure = error == ERROR_NOT_FOUND || error == ERROR_PENDING ? ERROR_NONE : error;
+    error = used > 0 ? ERROR_NONE : source->failure;
     if (error == ERROR_NONE)
         *ret_size = used;
     return error;

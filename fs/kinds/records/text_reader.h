@@ -81,6 +81,7 @@ struct text_source {
     bool paused;
     bool is_cold;          /* Result: it has paused because it needs `may_wait`. */
     int64_t failed_offset; /* Result, with an error: the first offset not read. -1: not known. */
+    enum error failure;    /* Result: set also if the read succeeds with the bytes before it. */
     /* Gives the batches at a point. The reader takes them over. */
     enum error (*locate)(struct text_source *source, const struct source_point *at,
                          struct source_batches *ret_batches);

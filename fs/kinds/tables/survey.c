@@ -32,10 +32,9 @@ void trouble_of_find(struct trouble *trouble, const struct source_find *find, en
 {
     char out[REASON_BYTES], line[REASON_BYTES + 32];
     const struct source *source = find->source;
-    const char *reason =
-        find->miss.code != ERROR_NONE
-            ? find->miss.where
-            : reason_of_records(source->tree, source->inode, source->index, error, out);
+    const char *reason = find->miss.code != ERROR_NONE ? find->miss.where
+                                                       : reason_of_read(source->tree, source->inode,
+                                                                        source->index, error, out);
     (void)snprintf(line, sizeof line, "partition %d: %s", source->index,
                    reason != NULL ? reason : error_text(error));
     trouble_set(trouble, error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ? ERROR_STALE : error, line);
