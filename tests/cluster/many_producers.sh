@@ -30,6 +30,7 @@ for node in 1 2 3; do check ".health of node $node names the follower" wait_for 
 check_equal 'new producers have to wait' '0 0' "$(send 1 a 151 160 0) $(send 2 b 151 160 0)"
 check_equal 'known ones go on' 10 "$(send 1 a 1 10 1)"
 expire_after 1
+check 'the leader forgets them' wait_for 20 has_forgotten 10
 for node in 1 2 3; do check "node $node has room when they have expired" wait_for 20 has_room $node; done
 expire_after 86400000
 
