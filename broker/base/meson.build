@@ -22,6 +22,7 @@ base_sources = files(
     'file_cache.c',
     'file_cache_names.c',
     'file_cache_parking.c',
+    'future_stamps.c',
     'json_document.c',
     'latency.c',
     'memory.c',

@@ -13,12 +13,13 @@ static bool offset_expired(const struct group *group, const struct group_offset_
     int64_t retention_ms = group->coordinator->options.config.offsets_retention_ms;
     if (offset->expire_timestamp_ms >= 0)
         return now_ms >= offset->expire_timestamp_ms;
+    struct executor *executor = group->coordinator->options.executor;
+    int64_t since = future_stamps_correct(&group->future, executor, offset->commit_timestamp_ms);
+    int64_t emptied_ms = future_stamps_correct(&group->future, executor, group->state_timestamp_ms);
     /* A group that was never joined, and one with members, ages from each commit; another from when
      * it became empty. */
-    int64_t since = offset->commit_timestamp_ms;
-    if (group->protocol_type != NULL && group->state == GROUP_EMPTY &&
-        group->state_timestamp_ms > since)
-        since = group->state_timestamp_ms;
+    if (group->protocol_type != NULL && group->state == GROUP_EMPTY && emptied_ms > since)
+        since = emptied_ms;
     return now_ms - since >= retention_ms &&
            offset_held_until_ms(group, entry) <= now_ms - retention_ms;
 }
@@ -71,12 +72,24 @@ static bool is_expired(const struct group *group, const struct group_offset_entr
            !offset_is_being_committed(group, entry);
 }
 
+static void future_stamps_find(struct group *group)
+{
+    struct executor *executor = group->coordinator->options.executor;
+    int64_t limit_ms = future_stamps_limit_ms(executor);
+    uint64_t mark = future_stamps_mark(limit_ms, group->state_timestamp_ms);
+    for (const struct group_offset_entry *entry = group->offsets; entry != NULL;
+         entry = entry->hh.next)
+        mark += future_stamps_mark(limit_ms, entry->committed.commit_timestamp_ms);
+    future_stamps_update(&group->future, executor, limit_ms, mark);
+}
+
 /* An idle classic group is removed together with its last offset. */
 static void remove_expired(struct group *group, int64_t now_ms)
 {
     /* The tombstones would wait behind a barrier, where a transaction's offsets overtake them. */
     if (!list_empty(&group->sequence))
         return;
+    future_stamps_find(group);
     bool group_too = group->epochs == NULL && group->state == GROUP_EMPTY &&
                      group->pending == NULL && group->writes == 0;
     struct group_write *write = group_write_new(group);

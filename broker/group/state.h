@@ -7,6 +7,7 @@
 #define BROKER_GROUP_STATE_H
 
 #include "base/arena.h"
+#include "base/future_stamps.h"
 #include "base/table.h"
 #include "group/logs.h"
 #include "partition/state_shards.h"
@@ -154,6 +155,7 @@ struct group {
     char *protocol_name;
     char *leader_id;
     int64_t state_timestamp_ms; /* Wall clock of the last change to Empty, for offset retention. */
+    struct future_stamps future;
     struct list members;
     struct group_member *members_by_id;
     uint32_t member_count;

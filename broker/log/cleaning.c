@@ -7,6 +7,7 @@
 #include "base/polite.h"
 #include "log/cleaning_state.h"
 #include "log/log_state.h"
+#include "log/misdated.h"
 
 #include <string.h>
 
@@ -45,13 +46,14 @@ static enum error dirty_add(struct log *log, struct segment *segment, int64_t no
     int64_t offset;
     enum error error = segment_largest_timestamp(segment, &largest, &offset);
     *ret_old = log->config.min_compaction_lag_ms <= 0 ||
-               largest <= now_ms - log->config.min_compaction_lag_ms;
+               log_misdated_correct(log, segment->next_offset, largest) <=
+                   now_ms - log->config.min_compaction_lag_ms;
     if (error != ERROR_NONE || !*ret_old)
         return error;
     if (cleanable->dirty_bytes == 0 && log->config.max_compaction_lag_ms > 0 &&
         log->config.max_compaction_lag_ms < INT64_MAX) {
         error = first_timestamp_learn(log, segment, lookup);
-        int64_t first = segment->first_timestamp;
+        int64_t first = log_misdated_correct(log, segment->next_offset, segment->first_timestamp);
         cleanable->overdue = first >= 0 && first < now_ms - log->config.max_compaction_lag_ms;
     }
     cleanable->dirty_bytes += (int64_t)segment->size_bytes;

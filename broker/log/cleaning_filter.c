@@ -25,9 +25,11 @@ struct cleaning_fates {
  * without it: replicas and readers that have what it deletes or ends get it until then. */
 static enum record_fate fate_by_horizon(const struct cleaning_fates *fates)
 {
-    if (fates->horizon_ms < 0)
-        return RECORD_STAYS_FOR_NOW;
+    enum { DOUBTED_LAG_MS = 3600000 };
     const struct log_cleaning_options *options = &fates->cleaning->options;
+    /* A horizon is final, so a clock that may be far ahead leaves it to a later cleaning. */
+    if (fates->horizon_ms < 0)
+        return options->expiry_lag_ms > DOUBTED_LAG_MS ? RECORD_STAYS : RECORD_STAYS_FOR_NOW;
     return options->now_ms - options->expiry_lag_ms >= fates->horizon_ms ? RECORD_GOES
                                                                          : RECORD_STAYS;
 }

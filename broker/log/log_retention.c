@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "log/misdated.h"
 
 #include <stdio.h>
 
@@ -67,9 +68,10 @@ struct limits {
 };
 
 /* Whether the segment's newest record is older than the limit. */
-static bool is_expired(const struct segment *segment, int64_t limit_ms, int64_t wall_clock_ms)
+static bool is_expired(const struct log *log, const struct segment *segment, int64_t limit_ms,
+                       int64_t wall_clock_ms)
 {
-    int64_t newest = segment->largest_timestamp;
+    int64_t newest = log_misdated_correct(log, segment->next_offset, segment->largest_timestamp);
     if (newest < 0) /* No record has a timestamp: by the last append, as far as known. */
         newest = segment->appended_ms;
     return wall_clock_ms - newest > limit_ms;
@@ -93,7 +95,7 @@ static uint32_t expired_count(const struct log *log, struct limits limits, int64
         bool goes = !is_active && segment->next_offset <= log->start_offset;
         if (!goes && by_time) {
             ASSERT(segment->largest_timestamp_known);
-            by_time = is_expired(segment, limits.ms, wall_clock_ms);
+            by_time = is_expired(log, segment, limits.ms, wall_clock_ms);
             goes = by_time;
         }
         if (!goes && beyond_bytes >= (int64_t)segment->size_bytes && segment->size_bytes > 0)

@@ -3,6 +3,7 @@
 #include "log/log_roll.h"
 
 #include "base/assertion.h"
+#include "log/misdated.h"
 
 /* ---- when ---- */
 
@@ -40,7 +41,8 @@ bool log_should_roll(const struct log *log, const struct log_fill *fill,
         return true;
     if (fill->size_bytes == 0)
         return false;
-    if (fill->size_bytes + header->size > SEGMENT_FILES_MAX_BYTES)
+    if (fill->size_bytes + header->size > SEGMENT_FILES_MAX_BYTES ||
+        log_misdated_rolls(log, fill->base_offset))
         return true;
     if (log->config.segment_bytes >= 0 &&
         (int64_t)(fill->size_bytes + header->size) > log->config.segment_bytes)

@@ -8,6 +8,7 @@
 #ifndef BROKER_LOG_LOG_STATE_H
 #define BROKER_LOG_LOG_STATE_H
 
+#include "base/future_stamps.h"
 #include "log/committed_text.h"
 #include "log/damage.h"
 #include "log/epoch_cache.h"
@@ -111,6 +112,8 @@ struct log {
                                 another changes nothing, and is left out. */
     uint32_t ended_count;
     uint32_t ended_capacity;
+    struct future_stamps misdated; /* See misdated.h. */
+    int64_t misdated_base_offset;  /* The last misdated segment begins here. */
     struct committed_text committed;
     int64_t *snapshots; /* Offsets of the snapshot files, ascending. */
     uint32_t snapshot_count;

@@ -47,6 +47,7 @@ log_sources = files(
     'log_visible.c',
     'lookup.c',
     'lookup_await.c',
+    'misdated.c',
     'partition_name.c',
     'piece.c',
     'piece_cut.c',

@@ -7,6 +7,7 @@
 #include "log/tier_state.h"
 
 #include "base/assertion.h"
+#include "log/misdated.h"
 
 #include <string.h>
 
@@ -18,11 +19,14 @@ uint32_t log_tier_expire(struct log *log, int64_t wall_clock_ms)
         return 0;
     uint32_t count = 0;
     for (uint32_t i = 0; config->retention_ms >= 0 && i < tier->count; i++) {
-        int64_t newest = tier->pieces[i].largest_timestamp;
+        int64_t newest = log_misdated_correct(log, tier->pieces[i].end_offset,
+                                              tier->pieces[i].largest_timestamp);
         /* A last piece without records must not keep the segments behind it for ever. */
+        const struct segment *first = log->segments[0];
         if (i + 1 == tier->count && tier_piece_is_empty(&tier->pieces[i]))
-            newest =
-                log->segments[0]->largest_timestamp_known ? log->segments[0]->largest_timestamp : 0;
+            newest = first->largest_timestamp_known
+                         ? log_misdated_correct(log, first->next_offset, first->largest_timestamp)
+                         : 0;
         if (newest < 0) /* It has no age, and goes with a later one. */
             continue;
         if (wall_clock_ms - newest <= config->retention_ms)

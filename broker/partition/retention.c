@@ -11,6 +11,7 @@
 #include "base/assertion.h"
 #include "base/report.h"
 #include "log/damage.h"
+#include "log/misdated.h"
 #include "partition/found.h"
 
 enum {
@@ -161,6 +162,7 @@ static void retain(struct partition *partition)
     log_producer_expire(partition->log, executor_expiry_clock_ms(table->options.executor));
     if (!is_offered)
         tiering_prepare(partition);
+    log_misdated_find(partition->log, partition->topic->config.timestamp_after_max_ms);
     retention->partition = partition_ref(partition);
     retention->retained = (struct log_retained){0};
     log_damage_tolerate(partition->log, found_damage_is_tolerated(partition));

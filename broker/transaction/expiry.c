@@ -66,11 +66,15 @@ void transaction_timeouts_due(struct timer *timer)
                              coordinator->options.config.timeout_check_interval_ms);
 }
 
-static bool is_expired(const struct transaction *transaction, int64_t now_ms)
+static bool expiry_check(struct transaction *transaction, int64_t now_ms, int64_t limit_ms)
 {
     const struct transaction_record *record = &transaction->record;
+    struct executor *executor = transaction->coordinator->options.executor;
+    future_stamps_update(&transaction->future, executor, limit_ms,
+                         future_stamps_mark(limit_ms, record->updated_ms));
+    int64_t updated_ms = future_stamps_correct(&transaction->future, executor, record->updated_ms);
     return record->state != TRANSACTION_ONGOING && !transaction_is_busy(transaction) &&
-           now_ms - record->updated_ms >= transaction->coordinator->options.config.id_expiration_ms;
+           now_ms - updated_ms >= transaction->coordinator->options.config.id_expiration_ms;
 }
 
 void transaction_expiry_due(struct timer *timer)
@@ -79,6 +83,7 @@ void transaction_expiry_due(struct timer *timer)
         container_of(timer, struct transaction_coordinator, expiry_timer);
     struct executor *executor = coordinator->options.executor;
     int64_t now_ms = executor_expiry_clock_ms(executor);
+    int64_t limit_ms = future_stamps_limit_ms(executor);
     struct table_cursor *cursor = &coordinator->expiry_cursor;
     if (!table_cursor_has_more(cursor))
         (void)transaction_cursor_start(coordinator, cursor);
@@ -87,7 +92,7 @@ void transaction_expiry_due(struct timer *timer)
          spent < size && coordinator->removals < REMOVALS_MAX && table_cursor_has_more(cursor);
          spent++) {
         struct transaction *transaction = table_cursor_next(cursor);
-        if (is_active(transaction) && is_expired(transaction, now_ms) &&
+        if (is_active(transaction) && expiry_check(transaction, now_ms, limit_ms) &&
             transaction_write(transaction, NULL, NULL, ERROR_NONE) == ERROR_NONE) {
             coordinator->removals++;
             spent += WRITE_COST;

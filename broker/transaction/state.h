@@ -5,6 +5,7 @@
 #ifndef BROKER_TRANSACTION_STATE_H
 #define BROKER_TRANSACTION_STATE_H
 
+#include "base/future_stamps.h"
 #include "base/table.h"
 #include "partition/state_shards.h"
 #include "transaction/transaction.h"
@@ -79,6 +80,7 @@ struct transaction {
     struct transaction_record record; /* As it is committed; producer_epoch -1: nothing yet. */
     int64_t seen_started_ms;          /* The record's started_ms at the last check of timeouts. */
     int64_t seen_since_ms;            /* Monotonic: the first check that saw this value. */
+    struct future_stamps future;      /* It watches the record's updated_ms. */
     bool has_no_abort; /* No transaction of the present epoch was aborted. False: not known. */
     bool is_repeated;  /* It counts as prepared, though Apache Kafka has completed it. */
     bool writing;

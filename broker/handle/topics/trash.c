@@ -3,6 +3,7 @@
 #include "handle/topics/trash.h"
 
 #include "base/assertion.h"
+#include "base/future_stamps.h"
 #include "base/memory.h"
 #include "catalog/restoring.h"
 #include "handle/cluster/cluster_view.h"
@@ -82,13 +83,34 @@ struct trash_keeper {
     bool stopped;
     int64_t began_ms;
     int64_t room_rests_until_ms;
+    struct future_stamps future;
     struct proposal proposal;
     char name[TOPIC_NAME_BYTES_MAX + 1]; /* Of the topic that is proposed. */
     const char *reason;
 };
 
+static bool mark_add(void *context, const struct catalog_topic *topic)
+{
+    struct future_stamps *found = context;
+    found->mark += future_stamps_mark(found->limit_ms, topic->deleted_ms);
+    return true;
+}
+
+static void future_stamps_find(struct trash_keeper *keeper)
+{
+    struct executor *executor = keeper->broker->executor;
+    struct future_stamps found = {.limit_ms = future_stamps_limit_ms(executor)};
+    catalog_trash_each(keeper->broker->catalog, mark_add, &found);
+    future_stamps_update(&keeper->future, executor, found.limit_ms, found.mark);
+}
+
+static int64_t deleted_ms_of(const struct trash_keeper *keeper, const struct catalog_topic *topic)
+{
+    return future_stamps_correct(&keeper->future, keeper->broker->executor, topic->deleted_ms);
+}
+
 struct oldest {
-    const struct broker *broker;
+    const struct trash_keeper *keeper;
     bool is_here; /* Only one that this node has a replica of. */
     const struct catalog_topic *topic;
 };
@@ -105,16 +127,17 @@ static bool is_here(const struct broker *broker, const struct catalog_topic *top
 static bool consider(void *context, const struct catalog_topic *topic)
 {
     struct oldest *oldest = context;
-    if ((oldest->topic == NULL || topic->deleted_ms < oldest->topic->deleted_ms) &&
-        (!oldest->is_here || is_here(oldest->broker, topic)))
+    if ((oldest->topic == NULL ||
+         deleted_ms_of(oldest->keeper, topic) < deleted_ms_of(oldest->keeper, oldest->topic)) &&
+        (!oldest->is_here || is_here(oldest->keeper->broker, topic)))
         oldest->topic = topic;
     return true;
 }
 
-static const struct catalog_topic *find_oldest(const struct broker *broker, bool here)
+static const struct catalog_topic *find_oldest(const struct trash_keeper *keeper, bool here)
 {
-    struct oldest oldest = {.broker = broker, .is_here = here};
-    catalog_trash_each(broker->catalog, consider, &oldest);
+    struct oldest oldest = {.keeper = keeper, .is_here = here};
+    catalog_trash_each(keeper->broker->catalog, consider, &oldest);
     return oldest.topic;
 }
 
@@ -137,16 +160,17 @@ static const struct catalog_topic *find_due(struct trash_keeper *keeper)
     if (executor_monotonic_ms(broker->executor) >= keeper->room_rests_until_ms &&
         lacks_room(broker)) {
         keeper->reason = "room was needed";
-        const struct catalog_topic *topic = find_oldest(broker, true);
+        const struct catalog_topic *topic = find_oldest(keeper, true);
         if (topic != NULL)
             return topic;
     }
-    const struct catalog_topic *topic = find_oldest(broker, false);
+    const struct catalog_topic *topic = find_oldest(keeper, false);
     if (topic == NULL || broker_controller_id(broker) != broker->node_id ||
         executor_monotonic_ms(broker->executor) - keeper->began_ms < BEGINNING_MS)
         return NULL;
     keeper->reason = "its time was over";
-    if (trash_until_ms(broker, topic) <= executor_expiry_clock_ms(broker->executor))
+    if (executor_expiry_clock_ms(broker->executor) - deleted_ms_of(keeper, topic) >=
+        retention_ms(broker))
         return topic;
     keeper->reason = "the trash was full";
     return catalog_trash_partition_count(broker->catalog) > PARTITIONS_MAX &&
@@ -183,14 +207,19 @@ static void room_rest(struct trash_keeper *keeper)
 /* Other nodes lack room too: what one has deleted is room for all. */
 static void topic_deleted(struct catalog_watcher *watcher, const struct catalog_topic *topic)
 {
-    if (topic->deleted_ms != 0)
-        room_rest(container_of(watcher, struct trash_keeper, watcher));
+    struct trash_keeper *keeper = container_of(watcher, struct trash_keeper, watcher);
+    if (topic->deleted_ms == 0)
+        return;
+    room_rest(keeper);
+    /* The other topics with future times keep their age. */
+    keeper->future.mark -= future_stamps_mark(keeper->future.limit_ms, topic->deleted_ms);
 }
 
 static void look(struct timer *timer)
 {
     struct trash_keeper *keeper = container_of(timer, struct trash_keeper, timer);
     struct broker *broker = keeper->broker;
+    future_stamps_find(keeper);
     const struct catalog_topic *topic = find_due(keeper);
     if (topic == NULL) {
         look_again(keeper, LOOK_MS);
