@@ -11,6 +11,7 @@ handle_library = static_library('handle', files(
     'cluster/alter_partition_reassignments.c',
     'cluster/alter_replica_log_dirs.c',
     'cluster/backup_request.c',
+    'cluster/clock_state.c',
     'cluster/cluster_cause.c',
     'cluster/cluster_events.c',
     'cluster/cluster_nodes.c',

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-/* Every start is without a confirmed time for a moment. */
+/* Every node lacks a confirmed time just after its start, which is no reason for a line. */
 enum { MINUTE_MS = 60000, UNCONFIRMED_QUIET_MS = MINUTE_MS };
 
 static void distance_add(struct text *text, int64_t ahead_ms)
@@ -33,6 +33,8 @@ static void add_wrong(struct health_lines *lines, const struct broker *broker,
     text_add(text, "%s is ", cluster_node_name(broker->catalog, clock->node_id, name));
     distance_add(text, clock->ahead_ms);
     text_add(text, " %s", is_confirmed ? "the cluster's time" : "this node");
+    if (verdict_of(broker->cluster_view, clock->node_id).steps_back)
+        text_add(text, ", and has stepped back");
     text_add(health_remedy(lines, "; "), "set %s, for example with NTP",
              is_confirmed ? "its clock" : "the wrong one of the two clocks");
 }
@@ -66,7 +68,7 @@ void clocks_write_health(struct health_lines *lines, const struct broker *broker
         add_wrong(lines, broker, &state->wrong[i]);
     catalog_node_each(broker->catalog, add_stepped_back, &(struct listing){lines, broker});
     int64_t waited_ms = executor_monotonic_ms(broker->executor) - state->doubt_since_ms;
-    long long minutes = (CLOCK_WAIT_MS - waited_ms + MINUTE_MS - 1) / MINUTE_MS;
+    long long minutes = (state->wait_ms - waited_ms + MINUTE_MS - 1) / MINUTE_MS;
     if (state->doubt == CLOCK_DOUBT_JUMPED) {
         struct text *text = health_add(lines, HEALTH_CLOCK_JUMPED);
         text_add(text, "the clock of node %d is ", broker->node_id);

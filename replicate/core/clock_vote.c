@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The rules of clock_vote.h. */
+/* Applies the rules that clock_vote.h lists. */
 #include "replicate/core/clock_vote.h"
 
 #include "base/assertion.h"
@@ -8,6 +8,8 @@
 
 /* Readings vary with the network's delay. Timestamps must not go back and forth with it. */
 enum { JITTER_MS = 1000 };
+
+enum { WAIT_PER_JUMP = 10 };
 
 /* The latest time that `count` clocks have reached. */
 static int64_t reached_by(const struct clock_round *round, uint32_t count)
@@ -63,13 +65,17 @@ static void confirm(struct clock_vote *vote, const struct clock_round *round, in
         vote->origin_ms = origin_ms;
 }
 
-/* Begins the doubt, or goes on with it. False: its time is over. */
+/* Begins or continues the doubt, and returns false when its time is over. A small jump, such as a
+ * step of NTP, can do little harm, so it is doubted only briefly. */
 static bool doubt_lasts(struct clock_state *state, enum clock_doubt doubt, int64_t now_ms)
 {
     if (state->doubt == CLOCK_DOUBT_NONE)
         state->doubt_since_ms = now_ms;
     state->doubt = doubt;
-    return now_ms - state->doubt_since_ms < CLOCK_WAIT_MS;
+    bool is_small =
+        doubt == CLOCK_DOUBT_JUMPED && llabs(state->jump_ms) < CLOCK_WAIT_MS / WAIT_PER_JUMP;
+    state->wait_ms = is_small ? WAIT_PER_JUMP * llabs(state->jump_ms) : CLOCK_WAIT_MS;
+    return now_ms - state->doubt_since_ms < state->wait_ms;
 }
 
 static void follow_own(struct clock_vote *vote, const struct clock_round *round, int64_t now_ms)

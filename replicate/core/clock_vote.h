@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Decides a node's time from one round of clock readings. Pure. The first rule that fits applies:
  *
- *  1. A node that is alone follows its clock. For CLOCK_WAIT_MS after a jump it stamps with the
- *     later of the two times and expires by the earlier, because either may be the true one.
+ *  1. A node that is alone follows its clock. For up to CLOCK_WAIT_MS after a jump it stamps with
+ *     the later of the two times and expires by the earlier, because either may be the true one.
  *  2. If a majority of the clocks agree, their time is confirmed.
  *  3. A confirmed time runs on with the monotonic clock.
  *  4. A node takes the confirmed time of another node.

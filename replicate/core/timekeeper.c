@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Rounds of questions. A round ends when all nodes have answered, or after ROUND_MS. Later answers
- * are dropped, because a delay would look like a slow clock. */
+/* Asks the other nodes for their clocks in rounds. A round ends when all have answered, or after
+ * ROUND_MS. Later answers are dropped, because a delay would look like a slow clock. */
 #include "replicate/core/timekeeper.h"
 
 #include "base/memory.h"
@@ -30,7 +30,7 @@ struct timekeeper {
     struct clock_round round;
     uint64_t round_number;
     int64_t round_began_ms;
-    int32_t node_ids[CLOCKS_MAX]; /* As many as round.node_count. */
+    int32_t node_ids[CLOCKS_MAX]; /* The nodes that round_begin has counted. */
     uint32_t awaited;             /* Questions of this round; 0: between rounds. */
     bool had_majority, has_judged, is_stopped;
     struct procedure *waiter;
@@ -72,8 +72,8 @@ static void changes_report(const struct timekeeper *keeper, const struct clock_s
     else if (state->doubt == CLOCK_DOUBT_JUMPED && !had_jumped)
         report(REPORT_WARNING, "clock_jumped", "",
                "ahead_ms=%lld lost=nothing do=\"if the new time is wrong, set this machine's clock "
-               "within %d minutes; then data expires by it\"",
-               (long long)state->jump_ms, CLOCK_WAIT_MS / 60000);
+               "within %lld minutes; then data expires by it\"",
+               (long long)state->jump_ms, (long long)(state->wait_ms / 60000));
     else if ((was_wrong || had_jumped) && ahead_ms == 0 && state->doubt == CLOCK_DOUBT_NONE)
         report(REPORT_NOTICE, "clock_accepted", "", "reason=\"the node uses its own clock again\"");
 }
@@ -217,6 +217,11 @@ static void round_begin(struct timekeeper *keeper)
                 node_add(keeper, members[i].node_id);
         }
         catalog_node_each(options->catalog, serving_node_add, keeper);
+        /* A cluster of two has one voter. If that starts first, it must wait for the other clock.
+         */
+        bool starts = !keeper->has_judged || keeper->vote.state.doubt == CLOCK_DOUBT_UNCONFIRMED;
+        if (starts && keeper->round.node_count == 1 && count > 1)
+            keeper->round.node_count = 2;
     }
     if (keeper->awaited == 0)
         round_end(keeper);

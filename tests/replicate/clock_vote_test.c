@@ -115,6 +115,18 @@ static void further_jumps_do_not_prolong_the_wait(void **state)
     assert_int_equal(vote.state.doubt, CLOCK_DOUBT_NONE);
 }
 
+static void a_small_jump_is_accepted_soon(void **state)
+{
+    (void)state;
+    struct clock_vote vote = {0};
+    take(&vote, 0, 1, (int64_t[]){15000});
+    take(&vote, 149999, 1, (int64_t[]){15000});
+    assert_int_equal(vote.expiry_origin_ms, 0);
+    take(&vote, 150000, 1, (int64_t[]){15000});
+    assert_int_equal(vote.expiry_origin_ms, 15000);
+    assert_int_equal(vote.state.doubt, CLOCK_DOUBT_NONE);
+}
+
 static void delays_move_neither_the_time_nor_the_verdict(void **state)
 {
     (void)state;
@@ -137,6 +149,7 @@ int main(void)
         cmocka_unit_test(expiry_waits_once_for_a_majority),
         cmocka_unit_test(without_a_majority_the_latest_clock_stamps),
         cmocka_unit_test(further_jumps_do_not_prolong_the_wait),
+        cmocka_unit_test(a_small_jump_is_accepted_soon),
         cmocka_unit_test(delays_move_neither_the_time_nor_the_verdict),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

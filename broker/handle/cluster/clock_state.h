@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct broker;
+
 enum {
     CLOCKS_MAX = 9, /* A node compares this many clocks at most, its own included. */
     CLOCKS_APART_MS = 10000,
@@ -25,9 +27,10 @@ struct wrong_clock {
 };
 
 struct clock_state {
-    bool is_confirmed; /* The node's time goes back to one that a majority agreed on. */
+    bool is_confirmed; /* A majority has agreed on the node's time, now or earlier. */
     enum clock_doubt doubt;
     int64_t doubt_since_ms; /* Monotonic. */
+    int64_t wait_ms;        /* The doubt ends this long after it began. */
     int64_t jump_ms;
     struct wrong_clock wrong[CLOCKS_MAX]; /* The clocks that are far from the node's time. */
     uint32_t wrong_count;
@@ -42,5 +45,12 @@ static inline int64_t clock_state_ahead_ms(const struct clock_state *state, int3
     }
     return 0;
 }
+
+/* How far the node's wall clock may be ahead of the true time. A node that doubts its clock stamps
+ * with the latest candidate, and this is the distance to the earliest. */
+int64_t clock_uncertainty_ms(const struct broker *broker);
+
+/* Whether the system clock has jumped ahead since the last comparison with the other nodes. */
+bool clock_awaits_comparison(const struct broker *broker);
 
 #endif

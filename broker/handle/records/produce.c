@@ -341,7 +341,7 @@ static void part_answer(struct produce_part *part)
     } else {
         answer->base_offset = -1;
         part->produce->failed = true;
-        produce_answer_refusal(answer, part->refusal, &part->produce->request->arena);
+        produce_answer_refusal(answer, part->refusal, part->produce->request);
         fill_leader(part);
     }
     partition_unref(part->partition);

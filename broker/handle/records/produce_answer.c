@@ -3,18 +3,28 @@
 #include "handle/records/produce_answer.h"
 
 #include "catalog/mirroring.h"
+#include "handle/cluster/clock_state.h"
 #include "handle/records/leader_hint.h"
 
 void produce_answer_refusal(struct produce_response_partition_produce_response *answer,
-                            const struct batch_refusal *refusal, struct arena *arena)
+                            const struct batch_refusal *refusal, struct request *request)
 {
+    /* When a virtual machine with the whole cluster resumes, all clocks jump. The producer is then
+     * right, and the node learns that within seconds. */
+    if (answer->error_code == error_to_kafka(ERROR_INVALID_TIMESTAMP) &&
+        clock_awaits_comparison(request->broker)) {
+        answer->error_code = error_to_kafka(ERROR_NOT_ENOUGH_REPLICAS);
+        answer->error_message =
+            slice_of("The other nodes have not confirmed this node's new time yet.");
+        return;
+    }
     if (refusal == NULL)
         return;
     answer->error_message = slice_of(refusal->text);
     if (refusal->records_count == 0)
         return;
-    answer->record_errors =
-        arena_allocate_array(arena, refusal->records_count, sizeof *answer->record_errors);
+    answer->record_errors = arena_allocate_array(&request->arena, refusal->records_count,
+                                                 sizeof *answer->record_errors);
     if (answer->record_errors == NULL)
         return; /* The message alone says what is wrong. */
     answer->record_errors_count = refusal->records_count;

@@ -7,9 +7,10 @@
 #include "handle/request.h"
 #include "wire/api_produce.h"
 
-/* `refusal` may be NULL. Its texts are borrowed. */
+/* `refusal` may be NULL. Its texts are borrowed. A refused timestamp becomes a retriable error
+ * while the node's own time may be the cause. */
 void produce_answer_refusal(struct produce_response_partition_produce_response *answer,
-                            const struct batch_refusal *refusal, struct arena *arena);
+                            const struct batch_refusal *refusal, struct request *request);
 
 /* Adds the address of each leader that the response names, once. */
 void produce_answer_endpoints(struct request *request, uint32_t partition_count);
