@@ -354,7 +354,8 @@ static bool add_partition_health(const struct health *health, const struct catal
     if (partition->leader < 0) {
         text = health_add_about(health->lines, HEALTH_OFFLINE, topic->name);
         text_add(text, "%s/%d has no leader", topic->name, partition->index);
-    } else if (cluster_partition_under_replicated(partition)) {
+    } else if (cluster_partition_under_replicated(partition) &&
+               !sickness_explains(health->broker, topic, partition)) {
         /* Replicas that a reassignment adds count in neither number. */
         uint32_t added = 0;
         for (uint32_t i = 0; i < partition->isr_count; i++)
@@ -527,7 +528,7 @@ static bool stage_run(struct health_survey *survey, struct broker *broker, uint3
     switch (survey->stage) {
     case STAGE_START:
         survey->hanging.before_ms =
-            executor_wall_clock_ms(broker->executor) -
+            executor_expiry_clock_ms(broker->executor) -
             config_node_number(broker->config, "transaction.max.timeout.ms");
         add_own_state(lines, broker);
         break;

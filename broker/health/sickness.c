@@ -2,6 +2,7 @@
 /* One line for each sick node, the same on all nodes. */
 #include "health/sickness.h"
 
+#include "catalog/ids.h"
 #include "handle/broker.h"
 #include "handle/cluster/verdict.h"
 
@@ -46,4 +47,16 @@ static void add_verdict(void *context, const struct catalog_node *node)
 void sickness_write_health(struct health_lines *lines, const struct broker *broker)
 {
     catalog_node_each(broker->catalog, add_verdict, &(struct writing){lines, broker});
+}
+
+bool sickness_explains(const struct broker *broker, const struct catalog_topic *topic,
+                       const struct catalog_partition *partition)
+{
+    for (uint32_t i = 0; i < partition->replica_count; i++) {
+        int32_t node_id = partition->replicas[i];
+        if (!ids_contain(partition->isr, partition->isr_count, node_id) &&
+            !verdict_of(broker->cluster_view, node_id).steps_back)
+            return false;
+    }
+    return (int64_t)partition->isr_count >= broker_min_insync_replicas(broker, topic->config);
 }

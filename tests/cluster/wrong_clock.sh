@@ -90,6 +90,8 @@ check 'two nodes that start with different clocks say that expiry waits' wait_fo
 member_start 3
 check 'the third clock decides' wait_for 30 health_says 1 "^clock wrong: .*node 1\b.*ahead of the cluster's time"
 check_node 'all started, and one a month ahead'
+health_is_brief() { [ "$(cut -d: -f1 "$(mount_of 2)/.health" | xargs)" = 'clock wrong degraded' ]; }
+check '.health has the cause and a count, and no line for each partition' wait_for 30 health_is_brief
 
 set_clock +0
 for number in "${NODES[@]}"; do check "node $number is well after the correction" wait_for 60 health_says "$number" '^ok$'; done
