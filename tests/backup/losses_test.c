@@ -251,6 +251,8 @@ static void test_a_restore_notices_a_copy_that_lacks_checkpoints(void **state)
     size_t older = simulated_store_count(scene.store, "/checkpoints/");
     /* The later tails lie in the folder before, which is once around the ring. */
     simulated_executor_skew(scene.old->node.events, INT64_C(255) * 3600000);
+    backup_node_stop(scene.old); /* A restart accepts the clock. */
+    backup_node_start(scene.old);
     for (int i = 0; i < 2; i++) {
         (void)backup_node_produce(scene.old, "plain", 1, "later");
         (void)backup_node_checkpoint(scene.old);

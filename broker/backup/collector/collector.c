@@ -393,6 +393,7 @@ static void look_later(struct collector *collector)
 
 static void prune_look(struct collector *collector)
 {
+    enum { PRUNE_UNCERTAINTY_MS = 60000 };
     struct backup *backup = collector->backup;
     struct checkpoint_name restored;
     struct failure failure = {0};
@@ -402,6 +403,11 @@ static void prune_look(struct collector *collector)
     else if (!may_sweep(backup))
         (void)failure_because(&failure, ERROR_NOT_CONTROLLER,
                               "the controller has not opened the backup: see .health");
+    else if (collector->prune->before_ms > 0 &&
+             clock_uncertainty_ms(backup->broker) > PRUNE_UNCERTAINTY_MS)
+        (void)failure_because(
+            &failure, ERROR_INVALID_REQUEST,
+            "the controller doubts its clock, so --before could remove too much: see .health");
     if (failure.code != ERROR_NONE)
         prune_end(collector, &failure);
     else if (rounds_pause(backup, true))

@@ -4,6 +4,7 @@
 
 #include "backup/restore.h"
 #include "base/memory.h"
+#include "handle/cluster/clock_state.h"
 
 #include <stdlib.h>
 
@@ -260,18 +261,27 @@ static enum error tails_sift(struct checkpoint *next)
 
 /* ---- the whole ---- */
 
+/* Names sort by age even when clocks disagree. So one name in the future would misdate all later
+ * checkpoints until that time, and a clock that may be more than a day ahead is not used. */
+static int64_t name_time_ms(const struct rounds *rounds)
+{
+    enum { DAY_MS = 86400000 };
+    int64_t time_ms = rounds->round.started_ms;
+    int64_t earliest_ms =
+        executor_wall_clock_ms(rounds->executor) - clock_uncertainty_ms(rounds->broker);
+    if (time_ms - earliest_ms > DAY_MS)
+        time_ms = earliest_ms;
+    return time_ms > rounds->opening.last_ms ? time_ms : rounds->opening.last_ms + 1;
+}
+
 static enum error head_fill(struct assembly *assembly)
 {
     struct rounds *rounds = assembly->rounds;
     const struct catalog *catalog = rounds->broker->catalog;
     const struct catalog_node *self = catalog_node_find(catalog, rounds->broker->node_id);
     struct checkpoint *next = assembly->next;
-    /* Names sort by age even when clocks disagree. */
-    int64_t time_ms = rounds->round.started_ms > rounds->opening.last_ms
-                          ? rounds->round.started_ms
-                          : rounds->opening.last_ms + 1;
     next->name =
-        checkpoint_name_make(&rounds->opening.generation, time_ms,
+        checkpoint_name_make(&rounds->opening.generation, name_time_ms(rounds),
                              (uint16_t)executor_random(rounds->executor), !rounds->round.is_torn);
     next->catalog_index = catalog_applied_index(catalog);
     next->catalog_hash = catalog_hash(catalog);

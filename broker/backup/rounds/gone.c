@@ -52,8 +52,10 @@ static bool is_expired(const struct rounds *rounds, const struct checkpoint_gone
     if (checkpoint_gone_is_partition(gone) &&
         catalog_note_find(rounds->broker->catalog, catalog_cluster_note(NOTE_AHEAD)) != NULL)
         return false;
-    return rounds->round.started_ms - gone->gone_ms >
-           rounds_setting(rounds, "topicfs.backup.keep.ms");
+    int64_t now_ms = executor_expiry_clock_ms(rounds->executor);
+    if (now_ms > rounds->round.started_ms)
+        now_ms = rounds->round.started_ms;
+    return now_ms - gone->gone_ms > rounds_setting(rounds, "topicfs.backup.keep.ms");
 }
 
 bool gone_has_expired(const struct rounds *rounds, const struct checkpoint *base)
@@ -88,6 +90,18 @@ void gone_add(const struct rounds *rounds, const struct checkpoint *saved,
     next->gone[next->gone_count++].gone_ms = rounds->round.started_ms;
 }
 
+/* A doubted clock may have put a deletion into the future. A clock that is behind cannot move it
+ * too far back, because the times in the checkpoints' names never decrease. */
+static void future_times_correct(const struct rounds *rounds, struct checkpoint *next)
+{
+    int64_t latest_ms = rounds->round.started_ms > next->name.time_ms ? rounds->round.started_ms
+                                                                      : next->name.time_ms;
+    for (uint32_t i = 0; i < next->gone_count; i++) {
+        if (next->gone[i].gone_ms > latest_ms)
+            next->gone[i].gone_ms = latest_ms;
+    }
+}
+
 enum error gone_fill(const struct rounds *rounds, const struct checkpoint *base,
                      struct checkpoint *next)
 {
@@ -106,6 +120,7 @@ enum error gone_fill(const struct rounds *rounds, const struct checkpoint *base,
     for (uint32_t i = count > GONE_MAX ? count - GONE_MAX : 0; i < base->gone_count; i++)
         if (!is_expired(rounds, &base->gone[i]) && live_find(next, &base->gone[i]) == NULL)
             next->gone[next->gone_count++] = base->gone[i];
+    future_times_correct(rounds, next);
     for (uint32_t i = 0; i < base->live_count; i++) {
         if (live_find(next, &base->live[i]) == NULL)
             gone_add(rounds, base, &base->live[i], next);
