@@ -3,15 +3,47 @@
 #include "client/produce.h"
 
 #include "catalog/mirroring.h"
+#include "handle/broker.h"
+#include "record/batch.h"
 #include "wire/api_text_stat.h"
 
 /* Names topics by id, and the leader adds the partition to a transaction by itself (KIP-890). */
 enum { PRODUCE_VERSION = 13 };
 
+bool client_write_may_retry(const struct broker *broker, struct client_target target,
+                            enum error error)
+{
+    if (error != ERROR_STORAGE || target.kind != CLIENT_TO_LEADER)
+        return error_is_retriable(error);
+    const struct catalog_topic *topic = catalog_held_find_id(broker->catalog, &target.topic_id);
+    struct catalog_partition place;
+    return topic != NULL &&
+           catalog_partition_find(broker->catalog, topic, target.partition, &place) &&
+           place.replica_count > 1;
+}
+
+bool client_retry_write(struct client_request *request, enum error error)
+{
+    return client_write_may_retry(request->broker, request->target, error);
+}
+
+/* A leader refuses a batch that says LogAppendTime. But a mount builds such batches for its own
+ * node, and a leader on this node stamps the batch of an attempt in place. */
+static void append_time_clear(struct slice batch)
+{
+    struct batch_header header;
+    if (batch_header_read(batch.data, batch.size, &header) == ERROR_NONE &&
+        batch_timestamp_type(&header) == TIMESTAMP_APPEND &&
+        batch_crc_valid(batch.data, header.size))
+        batch_set_max_timestamp((uint8_t *)batch.data, header.size, TIMESTAMP_CREATE,
+                                header.max_timestamp);
+}
+
 static enum error produce_prepare(struct client_request *request, int32_t wait_ms)
 {
     struct produce_request *body = request->body;
     body->timeout_ms = wait_ms;
+    append_time_clear(body->topic_data->partition_data->records.data);
     return ERROR_NONE;
 }
 

@@ -10,14 +10,22 @@
 struct client_produce {
     struct uuid topic_id;
     int32_t partition;
-    struct slice batch; /* Borrowed until done. A local leader writes the offset into it. */
-    int16_t acks;       /* 0 is sent as 1, because every request needs an answer. */
+    struct slice batch;            /* Borrowed until done. An attempt may rewrite its header. */
+    int16_t acks;                  /* 0 is sent as 1, because every request needs an answer. */
     struct slice transactional_id; /* Null: none. Borrowed until done. */
 };
 
 /* client_request_init, and sets the body, target, channel, grace_ms, prepare and error_of. */
 enum error client_produce_init(struct client_request *request, struct broker *broker,
                                struct slice user, const struct client_produce *produce);
+
+/* Whether another attempt of a write may succeed. A leader with a disk fault hands the partition
+ * over or is repaired, if there is another replica. */
+bool client_write_may_retry(const struct broker *broker, struct client_target target,
+                            enum error error);
+
+/* The same, as a request's should_retry. */
+bool client_retry_write(struct client_request *request, enum error error);
 
 /* The leader's answer for the partition, never NULL after a success. */
 const struct produce_response_partition_produce_response *

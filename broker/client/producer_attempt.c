@@ -99,6 +99,28 @@ static enum error store_init(struct client_request *request, const struct client
     return ERROR_NONE;
 }
 
+/* A direct append leaves its offset in the batch, also when it fails, and Produce demands offset 0.
+ * Produce also clears LogAppendTime, which a later direct append needs. So it gets a copy then. */
+static enum error produce_init(struct client_request *request, struct client_batch *batch)
+{
+    const struct batch_header *header = producer_attempt_header(batch);
+    const struct client_produce produce = {.topic_id = batch->topic_id,
+                                           .partition = batch->partition,
+                                           .batch = bytes_of(batch),
+                                           .acks = batch->append.acks};
+    enum error error = client_produce_init(request, batch->broker, batch->user, &produce);
+    if (error != ERROR_NONE ||
+        (load_be64(produce.batch.data) == 0 && batch_timestamp_type(header) == TIMESTAMP_CREATE))
+        return error;
+    struct slice copy = arena_copy(&request->arena, produce.batch);
+    if (slice_is_null(copy))
+        return ERROR_OUT_OF_MEMORY;
+    batch_set_base_offset((uint8_t *)copy.data, 0);
+    struct produce_request *body = request->body;
+    body->topic_data->partition_data->records.data = copy;
+    return ERROR_NONE;
+}
+
 static void request_free(struct client_batch *batch)
 {
     client_request_done(batch->request);
@@ -134,17 +156,11 @@ static void request_answered(struct client_request *request)
 
 static enum error request_start(struct client_batch *batch, int32_t timeout_ms)
 {
-    const struct partition_append *append = &batch->append;
-    const struct client_produce produce = {.topic_id = batch->topic_id,
-                                           .partition = batch->partition,
-                                           .batch = bytes_of(batch),
-                                           .acks = append->acks};
     struct client_request *request = batch->request = memory_allocate(sizeof *request);
     if (request == NULL)
         return ERROR_OUT_OF_MEMORY;
-    enum error error = append->is_stored
-                           ? store_init(request, batch, timeout_ms)
-                           : client_produce_init(request, batch->broker, batch->user, &produce);
+    enum error error = batch->append.is_stored ? store_init(request, batch, timeout_ms)
+                                               : produce_init(request, batch);
     if (error != ERROR_NONE) {
         request_free(batch);
         return error;
@@ -188,14 +204,8 @@ void producer_attempt_cancel(struct client_batch *batch)
         partition_append_cancel(&batch->append);
 }
 
-/* A leader whose disk fails gives way, if the partition has another replica. */
 bool producer_may_retry(const struct client_batch *batch, enum error error)
 {
-    const struct catalog *catalog = batch->broker->catalog;
-    if (error != ERROR_STORAGE || catalog == NULL)
-        return error_is_retriable(error);
-    const struct catalog_topic *topic = catalog_held_find_id(catalog, &batch->topic_id);
-    struct catalog_partition place;
-    return topic != NULL && catalog_partition_find(catalog, topic, batch->partition, &place) &&
-           place.replica_count > 1;
+    return client_write_may_retry(batch->broker,
+                                  client_to_leader(batch->topic_id, batch->partition), error);
 }

@@ -48,7 +48,7 @@ static void finish(struct client_transaction *transaction, enum error error)
 static bool should_retry(struct client_request *request, enum error error)
 {
     return !*transaction_of(request)->is_stopping &&
-           (error_is_retriable(error) || error == ERROR_OUT_OF_MEMORY);
+           (client_retry_write(request, error) || error == ERROR_OUT_OF_MEMORY);
 }
 
 static void request_send(struct client_transaction *transaction,

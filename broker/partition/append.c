@@ -24,6 +24,11 @@ static enum error answer_for(struct partition *partition, enum error error)
     bool full = error == ERROR_DISK_FULL || error == ERROR_DISK_QUOTA;
     if (full && quorum != NULL && quorum->may_yield(quorum, partition))
         return ERROR_NOT_LEADER_OR_FOLLOWER;
+    /* These errors are about the log's files. A client would blame its topic or batch, and give up.
+     */
+    if (error == ERROR_NOT_FOUND || error == ERROR_EXISTS ||
+        (error == ERROR_CORRUPT_MESSAGE && partition_is_damaged(partition)))
+        return ERROR_STORAGE;
     return error;
 }
 

@@ -152,6 +152,7 @@ static enum error append_await(struct change *change, struct buffer *batch, stru
         request.grace_ms = CLIENT_GRACE_MS;
         request.prepare = store_prepare;
         request.error_of = store_error;
+        request.should_retry = client_retry_write;
         error = client_request_await(&change->procedure, &request, time_left_ms(change->registry));
         change->is_in_doubt |= request.maybe_applied;
     }

@@ -314,6 +314,9 @@ static void sync_run(struct node_op *op)
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return;
     }
+    /* With acks=all the next leader has the records too. */
+    if (op->op.tree->options.acks == -1)
+        op->request.should_retry = client_retry_write;
     if (!node_op_send_await(op, op->op.tree->options.write_timeout_ms))
         return;
     if (op->request.error == ERROR_NONE)

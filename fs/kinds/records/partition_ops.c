@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The kind "partition": an open file of one partition, in any format. */
+#include "client/produce.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/growth.h"
@@ -120,6 +121,11 @@ static void open_looked(struct node_op *op)
         error = partition_file_open(tree, file);
     if (error == ERROR_NONE)
         error = partition_file_extent(tree, inode, &end);
+    /* An appender does not need this node's replica: its write(2) waits for a sound leader. */
+    if (error == ERROR_STORAGE && !file->keeps_positions && (op->flags & O_APPEND) &&
+        client_write_may_retry(tree->broker, client_to_leader(inode->topic_id, inode->index),
+                               error))
+        error = ERROR_NONE;
     partition_file_of(file)->must_miss_nothing =
         reader_must_miss_nothing(op, open_file_follows(file));
     if (error == ERROR_NONE && op->offsets != NULL && op->offsets->count > 0) {

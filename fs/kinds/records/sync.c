@@ -86,6 +86,9 @@ static void leaders_request(struct sync_op *sync)
             break;
         }
         request->target.includes_trash = topic->deleted_ms != 0;
+        /* With acks=all the next leader has the records too. */
+        if (tree->options.acks == -1)
+            request->should_retry = client_retry_write;
         client_gather_send(request, left_ms);
     }
     client_gather_wait(&sync->gather, leaders_answered);
