@@ -142,6 +142,7 @@ FORMAT(ahead_note, NOTE_IN_ORDER, NULL,
 
 FORMAT(accepted_note, NOTE_IN_ORDER, NULL,
     NUMBER("", accepted_note, offset),
+    NUMBER(" ", accepted_note, end_offset),
     FIELD(WORD, " ", accepted_note, checkpoint),
     END(""));
 

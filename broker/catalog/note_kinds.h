@@ -69,13 +69,14 @@ struct ahead_note {
     char checkpoint[NOTE_CHECKPOINT_BYTES];
 };
 
-/* The operator has accepted a loss of records from `offset` on, and later uploads may replace the
- * backup's copy of them. The controller names the checkpoint that it keeps, and then removes the
- * note. */
+/* The operator has accepted a loss of records between these offsets, and later uploads may replace
+ * the backup's copy of them. The controller names the checkpoint that it keeps. `.health` shows the
+ * note beside NOTE_AHEAD, and the controller removes it after that one. */
 #define NOTE_ACCEPTED "accepted"
 #define ACCEPTED_UNNAMED "-"
 struct accepted_note {
     int64_t offset;
+    int64_t end_offset;
     char checkpoint[NOTE_CHECKPOINT_BYTES];
 };
 

@@ -3,6 +3,7 @@
 #include "health/backup_state.h"
 
 #include "base/series.h"
+#include "catalog/note_kinds.h"
 #include "catalog/restoring.h"
 #include "handle/broker.h"
 #include "handle/cluster/backup_service.h"
@@ -170,11 +171,35 @@ static void add_closed(struct health_lines *lines, const struct broker *broker)
     }
 }
 
+struct accepted_list {
+    const struct catalog *catalog;
+    struct text *text;
+    uint32_t count;
+};
+
+static bool accepted_add(void *context, const struct catalog_topic *topic)
+{
+    struct accepted_list *list = context;
+    for (int32_t i = 0; i < (int32_t)topic->partition_count; i++) {
+        const struct catalog_note place = {NOTE_ACCEPTED, topic->id, i};
+        struct accepted_note note;
+        if (note_find(list->catalog, place, &note) == NOTE_FOUND && ++list->count <= DAMAGES_SHOWN)
+            text_add(list->text, "%s %s/%d@%lld:%lld",
+                     list->count == 1 ? "; losses were accepted in" : ",", topic->name, i,
+                     (long long)note.offset, (long long)note.end_offset);
+    }
+    return true;
+}
+
 static void add_ahead(struct health_lines *lines, const struct broker *broker)
 {
     const char *ahead = catalog_note_find(broker->catalog, catalog_cluster_note(NOTE_AHEAD));
     if (ahead != NULL) {
-        text_add(health_add(lines, HEALTH_BACKUP_AHEAD), "%s", ahead);
+        struct accepted_list list = {broker->catalog, health_add(lines, HEALTH_BACKUP_AHEAD), 0};
+        text_add(list.text, "%s", ahead);
+        catalog_held_each(broker->catalog, accepted_add, &list);
+        if (list.count > DAMAGES_SHOWN)
+            text_add(list.text, " and %u more", list.count - DAMAGES_SHOWN);
         text_add(health_remedy(lines, "; "),
                  "topicfs backup list names all such partitions. Restore them, with topicfs "
                  "set-aside restore if a node has set them aside, and end this with topicfs backup "

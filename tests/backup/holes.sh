@@ -82,7 +82,9 @@ for topic in tails compacted; do
     checkpoint=$(sed -n 's/^backup ahead: .*in checkpoint \([0-9A-Za-z.-]*[0-9a-z]\).*/\1/p' "$old/.health")
     fill $topic 600 2000
     check 'the backup goes on' backup now
-    check 'and is pruned' backup prune --before -0s
+    check '.health names the lost offsets, and no released loss' \
+        health_has "^backup ahead: $topic/0 has lost records below offset 300, .*accepted in $topic/0@0:300;"
+    check 'the backup is pruned' backup prune --before -0s
     check 'the checkpoint has the lost records' restores $topic 600 --checkpoint "$checkpoint"
     check 'it can be released' backup repair --give-up "$checkpoint"
     check 'the standby has all records' wait_for 20 prints "$(seq 0 1999)" cat "$new/$topic/0"

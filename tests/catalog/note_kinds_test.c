@@ -59,7 +59,7 @@ static const struct sample {
     SAMPLE("lost", "8 4294967295 2 0 10 20 30 3 1", loss, .flags = 8, .checksum = UINT32_MAX,
            .range_count = 2, .ranges = {{0, 10}, {20, 30}}, .tried_count = 2, .tried = {3, 1}),
     SAMPLE("behind", "1 2 3", behind_note, .current_ms = 1, .whole_ms = 2, .started_ms = 3),
-    SAMPLE("accepted", "7 -", accepted_note, .offset = 7, .checkpoint = "-"),
+    SAMPLE("accepted", "7 9 -", accepted_note, .offset = 7, .end_offset = 9, .checkpoint = "-"),
     SAMPLE("missing", "the bucket lacks", text_note, .text = TEXT("the bucket lacks")),
     SAMPLE("ahead", "a.b/2 has lost records below offset 9, which are in checkpoint " NAME,
            ahead_note, .topic = "a.b", .partition = 2, .end_offset = 9, .checkpoint = NAME),

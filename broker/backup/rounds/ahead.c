@@ -46,13 +46,16 @@ static struct catalog_note accepted_place(const struct checkpoint_row *row)
     return (struct catalog_note){NOTE_ACCEPTED, row->topic_id, row->partition};
 }
 
-/* Whether this checkpoint is kept because the operator has accepted a loss in the row's log. */
-static bool has_accepted_records(const struct rounds *rounds, const struct checkpoint *saved,
-                                 const struct checkpoint_row *row)
+/* The end of the records in this row whose loss the operator has accepted; -1: it has none. */
+static int64_t accepted_end(const struct rounds *rounds, const struct checkpoint *saved,
+                            const struct checkpoint_row *row)
 {
     struct accepted_note note;
-    return note_find(rounds->broker->catalog, accepted_place(row), &note) == NOTE_FOUND &&
-           note.offset < row->end_offset && strcmp(note.checkpoint, saved->name.text) == 0;
+    if (note_find(rounds->broker->catalog, accepted_place(row), &note) != NOTE_FOUND ||
+        note.offset >= row->end_offset || note.end_offset <= row->start_offset ||
+        strcmp(note.checkpoint, saved->name.text) != 0)
+        return -1;
+    return note.end_offset < row->end_offset ? note.end_offset : row->end_offset;
 }
 
 /* The topic of a row of the last checkpoint or the witness, if its partition has lost records.
@@ -71,7 +74,7 @@ static const struct catalog_topic *loser_of(const struct rounds *rounds,
     bool has_lost =
         entry == NULL || (entry->answer != NULL &&
                           (is_witness ? entry->answer->lacks_witness : entry->answer->has_lost));
-    has_lost = has_lost || has_accepted_records(rounds, saved, row);
+    has_lost = has_lost || accepted_end(rounds, saved, row) >= 0;
     if (!has_lost || row->start_offset >= row->end_offset)
         return NULL;
     const struct catalog_topic *topic =
@@ -171,7 +174,9 @@ static void loss_note(struct rounds *rounds, const struct checkpoint *base,
                       const struct catalog_topic *topic, const struct checkpoint_row *row)
 {
     char text[sizeof(struct ahead_note) + NOTE_SHORT_BYTES];
-    struct ahead_note ahead = {.partition = row->partition, .end_offset = row->end_offset};
+    int64_t end = accepted_end(rounds, base, row);
+    struct ahead_note ahead = {.partition = row->partition,
+                               .end_offset = end >= 0 ? end : row->end_offset};
     (void)snprintf(ahead.topic, sizeof ahead.topic, "%s", topic->name);
     memcpy(ahead.checkpoint, base->name.text, sizeof ahead.checkpoint);
     (void)note_write(&ahead, text, sizeof text);
@@ -213,6 +218,9 @@ static bool accepted_notes_advance(struct rounds *rounds, const struct checkpoin
             strcmp(note.checkpoint, base->name.text) == 0)
             continue;
         bool is_new = strcmp(note.checkpoint, ACCEPTED_UNNAMED) == 0;
+        if (!is_new &&
+            catalog_note_find(rounds->broker->catalog, catalog_cluster_note(NOTE_AHEAD)) != NULL)
+            continue;
         memcpy(note.checkpoint, base->name.text, sizeof note.checkpoint);
         struct catalog_command command = catalog_note_command(
             place, -1, present, is_new ? note_write(&note, text, sizeof text) : NULL);

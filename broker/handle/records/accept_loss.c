@@ -105,10 +105,15 @@ static enum error backup_tell_await(struct procedure *self, const struct accepta
         return ERROR_NONE;
     place.kind = NOTE_ACCEPTED;
     const char *present = catalog_note_find(broker->catalog, place);
-    struct accepted_note earlier, note = {acceptance->loss.offset, ACCEPTED_UNNAMED};
+    struct accepted_note earlier;
+    struct accepted_note note = {acceptance->loss.offset, acceptance->loss.end_offset,
+                                 ACCEPTED_UNNAMED};
     char text[NOTE_SHORT_BYTES];
-    if (note_read(present, &earlier) == NOTE_FOUND && earlier.offset < note.offset)
-        note.offset = earlier.offset;
+    if (note_read(present, &earlier) == NOTE_FOUND) {
+        note.offset = earlier.offset < note.offset ? earlier.offset : note.offset;
+        note.end_offset =
+            earlier.end_offset > note.end_offset ? earlier.end_offset : note.end_offset;
+    }
     struct catalog_command command =
         catalog_note_command(place, -1, present, note_write(&note, text, sizeof text));
     return proposal_await(self, broker, &command, PROPOSAL_MS, NULL);
