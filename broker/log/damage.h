@@ -47,8 +47,7 @@ enum log_check_depth {
 enum error log_segment_check(struct log *log, int64_t offset, enum log_check_depth depth,
                              struct log_lookup *lookup, int64_t *ret_next);
 
-/* log_read without its check, for log_slice_batches, which checks only the batches that it returns.
- */
+/* log_read without its check, for callers that check the batches themselves. */
 enum error log_slice_find(struct log *log, int64_t offset, size_t max_bytes, bool at_least_one,
                           enum log_read_limit limit, struct log_lookup *lookup,
                           struct log_slice *ret_slice);
@@ -60,6 +59,13 @@ enum error log_slice_check(struct log *log, struct log_lookup *lookup, struct lo
 /* Whether each batch must begin at the offset behind the last: for a reader with its own checks. */
 bool log_slice_is_dense(const struct log_slice *slice);
 
+enum { LOG_PATCH_MISSING_MAX = 16 };
+
+struct log_missing {
+    int64_t offset;
+    int64_t end_offset;
+};
+
 /* Replaces the damaged offsets from `offset` up to `end_offset`. */
 struct log_patch {
     int64_t offset;
@@ -67,6 +73,10 @@ struct log_patch {
     /* A file in the same storage with another replica's batches for these offsets, back to back.
      * NULL accepts the loss: empty batches then keep the offsets. */
     const char *path;
+    /* No replica has the batches of these ranges, so they stay holes. They ascend, and do not
+     * touch. */
+    struct log_missing missing[LOG_PATCH_MISSING_MAX];
+    uint32_t missing_count;
 };
 
 /* Rewrites the holes of a closed log that lie within the patch, on stable storage (blocks). That

@@ -16,6 +16,21 @@ int64_t log_hole_first(const struct log *log, int64_t from, int64_t to)
     return -1;
 }
 
+int64_t log_patch_first(const struct log *log, const struct log_patch *patch, int64_t from)
+{
+    /* Damage that was found in the open log is no hole yet, and all its offsets are lost. */
+    bool is_hole = log_hole_first(log, from, patch->end_offset) >= 0;
+    int64_t first = -1;
+    for (uint32_t i = 0; first < 0 && i <= patch->missing_count; i++) {
+        int64_t to = i < patch->missing_count ? patch->missing[i].offset : patch->end_offset;
+        if (i > 0)
+            from = patch->missing[i - 1].end_offset;
+        if (from < to)
+            first = is_hole ? log_hole_first(log, from, to) : from;
+    }
+    return first;
+}
+
 static void gap_add(struct gap_search *search, int64_t offset, int64_t end)
 {
     search->is_found |=

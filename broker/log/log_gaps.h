@@ -4,12 +4,15 @@
 #ifndef BROKER_LOG_LOG_GAPS_H
 #define BROKER_LOG_LOG_GAPS_H
 
-#include "log/log.h"
+#include "log/damage.h"
 #include "record/batch.h"
 
 /* The first offset from `from` up to `to` whose batch is lost; -1: none. Unlike log_damage_from, it
  * leaves out the sound batches that a hole puts in doubt. */
 int64_t log_hole_first(const struct log *log, int64_t from, int64_t to);
+
+/* The first lost offset from `from` on that the patch brings back; -1: none. */
+int64_t log_patch_first(const struct log *log, const struct log_patch *patch, int64_t from);
 
 /* A search for removed records with offsets from `from` up to `to`. */
 struct gap_search {

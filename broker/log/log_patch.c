@@ -5,8 +5,8 @@
  *
  * The next opening scans a segment without a seal, and makes its indexes.
  *
- * Another replica's batches may end within a hole. A batch with a wrong checksum then stands for
- * the rest, so every opening finds a hole there. */
+ * The other replicas may lack parts of a hole. A batch with a wrong checksum then stands for each
+ * such part, so every opening finds a hole there. */
 #include "log/log_state.h"
 
 #include "base/memory.h"
@@ -28,14 +28,30 @@ struct patching {
     uint8_t *buffer;
 };
 
+/* The first range at or behind `offset` that stays a hole. That includes all behind the patch. */
+static struct log_missing missing_from(const struct patching *patching, int64_t offset)
+{
+    const struct log_patch *patch = patching->patch;
+    struct log_missing missing = {patch->end_offset, INT64_MAX};
+    for (uint32_t i = patch->missing_count; i > 0 && patch->missing[i - 1].end_offset > offset; i--)
+        missing = patch->missing[i - 1];
+    if (missing.end_offset >= patch->end_offset)
+        missing.end_offset = INT64_MAX;
+    if (missing.offset < offset)
+        missing.offset = offset;
+    return missing;
+}
+
 static bool is_patched(const struct patching *patching, const struct segment_hole *hole)
 {
     const struct log_patch *patch = patching->patch;
     int64_t start = patching->log->start_offset;
-    int64_t needed_end = patching->source != NULL ? hole->offset + 1 : hole->end_offset;
+    struct log_missing missing = missing_from(patching, hole->offset);
+    bool is_covered = patching->source == NULL
+                          ? hole->end_offset <= patch->end_offset
+                          : missing.offset > hole->offset || missing.end_offset < hole->end_offset;
     return hole->end_offset <= start ||
-           ((hole->offset >= patch->offset || patch->offset <= start) &&
-            needed_end <= patch->end_offset);
+           ((hole->offset >= patch->offset || patch->offset <= start) && is_covered);
 }
 
 /* The first offset that an accepted loss takes from the transactions before its hole, for one
@@ -121,12 +137,20 @@ static enum error empties_add(struct patching *patching, int64_t offset, int64_t
     return error;
 }
 
-static int64_t filled_end(const struct patching *patching, const struct segment_hole *hole)
+/* Covers offsets for which the patch has no batch. They are missing, or have no records. */
+static enum error gap_fill(struct patching *patching, int64_t offset, int64_t end)
 {
-    int64_t end = patching->patch->end_offset;
-    return hole->end_offset < end || hole->end_offset <= patching->log->start_offset
-               ? hole->end_offset
-               : end;
+    enum error error = ERROR_NONE;
+    while (error == ERROR_NONE && offset < end) {
+        struct log_missing missing = missing_from(patching, offset);
+        if (missing.offset >= end || end <= patching->log->start_offset)
+            return empties_add(patching, offset, end);
+        error = empties_add(patching, offset, missing.offset);
+        offset = missing.end_offset < end ? missing.end_offset : end;
+        if (error == ERROR_NONE)
+            error = empty_add(patching, missing.offset, offset, true);
+    }
+    return error;
 }
 
 /* Copies the patch's batches for the hole, and moves *offset behind them. */
@@ -141,14 +165,15 @@ static enum error source_copy(struct patching *patching, struct batch_check *che
             batch_check_at(check, source, patching->source_position, source->size_bytes, &is_sound);
         if (error != ERROR_NONE || !is_sound)
             return error != ERROR_NONE ? error : ERROR_CORRUPT_MESSAGE;
-        if (header->base_offset >= filled_end(patching, hole))
+        if (header->base_offset >= hole->end_offset ||
+            header->base_offset >= patching->patch->end_offset)
             break;
         patching->source_position += header->size;
         if (batch_last_offset(header) < hole->offset)
             continue;
         if (header->base_offset < *offset || batch_last_offset(header) >= hole->end_offset)
             return ERROR_CORRUPT_MESSAGE;
-        error = empties_add(patching, *offset, header->base_offset);
+        error = gap_fill(patching, *offset, header->base_offset);
         if (error == ERROR_NONE)
             error = output_add(patching, check->bytes, header->size);
         if (error != ERROR_NONE)
@@ -168,12 +193,7 @@ static enum error hole_fill(struct patching *patching, const struct segment_hole
         error = source_copy(patching, &check, hole, &offset);
         batch_check_done(&check);
     }
-    int64_t end = offset > filled_end(patching, hole) ? offset : filled_end(patching, hole);
-    if (error == ERROR_NONE)
-        error = empties_add(patching, offset, end);
-    if (error == ERROR_NONE && end < hole->end_offset)
-        error = empty_add(patching, end, hole->end_offset, true);
-    return error;
+    return error == ERROR_NONE ? gap_fill(patching, offset, hole->end_offset) : error;
 }
 
 static enum error output_fill(struct patching *patching, struct segment *segment)
@@ -222,7 +242,7 @@ static enum error seal_replace(const struct patching *patching, struct segment *
         return error;
     error = segment_headers_sum(output, 0, output->size_bytes, &sum);
     /* The rest of a hole may have the marker of a transaction that the patch begins. */
-    bool is_partial = filled_end(patching, hole) < hole->end_offset;
+    bool is_partial = missing_from(patching, hole->offset).offset < hole->end_offset;
     bool may_abort = hole->doubted_count > 0 || is_partial;
     int64_t text_bytes = is_partial ? segment->holes->seal.text_bytes : 0;
     segment->holes->seal =
@@ -325,6 +345,40 @@ static enum error segments_patch(struct patching *patching, struct failure *fail
     return error;
 }
 
+/* A log that has lost its leader epochs learns them from the patch. A missing range gets the epoch
+ * behind it. With the epoch before it, a follower's uncommitted records would pass for ours. */
+static enum error epochs_learn(struct patching *patching, int32_t leader_epoch)
+{
+    struct log *log = patching->log;
+    struct segment *source = patching->source;
+    struct epoch_cache learnt;
+    struct batch_check check;
+    const struct batch_header *header = &check.facts.header;
+    int64_t offset = patching->patch->offset;
+    enum error error = ERROR_NONE;
+    epoch_cache_init(&learnt);
+    batch_check_init(&check);
+    for (uint64_t at = 0; error == ERROR_NONE && at < source->size_bytes; at += header->size) {
+        bool is_sound;
+        error = batch_check_at(&check, source, at, source->size_bytes, &is_sound);
+        if (error == ERROR_NONE && !is_sound)
+            error = ERROR_CORRUPT_MESSAGE;
+        if (error == ERROR_NONE && header->leader_epoch > epoch_cache_latest(&learnt))
+            error = epoch_cache_assign(&learnt, header->leader_epoch, offset);
+        offset = batch_last_offset(header) + 1;
+    }
+    batch_check_done(&check);
+    int32_t next = log->epochs.count > 0 ? log->epochs.entries[0].epoch : leader_epoch;
+    if (error == ERROR_NONE && next > epoch_cache_latest(&learnt))
+        error = epoch_cache_assign(&learnt, next, offset);
+    for (uint32_t i = 1; error == ERROR_NONE && i < log->epochs.count; i++)
+        error = epoch_cache_assign(&learnt, log->epochs.entries[i].epoch,
+                                   log->epochs.entries[i].start_offset);
+    epoch_cache_done(&log->epochs);
+    log->epochs = learnt;
+    return error == ERROR_NONE ? log_epochs_store(log, true) : error;
+}
+
 /* Takes the file over. */
 static enum error source_take(struct patching *patching, struct storage_file *file)
 {
@@ -359,6 +413,9 @@ enum error log_patch(const struct log_open_options *options, const struct log_pa
     patching.buffer = memory_allocate_raw(COPY_BYTES);
     if (patching.buffer == NULL)
         error = ERROR_OUT_OF_MEMORY;
+    if (error == ERROR_NONE && patching.source != NULL && patch->missing_count > 0 &&
+        log_epoch_at(patching.log, patch->end_offset - 1) < 0)
+        error = epochs_learn(&patching, options->leader_epoch);
     if (error == ERROR_NONE)
         error = segments_patch(&patching, failure);
     memory_free(patching.buffer);

@@ -97,12 +97,10 @@ static enum error reopen_await(struct procedure *self, struct partition *partiti
 enum error loss_measure_await(struct procedure *self, struct partition *partition)
 {
     struct emptying emptying = {0};
-    if (!partition_is_damaged(partition) || partition->log == NULL)
+    if (!partition_is_damaged(partition) || partition->role == PARTITION_OFFLINE ||
+        partition->repair.is_measured)
         return ERROR_NONE;
-    int64_t hole = log_damage_from(partition->log, partition->damage.offset).offset;
-    return hole >= 0 && hole < partition->damage.end_offset
-               ? ERROR_NONE
-               : reopen_await(self, partition, &emptying);
+    return reopen_await(self, partition, &emptying);
 }
 
 enum error loss_accept_await(struct procedure *self, struct partition *partition,

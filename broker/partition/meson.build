@@ -18,6 +18,7 @@ partition_sources = files(
     'journal/witness.c',
     'loan.c',
     'loss.c',
+    'lost_end.c',
     'marker.c',
     'mirrored.c',
     'obstacle.c',

@@ -75,7 +75,7 @@ static void take_up(struct partition *partition, const struct opening *opening)
         renewal_found(partition, &damage);
     if (damage.offset >= 0 || opening->reopening != NULL) {
         partition->damage = damage;
-        partition->damage_stored = true;
+        partition->damage_stored = partition->repair.is_measured = true;
     }
     if (partition->role == PARTITION_OFFLINE) {
         partition->disk_failed = false;

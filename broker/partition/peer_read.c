@@ -75,6 +75,17 @@ static enum error records_read(struct partition *partition, const struct peer_qu
     return error;
 }
 
+/* Where this log has records again, after a read at `offset` has failed; -1: not known yet. */
+static int64_t resumption_find(const struct partition *partition, int64_t offset)
+{
+    struct log_damage damage = partition->damage;
+    if (offset < log_local_start(partition->log))
+        return log_local_start(partition->log);
+    if (damage.offset > offset || damage.end_offset <= offset)
+        damage = log_damage_from(partition->log, offset);
+    return damage.offset >= 0 && damage.offset <= offset ? damage.end_offset : -1;
+}
+
 enum error partition_peer_answer(struct partition *partition, const struct peer_question *question,
                                  struct log_lookup *lookup, struct peer_answer *ret_answer,
                                  struct log_slice *ret_slice)
@@ -99,6 +110,15 @@ enum error partition_peer_answer(struct partition *partition, const struct peer_
     ret_answer->high_watermark = partition->high_watermark;
     if (question->fills_hole)
         ret_answer->reach = partition_compaction_reach(partition, lookup);
-    return log_lookup_is_pending(lookup) ? ERROR_PENDING
-                                         : records_read(partition, question, lookup, ret_slice);
+    if (log_lookup_is_pending(lookup))
+        return ERROR_PENDING;
+    error = records_read(partition, question, lookup, ret_slice);
+    if (!question->fills_hole ||
+        (error != ERROR_CORRUPT_MESSAGE && error != ERROR_OFFSET_OUT_OF_RANGE))
+        return error;
+    ret_answer->resume_offset = resumption_find(partition, question->offset);
+    if (ret_answer->resume_offset >= 0)
+        return ERROR_NONE;
+    renewal_measure(partition, question->offset);
+    return ERROR_STORAGE; /* The leader asks again. */
 }

@@ -27,10 +27,11 @@ struct peer_answer {
     int32_t epoch; /* These two as from partition_epoch_end. */
     int64_t epoch_end_offset;
     struct compaction_reach reach;
+    int64_t resume_offset; /* If positive, the records up to this offset are lost here too. */
 };
 
-/* The answering side. The slice is empty at the end of the log. CORRUPT_MESSAGE: the records are
- * lost here too. */
+/* The answering side. The slice is empty at the end of the log, and with a resume offset.
+ * CORRUPT_MESSAGE: the replica is too damaged to answer. */
 enum error partition_peer_answer(struct partition *partition, const struct peer_question *question,
                                  struct log_lookup *lookup, struct peer_answer *ret_answer,
                                  struct log_slice *ret_slice);

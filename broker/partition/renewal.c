@@ -48,7 +48,8 @@ void renewal_found(struct partition *partition, const struct log_damage *damage)
 {
     partition->damage = *damage;
     partition->damage_stored = log_damage(partition->log).offset == damage->offset;
-    partition->repair.is_exhausted = false;
+    partition->repair.is_measured = partition->damage_stored;
+    partition->repair.is_exhausted = partition->repair.wants_measure = false;
     partition->repair.next_hole = 0;
     partition_report(partition, REPORT_ERROR, "log_damaged",
                      "offset=%lld segment=%lld position=%llu lost=\"nothing that another replica "
@@ -131,10 +132,16 @@ static void verify_done(struct log_loan *loan, struct partition *partition, enum
 {
     struct inspection *inspection = inspection_of(loan);
     bool found = error == ERROR_NONE && inspection->damage.offset >= 0 && !partition->deleted;
+    bool was_damaged = partition_is_damaged(partition);
+    if (found && was_damaged) {
+        int64_t hole = log_damage_from(partition->log, inspection->damage.offset).offset;
+        found = hole < 0 || hole >= inspection->damage.end_offset;
+    }
     if (found)
         renewal_found(partition, &inspection->damage);
     struct partition_repair *repair = &partition->repair;
-    bool is_unreadable = error == ERROR_STORAGE && partition->log != NULL && !partition->deleted;
+    bool is_unreadable =
+        error == ERROR_STORAGE && partition->log != NULL && !partition->deleted && !was_damaged;
     if (is_unreadable && !repair->is_unreadable) {
         repair->unreadable_offset = inspection->offset;
         partition_report(partition, REPORT_ERROR, "log_unreadable",
@@ -146,11 +153,10 @@ static void verify_done(struct log_loan *loan, struct partition *partition, enum
     inspection_end(inspection, found || is_unreadable);
 }
 
-void partition_suspect(struct partition *partition, int64_t offset, size_t bytes)
+static void inspect(struct partition *partition, int64_t offset, size_t bytes)
 {
     static const struct log_loan_kind kind = {.run = verify_run, .done = verify_done};
-    if ((partition->log == NULL && partition->lent.log == NULL) ||
-        partition_is_damaged(partition) || partition->table->closing)
+    if ((partition->log == NULL && partition->lent.log == NULL) || partition->table->closing)
         return;
     struct inspection *inspection = inspection_begin(partition, &kind);
     if (inspection == NULL)
@@ -159,9 +165,30 @@ void partition_suspect(struct partition *partition, int64_t offset, size_t bytes
     inspection->bytes = bytes;
 }
 
-static void suspected(void *partition, int64_t offset)
+void partition_suspect(struct partition *partition, int64_t offset, size_t bytes)
 {
-    partition_suspect(partition, offset, SUSPECT_BYTES);
+    if (!partition_is_damaged(partition))
+        inspect(partition, offset, bytes);
+}
+
+/* A partition keeps one finding beside the holes of its log. So an earlier finding must first
+ * become a hole. */
+void renewal_measure(struct partition *partition, int64_t offset)
+{
+    if (partition_is_damaged(partition) && !partition->repair.is_measured)
+        partition->repair.wants_measure = true;
+    else if (partition->repair.reopening == NULL)
+        inspect(partition, offset, SUSPECT_BYTES);
+}
+
+/* The holes of a sole replica may stay for long, so further damage must be found beside them. */
+static void suspected(void *context, int64_t offset)
+{
+    struct partition *partition = context;
+    if (partition->repair.is_replicated)
+        partition_suspect(partition, offset, SUSPECT_BYTES);
+    else
+        renewal_measure(partition, offset);
 }
 
 enum error partition_read_failed(struct partition *partition, int64_t offset, enum error error)
@@ -169,7 +196,7 @@ enum error partition_read_failed(struct partition *partition, int64_t offset, en
     if ((error != ERROR_CORRUPT_MESSAGE && error != ERROR_STORAGE) ||
         offset < log_local_start(partition->log))
         return error;
-    suspected(partition, offset);
+    partition_suspect(partition, offset, SUSPECT_BYTES);
     return partition_client_error(partition, error);
 }
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Chooses and paces the attempts to repair a replica.
  *
+ *   damaged, and the only replica -------------> open the log again, to measure the damage
  *   damaged, and the last one in sync ---------> fill the hole from the other replicas
  *   damaged, and it has given up its place --.
  *   a sync has failed -----------------------+-> check the leader's log; renewal.c begins anew
@@ -13,7 +14,7 @@
 #include "partition/replica.h"
 
 enum {
-    RUNNING_MAX = 16, /* On one node. Each holds one answer of a peer in memory. */
+    RUNNING_MAX = 16, /* Attempts on one node. Each holds one answer of a peer in memory. */
     CHECKS_MAX = 12,  /* A check reads a whole log. The other slots are for clients who wait. */
     PAUSE_MIN_MS = 100,
     PAUSE_MAX_MS = 5000,
@@ -135,6 +136,7 @@ static enum error directory_make(struct partition_reopening *reopening,
 
 static void open_again(struct partition *partition)
 {
+    partition->repair.wants_measure = false;
     struct partition_reopening *reopening = memory_allocate(sizeof *reopening);
     if (reopening != NULL)
         *reopening = (struct partition_reopening){.change = partition_is_damaged(partition) &&
@@ -170,7 +172,12 @@ static attempt_begin *attempt_choose(const struct partition *partition)
     /* The kernel may have dropped pages that it still shows, so these files are never used again.
      */
     bool is_final = partition->sync_failed || (log != NULL && log_has_failed(log));
+    /* An opening finds all lost segments, and closes deleted files so that their space is freed. */
+    bool measures =
+        partition_is_damaged(partition) && !repair->is_measured && !is_offline && !is_final;
     if (partition_is_damaged(partition) && repair->is_replicated) {
+        if (measures && repair->wants_measure)
+            return open_again;
         if (follows && partition->yielded)
             return transfer_check_leader;
         if (!leads || is_final)
@@ -178,10 +185,10 @@ static attempt_begin *attempt_choose(const struct partition *partition)
         if (!is_offline)
             return transfer_fill_hole;
         /* Only after a clean stop does the checkpoint say where the log ended. */
-        return partition->was_clean ? open_again : transfer_ask_followers;
+        return partition->was_clean ? open_again : lost_end_inquire;
     }
     if (!partition->disk_failed && !repair->is_unreadable)
-        return NULL;
+        return measures ? open_again : NULL;
     if (follows && (is_final || repair->retries % (RETRIES_BEFORE_COPY + 1) == RETRIES_BEFORE_COPY))
         return transfer_check_leader;
     if (is_final)

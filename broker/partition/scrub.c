@@ -90,8 +90,9 @@ static bool read_next(struct scrub *scrub)
         scrub->end_offset = log_end_offset(partition->log);
     if (offset >= scrub->end_offset)
         return false;
-    enum error error = log_read(partition->log, offset, READ_BYTES, true, LOG_READ_END,
-                                &scrub->lookup, &scrub->slice);
+    /* scrub_run checks the batches, and the sum above their headers, so the log need not. */
+    enum error error = log_slice_find(partition->log, offset, READ_BYTES, true, LOG_READ_END,
+                                      &scrub->lookup, &scrub->slice);
     error = partition_read_failed(partition, offset, error);
     return error == ERROR_NONE && scrub->slice.size > 0;
 }

@@ -22,7 +22,7 @@ struct transfer {
     struct peer_read read; /* Counts its partition. */
     int32_t leader_epoch;
     int64_t end_offset;
-    uint32_t refusals; /* In a row. */
+    uint32_t refusals; /* The followers that were asked for this offset. */
     const char *obstacle;
     struct partition_position own;
     bool has_more_than_leader;
@@ -37,9 +37,11 @@ struct transfer {
     int64_t purged_offset;
     struct gap_search own_gaps, peer_gaps;
     struct log_damage hole;
-    int64_t lost_offset; /* The hole's first offset without a batch. */
-    int64_t shared_end;  /* The peer that is read has our records up to here. */
-    int32_t last_epoch;  /* Of the hole. */
+    int64_t lost_offset;   /* The hole's first offset without a batch. */
+    int64_t filled_offset; /* The first lost offset that the patch brings back. */
+    int64_t resume_offset; /* The lowest offset from which a peer that refused has records again. */
+    int64_t shared_end;    /* The peer that is read has our records up to here. */
+    int32_t last_epoch;    /* The epoch of the hole's last offset; -1: unknown. */
     struct log_loan loan;
     struct checkpoint_wait checkpoint;
     struct partition_reopening reopening;
@@ -120,17 +122,21 @@ static void patch_done(struct partition_reopening *reopening)
     struct transfer *transfer = container_of(reopening, struct transfer, reopening);
     struct partition *partition = transfer->read.partition;
     const struct log_patch *patch = &transfer->patch;
-    int64_t left = partition->log != NULL ? log_hole_first(partition->log, patch->offset, INT64_MAX)
-                                          : partition_damage(partition);
+    int64_t filled = transfer->filled_offset;
     transfer->is_patched =
-        reopening->error == ERROR_NONE && (left < 0 || left > transfer->lost_offset);
+        reopening->error == ERROR_NONE &&
+        (partition->log != NULL ? log_hole_first(partition->log, filled, filled + 1) < 0
+                                : partition->role != PARTITION_OFFLINE);
     if (!transfer->is_patched) {
         transfer_fail(transfer,
                       reopening->error != ERROR_NONE ? reopening->error : ERROR_CORRUPT_MESSAGE);
         return;
     }
+    int64_t end = patch->end_offset;
+    if (patch->missing_count > 0 && patch->missing[patch->missing_count - 1].end_offset == end)
+        end = patch->missing[patch->missing_count - 1].offset;
     partition_report(partition, REPORT_NOTICE, "replica_repaired", "from=%lld end=%lld",
-                     (long long)patch->offset, (long long)patch->end_offset);
+                     (long long)filled, (long long)end);
     transfer_end(transfer);
 }
 
@@ -144,6 +150,29 @@ static void patch_begin(struct checkpoint_wait *wait, enum error error)
         transfer_end(transfer);
 }
 
+/* Damage that was found in the open log is no hole yet, and comes alone. */
+static struct log_damage hole_next(const struct partition *partition)
+{
+    int64_t offset = partition->repair.next_hole;
+    return partition->damage.end_offset > offset ? partition->damage
+                                                 : log_damage_from(partition->log, offset);
+}
+
+/* No replica can fill this hole, so the next attempt takes the next one. */
+static void hole_pass(struct transfer *transfer)
+{
+    struct partition *partition = transfer->read.partition;
+    struct partition_repair *repair = &partition->repair;
+    if (partition->log == NULL)
+        return;
+    repair->next_hole = transfer->end_offset;
+    if (hole_next(partition).offset >= 0)
+        return;
+    repair->is_exhausted = !repair->has_missed_peer;
+    repair->has_missed_peer = false;
+    repair->next_hole = 0;
+}
+
 static void transfer_complete(struct transfer *transfer)
 {
     struct partition *partition = transfer->read.partition;
@@ -153,6 +182,19 @@ static void transfer_complete(struct transfer *transfer)
         transfer_end(transfer);
         return;
     }
+    transfer->filled_offset = transfer->lost_offset;
+    if (transfer->patch.missing_count > 0)
+        transfer->filled_offset =
+            partition->log != NULL
+                ? log_patch_first(partition->log, &transfer->patch, transfer->lost_offset)
+                : -1;
+    if (transfer->filled_offset < 0) {
+        hole_pass(transfer);
+        transfer_fail(transfer, ERROR_CORRUPT_MESSAGE);
+        return;
+    }
+    transfer->obstacle = NULL;
+    partition->repair.is_exhausted = false;
     /* The patch may have values that our tombstones delete, so the cleaner must map those again. */
     int64_t cleaned = higher(transfer->source_cleaned, transfer->patch.offset);
     enum error error = ERROR_NONE;
@@ -196,27 +238,20 @@ static bool peer_next(struct transfer *transfer)
     return false;
 }
 
-/* Damage that was found in the open log is no hole yet, and comes alone. */
-static struct log_damage hole_next(const struct partition *partition)
+/* No peer has the batch at this offset, so the transfer goes on where one has records again. */
+static void missing_skip(struct transfer *transfer)
 {
-    int64_t offset = partition->repair.next_hole;
-    return partition->damage.end_offset > offset ? partition->damage
-                                                 : log_damage_from(partition->log, offset);
-}
-
-/* No replica can fill this hole, so the next attempt takes the next one. */
-static void hole_pass(struct transfer *transfer)
-{
-    struct partition *partition = transfer->read.partition;
-    struct partition_repair *repair = &partition->repair;
-    if (partition->log == NULL)
-        return;
-    repair->next_hole = transfer->end_offset;
-    if (hole_next(partition).offset >= 0)
-        return;
-    repair->is_exhausted = !repair->has_missed_peer;
-    repair->has_missed_peer = false;
-    repair->next_hole = 0;
+    struct log_patch *patch = &transfer->patch;
+    int64_t *offset = &transfer->read.question.offset;
+    if (patch->missing_count == 0 || patch->missing[patch->missing_count - 1].end_offset < *offset)
+        patch->missing[patch->missing_count++].offset = *offset;
+    /* When the list is full, the rest is left to a later attempt. */
+    *offset = patch->missing_count < LOG_PATCH_MISSING_MAX ? transfer->resume_offset
+                                                           : transfer->end_offset;
+    patch->missing[patch->missing_count - 1].end_offset = *offset;
+    transfer->resume_offset = transfer->end_offset;
+    transfer->refusals = 0;
+    (void)peer_next(transfer); /* A leader that has resigned ends in transfer_proceed. */
 }
 
 static void peer_failed(struct transfer *transfer, enum error error)
@@ -225,7 +260,9 @@ static void peer_failed(struct transfer *transfer, enum error error)
     struct partition_quorum *quorum = partition->table->options.quorum;
     bool lacks =
         error == ERROR_NONE || error == ERROR_CORRUPT_MESSAGE || error == ERROR_OFFSET_OUT_OF_RANGE;
-    if (!lacks && quorum->node_epoch(quorum, transfer->read.node_id) >= 0)
+    /* Without its epochs the log has only one attempt, so it also waits for a node that is down. */
+    if (!lacks &&
+        (transfer->last_epoch < 0 || quorum->node_epoch(quorum, transfer->read.node_id) >= 0))
         partition->repair.has_missed_peer = true;
     transfer->read.question.is_unsound = false;
     transfer->read.question.epoch = transfer->last_epoch;
@@ -233,12 +270,8 @@ static void peer_failed(struct transfer *transfer, enum error error)
         transfer_proceed(transfer);
         return;
     }
-    if (transfer->read.question.offset > transfer->lost_offset &&
-        !partition->repair.has_missed_peer) {
-        /* Nobody has more than this beginning of the hole. */
-        transfer->end_offset = transfer->patch.end_offset = transfer->read.question.offset;
-        transfer->obstacle = NULL;
-        partition->repair.is_exhausted = false;
+    if (!partition->repair.has_missed_peer) {
+        missing_skip(transfer);
         transfer_proceed(transfer);
         return;
     }
@@ -311,6 +344,7 @@ static void batches_done(struct work *work)
         transfer->source_id = transfer->read.node_id;
         transfer->source_cleaned = lower(transfer->source_cleaned, transfer->peer_cleaned);
         transfer->refusals = 0;
+        transfer->resume_offset = transfer->end_offset;
         transfer->obstacle = NULL;
         transfer_proceed(transfer);
     } else if (transfer->error == ERROR_CORRUPT_MESSAGE) {
@@ -491,6 +525,8 @@ static void follower_answered(struct peer_read *read, enum error error,
         gaps_plan(transfer, answer->reach);
         batches_take(transfer, records);
     } else {
+        if (error == ERROR_NONE && answer->resume_offset > read->question.offset)
+            transfer->resume_offset = lower(transfer->resume_offset, answer->resume_offset);
         if (transfer->obstacle == NULL)
             transfer->obstacle = "no other replica that is up has these records";
         peer_failed(transfer, error);
@@ -520,8 +556,9 @@ static void hole_measure(struct log_lookup *lookup)
     struct log_damage hole = hole_next(partition);
     int64_t start = log_start_offset(partition->log);
     transfer->storage = log_file_path(partition->log, PATCH_FILE_NAME, transfer->path);
-    transfer->patch = (struct log_patch){hole.offset, hole.end_offset, transfer->path};
-    transfer->end_offset = hole.end_offset;
+    transfer->patch = (struct log_patch){
+        .offset = hole.offset, .end_offset = hole.end_offset, .path = transfer->path};
+    transfer->end_offset = transfer->resume_offset = hole.end_offset;
     transfer->read.question.offset = hole.offset > start ? hole.offset : start;
     transfer->read.question.epoch = log_epoch_at(partition->log, hole.end_offset - 1);
     transfer->last_epoch = transfer->read.question.epoch;
@@ -542,43 +579,4 @@ void transfer_fill_hole(struct partition *partition)
     struct transfer *transfer = transfer_new(partition);
     if (transfer != NULL)
         hole_measure(&transfer->lookup);
-}
-
-/* ---- a leader without a log ---- */
-
-static void end_answered(struct peer_read *read, enum error error, const struct peer_answer *answer,
-                         struct slice records)
-{
-    (void)records;
-    struct transfer *transfer = container_of(read, struct transfer, read);
-    struct partition_repair *repair = &read->partition->repair;
-    struct partition_quorum *quorum = read->partition->table->options.quorum;
-    bool has_records = error == ERROR_NONE && answer->end_offset > 0;
-    repair->has_missed_peer |= error != ERROR_NONE && error != ERROR_CORRUPT_MESSAGE &&
-                               quorum->node_epoch(quorum, read->node_id) >= 0;
-    if (read->partition->leader_epoch != transfer->leader_epoch ||
-        (!has_records && peer_next(transfer))) {
-        transfer_proceed(transfer);
-        return;
-    }
-    repair->needs_election = has_records;
-    repair->is_exhausted = !has_records && !repair->has_missed_peer;
-    repair->has_missed_peer = false;
-    transfer_end(transfer);
-}
-
-void transfer_ask_followers(struct partition *partition)
-{
-    struct transfer *transfer = transfer_new(partition);
-    if (transfer == NULL)
-        return;
-    transfer->end_offset = INT64_MAX;
-    /* No records come from behind the end of a log, and its holes cause no error. */
-    transfer->read.question =
-        (struct peer_question){.offset = INT64_MAX - 1, .epoch = -1, .fills_hole = true};
-    transfer->read.done = end_answered;
-    if (peer_next(transfer))
-        transfer_proceed(transfer);
-    else
-        transfer_end(transfer);
 }

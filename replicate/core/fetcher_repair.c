@@ -29,6 +29,7 @@ static void answered(struct call *call)
                                       .high_watermark = said->high_watermark,
                                       .epoch = said->diverging_epoch,
                                       .epoch_end_offset = said->diverging_end_offset,
+                                      .resume_offset = said->log_start_offset,
                                       .reach = {response->cleaned_offset, response->purged_offset}};
         records = said->records.data;
     }

@@ -106,6 +106,18 @@ done
 check '.errors names the whole damage' grep -q 'the damage is at 100:400' "$MOUNT/.errors"
 printf '\377' | dd of="$data/running-0/00000000000000000200.log" bs=1 seek=500 conv=notrunc status=none
 check 'a byte changes under the running node' meets_damage cat "$MOUNT/running/0"
+holds_no_deleted_file() {
+    [ -z "$(find "/proc/$NODE_PID/fd" -lname "$data/freed-0/*(deleted)" 2> /dev/null)" ] && [ -d "/proc/$NODE_PID/fd" ]
+}
+make_segmented freed && fill freed 0 700
+lose_segments "$data/freed-0" 0 100 300
+check '.health names all segments that are deleted under the running node' \
+    wait_for 30 health_has '^damaged: freed/0 .*from offset 0 on, up to 399 (300 offsets in 2 places)'
+check_equal 'the rest is read' "$(seq 400 699)" "$(cat "$MOUNT/freed/0@400" 2>&1)"
+lose_segments "$data/freed-0" 500
+check 'a later deletion is named too' wait_for 30 health_has '^damaged: freed/0 .*up to 599 (400 offsets in 3 places)'
+check 'their space is freed' wait_for 30 holds_no_deleted_file
+check 'one order accepts all of it' order freed/0@0:600
 check_not 'a partition without its directory is not read' cat "$MOUNT/gone/0"
 for topic in middle old last marker running gone; do check "the command in .health accepts the loss in $topic" accept_as_told $topic; done
 check 'the partition that was gone takes records' fill gone 500 600

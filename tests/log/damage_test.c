@@ -327,12 +327,16 @@ static void case_run(struct trial *trial, const struct file *file, enum fault fa
         int64_t middle = (log_damage(log).offset + log_damage(log).end_offset) / 2;
         trial_close(trial);
         if (is_open) { /* The rest of the hole must stay an error. */
-            HOLDS(log_patch(&options, &(struct log_patch){START, middle, PATCH_PATH}, NULL) == 0);
+            const struct log_patch half = {
+                .offset = START, .end_offset = middle, .path = PATCH_PATH};
+            HOLDS(log_patch(&options, &half, NULL) == 0);
             log = trial_open(trial);
             HOLDS((answers_compare(trial) >= 0) == (log_damage(log).offset >= 0));
             trial_close(trial);
         }
-        HOLDS(log_patch(&options, &(struct log_patch){START, trial->end, PATCH_PATH}, NULL) == 0);
+        const struct log_patch whole = {
+            .offset = START, .end_offset = trial->end, .path = PATCH_PATH};
+        HOLDS(log_patch(&options, &whole, NULL) == 0);
         log = trial_open(trial);
         HOLDS(answers_compare(trial) < 0);
     }
@@ -396,7 +400,8 @@ static void an_accepted_loss_shows_no_aborted_record(void **state)
     HOLDS(damage.offset < log->segments[1]->place.base_offset && damage.end_offset == end);
     trial_close(trial);
     struct log_open_options options = options_of(trial);
-    HOLDS(log_patch(&options, &(struct log_patch){damage.offset, end, NULL}, NULL) == ERROR_NONE);
+    HOLDS(log_patch(&options, &(struct log_patch){.offset = damage.offset, .end_offset = end},
+                    NULL) == ERROR_NONE);
     log = trial_open(trial);
     HOLDS(log_damage(log).offset < 0 && log_segment_count(log) == count - 1);
     HOLDS(log_stable_offset(log) == trial->end);
@@ -480,7 +485,8 @@ static void an_older_copy_stays_a_hole_if_its_patch_fails(void **state)
                            &(struct simulated_fault){.operations = SIMULATED_RENAME,
                                                      .path_part = LOG_SUFFIX,
                                                      .error = ERROR_STORAGE});
-    HOLDS(log_patch(&options, &(struct log_patch){START, trial->end, NULL}, NULL) == ERROR_STORAGE);
+    HOLDS(log_patch(&options, &(struct log_patch){.offset = START, .end_offset = trial->end},
+                    NULL) == ERROR_STORAGE);
     HOLDS(log_damage(trial_open(trial)).offset == START);
     trial_free(trial);
 }

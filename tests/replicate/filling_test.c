@@ -236,6 +236,75 @@ static void followers_that_are_behind_fill_the_beginning_of_the_last_segment(voi
     expect_prefix(*state, 18);
 }
 
+static void expect_lost(struct replicas *c, int64_t offset, int64_t end, int64_t count)
+{
+    for (int round = 0; round < 2; round++) {
+        struct loss_extent loss = loss_extent_of(replicas_at(c, 0, 0));
+        assert_int_equal(loss.offset, offset);
+        assert_int_equal(loss.end_offset, end);
+        assert_int_equal(loss.lost_offsets, count);
+        assert_true(repair_is_exhausted(replicas_at(c, 0, 0)));
+        leader_crashes(c);
+    }
+}
+
+static void followers_fill_a_hole_around_the_batches_that_they_lack(void **state)
+{
+    struct replicas *c = *state;
+    const char *path = "orders-0/00000000000000000010.log";
+    begin(c, false, 0);
+    put_until(c, 35);
+    followers_stop(c);
+    /* Both lack the records 10 and 14, and each lacks one more. */
+    for (int32_t node = 1; node <= 2; node++) {
+        simulated_storage_rot(c->nodes[node].disk, path, 500, 1);
+        simulated_storage_rot(c->nodes[node].disk, path, 4500, 1);
+        simulated_storage_rot(c->nodes[node].disk, path, node == 1 ? 1500 : 5500, 1);
+    }
+    leader_loses(c, 10);
+    expect_lost(c, 10, 15, 2);
+    for (int64_t offset = 11; offset < 35; offset++)
+        assert_true(offset == 14 || has_record(c, 0, offset));
+}
+
+static void a_lost_directory_is_filled_behind_a_segment_that_all_lack(void **state)
+{
+    struct replicas *c = *state;
+    begin(c, false, 0);
+    put_until(c, 35);
+    followers_stop(c);
+    replicas_stop(c, 0, true, false);
+    start_without(c, 0, "orders-0");
+    start_without(c, 1, "orders-0/00000000000000000000.log");
+    start_without(c, 2, "orders-0/00000000000000000000.log");
+    replicas_run_for(c, REPAIR_MS);
+    expect_lost(c, 0, 10, 10);
+    assert_true(has_record(c, 0, 10) && has_record(c, 0, 34));
+}
+
+static void a_lost_directory_takes_no_record_that_was_never_committed(void **state)
+{
+    struct replicas *c = *state;
+    begin(c, false, 0);
+    replicas_elect(c, 0, 1, "012");
+    replicas_append(c, 1, 0, 1, 500, -1, ERROR_NONE);
+    assert_true(replicas_settle(c, 0, 5000));
+    replicas_stop(c, 0, true, false);
+    replicas_stop(c, 2, true, false);
+    replicas_append(c, 1, 0, 1, 500, 1, ERROR_NONE); /* Only node 1 has this record at offset 1. */
+    replicas_stop(c, 1, true, false);
+    replicas_start(c, 0);
+    replicas_elect(c, 0, 0, "0");
+    put_until(c, 5);
+    replicas_stop(c, 0, true, false);
+    start_without(c, 0, "orders-0");
+    replicas_start(c, 1);
+    replicas_start(c, 2);
+    replicas_run_for(c, REPAIR_MS);
+    expect_lost(c, 1, 5, 4);
+    assert_true(has_record(c, 0, 0));
+}
+
 static void directory_lose_in_crash(struct replicas *c)
 {
     begin(c, false, 0);
@@ -332,6 +401,9 @@ int main(void)
         FILLING_TEST(old_logs_without_a_missing_record_fill_each_other),
         FILLING_TEST(followers_that_are_behind_fill_the_beginning_of_a_hole),
         FILLING_TEST(followers_that_are_behind_fill_the_beginning_of_the_last_segment),
+        FILLING_TEST(followers_fill_a_hole_around_the_batches_that_they_lack),
+        FILLING_TEST(a_lost_directory_is_filled_behind_a_segment_that_all_lack),
+        FILLING_TEST(a_lost_directory_takes_no_record_that_was_never_committed),
         FILLING_TEST(a_leader_without_a_known_end_asks_for_an_election),
         FILLING_TEST(the_loss_of_all_directories_can_be_accepted),
         FILLING_TEST(a_hole_does_not_wait_for_checks_of_whole_logs),

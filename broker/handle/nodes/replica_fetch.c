@@ -349,6 +349,7 @@ static void repair_read(struct request *request)
     replica_fetch_response_replica_partition_init(answer);
     answer->partition_index = body->repair.partition_index;
     answer->records.data = SLICE_EMPTY;
+    answer->log_start_offset = found.resume_offset;
     answer->log_end_offset = found.end_offset;
     answer->high_watermark = found.high_watermark;
     answer->diverging_epoch = found.epoch;
