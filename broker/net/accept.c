@@ -261,10 +261,21 @@ static void accept_retry_fired(uv_timer_t *timer)
     accept_resume(((struct io_loop *)timer->data)->net);
 }
 
+/* accept(2) also passes on the network errors of the new connection. The listener is sound then. */
+static bool is_passing(int errno_value)
+{
+    static const int causes[] = {EAGAIN,       EINTR,       ECONNABORTED, ENETDOWN,
+                                 EPROTO,       ENOPROTOOPT, EHOSTDOWN,    ENONET,
+                                 EHOSTUNREACH, EOPNOTSUPP,  ENETUNREACH,  ETIMEDOUT};
+    for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++)
+        if (errno_value == causes[i])
+            return true;
+    return false;
+}
+
 static void accept_failed(struct net *net, int errno_value)
 {
-    if (errno_value == EAGAIN || errno_value == EWOULDBLOCK || errno_value == EINTR ||
-        errno_value == ECONNABORTED)
+    if (is_passing(errno_value))
         return;
     shortage_note(errno_value);
     report(REPORT_WARNING, "accept_failed", "",

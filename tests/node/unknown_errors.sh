@@ -42,6 +42,14 @@ heal
 check 'and the consumer goes on afterwards' wait $consumer
 check_same 'with every record' <(seq 100000) consumed
 
+strace -qq -f -o trace -e trace=accept4 -e inject=accept4:error=EHOSTUNREACH:when=1 -p "$NODE_PID" &
+tracer=$!
+wait_for 10 is_traced
+check_equal 'a client is served after a network error in accept' 1 "$(kcat -Cq -b "$BOOTSTRAP" -t orders -c 1)"
+heal
+check 'the node has met that error' grep -q EHOSTUNREACH trace
+check_not 'and does not take it for a shortage' grep -q event=accept_failed "$NODE_LOG"
+
 inject read ENODATA "$TEST_DIR/principals"
 echo "uid $(id -u) User:guest" > next && mv next principals
 check 'a new principals file cannot be read' logged principals_unread
