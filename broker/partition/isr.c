@@ -42,8 +42,6 @@ static bool belongs(const struct partition *partition, const struct follower *fo
 {
     if (follower->node_id == partition->table->options.node_id)
         return true;
-    if (step_back_excludes(partition, follower->node_id))
-        return false;
     bool keeps_up = follower_caught_up(partition, follower, now_ms);
     if (follower->in_isr) {
         bool lost = follower->end_offset >= 0 && follower->end_offset < partition->high_watermark;
@@ -52,11 +50,25 @@ static bool belongs(const struct partition *partition, const struct follower *fo
         bool new = follower->end_offset < 0 && now_ms - follower->caught_up_ms <= lag_max_ms;
         return !lost && (keeps_up || new);
     }
-    if (!keeps_up || !follower_in_sync(partition, follower))
+    if (!keeps_up || !follower_in_sync(partition, follower) ||
+        step_back_excludes(partition, follower->node_id))
         return false;
     bool may = follower_may_join(partition, follower);
     *blocked = *blocked || !may;
     return may;
+}
+
+/* Removes the sick followers from an ISR that has no other change, and returns its new size. Beside
+ * another change, step_back_excludes could count on a member that is leaving too. */
+static uint32_t sick_followers_remove(const struct partition *partition, int32_t *isr,
+                                      uint32_t count)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        if (isr[i] == partition->table->options.node_id || !step_back_excludes(partition, isr[i]))
+            isr[kept++] = isr[i];
+    }
+    return kept;
 }
 
 static void proposal_report(struct partition *partition, const int32_t *isr, uint32_t count)
@@ -122,10 +134,12 @@ void isr_consider(struct partition *partition)
         if (in)
             isr[count++] = follower->node_id;
     }
+    uint32_t kept = changed ? count : sick_followers_remove(partition, isr, count);
+    changed = changed || kept < count;
     if (!changed && step_back_consider(partition))
         return;
     if (changed)
-        propose(partition, isr, count);
+        propose(partition, isr, kept);
     else if (blocked)
         isr_retry_later(partition);
     else

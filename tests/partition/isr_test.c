@@ -2,6 +2,8 @@
 /* Who is proposed for the ISR, and when. */
 #include "partition_fixture.h"
 
+#include "partition/step_back.h"
+
 #include <cmocka.h>
 
 enum { LAG_MS = 30000 };
@@ -251,6 +253,39 @@ static void a_member_that_lost_committed_records_is_taken_out_at_once(void **sta
     fixture_expect_isr(f, "01");
 }
 
+static void a_sick_member_leaves_and_returns(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead(f, "012");
+    fixture_progress(f, partition, 1, 0, 0);
+    fixture_progress(f, partition, 2, 0, 0);
+    partition_table_step_back(f->table, &(struct step_back){.nodes = {1}, .node_count = 1});
+    simulated_executor_run_for(f->events, 1000);
+    apply(f, 11, "02");
+    fixture_progress(f, partition, 1, 0, 0);
+    fixture_expect_isr(f, NULL);
+
+    partition_table_step_back(f->table, &(struct step_back){0});
+    simulated_executor_run_for(f->events, 1000);
+    fixture_expect_isr(f, "012");
+}
+
+static void a_sick_member_stays_when_the_other_one_leaves(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead(f, "012");
+    append(f, partition, 10);
+    fixture_progress(f, partition, 1, 10, 10);
+    fixture_progress(f, partition, 2, 10, 10);
+    partition_table_step_back(f->table, &(struct step_back){.nodes = {1}, .node_count = 1});
+
+    fixture_progress(f, partition, 2, 3, 3);
+
+    apply(f, 11, "01");
+    simulated_executor_run_for(f->events, 1000);
+    fixture_expect_isr(f, NULL);
+}
+
 /* A refused change is tried again, less and less often; a newer partition epoch makes it moot. */
 static void a_refused_change_is_tried_again(void **state)
 {
@@ -354,6 +389,8 @@ int main(void)
         ISR_TEST(a_follower_of_a_registration_not_applied_yet_is_not_forgotten),
         ISR_TEST(the_high_watermark_waits_for_one_about_to_join),
         ISR_TEST(a_member_that_lost_committed_records_is_taken_out_at_once),
+        ISR_TEST(a_sick_member_leaves_and_returns),
+        ISR_TEST(a_sick_member_stays_when_the_other_one_leaves),
         ISR_TEST(a_refused_change_is_tried_again),
         ISR_TEST(a_change_without_memory_is_tried_again),
         ISR_TEST(a_recovering_leader_ends_that),
