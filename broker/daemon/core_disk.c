@@ -88,29 +88,60 @@ static void transferred(struct quorum_change *change)
         core_disk_look_soon(core);
 }
 
-/* The controller's log is on the same disk: a voter that has room is to lead the quorum. Only after
- * this node has left: of two controllers without room each would hand over to the other. */
+/* Whether the member is another voter that is up and not sick. */
+static bool is_well_voter(const struct core *core, const struct quorum_member *member)
+{
+    const struct catalog_node *node = catalog_node_find(core->options.catalog, member->node_id);
+    return member->role == QUORUM_VOTER && node != NULL && node->id != core->options.node_id &&
+           !node->fenced &&
+           !verdict_is_grave(verdict_of(core->broker.cluster_view, node->id).cause);
+}
+
+/* A sick node may be unable to store its vote in time. If its successor needed that vote, a
+ * handover would leave the cluster without any controller. */
+static bool others_can_elect(const struct core *core)
+{
+    struct quorum_member members[QUORUM_MEMBERS_MAX];
+    uint32_t count = quorum_members(core->options.quorum, members, QUORUM_MEMBERS_MAX);
+    uint32_t voters = 0, well = 0;
+    for (uint32_t i = 0; i < count && i < QUORUM_MEMBERS_MAX; i++) {
+        voters += members[i].role == QUORUM_VOTER;
+        well += is_well_voter(core, &members[i]);
+    }
+    return 2 * well > voters;
+}
+
+/* Returns -1 if no voter can take over. The last choice comes last, since it may have failed. */
+static int32_t successor_choose(const struct core *core)
+{
+    struct quorum_member members[QUORUM_MEMBERS_MAX];
+    uint32_t count = quorum_members(core->options.quorum, members, QUORUM_MEMBERS_MAX);
+    int32_t last_id = core->disk.transfer.done == NULL ? -1 : core->disk.transfer.node_id;
+    int32_t chosen_id = -1;
+    for (uint32_t i = 0; i < count && i < QUORUM_MEMBERS_MAX; i++) {
+        if ((chosen_id < 0 || chosen_id == last_id) && is_well_voter(core, &members[i]) &&
+            has_room(core, catalog_node_find(core->options.catalog, members[i].node_id)))
+            chosen_id = members[i].node_id;
+    }
+    return chosen_id;
+}
+
+/* The controller's log is on the same disk, so another voter should lead the quorum. A full node
+ * leaves first: otherwise two full nodes would hand over to each other. */
 static void controller_hand_over(struct core *core)
 {
     struct quorum *quorum = core->options.quorum;
     struct core_disk *disk = &core->disk;
-    struct quorum_member members[QUORUM_MEMBERS_MAX];
-    if (disk->transferring || !quorum_leads(quorum))
+    int32_t successor_id =
+        disk->transferring || !quorum_leads(quorum) ? -1 : successor_choose(core);
+    if (successor_id < 0)
         return;
-    uint32_t count = quorum_members(quorum, members, QUORUM_MEMBERS_MAX);
-    for (uint32_t i = 0; i < count && i < QUORUM_MEMBERS_MAX; i++) {
-        if (members[i].role != QUORUM_VOTER ||
-            verdict_is_grave(verdict_of(core->broker.cluster_view, members[i].node_id).cause) ||
-            !has_room(core, catalog_node_find(core->options.catalog, members[i].node_id)))
-            continue;
-        disk->transfer = (struct quorum_change){
-            .kind = QUORUM_TRANSFER, .node_id = members[i].node_id, .done = transferred};
-        list_init(&disk->transfer.link);
-        list_init(&disk->transfer.task.link);
-        disk->transferring = true;
-        quorum_change_start(quorum, &disk->transfer);
-        return;
-    }
+    disk->transfer = (struct quorum_change){
+        .kind = QUORUM_TRANSFER, .node_id = successor_id, .done = transferred};
+    list_init(&disk->transfer.link);
+    list_init(&disk->transfer.task.link);
+    disk->transferring = true;
+    quorum_change_start(quorum, &disk->transfer);
 }
 
 /* ---- data that was set aside: the operator removes it while the node runs ---- */
@@ -181,7 +212,7 @@ static void give_way(struct core *core, const struct catalog_node *self)
 {
     struct core_disk *disk = &core->disk;
     bool steps_back = core->verdict.diagnosis.verdict.steps_back;
-    if (steps_back)
+    if (steps_back && others_can_elect(core))
         controller_hand_over(core);
     if (core_disk_fails(core)) {
         /* Its own catalog may stand still. Then only the heartbeat shows that it is out. */

@@ -457,7 +457,7 @@ static int32_t next_controller(struct heartbeat *heartbeat)
             continue;
         if (verdict_of(options->view, node->id).steps_back)
             any_is_sick = true;
-        else if (!node->fenced)
+        else if (!node->fenced && !node->shutting_down)
             well_id = node->id;
     }
     return any_is_sick ? well_id : -1;
