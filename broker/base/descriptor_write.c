@@ -68,7 +68,7 @@ static bool call_is_missing(int descriptor)
     return is_missing;
 }
 
-bool descriptor_write_back(int descriptor, uint64_t at, uint64_t size, bool wait)
+static bool write_back(int descriptor, uint64_t at, uint64_t size, bool wait)
 {
     unsigned flags = SYNC_FILE_RANGE_WRITE;
     if (wait)
@@ -77,4 +77,34 @@ bool descriptor_write_back(int descriptor, uint64_t at, uint64_t size, bool wait
         return true;
     /* Linux reports a write error once, so an fdatasync after a real failure would succeed. */
     return call_is_missing(descriptor) && (!wait || fdatasync(descriptor) == 0);
+}
+
+/* False: an earlier sync has failed, and errno is its error. sync_end follows in both cases. */
+static bool sync_begin(struct sync_state *state)
+{
+    (void)pthread_mutex_lock(&state->mutex);
+    errno = state->failed_errno;
+    return errno == 0;
+}
+
+static bool sync_end(struct sync_state *state, bool is_synced)
+{
+    int cause = is_synced ? 0 : errno;
+    state->failed_errno = cause;
+    (void)pthread_mutex_unlock(&state->mutex);
+    errno = cause;
+    return is_synced;
+}
+
+bool descriptor_sync(int descriptor, struct sync_state *state)
+{
+    return sync_end(state, sync_begin(state) && fdatasync(descriptor) == 0);
+}
+
+bool descriptor_write_back(int descriptor, struct sync_state *state, uint64_t at, uint64_t size,
+                           bool wait)
+{
+    if (!wait) /* Only a call that waits takes the error from the kernel. */
+        return write_back(descriptor, at, size, false);
+    return sync_end(state, sync_begin(state) && write_back(descriptor, at, size, true));
 }

@@ -5,6 +5,8 @@
 
 #include "base/slice.h"
 
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -14,8 +16,19 @@
 ssize_t descriptor_write(int descriptor, bool *is_uncached, uint64_t at, const struct slice *parts,
                          uint32_t count);
 
+/* Linux reports a failed write-back to only one sync of an open file. This passes the error on to
+ * the syncs that run beside it or after it. */
+struct sync_state {
+    pthread_mutex_t mutex;   /* Is held during a sync. */
+    atomic_int failed_errno; /* A writer clears it: it may be writing the lost bytes again. */
+};
+
+/* Calls fdatasync(2). False: bytes of the file may be lost. */
+bool descriptor_sync(int descriptor, struct sync_state *state);
+
 /* Starts writing a range to the disk, and with `wait` waits for it. A size of 0 reaches the end of
- * the file. False: bytes of the file may be lost, and no later sync will report that again. */
-bool descriptor_write_back(int descriptor, uint64_t at, uint64_t size, bool wait);
+ * the file. False: bytes of the file may be lost. */
+bool descriptor_write_back(int descriptor, struct sync_state *state, uint64_t at, uint64_t size,
+                           bool wait);
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/disk_signs.h"
 
 #include "base/clock.h"
+#include "base/error.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -20,6 +21,18 @@ void disk_signs_sync_end(struct disk_signs *signs, int64_t begun_ms)
         signs->slow_syncs++;
     signs->syncs++;
     signs->syncs_running--;
+}
+
+/* A shortage only delays a write, but a failed sync has lost bytes whatever its errno is. The block
+ * layer has its own ENOSPC and ENOMEM, for example when the pool of a thin volume is used up. */
+void disk_signs_note_call(struct disk_signs *signs, enum disk_call call, int errno_value)
+{
+    if (call != DISK_CALL_SYNC && error_is_shortage(error_from_errno(errno_value)))
+        return;
+    if (call == DISK_CALL_READ)
+        signs->has_other_error = true;
+    else
+        signs->write_errno = errno_value;
 }
 
 void disk_signs_note_path(struct disk_signs *signs, const char *path, int errno_value)

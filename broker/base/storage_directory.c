@@ -63,6 +63,7 @@ struct directory_file {
     int descriptor;
     bool is_uncached;
     struct page_notes notes;
+    struct sync_state syncs;
     struct work closing;
 };
 
@@ -121,17 +122,14 @@ static enum error path_error(struct storage *storage, const char *path)
     return error;
 }
 
-/* For a call on an open file. Callers would take NOT_FOUND or EXISTS for an answer. */
-static enum error file_error(struct storage *storage, bool writes)
+/* A call on an open file never gives NOT_FOUND or EXISTS: callers take those for an answer. */
+static enum error file_error(struct storage *storage, enum disk_call call)
 {
     enum error error = last_error();
-    if (error == ERROR_PENDING || error_is_shortage(error))
+    if (error == ERROR_PENDING)
         return error;
-    if (writes)
-        storage_directory_signs(storage)->write_errno = errno;
-    else
-        storage_directory_signs(storage)->has_other_error = true;
-    return ERROR_STORAGE;
+    disk_signs_note_call(storage_directory_signs(storage), call, errno);
+    return error_is_shortage(error) ? error : ERROR_STORAGE;
 }
 
 /* Names are checked where they come from (topic names, our own file names); one that climbs out of
@@ -248,6 +246,7 @@ static enum error directory_open(struct storage *storage, const char *path, unsi
 
     file->base.storage = storage;
     file->descriptor = descriptor;
+    file->syncs.mutex = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
     file->is_uncached = (flags & STORAGE_WRITE) != 0 && (flags & STORAGE_UNCACHED) != 0 &&
                         fcntl(descriptor, F_SETFL, O_DIRECT) == 0;
     *ret_file = &file->base;
@@ -293,13 +292,18 @@ static struct page_notes *notes_of(struct storage_file *file)
     return &container_of(file, struct directory_file, base)->notes;
 }
 
+static struct sync_state *syncs_of(struct storage_file *file)
+{
+    return &container_of(file, struct directory_file, base)->syncs;
+}
+
 static enum error read_result(struct storage_file *file, ssize_t got, size_t *ret_size)
 {
     /* Callers wait for a shortage to end. A replica that cannot be read must give way instead. */
     if (got < 0 && error_is_shortage(last_error()))
         errno = EIO;
     if (got < 0)
-        return file_error(file->storage, false);
+        return file_error(file->storage, DISK_CALL_READ);
     *ret_size = (size_t)got;
     return ERROR_NONE;
 }
@@ -328,9 +332,10 @@ static enum error directory_write(struct storage_file *base, uint64_t at, const 
     struct directory_file *file = container_of(base, struct directory_file, base);
     if (storage_directory_signs(base->storage)->is_gone)
         return ERROR_STORAGE;
+    file->syncs.failed_errno = 0;
     ssize_t size = descriptor_write(descriptor_of(base), &file->is_uncached, at, parts, count);
     if (size < 0)
-        return file_error(base->storage, true);
+        return file_error(base->storage, DISK_CALL_WRITE);
     if (!file->is_uncached)
         page_cache_note_write(&file->notes, at, (size_t)size);
     return ERROR_NONE;
@@ -339,10 +344,10 @@ static enum error directory_write(struct storage_file *base, uint64_t at, const 
 static enum error directory_sync(struct storage_file *file)
 {
     int64_t begun_ms = disk_signs_sync_begin(storage_directory_signs(file->storage));
-    int result = fdatasync(descriptor_of(file));
+    bool is_synced = descriptor_sync(descriptor_of(file), syncs_of(file));
     disk_signs_sync_end(storage_directory_signs(file->storage), begun_ms);
-    if (result != 0)
-        return file_error(file->storage, true);
+    if (!is_synced)
+        return file_error(file->storage, DISK_CALL_SYNC);
     reclaimer_note_sync(reclaimer_of(file->storage));
     return ERROR_NONE;
 }
@@ -350,18 +355,19 @@ static enum error directory_sync(struct storage_file *file)
 static enum error directory_write_back(struct storage_file *file, uint64_t at, uint64_t size,
                                        bool wait)
 {
-    return descriptor_write_back(descriptor_of(file), at, size, wait)
+    return descriptor_write_back(descriptor_of(file), syncs_of(file), at, size, wait)
                ? ERROR_NONE
-               : file_error(file->storage, true);
+               : file_error(file->storage, DISK_CALL_SYNC);
 }
 
 static enum error directory_truncate(struct storage_file *file, uint64_t size)
 {
     int result;
+    syncs_of(file)->failed_errno = 0;
     do
         result = ftruncate(descriptor_of(file), (off_t)size);
     while (result != 0 && errno == EINTR);
-    return result == 0 ? ERROR_NONE : file_error(file->storage, true);
+    return result == 0 ? ERROR_NONE : file_error(file->storage, DISK_CALL_WRITE);
 }
 
 static enum error directory_preallocate(struct storage_file *file, uint64_t bytes)
@@ -373,7 +379,7 @@ static enum error directory_size(struct storage_file *file, uint64_t *ret_size)
 {
     struct stat status;
     if (fstat(descriptor_of(file), &status) != 0)
-        return file_error(file->storage, false);
+        return file_error(file->storage, DISK_CALL_READ);
     *ret_size = (uint64_t)status.st_size;
     return ERROR_NONE;
 }
@@ -408,7 +414,7 @@ static enum error directory_remove_empty(struct storage *storage, const char *pa
     enum error error = path_prepare(storage, path);
     if (error != ERROR_NONE || unlinkat(root_of(storage), path, AT_REMOVEDIR) == 0)
         return error;
-    return errno == ENOTEMPTY ? ERROR_EXISTS : last_error();
+    return path_error(storage, path);
 }
 
 static enum error directory_make_directory(struct storage *storage, const char *path)
@@ -428,7 +434,7 @@ static enum error directory_sync_directory(struct storage *storage, const char *
     int descriptor = open_directory(root_of(storage), path);
     if (descriptor < 0)
         return path_error(storage, path);
-    error = fsync(descriptor) == 0 ? ERROR_NONE : file_error(storage, true);
+    error = fsync(descriptor) == 0 ? ERROR_NONE : file_error(storage, DISK_CALL_SYNC);
     (void)close(descriptor);
     return error;
 }
@@ -462,7 +468,7 @@ static bool directory_can_sync_all(struct storage *storage, uint32_t files)
 static enum error directory_sync_all(struct storage *storage)
 {
     int root = root_of(storage);
-    return syncfs(root) == 0 && fsync(root) == 0 ? ERROR_NONE : file_error(storage, true);
+    return syncfs(root) == 0 && fsync(root) == 0 ? ERROR_NONE : file_error(storage, DISK_CALL_SYNC);
 }
 
 static enum error directory_list(struct storage *storage, const char *path,
@@ -477,7 +483,7 @@ static enum error directory_list(struct storage *storage, const char *path,
         return path_error(storage, path);
     DIR *stream = fdopendir(descriptor);
     if (stream == NULL) {
-        error = file_error(storage, false);
+        error = file_error(storage, DISK_CALL_READ);
         (void)close(descriptor);
         return error;
     }
@@ -486,7 +492,7 @@ static enum error directory_list(struct storage *storage, const char *path,
         if (path[0] != '\0' || !tree_move_hides(mover_of(storage), entry.name))
             each(context, &entry);
     }
-    error = errno == 0 ? ERROR_NONE : file_error(storage, false);
+    error = errno == 0 ? ERROR_NONE : file_error(storage, DISK_CALL_READ);
     (void)closedir(stream);
     return error;
 }

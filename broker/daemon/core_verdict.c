@@ -8,6 +8,8 @@
 #include "daemon/core.h"
 #include "partition/step_back.h"
 
+#include <errno.h>
+
 enum { TESTING_MS = 3000, LIFETIME_SESSIONS = 3 };
 
 /* ---- the probe ---- */
@@ -16,6 +18,17 @@ bool core_disk_fails(const struct core *core)
 {
     enum verdict_cause cause = core->verdict.finding.cause;
     return cause == VERDICT_DISK_FAILS || cause == VERDICT_DIRECTORY_GONE;
+}
+
+/* A full Btrfs or NFS also fails syncs. That is no fault of the disk, and core_disk.c handles it.
+ */
+static bool is_only_full(const struct core *core, int errno_value)
+{
+    struct storage_space space;
+    return (errno_value == ENOSPC || errno_value == EDQUOT) &&
+           (core->disk.level == DISK_FULL ||
+            (storage_space(core->options.storage, &space) == ERROR_NONE &&
+             disk_level_of(space.total_bytes, space.free_bytes, DISK_FULL) == DISK_FULL));
 }
 
 static void probe_run(struct work *work)
@@ -28,6 +41,8 @@ static void probe_done(struct work *work)
 {
     struct core *core = container_of(work, struct core, verdict.probing);
     struct core_verdict *own = &core->verdict;
+    if (is_only_full(core, own->next_finding.errno_value))
+        own->next_finding = (struct disk_finding){0};
     if (own->finding.cause != own->next_finding.cause)
         core_disk_look_soon(core);
     own->is_probing = false;
@@ -77,13 +92,14 @@ static void disk_symptoms_add(struct core *core, struct symptoms *symptoms, int6
     bool data_is_slow = syncs_take(own, probe->signs);
     bool may_be_slow = syncs_take(own, probe->journal_signs) || data_is_slow ||
                        executor_write_stall_ms(core->options.executor) >= DISK_SLOW_MS;
-    bool differs = symptoms->sync_ms >= DISK_SLOW_MS ? symptoms->slow_peers < symptoms->peers
-                                                     : symptoms->slow_peers > 0;
+    bool differs = symptoms->sync_ms >= DISK_SLOW_MS
+                       ? symptoms->slow_peers < symptoms->peers
+                       : symptoms->slow_peers > 0 || symptoms->has_slow_controller;
     /* Where all are slow, only real syncs keep the tests going. So an idle disk is left alone. */
     if (has_error || (symptoms->peers > 0 && may_be_slow) || differs)
         own->tests_until_ms = now_ms + TESTING_MS;
     symptom_add(symptoms, own->finding.cause, own->finding.errno_value);
-    if (write_errno != 0)
+    if (write_errno != 0 && !is_only_full(core, write_errno))
         symptom_add(symptoms, VERDICT_DISK_FAILS, write_errno);
 }
 
@@ -98,9 +114,13 @@ static void peer_survey(void *context, const struct catalog_node *node)
     struct survey *survey = context;
     const struct core *core = survey->core;
     struct verdict verdict = verdict_of(core->broker.cluster_view, node->id);
-    if (node->id != core->options.node_id && !node->fenced && !node->shutting_down &&
-        roles_is_broker(core->options.catalog, node->id))
+    if (node->id == core->options.node_id || node->fenced || node->shutting_down)
+        return;
+    if (roles_is_broker(core->options.catalog, node->id))
         diagnosis_add_peer(&survey->symptoms, &verdict);
+    else if (verdict.sync_ms >= DISK_SLOW_MS &&
+             roles_is_broker(core->options.catalog, core->options.node_id))
+        survey->symptoms.has_slow_controller = true;
 }
 
 /* ---- the verdict ---- */

@@ -10,7 +10,7 @@
 
 enum {
     SAMPLES_MIN = 3,
-    PAUSE_MS = 2000 /* Between two updates: the process stood still, and its times mean nothing. */
+    PAUSE_MS = 2000 /* A longer gap between two updates means that the process stood still. */
 };
 
 void diagnosis_add_sample(struct diagnosis *diagnosis, int32_t sync_ms)

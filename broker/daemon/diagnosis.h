@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Turns a node's symptoms into its verdict. Pure.
+/* Turns a node's symptoms into its verdict. It reads no clock and no file.
  *
  *   well --a symptom--> sick --no symptom during a whole rest--> well
  *
@@ -24,6 +24,7 @@ struct symptoms {
     int32_t sync_ms; /* From diagnosis_sync_ms. */
     /* The other brokers that are up. See diagnosis_add_peer. */
     uint32_t peers, faster_peers, slow_peers, well_peers;
+    bool has_slow_controller; /* A node that is no broker needs this broker's times to compare. */
 };
 
 /* Zero-initialised it is a node that has always been well. */
@@ -35,7 +36,7 @@ struct diagnosis {
     int64_t slower_for_ms;
     int64_t symptom_ms; /* When the last symptom was seen. */
     int64_t rest_ms;
-    bool has_stepped_back; /* During this sickness. */
+    bool has_stepped_back; /* It has stepped back during this sickness. */
 };
 
 /* 0 forgets all samples. */

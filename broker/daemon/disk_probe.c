@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* One check for each cause, the gravest first. */
+/* Checks the data directory for each cause of sickness, and returns the gravest one. */
 #include "daemon/disk_probe.h"
 
 #include "base/clock.h"
@@ -16,7 +16,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
-/* A new log needs several files, and gives them back when one is refused. */
+/* A log that cannot create all its files removes them again, so a few inodes always stay free. */
 enum { INODES_FEW = 8, INODES_ENOUGH = 32 };
 
 static char *path_of(const struct disk_probe *probe, const char *name, char out[PATH_MAX])
@@ -68,14 +68,17 @@ bool disk_probe_is_gone(struct disk_probe *probe)
     return probe->signs->is_gone;
 }
 
-/* Returns the time that it took, or 0 and errno. */
-static int32_t test_write_ms(int descriptor)
+/* As in disk_signs_note_call, a shortage excuses a write but not a sync. */
+static struct disk_finding test_write(int descriptor)
 {
     int64_t begun_ms = clock_now_ms();
-    if (pwrite(descriptor, "\n", 1, 0) < 0 || fdatasync(descriptor) != 0)
-        return 0;
+    bool is_written = pwrite(descriptor, "\n", 1, 0) >= 0;
+    if (!is_written && error_is_shortage(error_from_errno(errno)))
+        return (struct disk_finding){0};
+    if (!is_written || fdatasync(descriptor) != 0)
+        return (struct disk_finding){.cause = VERDICT_DISK_FAILS, .errno_value = errno};
     int64_t took_ms = clock_now_ms() - begun_ms + 1;
-    return took_ms < INT32_MAX ? (int32_t)took_ms : INT32_MAX;
+    return (struct disk_finding){.sync_ms = took_ms < INT32_MAX ? (int32_t)took_ms : INT32_MAX};
 }
 
 /* Btrfs counts no inodes. XFS has none left when it has no blocks, and that is a full disk. */
@@ -100,7 +103,7 @@ static bool is_denied(const char *path)
     return faccessat(AT_FDCWD, path, R_OK | W_OK, AT_EACCESS) != 0 && errno == EACCES;
 }
 
-/* A path counts until the node may use it and its folder. */
+/* A denied path is reported until the node may read and write both it and its folder. */
 static bool has_denied_file(struct disk_probe *probe)
 {
     char path[PATH_MAX], shown[DISK_DENIED_PATH_BYTES];
@@ -128,11 +131,12 @@ struct disk_finding disk_probe_run(struct disk_probe *probe, bool writes)
     if (disk_probe_is_gone(probe))
         return (struct disk_finding){.cause = VERDICT_DIRECTORY_GONE};
     if (writes) {
-        finding.sync_ms = test_write_ms(probe->lock);
-        if (finding.sync_ms == 0 && !error_is_shortage(error_from_errno(errno)))
-            return (struct disk_finding){.cause = VERDICT_DISK_FAILS, .errno_value = errno};
+        finding = test_write(probe->lock);
+        if (finding.cause != VERDICT_WELL)
+            return finding;
         /* Only the delay counts here: a node does without a journal whose disk fails. */
-        int32_t journal_ms = probe->journal_signs == NULL ? 0 : test_write_ms(probe->journal_lock);
+        int32_t journal_ms =
+            probe->journal_signs == NULL ? 0 : test_write(probe->journal_lock).sync_ms;
         if (journal_ms > finding.sync_ms)
             finding.sync_ms = journal_ms;
     }

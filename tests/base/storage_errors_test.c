@@ -57,11 +57,17 @@ static int tear_down(void **state)
     return rmdir(root);
 }
 
+static void write_again(void)
+{
+    assert_int_equal(storage_write(file, 0, "x", 1), ERROR_NONE);
+}
+
 static void assert_failure(enum error error)
 {
     assert_true(error == ERROR_STORAGE || error_is_shortage(error));
     int noted = atomic_exchange(&storage_directory_signs(storage)->write_errno, 0);
-    assert_int_equal(noted != 0, error == ERROR_STORAGE);
+    assert_int_not_equal(noted, 0);
+    write_again();
 }
 
 static void every_errno_fails_a_write_back_and_a_sync(void **state)
@@ -75,6 +81,24 @@ static void every_errno_fails_a_write_back_and_a_sync(void **state)
         disk_errno = number;
         assert_failure(storage_sync(file));
     }
+}
+
+/* A write that cuts a torn end syncs the file beside the log's own sync. Both must fail. */
+static void every_sync_fails_until_the_file_is_changed(void **state)
+{
+    (void)state;
+    disk_errno = EIO;
+    assert_int_equal(storage_sync(file), ERROR_STORAGE);
+    assert_int_equal(storage_sync(file), ERROR_STORAGE);
+    assert_int_equal(storage_write_back(file, true), ERROR_STORAGE);
+    write_again();
+    assert_int_equal(storage_sync(file), ERROR_NONE);
+
+    disk_errno = EIO;
+    assert_int_equal(storage_write_back(file, true), ERROR_STORAGE);
+    assert_int_equal(storage_sync(file), ERROR_STORAGE);
+    assert_int_equal(storage_truncate(file, 0), ERROR_NONE);
+    assert_int_equal(storage_sync(file), ERROR_NONE);
 }
 
 static void a_sandbox_without_the_call_gets_a_sync(void **state)
@@ -92,6 +116,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_errno_fails_a_write_back_and_a_sync),
+        cmocka_unit_test(every_sync_fails_until_the_file_is_changed),
         cmocka_unit_test(a_sandbox_without_the_call_gets_a_sync),
     };
     return cmocka_run_group_tests(tests, set_up, tear_down);

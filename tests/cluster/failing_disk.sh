@@ -10,10 +10,11 @@ causes damage 'a failed sync may lose bytes'
 sick_cluster_start sick/failing_disk.c
 check 'a sound cluster takes writes' write_round
 
+# A thin volume whose pool is used up fails syncs with ENOSPC, while its file system has room.
 sick=$(settled controller)
-echo 'sync 61 *' > "$TEST_DIR/$sick/rules"
+echo 'sync 28 *' > "$TEST_DIR/$sick/rules"
 check "writes survive failed syncs on the controller" write_round
-check_steps_back "$sick" disk_fails 'disk fails' 'No data available'
+check_steps_back "$sick" disk_fails 'disk fails' 'No space left'
 check 'a topic can be made meanwhile' mkdir "$(mount_of "$(living)")/meanwhile"
 rm "$TEST_DIR/$sick/rules"
 check_returns "$sick"

@@ -32,6 +32,27 @@ check 'other topics take writes' write_once orders first
 chown -R --reference="$data" "$data"
 check 'chown ends it' wait_for 40 says '^ok'
 
+kill_node
+start_node topicfs.journal.bytes=0
+check 'the log takes a write before a crash' write_once owned second
+kill_node
+chown 0 "$data"/owned-0/*.log
+start_node
+stop_node
+chown -R --reference="$data" "$data"
+start_node
+check_equal 'a log that could not be recovered then has its end later' 'owned [0] offset 2' "$(kcat -Q -b "$BOOTSTRAP" -t owned:0:-1)"
+
+stop_node
+mkdir -m 700 "$TEST_DIR/closed"
+mv "$data/owned-0" "$TEST_DIR/closed" && ln -s "$TEST_DIR/closed/owned-0" "$data/owned-0"
+start_node
+check_not 'a partition behind a denied link does not read as empty' timeout 3 cat "$MOUNT/owned/0"
+check 'health names the owner' wait_for 15 says '^permission denied: .*wrong owner'
+chmod 755 "$TEST_DIR/closed"
+check 'chmod ends it' wait_for 40 says '^ok'
+check_equal 'and the records are there' $'first\nsecond' "$(consume owned 0)"
+
 mv "$data" "$data.moved" && cp -a "$data.moved" "$data"
 check 'health names a directory that a copy has replaced' wait_for 10 says '^directory gone: '
 check_not 'writes are refused' write_once orders refused

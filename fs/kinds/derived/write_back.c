@@ -41,7 +41,8 @@ static void piece_run(struct work *work)
     (void)pthread_mutex_unlock(&cache->lock);
     if (descriptor < 0)
         return; /* The kernel writes the rest in its own time. */
-    if (!descriptor_write_back(descriptor, at, write_back->piece_bytes, true))
+    struct sync_state syncs = {.mutex = PTHREAD_MUTEX_INITIALIZER};
+    if (!descriptor_write_back(descriptor, &syncs, at, write_back->piece_bytes, true))
         derived_cache_remove(cache, name); /* The disk may lack its bytes, so it is made again. */
     (void)close(descriptor);
 }
