@@ -25,6 +25,7 @@ base_sources = files(
     'future_stamps.c',
     'json_document.c',
     'latency.c',
+    'lost_pages.c',
     'memory.c',
     'monitor.c',
     'page_cache.c',

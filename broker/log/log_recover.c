@@ -14,6 +14,7 @@
 #include "log/log_state.h"
 
 #include "base/assertion.h"
+#include "base/lost_pages.h"
 #include "base/memory.h"
 #include "log/segment_check.h"
 
@@ -44,6 +45,7 @@ struct recover {
     int64_t lost_text; /* The first hole gets it. */
     bool is_vouched;   /* The headers are as the seal says. */
     bool is_stranger;  /* They are not, and nothing tells which batch is wrong. */
+    bool is_compared;  /* The bytes above the recovery point were compared with the disk. */
     bool foreign;      /* Written by Apache Kafka, whose compaction leaves gaps behind files. */
 };
 
@@ -202,14 +204,32 @@ static bool jump_holds(const struct recover *recover, uint64_t position, bool ne
            recover->pending.header.leader_epoch <= epoch_cache_latest(&recover->log->epochs);
 }
 
+/* A sync of the bytes above the recovery point may have failed in the last run. Their cached pages
+ * would then look sound until a reboot, which would take every record behind them too. */
+static enum error unsynced_compare(struct recover *recover, uint64_t position)
+{
+    char path[FILE_PATH_BYTES];
+    if (recover->is_compared || position >= recover->end ||
+        recover->expected < recover->recovery->recovery_point)
+        return ERROR_NONE;
+    recover->is_compared = true;
+    batch_check_done(&recover->check); /* It has read ahead. */
+    batch_check_init(&recover->check);
+    file_path(&recover->segment->place, LOG_SUFFIX, path);
+    enum error error = segment_wake(recover->segment);
+    return error == ERROR_NONE
+               ? lost_pages_rewrite(recover->segment->file, path, position, recover->end)
+               : error;
+}
+
 /* Walks the sound batches; *ret_position is where they end, *ret_offset the offset lost there. */
 static enum error batches_walk(struct recover *recover, uint64_t *ret_position)
 {
     uint64_t position = recover->segment->size_bytes;
     for (;;) {
         bool valid = false;
-        enum error error = ERROR_NONE;
-        if (position < recover->end)
+        enum error error = unsynced_compare(recover, position);
+        if (error == ERROR_NONE && position < recover->end)
             error =
                 batch_check_at(&recover->check, recover->segment, position, recover->end, &valid);
         if (error != ERROR_NONE)

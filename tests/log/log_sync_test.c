@@ -221,6 +221,41 @@ static void a_finished_log_can_be_appended_to(void **state)
     fixture_done(&fixture);
 }
 
+/* After a failed sync the page cache shows bytes that the disk lacks, also to the next process. */
+static void a_restart_does_not_believe_the_pages_of_a_failed_sync(void **state)
+{
+    const struct simulated_fault fault = {
+        .operations = SIMULATED_SYNC, .path_part = ".log", .error = ERROR_STORAGE};
+    (void)state;
+    for (int batches = 1; batches <= 8; batches++) {
+        struct fixture fixture;
+        fixture_init(&fixture, 11);
+        fixture_open(&fixture, false, -1);
+        fixture_append(fixture.log, 6, 0);
+        assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
+        int64_t synced = log_end_offset(fixture.log);
+        for (int i = 0; i < batches; i++)
+            fixture_append(fixture.log, 20, 0);
+        simulated_storage_fail(fixture.disk, &fault);
+        assert_int_equal(fixture_sync(fixture.log), ERROR_STORAGE);
+        log_discard(fixture.log);
+
+        fixture_open(&fixture, false, synced);
+        fixture_append(fixture.log, 1, 0);
+        assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
+        int64_t acknowledged = log_end_offset(fixture.log);
+        log_discard(fixture.log);
+        simulated_storage_crash_losing_all(fixture.disk);
+
+        fixture_open(&fixture, false, synced);
+        assert_true(acknowledged > synced);
+        enum error error;
+        assert_int_equal(fixture_read_from(fixture.log, 0, LOG_READ_END, &error), acknowledged);
+        assert_int_equal(error, ERROR_NONE);
+        fixture_done(&fixture);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -232,6 +267,7 @@ int main(void)
         cmocka_unit_test(a_failed_write_back_fails_the_log),
         cmocka_unit_test(a_finished_log_is_closed_without_a_sync),
         cmocka_unit_test(a_finished_log_can_be_appended_to),
+        cmocka_unit_test(a_restart_does_not_believe_the_pages_of_a_failed_sync),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads each piece, drops it from the page cache, and reads it again. Dropping alone would not do,
+ * because ext4 may answer a read of such blocks with EIO until they are written. Writing everything
+ * again would fail on a full copy-on-write filesystem. */
+#include "base/lost_pages.h"
+
+#include "base/memory.h"
+
+#include <fcntl.h>
+#include <string.h>
+
+/* The kernel drops only whole folios. With pages of 4 KiB none is larger than this. */
+enum { PIECE_BYTES = 2 << 20 };
+
+static enum error file_evict(struct storage *storage, const char *path)
+{
+    struct storage_file *file = NULL;
+    enum error error = storage_open(storage, path, STORAGE_READ | STORAGE_UNCACHED, &file);
+    storage_close(file);
+    return error;
+}
+
+static enum error piece_evict(struct storage_file *file, const char *path, uint64_t begin)
+{
+    int descriptor = storage_descriptor(file);
+    if (descriptor < 0)
+        return file_evict(file->storage, path);
+    /* The kernel keeps a dirty folio, and a part of that may be from the failed sync. */
+    enum error error = storage_write_back(file, true);
+    if (error == ERROR_NONE &&
+        posix_fadvise(descriptor, (off_t)begin, PIECE_BYTES, POSIX_FADV_DONTNEED) != 0)
+        error = ERROR_STORAGE;
+    storage_descriptor_release(file);
+    return error;
+}
+
+static enum error piece_rewrite(struct storage_file *file, const char *path, uint64_t at,
+                                size_t size)
+{
+    uint8_t *cached = memory_allocate_raw(2 * size);
+    if (cached == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    uint8_t *stored = cached + size;
+    size_t stored_size = 0;
+    enum error error = storage_read(file, at, cached, size, &size);
+    if (error == ERROR_NONE)
+        error = piece_evict(file, path, at - at % PIECE_BYTES);
+    if (error == ERROR_NONE && (storage_read(file, at, stored, size, &stored_size) != ERROR_NONE ||
+                                stored_size != size || memcmp(cached, stored, size) != 0)) {
+        error = storage_write(file, at, cached, size);
+        if (error == ERROR_NONE)
+            error = storage_sync(file);
+    }
+    memory_free(cached);
+    return error;
+}
+
+enum error lost_pages_rewrite(struct storage_file *file, const char *path, uint64_t at,
+                              uint64_t end)
+{
+    enum error error = ERROR_NONE;
+    while (error == ERROR_NONE && at < end) {
+        uint64_t next = at - at % PIECE_BYTES + PIECE_BYTES;
+        error = piece_rewrite(file, path, at, (size_t)((next < end ? next : end) - at));
+        at = next;
+    }
+    return error;
+}
