@@ -187,12 +187,19 @@ static void local_refresh(struct source_find *find)
 
 /* ---- reading ---- */
 
-/* Where in the text a reader is that compaction may have moved. */
+/* Changes whenever text positions may have moved: after a compaction, and also when the replica was
+ * repaired or copied anew. It is never UINT32_MAX, which stands for an unknown value. */
+static uint32_t moves_of(const struct log *log)
+{
+    return log_generation(log) >> 1;
+}
+
+/* Finds a reader's place by its offset, if the text may have moved since its last read. */
 static uint64_t anchor_text(struct tree *tree, struct log *log, const struct text_anchor *anchor,
                             uint64_t text, struct log_lookup *lookup)
 {
     uint64_t moved;
-    if (anchor->offset >= 0 && anchor->moves != log_text_moves(log)) {
+    if (anchor->offset >= 0 && anchor->moves != moves_of(log)) {
         enum error error = log_view_of_offset(log, tree_view(tree), anchor->offset, lookup, &moved);
         if (error == ERROR_NONE)
             text = moved + anchor->line_bytes;
@@ -234,7 +241,7 @@ static enum error batches_locate(struct source_cursor *cursor, const struct sour
         .first_text = location.text_position - shift,
         .text = wanted - shift,
         .below_start = wanted == start && at->text + shift != start,
-        .moves = log_text_moves(log),
+        .moves = moves_of(log),
         .end_offset = tree_end_offset(tree, log_visible_offset(log), log_stable_offset(log)),
         .end_text = log_view_end(log, tree_view(tree)) - shift,
     };
