@@ -76,12 +76,25 @@ void script_storm(struct mirroring *all)
 
 /* ---- mirroring ---- */
 
+/* The warning about missed records stays when the copy has caught up. Any other line may mean that
+ * the source's ends are unknown, and then a lag of 0 records proves nothing. */
+static bool has_only_missed_records(const char *troubles)
+{
+    while (*troubles != '\0') {
+        const char *end = troubles + strcspn(troubles, "\n");
+        const char *warning = strstr(troubles, "before they were copied");
+        if (warning == NULL || warning > end)
+            return false;
+        troubles = *end == '\0' ? end : end + 1;
+    }
+    return true;
+}
+
 bool summary_is_current(const struct mirror_summary *summary)
 {
     return summary->partitions == MIRRORING_LOGS && summary->lag_records == 0 &&
            summary->stopped_partitions == 0 && !summary->is_behind &&
-           (summary->troubles[0] == '\0' ||
-            strstr(summary->troubles, "before they were copied") != NULL);
+           has_only_missed_records(summary->troubles);
 }
 
 bool summary_has_stopped(const struct mirror_summary *summary)
