@@ -63,7 +63,7 @@
     X(TRANSACTIONAL_ID_AUTHORIZATION_FAILED, 53, EACCES, 0, "not authorized for transactional id") \
     X(SECURITY_DISABLED, 54, EOPNOTSUPP, 0, "security is disabled")                                \
     X(OPERATION_NOT_ATTEMPTED, 55, EIO, 0, "not attempted")                                        \
-    X(STORAGE, 56, EIO, 0, "the disk refused a read or write")                                     \
+    X(STORAGE, 56, EIO, 0, "a file could not be read or written")                                  \
     X(LOG_DIR_NOT_FOUND, 57, ENOENT, 0, "no such log directory")                                   \
     X(SASL_AUTHENTICATION_FAILED, 58, EACCES, 0, "authentication failed")                          \
     X(UNKNOWN_PRODUCER_ID, 59, EIO, 0, "unknown producer id")                                      \
@@ -188,7 +188,7 @@ bool error_is_shortage(enum error error);
 const char *error_advice(enum error error);
 
 /* Where an operation failed, for a person. Each layer prepends its step:
- * "recover orders/3: open segment 4096: the disk refused a read or write".
+ * "recover orders/3: open segment 4096: a file could not be read or written".
  * Pass NULL where nobody will print it. */
 struct failure {
     enum error code;

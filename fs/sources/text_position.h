@@ -25,7 +25,7 @@ static inline uint64_t text_between(uint64_t begin, uint64_t end)
 struct text_anchor {
     int64_t offset;      /* -1: not known. */
     uint64_t line_bytes; /* Of that record's line, given out already. */
-    uint32_t moves;      /* log_text_moves when its text position was right. */
+    uint32_t moves;      /* source_batches.moves when its text position was right. */
 };
 
 /* As in text_stat.schema. */

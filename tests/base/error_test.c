@@ -80,7 +80,7 @@ static void a_failure_reads_from_the_outermost_step(void **state)
     assert_int_equal(failure_at(&failure, ERROR_STORAGE, "open segment %d", 4096), ERROR_STORAGE);
     assert_int_equal(failure_at(&failure, ERROR_CLOSING, "recover orders/3"), ERROR_CLOSING);
     assert_string_equal(failure.where,
-                        "recover orders/3: open segment 4096: the disk refused a read or write");
+                        "recover orders/3: open segment 4096: a file could not be read or written");
     assert_int_equal(failure.code, ERROR_STORAGE);
     assert_int_equal(failure_at(NULL, ERROR_STORAGE, "nobody prints it"), ERROR_STORAGE);
 }

@@ -28,6 +28,7 @@ check_not 'a log of another owner takes no write' write_once owned refused
 check 'health names the owner' wait_for 15 says '^permission denied: .*wrong owner'
 check_not 'and does not blame the disk' says '^disk fails'
 check 'the report names the file' grep -q 'event=file_denied .*owned-0/0*\.log' "$NODE_LOG"
+check_not 'and no report blames the disk' grep -E 'disk (has )?refused' "$NODE_LOG"
 check 'other topics take writes' write_once orders first
 chown -R --reference="$data" "$data"
 check 'chown ends it' wait_for 40 says '^ok'
