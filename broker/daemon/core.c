@@ -422,6 +422,11 @@ bool core_idle(struct core *core)
     return broker->partitions == NULL || partition_table_idle(broker->partitions);
 }
 
+static void offline_note(void *has_offline, struct partition *partition)
+{
+    *(bool *)has_offline |= partition_role(partition) == PARTITION_OFFLINE;
+}
+
 enum error core_close(struct core *core, bool clean)
 {
     struct broker *broker = &core->broker;
@@ -456,8 +461,11 @@ enum error core_close(struct core *core, bool clean)
     core->handovers = NULL;
     if (broker->partitions == NULL)
         return ERROR_NONE;
-    /* The cluster has not been told of the last crash yet. */
-    if (broker->only_reads && !log_directory_was_clean(core->options.directory))
+    /* The last crash still counts if the cluster has not been told of it, or if a log could not
+     * be recovered and so has old checkpoints. */
+    bool has_offline = false;
+    partition_table_each(broker->partitions, offline_note, &has_offline);
+    if ((broker->only_reads || has_offline) && !log_directory_was_clean(core->options.directory))
         clean = false;
     bool all_clean = partition_table_close(broker->partitions, clean);
     broker->partitions = NULL;

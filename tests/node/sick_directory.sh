@@ -39,7 +39,9 @@ check 'the log takes a write before a crash' write_once owned second
 kill_node
 chown 0 "$data"/owned-0/*.log
 start_node
+check_not 'the log cannot be recovered' write_once owned refused
 stop_node
+check_not 'so the stop does not count as clean' test -e "$data/.kafka_cleanshutdown"
 chown -R --reference="$data" "$data"
 start_node
 check_equal 'a log that could not be recovered then has its end later' 'owned [0] offset 2' "$(kcat -Q -b "$BOOTSTRAP" -t owned:0:-1)"
