@@ -547,7 +547,8 @@ bool cluster_racks_cut_is_over(struct cluster *cluster);
 
 /* ---- cluster_rot.c ---- */
 
-void cluster_rot_reported(struct cluster_node *node, const char *event, const char *topic, int at);
+void cluster_rot_reported(struct cluster_node *node, const char *event, const char *topic, int at,
+                          const char *detail);
 /* Nothing rotten is left anywhere, and all are in sync. */
 bool cluster_rot_healed(struct cluster *cluster);
 

@@ -144,7 +144,7 @@ static void partition_reported(struct partition_reporter *reporter, int level, c
     struct cluster_node *node = container_of(reporter, struct cluster_node, reporter);
     cluster_say(node->cluster, "node %u level=%d %s %s-%d %s", node->number, level, event, topic,
                 (int)partition, detail);
-    cluster_rot_reported(node, event, topic, partition);
+    cluster_rot_reported(node, event, topic, partition, detail);
     if (strcmp(topic, "t") == 0)
         cluster_moment_reported(node, event, partition);
     if (strcmp(topic, "t") == 0 && strcmp(event, "group_offset_moved") == 0)

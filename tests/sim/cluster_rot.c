@@ -9,6 +9,7 @@
 #include "base/assertion.h"
 #include "log/file_name.h"
 #include "record/batch.h"
+#include "sim/combined.h"
 #include "sim/process_memory.h"
 
 #include <inttypes.h>
@@ -124,13 +125,17 @@ void cluster_rot_act(struct cluster_node *node)
         cluster_node_crash(node, false);
 }
 
-/* Fails the run if the node reports damage on its disk that the run has not caused. */
-void cluster_rot_reported(struct cluster_node *node, const char *event, const char *topic, int at)
+/* Fails the run if the node reports damage that the run has not caused. */
+void cluster_rot_reported(struct cluster_node *node, const char *event, const char *topic, int at,
+                          const char *detail)
 {
     struct cluster *cluster = node->cluster;
     size_t size = strcspn(topic, "@"); /* In the trash a time follows the name. */
     bool is_harmed = size == strlen(topic_name) && strncmp(topic, topic_name, size) == 0 &&
                      at < CLUSTER_PARTITIONS && cluster->harmed[node->number][at];
+    /* A survivor's metadata may name a manifest that an older copy of the bucket lacks. */
+    if (cluster->combined != NULL && strcmp(event, "restore_damaged") == 0)
+        is_harmed = combined_names_withheld(cluster->combined, detail);
     if (strstr(event, "_damaged") != NULL && strcmp(event, "piece_damaged") != 0 && !is_harmed)
         cluster_fail(cluster, "node %u reports %s for %s-%d without a cause", node->number, event,
                      topic, at);

@@ -164,7 +164,10 @@ struct combined {
     int64_t verified_ms; /* The time of the checkpoint that was last verified since then. */
     struct combined_objects versions; /* What the bucket has lost, and the operator can put back. */
     bool lacks_versions;              /* The bucket has just lost objects for good. */
-    struct uuid abandoned[2];         /* The generations of cancelled restores. */
+    /* The keys that the older bucket of a lost majority lacks. */
+    char withheld[COMBINED_OBJECTS_MAX][BUCKET_KEY_BYTES];
+    uint32_t withheld_count;
+    struct uuid abandoned[2]; /* The generations of cancelled restores. */
     uint32_t abandoned_count;
     struct uuid halted;       /* The generation that a fork has stopped. */
     int64_t offline_since_ms; /* 0: every partition has a leader. */
@@ -270,6 +273,8 @@ void combined_bucket_copy(struct combined *all, struct combined_objects *ret_cop
 /* Moves the objects that are not in `older` into `ret_newer`. */
 void combined_bucket_set_back(struct combined *all, const struct combined_objects *older,
                               struct combined_objects *ret_newer);
+/* Whether a report says that one of the objects which that call has removed is not found. */
+bool combined_names_withheld(const struct combined *all, const char *detail);
 /* Stores the objects that the bucket lacks, and empties the copy. */
 void combined_bucket_put_back(struct combined *all, struct combined_objects *copy);
 void combined_objects_done(struct combined_objects *copy);

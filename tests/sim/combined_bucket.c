@@ -100,9 +100,20 @@ void combined_bucket_set_back(struct combined *all, const struct combined_object
         bool is_older = false;
         for (uint32_t k = 0; k < older->count; k++)
             is_older |= strcmp(older->each[k].key, ret_newer->each[i].key) == 0;
-        if (!is_older)
-            simulated_store_remove(all->store, ret_newer->each[i].key);
+        if (is_older)
+            continue;
+        simulated_store_remove(all->store, ret_newer->each[i].key);
+        ASSERT(all->withheld_count < COMBINED_OBJECTS_MAX);
+        memcpy(all->withheld[all->withheld_count++], ret_newer->each[i].key, BUCKET_KEY_BYTES);
     }
+}
+
+bool combined_names_withheld(const struct combined *all, const char *detail)
+{
+    for (uint32_t i = 0; i < all->withheld_count; i++)
+        if (strstr(detail, all->withheld[i]) != NULL)
+            return strstr(detail, ": not found") != NULL;
+    return false;
 }
 
 void combined_bucket_put_back(struct combined *all, struct combined_objects *copy)

@@ -265,6 +265,7 @@ static bool lost_majority(struct combined *all)
         cluster_say(all->cluster, "combined: the newer objects are copied in");
         combined_seen(SEEN_COPIED_IN, true);
         combined_bucket_put_back(all, newer);
+        all->withheld_count = 0;
         all->bucket_changed_ms = cluster_now_ms(all->cluster) + COMBINED_AGE_MS;
         combined_await_health(all);
     }
