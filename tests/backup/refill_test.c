@@ -2,6 +2,7 @@
 /* A node goes back to a copy of its disk, and the backup is ahead of it. */
 #include "backup/old_disks.h"
 
+#include "backup/manifest/format.h"
 #include "base/memory.h"
 #include "catalog/deletions.h"
 #include "catalog/setback.h"
@@ -348,6 +349,47 @@ static void test_an_empty_bucket_gives_nothing_up(void **state)
     grown_free(&grown);
 }
 
+/* The survivor's metadata names a manifest up to offset 40, which the bucket lacks. */
+static void recover_with_older_bucket(struct grown *grown)
+{
+    struct backup_node *node = grown->node;
+    struct uuid id = catalog_topic_find(node->node.catalog, slice_of("orders"))->id;
+    struct catalog_note note = {NOTE_MANIFEST, id, 0};
+    struct manifest_head later = manifest_head_of(node->node.catalog, &id, 0);
+    char text[MANIFEST_NOTE_BYTES];
+    later.id.bytes[0] ^= 1;
+    later.end_offset = 40;
+    manifest_head_text(&later, text);
+    go_back(node, grown->copy);
+    simulated_store_faults(grown->scene.store)->is_away = true;
+    backup_node_start(node);
+    grown_copy_again(grown); /* A restart makes its metadata newer than the checkpoint's. */
+    propose(node,
+            catalog_note_command(note, -1, catalog_note_find(node->node.catalog, note), text));
+    grown_copy_again(grown);
+    recover(node, grown->copy, true);
+    simulated_store_faults(grown->scene.store)->is_away = false;
+}
+
+static void test_skipping_a_later_manifest_keeps_the_records_of_the_checkpoint(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 6; i++) {
+        struct grown grown = grown_begin(configs[i / 2], NULL);
+        if ((i & 1) != 0)
+            elect(grown.node);
+        grow(&grown, 20);
+        recover_with_older_bucket(&grown);
+        await(grown.node, RESTORE_STUCK);
+        assert_false(partition_leads(node_partition(&grown.node->node, "orders", 0)));
+        begin(grown.node, (struct restore_order){.skips_damage = true});
+        assert_refilled(&grown);
+        assert_non_null(strstr(grown.node->reports, "restore_damaged orders-0 offsets=28-39 "));
+        assert_int_equal(backup_node_produce(grown.node, "orders", 0, "next=1"), 40);
+        grown_end(&grown);
+    }
+}
+
 static void test_a_restore_names_a_missing_piece_that_it_does_not_download(void **state)
 {
     (void)state;
@@ -442,6 +484,7 @@ int main(void)
         cmocka_unit_test(test_an_old_disk_that_only_the_backup_notices_is_a_setback),
         cmocka_unit_test(test_a_partition_with_a_leader_is_never_overwritten),
         cmocka_unit_test(test_an_empty_bucket_gives_nothing_up),
+        cmocka_unit_test(test_skipping_a_later_manifest_keeps_the_records_of_the_checkpoint),
         cmocka_unit_test(test_a_restore_names_a_missing_piece_that_it_does_not_download),
         cmocka_unit_test(test_a_cancelled_restore_notes_that_it_deleted_the_schemas),
         cmocka_unit_test(test_a_fault_at_any_step_loses_nothing_and_leaves_no_transaction_open),

@@ -273,6 +273,45 @@ static enum error pieces_adopt_await(struct copy *copy)
     return error;
 }
 
+/* A refill may have chosen a manifest from after its checkpoint, which an older copy of the bucket
+ * lacks. Skipping it must not cost the records that the checkpoint has. */
+static enum error later_manifest_skip_await(struct copy *copy, enum error error)
+{
+    const struct catalog *catalog = copy->restorer->broker->catalog;
+    const struct restore_entry *entry = copy->entry;
+    char text[MANIFEST_NOTE_BYTES];
+    error = damage_skip_await(copy, error, entry->row->end_offset, copy->row.end_offset);
+    copy->row.manifest = entry->row->manifest;
+    manifest_head_text(&copy->row.manifest, text);
+    /* The replicas of a tiered partition read through the catalog's manifest. */
+    while (error == ERROR_NONE && entry->is_by_reference &&
+           manifest_head_of(catalog, &entry->topic_id, entry->partition).end_offset >
+               copy->row.manifest.end_offset)
+        error = copy_note_await(copy, NOTE_MANIFEST, text);
+    return error;
+}
+
+/* Sets copy.manifest, which stays NULL if it is damaged and skipped. */
+static enum error manifest_find_await(struct copy *copy)
+{
+    const struct checkpoint_row *saved = copy->entry->row;
+    for (;;) {
+        struct manifest_load load = {.bucket = copy->restorer->backup->bucket,
+                                     .head = copy->row.manifest};
+        enum error error = manifest_load_await(&copy->procedure, &load, &copy->failure);
+        copy->manifest = load.manifest;
+        /* The pieces of an origin may have other producer ids than the later ones. */
+        bool has_earlier = !uuid_equals(&load.head.id, &saved->manifest.id) &&
+                           copy->from_offset < saved->manifest.end_offset &&
+                           !copy->entry->is_of_origin;
+        if (error == ERROR_NONE || !has_earlier)
+            return damage_skip_await(copy, error, 0, load.head.end_offset);
+        error = later_manifest_skip_await(copy, error);
+        if (error != ERROR_NONE)
+            return error;
+    }
+}
+
 /* Moves the copy to the stage in which download.c fetches the first records that the log lacks. */
 static enum error downloads_ask_await(struct copy *copy)
 {
@@ -282,17 +321,13 @@ static enum error downloads_ask_await(struct copy *copy)
         copy_move(copy, copy->from_offset >= row->end_offset ? COPY_SEALING : COPY_READY);
         return ERROR_NONE;
     }
-    struct manifest_load load = {.bucket = copy->restorer->backup->bucket, .head = row->manifest};
-    enum error error = manifest_load_await(&copy->procedure, &load, &copy->failure);
-    copy->manifest = load.manifest;
-    if (error == ERROR_NONE && copy->is_comparing)
+    enum error error = manifest_find_await(copy);
+    if (copy->manifest != NULL && copy->is_comparing)
         refill_skip_pieces(copy);
     enum copy_stage stage = COPY_READY;
-    if (error != ERROR_NONE)
-        error = damage_skip_await(copy, error, 0, row->manifest.end_offset);
-    else if (copy->entry->is_by_reference)
+    if (copy->manifest != NULL && copy->entry->is_by_reference)
         error = pieces_adopt_await(copy);
-    else
+    else if (copy->manifest != NULL)
         stage = COPY_PIECES;
     if (error == ERROR_NONE)
         error = procedure_error(&copy->procedure); /* A cancelled copy stays in COPY_OVER. */
