@@ -138,23 +138,51 @@ static enum error window_need(struct batch_window *window, struct block_pool *po
     return window->end >= size ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
 }
 
-/* Skips the aborted batches that come next. Another node's slice may end among them. */
-static enum error holes_skip(struct batch_window *window)
+/* Only the offsets of an aborted batch can vouch for those of the batch behind it. */
+static enum error aborted_batch_count(struct batch_window *window, struct block_pool *pool,
+                                      bool may_wait, size_t *size)
 {
-    for (; window->hole_next < window->hole_count; window->hole_next++) {
+    struct batch_header header;
+    enum error error = window_need(window, pool, BATCH_HEADER_BYTES, may_wait);
+    if (error == ERROR_NONE)
+        error = batch_header_peek(window->bytes + window->begin, BATCH_HEADER_BYTES, &header);
+    if (error != ERROR_NONE)
+        return error;
+    if (header.base_offset != window->next_offset || header.size > *size)
+        return ERROR_CORRUPT_MESSAGE;
+    window->next_offset = batch_last_offset(&header) + 1;
+    *size = header.size;
+    return ERROR_NONE;
+}
+
+/* Skips the aborted batches that come next. A slice may end among them. */
+static enum error holes_skip(struct batch_window *window, struct block_pool *pool, bool may_wait)
+{
+    while (window->hole_next < window->hole_count &&
+           (window->end > window->begin || window->slice.size > 0)) {
         const struct log_hole *hole = &window->holes[window->hole_next];
+        uint64_t at = window->slice.position - (window->end - window->begin) - window->slice_begin;
+        uint64_t next = (uint64_t)hole->position + window->hole_skipped;
+        if (next != at)
+            return next > at ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
+        size_t size = hole->size - window->hole_skipped;
+        enum error error =
+            window->is_dense ? aborted_batch_count(window, pool, may_wait, &size) : ERROR_NONE;
+        if (error != ERROR_NONE)
+            return error;
         size_t held = window->end - window->begin;
-        uint64_t at = window->slice.position - held - window->slice_begin;
-        if (hole->position != at)
-            return hole->position > at ? ERROR_NONE : ERROR_CORRUPT_MESSAGE;
-        size_t in_window = hole->size < held ? hole->size : held;
-        size_t unread = hole->size - in_window;
+        size_t in_window = size < held ? size : held;
+        size_t unread = size - in_window;
         if (unread > window->slice.size)
             unread = window->slice.size;
-        window->next_offset = -1;
         window->begin += in_window;
         window->slice.position += unread;
         window->slice.size -= unread;
+        window->hole_skipped += (uint32_t)size;
+        if (window->hole_skipped == hole->size) {
+            window->hole_next++;
+            window->hole_skipped = 0;
+        }
     }
     return ERROR_NONE;
 }
@@ -180,7 +208,7 @@ static enum error held_next(struct batch_window *window, struct batch_header *re
 enum error batch_window_next(struct batch_window *window, struct block_pool *pool, bool may_wait,
                              struct batch_header *ret_header)
 {
-    enum error error = holes_skip(window);
+    enum error error = holes_skip(window, pool, may_wait);
     if (error != ERROR_NONE)
         return error;
     if (window->end == window->begin && window->slice.size == 0)
@@ -200,8 +228,7 @@ enum error batch_window_next(struct batch_window *window, struct block_pool *poo
         error = ERROR_CORRUPT_MESSAGE;
     if (error != ERROR_NONE)
         return error;
-    if (window->is_dense && window->next_offset >= 0 &&
-        ret_header->base_offset != window->next_offset)
+    if (window->is_dense && ret_header->base_offset != window->next_offset)
         return ERROR_CORRUPT_MESSAGE;
     window->next_offset = batch_last_offset(ret_header) + 1;
     window->begin += ret_header->size;

@@ -22,9 +22,10 @@ struct batch_window {
     struct log_hole *holes; /* Owned. */
     uint32_t hole_count;
     uint32_t hole_next;
-    bool is_dense;       /* No offset is missing in the slice. The CRC does not cover offsets. */
-    int64_t next_offset; /* The next batch of a dense slice begins here; -1 behind a hole. */
-    uint8_t *bytes;      /* Those from `begin` to `end` are read and not parsed yet. */
+    uint32_t hole_skipped; /* So many bytes of that hole were passed. */
+    bool is_dense;         /* No offset is missing in the slice. The CRC does not cover offsets. */
+    int64_t next_offset;   /* The next batch of a dense slice begins here. */
+    uint8_t *bytes;        /* Those from `begin` to `end` are read and not parsed yet. */
     size_t capacity;
     size_t begin;
     size_t end;

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The batches of a response: whole ones only. */
+#include "base/memory.h"
 #include "fs/sources/batch_window.h"
 #include "record/build.h"
+#include "sim/simulated_storage.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -96,12 +98,53 @@ static void what_is_no_batch_is_refused(void **state)
     buffer_unref(junk);
 }
 
+/* Reads a file of two aborted batches and a third one, which should have offset 2. */
+static enum error read_behind_aborted(int64_t third_offset)
+{
+    size_t size;
+    struct block_pool pool;
+    struct batch_header header;
+    struct storage_file *file;
+    struct buffer *batch = two_batches(&size);
+    struct simulated_storage *disk = simulated_storage_new(1);
+    assert_int_equal(
+        storage_open(simulated_storage_seam(disk), "log", STORAGE_WRITE | STORAGE_CREATE, &file),
+        ERROR_NONE);
+    for (int i = 0; i < 3; i++) {
+        batch_set_base_offset(batch->data, i < 2 ? i : third_offset);
+        assert_int_equal(storage_write(file, (size_t)i * size, batch->data, size), ERROR_NONE);
+    }
+    struct batch_window window = {.slice = {.file = file, .size = 3 * size},
+                                  .holes = memory_allocate(sizeof *window.holes),
+                                  .hole_count = 1,
+                                  .is_dense = true};
+    window.holes->size = (uint32_t)(2 * size);
+    block_pool_init(&pool, size);
+    enum error error = batch_window_next(&window, &pool, true, &header);
+    assert_true(error != ERROR_NONE || header.base_offset == third_offset);
+    batch_window_done(&window, &pool);
+    block_pool_done(&pool);
+    storage_close(file);
+    simulated_storage_free(disk);
+    buffer_unref(batch);
+    return error;
+}
+
+static void a_changed_offset_behind_aborted_batches_is_damage(void **state)
+{
+    (void)state;
+    assert_int_equal(read_behind_aborted(2), ERROR_NONE);
+    assert_int_equal(read_behind_aborted(0), ERROR_CORRUPT_MESSAGE);
+    assert_int_equal(read_behind_aborted(3), ERROR_CORRUPT_MESSAGE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_is_cut_short_is_left_out),
         cmocka_unit_test(a_window_keeps_its_frame),
         cmocka_unit_test(what_is_no_batch_is_refused),
+        cmocka_unit_test(a_changed_offset_behind_aborted_batches_is_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

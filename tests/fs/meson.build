@@ -1,5 +1,4 @@
 foreach name : [
-    'batch_window_test',
     'bin_test',
     'claim_test',
     'decoded_test',
@@ -48,6 +47,7 @@ foreach name : ['append_route_test', 'append_send_test', 'blob_test', 'late_test
         dependencies: [fs_dep, handle_fixture_dep]), suite: 'unit')
 endforeach
 foreach name : [
+    'batch_window_test',
     'forward_test',
     'group_lag_test',
     'group_list_test',
