@@ -151,6 +151,10 @@ static bool fits_seal(struct recover *recover, uint64_t position)
 {
     const struct batch_header *header = &recover->check.facts.header;
     const struct log_recovery *recovery = recover->recovery;
+    if (position == 0 && !seal_has_first_batch(&recovery->seal, header)) {
+        recover->is_vouched = false;
+        recover->is_stranger = true;
+    }
     if (position >= recovery->seal.size || !has_sum(&recovery->seal) || recover->is_vouched)
         return true;
     if ((recovery->seal.flags & SEAL_HAS_GAPS) != 0) {
@@ -466,8 +470,8 @@ static enum error seal_compare(struct recover *recover)
     return error == ERROR_CORRUPT_MESSAGE ? ERROR_NONE : error;
 }
 
-/* Its batches look sound, but are not those of the seal: it is an older copy, or an offset has
- * moved within a gap. All of it becomes a hole. */
+/* Its batches look sound, but are not those of the seal: it is an older copy or another log's file,
+ * or an offset has moved within a gap. All of it becomes a hole. */
 static enum error stranger_reject(struct recover *recover)
 {
     struct segment *segment = recover->segment;

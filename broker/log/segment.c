@@ -245,6 +245,9 @@ void segment_join(struct segment *segment, const struct batch_header *header, in
         line_entry_append(segment, header->base_offset);
         segment->bytes_since_entry = 0;
     }
+    if (segment->size_bytes == 0) /* A leader stamps the bytes after it has parsed them. */
+        segment->first_crc =
+            header->bytes != NULL ? load_be32(header->bytes + BATCH_CRC_AT) : header->crc;
     segment->headers.value += segment_header_term(header);
     segment->has_gaps |= segment_batch_has_gap(header, segment->next_offset);
     segment->bytes_since_entry += header->size;

@@ -53,6 +53,7 @@ struct segment {
     int64_t appended_ms;              /* Stands for timestamps where no record has one. */
     int64_t created_ms;               /* Made or opened. */
     uint64_t bytes_since_entry;       /* Appended since the last index entry. */
+    uint32_t first_crc;               /* The CRC of its first batch; 0: unknown. */
     struct sum headers;               /* The offsets and epochs of its batches. */
     struct segment_holes *holes;      /* Owned; NULL: it never had any. */
     uint32_t hole_count;

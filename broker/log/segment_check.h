@@ -16,6 +16,9 @@ struct seal segment_seal_of(const struct segment *segment);
 /* Takes the sums of the seal. False: the seal does not fit what the opening has read. */
 bool segment_seal_adopt(struct segment *segment, const struct seal *seal);
 
+/* False for the first batch of another file, such as the same segment of another partition. */
+bool seal_has_first_batch(const struct seal *seal, const struct batch_header *header);
+
 /* Takes the sums of the segment that was written under another name. */
 void segment_sums_inherit(struct segment *segment, const struct segment *written);
 

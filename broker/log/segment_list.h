@@ -4,7 +4,7 @@
  *   header  "TFSSEGS1", topic id, uint64 era, int64 log start, synced offset, first and end offset
  *           of the epochs' sum, uint32 that sum, last rewind, count, CRC-32C of the seals,
  *           int64 expired offset, uint32 CRC-32C of the header
- *   seal    int64 base offset, next offset, newest time, text, uint32 size, flags, six sums
+ *   seal    int64 base offset, next offset, newest time, text, uint32 size, flags, seven sums
  *
  * It is overwritten in place, so a shorter list needs no free block and no inode. A torn list
  * fails its checksum and counts as none. Only broker/log includes this. */
@@ -21,8 +21,9 @@ enum seal_sum {
     SEAL_OFFSET_INDEX,
     SEAL_TIME_INDEX,
     SEAL_LINE_INDEX,
-    SEAL_ABORTED,    /* 0: the segment has no abort marker. */
-    SEAL_INDEX_ENDS, /* The sizes and last entries of the indexes, which every opening reads. */
+    SEAL_ABORTED,     /* 0: the segment has no abort marker. */
+    SEAL_INDEX_ENDS,  /* The sizes and last entries of the indexes, which every opening reads. */
+    SEAL_FIRST_BATCH, /* Its CRC, which tells the file from that of another log; 0: unknown. */
     SEAL_SUMS,
 };
 

@@ -57,7 +57,27 @@ struct seal segment_seal_of(const struct segment *segment)
     }
     seal.sums[SEAL_ABORTED] = segment->aborted.sum;
     seal.sums[SEAL_INDEX_ENDS] = index_ends_sum(segment);
+    seal.sums[SEAL_FIRST_BATCH] = segment->first_crc;
     return seal;
+}
+
+bool seal_has_first_batch(const struct seal *seal, const struct batch_header *header)
+{
+    /* Compaction adds a delete horizon without changing the size, and the seal may be older. */
+    return seal->sums[SEAL_FIRST_BATCH] == 0 || seal->sums[SEAL_FIRST_BATCH] == header->crc ||
+           (header->attributes & BATCH_DELETE_HORIZON) != 0;
+}
+
+/* A header that cannot be read is left to the reader who meets it, so that the log opens. */
+static bool begins_as_sealed(struct segment *segment, const struct seal *seal)
+{
+    uint8_t bytes[BATCH_HEADER_BYTES];
+    size_t size;
+    struct batch_header header;
+    return seal->sums[SEAL_FIRST_BATCH] == 0 ||
+           storage_read(segment->file, 0, bytes, sizeof bytes, &size) != ERROR_NONE ||
+           batch_header_peek(bytes, size, &header) != ERROR_NONE ||
+           seal_has_first_batch(seal, &header);
 }
 
 bool segment_seal_adopt(struct segment *segment, const struct seal *seal)
@@ -65,8 +85,10 @@ bool segment_seal_adopt(struct segment *segment, const struct seal *seal)
     if (seal->size != segment->size_bytes || seal->next_offset != segment->next_offset ||
         seal->sums[SEAL_INDEX_ENDS] != index_ends_sum(segment) ||
         seal->sums[SEAL_ABORTED] != segment->aborted.sum ||
-        (seal->size > 0 && seal->largest_timestamp != segment->largest_timestamp))
+        (seal->size > 0 && seal->largest_timestamp != segment->largest_timestamp) ||
+        !begins_as_sealed(segment, seal))
         return false;
+    segment->first_crc = seal->sums[SEAL_FIRST_BATCH];
     struct sum *sums[] = SUMS_OF(segment);
     for (int i = 0; i < CHECKED_SUMS; i++)
         *sums[i] = (struct sum){.value = seal->sums[i],
@@ -87,6 +109,7 @@ void segment_sums_inherit(struct segment *segment, const struct segment *written
         memcpy(to[i]->last, from[i]->last, sizeof to[i]->last);
     }
     segment->headers = written->headers;
+    segment->first_crc = written->first_crc;
     segment->has_gaps = written->has_gaps || written->next_offset != segment->next_offset;
 }
 
