@@ -64,6 +64,7 @@ log_sources = files(
     'segment_seal.c',
     'set_aside.c',
     'sparse_index.c',
+    'text_shift.c',
     'tier.c',
     'tier_file.c',
     'tier_read.c',

@@ -8,6 +8,7 @@
 
 #include "base/assertion.h"
 #include "log/misdated.h"
+#include "log/text_shift.h"
 
 #include <string.h>
 
@@ -195,22 +196,6 @@ void log_tier_move_run(struct log_tier *tier, struct tier_move *move)
     tier_store_run(&move->store);
 }
 
-/* The text of the mended pieces needs room before the segments'. Readers go by offsets then. */
-static void text_move_up(struct log *log, struct tier_sums by)
-{
-    log->text_moves++;
-    log->start_text += by.text;
-    log->visible.text += by.text;
-    log->committed.left_out += by.left_out;
-    for (uint32_t i = 0; i < log->segment_count; i++)
-        log->segments[i]->text_position += by.text;
-    for (uint32_t i = 0; i < log->committed.gap_count; i++)
-        log->committed.gaps[i].left_out += by.left_out;
-    for (uint32_t i = 0; i < log->ring.capacity; i++)
-        log->ring.points[i].end.text += by.text;
-    log_points_forget(log);
-}
-
 enum error log_tier_move_end(struct log *log, struct tier_move *move)
 {
     struct log_tier *tier = log->tier;
@@ -228,7 +213,9 @@ enum error log_tier_move_end(struct log *log, struct tier_move *move)
         tier_drop(tier, replaced);
         tier->is_stale = false;
         tier->file_first = 0;
-        text_move_up(log, tier_sums_from(tier, 0));
+        /* The text of the mended pieces needs room before that of the segments. */
+        struct tier_sums room = tier_sums_from(tier, 0);
+        log_text_move(log, room.text, room.left_out);
     }
     log->start_offset = tier->range.local_start;
     log->start_text = log->segments[log_segment_index(log, log->start_offset)]->text_position;

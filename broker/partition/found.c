@@ -59,6 +59,20 @@ uint64_t partition_text_end(const struct partition *partition, enum log_view vie
     return log_view_end(partition->log, view) + has_more;
 }
 
+int64_t partition_text_shifted_ns(const struct partition *partition, enum log_view view,
+                                  uint64_t position, const struct log_slice *found)
+{
+    int64_t offset = found->size > 0 ? found->base_offset : log_visible_offset(partition->log);
+    if ((int64_t)position < (int64_t)log_view_start(partition->log, view))
+        offset = log_start_offset(partition->log);
+    return text_shifts_time_ns(&partition->text_shifts, offset);
+}
+
+uint32_t partition_copies(const struct partition *partition)
+{
+    return partition->copies;
+}
+
 int64_t partition_committed_end(const struct partition *partition)
 {
     return lacks_marker(partition, LOG_VIEW_COMMITTED) ? partition->high_watermark

@@ -18,6 +18,15 @@ enum error partition_end_error(const struct partition *partition, enum log_view 
  * one byte, so that a reader who trusts the size meets that error too. */
 uint64_t partition_text_end(const struct partition *partition, enum log_view view);
 
+/* When a repair or an accepted loss last changed which byte lies at a text position. `found` is the
+ * slice that was located for it. Monotonic; 0: never. */
+int64_t partition_text_shifted_ns(const struct partition *partition, enum log_view view,
+                                  uint64_t position, const struct log_slice *found);
+
+/* How often the replica was copied anew. Each copy has its own text positions. This needs no open
+ * log. */
+uint32_t partition_copies(const struct partition *partition);
+
 /* The last stable offset for readers. If a lost marker holds it back, this is the high watermark,
  * so that a reader who stops at an offset meets the error too. */
 int64_t partition_committed_end(const struct partition *partition);

@@ -57,6 +57,7 @@ void partition_check(const struct partition *partition)
 static void take_up(struct partition *partition, const struct opening *opening)
 {
     struct log *log = opening->log;
+    text_shifts_apply(&partition->text_shifts, log);
     partition->log = log;
     partition->rewind_check.epoch = 0;
     partition->was_clean = false;

@@ -289,6 +289,7 @@ bool renewal_log_is_used(const struct partition *partition)
 void renewal_log_drop(struct partition *partition)
 {
     if (partition->log != NULL) {
+        text_shifts_note(&partition->text_shifts, partition->log);
         partition->text_start = log_text_start(partition->log);
         partition->text_left_out =
             partition->text_start - log_view_start(partition->log, LOG_VIEW_COMMITTED);
@@ -331,6 +332,8 @@ void renewal_begin_anew(struct partition *partition)
     partition->queue.error = ERROR_NONE;
     partition->repair.is_spare = partition->repair.is_unreadable = false;
     partition->repair.is_copied = true;
+    partition->copies++;
+    partition->text_shifts = (struct text_shifts){0};
     partition->high_watermark = 0;
     partition->damage = (struct log_damage){.offset = -1};
     partition->aside_due = true;

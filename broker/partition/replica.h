@@ -5,6 +5,7 @@
 
 #include "base/table.h"
 #include "log/producer_state.h"
+#include "log/text_shift.h"
 #include "partition/flush.h"
 #include "partition/handover.h"
 #include "partition/journal/journal.h"
@@ -193,8 +194,10 @@ struct partition {
     struct commit_sample commit_sample;
     uint64_t open_failure; /* table->open_failures when its last opening failed; 0: it did not. */
     struct partition_repair repair;
-    uint64_t text_start;     /* For a log that begins anew under readers. */
-    uint64_t text_left_out;  /* The same. */
+    uint64_t text_start;    /* For a log that begins anew under readers. */
+    uint64_t text_left_out; /* The same. */
+    uint32_t copies;        /* See partition_copies. */
+    struct text_shifts text_shifts;
     int64_t yield_rests_ms;  /* Until then the lead is not handed on for a failed disk again. */
     int64_t scrubbed_offset; /* In the round under way. */
     uint32_t offer_round;    /* The last round of retention that offered its log pieces. */

@@ -30,6 +30,7 @@ struct fetch {
     uint64_t text_start;  /* The log's start; set if the point lies before it. */
     bool has_anchor_text;
     uint64_t anchor_text; /* Where the leader has found the anchor's record. */
+    int64_t shifted_ns;   /* For source_batches. */
     struct failure miss;
     struct client_fetch kafka; /* For kafka.c. */
 };

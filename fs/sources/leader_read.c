@@ -271,6 +271,7 @@ static enum error batches_take(struct source_read *read, struct fetch *fetch,
         .text = text,
         .below_start = text == fetch->text_start && read->at.text != text,
         .moves = UINT32_MAX,
+        .shifted_ns = fetch->shifted_ns,
         .end_offset = fetch->known.anchor_offset,
     };
     enum error error = fetch->protocol->holes_find(fetch, &batches->window);

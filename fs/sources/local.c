@@ -195,19 +195,20 @@ static uint32_t moves_of(const struct log *log)
 }
 
 /* Finds a reader's place by its offset, if the text may have moved since its last read. */
-static uint64_t anchor_text(struct tree *tree, struct log *log, const struct text_anchor *anchor,
-                            uint64_t text, struct log_lookup *lookup)
+static enum error anchor_follow(struct tree *tree, struct log *log,
+                                const struct text_anchor *anchor, struct log_lookup *lookup,
+                                uint64_t *text)
 {
     uint64_t moved;
-    if (anchor->offset >= 0 && anchor->moves != moves_of(log)) {
-        enum error error = log_view_of_offset(log, tree_view(tree), anchor->offset, lookup, &moved);
-        if (error == ERROR_NONE)
-            text = moved + anchor->line_bytes;
-        else if (anchor->offset < log_start_offset(log))
-            text = log_view_start(log, tree_view(tree));
-    }
-
-    return text;
+    if (anchor->offset < 0 || anchor->moves == moves_of(log))
+        return ERROR_NONE;
+    enum error error = log_view_of_offset(log, tree_view(tree), anchor->offset, lookup, &moved);
+    if (error == ERROR_NONE)
+        *text = moved + anchor->line_bytes;
+    else if (anchor->offset < log_start_offset(log))
+        *text = log_view_start(log, tree_view(tree));
+    /* If the offset lies in a hole, its old position may be another record's by now. */
+    return error == ERROR_CORRUPT_MESSAGE ? error : ERROR_NONE;
 }
 
 static enum error batches_locate(struct source_cursor *cursor, const struct source_point *at,
@@ -221,12 +222,13 @@ static enum error batches_locate(struct source_cursor *cursor, const struct sour
         return error;
     uint64_t shift = (uint64_t)cursor->source->shift;
     uint64_t start = log_view_start(log, tree_view(tree));
-    uint64_t wanted = anchor_text(tree, log, &at->anchor, at->text + shift, lookup);
-    if (text_is_before(wanted, start))
-        wanted = start;
-    error = log_lookup_is_pending(lookup)
-                ? ERROR_PENDING
-                : log_view_locate(log, tree_view(tree), wanted, lookup, &location);
+    uint64_t asked = at->text + shift;
+    error = anchor_follow(tree, log, &at->anchor, lookup, &asked);
+    uint64_t wanted = text_is_before(asked, start) ? start : asked;
+    if (log_lookup_is_pending(lookup))
+        error = ERROR_PENDING;
+    if (error == ERROR_NONE)
+        error = log_view_locate(log, tree_view(tree), wanted, lookup, &location);
     if (error == ERROR_NONE && location.slice.size == 0)
         error = partition_end_error(cursor->source->replica, tree_view(tree));
     if (error == ERROR_NONE && location.slice.size == 0 && cursor->needs_true_end &&
@@ -242,6 +244,8 @@ static enum error batches_locate(struct source_cursor *cursor, const struct sour
         .text = wanted - shift,
         .below_start = wanted == start && at->text + shift != start,
         .moves = moves_of(log),
+        .shifted_ns = partition_text_shifted_ns(cursor->source->replica, tree_view(tree), asked,
+                                                &location.slice),
         .end_offset = tree_end_offset(tree, log_visible_offset(log), log_stable_offset(log)),
         .end_text = log_view_end(log, tree_view(tree)) - shift,
     };

@@ -41,6 +41,8 @@ static enum error node_error_of(struct client_request *request)
     fetch->records = response->records.data;
     fetch->first_text = (uint64_t)response->batch_position - shift;
     fetch->text_start = (uint64_t)response->text_start - shift;
+    if (response->shift_age_ns >= 0)
+        fetch->shifted_ns = executor_monotonic_ns(tree_executor(tree)) - response->shift_age_ns;
     fetch->has_anchor_text = response->position >= 0;
     fetch->anchor_text = (uint64_t)response->position - shift;
     return ERROR_NONE;

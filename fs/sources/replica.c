@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "catalog/ids.h"
 #include "catalog/restoring.h"
+#include "partition/found.h"
 
 #include <semaphore.h>
 
@@ -43,7 +44,8 @@ bool replica_is_passed_over(struct tree *tree, struct partition *replica, bool a
 static void replica_leave(struct tree *tree, struct source *source)
 {
     struct remote_partition *known = remote_find(tree, &source->topic_id, source->index);
-    if (known != NULL && known->replica == source->replica) {
+    if (known != NULL && known->replica == source->replica &&
+        known->replica_copies == source->copies) {
         partition_unref(known->replica);
         known->replica = NULL;
         if (source->inode->open_files > 0)
@@ -59,6 +61,7 @@ static bool replica_is_gone(const struct source *source)
 {
     return source->replica != NULL &&
            (partition_deleted(source->replica) ||
+            partition_copies(source->replica) != source->copies ||
             replica_is_passed_over(source->tree, source->replica, source->stale_cursors > 0));
 }
 
@@ -126,9 +129,13 @@ static void measuring_resumed(struct log_lookup *lookup)
 static bool replica_measure(struct tree *tree, struct source *source, struct partition *partition)
 {
     struct remote_partition *known = remote_find(tree, &source->topic_id, source->index);
+    if (known == NULL && partition_copies(partition) > 0) {
+        tree_leave_replicas(tree); /* An idle file may still have the positions of the old copy. */
+        known = remote_find(tree, &source->topic_id, source->index);
+    }
     if (known == NULL)
         return true;
-    if (known->replica == partition) {
+    if (known->replica == partition && known->replica_copies == partition_copies(partition)) {
         source->shift = known->replica_shift;
         return true;
     }
@@ -145,6 +152,7 @@ static bool replica_measure(struct tree *tree, struct source *source, struct par
         partition_unref(known->replica);
         known->replica = partition_ref(partition);
         known->replica_shift = source->shift;
+        known->replica_copies = partition_copies(partition);
     }
     if (!log_lookup_wait(&measuring->lookup, tree_executor(tree), measuring_resumed))
         measuring_end(source);
@@ -190,9 +198,12 @@ void replica_attach(struct source *source)
         return;
     struct partition *partition =
         partition_table_find_id(tree->broker->partitions, &source->topic_id, source->index);
-    if (partition != NULL && replica_is_passed_over(tree, partition, source->stale_cursors > 0))
+    if (partition == NULL)
+        return;
+    source->copies = partition_copies(partition);
+    if (replica_is_passed_over(tree, partition, source->stale_cursors > 0))
         detour_note(source);
-    else if (partition != NULL && replica_measure(tree, source, partition))
+    else if (replica_measure(tree, source, partition))
         source->replica = partition_ref(partition);
 }
 

@@ -43,6 +43,7 @@ struct source {
     /* Private. */
     uint32_t stale_cursors;      /* While there are any, a replica that lags is read. */
     struct partition *replica;   /* Counted. NULL: this node has none that can be read yet. */
+    uint32_t copies;             /* Its partition_copies when it was chosen. */
     int64_t shift;               /* The replica's text positions less the file's. */
     uint64_t detours;            /* sources.detours when that shift was last confirmed. */
     struct measuring *measuring; /* Owned; NULL unless that shift waits for the disk. */
@@ -136,6 +137,7 @@ struct source_batches {
     uint64_t text;       /* That of the point by now, or of the log's start if that is later. */
     bool below_start;    /* The point has moved to the log's start. */
     uint32_t moves;      /* For text_anchor.moves. */
+    int64_t shifted_ns;  /* See partition_text_shifted_ns. By this node's clock. */
     int64_t end_offset;  /* The partition's end, as it was known before. */
     uint64_t end_text;   /* The same as a text position, from a live extent. */
 };

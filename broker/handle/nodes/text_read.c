@@ -76,18 +76,21 @@ static enum log_view view_of(const struct text_read_request *body)
     return body->read_uncommitted ? LOG_VIEW_ALL : LOG_VIEW_COMMITTED;
 }
 
-/* Where in the text the reader is. */
-static uint64_t position_find(struct log *log, const struct text_read_request *body,
-                              struct log_lookup *lookup, struct text_read_response *response)
+/* Finds the reader's offset in the text. If that lies in a hole, its old position may be another
+ * record's by now. */
+static enum error position_find(struct log *log, const struct text_read_request *body,
+                                struct log_lookup *lookup, struct text_read_response *response)
 {
-    uint64_t start = log_view_start(log, view_of(body)), position = (uint64_t)body->position;
     uint64_t found;
-    if (body->offset >= 0 &&
-        log_view_of_offset(log, view_of(body), body->offset, lookup, &found) == ERROR_NONE) {
-        position = found;
+    response->position = -1;
+    if (body->offset < 0)
+        return ERROR_NONE;
+    enum error error = log_view_of_offset(log, view_of(body), body->offset, lookup, &found);
+    if (error == ERROR_NONE)
         response->position = (int64_t)found;
-    }
-    return position < start ? start : position;
+    if (log_lookup_is_pending(lookup))
+        return ERROR_PENDING;
+    return error == ERROR_CORRUPT_MESSAGE ? error : ERROR_NONE;
 }
 
 static enum error text_read(struct request *request, struct partition *partition)
@@ -103,14 +106,16 @@ static enum error text_read(struct request *request, struct partition *partition
     error = partition_need_log(partition, lookup);
     if (error == ERROR_NONE)
         error = partition_log(partition, &log);
+    if (error == ERROR_NONE)
+        error = position_find(log, body, lookup, response);
     if (error != ERROR_NONE)
         return error;
-    uint64_t position = position_find(log, body, lookup, response);
-    if (log_lookup_is_pending(lookup))
-        return ERROR_PENDING;
+    uint64_t start = log_view_start(log, view_of(body));
+    uint64_t position = (uint64_t)(response->position >= 0 ? response->position : body->position);
     size_t size_max =
         body->max_bytes < TEXT_READ_BYTES_MAX ? (size_t)body->max_bytes : TEXT_READ_BYTES_MAX;
-    error = log_view_locate(log, view_of(body), position, lookup, &location);
+    error =
+        log_view_locate(log, view_of(body), position < start ? start : position, lookup, &location);
     if (error == ERROR_NONE && location.slice.size == 0)
         error = partition_end_error(partition, view_of(body));
     if (error == ERROR_NONE && body->counted_from >= 0 &&
@@ -129,6 +134,10 @@ static enum error text_read(struct request *request, struct partition *partition
         error = log_slice_check(log, lookup, &location.slice);
     if (error != ERROR_NONE)
         return error;
+    int64_t shifted_ns =
+        partition_text_shifted_ns(partition, view_of(body), position, &location.slice);
+    if (shifted_ns != 0)
+        response->shift_age_ns = executor_monotonic_ns(request->broker->executor) - shifted_ns;
     response->text_start = (int64_t)log_view_start(log, view_of(body));
     response->batch_position = (int64_t)location.text_position;
     return fill_records(request, &location.slice);

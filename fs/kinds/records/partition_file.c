@@ -180,6 +180,7 @@ enum error partition_file_open(struct tree *tree, struct open_file *file)
     enum error error = partition_file_extent(tree, inode, &size);
     if (error != ERROR_NONE)
         return error;
+    partition_file_of(file)->opened_ns = executor_monotonic_ns(tree_executor(tree));
     partition_file_of(file)->text_base = records_of(inode)->text_base;
     marks_file_open(tree, inode);
     if (inode->class->is_selection) {

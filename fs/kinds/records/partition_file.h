@@ -32,6 +32,7 @@ struct partition_file {
     struct text_reader reader;
     struct text_cache cache;
     struct codec_context decoders;
+    int64_t opened_ns;    /* Monotonic. Its byte positions are those of that time. */
     uint64_t text_base;   /* The text position of position 0. */
     int64_t first_offset; /* The start of a view, else -1, */
     int64_t limit_offset; /* and where it ends; INT64_MAX: with the partition. */

@@ -259,6 +259,7 @@ static enum error file_resume(struct tree *tree, struct open_file *file,
 {
     struct partition_file *state = partition_file_of(file);
     partition_file_connect(tree, file);
+    state->opened_ns = executor_monotonic_ns(tree_executor(tree));
     state->text_base = saved->text_base;
     state->first_offset = saved->first_offset;
     state->limit_offset = saved->limit_offset;

@@ -45,6 +45,28 @@ static bool seeks_past_hole_of_unknown_size(const struct feed *feed)
     return is_past;
 }
 
+/* A reader that goes straight on is found by its offset. A byte position has no such remedy. */
+static bool seeks_in_shifted_text(const struct feed *feed)
+{
+    const struct partition_file *state = partition_file_of(feed->file);
+    const struct text_reader *reader = &state->reader;
+    if (feed->batches.shifted_ns <= state->opened_ns)
+        return false;
+    bool is_at_base = feed->wanted.text == feed->text.base;
+    if ((is_at_base && feed->file->seeks) ||
+        (feed->text.format != NULL && reader->output_position < reader->next_position))
+        return true;
+    return feed->wanted.anchor.offset < 0 && !(is_at_base && feed->batches.below_start);
+}
+
+static const char *stale_reason(const struct feed *feed)
+{
+    if (seeks_in_shifted_text(feed))
+        return "damage, its repair or an accepted loss has changed the byte positions since the "
+               "file was opened: open it again";
+    return is_overtaken(feed) ? OVERTAKEN_REASON : NULL;
+}
+
 static enum error feed_locate(struct text_source *text, const struct source_point *at,
                               struct source_batches *ret_batches)
 {
@@ -61,10 +83,11 @@ static enum error feed_locate(struct text_source *text, const struct source_poin
         at->anchor.offset < 0 && at->text != text->base && !open_file_follows(feed->file);
     feed->wanted.first_offset = text->first_offset;
     feed->starved = error == ERROR_PENDING && !text->is_cold;
-    feed->is_overtaken = error == ERROR_NONE && is_overtaken(feed);
-    if (feed->is_overtaken || (error == ERROR_NONE && seeks_past_hole_of_unknown_size(feed))) {
+    feed->stale_reason = error == ERROR_NONE ? stale_reason(feed) : NULL;
+    if (feed->stale_reason != NULL ||
+        (error == ERROR_NONE && seeks_past_hole_of_unknown_size(feed))) {
         batch_window_close(&feed->batches.window);
-        return feed->is_overtaken ? ERROR_STALE : ERROR_CORRUPT_MESSAGE;
+        return feed->stale_reason != NULL ? ERROR_STALE : ERROR_CORRUPT_MESSAGE;
     }
     *ret_batches = feed->batches;
     feed->batches.window = (struct batch_window){0};
@@ -306,7 +329,6 @@ void partition_file_read(struct tree *tree, struct fuse_req *request, struct ope
         read_report_damage(file, position);
         reply_refusal(tree, request, file->inode, "read", NULL, ERROR_STORAGE, DAMAGE_REASON);
     } else {
-        reply_refusal(tree, request, file->inode, "read", NULL, error,
-                      feed.is_overtaken ? OVERTAKEN_REASON : NULL);
+        reply_refusal(tree, request, file->inode, "read", NULL, error, feed.stale_reason);
     }
 }

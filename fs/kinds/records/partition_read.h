@@ -25,9 +25,9 @@ struct feed {
     bool needs_all;             /* The caller takes fewer bytes for the end of the file. */
     bool has_batches;
     struct source_batches
-        batches;            /* For `wanted`. Their numbers stay when the reader takes them. */
-    bool has_awaited_marks; /* See marks_file_load. */
-    bool is_overtaken;      /* The read fails with STALE, because its next record was deleted. */
+        batches;              /* For `wanted`. Their numbers stay when the reader takes them. */
+    bool has_awaited_marks;   /* See marks_file_load. */
+    const char *stale_reason; /* If it is set, the read fails with STALE. */
 };
 
 /* Whether the read has to fail if the record at `wanted` was deleted. */

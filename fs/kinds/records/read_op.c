@@ -295,12 +295,12 @@ static void read_go_on(struct read_op *read)
     read_memory_count(read->op.tree, read->file, is_at_end);
     if (client_error_is_damage(read->error))
         source_read_blame(&read->source, feed->text.failed_offset);
-    if (!feed->is_overtaken && source_read_repeats(&read->source, read->error)) {
+    if (feed->stale_reason == NULL && source_read_repeats(&read->source, read->error)) {
         read_ask(read);
         return;
     }
-    if (feed->is_overtaken)
-        read_fail(read, ERROR_STALE, OVERTAKEN_REASON);
+    if (feed->stale_reason != NULL)
+        read_fail(read, ERROR_STALE, feed->stale_reason);
     else if (more && is_overgrown(read))
         read_end(read, ERROR_TOO_LARGE);
     else if (more && feed->text.schemas.wanted_count > 0)
