@@ -44,6 +44,13 @@ static void add_repair(struct health_survey *health, const struct partition *par
                  "%s/%d on this node is being copied anew from its leader", topic,
                  partition_index(partition));
         text_add(health_remedy(&health->lines, ": "), "wait, and check the disk");
+    } else if (repair_needs_restart(partition) && partition_damage(partition) < 0 &&
+               health->damaged++ < partitions_max) {
+        text_add(health_add_about(&health->lines, HEALTH_WRITES_REFUSED, topic),
+                 "by %s/%d on this node, because a sync has failed", topic,
+                 partition_index(partition));
+        text_add(health_remedy(&health->lines, ": "),
+                 "check the disk, restart this node, and read .health again");
     }
 }
 

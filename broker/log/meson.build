@@ -10,6 +10,7 @@ log_sources = files(
     'cleaning_filter.c',
     'cleaning_map.c',
     'cleaning_transactions.c',
+    'closed_check.c',
     'directory.c',
     'epoch_cache.c',
     'file_name.c',

@@ -50,6 +50,12 @@ bool repair_needs_election(const struct partition *partition)
     return partition->role == PARTITION_OFFLINE && partition->repair.needs_election;
 }
 
+bool repair_needs_restart(const struct partition *partition)
+{
+    return partition->sync_failed && !partition->cut_met_shortage &&
+           partition->role == PARTITION_LEADER && partition_isr_size(partition) <= 1;
+}
+
 enum error partition_client_error(const struct partition *partition, enum error error)
 {
     bool is_own = partition->inspecting || partition_is_damaged(partition); /* Not the bucket's. */

@@ -42,7 +42,9 @@ struct table_repairs {
     struct log_lookup patrol_lookup;
     struct partition_cursor patrol_cursor;
     int64_t patrol_offset;
-    uint32_t patrol_checks; /* In the step under way. */
+    uint32_t patrol_checks;       /* In the step under way. */
+    bool patrol_skips_closed;     /* In the round under way. */
+    int64_t patrol_closed_due_ms; /* Monotonic. */
 };
 
 /* ---- repair.c ---- */

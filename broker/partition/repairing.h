@@ -22,6 +22,10 @@ bool repair_is_exhausted(const struct partition *partition);
  * perhaps not all, so only an unclean election lets it lead. */
 bool repair_needs_election(const struct partition *partition);
 
+/* A sync of this leader has failed, and no other replica is in sync. Until the node restarts, the
+ * log takes no writes, and its damage can be neither measured nor given up. */
+bool repair_needs_restart(const struct partition *partition);
+
 /* The error for a client. Damage is STORAGE while another replica may have the records: clients
  * retry after that, and find the next leader. */
 enum error partition_client_error(const struct partition *partition, enum error error);

@@ -69,6 +69,33 @@ static void the_second_round_opens_an_unused_log(void **state)
     assert_int_equal(partition_damage(partition), 1);
 }
 
+static void the_patrol_opens_only_the_unused_logs_that_have_lost_a_segment(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition_glance glance;
+    open_again(f);
+    (void)filled(f, "orders", 1);
+    (void)filled(f, "others", 2);
+    fixture_close(f, true);
+    f->scrub_interval_ms = 100 * ROUND_MS;
+    f->config.log.delete_enabled = false; /* Retention would open the logs. */
+    struct storage *storage = simulated_storage_seam(f->disk);
+    assert_int_equal(storage_remove(storage, "orders-0/00000000000000000000.log"), ERROR_NONE);
+    fixture_open(f);
+    struct partition *early = fixture_assign(f, "orders", 1, 0);
+    struct partition *late = fixture_assign(f, "others", 2, 0);
+    simulated_executor_run_for(f->events, 6000);
+    assert_int_equal(partition_damage(early), 0);
+    partition_glance(late, &glance);
+    assert_int_equal(glance.size_bytes, -1); /* It is still closed. */
+
+    simulated_storage_guard(f->disk, false);
+    assert_int_equal(storage_remove(storage, "others-0/00000000000000000000.log"), ERROR_NONE);
+    simulated_storage_guard(f->disk, true);
+    simulated_executor_run_for(f->events, 315000);
+    assert_int_equal(partition_damage(late), 0);
+}
+
 static void a_log_that_grows_faster_than_it_is_read_holds_no_other_up(void **state)
 {
     struct partition_fixture *f = *state;
@@ -116,6 +143,7 @@ int main(void)
         SCRUB_TEST(rot_is_found_in_the_next_round),
         SCRUB_TEST(a_log_that_opens_after_the_round_is_read_at_once),
         SCRUB_TEST(the_second_round_opens_an_unused_log),
+        SCRUB_TEST(the_patrol_opens_only_the_unused_logs_that_have_lost_a_segment),
         SCRUB_TEST(a_log_that_grows_faster_than_it_is_read_holds_no_other_up),
         SCRUB_TEST(a_stop_does_not_wait_for_the_round),
     };

@@ -48,6 +48,11 @@ bool accept_loss_has_doubt(const struct broker *broker, const struct partition *
         text_add(why, "it is copied from another replica when a sound one leads");
         return true;
     }
+    if (repair_needs_restart(partition)) {
+        text_add(why, "a sync has failed too, and more may be lost; check the disk, restart this "
+                      "node, and read .health again");
+        return true;
+    }
     for (uint32_t i = 0; i < place.replica_count; i++) {
         const struct catalog_node *node = catalog_node_find(broker->catalog, place.replicas[i]);
         if (node != NULL && node->id != broker->node_id && node->fenced) {

@@ -1,0 +1,45 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A single node loses files that nobody reads, and directories while it runs. The steps in .health work.
+TEST_LOGS=/tmp
+. "$(dirname "$0")/../harness.sh"
+. "$(dirname "$0")/holes.bash"
+causes damage 'it removes segments and directories'
+
+data=$TEST_DIR/data
+unread=(old cut emptied gone)
+
+# The harness would list the topics, which opens their logs.
+mount_answers() {
+    [ -e "$MOUNT/.health" ]
+}
+
+start_node
+for topic in "${unread[@]}" written quiet; do make_segmented "$topic" && fill "$topic" 0 300; done
+stop_node
+lose_segments "$data/old-0" 0 100
+truncate -s 100 "$data/cut-0/00000000000000000200.log"
+rm -r "$data"/emptied-0/* "$data/gone-0"
+start_node
+for topic in "${unread[@]}"; do check "$topic: the loss is found without a reader" wait_for 30 health_has "^damaged: $topic/0 "; done
+for topic in "${unread[@]}"; do check "$topic: the loss is accepted" accept_as_told "$topic"; done
+
+check 'a partition is read' grep -qx 299 "$MOUNT/quiet/0"
+check 'another is written' fill written 300 400
+rm -r "$data"/{written,quiet}-0
+
+# Whether a sync fails depends on what was still unsynced, so .health may name either step.
+for topic in quiet written; do
+    check "$topic: .health names a step" wait_for 30 health_has " $topic/0 .*\(restart this node\|accept-loss $topic/0@0:[34]00\)"
+    if health_has " $topic/0 .*restart this node"; then
+        check 'and no order that would fail' health_lacks "accept-loss $topic/"
+        kill -TERM "$NODE_PID"
+        wait "$NODE_PID" # The stop is not clean after a failed sync.
+        start_node
+    fi
+    check "$topic: the loss is accepted" accept_as_told $topic
+    check "$topic takes records again" fill $topic 400 500
+    check_equal 'and serves them' "$(seq 400 499)" "$(cat "$MOUNT/$topic/0" 2>&1)"
+done
+stop_node
+finish
