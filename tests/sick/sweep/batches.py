@@ -2,6 +2,7 @@
 """Makes record batches and takes them apart. Like librdkafka by default, it does not verify their checksums."""
 import functools
 import gzip
+import re
 import struct
 import zlib
 from pathlib import Path
@@ -76,9 +77,18 @@ def records_of(batch: bytes) -> list[Record]:
     return records
 
 
-def stored_records(directory: Path) -> list[Record]:
+def bytes_from(segment: Path, start: int) -> bytes:
+    """Leaves out the batches below the log start. No node serves them, so none repairs them."""
+    content = segment.read_bytes()
+    for base in range(start, int(segment.stem), -1):
+        if header := re.search(re.escape(struct.pack(">q", base)) + rb"\x00\x00.{6}\x02", content, re.S):
+            return content[header.start():]
+    return content
+
+
+def stored_records(directory: Path, start: int = 0) -> list[Record]:
     try:
         return [record for segment in sorted(directory.glob("*.log"))
-                for _, batch in split(segment.read_bytes()) for record in records_of(batch)]
+                for _, batch in split(bytes_from(segment, start)) for record in records_of(batch)]
     except FileNotFoundError as error:
         raise Failed(f"{directory.name} is being changed") from error

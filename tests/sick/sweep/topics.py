@@ -186,7 +186,7 @@ class Records(Topic):
         return {"kcat": lambda: client.consume(self.topic)}
 
     def stored(self, node: Node) -> list[object]:
-        return [record for record in stored_records(self.directory(node.data)) if record.offset >= self.start]
+        return [record for record in stored_records(self.directory(node.data), self.start) if record.offset >= self.start]
 
 
 class Tiered(Topic):
