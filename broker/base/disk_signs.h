@@ -23,6 +23,7 @@ struct disk_signs {
     atomic_uint syncs_running;
     /* The probe sets this if the next start would not find the directory. All writes fail then. */
     atomic_bool is_gone;
+    atomic_bool marks_lost_pages; /* A failed sync leaves the mark of lost_pages.h. */
     pthread_mutex_t mutex;
     char denied_path[DISK_DENIED_PATH_BYTES]; /* Under the mutex. Empty: none. */
 };

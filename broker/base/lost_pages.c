@@ -6,11 +6,34 @@
 
 #include "base/memory.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <unistd.h>
 
 /* The kernel drops only whole folios. With pages of 4 KiB none is larger than this. */
 enum { PIECE_BYTES = 2 << 20 };
+
+/* A filesystem that has turned read-only refuses this. Mounting it again drops the pages. */
+void lost_pages_mark(int directory)
+{
+    int cause = errno;
+    int mark = openat(directory, LOST_PAGES_MARK, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (mark >= 0)
+        (void)close(mark);
+    errno = cause;
+}
+
+static bool may_have_lost_pages(struct storage_file *file)
+{
+    struct storage_file *mark = NULL;
+    if (storage_descriptor(file) < 0) /* Only a real directory gets the mark. */
+        return true;
+    storage_descriptor_release(file);
+    enum error error = storage_open(file->storage, LOST_PAGES_MARK, STORAGE_READ, &mark);
+    storage_close(mark);
+    return error != ERROR_NOT_FOUND;
+}
 
 static enum error file_evict(struct storage *storage, const char *path)
 {
@@ -59,6 +82,8 @@ enum error lost_pages_rewrite(struct storage_file *file, const char *path, uint6
                               uint64_t end)
 {
     enum error error = ERROR_NONE;
+    if (!may_have_lost_pages(file))
+        return ERROR_NONE;
     while (error == ERROR_NONE && at < end) {
         uint64_t next = at - at % PIECE_BYTES + PIECE_BYTES;
         error = piece_rewrite(file, path, at, (size_t)((next < end ? next : end) - at));

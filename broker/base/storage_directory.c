@@ -7,6 +7,7 @@
 #include "base/disk_signs.h"
 #include "base/disk_wait.h"
 #include "base/list.h"
+#include "base/lost_pages.h"
 #include "base/memory.h"
 #include "base/monitor.h"
 #include "base/page_cache.h"
@@ -126,6 +127,8 @@ static enum error path_error(struct storage *storage, const char *path)
 static enum error file_error(struct storage *storage, enum disk_call call)
 {
     enum error error = last_error();
+    if (call == DISK_CALL_SYNC && storage_directory_signs(storage)->marks_lost_pages)
+        lost_pages_mark(container_of(storage, struct storage_directory, base)->root);
     if (error == ERROR_PENDING)
         return error;
     disk_signs_note_call(storage_directory_signs(storage), call, errno);

@@ -2,7 +2,9 @@
 /* Lock and identity of the data directory. */
 #include "daemon/data.h"
 
+#include "base/disk_signs.h"
 #include "base/file_cache.h"
+#include "base/lost_pages.h"
 #include "base/syncfs.h"
 #include "base/tree_move.h"
 #include "config/node/data_origin.h"
@@ -192,18 +194,11 @@ static enum error identify_alone(const struct settings *settings, struct executo
     return data_identify(settings, data, &identity, failure);
 }
 
-static void note_partition(void *context, const char *topic, int32_t partition, const char *name)
+static void note_partition(void *context, const char *topic, int32_t partition)
 {
     (void)topic;
     (void)partition;
-    (void)name;
     *(bool *)context = true;
-}
-
-static void ignore_stray(void *context, const char *name)
-{
-    (void)context; /* Reported when the partitions are taken up. */
-    (void)name;
 }
 
 static enum error takeover_prepare(const struct settings *settings, struct executor *executor,
@@ -221,6 +216,7 @@ static enum error directory_open(const struct settings *settings, struct executo
                                  struct data *data, struct failure *failure)
 {
     producer_budget_set(config_node_number(settings->config, "topicfs.producers.bytes.max"));
+    storage_directory_signs(data->disk)->marks_lost_pages = true;
     enum error error = takeover_prepare(settings, executor, data);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "take over %s from Apache Kafka",
@@ -237,10 +233,15 @@ static enum error directory_open(const struct settings *settings, struct executo
     error = settings->earlier_data ? ERROR_NONE : data_origin_mark(data->storage);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "mark %s as new", settings->data_directory);
-    bool has_partitions = false;
-    error = log_directory_each(data->directory, note_partition, ignore_stray, &has_partitions);
+    if (log_directory_was_clean(data->directory)) /* A mark that stays only costs time. */
+        (void)storage_remove(data->storage, LOST_PAGES_MARK);
+    error = log_directory_had_deleted(data->directory) ? log_directory_sweep(data->storage)
+                                                       : ERROR_NONE;
     if (error != ERROR_NONE)
-        return failure_at(failure, error, "list %s", settings->data_directory);
+        return failure_at(failure, error, "remove the deleted logs in %s",
+                          settings->data_directory);
+    bool has_partitions = false;
+    log_directory_each_present(data->directory, note_partition, &has_partitions);
     /* A first start that was cut off between the identity and the metadata log left nothing that
      * founding again could lose. */
     data->fresh = !has_partitions || !data_is_identified(data);

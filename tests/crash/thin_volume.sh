@@ -35,6 +35,7 @@ stop_node
 dd if="$data/orders-0/00000000000000000000.log" iflag=nocache count=0 status=none
 start_node topicfs.journal.bytes=0
 check_equal 'the disk has the acknowledged records' $'before\nafter' "$(grep -v ^000 "$MOUNT/orders/0")"
+check_not 'later recoveries need no comparison' test -e "$data/topicfs.sync-failed"
 check_not 'and no damage' grep event=log_damaged "$NODE_LOG"
 stop_node
 finish
