@@ -194,13 +194,6 @@ static enum error identify_alone(const struct settings *settings, struct executo
     return data_identify(settings, data, &identity, failure);
 }
 
-static void note_partition(void *context, const char *topic, int32_t partition)
-{
-    (void)topic;
-    (void)partition;
-    *(bool *)context = true;
-}
-
 static enum error takeover_prepare(const struct settings *settings, struct executor *executor,
                                    struct data *data)
 {
@@ -240,8 +233,7 @@ static enum error directory_open(const struct settings *settings, struct executo
     if (error != ERROR_NONE)
         return failure_at(failure, error, "remove the deleted logs in %s",
                           settings->data_directory);
-    bool has_partitions = false;
-    log_directory_each_present(data->directory, note_partition, &has_partitions);
+    bool has_partitions = log_directory_has_partitions(data->directory);
     /* A first start that was cut off between the identity and the metadata log left nothing that
      * founding again could lose. */
     data->fresh = !has_partitions || !data_is_identified(data);

@@ -491,28 +491,6 @@ static enum error names_list(struct storage *storage, struct name_list *list)
     return error == ERROR_NONE ? list->error : error;
 }
 
-enum error log_directory_each(struct log_directory *directory,
-                              void (*each)(void *context, const char *topic, int32_t partition,
-                                           const char *name),
-                              void (*stray)(void *context, const char *name), void *context)
-{
-    struct name_list list = {0};
-    enum error error = names_list(directory->storage, &list);
-    for (size_t at = 0; error == ERROR_NONE && at < list.size; at += strlen(list.text + at) + 1) {
-        const char *name = list.text + at;
-        char topic[PARTITION_TOPIC_BYTES];
-        int32_t partition;
-        if (is_deleted_name(name))
-            error = storage_remove(directory->storage, name);
-        else if (partition_name_parse(name, topic, &partition))
-            each(context, topic, partition, name);
-        else
-            stray(context, name);
-    }
-    memory_free(list.text);
-    return error;
-}
-
 enum error log_directory_sweep(struct storage *storage)
 {
     struct name_list list = {0};
@@ -559,6 +537,11 @@ void log_directory_note_deleted(struct log_directory *directory, const char *top
 bool log_directory_had_deleted(const struct log_directory *directory)
 {
     return directory->has_deleted;
+}
+
+bool log_directory_has_partitions(const struct log_directory *directory)
+{
+    return directory->present.count > 0;
 }
 
 bool log_directory_is_present(const struct log_directory *directory, const char *topic,

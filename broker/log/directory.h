@@ -110,13 +110,7 @@ void log_checkpoint_end(struct log_directory *directory, struct log_checkpoint *
  * step of a clean stop. */
 enum error log_directory_mark_clean(struct log_directory *directory);
 
-/* Names of the partition directories found: calls each(topic, partition, directory name).
- * Directories ending in -delete are removed, others that do not parse are left alone and reported
- * through `stray`. */
-enum error log_directory_each(struct log_directory *directory,
-                              void (*each)(void *context, const char *topic, int32_t partition,
-                                           const char *name),
-                              void (*stray)(void *context, const char *name), void *context);
+bool log_directory_has_partitions(const struct log_directory *directory);
 
 /* Removes the directories that end in -delete (blocks; any thread). */
 enum error log_directory_sweep(struct storage *storage);

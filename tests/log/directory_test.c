@@ -218,24 +218,15 @@ static void the_clean_mark_counts_once(void **state)
 
 struct seen {
     int partitions;
-    int strays;
     int64_t sum;
 };
 
-static void partition_seen(void *context, const char *topic, int32_t partition, const char *name)
+static void partition_seen(void *context, const char *topic, int32_t partition)
 {
     struct seen *seen = context;
-    char expected[LOG_DIRECTORY_NAME_BYTES];
-    log_directory_name(topic, partition, expected);
-    assert_string_equal(name, expected);
+    (void)topic;
     seen->partitions++;
     seen->sum += partition;
-}
-
-static void stray_seen(void *context, const char *name)
-{
-    (void)name;
-    ((struct seen *)context)->strays++;
 }
 
 /* Partition directories are named, deleted ones removed, others left alone. */
@@ -256,12 +247,16 @@ static void partitions_are_found(void **state)
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
         assert_int_equal(storage_make_directory(data.storage, names[i]), ERROR_NONE);
     struct seen seen = {0};
-    assert_int_equal(log_directory_each(data.directory, partition_seen, stray_seen, &seen),
-                     ERROR_NONE);
+    assert_false(log_directory_has_partitions(data.directory));
+    data_reopen(&data);
+    assert_true(log_directory_has_partitions(data.directory));
+    log_directory_each_present(data.directory, partition_seen, &seen);
     assert_int_equal(seen.partitions, 3);
     assert_int_equal(seen.sum, 3 + 12 + 49);
-    assert_int_equal(seen.strays, 5);
-    assert_int_equal(storage_make_directory(data.storage, "orders-3.f00d-delete"), ERROR_NONE);
+    assert_int_equal(log_directory_sweep(data.storage), ERROR_NONE);
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++)
+        assert_int_equal(storage_make_directory(data.storage, names[i]),
+                         strstr(names[i], "-delete") != NULL ? ERROR_NONE : ERROR_EXISTS);
     data_done(&data);
 }
 

@@ -372,29 +372,15 @@ enum error cluster_node_agreed(struct cluster_node *node)
 
 /* ---- starting ---- */
 
-static void note_partition(void *context, const char *topic, int32_t partition, const char *name)
-{
-    (void)topic;
-    (void)partition;
-    (void)name;
-    *(bool *)context = true;
-}
-
-static void ignore_stray(void *context, const char *name)
-{
-    (void)context;
-    (void)name;
-}
-
 static enum error directory_open(struct cluster_node *node)
 {
-    bool any = false;
     enum error error = log_directory_open(simulated_storage_seam(node->disk), executor_of(node),
                                           &node->directory, NULL);
     journal_expect_sound();
-    if (error == ERROR_NONE && is_identified(node))
-        error = log_directory_each(node->directory, note_partition, ignore_stray, &any);
-    node->fresh = !any;
+    if (error == ERROR_NONE && log_directory_had_deleted(node->directory))
+        error = log_directory_sweep(simulated_storage_seam(node->disk));
+    if (error == ERROR_NONE)
+        node->fresh = !is_identified(node) || !log_directory_has_partitions(node->directory);
     return error;
 }
 
