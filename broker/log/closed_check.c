@@ -5,24 +5,6 @@
 #include "log/segment.h"
 #include "log/segment_list.h"
 
-#include <string.h>
-
-static void entry_note(void *context, const struct storage_entry *entry)
-{
-    bool *has_segment = context;
-    int64_t offset;
-    const char *suffix;
-    if (file_name_parse(entry->name, &offset, &suffix) && strcmp(suffix, LOG_SUFFIX) == 0)
-        *has_segment = true;
-}
-
-static enum error any_segment_find(struct storage *storage, const char *directory)
-{
-    bool has_segment = false;
-    enum error error = storage_list(storage, directory, entry_note, &has_segment);
-    return error == ERROR_NONE && !has_segment ? ERROR_NOT_FOUND : error;
-}
-
 static enum error seal_check(struct storage *storage, const char *directory,
                              const struct seal *seal)
 {
@@ -45,9 +27,8 @@ struct closed_check log_closed_check(struct storage *storage, const char *direct
     struct closed_check check = {0};
     struct segment_list list = {0};
     struct segment_list_file file;
+    /* A log of an earlier release has no list, and its opening makes one. */
     enum error error = segment_list_read(storage, directory, &list, &file);
-    if (error == ERROR_NOT_FOUND) /* A log of an earlier release has no list until it is opened. */
-        error = any_segment_find(storage, directory);
     while (error == ERROR_NONE && check.segments < list.count)
         error = seal_check(storage, directory, &list.seals[check.segments++]);
     segment_list_done(&list);

@@ -19,8 +19,9 @@ for topic in "${unread[@]}" written quiet; do make_segmented "$topic" && fill "$
 stop_node
 lose_segments "$data/old-0" 0 100
 truncate -s 100 "$data/cut-0/00000000000000000200.log"
-rm -r "$data"/emptied-0/* "$data/gone-0"
+rm -r "$data"/emptied-0/* "$data/gone-0" "$data/quiet-0/topicfs.segments"
 start_node
+check 'an unread log without a list, as of an earlier release, gets one' wait_for 30 test -s "$data/quiet-0/topicfs.segments"
 for topic in "${unread[@]}"; do check "$topic: the loss is found without a reader" wait_for 30 health_has "^damaged: $topic/0 "; done
 for topic in "${unread[@]}"; do check "$topic: the loss is accepted" accept_as_told "$topic"; done
 
