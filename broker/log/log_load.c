@@ -350,7 +350,9 @@ enum error log_memory_read(struct log *log, struct log_open_options *options,
         log->has_jumps = log->config.compact_enabled && !log->directory_made;
         return ERROR_NONE;
     }
-    log->has_jumps = list->count > 0 && (list->seals[list->count - 1].flags & SEAL_LOG_JUMPS) != 0;
+    /* A reset empties the list first. If it was interrupted, any segment may be the last. */
+    log->has_jumps = list->count > 0 ? (list->seals[list->count - 1].flags & SEAL_LOG_JUMPS) != 0
+                                     : log->config.compact_enabled;
     log->rewind_epoch = list->rewind_epoch;
     log->expired_offset = list->expired_offset;
     if (list->start_offset > options->log_start_offset)

@@ -113,8 +113,9 @@ enum error log_truncate(struct log *log, int64_t offset)
     uint32_t index = log_segment_index(log, offset);
     if (error == ERROR_NONE) /* The cut believes the indexes. */
         error = log_indexes_mend(log, log->segments[index]);
-    /* A batch behind a gap may become the last one. */
-    log->has_jumps = log->has_jumps || log->segments[index]->has_gaps;
+    /* A batch behind a gap may become the last one, also through a crash on the way. */
+    for (uint32_t i = index; i < log->segment_count; i++)
+        log->has_jumps = log->has_jumps || log->segments[i]->has_gaps;
     if (error == ERROR_NONE)
         error = log_list_retract(log, index, log->segment_count - index);
     if (error != ERROR_NONE)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Damage that looks sound, or like a crash: a changed header of the last batch, for which neither a
  * seal nor a later batch vouches, and the segment of another log. */
-#include "log/fixture.h"
+#include "log/cleaning_fixture.h"
 
 #define FIRST_PATH FIXTURE_DIRECTORY "/00000000000000000000.log"
 
@@ -111,12 +111,49 @@ static void a_first_batch_that_its_leader_has_stamped_is_sound(void **state)
     fixture_done(&fixture);
 }
 
+/* Leaves a dense segment, and one whose only batch lies behind a gap. */
+static void compacted_log_make(struct fixture *fixture)
+{
+    int64_t cleaned = 0;
+    fixture_init(fixture, 1);
+    fixture->config = keyed_config();
+    fixture->config.segment_bytes = 400;
+    fixture_open(fixture, false, -1);
+    for (int i = 0; i < 6; i++) {
+        assert_int_equal(keyed_append(fixture->log, NULL, (int[]){i < 3 ? i : 3}, 1, CODEC_NONE),
+                         ERROR_NONE);
+        if (i % 3 == 2)
+            assert_int_equal(keyed_settle(fixture->log), ERROR_NONE);
+    }
+    assert_int_equal(keyed_clean(fixture->log, 0, KEYED_MAP_BYTES, &cleaned), ERROR_NONE);
+    assert_int_equal(log_segment_count(fixture->log), 3);
+}
+
+static void an_interrupted_cut_of_a_compacted_log_is_no_damage(void **state)
+{
+    (void)state;
+    for (int resets = 0; resets < 2; resets++) {
+        struct fixture fixture;
+        struct simulated_fault fault = {SIMULATED_REMOVE, "03.log", 0, ERROR_STORAGE, true};
+        compacted_log_make(&fixture);
+        simulated_storage_fail(fixture.disk, &fault);
+        assert_int_equal(resets ? log_reset(fixture.log, 0) : log_truncate(fixture.log, 1),
+                         ERROR_STORAGE);
+        fixture_close(&fixture, false);
+        simulated_storage_fail_end(fixture.disk);
+        fixture_open(&fixture, false, 0);
+        assert_int_equal(log_damage(fixture.log).offset, -1);
+        fixture_done(&fixture);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(any_changed_bit_of_the_header_is_damage),
         cmocka_unit_test(the_segment_of_another_log_is_damage),
         cmocka_unit_test(a_first_batch_that_its_leader_has_stamped_is_sound),
+        cmocka_unit_test(an_interrupted_cut_of_a_compacted_log_is_no_damage),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
