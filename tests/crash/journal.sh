@@ -3,6 +3,7 @@
 # The journal of a killed node: it restores the newest records, a bad one is named, and an older release keeps out.
 limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/../harness.sh"
+. "$(dirname "$0")/holes.bash"
 . "$(dirname "$0")/refusal.sh"
 causes damage 'it damages the journal and cuts a segment'
 # The last release without a journal.
@@ -81,6 +82,8 @@ check 'the journal is kept' compgen -G "$data/set-aside/journal-*.0"
 check 'and .health says so' wait_for 20 grep -q '^set aside: .* a damaged journal' "$MOUNT/.health"
 check_error 'its removal needs a confirmation' 'doubt records: 1:set-aside/journal-' "$TOPICFS" set-aside discard --all -b "$BOOTSTRAP"
 check 'which is given' "$TOPICFS" set-aside discard --all --accept records -b "$BOOTSTRAP"
-check 'until the copy is removed' wait_for 20 grep -qx ok "$MOUNT/.health"
+check 'a read fails at the lost records' meets_damage cat "$MOUNT/orders/0"
+check 'their loss is accepted' accept_as_told orders
+check 'and the node is well' wait_for 20 grep -qx ok "$MOUNT/.health"
 stop_node
 finish
