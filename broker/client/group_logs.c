@@ -96,6 +96,11 @@ static bool logs_find(struct group_logs *logs, struct slice kept, int32_t partit
     return true;
 }
 
+static bool logs_has_topic(struct group_logs *logs, struct slice kept)
+{
+    return catalog_held_find_directory(node_of(logs)->broker->catalog, kept) != NULL;
+}
+
 static bool logs_mirror_find(struct group_logs *logs, struct slice kept,
                              struct mirrored_topic *ret_mirror)
 {
@@ -348,6 +353,7 @@ enum error group_logs_new(struct broker *broker, struct partition_reporter *repo
     if (node == NULL)
         return ERROR_OUT_OF_MEMORY;
     node->logs = (struct group_logs){.find = logs_find,
+                                     .has_topic = logs_has_topic,
                                      .epoch_end = logs_epoch_end,
                                      .mirror_find = logs_mirror_find,
                                      .wake = logs_wake,

@@ -5,6 +5,7 @@
 
 #include "base/assertion.h"
 #include "group/epochs/inside.h"
+#include "group/pipes.h"
 
 static bool offset_expired(const struct group *group, const struct group_offset_entry *entry,
                            int64_t now_ms)
@@ -67,6 +68,7 @@ static bool is_expired(const struct group *group, const struct group_offset_entr
                        int64_t now_ms)
 {
     return list_empty(&entry->pending) && offset_expired(group, entry, now_ms) &&
+           !pipe_offset_is_kept(group, entry) &&
            ((group->state == GROUP_EMPTY && group->epochs == NULL) ||
             !group_may_subscribe(group, slice_of(entry->topic))) &&
            !offset_is_being_committed(group, entry);

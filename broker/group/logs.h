@@ -20,6 +20,8 @@ struct group_logs {
     /* `kept` is the name under which the offsets are kept. False: there is no such partition. */
     bool (*find)(struct group_logs *logs, struct slice kept, int32_t partition,
                  struct group_log *ret_log);
+    /* Whether the topic exists or is in the trash. */
+    bool (*has_topic)(struct group_logs *logs, struct slice kept);
     /* False: the leader has to be asked. group_offsets_compare follows its answer. */
     bool (*epoch_end)(struct group_logs *logs, const struct group_log *log, int32_t epoch,
                       struct setback_end *ret_end);

@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "group/epochs/inside.h"
+#include "group/pipes.h"
 #include "wire/consumer_protocol.h"
 #include "wire/reader.h"
 
@@ -191,6 +192,7 @@ static enum error commit_write(struct group *group, struct group_commit *commit)
         offset->commit_timestamp_ms = now_ms;
         offset->stamp = offset_stamp_now(group, offset);
         offset_stamp_author(group, commit->is_copy, offset);
+        pipe_offset_mark_reset(group, commit, offset);
         error = group_write_offset(write, offset, commit->remove);
         count++;
     }

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Recognises the offsets of pipes by their metadata. */
+#include "group/pipes.h"
+
+#include "group/logs.h"
+
+/* A worker takes any metadata without this prefix for a reset (commands/pipe/checkpoint.c). */
+#define WORKER_PREFIX "pipe dead="
+#define RESET_METADATA "pipe reset"
+
+static bool is_of_pipe(const struct group_offset_entry *entry)
+{
+    const char *metadata = entry->committed.metadata;
+    return offset_is_committed(entry) &&
+           (strncmp(metadata, WORKER_PREFIX, strlen(WORKER_PREFIX)) == 0 ||
+            strcmp(metadata, RESET_METADATA) == 0);
+}
+
+bool pipe_offset_is_kept(const struct group *group, const struct group_offset_entry *entry)
+{
+    struct group_logs *logs = group->coordinator->logs;
+    if (group->leaving || !is_of_pipe(entry)) /* A leaving group is only an outdated copy. */
+        return false;
+    /* A topic may have been deleted while the group had no coordinator. */
+    return logs == NULL || logs->has_topic(logs, slice_of(entry->topic));
+}
+
+void pipe_offset_mark_reset(struct group *group, const struct group_commit *commit,
+                            struct group_offset *offset)
+{
+    /* A member's commit is no reset, and a mirror's copy has to equal its source. */
+    if (commit->generation_id >= 0 || commit->is_transactional || commit->is_copy ||
+        offset->metadata.size > 0)
+        return;
+    const struct group_offset_entry *entry = offset_find(group, offset->topic, offset->partition);
+    if (entry == NULL) { /* The partition may be newer than the pipe's last run. */
+        const struct group_reading *reading = group_reading_find(group, offset->topic);
+        entry = reading == NULL ? NULL : reading->entries;
+    }
+    if (entry != NULL && is_of_pipe(entry))
+        offset->metadata = slice_of(RESET_METADATA);
+}
