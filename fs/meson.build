@@ -114,6 +114,7 @@ fs_sources = files(
     'kinds/records/text_cache.c',
     'kinds/records/text_reader.c',
     'kinds/records/text_trail.c',
+    'kinds/records/time_check.c',
     'kinds/records/topic_stat.c',
     'kinds/records/view_places.c',
     'kinds/records/xattr.c',

@@ -8,6 +8,10 @@
 
 enum { SELECTOR_BYTES_MAX = 128 };
 
+#define YEAR_MS INT64_C(31557600000)
+#define MS_IN_2001 INT64_C(1000000000000)
+#define MS_IN_2100 INT64_C(4102444800000)
+
 static const char *read_digits(const char *at, int64_t *ret_value)
 {
     int64_t value = 0;
@@ -68,7 +72,7 @@ static bool number_parse(const char *text, enum selector_kind kind, struct selec
     const char *end = read_digits(text, &value);
     if (end == NULL || *end != '\0')
         return false;
-    *ret_selector = (struct selector){kind, value};
+    *ret_selector = (struct selector){.kind = kind, .value = value};
     return true;
 }
 
@@ -76,17 +80,20 @@ bool selector_parse(const char *text, int64_t now_ms, struct selector *ret_selec
 {
     int64_t ms;
     if (strcmp(text, "start") == 0 || strcmp(text, "earliest") == 0) {
-        *ret_selector = (struct selector){SELECTOR_START, 0};
+        *ret_selector = (struct selector){.kind = SELECTOR_START};
         return true;
     }
     if (strcmp(text, "end") == 0 || strcmp(text, "latest") == 0) {
-        *ret_selector = (struct selector){SELECTOR_END, 0};
+        *ret_selector = (struct selector){.kind = SELECTOR_END};
         return true;
     }
     if (text[0] == '@') {
         if (!time_parse(text + 1, now_ms, &ms))
             return false;
-        *ret_selector = (struct selector){SELECTOR_TIME, ms};
+        *ret_selector =
+            (struct selector){.kind = SELECTOR_TIME,
+                              .value = ms,
+                              .is_in_digits = text[1 + strspn(text + 1, "0123456789")] == '\0'};
         return true;
     }
     if (text[0] == '+')
@@ -106,7 +113,7 @@ static bool place_parse(const char *text, int64_t now_ms, struct selector *ret_s
         return false;
     if (!time_parse(text, now_ms, &ms))
         return false;
-    *ret_selector = (struct selector){SELECTOR_TIME, ms};
+    *ret_selector = (struct selector){.kind = SELECTOR_TIME, .value = ms};
     return true;
 }
 
@@ -140,4 +147,43 @@ bool selector_parse_pair(const char **list, int64_t *ret_partition, int64_t *ret
     if (at != NULL)
         *list = at + strspn(at, " \t");
     return at != NULL;
+}
+
+/* ---- numbers that may mean another time ---- */
+
+/* Programs write 0 or 1 for the start, and 10^18, a long row of nines or INT64_MAX for the end.
+ * The ranges leave those out. */
+static const char *unit_guess(int64_t number, int64_t *ret_ms)
+{
+    static const struct {
+        const char *name;
+        int64_t per_ms;
+    } finer[] = {{"microseconds", 1000}, {"nanoseconds", 1000000}};
+    if (number > 100000000 && number < 10000000000) { /* The years 1973 to 2286. */
+        *ret_ms = number * 1000;
+        return "seconds";
+    }
+    for (size_t i = 0; i < sizeof finer / sizeof finer[0]; i++) {
+        *ret_ms = number / finer[i].per_ms;
+        if (*ret_ms > MS_IN_2001 && *ret_ms < MS_IN_2100)
+            return finer[i].name;
+    }
+    *ret_ms = number;
+    return NULL;
+}
+
+const char *selector_other_unit(const struct selector *selector, int64_t *ret_meant_ms)
+{
+    return selector->is_in_digits ? unit_guess(selector->value, ret_meant_ms) : NULL;
+}
+
+bool selector_offset_is_like_time(const struct selector *selector, int64_t now_ms,
+                                  int64_t *ret_meant_ms)
+{
+    (void)unit_guess(selector->value, ret_meant_ms);
+    /* Programs end a range with 2000000000 or INT32_MAX to mean no limit. */
+    if (*ret_meant_ms % 100000000000 == 0 || selector->value == INT32_MAX)
+        return false;
+    return selector->kind == SELECTOR_OFFSET && *ret_meant_ms > MS_IN_2001 &&
+           *ret_meant_ms > now_ms - 10 * YEAR_MS && *ret_meant_ms < now_ms + YEAR_MS;
 }

@@ -23,6 +23,7 @@ enum selector_kind {
 struct selector {
     enum selector_kind kind;
     int64_t value;
+    bool is_in_digits; /* A time that was written as a number, so its unit may be wrong. */
 };
 
 /* What a group offset file is told. Times begin with '@'. */
@@ -35,5 +36,13 @@ bool selector_parse_pair(const char **list, int64_t *ret_partition, int64_t *ret
  * allowed there. */
 bool selector_parse_range(const char *text, int64_t now_ms, struct selector *ret_from,
                           struct selector *ret_to, bool *ret_has_end);
+
+/* Returns "seconds", "microseconds" or "nanoseconds" if a time in digits looks like that unit, with
+ * the time that it would then mean. Otherwise NULL. */
+const char *selector_other_unit(const struct selector *selector, int64_t *ret_meant_ms);
+
+/* Whether it is an offset that, in some unit, is a time of the last ten years or of the next. */
+bool selector_offset_is_like_time(const struct selector *selector, int64_t now_ms,
+                                  int64_t *ret_meant_ms);
 
 #endif

@@ -9,7 +9,7 @@ static const int64_t now_ms = 1795435200000; /* 2026-11-23T12:00:00Z */
 
 static void assert_place(const char *text, enum selector_kind kind, int64_t value)
 {
-    struct selector selector = {SELECTOR_END, -99};
+    struct selector selector = {.kind = SELECTOR_END, .value = -99};
     assert_true(selector_parse(text, now_ms, &selector));
     assert_int_equal(selector.kind, kind);
     assert_int_equal(selector.value, value);
@@ -141,6 +141,57 @@ static void times_are_taken_as_programs_print_them(void **state)
     assert_place("@1970-01-01T00:00:00+01:00", SELECTOR_TIME, 0);
 }
 
+static void a_number_may_look_like_another_unit(void **state)
+{
+    (void)state;
+    static const char *const cases[][2] = {
+        {"@1763900000", "seconds"},
+        {"@1763900000000999", "microseconds"},
+        {"@1763900000000999999", "nanoseconds"},
+        {"@1763900000000", NULL},
+        {"@0", NULL},
+        {"@1", NULL},
+        {"@86400000", NULL},
+        {"@1970-01-21", NULL},
+        {"1763900000", NULL},
+        {"@9999999999999", NULL},
+        {"@9999999999999999", NULL},
+        {"@1000000000000000000", NULL},
+        {"@9223372036854775807", NULL},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct selector selector;
+        int64_t meant_ms = 0;
+        assert_true(selector_parse(cases[i][0], now_ms, &selector));
+        const char *unit = selector_other_unit(&selector, &meant_ms);
+        assert_int_equal(unit != NULL, cases[i][1] != NULL);
+        if (unit != NULL) {
+            assert_string_equal(unit, cases[i][1]);
+            assert_int_equal(meant_ms, 1763900000000);
+        }
+    }
+}
+
+static bool is_like_time(int64_t offset, int64_t clock_ms)
+{
+    int64_t meant_ms;
+    struct selector selector = {.kind = SELECTOR_OFFSET, .value = offset};
+    return selector_offset_is_like_time(&selector, clock_ms, &meant_ms);
+}
+
+static void an_offset_may_look_like_a_recent_time(void **state)
+{
+    (void)state;
+    static const int64_t bounds[] = {0, 999999999, 1 << 30, INT32_MAX, 9999999999, INT64_MAX};
+    for (int64_t per_second = 1; per_second <= 1000000000; per_second *= 1000)
+        assert_true(is_like_time(now_ms / 1000 * per_second, now_ms));
+    for (size_t i = 0; i < sizeof bounds / sizeof bounds[0]; i++)
+        assert_false(is_like_time(bounds[i], now_ms));
+    assert_false(is_like_time(2000000000, 2150000000000));
+    assert_false(is_like_time(INT32_MAX, 2150000000000));
+    assert_false(is_like_time(1500, 0)); /* The machine's clock was never set. */
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -148,6 +199,8 @@ int main(void)
         cmocka_unit_test(times_are_taken_as_programs_print_them),
         cmocka_unit_test(anything_else_is_refused),
         cmocka_unit_test(a_name_holds_a_place_or_a_range),
+        cmocka_unit_test(a_number_may_look_like_another_unit),
+        cmocka_unit_test(an_offset_may_look_like_a_recent_time),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

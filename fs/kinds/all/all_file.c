@@ -10,6 +10,7 @@
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/pinned_file.h"
 #include "fs/kinds/records/schema_fetch.h"
+#include "fs/kinds/records/time_check.h"
 #include "fs/process/size_need.h"
 #include "fs/tree/open_as.h"
 #include "fs/tree/user_inode.h"
@@ -41,20 +42,11 @@ static bool is_reserved(const struct node_op *op, const struct inode *inode)
            before != request_thread(op->op.tree, op->op.fuse);
 }
 
-bool all_lookup(struct node_op *op, const char *name, const struct inode_class *whole,
-                const struct inode_class *selection)
+static void all_name_checked(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
-    size_t size = strlen(name);
-    if (strncmp(op->name, name, size) != 0 || (op->name[size] != '\0' && op->name[size] != '@'))
-        return false;
-    bool is_selection = op->name[size] == '@';
-    if (is_selection && !range_name_check(op, op->name + size + 1))
-        return true;
-    struct inode_key key = {.class = is_selection ? selection : whole,
-                            .parent = op->op.inode,
-                            .index = -1,
-                            .name = slice_of(op->name)};
+    struct inode_key key = {
+        .class = op->makes, .parent = op->op.inode, .index = -1, .name = slice_of(op->name)};
     struct inode *inode = user_inode_get(op, key);
     /* The size must not shrink for a reader, so others get a new inode with the present size. */
     if (inode != NULL && (partition_file_is_read(tree, inode) || is_reserved(op, inode))) {
@@ -68,6 +60,19 @@ bool all_lookup(struct node_op *op, const char *name, const struct inode_class *
         records_of(inode)->asks = (struct size_asks){0};
     }
     node_op_found(op, inode);
+}
+
+bool all_lookup(struct node_op *op, const char *name, const struct inode_class *whole,
+                const struct inode_class *selection)
+{
+    size_t size = strlen(name);
+    if (strncmp(op->name, name, size) != 0 || (op->name[size] != '\0' && op->name[size] != '@'))
+        return false;
+    bool is_selection = op->name[size] == '@';
+    if (is_selection && !range_name_check(op, op->name + size + 1))
+        return true;
+    op->makes = is_selection ? selection : whole;
+    time_check_name(op, -1, all_name_checked);
     return true;
 }
 

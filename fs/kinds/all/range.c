@@ -18,18 +18,18 @@ static void selectors_of(struct tree *tree, const struct inode *inode, struct se
 {
     bool has_end = false;
     const char *text = strchr(inode->name, '@');
-    *ret_from = (struct selector){inode->class->follows ? SELECTOR_END : SELECTOR_START, 0};
-    *ret_to = (struct selector){SELECTOR_END, 0};
+    *ret_from = (struct selector){.kind = inode->class->follows ? SELECTOR_END : SELECTOR_START};
+    *ret_to = (struct selector){.kind = SELECTOR_END};
     if (text != NULL) /* It was checked when the name was looked up. */
         (void)selector_parse_range(text + 1, executor_wall_clock_ms(tree_executor(tree)), ret_from,
                                    ret_to, &has_end);
     if (!has_end)
-        *ret_to = (struct selector){SELECTOR_END, 0};
+        *ret_to = (struct selector){.kind = SELECTOR_END};
 }
 
 bool range_name_check(struct node_op *op, const char *text)
 {
-    struct selector from, to = {SELECTOR_END, 0};
+    struct selector from, to = {.kind = SELECTOR_END};
     bool has_end;
     int64_t now_ms = executor_wall_clock_ms(tree_executor(op->op.tree));
     op->op.verb = "open"; /* Nobody makes such a name by mistake: its user wants to know. */

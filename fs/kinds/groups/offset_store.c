@@ -8,6 +8,7 @@
 #include "fs/kinds/groups/group_files.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/time_check.h"
 #include "wire/api_offset_commit.h"
 #include "wire/api_offset_delete.h"
 
@@ -210,7 +211,7 @@ static bool offsets_resolve_await(struct node_op *op, const struct selector *pla
         return false;
     for (uint32_t i = 0; i < offsets->count; i++) {
         const struct client_stat *stat = &stats->each[i];
-        const struct selector listed = {SELECTOR_OFFSET, offsets->each[i].offset};
+        const struct selector listed = {.kind = SELECTOR_OFFSET, .value = offsets->each[i].offset};
         enum error error = stat->error;
         if (error == ERROR_NONE)
             error = offset_resolve(op, place != NULL ? place : &listed, stat->answer,
@@ -293,6 +294,8 @@ void offset_store_await(struct node_op *op)
         offsets_forget_await(op, &offsets);
         return;
     }
+    if (is_place && !time_check_await(op, &place, op->op.inode->index, ERROR_INVALID_REQUEST))
+        return;
     if ((!is_place && !pairs_take(op, &offsets)) ||
         !offsets_resolve_await(op, is_place ? &place : NULL, &offsets))
         return;

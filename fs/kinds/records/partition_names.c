@@ -2,6 +2,7 @@
 /* The partitions in a directory: looking them up, listing them, and adding one. */
 #include "fs/formats/name.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/time_check.h"
 #include "fs/tree/refresh.h"
 #include "fs/tree/user_inode.h"
 #include "handle/broker.h"
@@ -19,10 +20,15 @@ static void partition_found(struct node_op *op, const struct inode_class *class,
     node_op_found(op, user_inode_get(op, key));
 }
 
+static void partition_name_checked(struct node_op *op)
+{
+    partition_found(op, op->makes, (int32_t)op->number);
+}
+
 static void partition_lookup_end(struct node_op *op)
 {
     if (op->number < inode_topic(op->op.tree, op->op.inode)->partition_count)
-        partition_found(op, op->makes, (int32_t)op->number);
+        time_check_name(op, (int32_t)op->number, partition_name_checked);
     else
         node_op_done(op, ERROR_NOT_FOUND);
 }
@@ -53,14 +59,15 @@ void partition_lookup(struct node_op *op, const struct inode_class *whole,
     }
     if (!name_to_partition(digits, &index)) {
         node_op_done(op, ERROR_NOT_FOUND);
-    } else if ((uint32_t)index < topic->partition_count) {
-        partition_found(op, is_selection ? selection : whole, index);
-    } else {
-        op->number = (uint64_t)index;
-        op->makes = is_selection ? selection : whole;
+        return;
+    }
+    op->number = (uint64_t)index;
+    op->makes = is_selection ? selection : whole;
+    if ((uint32_t)index < topic->partition_count)
+        partition_lookup_end(op);
+    else
         node_op_refresh(op, FOREIGN_TOPIC, slice_of(topic->name), REFRESH_ALWAYS,
                         partition_lookup_end);
-    }
 }
 
 static void partitions_list_end(struct node_op *op)

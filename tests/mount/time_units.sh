@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A time in seconds, microseconds or nanoseconds is refused with its right form, unless the topic has such timestamps.
+. "$(dirname "$0")/../harness.sh"
+. "$source_root/tests/web/requests.bash"
+. "$source_root/tests/foreign/mounts.bash"
+
+start_http_node offsets.topic.num.partitions=1 share.coordinator.state.topic.num.partitions=1 log.retention.ms=-1
+cd "$MOUNT" || exit 1
+echo secret > .users/ann/password
+curl_options=(-u ann:secret)
+s=$(($(date +%s) - 100))
+ms=${s}000
+date=$(date -ud "@$s" +%FT%TZ)
+fill() { printf '{"ts":%s,"payload":"%s"}\n' $(($2 - 1)) old "$2" new >> "$1"; }
+mkdir usual early late empty .groups/{crew,queue}
+touch usual/1 early/1
+echo share > .groups/queue/.type
+echo 9223372036854775807 > late/.config/message.timestamp.after.max.ms
+fill usual/.json/0 "$ms"
+fill early/.json/0 "$s"
+fill early/.json/1 "$ms"
+fill late/.json/0 "${ms}000"
+mount_remote any "$BOOTSTRAP" -o write,compat
+
+# refused PATTERN COMMAND...: the command fails, and the last failure in .errors is new and has the pattern.
+failures() { grep -v event= .errors; }
+refused() {
+    local before error='No such file'
+    [ "$2" != append_line ] || error='Invalid argument'
+    before=$(failures)
+    check_error "${*:2} is refused" "$error" "${@:2}"
+    check 'with the right form' grep -q "$1" <<< "$(comm --nocheck-order -13 <(echo "$before") <(failures) | tail -n 1)"
+}
+moves() { check_equal "$2 moves $1" "$3" "$(append_line ".groups/$1" "$2" && cat ".groups/$1")"; }
+reads() { check_equal "$1 is read" "$2" "$(paste -sd ' ' "$1" 2>&1)"; }
+
+for mount in "$MOUNT" "$TEST_DIR/any"; do
+    cd "$mount" || exit 1
+    for group in crew queue; do moves "$group/usual/0" "@$ms" 1; done
+    for wrong in "$s seconds" "${ms}000 microseconds" "${ms}000000 nanoseconds"; do
+        read -r number unit <<< "$wrong"
+        advice="like $unit.*@$ms,.*@$date"
+        for file in crew/usual/{0,all} queue/usual/0; do refused "$advice" append_line ".groups/$file" "@$number"; done
+        for file in 0@ .all@ .json/0@start:; do refused "$advice" cat "usual/$file@$number"; done
+    done
+    for group in crew queue; do reads ".groups/$group/usual/0" 1; done
+    refused 'like seconds' head -n 1 "usual/.follow/all@@$s"
+    for number in "$s" "$ms"; do refused "is an offset.*0@$date.*0@@$ms" cat "usual/0@$number"; done
+
+    for time in 0 1 1970-01-21; do moves crew/usual/0 "@$time" 0; done
+    moves crew/usual/0 @9223372036854775807 2
+    moves crew/early/0 "@$s" 1
+    moves crew/early/0 "@$((s - 50))" 0
+    moves crew/early/1 "@$s" 0
+    moves crew/late/0 "@${ms}000" 1
+    moves crew/empty/0 "@$s" 0
+    for file in usual/0@{"@$ms","$date",1:9999999999} "early/0@@$s" late/{0,.all}"@@${ms}000"; do reads "$file" new; done
+done
+
+cd "$TEST_DIR" || exit 1
+check_status 'HTTP refuses a read' "404 use @$ms" get "usual/.json/all@@$s"
+check_status 'and a reset' "400 use @$ms" put .groups/crew/usual/all "@$s"
+check_error 'so does topicfs files' "use @$ms" "$TOPICFS" files cat -b "$BOOTSTRAP" "usual/0@@$s"
+check_error 'a pipe takes no number' 'a time such as' "$TOPICFS" pipe -b "$BOOTSTRAP" usual out --until-end --from "@$s" -- cat
+check_not 'a record cannot have nanoseconds' fill "$MOUNT/usual/.json/0" "${ms}000000"
+unmount_remote any
+stop_node
+finish
