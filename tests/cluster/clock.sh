@@ -36,6 +36,9 @@ for number in "${NODES[@]}"; do
     member_launch_wrapped "$number" "$cluster_list"
 done
 for number in "${NODES[@]}"; do member_await "$number" || finish; done
+# A node with a wrong clock gives its leaderships away. Without idempotence, librdkafka may then send later records to
+# the new leader before it retries those that the old leader has refused.
+plain_kind=unordered
 clients_begin
 offsets=(+3600 -3600 +30 +31536000 -86400 +315360000 -30 +0)
 jumps=0
