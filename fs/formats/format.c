@@ -15,6 +15,7 @@ enum error record_input_begin(struct record_input *input, size_t size)
 {
     input->record = (struct record){.timestamp = TIMESTAMP_NONE, .headers = SLICE_EMPTY};
     input->has_timestamp = false;
+    input->named_topic = SLICE_NULL;
     input->reason[0] = '\0';
     if (input->room_size >= size)
         return ERROR_NONE;

@@ -20,12 +20,14 @@ struct line_encoder;
 struct record_input {
     struct record record; /* Its fields lie in `room` or in what was written; offset is not set. */
     bool has_timestamp;   /* False: it is to be that of the write. */
+    struct slice named_topic; /* The field `topic` of a line of JSON, or null. */
     uint8_t *room;
     size_t room_size;
     char reason[480]; /* Why it is no record. */
     /* The owner sets these for fs/formats/decoded.h. */
     struct line_encoder *encoder;
     const char *topic;
+    bool skips_tables; /* A line of JSON may have the field `tables`, which a pipe adds. */
 };
 
 struct record_format {

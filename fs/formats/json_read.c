@@ -213,6 +213,7 @@ enum field_kind {
     FIELD_GROUP,
     FIELD_TIMESTAMP_TYPE,
     FIELD_BROKER,
+    FIELD_TABLES,
     FIELD_SCHEMA_ID, /* From here on: only in `.decoded`. */
     FIELD_MESSAGE,
     FIELD_ERROR
@@ -253,6 +254,7 @@ static bool is_text_field(const struct field *field)
 
 static const struct field *field_find(const struct json_reader *reader, struct slice name)
 {
+    static const struct field tables = {"tables", FIELD_TABLES, false};
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
         if (name.size > 0 && name.data[0] == (uint8_t)fields[i].name[0] &&
             slice_equals_text(name, fields[i].name))
@@ -260,7 +262,7 @@ static const struct field *field_find(const struct json_reader *reader, struct s
                            (fields[i].kind < FIELD_SCHEMA_ID && !is_text_field(&fields[i]))
                        ? &fields[i]
                        : NULL;
-    return NULL;
+    return reader->input->skips_tables && slice_equals_text(name, tables.name) ? &tables : NULL;
 }
 
 /* The position of the quote that ends the string which begins at `at`, or text.size. */
@@ -363,6 +365,16 @@ static enum error place_read(struct json_reader *reader, const struct field *fie
                                                             : &text);
 }
 
+static enum error tables_skip(struct json_reader *reader)
+{
+    if (takes_null(reader))
+        return ERROR_NONE;
+    struct slice rest = slice_from(reader->at, (size_t)(reader->end - reader->at));
+    size_t size = is_at(reader, "{") ? nested_size(rest) : 0;
+    reader->at += size;
+    return size > 0 ? ERROR_NONE : record_input_refuse(reader->input, "tables is no whole object");
+}
+
 static enum error time_refuse(struct json_reader *reader)
 {
     return record_input_refuse(
@@ -416,6 +428,8 @@ static enum error value_read(struct json_reader *reader, const struct field *fie
         return typed_read(reader, field, NULL);
     case FIELD_HEADERS:
         return headers_read(reader, headers);
+    case FIELD_TABLES:
+        return tables_skip(reader);
     case FIELD_TIMESTAMP:
         if (takes_null(reader))
             return ERROR_NONE;
@@ -475,6 +489,7 @@ static enum error object_read(struct slice line, struct record_input *input,
     }
     if (reader.at < reader.end)
         return record_input_refuse(input, "something follows the object");
+    input->named_topic = ret_place->topic;
     ret_place->has_payload = (seen & 1U << FIELD_PAYLOAD) != 0;
     return ERROR_NONE;
 }

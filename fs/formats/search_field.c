@@ -287,3 +287,49 @@ bool field_has_value(struct slice json, struct slice path, struct slice wanted,
     return (differs && reading_matches(walk, bare)) ||
            (root_take(&bare, "payload") && reading_matches(walk, bare));
 }
+
+/* Moves `json` to the member that the path begins with. Returns the rest of the path, or null. */
+static struct slice member_enter(struct slice *json, struct slice path, struct text *scratch)
+{
+    do {
+        struct slice inner = path_behind(path, string_of(token_take(json), scratch));
+        if (!mark_take(json, ':'))
+            break;
+        if (!slice_is_null(inner))
+            return inner;
+        (void)value_take(json);
+    } while (mark_take(json, ','));
+    return SLICE_NULL;
+}
+
+/* The same for an element of an array. */
+static struct slice element_enter(struct slice *json, struct slice path)
+{
+    int64_t index = INDEX_ANY;
+    struct slice inner = path_behind_index(path, &index);
+    if (index == INDEX_ANY || mark_take(json, ']'))
+        return SLICE_NULL;
+    for (; index > 0; index--) {
+        (void)value_take(json);
+        if (!mark_take(json, ','))
+            return SLICE_NULL;
+    }
+    return inner;
+}
+
+struct slice field_find(struct slice json, struct slice path, struct text *scratch)
+{
+    while (path.size > 0) {
+        if (mark_take(&json, '{'))
+            path = member_enter(&json, path, scratch);
+        else
+            path = mark_take(&json, '[') ? element_enter(&json, path) : SLICE_NULL;
+    }
+    return slice_is_null(path) || json.size == 0 ? SLICE_NULL : typed_trim(value_take(&json));
+}
+
+struct slice field_text(struct slice value, struct text *scratch)
+{
+    struct slice string = string_of(value, scratch);
+    return slice_is_null(string) ? number_trim(value) : string;
+}

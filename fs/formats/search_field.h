@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Compares the values in a JSON text with one that a person has typed. The JSON need not be valid
- * or UTF-8, because broken records are among those that people look for. Pure. */
+/* Finds the values in a JSON text, and compares them with one that a person has typed. The JSON
+ * need not be valid or UTF-8, because broken records are among those that people look for. Pure. */
 #ifndef FS_SEARCH_FIELD_H
 #define FS_SEARCH_FIELD_H
 
@@ -13,5 +13,12 @@ enum { FIELD_PATH_NAMES_MAX = 32 };
  * string is typed with or without its quotes. The result is void if `scratch` has failed. */
 bool field_has_value(struct slice json, struct slice path, struct slice wanted,
                      struct text *scratch);
+
+/* Returns the JSON text of the one value at a path such as `items[0].id`, or null. */
+struct slice field_find(struct slice json, struct slice path, struct text *scratch);
+
+/* Returns a value as a person would type it: a string without its quotes, and 7.0 as 7. The result
+ * may lie in `scratch`. */
+struct slice field_text(struct slice value, struct text *scratch);
 
 #endif

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A pipe's table of state against an array, and the sizes of its runs. */
+/* A pipe's table of state against an array, the sizes of its runs, and its check for rounding. */
 #include "commands/pipe/key_table.h"
 #include "commands/pipe/pace.h"
+#include "commands/pipe/rounding.h"
 
 #include <cmocka.h>
 #include <stdlib.h>
@@ -67,7 +68,73 @@ static void a_slow_start_gets_long_runs_within_the_limit(void **state)
     assert_in_range(settled(&pace, 3000000, 1000), 8000, 10000);
     assert_int_equal(pace.bytes, PACE_BYTES_MAX);
     pace = pace_begin(32, 1, LIMIT_MS);
-    assert_in_range(settled(&pace, 20000000, 10000), 900, 1000);
+    assert_in_range(settled(&pace, 20000000, 10000), 1300, 1400);
+}
+
+static void runs_do_not_shrink_where_that_saves_no_time(void **state)
+{
+    (void)state;
+    for (int64_t start_us = 2000000; start_us < INT64_C(1000) * LIMIT_MS; start_us += 7000000) {
+        struct pace pace = pace_begin(32, 1, LIMIT_MS);
+        assert_int_equal(settled(&pace, start_us, 1), PACE_RECORDS_MAX);
+        pace_note_timeout(&pace, 1);
+        assert_int_equal(settled(&pace, start_us, 1), PACE_RECORDS_MAX);
+        (void)settled(&pace, 1000, 1);
+        assert_int_equal(settled(&pace, start_us, 1), PACE_RECORDS_MAX);
+    }
+}
+
+static void a_size_that_reached_the_limit_is_not_tried_again(void **state)
+{
+    struct pace pace = pace_begin(32, 1, LIMIT_MS);
+    (void)state;
+    pace_note_timeout(&pace, 2);
+    assert_int_equal(settled(&pace, 0, 40000000), 1);
+}
+
+#define ID "1234567890123456789"
+#define ROUND "1234567890123456800"
+#define QUOTED(json) "{\"key\":\"" ID "\",\"payload\":\"" json "\"}\n"
+
+static void only_rounding_is_refused(void **state)
+{
+    static const struct {
+        const char *read, *written;
+        bool is_rounded, has_quoted_values;
+    } rows[] = {
+        {"[" ID "]", "[" ROUND "]", true, false},
+        {"[-" ID "]", "-1.2345678901234568e+18", true, false},
+        {"[" ID "]", "\"order-" ROUND "\"", true, false},
+        {"[1234567890123456768]", ROUND, true, false},
+        {"9007199254740993", "9007199254740992", true, false},
+        {"1000000000000000001", "1e+18", true, false},
+        {"[\"at " ID "\"," ID "]", "[\"at " ID "\"," ROUND "]", true, false},
+        {ID "\n" ROUND "\n", ROUND "\n", true, false},
+        {"[" ID ",1.234567890123456789]", "[" ID ",1.2345678901234567]", true, false},
+        {QUOTED("{\\\"a\\\":" ID "}"), QUOTED(ID) QUOTED(ROUND), true, true},
+        {QUOTED(ID) QUOTED(ROUND), QUOTED(ROUND) QUOTED(ID), false, true},
+        {QUOTED("\\\"" ID "\\\""), QUOTED(ROUND), false, true},
+        {"[" ID "]", "[]", false, false},
+        {"[" ID "]", "[1234567890123456790]", false, false},
+        {"[" ID "]", "[1234567890.1234568]", false, false},
+        {"[" ID "]", "\"" ID "\"", false, false},
+        {"1234567890123456799 " ID, ROUND " 1234567890123456790", false, false},
+        {ID " " ROUND " \"" ROUND "\"", "\"" ROUND "\"", false, false},
+        {"[" ROUND "]", ROUND, false, false},
+        {"1000000000000000000", "1e+18", false, false},
+        {"0.333333333333333314830", "0.3333333333333333", false, false},
+        {"0.33333333333333331", "0.3333333333333333", false, false},
+    };
+    char cause[400];
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct rounding_watch watch = {1, rows[i].has_quoted_values,
+                                       ROUNDING_INTEGERS | ROUNDING_FRACTIONS};
+        const struct rounding_texts texts = {{slice_of(rows[i].read)}, {slice_of(rows[i].written)}};
+        if (rounding_check(&watch, &texts, cause, sizeof cause) !=
+            (rows[i].is_rounded ? ERROR_INVALID_RECORD : ERROR_NONE))
+            fail_msg("%s became %s", rows[i].read, rows[i].written);
+    }
 }
 
 int main(void)
@@ -76,6 +143,9 @@ int main(void)
         cmocka_unit_test(the_table_agrees_with_an_array),
         cmocka_unit_test(runs_grow_and_shrink_with_the_program),
         cmocka_unit_test(a_slow_start_gets_long_runs_within_the_limit),
+        cmocka_unit_test(runs_do_not_shrink_where_that_saves_no_time),
+        cmocka_unit_test(a_size_that_reached_the_limit_is_not_tried_again),
+        cmocka_unit_test(only_rounding_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,6 +23,25 @@ the input and --dead are the same topic|a b --dead a -- cat
 the output and --state are the same topic|a b --state b -- cat
 the output topic is missing|a -- cat
 name this job with --group|a --each -- cat
+not a topic's name|a b, -- cat
+a further output are the same topic|a b,c,b -- cat
+at most 64 outputs|a $(seq -s, 65) -- cat
+several outputs need lines of JSON|a b,c --view kv -- cat
+several outputs need lines of JSON|a b,c --each -- cat
+--table needs lines of JSON|a b --table c=.key --view values -- cat
+a topic and one field|a b --table c -- cat
+a topic and one field|a b --table c= -- cat
+a topic and one field|a b --table c=.customer -- cat
+a topic and one field|a b --table 'c=.payload.items[].id' -- cat
+names c twice|a b --table c=.key --table c=.payload -- cat
+means success|a b --retry 0 -- cat
+means success|a b --ok 0,1 --retry 1 -- cat
+takes exit statuses|a b --retry x -- cat
+takes no --each|a b --keep --each -- cat
+an empty line ends a batch|a b --keep --view values -- cat
+no /dev/fd/3|a --keep --state b -- cat /dev/fd/3 -
+write --keep=10m|a --keep 10m -- cat
+takes a duration|a b --keep=soon -- cat
 takes no --state|a b --each --state c -- cat
 takes no --view|a b --each --view kv -- cat
 --state needs keys|a --state c --view values -- cat

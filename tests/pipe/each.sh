@@ -32,4 +32,14 @@ job=(sh -c 'n=$(cat); test $n != 3 || { kill $PPID; sleep 0.3; }; echo $n >> sto
 check 'a signal stops the worker during a job' "$TOPICFS" pipe -b "$BOOTSTRAP" in --each --jobs 1 --group stop -- "${job[@]}"
 check 'the next worker goes on' pipe in --each --jobs 1 --group stop -- "${job[@]}"
 check_same 'and no job has run twice' "$MOUNT/in/0" stopped
+
+topic changes
+for n in $(seq 40); do printf 'k%s\t%s\n' $((n / 3 % 4)) "k$((n / 3 % 4)) $n"; done >> "$MOUNT/changes/.kv/0"
+job=(sh -c 'read -r key n; mkdir "$0.$key" || exit; echo "$key $n" >> "$0"; rmdir "$0.$key"; test $n != 7')
+check 'a sink has a job that is tried three times' pipe changes --each --jobs 8 --group rows --dead dead -- "${job[@]}" rows
+check_equal 'the jobs of each key run in order' "$(sort -s -k 1,1 "$MOUNT/changes/0")" "$(sort -s -k 1,1 rows | uniq)"
+check_not 'without --dead that job stops the sink' pipe changes --each --jobs 8 --group halted -- "${job[@]}" halted
+check_equal 'and no later job of its key has run' '6 7 7 7' "$(sed -n 's/^k2 //p' halted | xargs)"
+check 'different keys still run side by side' pipe changes --each --jobs 8 --group sides -- \
+    sh -c 'case $(cat) in "k0 2") cat meeting ;; "k1 3") : > meeting ;; esac'
 finish

@@ -29,6 +29,16 @@ reshape='.payload = {total: .payload.cents}'
 check_error 'a new shape gets a hint' 'payload_schema_id' pipe avro proto --group shape "${decoded[@]}" -- jq -c "$reshape"
 check 'which works' pipe avro proto --group shape "${decoded[@]}" -- jq -c "$reshape | del(.payload_schema_id)"
 
+check 'routes have different schemas' pipe avro copy,proto --group routes "${decoded[@]}" -- \
+    jq -c '., {topic: "proto", payload: {total: (.payload.cents + 1)}}'
+check_equal "and each line gets its topic's" '{"cents":7} {"total":8}' "$(tail -qn 1 "$MOUNT"/{copy,proto}/.decoded/0 | jq -c .payload | paste -sd ' ')"
+topic names
+echo '"long"' > "$MOUNT/.schemas/names-key/new"
+echo '{"type":"record","name":"Name","fields":[{"name":"word","type":"string"}]}' > "$MOUNT/.schemas/names-value/new"
+printf '{"key":%s,"payload":{"word":"%s"}}\n' 5 five 10000 many >> "$MOUNT/names/.decoded/0"
+check_equal "a table's keys and values are decoded" 'five many null' \
+    "$(pipe avro --group words --table names=.payload.cents "${decoded[@]}" -- jq .tables.names.word | xargs)"
+
 echo '{"payload_b64":"AAAAAGMC"}' >> "$MOUNT/avro/.json/0"
 check_error 'an unknown schema fails its record' 'offset 3: the value cannot be decoded' pipe avro copy "${decoded[@]}" -- cat
 

@@ -65,6 +65,27 @@ echo probe > probe && touch -ad @0 probe && read -r _ < probe
 check_equal 'an unread state is named where access times are kept' $(($(stat -c %X probe) > 0)) \
     "$(TMPDIR=$TEST_DIR pipe again --state sum --view kv -- cat 2>&1 | grep -c 'not read the old values')"
 
+topic eu
+topic us
+topic total
+echo compact > "$MOUNT/total/.config/cleanup.policy"
+has_totals() { [ "$(totals total)" = "$1" ]; }
+# If the file `meddle` exists, its lines go to the state topic in the middle of a run.
+meddling=(sh -c 'if [ -e meddle ]; then cat meddle >> "$0" && rm meddle; fi; echo run >> runs; exec "$@"' "$MOUNT/total/.kv/0" "${awk_sum[@]}")
+for name in eu us; do worker_start "$name" --state total --from start --view kv -- "${meddling[@]}"; done
+add() { printf 'ann\t%s\n' "$2" >> "$MOUNT/$1/.kv/0" && wait_for 30 has_totals "$3"; }
+check 'two pipes share a state' add eu 500 ann=500
+check "the second sees the first one's value" add us 30 ann=530
+check "and the first the second one's" add eu 1 ann=531
+printf 'bob\t7\n' > meddle && : > runs
+check 'another key changes during a run' add eu 1 'ann=532 bob=7'
+check_equal 'which repeats nothing' 1 "$(wc -l < runs)"
+printf 'ann\t1000\n' > meddle
+check 'a run is repeated if its own key changes' add eu 1 'ann=1001 bob=7'
+for _ in $(seq 200); do printf 'ann\t1\n' | tee -a "$MOUNT/eu/.kv/0" >> "$MOUNT/us/.kv/0"; done
+check 'two pipes that race for a key lose nothing' wait_for 60 has_totals 'ann=1401 bob=7'
+for pid in "${worker_pids[@]}"; do check 'and neither has stopped' worker_stop "$pid"; done
+
 topic many
 seq -f $'%g\t1' 50000 >> "$MOUNT/many/.kv/0"
 check_error 'the memory has a limit' 'raise --state-memory' pipe many --state big --state-memory 1M --view kv -- "${awk_sum[@]}"

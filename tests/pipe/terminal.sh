@@ -23,7 +23,8 @@ check 'the lag grows' wait_for 10 grep -q 'lag 3,' screen
 printf '\003' >&5
 check 'Ctrl-C ends it with status 0' wait $!
 check_equal 'only the totals stay on the screen' '5 in, 5 out, 0 dead' "$(sed 's/.*\x1b\[K//; s/\r//' screen)"
-check_empty 'without a terminal it is silent' "${pipe[@]}" --until-end -- cat
+rm hang
+check_empty 'without a terminal it is silent' "${pipe[@]}" --until-end -- "${program[@]}"
 check_equal 'each record has come once' "$(seq 8)" "$(cat "$MOUNT/out/0")"
 check_empty 'and none is a dead letter' cat "$MOUNT/dead/0"
 finish

@@ -399,7 +399,7 @@ static void options_check(struct command_line *line)
     for (uint32_t i = 0; i < line->option_count; i++) {
         const struct given_option *given = &line->options[i];
         if (is_seen[given->id] && line->command->refuses_repeats && given->id != OPTION_PROPERTY &&
-            given->id != OPTION_SKIP)
+            given->id != OPTION_SKIP && given->id != OPTION_TABLE)
             line_fail(line, "%s is given twice", option_text(line, given->id));
         is_seen[given->id] = true;
         if (given->value != NULL)

@@ -2,14 +2,19 @@
 /* Halves a batch until its failing record is alone, and commits the good pieces in order. */
 #include "commands/pipe/batch.h"
 
+#include "base/backoff.h"
 #include "base/memory.h"
 #include "commands/pipe/commit.h"
 #include "commands/pipe/dead_letter.h"
 #include "commands/pipe/jobs.h"
 #include "commands/pipe/messages.h"
+#include "commands/pipe/state.h"
+#include "commands/pipe/tables.h"
 #include "commands/pipe/transform.h"
 
 #include <sys/param.h>
+
+enum { POSTPONE_MS_MIN = 200, POSTPONE_MS_MAX = 10000, STOP_CHECK_MS = 200 };
 
 /* ---- the order of a partition's batches ---- */
 
@@ -23,7 +28,7 @@ static bool is_oldest(const struct pipe_batch *batch)
     return batch->partition->batches.next == &batch->link;
 }
 
-static void partition_wake(struct pipe_partition *partition)
+void pipe_batches_wake(struct pipe_partition *partition)
 {
     procedure_signal(&partition->feeder);
     list_for_each(link, &partition->batches) procedure_signal(&batch_of(link)->procedure);
@@ -34,7 +39,7 @@ void pipe_batch_advance(struct pipe_batch *batch, enum batch_stage stage)
     if (batch->stage >= stage)
         return;
     batch->stage = stage;
-    partition_wake(batch->partition);
+    pipe_batches_wake(batch->partition);
 }
 
 enum error pipe_batch_turn_await(struct procedure *self, struct pipe_batch *batch)
@@ -54,7 +59,34 @@ static enum error oldest_await(struct procedure *self, const struct pipe_batch *
     return error;
 }
 
+enum error pipe_batch_postpone_await(struct procedure *self, struct pipe_batch *batch,
+                                     uint32_t index, const char *cause, int64_t *pause_ms)
+{
+    struct pipe_worker *worker = batch->partition->worker;
+    enum error error = ERROR_NONE;
+    if (worker->options->dry_run > 0)
+        return pipe_fail(worker, "%s. A dry run does not retry", cause);
+    pipe_warn(worker, "%s/%d waits at offset %lld, trying again: %s", worker->input.name,
+              batch->partition->index, (long long)inbox_record(&batch->inbox, index).offset, cause);
+    *pause_ms = backoff_next(*pause_ms, POSTPONE_MS_MIN, POSTPONE_MS_MAX);
+    /* A stop cancels no batch of a sink, but it need not wait for this one. */
+    for (int64_t left_ms = backoff_jitter(*pause_ms, executor_random(self->executor));
+         left_ms > 0 && error == ERROR_NONE; left_ms -= STOP_CHECK_MS)
+        error = worker->is_stopping ? ERROR_INTERRUPTED
+                                    : pause_await(self, MIN(left_ms, STOP_CHECK_MS));
+    batch->partition->tables_end = 0; /* The program may be waiting for a key of a table. */
+    return error;
+}
+
 /* ---- pieces ---- */
+
+int64_t piece_output_count(const struct piece *piece)
+{
+    int64_t count = 0;
+    for (uint32_t i = 0; i < piece->batch->partition->worker->options->output_count; i++)
+        count += piece->outputs[i].record_count;
+    return count;
+}
 
 static struct piece piece_of(struct pipe_batch *batch, uint32_t first, uint32_t count)
 {
@@ -63,9 +95,12 @@ static struct piece piece_of(struct pipe_batch *batch, uint32_t first, uint32_t 
                           .first = first,
                           .count = count,
                           .changes.seed = executor_random(batch->procedure.executor)};
-    piece.output = (struct outbox){.codec = worker->codec, .source = batch->partition->index};
-    piece.dead = piece.changelog = piece.output;
-    piece.output.topic = worker->output;
+    const struct outbox empty = {.codec = worker->codec, .source = batch->partition->index};
+    for (uint32_t i = 0; i < worker->options->output_count; i++) {
+        piece.outputs[i] = empty;
+        piece.outputs[i].topic = worker->outputs[i];
+    }
+    piece.dead = piece.changelog = empty;
     piece.dead.topic = worker->dead;
     piece.changelog.topic = worker->state;
     piece.changelog.ignores_keys = true;
@@ -74,7 +109,8 @@ static struct piece piece_of(struct pipe_batch *batch, uint32_t first, uint32_t 
 
 static void piece_done(struct piece *piece)
 {
-    outbox_done(&piece->output);
+    for (uint32_t i = 0; i < piece->batch->partition->worker->options->output_count; i++)
+        outbox_done(&piece->outputs[i]);
     outbox_done(&piece->changelog);
     outbox_done(&piece->dead);
     text_done(&piece->printed);
@@ -88,6 +124,10 @@ static enum error piece_try_await(struct procedure *self, struct piece *piece)
     /* The state in memory is the committed one, so a run has to wait for the last commit. */
     enum error error = options->state == NULL ? ERROR_NONE : oldest_await(self, piece->batch);
     if (error == ERROR_NONE && piece->count > 0)
+        error = pipe_tables_await(self, piece->batch);
+    if (error == ERROR_NONE && piece->count > 0)
+        error = pipe_state_follow_await(self, piece->batch->partition);
+    if (error == ERROR_NONE && piece->count > 0)
         error = options->each ? pipe_jobs_await(self, piece) : pipe_transform_await(self, piece);
     if (error == ERROR_NONE)
         error = oldest_await(self, piece->batch);
@@ -97,6 +137,7 @@ static enum error piece_try_await(struct procedure *self, struct piece *piece)
 static enum error give_up_await(struct procedure *self, const struct piece *failed, uint32_t tries)
 {
     struct piece letter = piece_of(failed->batch, failed->first, 1);
+    letter.blames_program = failed->blames_program;
     enum error error = oldest_await(self, failed->batch);
     if (error == ERROR_NONE)
         error = pipe_dead_letter_await(self, &letter, failed->cause, tries);
@@ -109,6 +150,7 @@ struct search {
     uint32_t width;       /* Of the next piece. */
     uint32_t suspect_end; /* A record before it has failed. */
     uint32_t tries;       /* Of the next record alone. */
+    int64_t pause_ms;     /* The last pause before a retry of the next piece. */
 };
 
 static enum error step_await(struct procedure *self, struct pipe_batch *batch,
@@ -118,8 +160,15 @@ static enum error step_await(struct procedure *self, struct pipe_batch *batch,
     uint32_t width = MIN(search->width, worker->pace.records);
     struct piece piece =
         piece_of(batch, search->next, MIN(width, batch->inbox.count - search->next));
+    piece.is_last_try = search->tries == PIPE_TRIES - 1;
     enum error error = piece_try_await(self, &piece);
     piece_done(&piece);
+    if (error == ERROR_PENDING) {
+        search->width = piece.count;
+        search->tries = 0; /* The outage may have caused the failures before it too. */
+        return pipe_batch_postpone_await(self, batch, piece.first, piece.cause, &search->pause_ms);
+    }
+    search->pause_ms = 0;
     if (error == ERROR_NONE) {
         search->next += piece.count;
         search->tries = 0;
@@ -170,7 +219,7 @@ static void batch_ended(struct procedure *self)
     list_remove(&batch->link);
     partition->batch_count--;
     pipe_batch_free(batch);
-    partition_wake(partition);
+    pipe_batches_wake(partition);
 }
 
 struct pipe_batch *pipe_batch_new_await(struct procedure *self, struct pipe_partition *partition)
@@ -199,7 +248,7 @@ void pipe_batch_start(struct pipe_batch *batch, int64_t end)
 void pipe_batch_free(struct pipe_batch *batch)
 {
     gate_leave(&batch->partition->worker->batches);
-    pipe_jobs_free(batch->jobs);
+    pipe_jobs_free(batch);
     inbox_done(&batch->inbox);
     memory_free(batch);
 }

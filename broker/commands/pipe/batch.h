@@ -28,18 +28,23 @@ struct pipe_batch {
 };
 
 /* Consecutive records of a batch, and what one transaction stores for them. It is the whole batch
- * unless a record fails. A function that returns INVALID_RECORD for a piece sets its cause. */
+ * unless a record fails. A function that returns INVALID_RECORD for a piece sets its cause. So does
+ * one that returns PENDING, which means that the same piece is to be tried again later. */
 struct piece {
     struct pipe_batch *batch;
     uint32_t first, count;
-    struct outbox output, changelog, dead;
+    bool is_last_try;
+    struct outbox outputs[PIPE_OUTPUTS_MAX], changelog, dead;
     struct text printed;      /* For the worker's standard output. */
     struct key_table changes; /* The new state of each of its keys. */
     uint32_t ruled_out;       /* See partitioners_ruled_out. */
     bool has_run;             /* The program has accepted a record. */
+    bool blames_program;      /* The failure must not make a dead letter. */
     uint32_t tries;           /* Not 0: its one record has failed for good, after so many. */
     char cause[CHILD_CAUSE_BYTES];
 };
+
+int64_t piece_output_count(const struct piece *piece);
 
 /* Waits until the worker has room for a batch. NULL: it was cancelled, or the worker has failed. */
 struct pipe_batch *pipe_batch_new_await(struct procedure *self, struct pipe_partition *partition);
@@ -47,9 +52,15 @@ struct pipe_batch *pipe_batch_new_await(struct procedure *self, struct pipe_part
 void pipe_batch_start(struct pipe_batch *batch, int64_t end);
 void pipe_batch_free(struct pipe_batch *batch);
 
+/* Signals the feeder and all batches, which then test what they are waiting for. */
+void pipe_batches_wake(struct pipe_partition *partition);
 void pipe_batch_advance(struct pipe_batch *batch, enum batch_stage stage);
 /* Waits until the batch before it has run. */
 enum error pipe_batch_turn_await(struct procedure *self, struct pipe_batch *batch);
+
+/* Says why the record at `index` has to wait, and pauses longer than `*pause_ms`, the last time. */
+enum error pipe_batch_postpone_await(struct procedure *self, struct pipe_batch *batch,
+                                     uint32_t index, const char *cause, int64_t *pause_ms);
 
 /* The pause after so many failed tries of one record. */
 static inline int64_t pipe_retry_ms(uint32_t tries)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The metadata reads "pipe dead=2 ruled_out=6 state=1 partitions=3". Any other counts as zeros. */
+/* The metadata reads "pipe dead=2 ruled_out=6 state=1 partitions=3 program=5e1f03ab". Release 0.5.0
+ * writes no program. Any other metadata counts as zeros. */
 #include "commands/pipe/checkpoint.h"
 
 #include "client/await.h"
@@ -11,23 +12,24 @@
 struct slice checkpoint_metadata(const struct pipe_checkpoint *checkpoint,
                                  char room[CHECKPOINT_TEXT_BYTES])
 {
-    (void)snprintf(room, CHECKPOINT_TEXT_BYTES, "pipe dead=%u ruled_out=%u state=%d partitions=%u",
+    (void)snprintf(room, CHECKPOINT_TEXT_BYTES,
+                   "pipe dead=%u ruled_out=%u state=%d partitions=%u program=%x",
                    checkpoint->dead_in_row, checkpoint->ruled_out, checkpoint->has_state,
-                   checkpoint->first_partitions);
+                   checkpoint->first_partitions, checkpoint->program);
     return slice_of(room);
 }
 
 static struct pipe_checkpoint checkpoint_of(const struct offset_fetch_response_partitions *answer)
 {
     char text[CHECKPOINT_TEXT_BYTES];
-    unsigned dead, ruled_out, state, count;
+    unsigned dead, ruled_out, state, count, program = 0;
     (void)snprintf(text, sizeof text, "%.*s", SLICE_PRINT(answer->metadata));
-    if (sscanf(text, "pipe dead=%9u ruled_out=%1u state=%1u partitions=%9u", &dead, &ruled_out,
-               &state, &count) != 4)
+    if (sscanf(text, "pipe dead=%9u ruled_out=%1u state=%1u partitions=%9u program=%8x", &dead,
+               &ruled_out, &state, &count, &program) < 4)
         return (struct pipe_checkpoint){.offset = answer->committed_offset,
                                         .was_reset = answer->committed_offset >= 0};
     return (struct pipe_checkpoint){
-        answer->committed_offset, dead, ruled_out, state != 0, count, false};
+        answer->committed_offset, dead, ruled_out, state != 0, count, program, false};
 }
 
 /* A negative partition asks for all. Call client_request_done in any case. */
@@ -67,6 +69,7 @@ static void topic_sum(const struct pipe_worker *worker,
         uint32_t index = (uint32_t)topic->partitions[i].partition_index;
         sum->dead_in_row += checkpoint.dead_in_row;
         sum->ruled_out |= checkpoint.ruled_out;
+        sum->has_offset |= checkpoint.offset >= 0;
         sum->has_advanced |= checkpoint.offset > 0 && !checkpoint.was_reset;
         if (checkpoint.first_partitions > 0)
             sum->first_partitions = checkpoint.first_partitions;
@@ -74,17 +77,43 @@ static void topic_sum(const struct pipe_worker *worker,
     }
 }
 
+static const struct offset_fetch_response_topics *input_find(const struct pipe_worker *worker,
+                                                             const struct client_request *request)
+{
+    const group_offsets *offsets = client_group_offsets(request);
+    for (uint32_t i = 0; i < offsets->topics_count; i++) {
+        if (slice_equals_text(offsets->topics[i].name, worker->input.name))
+            return &offsets->topics[i];
+    }
+    return NULL;
+}
+
 enum error checkpoint_sum_await(struct procedure *self, struct pipe_worker *worker,
                                 struct checkpoint_sum *ret_sum)
 {
     struct client_request request;
     enum error error = ask_await(self, worker, -1, &request);
-    const group_offsets *offsets = error == ERROR_NONE ? client_group_offsets(&request) : NULL;
+    const struct offset_fetch_response_topics *topic =
+        error == ERROR_NONE ? input_find(worker, &request) : NULL;
     *ret_sum = (struct checkpoint_sum){0};
-    for (uint32_t i = 0; offsets != NULL && i < offsets->topics_count; i++) {
-        if (slice_equals_text(offsets->topics[i].name, worker->input.name))
-            topic_sum(worker, &offsets->topics[i], ret_sum);
-    }
+    if (topic != NULL)
+        topic_sum(worker, topic, ret_sum);
     client_request_done(&request);
     return error;
+}
+
+enum error checkpoint_list_await(struct procedure *self, struct pipe_worker *worker,
+                                 struct text *list)
+{
+    struct client_request request;
+    enum error error = ask_await(self, worker, -1, &request);
+    const struct offset_fetch_response_topics *topic =
+        error == ERROR_NONE ? input_find(worker, &request) : NULL;
+    for (uint32_t i = 0; topic != NULL && i < topic->partitions_count; i++) {
+        if (topic->partitions[i].committed_offset >= 0)
+            text_add(list, " %s,%d,%lld", worker->input.name, topic->partitions[i].partition_index,
+                     (long long)topic->partitions[i].committed_offset);
+    }
+    client_request_done(&request);
+    return list->failed ? ERROR_OUT_OF_MEMORY : error;
 }

@@ -5,7 +5,7 @@
 
 #include "commands/pipe/worker.h"
 
-enum { CHECKPOINT_TEXT_BYTES = 80 };
+enum { CHECKPOINT_TEXT_BYTES = 96 };
 
 struct pipe_checkpoint {
     int64_t offset; /* -1: the group has none. */
@@ -13,6 +13,7 @@ struct pipe_checkpoint {
     uint32_t ruled_out;        /* See partitioners_ruled_out. */
     bool has_state;            /* The pipe has written to this partition of the state. */
     uint32_t first_partitions; /* As in the worker. 0: not known. */
+    uint32_t program;          /* The worker's program_hash. 0: not known. */
     bool was_reset; /* It was fetched with an offset, but without the metadata of a pipe. */
 };
 
@@ -29,11 +30,16 @@ struct checkpoint_sum {
     uint32_t dead_in_row;
     uint32_t ruled_out;
     uint32_t first_partitions;
-    uint32_t at_end;   /* The partitions that have reached worker->ends. */
+    uint32_t at_end; /* The partitions that have reached worker->ends. */
+    bool has_offset;
     bool has_advanced; /* A pipe has committed an offset above 0. */
 };
 
 enum error checkpoint_sum_await(struct procedure *self, struct pipe_worker *worker,
                                 struct checkpoint_sum *ret_sum);
+
+/* Adds " TOPIC,PARTITION,OFFSET" for each of the group's offsets. */
+enum error checkpoint_list_await(struct procedure *self, struct pipe_worker *worker,
+                                 struct text *list);
 
 #endif

@@ -5,12 +5,9 @@
 #include "base/clock.h"
 #include "base/memory.h"
 #include "base/tree_removal.h"
-#include "commands/pipe/guard.h"
-#include "commands/pipe/verdict.h"
+#include "commands/pipe/child_internal.h"
 
-#include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
 #include <sys/ioctl.h>
@@ -21,49 +18,15 @@
 #include <unistd.h>
 
 enum {
-    TURN_MS = 50,
     /* A longer turn means that the worker was stopped. That time is not the program's. */
-    TURN_MS_MAX = 10 * TURN_MS,
-    LEFT_BEHIND_MS = 2000, /* So long may the output stay open after the program has ended. */
+    TURN_US_MAX = 10 * CHILD_TURN_US,
+    UNWATCHED_TURN_US = 1000,
+    LEFT_BEHIND_US = 2000000, /* So long may the output stay open after the program has ended. */
     READ_BYTES = 64 << 10,
     PIPE_BYTES_MAX = 1 << 20, /* Linux gives a user no larger pipe. */
     ERRORS_BYTES_MAX = 64 << 20,
     LONG_SECRET_BYTES = 12, /* A shorter secret may be a part of another value by chance. */
-    STREAMS = 3,
 };
-
-struct child_runner {
-    struct child_program program;
-    struct pipe_guard guard;
-    size_t environment_count;
-    atomic_uint_fast64_t run_count;
-    const char *environment[];
-};
-
-struct child {
-    struct child_runner *runner;
-    struct child_run *run;
-    struct guard_slot *slot;
-    pid_t id;
-    int ours[STREAMS], theirs[STREAMS]; /* The ends of the pipes, by the stream's number. */
-    int exit_watch;                     /* -1 on a kernel without pidfd_open(2). */
-    bool has_exited;
-    size_t fed;
-    struct complaint complaint;
-    char directory[PATH_MAX + 32], state_variable[PATH_MAX + 64];
-};
-
-static void descriptor_close(int *descriptor)
-{
-    if (*descriptor >= 0)
-        (void)close(*descriptor);
-    *descriptor = -1;
-}
-
-static bool trouble(struct child *child, const char *step)
-{
-    return verdict_fail(child->run, CHILD_TROUBLE, "cannot %s: %s", step, strerror(errno));
-}
 
 /* ---- the environment ---- */
 
@@ -117,23 +80,23 @@ static const char **environment_make(const struct child *child)
 
 /* ---- the streams ---- */
 
-/* Reads once, and closes the descriptor at its end. */
-static void text_collect(struct child *child, int *descriptor, struct text *text, size_t size_max,
-                         const char *name)
+bool child_text_collect(struct child *child, int *descriptor, struct text *text, size_t size_max,
+                        const char *name)
 {
     char bytes[READ_BYTES];
     ssize_t size = read(*descriptor, bytes, sizeof bytes);
     if (size == 0)
-        descriptor_close(descriptor);
+        child_descriptor_close(descriptor);
     else if (size > 0 && (size_t)size > size_max - text->size)
         verdict_fail(child->run, CHILD_TOO_MUCH, "the program wrote more than %zu bytes to %s",
                      size_max, name);
     else if (size > 0)
         text_add_bytes(text, bytes, (size_t)size);
     else if (errno != EAGAIN && errno != EINTR)
-        trouble(child, "read from the program");
+        child_trouble(child, "read from the program");
     if (text->failed)
         verdict_fail(child->run, CHILD_TROUBLE, "out of memory");
+    return size > 0 && child->run->outcome == CHILD_OK;
 }
 
 /* Returns whether there was any text. */
@@ -142,7 +105,7 @@ static bool errors_collect(struct child *child)
     char bytes[READ_BYTES];
     ssize_t size = read(child->ours[STDERR_FILENO], bytes, sizeof bytes);
     if (size == 0)
-        descriptor_close(&child->ours[STDERR_FILENO]);
+        child_descriptor_close(&child->ours[STDERR_FILENO]);
     if (size <= 0)
         return false;
     complaint_add(&child->complaint, bytes, (size_t)size);
@@ -151,6 +114,13 @@ static bool errors_collect(struct child *child)
     return child->complaint.total <= ERRORS_BYTES_MAX ||
            verdict_fail(child->run, CHILD_TOO_MUCH,
                         "the program wrote more than %d bytes to standard error", ERRORS_BYTES_MAX);
+}
+
+void child_errors_drain(struct child *child)
+{
+    while (child->run->outcome == CHILD_OK && child->ours[STDERR_FILENO] >= 0 &&
+           errors_collect(child))
+        continue;
 }
 
 /* The worker keeps the reading end open too. So it gets no SIGPIPE, and can count unread bytes. */
@@ -163,84 +133,36 @@ static void input_feed(struct child *child)
     if (size > 0)
         child->fed += (size_t)size;
     else if (size < 0 && errno != EAGAIN && errno != EINTR)
-        trouble(child, "write to the program");
-    if (child->fed == input.size)
-        descriptor_close(descriptor);
+        child_trouble(child, "write to the program");
+    if (child->fed == input.size && !child->runner->program.is_kept)
+        child_descriptor_close(descriptor);
 }
 
-static size_t input_unread(struct child *child)
+size_t child_input_unread(struct child *child)
 {
     int waiting = 0;
     if (ioctl(child->theirs[STDIN_FILENO], FIONREAD, &waiting) != 0)
-        trouble(child, "count the unread input");
+        child_trouble(child, "count the unread input");
     return child->run->input.size - child->fed + (size_t)waiting;
 }
 
 static bool streams_open(struct child *child)
 {
-    size_t size = child->run->input.size;
-    for (int stream = 0; stream < STREAMS; stream++) {
+    size_t size = child->runner->program.is_kept ? PIPE_BYTES_MAX : child->run->input.size;
+    for (int stream = 0; stream < CHILD_STREAMS; stream++) {
         int ends[2];
         if (pipe2(ends, O_CLOEXEC) != 0)
-            return trouble(child, "make a pipe");
+            return child_trouble(child, "make a pipe");
         child->ours[stream] = ends[stream == STDIN_FILENO];
         child->theirs[stream] = ends[stream != STDIN_FILENO];
         if (fcntl(child->ours[stream], F_SETFL, O_NONBLOCK) != 0)
-            return trouble(child, "make a pipe");
+            return child_trouble(child, "make a pipe");
         /* A large pipe only saves switches between the processes, so a refusal does no harm. */
         if (stream != STDERR_FILENO && size > READ_BYTES)
             (void)fcntl(ends[0], F_SETPIPE_SZ, size < PIPE_BYTES_MAX ? (int)size : PIPE_BYTES_MAX);
     }
     input_feed(child);
     return child->run->outcome == CHILD_OK;
-}
-
-/* ---- $STATE ---- */
-
-static const char *state_path(const struct child *child)
-{
-    return child->state_variable + strlen("STATE=");
-}
-
-/* Each run has a directory, so that the program can write "$STATE.new" and rename it. */
-static bool state_write(struct child *child)
-{
-    struct slice state = child->run->state;
-    (void)snprintf(child->directory, sizeof child->directory, "%s/%" PRIuFAST64,
-                   child->runner->guard.directory, child->runner->run_count++);
-    (void)snprintf(child->state_variable, sizeof child->state_variable, "STATE=%s/state",
-                   child->directory);
-    FILE *file = mkdir(child->directory, 0700) == 0 ? fopen(state_path(child), "wxe") : NULL;
-    bool is_whole =
-        file != NULL && (state.size == 0 || fwrite(state.data, state.size, 1, file) == 1);
-    if (file != NULL && fclose(file) == 0 && is_whole) {
-        /* An access time of 0 marks it as unread. Without the mark it counts as read. */
-        const struct timespec times[] = {{.tv_sec = 0}, {.tv_nsec = UTIME_OMIT}};
-        (void)utimensat(AT_FDCWD, state_path(child), times, 0);
-        return true;
-    }
-    return verdict_fail(child->run, CHILD_TROUBLE, "cannot write %s: %s", state_path(child),
-                        strerror(errno));
-}
-
-static void state_read(struct child *child)
-{
-    struct child_run *run = child->run;
-    struct stat status = {0};
-    int descriptor = open(state_path(child), O_RDONLY | O_NONBLOCK | O_CLOEXEC);
-    bool has_failed = descriptor < 0 || fstat(descriptor, &status) != 0;
-    /* The program can cause only these errors. Any other must not be blamed on its records. */
-    if (has_failed && errno != ENOENT && errno != ENOTDIR && errno != EACCES && errno != ELOOP &&
-        errno != ENXIO)
-        trouble(child, "open $STATE");
-    else if (has_failed || !S_ISREG(status.st_mode))
-        verdict_fail(run, CHILD_NO_STATE, "the program left no readable file at $STATE");
-    while (descriptor >= 0 && run->outcome == CHILD_OK)
-        text_collect(child, &descriptor, &run->new_state, run->state_bytes_max, "$STATE");
-    descriptor_close(&descriptor);
-    /* The worker's own read shows whether this filesystem keeps access times. */
-    run->has_ignored_state = run->state.size > 0 && status.st_atime == 0 &&
-                             stat(state_path(child), &status) == 0 && status.st_atime != 0;
 }
 
 /* ---- the process ---- */
@@ -254,12 +176,12 @@ static void program_execute(const struct child *child, const char **environment)
     /* The program ends even if the guard is killed together with the worker. */
     bool is_ready = setpgid(0, 0) == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0;
     child->slot->group = getpid();
-    for (int stream = 0; stream < STREAMS; stream++)
+    for (int stream = 0; stream < CHILD_STREAMS; stream++)
         is_ready = is_ready && dup2(child->theirs[stream], stream) == stream;
-    closefrom(STREAMS);
+    closefrom(CHILD_STREAMS);
     /* As /dev/fd/3 the state can be named among the arguments, without a shell. */
-    if (is_ready && child->runner->program.has_state)
-        is_ready = open(state_path(child), O_RDWR | O_APPEND) == STREAMS;
+    if (is_ready && child->runner->program.has_state && !child->runner->program.is_kept)
+        is_ready = open(child_state_path(child), O_RDWR | O_APPEND) == CHILD_STREAMS;
     if (is_ready) {
         /* This discards a Ctrl-Z that came while the child was in the worker's group. */
         (void)sigaction(SIGTSTP, &ignored, NULL);
@@ -297,13 +219,13 @@ static bool process_start(struct child *child)
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     child->id = process_make(child, environment);
     if (child->id < 0)
-        trouble(child, "start a process");
+        child_trouble(child, "start a process");
     else
         child->exit_watch = (int)syscall(SYS_pidfd_open, child->id, 0);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     memory_free(environment);
-    descriptor_close(&child->theirs[STDOUT_FILENO]);
-    descriptor_close(&child->theirs[STDERR_FILENO]);
+    child_descriptor_close(&child->theirs[STDOUT_FILENO]);
+    child_descriptor_close(&child->theirs[STDERR_FILENO]);
     return child->id > 0;
 }
 
@@ -312,7 +234,7 @@ static void exit_notice(struct child *child)
 {
     siginfo_t info = {0};
     if (waitid(P_PID, (id_t)child->id, &info, WEXITED | WNOHANG | WNOWAIT) != 0)
-        trouble(child, "wait for the program");
+        child_trouble(child, "wait for the program");
     if (info.si_pid == 0)
         return;
     child->has_exited = true;
@@ -320,28 +242,36 @@ static void exit_notice(struct child *child)
         child->run->status = info.si_status;
     else
         child->run->signal = info.si_status;
-    descriptor_close(&child->exit_watch);
+    child_descriptor_close(&child->exit_watch);
 }
 
-static void turn_take(struct child *child)
+int64_t child_turn(struct child *child, int64_t timeout_us)
 {
     struct child_run *run = child->run;
     int *output = &child->ours[STDOUT_FILENO];
-    struct pollfd waits[] = {{.fd = child->ours[STDIN_FILENO], .events = POLLOUT},
+    int input = child->fed < run->input.size ? child->ours[STDIN_FILENO] : -1;
+    struct pollfd waits[] = {{.fd = input, .events = POLLOUT},
                              {.fd = *output, .events = POLLIN},
                              {.fd = child->ours[STDERR_FILENO], .events = POLLIN},
                              {.fd = child->exit_watch, .events = POLLIN}};
     bool is_unwatched = child->exit_watch < 0 && !child->has_exited;
-    if (poll(waits, STREAMS + 1, is_unwatched && *output < 0 ? 1 : TURN_MS) < 0 && errno != EINTR)
-        trouble(child, "wait for the program");
+    const struct timespec timeout = {
+        .tv_nsec = 1000 * (is_unwatched && *output < 0 ? UNWATCHED_TURN_US : timeout_us)};
+    int64_t began_us = clock_now_us();
+    if (ppoll(waits, CHILD_STREAMS + 1, &timeout, NULL) < 0 && errno != EINTR)
+        child_trouble(child, "wait for the program");
     if (waits[STDIN_FILENO].revents != 0)
         input_feed(child);
     if (waits[STDOUT_FILENO].revents != 0)
-        text_collect(child, output, &run->output, run->output_bytes_max, "standard output");
+        child_text_collect(child, output, &run->output, run->output_bytes_max, "standard output");
     if (waits[STDERR_FILENO].revents != 0)
         errors_collect(child);
-    if (waits[STREAMS].revents != 0 || is_unwatched)
+    if (waits[CHILD_STREAMS].revents != 0 || is_unwatched)
         exit_notice(child);
+    if (run->is_cancelled)
+        verdict_fail(run, CHILD_CANCELLED, "the run was cancelled");
+    int64_t turn_us = clock_now_us() - began_us;
+    return turn_us < TURN_US_MAX ? turn_us : CHILD_TURN_US;
 }
 
 static bool is_over(const struct child *child)
@@ -355,28 +285,24 @@ static bool is_over(const struct child *child)
 static void process_serve(struct child *child)
 {
     struct child_run *run = child->run;
-    int64_t limit_ms = child->runner->program.limit_ms, ran_ms = 0, lingered_ms = 0;
-    for (int64_t last_ms = clock_now_ms(); !is_over(child);) {
-        if (run->is_cancelled)
-            verdict_fail(run, CHILD_CANCELLED, "the run was cancelled");
-        else if (ran_ms > limit_ms)
+    int64_t limit_ms = child->runner->program.limit_ms, ran_us = 0, lingered_us = 0;
+    while (!is_over(child)) {
+        if (ran_us / 1000 > limit_ms)
             verdict_fail(run, CHILD_TOO_SLOW,
                          "the program did not end within %g s (--limit gives it more time)",
                          (double)limit_ms / 1000);
-        else if (lingered_ms > LEFT_BEHIND_MS)
+        else if (lingered_us > LEFT_BEHIND_US)
             verdict_fail(run, CHILD_LEFT_BEHIND,
                          "the program has ended, but left a process that holds its output open");
+        else if (child->has_exited)
+            lingered_us += child_turn(child, CHILD_TURN_US);
         else
-            turn_take(child);
-        int64_t turn_ms = clock_now_ms() - last_ms;
-        last_ms += turn_ms;
-        *(child->has_exited ? &lingered_ms : &ran_ms) += turn_ms < TURN_MS_MAX ? turn_ms : TURN_MS;
+            ran_us += child_turn(child, CHILD_TURN_US);
     }
-    while (run->outcome == CHILD_OK && child->ours[STDERR_FILENO] >= 0 && errors_collect(child))
-        continue;
+    child_errors_drain(child);
 }
 
-static void process_end(struct child *child)
+void child_kill(struct child *child)
 {
     (void)kill(child->id, SIGKILL); /* It may have left its group. */
     (void)kill(-child->id, SIGKILL);
@@ -393,39 +319,66 @@ static void process_end(struct child *child)
                                      : "");
 }
 
-enum child_outcome child_run(struct child_runner *runner, struct child_run *run)
+bool child_start(struct child *child, struct child_runner *runner, struct child_run *run)
 {
-    struct child child = {.runner = runner,
-                          .run = run,
-                          .slot = pipe_guard_slot_take(&runner->guard),
-                          .ours = {-1, -1, -1},
-                          .theirs = {-1, -1, -1},
-                          .exit_watch = -1};
-    bool has_state = runner->program.has_state;
+    *child = (struct child){.runner = runner,
+                            .run = run,
+                            .slot = pipe_guard_slot_take(&runner->guard),
+                            .ours = {-1, -1, -1},
+                            .theirs = {-1, -1, -1},
+                            .exit_watch = -1};
+    return (!runner->program.has_state || child_state_write(child)) && streams_open(child) &&
+           process_start(child);
+}
+
+void child_close(struct child *child)
+{
+    for (int stream = 0; stream < CHILD_STREAMS; stream++) {
+        child_descriptor_close(&child->ours[stream]);
+        child_descriptor_close(&child->theirs[stream]);
+    }
+    child_descriptor_close(&child->exit_watch);
+    if (child->directory[0] != '\0' && tree_remove(AT_FDCWD, child->directory) != ERROR_NONE)
+        verdict_fail(child->run, CHILD_TROUBLE, "cannot remove %s", child->directory);
+    child->slot->is_taken = false;
+}
+
+/* ---- a run ---- */
+
+static void run_once(struct child_runner *runner, struct child_run *run)
+{
+    struct child child;
     int64_t began_us = clock_now_us();
+    if (child_start(&child, runner, run)) {
+        process_serve(&child);
+        child_kill(&child);
+        verdict_give(&runner->program, run, &child.complaint, child_input_unread(&child));
+    }
+    if (runner->program.has_state && run->outcome == CHILD_OK)
+        child_state_read(&child);
+    child_close(&child);
+    run->took_us = clock_now_us() - began_us;
+}
+
+void child_run_reset(struct child_run *run)
+{
     child_run_done(run);
     run->outcome = CHILD_OK;
     run->status = run->signal = 0;
+    run->blames_program = run->has_ignored_state = false;
+    run->took_us = 0;
     run->cause[0] = '\0';
-    if (run->is_cancelled) {
+}
+
+enum child_outcome child_run(struct child_runner *runner, struct child_run *run)
+{
+    child_run_reset(run);
+    if (run->is_cancelled)
         verdict_fail(run, CHILD_CANCELLED, "the run was cancelled");
-    } else if ((!has_state || state_write(&child)) && streams_open(&child) &&
-               process_start(&child)) {
-        process_serve(&child);
-        process_end(&child);
-        verdict_give(&runner->program, run, &child.complaint, input_unread(&child));
-    }
-    for (int stream = 0; stream < STREAMS; stream++) {
-        descriptor_close(&child.ours[stream]);
-        descriptor_close(&child.theirs[stream]);
-    }
-    descriptor_close(&child.exit_watch);
-    if (has_state && run->outcome == CHILD_OK)
-        state_read(&child);
-    if (child.directory[0] != '\0' && tree_remove(AT_FDCWD, child.directory) != ERROR_NONE)
-        verdict_fail(run, CHILD_TROUBLE, "cannot remove %s", child.directory);
-    child.slot->is_taken = false;
-    run->took_us = clock_now_us() - began_us;
+    else if (runner->program.is_kept)
+        child_kept_run(runner, run);
+    else
+        run_once(runner, run);
     return run->outcome;
 }
 
@@ -476,6 +429,8 @@ enum error child_runner_open(const struct child_program *program, struct child_r
     if (runner == NULL)
         return failure_because(failure, ERROR_OUT_OF_MEMORY, "out of memory");
     runner->program = *program;
+    runner->idle_lock = (pthread_mutex_t)PTHREAD_MUTEX_INITIALIZER;
+    list_init(&runner->idle);
     for (size_t i = 0; i < count; i++) {
         if (!is_workers_own(environ[i], program->secrets))
             runner->environment[runner->environment_count++] = environ[i];

@@ -39,6 +39,7 @@ void pipe_transaction_init(struct pipe_partition *partition)
     transaction->broker = partition->worker->broker;
     transaction->is_stopping = &never;
     transaction->done = call_ended;
+    transaction->stored = pipe_state_stored;
     if (options->dry_run == 0)
         (void)snprintf(transaction->id, sizeof transaction->id, "%s.%d", options->group,
                        partition->index);
@@ -82,6 +83,17 @@ static enum error outbox_send_await(struct procedure *self, struct piece *piece,
                    refusal->size > 0 ? refusal->bytes : error_text(error));
     error = pipe_fence_await(self, partition, PIPE_REQUEST_MS);
     return error == ERROR_NONE ? ERROR_INVALID_RECORD : error;
+}
+
+static enum error changelog_send_await(struct procedure *self, struct piece *piece)
+{
+    enum error error = outbox_send_await(self, piece, &piece->changelog);
+    if (error == ERROR_NONE)
+        error = pipe_state_conflict_await(self, piece);
+    if (error != ERROR_PENDING)
+        return error;
+    error = pipe_fence_await(self, piece->batch->partition, PIPE_REQUEST_MS);
+    return error == ERROR_NONE ? ERROR_PENDING : error;
 }
 
 /* ---- the offset ---- */
@@ -131,6 +143,7 @@ enum error pipe_start_commit_await(struct procedure *self, struct pipe_partition
     struct pipe_checkpoint start = partition->committed;
     start.offset = offset;
     start.first_partitions = partition->worker->first_partitions;
+    start.program = partition->worker->program_hash;
     return checkpoint_commit_await(self, partition, &start);
 }
 
@@ -143,6 +156,7 @@ static struct pipe_checkpoint checkpoint_after(const struct piece *piece)
     uint32_t end = piece->first + piece->count;
     next.offset = end == batch->inbox.count ? batch->end : inbox_record(&batch->inbox, end).offset;
     next.dead_in_row = piece->has_run ? 0 : next.dead_in_row + (uint32_t)piece->dead.record_count;
+    next.program = batch->partition->worker->program_hash;
     next.ruled_out |= piece->ruled_out;
     next.has_state |= piece->changelog.record_count > 0;
     return next;
@@ -152,12 +166,15 @@ static enum error store_await(struct procedure *self, struct piece *piece)
 {
     struct pipe_partition *partition = piece->batch->partition;
     const struct pipe_checkpoint next = checkpoint_after(piece);
-    const struct outbox *outboxes[] = {&piece->output, &piece->changelog, &piece->dead};
     bool rules_out_more = next.ruled_out != partition->committed.ruled_out;
     enum error error =
         rules_out_more ? pipe_placement_check_await(self, partition, next.ruled_out) : ERROR_NONE;
-    for (size_t i = 0; i < sizeof outboxes / sizeof outboxes[0] && error == ERROR_NONE; i++)
-        error = outbox_send_await(self, piece, outboxes[i]);
+    if (error == ERROR_NONE)
+        error = changelog_send_await(self, piece);
+    for (uint32_t i = 0; i < partition->worker->options->output_count && error == ERROR_NONE; i++)
+        error = outbox_send_await(self, piece, &piece->outputs[i]);
+    if (error == ERROR_NONE)
+        error = outbox_send_await(self, piece, &piece->dead);
     if (error == ERROR_NONE)
         error = checkpoint_commit_await(self, partition, &next);
     /* Of two partitions that commit at the same time, at least one sees the other now. */
@@ -207,8 +224,8 @@ enum error pipe_commit_await(struct procedure *self, struct piece *piece)
     if (piece->has_run)
         worker->dead_in_row = 0;
     worker->counts.read += piece->count;
-    worker->counts.written +=
-        (worker->output.name != NULL ? piece->output : piece->changelog).record_count;
+    worker->counts.written += worker->options->output_count > 0 ? piece_output_count(piece)
+                                                                : piece->changelog.record_count;
     worker->counts.dead += piece->dead.record_count;
     if (worker->options->until_end && partition->committed.offset >= partition->reader.end)
         procedure_signal(&worker->procedure);

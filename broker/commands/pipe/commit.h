@@ -17,7 +17,8 @@ enum error pipe_start_commit_await(struct procedure *self, struct pipe_partition
                                    int64_t offset);
 
 /* Stores the piece's records with the offset behind it. A dry run only prints. INVALID_RECORD: a
- * broker refuses a record, and the transaction is aborted. After other errors it is in doubt. */
+ * broker refuses a record. PENDING: the state has changed. After these two errors the transaction
+ * is aborted, and after others it is in doubt. */
 enum error pipe_commit_await(struct procedure *self, struct piece *piece);
 
 #endif

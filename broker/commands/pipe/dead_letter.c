@@ -72,6 +72,9 @@ enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, c
     (void)snprintf(failure, sizeof failure, "%s/%d, offset %lld: %s", options->input,
                    partition->index, offset, cause);
     (void)snprintf(skip, sizeof skip, "--skip %d@%lld", partition->index, offset);
+    if (piece->blames_program)
+        return pipe_fail(worker, "%s. Check the program. If only this record is bad, add %s",
+                         failure, skip);
     if (options->dead == NULL)
         return pipe_fail(worker, "%s. To go on without this record, add %s or --dead TOPIC",
                          failure, skip);

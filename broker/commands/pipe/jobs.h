@@ -9,7 +9,7 @@
  * repeats no other job. */
 enum error pipe_jobs_await(struct procedure *self, struct piece *piece);
 
-/* Accepts NULL. */
-void pipe_jobs_free(struct pipe_jobs *jobs);
+/* Accepts a batch without jobs. */
+void pipe_jobs_free(struct pipe_batch *batch);
 
 #endif

@@ -74,11 +74,18 @@ static bool may_pass(enum error error)
     }
 }
 
+bool pipe_is_refusal_of_marks(enum error error)
+{
+    return error != ERROR_NONE && error != ERROR_INTERRUPTED && error != ERROR_OUT_OF_MEMORY &&
+           !may_pass(error);
+}
+
 enum error pipe_judge(struct pipe_worker *worker, enum error error, const char *verb,
                       const char *topic, const char *right)
 {
     const char *group = worker->options->group;
-    if (error == ERROR_NONE || error == ERROR_INTERRUPTED)
+    if (error == ERROR_NONE || error == ERROR_INTERRUPTED ||
+        (topic == worker->marks.name && pipe_is_refusal_of_marks(error)))
         return error;
     if (error == ERROR_TOPIC_AUTHORIZATION_FAILED)
         return pipe_fail(worker, "this user lacks %s on the topic %s", right, topic);

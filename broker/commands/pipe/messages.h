@@ -21,4 +21,8 @@ enum error pipe_fail(struct pipe_worker *worker, const char *format, ...)
 enum error pipe_judge(struct pipe_worker *worker, enum error error, const char *verb,
                       const char *topic, const char *right);
 
+/* Whether the cluster does not allow the topic of the marks. pipe_judge returns such an error of
+ * that topic without a message. */
+bool pipe_is_refusal_of_marks(enum error error);
+
 #endif

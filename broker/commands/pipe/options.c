@@ -38,39 +38,79 @@ static uint32_t choice_read(struct command_line *line, enum option_id id)
     line_fail(line, "--%s takes one of %s, not '%s'", row->name, row->hints, value);
 }
 
-static int64_t limit_read(const struct command_line *line)
+static int64_t duration_read(const struct command_line *line, enum option_id id, const char *usual)
 {
     static const struct {
         const char *name;
         int64_t ms;
     } units[] = {{"", 1000}, {"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
-    const char *value = line_value(line, OPTION_LIMIT, "60s"), *unit = value;
+    const char *value = line_value(line, id, usual), *unit = value;
     int64_t count = 0;
     bool has_count = number_take(&unit, INT32_MAX, &count) && count > 0;
     for (size_t i = 0; has_count && i < sizeof units / sizeof units[0]; i++) {
         if (strcmp(unit, units[i].name) == 0)
             return count * units[i].ms;
     }
-    line_fail(line, "--limit takes a duration such as 500ms, 90s, 10m or 2h, not '%s'", value);
+    line_fail(line, "--%s takes a duration such as 500ms, 90s, 10m or 2h, not '%s'",
+              option_rows[id].name, value);
 }
 
-static void program_read(struct command_line *line, struct child_program *program)
+static void statuses_read(const struct command_line *line, enum option_id id, const char *example,
+                          bool ret_is_named[CHILD_STATUSES])
 {
-    const char *statuses = line_value(line, OPTION_OK, "0"), *at = statuses;
+    const char *statuses = line_value(line, id, "0"), *at = statuses;
+    do {
+        int64_t status;
+        if (!number_take(&at, CHILD_STATUSES - 1, &status) || (*at != ',' && *at != '\0'))
+            line_fail(line, "--%s takes exit statuses such as %s, not '%s'", option_rows[id].name,
+                      example, statuses);
+        ret_is_named[status] = true;
+    } while (*at++ == ',');
+}
+
+static void keep_read(const struct command_line *line, struct pipe_options *options)
+{
+    if (options->each)
+        line_fail(line, "--keep needs batches of lines, and takes no --each");
+    if (options->view == PIPE_VIEW_VALUES)
+        line_fail(line, "with --keep an empty line ends a batch, but in --view values it is a "
+                        "record; use --view kv");
+    for (char **word = options->program.arguments; options->state != NULL && *word != NULL;
+         word++) {
+        if (strstr(*word, "/dev/fd/3") != NULL)
+            line_fail(line, "with --keep there is no /dev/fd/3; open $STATE anew for each batch");
+    }
+    for (uint32_t i = 0; line_value(line, OPTION_KEEP, NULL) == NULL && i < line->operand_count;
+         i++) {
+        const char *word = line->operands[i], *unit = word + strspn(word, "0123456789");
+        if (unit > word && strlen(unit) == 1 && strchr("smh", *unit) != NULL)
+            line_fail(line, "%s would be a topic; for so long a start write --keep=%s", word, word);
+    }
+    options->program.is_kept = true;
+    options->program.start_limit_ms = duration_read(line, OPTION_KEEP, "5m");
+}
+
+static void program_read(struct command_line *line, struct pipe_options *options)
+{
+    struct child_program *program = &options->program;
     if (line->program[0][0] == '\0')
         line_fail(line, "the program's name is empty");
     program->arguments = tool_allocate(&line->tool, line->program_count + 1, sizeof(char *));
     memcpy(program->arguments, line->program, line->program_count * sizeof(char *));
-    program->limit_ms = limit_read(line);
+    program->limit_ms = duration_read(line, OPTION_LIMIT, "60s");
     program->logs_errors = choice_read(line, OPTION_STDERR) == 1;
-    program->takes_value = line_has(line, OPTION_EACH);
-    program->has_state = line_has(line, OPTION_STATE);
-    do {
-        int64_t status;
-        if (!number_take(&at, CHILD_STATUSES - 1, &status) || (*at != ',' && *at != '\0'))
-            line_fail(line, "--ok takes exit statuses such as 0,1, not '%s'", statuses);
-        program->is_ok[status] = true;
-    } while (*at++ == ',');
+    program->takes_value = options->each;
+    program->is_sink = options->is_sink;
+    program->has_state = options->state != NULL;
+    statuses_read(line, OPTION_OK, "0,1", program->is_ok);
+    if (line_has(line, OPTION_RETRY))
+        statuses_read(line, OPTION_RETRY, "2,75", program->means_retry);
+    for (int status = 0; status < CHILD_STATUSES; status++) {
+        if (program->is_ok[status] && program->means_retry[status])
+            line_fail(line, "the status %d means success, so --retry cannot have it", status);
+    }
+    if (line_has(line, OPTION_KEEP))
+        keep_read(line, options);
 }
 
 static void skips_read(struct command_line *line, struct pipe_options *options)
@@ -125,23 +165,89 @@ static uint32_t dry_run_read(const struct command_line *line)
     return (uint32_t)line_number(line, OPTION_DRY_RUN, DRY_RUN_RECORDS);
 }
 
+static void name_check(const struct command_line *line, const char *name)
+{
+    if (!topic_name_valid(slice_of(name)))
+        line_fail(line, "'%s' is not a topic's name, which has letters, digits, '.', '_' and '-'",
+                  name);
+}
+
+static void outputs_read(struct command_line *line, struct pipe_options *options)
+{
+    char *rest = line->operand_count > 1 ? tool_format(&line->tool, "%s", line->operands[1]) : NULL;
+    while (rest != NULL) {
+        if (options->output_count == PIPE_OUTPUTS_MAX)
+            line_fail(line, "a pipe may have at most %d outputs", PIPE_OUTPUTS_MAX);
+        options->outputs[options->output_count++] = strsep(&rest, ",");
+    }
+    options->is_sink = options->output_count == 0 && options->state == NULL;
+}
+
+/* A path that no line can have would give null for every record. */
+static bool is_path(const char *path)
+{
+    static const char *const roots[] = {".payload", ".key", ".tables"};
+    if (path[0] != '.' || strpbrk(path, "|\"'(),*?+ \t\r") != NULL || strstr(path, "..") != NULL ||
+        path[strlen(path) - 1] == '.')
+        return false;
+    for (const char *at = strchr(path, '['); at != NULL; at = strchr(at + 1, '[')) {
+        size_t digits = strspn(at + 1, "0123456789");
+        if (digits == 0 || at[digits + 1] != ']')
+            return false;
+    }
+    for (size_t i = 0; i < sizeof roots / sizeof roots[0]; i++) {
+        if (slice_equals_text(slice_from(path, 1 + strcspn(path + 1, ".[")), roots[i]))
+            return true;
+    }
+    return false;
+}
+
+static void tables_read(struct command_line *line, struct pipe_options *options)
+{
+    size_t count;
+    char **values = line_values(line, OPTION_TABLE, &count);
+    if (count > PIPE_TABLES_MAX)
+        line_fail(line, "a pipe may have at most %d tables", PIPE_TABLES_MAX);
+    for (size_t i = 0; i < count; i++) {
+        char *path = tool_format(&line->tool, "%s", values[i]);
+        const char *topic = strsep(&path, "=");
+        if (path == NULL || !is_path(path))
+            line_fail(line,
+                      "--table takes a topic and one field, such as customers=.payload.customer "
+                      "or customers=.key, not '%s'",
+                      values[i]);
+        name_check(line, topic);
+        for (size_t other = 0; other < i; other++) {
+            if (strcmp(options->tables[other].topic, topic) == 0)
+                line_fail(line, "--table names %s twice; use a second pipe for the second field",
+                          topic);
+        }
+        options->tables[options->table_count++] = (struct pipe_table_option){topic, path + 1};
+    }
+}
+
 static void topics_check(const struct command_line *line, const struct pipe_options *options)
 {
-    static const char *const roles[] = {"the input", "the output", "--dead", "--state"};
-    const char *const names[] = {options->input, options->output, options->dead, options->state};
-    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
-        if (names[i] == NULL)
-            continue;
-        if (!topic_name_valid(slice_of(names[i])))
-            line_fail(line,
-                      "'%s' is not a topic's name, which has letters, digits, '.', '_' and '-'",
-                      names[i]);
-        if (i > 0 && topic_name_internal(slice_of(names[i])))
-            line_fail(line, "%s is an internal topic, and cannot be written", names[i]);
+    struct topic_role {
+        const char *name, *role;
+    } topics[PIPE_OUTPUTS_MAX + 3] = {{options->input, "the input"}};
+    size_t count = 1;
+    for (uint32_t i = 0; i < options->output_count; i++)
+        topics[count++] =
+            (struct topic_role){options->outputs[i], i == 0 ? "the output" : "a further output"};
+    if (options->dead != NULL)
+        topics[count++] = (struct topic_role){options->dead, "--dead"};
+    if (options->state != NULL)
+        topics[count++] = (struct topic_role){options->state, "--state"};
+    for (size_t i = 0; i < count; i++) {
+        const char *name = topics[i].name;
+        name_check(line, name);
+        if (i > 0 && topic_name_internal(slice_of(name)))
+            line_fail(line, "%s is an internal topic, and cannot be written", name);
         for (size_t other = 0; other < i; other++) {
-            if (names[other] != NULL && strcmp(names[other], names[i]) == 0)
-                line_fail(line, "%s and %s are the same topic, %s", roles[other], roles[i],
-                          names[i]);
+            if (strcmp(topics[other].name, name) == 0)
+                line_fail(line, "%s and %s are the same topic, %s", topics[other].role,
+                          topics[i].role, name);
         }
     }
 }
@@ -149,9 +255,11 @@ static void topics_check(const struct command_line *line, const struct pipe_opti
 static void combinations_check(const struct command_line *line, const struct pipe_options *options)
 {
     bool has_state = options->state != NULL, is_bare = options->view == PIPE_VIEW_VALUES;
-    if (options->output == NULL && !options->each && !has_state && options->dry_run == 0)
-        line_fail(line,
-                  "the output topic is missing; only --each, --state and --dry-run need none");
+    if ((is_bare || options->view == PIPE_VIEW_KV) &&
+        (options->output_count > 1 || options->table_count > 0))
+        line_fail(line, "%s lines of JSON, which %s does not give",
+                  options->table_count > 0 ? "--table needs" : "several outputs need",
+                  options->each ? "--each" : "this view");
     if (options->each && (has_state || line_has(line, OPTION_VIEW)))
         line_fail(line, "--each gives the program a bare value, and takes no --%s",
                   has_state ? "state" : "view");
@@ -159,23 +267,25 @@ static void combinations_check(const struct command_line *line, const struct pip
         line_fail(line, "--state needs keys, which --view values lacks; use --view kv");
     if (options->drops_keys && (options->each || (!is_bare && options->view != PIPE_VIEW_KV)))
         line_fail(line, "--drop-keys needs --view values or --view kv");
-    if (line_has(line, OPTION_STATE_MEMORY) && !has_state)
-        line_fail(line, "--state-memory needs --state");
+    if (line_has(line, OPTION_STATE_MEMORY) && !has_state && options->table_count == 0)
+        line_fail(line, "--state-memory needs --state or --table");
     if (line_has(line, OPTION_DEAD_LIMIT) && options->dead == NULL)
         line_fail(line, "--dead-limit needs --dead");
 }
 
-/* No topic's name has a colon, so two pairs of topics never share a group. */
+/* No topic's name has a colon, so two pairs of topics never share a group. Only the first output
+ * counts, so that a pipe keeps its offsets when it gets a further route. */
 static const char *group_read(struct command_line *line, const struct pipe_options *options)
 {
-    const char *target = options->output != NULL ? options->output : options->state;
+    const char *target = options->output_count > 0 ? options->outputs[0] : options->state;
     const char *group = line_value(line, OPTION_GROUP, NULL);
     if (group != NULL && (strlen(group) > GROUP_BYTES_MAX || !text_is_utf8(slice_of(group))))
         line_fail(line, "--group takes at most %d bytes of UTF-8", GROUP_BYTES_MAX);
     if (group != NULL)
         return group;
     if (target == NULL && options->dry_run == 0)
-        line_fail(line, "without an output topic, name this job with --group");
+        line_fail(line,
+                  "the output topic is missing; if you need none, name this job with --group");
     return tool_format(&line->tool, "%s:%s", options->input, target != NULL ? target : "");
 }
 
@@ -187,11 +297,11 @@ void pipe_options_parse(struct command_line *line, struct pipe_options *ret_opti
     *ret_options = (struct pipe_options){
         .tool = &line->tool,
         .input = line->operands[0],
-        .output = line->operand_count > 1 ? line->operands[1] : NULL,
         .dead = line_value(line, OPTION_DEAD, NULL),
         .state = line_value(line, OPTION_STATE, NULL),
         .view = each ? PIPE_VIEW_VALUES : (enum pipe_view)choice_read(line, OPTION_VIEW),
         .drops_keys = line_has(line, OPTION_DROP_KEYS),
+        .allows_rounding = line_has(line, OPTION_ALLOW_ROUNDING),
         .each = each,
         .until_end = line_has(line, OPTION_UNTIL_END),
         .jobs = (uint32_t)line_number(line, OPTION_JOBS,
@@ -202,10 +312,12 @@ void pipe_options_parse(struct command_line *line, struct pipe_options *ret_opti
     if (!size_parse(memory, &ret_options->state_memory_bytes) ||
         ret_options->state_memory_bytes == 0)
         line_fail(line, "--state-memory takes a size such as 512M or 4G, not '%s'", memory);
+    outputs_read(line, ret_options);
+    tables_read(line, ret_options);
     topics_check(line, ret_options);
     combinations_check(line, ret_options);
     ret_options->group = group_read(line, ret_options);
-    program_read(line, &ret_options->program);
+    program_read(line, ret_options);
     skips_read(line, ret_options);
     from_read(line, ret_options);
 }

@@ -23,18 +23,28 @@ struct pipe_skip {
     int64_t offset;
 };
 
+enum { PIPE_OUTPUTS_MAX = 64, PIPE_TABLES_MAX = 16 };
+
+struct pipe_table_option {
+    const char *topic;
+    const char *path; /* As in jq, but without the first dot. */
+};
+
 struct pipe_options {
     struct tool *tool;
     struct client_properties client; /* Finished, with at least one broker. */
     struct child_runner *runner;     /* Runs `program`. */
     struct child_program program;
 
-    /* Valid names that differ. `dead` and `state` may be NULL, and so may `output` with `each`,
-     * `state` or `dry_run`. */
-    const char *input, *output, *dead, *state;
+    /* Valid names that differ. `dead` and `state` may be NULL. */
+    const char *input, *dead, *state, *outputs[PIPE_OUTPUTS_MAX];
+    uint32_t output_count;
+    bool is_sink; /* It has neither an output nor a state. */
+    struct pipe_table_option tables[PIPE_TABLES_MAX];
+    uint32_t table_count;
     const char *group;
     enum pipe_view view; /* With `each` it is PIPE_VIEW_VALUES. */
-    bool drops_keys, each, until_end;
+    bool drops_keys, each, until_end, allows_rounding;
     uint32_t jobs;       /* The most programs at a time. */
     uint32_t dry_run;    /* The number of records to show. 0: it is a real run. */
     uint32_t dead_limit; /* The most dead letters in a row. */

@@ -16,12 +16,18 @@ struct pace {
     size_t bytes;        /* A batch is full at this size. */
     size_t record_bytes; /* The mean of the last batch. */
     int64_t limit_us;
-    int64_t fastest_us; /* The program's start takes no longer. */
+    int64_t fastest_us;    /* The program's start takes no longer. */
+    uint32_t fewest;       /* The smallest run since fastest_us was last raised. */
+    uint32_t too_many;     /* The smallest run of several records that has reached the limit. */
+    uint32_t slow_records; /* The first of the latest runs that were all too slow. 0: none. */
+    int64_t slow_us;
 };
 
 struct pace pace_begin(uint32_t records, uint32_t records_min, int64_t limit_ms);
 /* After a good run. */
 void pace_note(struct pace *pace, uint32_t records, int64_t took_us);
+/* After a run that has reached the limit. */
+void pace_note_timeout(struct pace *pace, uint32_t records);
 int32_t pace_fetch_bytes(const struct pace *pace);
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "commands/pipe/batch.h"
 #include "commands/pipe/commit.h"
+#include "commands/pipe/mark.h"
 #include "commands/pipe/messages.h"
 #include "commands/pipe/state.h"
 
@@ -41,7 +42,7 @@ static enum error take_over_await(struct procedure *self, struct pipe_partition 
 {
     struct pipe_worker *worker = partition->worker;
     struct pipe_checkpoint *committed = &partition->committed;
-    bool is_new = committed->offset < 0;
+    long long former = committed->offset;
     enum error error = ERROR_NONE;
     /* A worker that is losing the partition is not to fence its next owner. */
     while (error == ERROR_NONE && !client_member_is_settled(&worker->member))
@@ -50,19 +51,50 @@ static enum error take_over_await(struct procedure *self, struct pipe_partition 
         error = pipe_fence_await(self, partition, PIPE_REQUEST_MS);
     if (error == ERROR_NONE)
         error = checkpoint_fetch_await(self, worker, partition->index, committed);
+    if (error == ERROR_NONE && former >= 0 && committed->offset < 0) {
+        pipe_topics_check(worker);
+        return pipe_fail(worker,
+                         "the group %s has lost its offset in %s/%d, which was at least %lld: set "
+                         "the offsets, or name a new --group to begin again",
+                         worker->options->group, worker->input.name, partition->index, former);
+    }
     if (error == ERROR_NONE && worker->state.name != NULL)
         error = pipe_state_load_await(self, partition);
     if (error != ERROR_NONE)
         return error;
     if (committed->offset < 0)
         return start_find_await(self, partition);
-    if (is_new && worker->options->has_from && !worker->has_noted_from) {
+    if (former < 0 && worker->options->has_from && !worker->has_noted_from) {
         worker->has_noted_from = true;
         pipe_say(worker, "the group %s goes on at its offsets: --from is only for a new group",
                  worker->options->group);
     }
     partition->reader.next = committed->offset;
     return ERROR_NONE;
+}
+
+/* After this commit the lag shows. A restart finds the same start and program, and no reset. */
+static enum error start_store_await(struct procedure *self, struct pipe_partition *partition)
+{
+    struct pipe_worker *worker = partition->worker;
+    const struct pipe_checkpoint *committed = &partition->committed;
+    bool has_changed = committed->program != 0 && committed->program != worker->program_hash;
+    enum error error = ERROR_NONE;
+    if (has_changed && committed->offset > 0 && !worker->has_noted_program) {
+        worker->has_noted_program = true;
+        pipe_say(worker,
+                 "the group %s has run another program before, so this one gets only the records "
+                 "that are left. For a separate pipe, name another --group",
+                 worker->options->group);
+    }
+    if (committed->offset < 0 || committed->was_reset || has_changed)
+        error = pipe_start_commit_await(self, partition, partition->reader.next);
+    if (error == ERROR_NONE && !worker->has_marked) {
+        worker->has_marked = true;
+        pipe_mark_write_await(self, worker);
+        worker->has_marked = procedure_error(self) == ERROR_NONE || worker->is_stopping;
+    }
+    return error;
 }
 
 static bool is_skipped(const struct pipe_partition *partition, int64_t offset)
@@ -150,15 +182,17 @@ static void feeder_run(struct procedure *self)
         .worker = worker, .topic = &worker->input, .partition = partition->index};
     enum error error =
         is_dry ? start_find_await(self, partition) : take_over_await(self, partition);
-    /* The lag then shows, and a restart finds the same start, and no reset. */
-    if (error == ERROR_NONE && !is_dry &&
-        (partition->committed.offset < 0 || partition->committed.was_reset))
-        error = pipe_start_commit_await(self, partition, reader->next);
+    if (error == ERROR_NONE && !is_dry)
+        error = start_store_await(self, partition);
     while (error == ERROR_NONE && batch_fetch_await(self, partition) == ERROR_NONE) {
         partition->is_ready = true;
         if (is_dry && (worker->dry_records_left == 0 || reader->next >= reader->end))
             return;
-        error = pipe_news_await(self, reader);
+        /* Also without input, or compaction might remove another writer's tombstone unread. */
+        if (partition->batch_count == 0)
+            error = pipe_state_follow_await(self, partition);
+        if (error == ERROR_NONE)
+            error = pipe_news_await(self, reader);
         while (error == ERROR_NONE && !wants_batch(partition))
             error = signal_await(self, PROCEDURE_FOREVER);
     }
@@ -177,6 +211,7 @@ static void partition_run(struct procedure *self)
         (void)children_await(self);
         pipe_state_drop(partition);
         partition->is_ready = false;
+        partition->tables_end = 0;
         if (worker->is_stopping || worker->options->dry_run > 0)
             break;
         client_member_doubt(&worker->member);
@@ -215,7 +250,7 @@ static struct pipe_partition *partition_get(struct pipe_worker *worker, int32_t 
     partition->worker = worker;
     partition->index = index;
     partition->committed.offset = -1;
-    partition->state.seed = executor_random(worker->procedure.executor);
+    partition->state.seed = partition->busy_keys.seed = executor_random(worker->procedure.executor);
     list_init(&partition->batches);
     list_push(&worker->partitions, &partition->link);
     pipe_transaction_init(partition);
@@ -242,14 +277,17 @@ void pipe_partition_revoke(struct pipe_partition *partition)
     procedure_cancel(&partition->procedure);
 }
 
-/* A job may have effects outside, so it gets time to end. Other runs are simply repeated. */
+/* A job or a sink may have effects outside, so it gets time to end. Other runs are simply repeated.
+ */
 void pipe_partition_stop(struct pipe_partition *partition)
 {
+    const struct pipe_options *options = partition->worker->options;
+    bool has_effects = options->each || (options->is_sink && options->dry_run == 0);
     procedure_cancel(&partition->feeder);
     list_for_each(link, &partition->batches)
     {
         struct pipe_batch *batch = container_of(link, struct pipe_batch, link);
-        if (batch->stage != BATCH_RUN && !batch->is_committing && !partition->worker->options->each)
+        if (batch->stage != BATCH_RUN && !batch->is_committing && !has_effects)
             procedure_cancel(&batch->procedure);
     }
 }
@@ -258,5 +296,6 @@ void pipe_partition_free(struct pipe_partition *partition)
 {
     list_remove(&partition->link);
     client_transaction_done(&partition->transaction);
+    key_table_done(&partition->busy_keys);
     memory_free(partition);
 }

@@ -20,12 +20,21 @@ struct pipe_partition {
     struct pipe_reader reader;
     struct list batches; /* struct pipe_batch, the oldest first. */
     uint32_t batch_count;
+    int64_t tables_end; /* The tables are at least as new as the records before this offset. */
+    /* A sink with --each: the keys of the jobs that run or have failed, and the next job. */
+    struct key_table busy_keys;
+    struct procedure *key_waiter;
     /* Only the oldest batch uses the rest. */
     struct pipe_checkpoint committed;
     struct client_transaction transaction;
     struct procedure *committer;
     enum error commit_error;
     struct key_table state;
+    struct pipe_reader state_reader; /* `state` has all changes before its next offset. */
+    int64_t state_end;          /* The offset behind this worker's last write to the state topic. */
+    int64_t state_stored;       /* The records of that write whose offsets the leader has told. */
+    uint32_t checked_ruled_out; /* committed.ruled_out at the last check of the state. */
+    uint32_t conflicts;         /* With other writers of the state, since the last commit. */
 };
 
 /* Starts the partition unless it is running. NULL: the worker has failed. */

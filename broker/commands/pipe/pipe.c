@@ -165,7 +165,11 @@ int pipe_run(const struct pipe_options *options)
     enum error error =
         control_open(&process.control, (int)options->jobs + SPARE_THREADS, &on, &failure);
     if (error == ERROR_NONE) {
+        struct child_run last = {0};
         error = serve(&process, &failure);
+        child_runner_finish(options->runner, &last);
+        if (last.outcome != CHILD_OK)
+            (void)pipe_fail(worker, "%s", last.cause);
         control_done(&process.control);
     }
     if (error != ERROR_NONE)

@@ -37,7 +37,9 @@ static enum error execute_await(struct procedure *self, struct pipe_batch *batch
     const struct pipe_options *options = batch->partition->worker->options;
     struct running running = {{.run = execute, .done = executed}, self, options->runner, run};
     char topic[VARIABLE_BYTES], partition[VARIABLE_BYTES], offset[VARIABLE_BYTES];
-    const char *const variables[] = {topic, partition, offset, NULL};
+    /* A kept process gets batches of any partition. */
+    const char *const variables[] = {topic, options->program.is_kept ? NULL : partition, offset,
+                                     NULL};
     (void)snprintf(topic, sizeof topic, "TOPICFS_TOPIC=%s", options->input);
     (void)snprintf(partition, sizeof partition, "TOPICFS_PARTITION=%d", batch->partition->index);
     (void)snprintf(offset, sizeof offset, "TOPICFS_OFFSET=%lld",
@@ -64,7 +66,8 @@ enum error pipe_program_await(struct procedure *self, struct pipe_batch *batch, 
         return error;
     if (worker->is_stopping) /* The signal may have reached the program too. */
         return ERROR_INTERRUPTED;
-    if (run->outcome == CHILD_MISSING || run->outcome == CHILD_TROUBLE)
+    if (run->outcome == CHILD_MISSING || run->outcome == CHILD_TROUBLE ||
+        run->outcome == CHILD_UNFIT)
         return pipe_fail(worker, "%s", run->cause);
-    return ERROR_INVALID_RECORD;
+    return run->outcome == CHILD_NOT_NOW ? ERROR_PENDING : ERROR_INVALID_RECORD;
 }

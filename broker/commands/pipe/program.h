@@ -6,7 +6,8 @@
 #include "commands/pipe/batch.h"
 
 /* Waits for one of the --jobs, and runs the program on the batch's records from `first` on.
- * INVALID_RECORD: the run has failed, and has a cause. INTERRUPTED: it says nothing about them. */
+ * INVALID_RECORD: the run has failed, and has a cause. PENDING: the program asks for a retry, and
+ * the run has a cause. INTERRUPTED: the run says nothing about the records. */
 enum error pipe_program_await(struct procedure *self, struct pipe_batch *batch, uint32_t first,
                               struct child_run *run);
 

@@ -23,6 +23,7 @@ static void consumer_init(struct client_consumer *consumer, const struct pipe_re
     consumer->topic_id = reader->topic->id;
     consumer->topic = slice_of(reader->topic->name);
     consumer->partition = reader->partition;
+    consumer->read_uncommitted = reader->reads_uncommitted;
     consumer->next = reader->next;
     consumer->place = reader->place;
     consumer->checks_place = true;
@@ -84,6 +85,11 @@ static enum error fetch_judge(const struct pipe_reader *reader, const struct fet
     if (error != ERROR_STALE)
         return pipe_judge(reader->worker, error, "read", name, "READ");
     pipe_topics_check(reader->worker);
+    if (reader->topic != &reader->worker->input)
+        return pipe_fail(reader->worker,
+                         "%s/%d has lost records before offset %lld, which this worker has read. "
+                         "To go on with the values that are left, start it again",
+                         name, reader->partition, (long long)reader->next);
     return pipe_fail(reader->worker,
                      "%s/%d has lost records before offset %lld, which this pipe has read: set the "
                      "offsets of the group %s, or name a new group",
@@ -134,6 +140,7 @@ enum error pipe_news_await(struct procedure *self, struct pipe_reader *reader)
     struct watching watching = {.watch = {.topic_id = reader->topic->id,
                                           .partition = reader->partition,
                                           .offset = reader->next,
+                                          .read_uncommitted = reader->reads_uncommitted,
                                           .woken = woken},
                                 .waiter = self};
     if (reader->next < reader->end && !reader->was_fruitless)
@@ -148,6 +155,35 @@ enum error pipe_news_await(struct procedure *self, struct pipe_reader *reader)
     int64_t pause_ms = rested_ms - executor_monotonic_ms(self->executor);
     return reader->was_fruitless && pause_ms > 0 ? pause_await(self, pause_ms)
                                                  : procedure_error(self);
+}
+
+enum error pipe_read_await(struct procedure *self, struct pipe_reader *reader, int64_t end,
+                           const struct pipe_reading *reading)
+{
+    int64_t moved_ms = executor_monotonic_ms(self->executor);
+    for (bool is_first = true;; is_first = false) {
+        enum error error =
+            reading->gate == NULL ? ERROR_NONE : gate_enter_await(self, reading->gate);
+        if (error != ERROR_NONE)
+            return error;
+        error = pipe_fetch_await(self, reader, PACE_BYTES_MIN, reading->take, reading->context);
+        if (reading->gate != NULL)
+            gate_leave(reading->gate);
+        if (error == ERROR_NONE && reading->check_await != NULL)
+            error = reading->check_await(self, reading->context);
+        if (is_first && reader->end > end)
+            end = reader->end;
+        if (error != ERROR_NONE || reader->next >= end)
+            return error;
+        if (!reader->was_fruitless)
+            moved_ms = executor_monotonic_ms(self->executor);
+        else if (executor_monotonic_ms(self->executor) - moved_ms >= WATCH_MS)
+            pipe_warn(reader->worker, "waiting for an open transaction at offset %lld of %s/%d",
+                      (long long)reader->next, reader->topic->name, reader->partition);
+        error = pipe_news_await(self, reader);
+        if (error != ERROR_NONE)
+            return error;
+    }
 }
 
 enum error pipe_offset_await(struct procedure *self, const struct pipe_reader *reader,

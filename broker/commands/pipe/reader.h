@@ -11,6 +11,7 @@ struct pipe_reader {
     struct pipe_worker *worker;
     const struct pipe_topic *topic;
     int32_t partition;
+    bool reads_uncommitted;
     int64_t next;
     int64_t end; /* Of the committed records, at the last Fetch. */
     struct client_place place;
@@ -24,6 +25,19 @@ typedef enum error pipe_taker(void *context, const struct record_place *place,
 /* It may give no record. OFFSET_OUT_OF_RANGE, which is not judged: `next` is deleted. */
 enum error pipe_fetch_await(struct procedure *self, struct pipe_reader *reader, int32_t bytes,
                             pipe_taker *take, void *context);
+
+struct pipe_reading {
+    pipe_taker *take;
+    /* Runs after each Fetch, and removes the reason for a PENDING of `take`. May be NULL. */
+    enum error (*check_await)(struct procedure *self, void *context);
+    void *context;
+    struct gate *gate; /* Bounds the Fetches that are under way. May be NULL. */
+};
+
+/* Reads all committed records, and waits for the transactions that are open before `end`. It
+ * fetches at least once, so a missing right shows even if the partition is empty. */
+enum error pipe_read_await(struct procedure *self, struct pipe_reader *reader, int64_t end,
+                           const struct pipe_reading *reading);
 
 /* Waits until a Fetch is likely to give more. */
 enum error pipe_news_await(struct procedure *self, struct pipe_reader *reader);

@@ -152,7 +152,8 @@ static enum error wanted_await(struct procedure *self, struct lookup *lookup,
                                              .is_key = cursor->is_wanted_for_key[i]};
         error = load_await(self, lookup, wanted);
         struct schema_answer answer = answer_of(&lookup->load, *claim);
-        if (error == ERROR_NONE && answer.schema != NULL && topic == &lookup->worker->input) {
+        if (error == ERROR_NONE && answer.schema != NULL && lookup->batch != NULL &&
+            topic == &lookup->worker->input) {
             if (claim_is_doubtful(claim))
                 error = trial_await(self, lookup, &answer);
             else
@@ -167,10 +168,9 @@ static enum error wanted_await(struct procedure *self, struct lookup *lookup,
 }
 
 static enum error latest_await(struct procedure *self, struct lookup *lookup,
-                               struct line_encoder *encoder, bool is_key)
+                               struct line_encoder *encoder, const char *topic, bool is_key)
 {
     const struct registry_load *load = &lookup->load;
-    const char *topic = lookup->worker->output.name;
     char subject[TOPIC_NAME_BYTES_MAX + sizeof "-value"];
     (void)snprintf(subject, sizeof subject, "%s-%s", topic, is_key ? "key" : "value");
     const struct registry_load wanted = {
@@ -192,12 +192,22 @@ enum error pipe_schemas_await(struct procedure *self, const struct pipe_batch *b
 {
     struct pipe_worker *worker = batch->partition->worker;
     struct lookup lookup = {.batch = batch, .worker = worker, .waiter = self};
+    struct line_encoder *encoder = lines->encoders[lines->route];
+    const struct pipe_topic *output = &worker->outputs[lines->route];
     enum error error = wanted_await(self, &lookup, &lines->cursor, &worker->input);
-    if (error == ERROR_NONE)
-        error = wanted_await(self, &lookup, &lines->encoder.cursor, &worker->output);
+    if (error != ERROR_NONE || encoder == NULL)
+        return error;
+    error = wanted_await(self, &lookup, &encoder->cursor, output);
     for (int is_key = 0; is_key < 2 && error == ERROR_NONE; is_key++) {
-        if (lines->encoder.wants_latest[is_key])
-            error = latest_await(self, &lookup, &lines->encoder, is_key);
+        if (encoder->wants_latest[is_key])
+            error = latest_await(self, &lookup, encoder, output->name, is_key);
     }
     return error;
+}
+
+enum error pipe_table_schemas_await(struct procedure *self, struct pipe_worker *worker,
+                                    struct schema_cursor *cursor, const struct pipe_topic *topic)
+{
+    struct lookup lookup = {.worker = worker, .waiter = self};
+    return wanted_await(self, &lookup, cursor, topic);
 }

@@ -11,4 +11,8 @@
 enum error pipe_schemas_await(struct procedure *self, const struct pipe_batch *batch,
                               struct pipe_lines *lines);
 
+/* The same for the records of a table. */
+enum error pipe_table_schemas_await(struct procedure *self, struct pipe_worker *worker,
+                                    struct schema_cursor *cursor, const struct pipe_topic *topic);
+
 #endif

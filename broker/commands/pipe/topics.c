@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 enum { CREATE_TOPICS_VERSION = 7, LOOKS = 25, LOOK_MS = 200 };
-enum { DEFAULT_MESSAGE_BYTES = 1048588, NUMBER_BYTES = 24 };
+enum { DEFAULT_MESSAGE_BYTES = 1048588, NUMBER_BYTES = 24, DAY_MS = 86400000 };
 
 /* NOT_FOUND: there is no such topic. */
 static enum error find_await(struct procedure *self, struct pipe_worker *worker,
@@ -43,23 +43,34 @@ static enum error expect_await(struct procedure *self, struct pipe_worker *worke
     return error;
 }
 
-/* The input's max.message.bytes. It is empty unless it is raised, and this user may see it. */
-static enum error size_limit_await(struct procedure *self, struct pipe_worker *worker,
-                                   char ret_limit[NUMBER_BYTES])
+/* The settings are valid until the next await. They are NULL if this user may not see them. */
+static enum error settings_await(struct procedure *self, struct pipe_worker *worker,
+                                 const char *name, const struct config_set **ret_settings)
 {
-    struct slice name = slice_of(worker->input.name);
-    enum error error =
-        client_refresh_await(self, worker->broker, FOREIGN_TOPIC_CONFIG, name, PIPE_REQUEST_MS);
-    const struct catalog_topic *known = catalog_topic_find(worker->broker->catalog, name);
-    const char *limit = known == NULL || known->config == NULL
-                            ? NULL
-                            : config_set_get(known->config, "max.message.bytes");
-    bool is_raised = limit != NULL && strtoll(limit, NULL, 10) > DEFAULT_MESSAGE_BYTES;
-    (void)snprintf(ret_limit, NUMBER_BYTES, "%s", is_raised ? limit : "");
+    enum error error = client_refresh_await(self, worker->broker, FOREIGN_TOPIC_CONFIG,
+                                            slice_of(name), PIPE_REQUEST_MS);
+    const struct catalog_topic *known = catalog_topic_find(worker->broker->catalog, slice_of(name));
+    *ret_settings = known == NULL || error != ERROR_NONE ? NULL : known->config;
     if (error == ERROR_TOPIC_AUTHORIZATION_FAILED)
         return ERROR_NONE;
-    return pipe_judge(worker, error, "read the settings of", worker->input.name,
-                      "DESCRIBE_CONFIGS");
+    if (error == ERROR_NONE && *ret_settings == NULL)
+        error = ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    return pipe_judge(worker, error, "read the settings of", name, "DESCRIBE_CONFIGS");
+}
+
+static const char *setting_of(const struct config_set *settings, const char *key)
+{
+    const char *value = settings == NULL ? NULL : config_set_get(settings, key);
+    return value == NULL ? "" : value;
+}
+
+/* INT64_MAX: the records do not expire. -1: it is not known. */
+static int64_t retention_ms_of(const struct config_set *settings)
+{
+    const char *retention = setting_of(settings, "retention.ms");
+    if (strcmp(setting_of(settings, "cleanup.policy"), "compact") == 0 || retention[0] == '-')
+        return INT64_MAX;
+    return retention[0] == '\0' ? -1 : strtoll(retention, NULL, 10);
 }
 
 static enum error creation_error(struct client_request *request)
@@ -70,20 +81,20 @@ static enum error creation_error(struct client_request *request)
 }
 
 static enum error create_await(struct procedure *self, struct pipe_worker *worker,
-                               const struct pipe_topic *topic, const char *size_limit)
+                               struct pipe_topic *topic, const char *size_limit)
 {
     struct client_request request;
     struct create_topics_request_creatable_topic_config configs[] = {
         {.name = slice_of("cleanup.policy"), .value = slice_of("compact")},
         {.name = slice_of("max.message.bytes"), .value = slice_of(size_limit)}};
-    bool is_state = topic == &worker->state;
+    bool is_compacted = topic == &worker->state || topic == &worker->marks;
     struct create_topics_request_creatable_topic wanted = {
         .name = slice_of(topic->name),
-        .num_partitions = (int32_t)worker->input.partition_count,
+        .num_partitions = topic == &worker->marks ? 1 : (int32_t)worker->input.partition_count,
         .replication_factor = -1,
         .assignments = WIRE_EMPTY,
-        .configs = is_state ? configs : configs + 1,
-        .configs_count = (uint32_t)(is_state + (size_limit[0] != '\0'))};
+        .configs = is_compacted ? configs : configs + 1,
+        .configs_count = (uint32_t)(is_compacted + (size_limit[0] != '\0'))};
     enum error error = client_request_init(&request, worker->broker, SLICE_NULL, API_CREATE_TOPICS,
                                            CREATE_TOPICS_VERSION);
     if (error == ERROR_NONE) {
@@ -97,13 +108,15 @@ static enum error create_await(struct procedure *self, struct pipe_worker *worke
     client_request_done(&request);
     if (error == ERROR_NONE)
         pipe_say(worker, "created the topic %s", topic->name);
-    if (error == ERROR_TOPIC_ALREADY_EXISTS) /* Another worker was faster. */
-        return ERROR_NONE;
+    if (error == ERROR_NONE ||
+        error == ERROR_TOPIC_ALREADY_EXISTS) /* Or another worker was faster. */
+        return expect_await(self, worker, topic, "WRITE");
     return pipe_judge(worker, error, "create", topic->name, "CREATE");
 }
 
 /* NOT_FOUND: a new output would lack nothing. */
-static enum error output_loss_check_await(struct procedure *self, struct pipe_worker *worker)
+static enum error output_loss_check_await(struct procedure *self, struct pipe_worker *worker,
+                                          struct pipe_topic *output)
 {
     struct checkpoint_sum sum;
     enum error error = checkpoint_sum_await(self, worker, &sum);
@@ -111,14 +124,45 @@ static enum error output_loss_check_await(struct procedure *self, struct pipe_wo
         return error;
     if (!sum.has_advanced)
         return ERROR_NOT_FOUND;
-    error = expect_await(self, worker, &worker->output, "WRITE");
+    error = expect_await(self, worker, output, "WRITE");
     if (error != ERROR_NOT_FOUND)
         return error;
     return pipe_fail(worker,
                      "there is no topic %s, but the group %s has offsets, so a new topic would "
                      "lack the earlier records. To begin again, reset the offsets or name a new "
                      "--group. To go on without those records, create the topic yourself",
-                     worker->output.name, worker->options->group);
+                     output->name, worker->options->group);
+}
+
+/* A new topic has the cluster's retention, which the operator has chosen. */
+static enum error create_like_input_await(struct procedure *self, struct pipe_worker *worker,
+                                          struct pipe_topic *topic)
+{
+    const struct config_set *settings;
+    char size_limit[NUMBER_BYTES] = "";
+    enum error error = settings_await(self, worker, worker->input.name, &settings);
+    int64_t input_ms = retention_ms_of(settings);
+    const char *limit = setting_of(settings, "max.message.bytes");
+    if (strtoll(limit, NULL, 10) > DEFAULT_MESSAGE_BYTES)
+        (void)snprintf(size_limit, sizeof size_limit, "%s", limit);
+    if (error == ERROR_NONE)
+        error = create_await(self, worker, topic, size_limit);
+    if (error != ERROR_NONE || input_ms < 0)
+        return error;
+    error = settings_await(self, worker, topic->name, &settings);
+    for (int looks = 0; error == ERROR_UNKNOWN_TOPIC_OR_PARTITION && looks < LOOKS; looks++) {
+        (void)pause_await(self, LOOK_MS);
+        error = settings_await(self, worker, topic->name, &settings);
+    }
+    int64_t own_ms = retention_ms_of(settings);
+    if (own_ms >= 0 && own_ms < input_ms)
+        pipe_say(worker,
+                 "%s deletes records whose time is more than %.3g days ago, but %s keeps them %s. "
+                 "To keep them as long, set retention.ms of %s to %lld",
+                 topic->name, (double)own_ms / DAY_MS, worker->input.name,
+                 input_ms == INT64_MAX ? "for ever" : "longer", topic->name,
+                 input_ms == INT64_MAX ? -1 : (long long)input_ms);
+    return error;
 }
 
 static enum error provide_await(struct procedure *self, struct pipe_worker *worker,
@@ -128,30 +172,56 @@ static enum error provide_await(struct procedure *self, struct pipe_worker *work
     if (name == NULL || worker->options->dry_run > 0)
         return ERROR_NONE;
     enum error error = find_await(self, worker, topic, "WRITE");
-    if (error == ERROR_NOT_FOUND && topic == &worker->output)
-        error = output_loss_check_await(self, worker);
-    if (error != ERROR_NOT_FOUND)
-        return error;
-    char size_limit[NUMBER_BYTES];
-    error = size_limit_await(self, worker, size_limit);
+    if (error == ERROR_NOT_FOUND && topic != &worker->dead && topic != &worker->state)
+        error = output_loss_check_await(self, worker, topic);
+    return error == ERROR_NOT_FOUND ? create_like_input_await(self, worker, topic) : error;
+}
+
+enum error pipe_marks_open_await(struct procedure *self, struct pipe_worker *worker)
+{
+    worker->marks.name = PIPE_MARKS_TOPIC;
+    enum error error = find_await(self, worker, &worker->marks, "READ");
+    return error == ERROR_NOT_FOUND ? create_await(self, worker, &worker->marks, "") : error;
+}
+
+static enum error source_open_await(struct procedure *self, struct pipe_worker *worker,
+                                    struct pipe_topic *topic, const char *name)
+{
+    topic->name = name;
+    enum error error = expect_await(self, worker, topic, "READ");
+    return error == ERROR_NOT_FOUND ? pipe_fail(worker, "there is no topic %s", name) : error;
+}
+
+static enum error table_open_await(struct procedure *self, struct pipe_worker *worker,
+                                   uint32_t index)
+{
+    const char *name = worker->options->tables[index].topic;
+    const struct config_set *settings = NULL;
+    /* After a retry, a part of the table may be loaded already. */
+    if (worker->following != NULL)
+        return ERROR_NONE;
+    enum error error = source_open_await(self, worker, &worker->tables[index], name);
     if (error == ERROR_NONE)
-        error = create_await(self, worker, topic, size_limit);
-    return error == ERROR_NONE ? find_await(self, worker, topic, "WRITE") : error;
+        error = settings_await(self, worker, name, &settings);
+    int64_t retention_ms = retention_ms_of(settings);
+    if (retention_ms >= 0 && retention_ms < INT64_MAX)
+        pipe_say(worker,
+                 "the table %s loses a key %.3g days after its last change. To keep all keys, set "
+                 "its cleanup.policy to compact",
+                 name, (double)retention_ms / DAY_MS);
+    return error;
 }
 
 static enum error compaction_check_await(struct procedure *self, struct pipe_worker *worker)
 {
     const char *name = worker->state.name;
-    enum error error = client_refresh_await(self, worker->broker, FOREIGN_TOPIC_CONFIG,
-                                            slice_of(name), PIPE_REQUEST_MS);
+    const struct config_set *settings;
+    enum error error = settings_await(self, worker, name, &settings);
     if (error != ERROR_NONE)
-        return pipe_judge(worker, error, "read the settings of", name, "DESCRIBE_CONFIGS");
-    const struct catalog_topic *known = catalog_topic_find(worker->broker->catalog, slice_of(name));
-    if (known == NULL || known->config == NULL)
-        return pipe_judge(worker, ERROR_UNKNOWN_TOPIC_OR_PARTITION, "read the settings of", name,
-                          "DESCRIBE_CONFIGS");
-    const char *policy = config_set_get(known->config, "cleanup.policy");
-    if (policy == NULL || strcmp(policy, "compact") != 0)
+        return error;
+    if (settings == NULL)
+        return pipe_fail(worker, "this user lacks DESCRIBE_CONFIGS on the topic %s", name);
+    if (strcmp(setting_of(settings, "cleanup.policy"), "compact") != 0)
         return pipe_fail(worker,
                          "retention would remove values from the state %s: set its cleanup.policy "
                          "to compact, or name a topic that does not exist yet",
@@ -173,14 +243,13 @@ static enum error skips_check(struct pipe_worker *worker)
 enum error pipe_topics_open_await(struct procedure *self, struct pipe_worker *worker)
 {
     const struct pipe_options *options = worker->options;
-    worker->input.name = options->input;
-    enum error error = expect_await(self, worker, &worker->input, "READ");
-    if (error == ERROR_NOT_FOUND)
-        return pipe_fail(worker, "there is no topic %s", options->input);
+    enum error error = source_open_await(self, worker, &worker->input, options->input);
     if (error == ERROR_NONE)
         error = skips_check(worker);
-    if (error == ERROR_NONE)
-        error = provide_await(self, worker, &worker->output, options->output);
+    for (uint32_t i = 0; i < options->table_count && error == ERROR_NONE; i++)
+        error = table_open_await(self, worker, i);
+    for (uint32_t i = 0; i < options->output_count && error == ERROR_NONE; i++)
+        error = provide_await(self, worker, &worker->outputs[i], options->outputs[i]);
     if (error == ERROR_NONE)
         error = provide_await(self, worker, &worker->dead, options->dead);
     if (error == ERROR_NONE)
@@ -204,11 +273,24 @@ static void topic_check(struct pipe_worker *worker, struct pipe_topic *topic)
     client_upkeep(worker->broker, &topic->upkeep_ms, FOREIGN_TOPIC, slice_of(topic->name));
 }
 
+enum error pipe_topic_refresh_await(struct procedure *self, struct pipe_worker *worker,
+                                    struct pipe_topic *topic)
+{
+    enum error error = client_refresh_await(self, worker->broker, FOREIGN_TOPIC,
+                                            slice_of(topic->name), PIPE_REQUEST_MS);
+    if (error == ERROR_NONE)
+        topic_check(worker, topic);
+    return pipe_judge(worker, error, "find", topic->name, "READ");
+}
+
 void pipe_topics_check(struct pipe_worker *worker)
 {
     const struct pipe_topic *input = &worker->input, *state = &worker->state;
     topic_check(worker, &worker->input);
-    topic_check(worker, &worker->output);
+    for (uint32_t i = 0; i < worker->options->output_count; i++)
+        topic_check(worker, &worker->outputs[i]);
+    for (uint32_t i = 0; i < worker->options->table_count; i++)
+        topic_check(worker, &worker->tables[i]);
     topic_check(worker, &worker->dead);
     topic_check(worker, &worker->state);
     if (state->name != NULL && (state->partition_count != input->partition_count ||

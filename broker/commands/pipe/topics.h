@@ -6,6 +6,8 @@
 #include "base/procedure.h"
 #include "base/uuid.h"
 
+#define PIPE_MARKS_TOPIC "_topicfs_pipes"
+
 struct pipe_worker;
 
 struct pipe_topic {
@@ -17,6 +19,13 @@ struct pipe_topic {
 
 /* Errors have been through pipe_judge. It may be repeated. */
 enum error pipe_topics_open_await(struct procedure *self, struct pipe_worker *worker);
+
+/* Finds or creates the topic of mark.h. */
+enum error pipe_marks_open_await(struct procedure *self, struct pipe_worker *worker);
+
+/* Asks for the topic's new partitions now. */
+enum error pipe_topic_refresh_await(struct procedure *self, struct pipe_worker *worker,
+                                    struct pipe_topic *topic);
 
 /* Follows new partitions. The worker fails if a topic is gone, or the state no longer fits. */
 void pipe_topics_check(struct pipe_worker *worker);

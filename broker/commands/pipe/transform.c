@@ -9,6 +9,7 @@
 #include "commands/pipe/program.h"
 #include "commands/pipe/schemas.h"
 #include "commands/pipe/state.h"
+#include "commands/pipe/tables.h"
 
 #include <stdio.h>
 
@@ -19,6 +20,7 @@ struct transform {
     const struct pipe_partition *partition;
     const struct pipe_options *options;
     struct pipe_lines lines;
+    struct lookup_run lookups;
     uint32_t shown; /* The records in `input`. */
     struct text input, state;
     struct child_run run;
@@ -53,7 +55,11 @@ static enum error record_show(struct transform *transform, uint32_t index)
     const char *problem = has_state ? pipe_lines_key_problem(&transform->lines, &record) : NULL;
     if (problem != NULL)
         return record_input_refuse(&transform->lines.input, "%s", problem);
+    size_t begin = transform->input.size;
     enum error error = pipe_lines_write(&transform->lines, &place, &record, &transform->input);
+    if (error == ERROR_NONE && transform->options->table_count > 0)
+        error = lookup_line_extend(&transform->lookups, &record, &transform->input, begin,
+                                   &transform->lines.input);
     transform->got_tombstone |= error == ERROR_NONE && slice_is_null(record.value);
     return error == ERROR_NONE && has_state ? key_show(transform, record.key) : error;
 }
@@ -63,11 +69,13 @@ static enum error input_make(void *context)
     struct transform *transform = context;
     struct piece *piece = transform->piece;
     enum error error = ERROR_NONE;
+    lookup_run_begin(&transform->lookups);
     while (error == ERROR_NONE && transform->shown < piece->count &&
            transform->input.size + transform->state.size < INPUT_BYTES_MAX) {
         error = record_show(transform, piece->first + transform->shown);
         transform->shown += error == ERROR_NONE;
     }
+    lookup_run_end(&transform->lookups);
     if (error != ERROR_NONE && error != ERROR_MALFORMED)
         return error;
     piece->count = transform->shown;
@@ -107,7 +115,7 @@ static enum error line_take(struct transform *transform, struct slice line, bool
         return change_take(transform);
     if (!input->has_timestamp)
         input->record.timestamp = transform->now_ms;
-    return outbox_add(&transform->piece->output, input->record);
+    return outbox_add(&transform->piece->outputs[transform->lines.route], input->record);
 }
 
 static enum error lines_take(struct transform *transform, const struct text *text, size_t *taken,
@@ -148,21 +156,42 @@ static enum error changelog_make(struct transform *transform)
     return error == ERROR_NONE ? outbox_finish(&piece->changelog) : error;
 }
 
+/* Frees the input, which is needed no longer. */
+static enum error numbers_check(struct transform *transform)
+{
+    const struct child_run *run = &transform->run;
+    struct piece *piece = transform->piece;
+    struct slice state = slice_from(run->new_state.bytes, run->new_state.size);
+    /* The lines to which the program has only appended are not its output. */
+    if (run->state.size > 0 && state.size >= run->state.size &&
+        memcmp(state.data, run->state.data, run->state.size) == 0)
+        state = slice_from(state.data + run->state.size, state.size - run->state.size);
+    const struct rounding_texts texts = {
+        .read = {run->input, run->state},
+        .written = {slice_from(run->output.bytes, run->output.size), state}};
+    enum error error = rounding_check(&transform->partition->worker->rounding, &texts, piece->cause,
+                                      sizeof piece->cause);
+    text_done(&transform->input);
+    return error;
+}
+
 static enum error output_take(void *context)
 {
     struct transform *transform = context;
     const struct pipe_options *options = transform->options;
     const struct text *state = &transform->run.new_state;
-    enum error error = ERROR_NONE;
-    if (state->size > 0 &&
+    enum error error = transform->input.size > 0 ? numbers_check(transform) : ERROR_NONE;
+    if (error == ERROR_NONE && state->size > 0 &&
         !slice_equals(slice_from(state->bytes, state->size), transform->run.state))
         error = lines_take(transform, state, &transform->state_taken, true);
-    if (error == ERROR_NONE && (options->output != NULL || options->state != NULL))
+    if (error == ERROR_NONE && !options->is_sink)
         error = lines_take(transform, &transform->run.output, &transform->output_taken,
-                           options->output == NULL);
+                           options->output_count == 0);
     if (error == ERROR_NONE)
         error = changelog_make(transform);
-    return error == ERROR_NONE ? outbox_finish(&transform->piece->output) : error;
+    for (uint32_t i = 0; i < options->output_count && error == ERROR_NONE; i++)
+        error = outbox_finish(&transform->piece->outputs[i]);
+    return error;
 }
 
 /* ---- the run ---- */
@@ -187,23 +216,29 @@ static enum error program_await(struct procedure *self, struct transform *transf
     struct pace *pace = &transform->partition->worker->pace;
     run->input = slice_from(transform->input.bytes, transform->input.size);
     run->state = slice_from(transform->state.bytes, transform->state.size);
+    run->needs_new_process = piece->is_last_try;
     enum error error = pipe_batch_turn_await(self, piece->batch);
     if (error == ERROR_NONE)
         error = pipe_program_await(self, piece->batch, piece->first, run);
-    if (error == ERROR_INVALID_RECORD)
-        memcpy(piece->cause, run->cause, sizeof piece->cause);
-    if (run->outcome == CHILD_TOO_SLOW) /* Each halving would take the whole limit again. */
-        pace->records = 1;
+    memcpy(piece->cause, run->cause, sizeof piece->cause);
+    piece->blames_program = run->blames_program;
+    if (run->outcome == CHILD_TOO_SLOW)
+        pace_note_timeout(pace, piece->count);
     if (error != ERROR_NONE)
         return error;
     piece->has_run = true;
     pace_note(pace, piece->count, run->took_us);
-    if (piece->first + piece->count == piece->batch->inbox.count)
-        pipe_batch_advance(piece->batch, BATCH_RUN);
     return ERROR_NONE;
 }
 
-/* Both are likely mistakes. But a correct program may delete keys, or keep only the last value. */
+/* Lets the next batch run if the piece is the last of this one. */
+static void turn_pass(const struct piece *piece)
+{
+    if (piece->first + piece->count == piece->batch->inbox.count)
+        pipe_batch_advance(piece->batch, BATCH_RUN);
+}
+
+/* These are likely mistakes. But a correct program may delete keys, or keep only the last value. */
 static void doubts_say(const struct transform *transform)
 {
     struct pipe_worker *worker = transform->partition->worker;
@@ -213,6 +248,13 @@ static void doubts_say(const struct transform *transform)
                  "the program has not read the old values in $STATE (/dev/fd/3), so a count or sum "
                  "in %s covers only one batch",
                  worker->state.name);
+    }
+    if (transform->lines.has_ignored_topic && !worker->has_noted_topic) {
+        worker->has_noted_topic = true;
+        pipe_say(worker,
+                 "a line names another topic, but goes to %s, the only output. To route lines, "
+                 "list all outputs, as in %s,OTHER",
+                 worker->outputs[0].name, worker->outputs[0].name);
     }
     if (transform->made_tombstone && !transform->got_tombstone && !worker->has_noted_tombstones) {
         worker->has_noted_tombstones = true;
@@ -226,26 +268,35 @@ enum error pipe_transform_await(struct procedure *self, struct piece *piece)
 {
     const struct pipe_partition *partition = piece->batch->partition;
     const struct pipe_options *options = partition->worker->options;
-    struct transform transform = {.piece = piece, .partition = partition, .options = options};
+    struct transform transform = {.piece = piece,
+                                  .partition = partition,
+                                  .options = options,
+                                  .lookups.tables = partition->worker->lookup};
     pipe_lines_init(&transform.lines, options);
     /* A text that grows step by step is copied, and leaves holes in the heap. */
     const struct inbox *inbox = &piece->batch->inbox;
     (void)text_reserve(&transform.input,
                        piece->count * (inbox->bytes.size / inbox->count + LINE_EXTRA_BYTES));
     enum error error = convert_await(self, &transform, input_make);
+    pipe_tables_note(partition->worker, &transform.lookups);
     if (error == ERROR_NONE)
         error = program_await(self, &transform);
-    text_done(&transform.input);
+    /* A run is repeated if its output is refused. In a sink it must not follow a later batch. */
+    if (error == ERROR_NONE && !options->is_sink)
+        turn_pass(piece);
     transform.now_ms = executor_wall_clock_ms(self->executor);
     if (error == ERROR_NONE)
         error = convert_await(self, &transform, output_take);
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE) {
+        turn_pass(piece);
         doubts_say(&transform);
-    if (options->dry_run > 0) {
+    }
+    if (options->dry_run > 0 || options->is_sink) {
         piece->printed = transform.run.output;
         transform.run.output = (struct text){0};
     }
     child_run_done(&transform.run);
+    text_done(&transform.input);
     text_done(&transform.state);
     pipe_lines_done(&transform.lines);
     return error;

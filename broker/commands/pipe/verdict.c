@@ -71,11 +71,26 @@ static void status_refuse(const struct child_program *program, struct child_run 
             size += (size_t)snprintf(list + size, sizeof list - size, ",%d", status);
     }
     /* A program that says what is wrong has really failed, so --ok would be bad advice. */
-    if (quote[0] != '\0')
+    if (quote[0] != '\0' || program->is_kept)
         verdict_fail(run, CHILD_STATUS, "the program exited with status %d%s", run->status, quote);
     else
         verdict_fail(run, CHILD_STATUS, "the program exited with status %d (--ok %s accepts that)",
                      run->status, list + 1);
+}
+
+static void complaint_refuse(struct child_run *run, const char *quote)
+{
+    verdict_fail(run, CHILD_STDERR,
+                 "the program wrote to standard error (--stderr log accepts that)%s", quote);
+}
+
+void verdict_give_answered(const struct child_program *program, struct child_run *run,
+                           const struct complaint *complaint)
+{
+    char quote[QUOTE_BYTES];
+    complaint_quote(complaint, quote);
+    if (complaint->total > 0 && !program->logs_errors)
+        complaint_refuse(run, quote);
 }
 
 void verdict_give(const struct child_program *program, struct child_run *run,
@@ -86,15 +101,20 @@ void verdict_give(const struct child_program *program, struct child_run *run,
     complaint_quote(complaint, quote);
     if (run->signal != 0)
         verdict_fail(run, CHILD_SIGNAL, "the program was ended by signal %d%s", run->signal, quote);
+    else if (program->means_retry[run->status])
+        verdict_fail(run, CHILD_NOT_NOW, "the program exited with status %d%s", run->status, quote);
     else if (!program->is_ok[run->status])
         status_refuse(program, run, quote);
+    else if (program->is_kept)
+        verdict_fail(run, CHILD_NO_ANSWER,
+                     "the program exited without answering with an empty line%s", quote);
     else if (complaint->total > 0 && !program->logs_errors)
-        verdict_fail(run, CHILD_STDERR,
-                     "the program wrote to standard error (--stderr log accepts that)%s", quote);
+        complaint_refuse(run, quote);
     else if (!program->takes_value && unread_bytes > 0)
         verdict_fail(run, CHILD_UNREAD,
                      "the program did not read %zu of the %zu bytes of its input", unread_bytes,
                      run->input.size);
-    else if (!program->takes_value && output->size > 0 && output->bytes[output->size - 1] != '\n')
+    else if (!program->takes_value && !program->is_sink && output->size > 0 &&
+             output->bytes[output->size - 1] != '\n')
         verdict_fail(run, CHILD_HALF_LINE, "the program's last line does not end with a newline");
 }

@@ -19,6 +19,10 @@ void complaint_add(struct complaint *complaint, const char *bytes, size_t size);
 bool verdict_fail(struct child_run *run, enum child_outcome outcome, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* Judges a kept program that has answered. */
+void verdict_give_answered(const struct child_program *program, struct child_run *run,
+                           const struct complaint *complaint);
+
 /* Judges a program that has ended by itself. */
 void verdict_give(const struct child_program *program, struct child_run *run,
                   const struct complaint *complaint, size_t unread_bytes);

@@ -3,10 +3,14 @@
 #include "commands/pipe/view.h"
 
 #include "base/assertion.h"
+#include "base/memory.h"
+#include "base/report.h"
 #include "base/typed_text.h"
 #include "fs/formats/json.h"
 
 #include <stdio.h>
+
+enum { SHOWN_TOPIC_BYTES = 260 };
 
 static const struct record_format *format_of(const struct pipe_lines *lines, bool is_state)
 {
@@ -21,17 +25,19 @@ static const struct record_format *format_of(const struct pipe_lines *lines, boo
 void pipe_lines_init(struct pipe_lines *lines, const struct pipe_options *options)
 {
     lines->view = options->view;
-    lines->drops_keys = options->drops_keys;
+    lines->options = options;
     lines->cursor.set = &lines->schemas;
-    line_encoder_init(&lines->encoder);
-    lines->input.encoder = &lines->encoder;
-    lines->input.topic = options->output;
+    lines->input.skips_tables = options->table_count > 0;
 }
 
 void pipe_lines_done(struct pipe_lines *lines)
 {
     schema_set_done(&lines->schemas);
-    line_encoder_done(&lines->encoder);
+    for (uint32_t i = 0; i < lines->options->output_count; i++) {
+        if (lines->encoders[i] != NULL)
+            line_encoder_done(lines->encoders[i]);
+        memory_free(lines->encoders[i]);
+    }
     record_input_done(&lines->input);
 }
 
@@ -48,11 +54,11 @@ static struct slice behind(struct slice line, const char *word)
 
 static const char *bare_problem(const struct pipe_lines *lines, const struct record *record)
 {
-    if (record->header_count > 0 && !lines->drops_keys)
+    if (record->header_count > 0 && !lines->options->drops_keys)
         return "this view would lose the record's headers: use --view json, or --drop-keys";
     if (lines->view == PIPE_VIEW_KV)
         return NULL;
-    if (!slice_is_null(record->key) && !lines->drops_keys)
+    if (!slice_is_null(record->key) && !lines->options->drops_keys)
         return "--view values would lose the record's key: use --view kv, or --drop-keys";
     if (slice_is_null(record->value))
         return "--view values cannot show a tombstone: use --view kv or --view json";
@@ -163,7 +169,7 @@ static enum error nulls_check(struct pipe_lines *lines, struct slice line)
         --lines->values.nulls_left < 0)
         return record_input_refuse(input,
                                    "a binary value would become a tombstone: pass payload_b64 on");
-    if (lines->keys.has_base64 && !lines->drops_keys && slice_is_null(input->record.key) &&
+    if (lines->keys.has_base64 && !lines->options->drops_keys && slice_is_null(input->record.key) &&
         !slice_is_null(behind(line, "\"key\":")) && --lines->keys.nulls_left < 0)
         return record_input_refuse(
             input, "a binary key would become null: pass key_b64 on, or leave key out");
@@ -181,6 +187,51 @@ static void schema_hint_add(struct record_input *input, struct slice line)
                        " (with del(.payload_schema_id) in jq, the output's schema is used)");
 }
 
+static enum error route_choose(struct pipe_lines *lines)
+{
+    const struct pipe_options *options = lines->options;
+    struct slice topic = lines->input.named_topic;
+    char shown[SHOWN_TOPIC_BYTES];
+    lines->route = 0;
+    if (slice_is_null(topic) || slice_equals_text(topic, options->input))
+        return ERROR_NONE;
+    for (uint32_t i = 0; i < options->output_count; i++) {
+        if (slice_equals_text(topic, options->outputs[i])) {
+            lines->route = i;
+            return ERROR_NONE;
+        }
+    }
+    if (options->output_count > 1)
+        return record_input_refuse(&lines->input,
+                                   "its topic \"%s\" is not among the outputs on the command line",
+                                   report_escape(topic.data, topic.size, shown, sizeof shown));
+    lines->has_ignored_topic = true;
+    return ERROR_NONE;
+}
+
+/* Each output has its own subjects, so the route has to be known before the line is encoded. */
+static enum error encoder_choose(struct pipe_lines *lines, struct slice line)
+{
+    if (lines->options->output_count > 1) {
+        struct json_typed typed[2];
+        enum error error = json_typed_read(line, &lines->input, typed);
+        if (error == ERROR_NONE)
+            error = route_choose(lines);
+        if (error != ERROR_NONE)
+            return error;
+    }
+    struct line_encoder **encoder = &lines->encoders[lines->route];
+    if (*encoder == NULL) {
+        *encoder = memory_allocate(sizeof **encoder);
+        if (*encoder == NULL)
+            return ERROR_OUT_OF_MEMORY;
+        line_encoder_init(*encoder);
+    }
+    lines->input.encoder = *encoder;
+    lines->input.topic = lines->options->outputs[lines->route];
+    return ERROR_NONE;
+}
+
 enum error pipe_lines_read(struct pipe_lines *lines, struct slice line, bool is_state)
 {
     const struct record_format *format = format_of(lines, is_state);
@@ -189,8 +240,12 @@ enum error pipe_lines_read(struct pipe_lines *lines, struct slice line, bool is_
         return ERROR_NONE;
     }
     enum error error = format_line_begin(format, false, &line, &lines->input);
+    if (error == ERROR_NONE && format_is_decoded(format))
+        error = encoder_choose(lines, line);
     if (error == ERROR_NONE)
         error = format->read(line, &lines->input);
+    if (error == ERROR_NONE && !is_state)
+        error = route_choose(lines);
     if (error == ERROR_MALFORMED)
         schema_hint_add(&lines->input, line);
     return error == ERROR_NONE ? nulls_check(lines, line) : error;

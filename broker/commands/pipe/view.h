@@ -14,11 +14,13 @@ struct view_side {
 };
 
 struct pipe_lines {
+    const struct pipe_options *options;
     enum pipe_view view;
-    bool drops_keys;
     struct schema_set schemas; /* These two are for the input. */
     struct schema_cursor cursor;
-    struct line_encoder encoder;
+    struct line_encoder *encoders[PIPE_OUTPUTS_MAX]; /* Each is made for its first line. */
+    uint32_t route;                                  /* The output of the last line. */
+    bool has_ignored_topic;    /* A line has named another topic than the only output. */
     struct record_input input; /* The last line's record, and the reason for any refusal. */
     struct view_side keys, values;
 };
@@ -36,7 +38,7 @@ void pipe_lines_write_state(const struct pipe_lines *lines, struct slice key, st
 /* Why the record's key cannot have a state, or NULL. */
 const char *pipe_lines_key_problem(const struct pipe_lines *lines, const struct record *record);
 
-/* Sets input.record. NOT_FOUND: the line is blank. Other errors as above. */
+/* Sets input.record and the route. NOT_FOUND: the line is blank. Other errors as above. */
 enum error pipe_lines_read(struct pipe_lines *lines, struct slice line, bool is_state);
 
 #endif

@@ -4,9 +4,12 @@
 
 #include "base/memory.h"
 #include "commands/pipe/commit.h"
+#include "commands/pipe/mark.h"
 #include "commands/pipe/messages.h"
+#include "commands/pipe/tables.h"
 
 #include <sys/param.h>
+#include <zlib.h>
 
 enum {
     FIRST_RECORDS = 32,
@@ -14,6 +17,7 @@ enum {
     LOOKUPS_AT_ONCE = 16,
     RETRY_MS = 200,
     GRACE_MS = 5000,
+    LAST_MARK_MS = 3000,
     JOIN_PATIENCE_MS = 30000
 };
 
@@ -32,6 +36,7 @@ void pipe_worker_stop(struct pipe_worker *worker)
     if (list_empty(&worker->partitions))
         procedure_cancel(&worker->procedure);
     list_for_each(link, &worker->partitions) pipe_partition_stop(partition_of(link));
+    procedure_cancel(&worker->follower);
     procedure_set_deadline(&worker->procedure, GRACE_MS);
     procedure_signal(&worker->procedure);
 }
@@ -67,7 +72,11 @@ static enum error prepare_await(struct procedure *self, struct pipe_worker *work
         sum.first_partitions > 0 ? MIN(sum.first_partitions, worker->end_count) : worker->end_count;
     /* Otherwise each restart would let a wrong program make as many letters again. */
     worker->dead_in_row = sum.dead_in_row;
-    return error;
+    worker->is_new_group = !sum.has_offset;
+    if (error == ERROR_NONE && options->dry_run == 0 && worker->is_new_group)
+        error = pipe_mark_check_await(self, worker);
+    /* Before the join, so that the other workers keep their partitions meanwhile. */
+    return error == ERROR_NONE ? pipe_tables_load_await(self, worker) : error;
 }
 
 /* ---- the group ---- */
@@ -150,6 +159,27 @@ static bool supervise_await(struct procedure *self, struct pipe_worker *worker)
     return false;
 }
 
+struct last_mark {
+    struct procedure procedure;
+    struct pipe_worker *worker;
+};
+
+static void last_mark_run(struct procedure *self)
+{
+    procedure_set_deadline(self, LAST_MARK_MS);
+    pipe_mark_write_await(self, container_of(self, struct last_mark, procedure)->worker);
+}
+
+/* It has a deadline of its own, because a slow job may have used up the worker's. */
+static void last_mark_await(struct procedure *self, struct pipe_worker *worker)
+{
+    struct last_mark mark = {.worker = worker};
+    procedure_shield(self, true);
+    procedure_start_child(&mark.procedure, self, last_mark_run, NULL);
+    (void)children_await(self);
+    procedure_shield(self, false);
+}
+
 static void membership_await(struct procedure *self, struct pipe_worker *worker)
 {
     worker->member = (struct client_member){.broker = worker->broker,
@@ -158,10 +188,13 @@ static void membership_await(struct procedure *self, struct pipe_worker *worker)
                                             .assigned = assigned,
                                             .failed = member_failed,
                                             .ended = member_ended};
+    pipe_tables_follow(worker);
     client_member_start(&worker->member);
     worker->has_caught_up = supervise_await(self, worker);
     pipe_worker_stop(worker);
     (void)children_await(self);
+    if (worker->has_marked)
+        last_mark_await(self, worker);
     client_member_end(&worker->member, true);
     (void)operation_await(self, NULL, NULL);
     pipe_progress_end(&worker->progress, &worker->counts);
@@ -193,7 +226,16 @@ static void worker_run(struct procedure *self)
     else if (!worker->is_stopping)
         membership_await(self, worker);
     list_for_each_safe(link, &worker->partitions) pipe_partition_free(partition_of(link));
+    pipe_tables_free(worker);
     memory_free(worker->ends);
+}
+
+static uint32_t program_hash_of(char *const *arguments)
+{
+    uLong hash = 0;
+    for (; *arguments != NULL; arguments++)
+        hash = crc32(hash, (const Bytef *)*arguments, (uInt)strlen(*arguments) + 1);
+    return hash == 0 ? 1 : (uint32_t)hash;
 }
 
 void pipe_worker_start(struct pipe_worker *worker, struct executor *executor,
@@ -201,6 +243,10 @@ void pipe_worker_start(struct pipe_worker *worker, struct executor *executor,
 {
     const struct pipe_options *options = worker->options;
     list_init(&worker->partitions);
+    worker->program_hash = program_hash_of(options->program.arguments);
+    worker->rounding.seed = executor_random(executor);
+    worker->rounding.has_quoted_values = options->view == PIPE_VIEW_JSON;
+    worker->rounding.kinds = options->allows_rounding ? 0 : ROUNDING_INTEGERS | ROUNDING_FRACTIONS;
     gate_init(&worker->programs, options->jobs);
     gate_init(&worker->batches, options->jobs + SPARE_BATCHES);
     worker->pace = options->each

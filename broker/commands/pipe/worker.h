@@ -9,6 +9,7 @@
 #include "commands/pipe/options.h"
 #include "commands/pipe/pace.h"
 #include "commands/pipe/progress.h"
+#include "commands/pipe/rounding.h"
 #include "commands/pipe/topics.h"
 #include "record/codec.h"
 #include "schema/envelope.h"
@@ -22,7 +23,14 @@ struct pipe_worker {
 
     struct procedure procedure;
     bool is_stopping, has_failed, has_caught_up;
-    struct pipe_topic input, output, dead, state;
+    struct pipe_topic input, dead, state, marks, outputs[PIPE_OUTPUTS_MAX], tables[PIPE_TABLES_MAX];
+    struct lookup_tables *lookup; /* These three are for --table. */
+    struct pipe_tables *following;
+    struct procedure follower;
+    uint32_t program_hash; /* Of the program's command line. It is not 0. */
+    struct rounding_watch rounding;
+    bool is_new_group; /* The group had no offset when this worker started. */
+    bool has_marked;   /* A partition has begun to write the mark. */
     enum codec codec;
     int64_t *ends; /* Of the input's partitions at the start, if an option needs them. */
     uint32_t end_count;
@@ -33,9 +41,10 @@ struct pipe_worker {
     struct pace pace;
     uint32_t dead_in_row; /* In all partitions together. */
     uint32_t dry_records_left;
-    atomic_int_fast64_t state_bytes;
+    atomic_int_fast64_t state_bytes;                /* With the tables. */
     struct schema_tag sure_tags[2][PIPE_SURE_TAGS]; /* That values and keys have surely named. */
     bool has_noted_from, has_noted_state, has_noted_unread, has_noted_tombstones;
+    bool has_noted_program, has_noted_topic, has_noted_marks;
     int64_t quiet_until_ms;
     struct pipe_counts counts;
     struct pipe_progress progress;

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds a number that a program has rounded because it reads JSON's numbers as doubles, as jq 1.6
+ * and JavaScript do. Any thread. */
+#ifndef BROKER_COMMANDS_PIPE_ROUNDING_H
+#define BROKER_COMMANDS_PIPE_ROUNDING_H
+
+#include "base/error.h"
+#include "base/slice.h"
+
+#include <stdatomic.h>
+
+/* Python keeps long integers, but rounds long fractions. */
+enum { ROUNDING_INTEGERS = 1, ROUNDING_FRACTIONS = 2 };
+
+/* One for each program. */
+struct rounding_watch {
+    uint64_t seed;
+    bool has_quoted_values; /* The lines have each value inside a string. */
+    atomic_uint kinds; /* A kind is checked until the program has shown that it keeps it exact. */
+};
+
+/* The lines of a run and those of its state. Any may be null. */
+struct rounding_texts {
+    struct slice read[2], written[2];
+};
+
+/* INVALID_RECORD with a cause. It may also come for a run that has only dropped a number beside a
+ * round one, and then goes away when the run is halved. OUT_OF_MEMORY. */
+enum error rounding_check(struct rounding_watch *watch, const struct rounding_texts *texts,
+                          char *ret_cause, size_t cause_size);
+
+#endif

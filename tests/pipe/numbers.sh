@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# A program that rounds 64-bit ids fails, in each way that they can reach it.
+# shellcheck disable=SC2016 # The programs expand them.
+. "$(dirname "$0")/../harness.sh"
+. "$source_root/tests/pipe/pipes.bash"
+
+pipes_begin
+# It reads numbers as jq 1.6 does. Debian 13 has a later jq.
+rounding=(python3 -c 'import re, sys; print(re.sub(r"\d{17,}", lambda n: "%d" % float(n[0]), sys.stdin.read()), end="")')
+topic in
+printf 'k\t{"id":%s,"paid":true}\n' 1 1234567890123456789 1234567890123456790 >> "$MOUNT/in/.kv/0"
+for mode in --view={parsed,json,kv} --each; do
+    check_error "$mode: a rounded id fails" 'offset 1: the program has rounded the number 1234567890123456789' pipe in "out${mode#*=}" "$mode" -- "${rounding[@]}"
+done
+check_error 'so it does on its way to the state' --allow-rounding pipe in --state state -- "${rounding[@]}"
+check_error 'or from a table' 'offset 0: the program has rounded' pipe in joined --table in=.key -- "${rounding[@]}"
+check 'unless that is allowed' pipe in allowed --allow-rounding -- "${rounding[@]}"
+pipe in paid -- jq -c 'select(.payload.paid)'
+check "after the README's line, the message's filter goes on" pipe in paid --view json -- jq -c 'select(.payload | fromjson | .paid)'
+check_same 'and no id has changed' "$MOUNT"/{in,paid}/0
+check 'a program may drop an id' pipe in dropped -- jq -c 'del(.payload.id)'
+finish

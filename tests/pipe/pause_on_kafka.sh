@@ -1,0 +1,53 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# On Apache Kafka, a pipe whose offsets are gone refuses to begin again, and a new output names its retention.
+# shellcheck disable=SC2016 # The programs expand them.
+# shellcheck source-path=SCRIPTDIR/../clients
+limit_seconds=400
+. "$(dirname "$0")/../harness.sh"
+suite_dir=$source_root/tests/clients
+. "$suite_dir/cache.sh"
+. "$suite_dir/java/prepare.sh"
+. "$suite_dir/beside/apache_kafka.sh"
+. "$source_root/tests/pipe/pipes.bash"
+
+prepare_java
+# Apache Kafka's own settings
+apache_settings=$(printf '%s\n' group.initial.rebalance.delay.ms=0 offsets.topic.num.partitions=1 transaction.state.log.num.partitions=1)
+start_apache_kafka
+BOOTSTRAP=$APACHE
+cd "$TEST_DIR" || finish
+tool() { "$TOPICFS-tools" "$1" --bootstrap-server "$BOOTSTRAP" "${@:2}"; }
+send() { kcat -P -b "$BOOTSTRAP" -t in -K :; }
+read_all() { kcat -C -eq -b "$BOOTSTRAP" -t "$1" | xargs; }
+tool kafka-topics --create --topic in --partitions 2 --config retention.ms=-1
+printf 'ann:%s\n' 1 2 3 | send
+
+copy() { pipe in copy "$@" -- cat; }
+total() { pipe in --state total --view kv "$@" -- "${awk_sum[@]}"; }
+sink() { pipe in --group sink --from end -- cat; }
+check_equal 'a new output that expires before its input is named' 1 "$(copy 2>&1 | grep -c 'more than 7 days ago, but in keeps them for ever')"
+total --from start &
+check 'two workers start together' total --from start
+check 'and neither refuses' wait $!
+check 'a sink begins at the end' sink
+echo ann:4 | send
+
+# A worker cannot tell this from an expiry.
+tool kafka-consumer-groups --delete --group in:copy --group in:total --group sink
+check_error 'a copy does not repeat its output' 'has run before' copy
+check_error 'a sum does not count twice' 'has run before' total --from start
+check_error 'a sink skips nothing' 'has run before' sink
+copy 2>&1 | grep -o 'in,[0-9]*,[0-9]*' > offsets.csv
+for group in in:copy in:total; do tool kafka-consumer-groups --group "$group" --reset-offsets --from-file offsets.csv --execute; done
+check "with the message's offsets the copy goes on" copy
+check_equal 'where it has stopped' '1 2 3 4' "$(read_all copy)"
+check 'so does the sum' total --from offsets
+check_equal 'and counts each record once' 10 "$(read_all total | awk '{print $NF}')"
+check 'another pipe may share the output' copy --group second
+check 'and take the state over' total --group third --from end
+
+echo ann:5 | send
+pipe in --state total --view kv -- sh -c 'mkdir once 2> /dev/null && echo ann:100 | kcat -P -b "$0" -t total -K :; exec "$@"' "$BOOTSTRAP" "${awk_sum[@]}"
+check_equal "another writer's change during a run is applied" 105 "$(read_all total | awk '{print $NF}')"
+finish
