@@ -95,7 +95,7 @@ void share_delivery_remember(struct client_share *share, struct client_delivery 
     delivery->is_taken = false;
     delivery->lock = LOCK_REMEMBERED;
     delivery->locked_ms = share_now_ms(share);
-    if (delivery->is_wanted_again)
+    if (delivery->is_wanted_again || delivery->outcome == CLIENT_RELEASE)
         share_delivery_end(share, delivery, ERROR_NONE);
 }
 
@@ -114,7 +114,7 @@ static bool regain(struct client_share *share, struct client_delivery *known,
                    const struct client_delivery *fresh)
 {
     known->came_again = known->sent_on != NULL;
-    if (known->outcome == CLIENT_RELEASE) { /* Another release would end the new lock. */
+    if (share_is_plain_release(share, known)) { /* Another release would end the new lock. */
         if (known->sent_on == NULL)
             share_delivery_end(share, known, ERROR_NONE);
         return false;
@@ -130,6 +130,16 @@ static bool regain(struct client_share *share, struct client_delivery *known,
     return true;
 }
 
+/* A record that has waited holds up no others, so they may be any distance ahead of it. */
+static bool nears_window_end(const struct share_settings *settings,
+                             const struct client_delivery *held, int64_t offset)
+{
+    int64_t distance = offset - held->offset;
+    bool has_waited =
+        held->count > 1 && (settings->retry_delay_ms > 0 || distance >= settings->max_record_locks);
+    return distance >= settings->max_record_locks / 2 && !has_waited;
+}
+
 void share_delivery_add(struct client_share *share, struct client_delivery *delivery)
 {
     struct share_member_state *state = share->state;
@@ -139,7 +149,7 @@ void share_delivery_add(struct client_share *share, struct client_delivery *deli
         struct client_delivery *known = delivery_of(link);
         if (known->partition != delivery->partition)
             continue;
-        if (delivery->offset - known->offset >= state->settings.max_record_locks / 2)
+        if (nears_window_end(&state->settings, known, delivery->offset))
             call_out(share, known);
         if (known->lock == LOCK_SOUGHT && known->offset > delivery->last_offset)
             state->fetching.has_lower = true;
@@ -171,6 +181,7 @@ static void delivery_check(struct client_share *share, struct client_delivery *d
     if (state->is_ending || (is_spare(delivery) && !delivery->is_sure) ||
         (is_spare(delivery) && share_is_due(share, delivery->acquired_ms + SPARE_MS))) {
         state->spare_count -= is_spare(delivery);
+        delivery->is_unread = !delivery->is_taken;
         delivery->outcome = CLIENT_RELEASE;
     }
 }
@@ -190,8 +201,9 @@ static bool is_given_up(struct client_share *share, const struct client_delivery
                share_is_due(share, delivery->locked_ms + share->state->settings.lock_duration_ms);
     }
     if (delivery->lock == LOCK_LOST || delivery->lock == LOCK_SOUGHT) {
-        *ret_error = delivery->outcome == CLIENT_RELEASE ? ERROR_NONE : ERROR_STALE;
-        return is_ending || delivery->outcome == CLIENT_RELEASE;
+        bool is_released = share_is_plain_release(share, delivery);
+        *ret_error = is_released ? ERROR_NONE : ERROR_STALE;
+        return is_ending || is_released;
     }
     *ret_error = ERROR_LEADER_NOT_AVAILABLE;
     return is_ending && share_route(share, delivery->partition).node_id < 0;
@@ -360,6 +372,32 @@ void client_share_settle(struct client_share *share, struct client_delivery *del
     ASSERT(outcome != CLIENT_RENEW && outcome != CLIENT_GAP);
     delivery->outcome = outcome;
     share_wake(share);
+}
+
+bool client_share_can_delay(const struct client_share *share,
+                            const struct client_delivery *delivery)
+{
+    int32_t node_id = share_route(share, delivery->partition).node_id;
+    list_for_each(each, &share->state->peers)
+    {
+        const struct share_peer *peer = container_of(each, struct share_peer, link);
+        if (peer->node_id == node_id && peer->epoch != 0)
+            return !peer->lacks_delays;
+    }
+    return true;
+}
+
+void client_share_delay(struct client_delivery *delivery, int64_t due_ms)
+{
+    ASSERT(delivery->outcome == CLIENT_RELEASE);
+    delivery->has_delay = true;
+    delivery->due_ms = due_ms;
+}
+
+void client_share_return(struct client_share *share, struct client_delivery *delivery)
+{
+    client_share_settle(share, delivery, CLIENT_RELEASE);
+    delivery->is_unread = true;
 }
 
 void client_share_end(struct client_share *share, bool leaves)

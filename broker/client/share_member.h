@@ -41,6 +41,8 @@ struct client_delivery {
     /* The lock has been this member's without a break. If not, an accept may succeed although
      * another member had the record: leaders ignore offsets below the group's start. */
     bool is_sure;
+    bool has_delay; /* The release names a delay, which ends at due_ms on the monotonic clock. */
+    int64_t due_ms;
     bool has_append_time;
     struct record record; /* Empty after client_share_adopt. */
 
@@ -55,6 +57,7 @@ struct client_delivery {
     int64_t locked_ms; /* When the request was sent that last started the lock. */
     int32_t leader_epoch;
     bool is_taken;
+    bool is_unread;      /* It is released, and no reader has seen it. */
     bool is_doubted;     /* The leader is to confirm the lock at once. */
     bool goes_alone;     /* One bad offset fails all acknowledgements of its partition. */
     bool is_sent_renew;  /* The acknowledgement under way is a renewal. */
@@ -76,7 +79,8 @@ struct client_share {
     void (*arrived)(struct client_share *share);
     /* Once for each delivery that was taken or adopted. STALE: the lock was lost, so another member
      * may get the record or have had it. That is no error if an earlier attempt may have stored
-     * the outcome: no request tells the two cases apart. */
+     * the outcome: no request tells the two cases apart. UNSUPPORTED_VERSION: a new leader has
+     * released the record without its delay. */
     void (*settled)(struct client_share *share, struct client_delivery *delivery, enum error error);
     /* The delivery is unsettled for so long that the partition's window may fill up behind it. At
      * most once a delivery; may be NULL. */
@@ -116,6 +120,17 @@ struct client_delivery *client_share_adopt(struct client_share *share, int32_t p
 /* Accepts, releases or rejects; once a delivery. */
 void client_share_settle(struct client_share *share, struct client_delivery *delivery,
                          enum client_outcome outcome);
+
+/* False: the record's leader is known to ignore a named delay. */
+bool client_share_can_delay(const struct client_share *share,
+                            const struct client_delivery *delivery);
+
+/* Follows a release at once. The record comes again at `due_ms`, whatever delay its group has. */
+void client_share_delay(struct client_delivery *delivery, int64_t due_ms);
+
+/* Releases a record that no reader has seen. In a group with a delay it does not wait, and the
+ * delivery does not count. */
+void client_share_return(struct client_share *share, struct client_delivery *delivery);
 
 /* With `leaves` it releases what is not settled, makes one attempt to store the outcomes, and
  * leaves the group. Without, it sends nothing more, so that the next program can go on as the same

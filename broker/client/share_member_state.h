@@ -33,6 +33,7 @@ struct share_peer {
     uint64_t last_turn; /* See share_fetching.turns. */
     bool leads;         /* Scratch space for the choice of the next leader. */
     bool is_wanted;     /* A fetch waits for the session. */
+    bool lacks_delays;  /* The leader is Apache Kafka, or an earlier release. */
 };
 
 /* Decoded records of one partition, in order. A leader sends the whole batch for every record, so
@@ -115,6 +116,15 @@ static inline bool share_is_stopped(const struct client_share *share)
 static inline int64_t share_now_ms(const struct client_share *share)
 {
     return executor_monotonic_ms(share->broker->executor);
+}
+
+/* A lost lock does the work of such a release. A release whose named delay still runs needs the
+ * lock back, as an accept does. */
+static inline bool share_is_plain_release(const struct client_share *share,
+                                          const struct client_delivery *delivery)
+{
+    return delivery->outcome == CLIENT_RELEASE &&
+           (!delivery->has_delay || delivery->due_ms <= share_now_ms(share));
 }
 
 /* ---- share_member.c ---- */

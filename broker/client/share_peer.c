@@ -4,6 +4,7 @@
 #include "client/share_member_state.h"
 
 #include "base/memory.h"
+#include "config/config_group.h"
 #include "wire/api_share_acknowledge.h"
 
 #include <stdlib.h>
@@ -100,6 +101,7 @@ static void opened(struct client_request *request)
     const struct share_fetch_response *response = request->response;
     enum error error =
         request->error != ERROR_NONE ? request->error : error_from_kafka(response->error_code);
+    peer->lacks_delays = error == ERROR_NONE && !response->supports_delays;
     client_request_done(request);
     if (error == ERROR_NONE)
         peer->epoch = 1;
@@ -119,6 +121,7 @@ static void peer_open(struct share_peer *peer)
     body->group_id = share->group;
     body->member_id = share->member_id;
     body->max_records = body->batch_size = 1;
+    body->asks_about_delays = true;
     body->topics = WIRE_EMPTY;
     body->forgotten_topics_data = WIRE_EMPTY;
     peer_send(peer, opened);
@@ -198,7 +201,7 @@ static void refused(struct client_share *share, struct client_delivery *delivery
 {
     bool is_settled = delivery->outcome != CLIENT_RENEW;
     delivery->is_sure = false;
-    if (delivery->outcome == CLIENT_RELEASE || (is_settled && !delivery->is_taken))
+    if (share_is_plain_release(share, delivery) || (is_settled && !delivery->is_taken))
         share_delivery_end(share, delivery, ERROR_NONE);
     else if (delivery->lock == LOCK_GONE)
         share_delivery_remember(share, delivery,
@@ -229,8 +232,11 @@ static void delivery_answered(struct share_peer *peer, struct client_delivery *d
                delivery->outcome != CLIENT_RELEASE) {
         /* The lock may be that of a fetch whose answer is still to come. */
         share_delivery_remember(share, delivery, ERROR_NONE);
-    } else if (error == ERROR_NONE ||
-               (came_again && !delivery->is_sent_renew && delivery->outcome == CLIENT_RELEASE)) {
+    } else if (error == ERROR_NONE && peer->lacks_delays && delivery->has_delay &&
+               delivery->due_ms > peer->sent_ms) {
+        share_delivery_end(share, delivery, ERROR_UNSUPPORTED_VERSION);
+    } else if (error == ERROR_NONE || (came_again && !delivery->is_sent_renew &&
+                                       share_is_plain_release(share, delivery))) {
         share_delivery_end(share, delivery, ERROR_NONE);
     } else if (is_refused && !came_again) {
         if (error == ERROR_UNKNOWN_TOPIC_OR_PARTITION ||
@@ -285,6 +291,8 @@ static bool is_unsure_release(const struct client_share *share,
                               const struct client_delivery *delivery)
 {
     const struct share_member_state *state = share->state;
+    if (delivery->has_delay && delivery->lock == LOCK_LOST)
+        return false; /* It needs a fetch to get its lock back. */
     return delivery->outcome == CLIENT_RELEASE && !state->is_ending &&
            (!delivery->is_sure ||
             state->now_ms >= delivery->locked_ms + state->settings.lock_duration_ms);
@@ -349,6 +357,18 @@ static uint32_t due_at(struct share_peer *peer, struct client_delivery **out)
     return count;
 }
 
+static void terms_fill(const struct share_member_state *state,
+                       const struct client_delivery *delivery, acknowledged_range *range)
+{
+    /* A group without a delay counts deliveries as Kafka does. */
+    range->is_unread = delivery->is_unread && state->settings.retry_delay_ms > 0;
+    range->has_delay = delivery->has_delay;
+    if (delivery->has_delay && delivery->due_ms > state->now_ms) {
+        int64_t left_ms = delivery->due_ms - state->now_ms;
+        range->delay_ms = left_ms < SHARE_DELAY_MS_MAX ? (int32_t)left_ms : SHARE_DELAY_MS_MAX;
+    }
+}
+
 /* `ranges` and the topic have room for all of `due`, which is sorted. */
 static void ranges_fill(struct share_peer *peer, struct client_delivery **due, uint32_t count,
                         acknowledged_range *ranges)
@@ -369,10 +389,11 @@ static void ranges_fill(struct share_peer *peer, struct client_delivery **due, u
                    delivery->offset <= last->last_offset) {
             continue;
         }
-        *ranges++ = (acknowledged_range){.first_offset = delivery->offset,
-                                         .last_offset = delivery->last_offset,
-                                         .acknowledge_types = &types[delivery->outcome],
-                                         .acknowledge_types_count = 1};
+        *ranges = (acknowledged_range){.first_offset = delivery->offset,
+                                       .last_offset = delivery->last_offset,
+                                       .acknowledge_types = &types[delivery->outcome],
+                                       .acknowledge_types_count = 1};
+        terms_fill(state, delivery, ranges++);
         partition->acknowledgement_batches_count++;
         last = delivery;
         delivery->sent_on = peer;

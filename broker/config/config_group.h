@@ -6,6 +6,11 @@
 
 #include "config/config.h"
 
+#define SHARE_RETRY_DELAY_KEY "topicfs.share.retry.delay.ms"
+
+/* The longest time for which a record of a share group waits for its next delivery. */
+enum { SHARE_DELAY_MS_MAX = 12 * 3600 * 1000 };
+
 /* The value in force, as text. Valid until either set changes. */
 const char *config_group_value(const struct config_set *node, const struct config_set *group,
                                const char *key);

@@ -7,6 +7,8 @@
  * older releases and of plugins have no rows, and config_foreign.c judges them. */
 #include "config/config.h"
 
+#include "config/config_group.h"
+
 /* Number rows: type, key, default, least, most. Text rows: type, key, default, choices. Topic rows
  * then name the node key that gives the default, node rows say whether a change needs a restart. */
 #define TOPIC_NUMBER(type_, key_, default_, minimum_, maximum_, synonym_, help_)                   \

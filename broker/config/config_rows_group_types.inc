@@ -33,6 +33,10 @@ GROUP_NUMBER("share.partition.max.record.locks", "2000", 100,
              "group.share.max.partition.max.record.locks",
              "How many offsets beyond its oldest unfinished record a share group gives out, in "
              "each partition."),
+{.scope = CONFIG_GROUP, .type = CONFIG_INT, .key = SHARE_RETRY_DELAY_KEY, .default_text = "0",
+ .minimum = 0, .maximum = SHARE_DELAY_MS_MAX,
+ .help = "Milliseconds for which a record of a share group waits after its first failed delivery. "
+         "The delay doubles with each further one, up to 12 hours. 0: it comes again at once."},
 GROUP_TEXT(STRING, "share.auto.offset.reset", "latest", NULL,
            "Where a share group begins in a new partition: earliest, latest, or by_duration:PT1H "
            "for the records of the last hour."),

@@ -494,6 +494,10 @@ static const struct entry reports[] = {
      "A share group has given up a record that was delivered too often. share_delivery_limit names "
      "the record's offset. share_delivery_limit_sum counts all such records of the last second. To "
      "keep such records, give the group a dead letter topic; see topicfs-groups(7)."},
+    {"share_held_up, share_waiting_deleted",
+     "share_held_up: so many records of a partition wait for a retry that the group gets no new "
+     "ones. Find out why its jobs fail. share_waiting_deleted: records were deleted from the topic "
+     "while they waited. See \"Retry delays\" in topicfs-groups(7)."},
     {"share_start_moved",
      "A partition has lost records that a share group had received. New records now get those "
      "offsets, so the group goes back and delivers them. See topicfs-groups(7)."},

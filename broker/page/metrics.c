@@ -8,6 +8,7 @@
 #include "page/http_metrics.h"
 #include "page/names.h"
 #include "page/process.h"
+#include "page/shares.h"
 
 #define NO_SAMPLE INT64_MIN
 
@@ -170,6 +171,8 @@ enum group_value {
     GROUP_LAG,
     GROUP_OFFSET_SUM,
     GROUP_LAG_SUM,
+    GROUP_WAITING,
+    GROUP_DROPPED,
     GROUP_MEMBERS,
     GROUP_EPOCH
 };
@@ -223,7 +226,8 @@ static void add_all_uncommitted(struct text *text, const char *name, const struc
     }
 }
 
-static void add_offset_sums(struct text *text, const char *name, const struct picture_group *group)
+static void add_offset_sums(struct text *text, const char *name, enum group_value kind,
+                            const struct picture_group *group)
 {
     for (uint32_t i = 0; i < group->offset_count;) {
         const struct picture_offset *first = &group->offsets[i];
@@ -231,7 +235,12 @@ static void add_offset_sums(struct text *text, const char *name, const struct pi
         for (; i < group->offset_count && slice_equals(group->offsets[i].topic, first->topic); i++)
             sum = saturated_sum(sum,
                                 group->offsets[i].committed < 0 ? 0 : group->offsets[i].committed);
-        add_group_sample(text, name, group, first, false, sum);
+        struct share_sums sums = shares_sum(first, (uint32_t)(group->offsets + i - first));
+        if (kind == GROUP_OFFSET_SUM)
+            add_group_sample(text, name, group, first, false, sum);
+        else if (sums.is_whole && !group->lacks_offsets)
+            add_group_sample(text, name, group, first, false,
+                             kind == GROUP_WAITING ? sums.waiting : sums.dropped);
     }
 }
 
@@ -255,7 +264,10 @@ static void add_group(struct text *text, const char *name, enum group_value kind
         }
         break;
     case GROUP_OFFSET_SUM:
-        add_offset_sums(text, name, group);
+    case GROUP_WAITING:
+    case GROUP_DROPPED:
+        if (kind == GROUP_OFFSET_SUM || group->type == GROUP_SHARE)
+            add_offset_sums(text, name, kind, group);
         break;
     case GROUP_LAG_SUM:
         for (uint32_t i = 0; i < group->reading_count && !group->lacks_offsets; i++) {
@@ -292,6 +304,12 @@ static void add_groups(struct text *text, const struct picture *picture, unsigne
          "Sum of the group's lag in all partitions of the topic. The metric is absent while the "
          "node does not know the high watermark of one of these partitions.",
          GROUP_LAG_SUM},
+        {"topicfs_share_waiting_records", "gauge",
+         "Records of the topic that wait for their next delivery in a share group.", GROUP_WAITING},
+        {"topicfs_share_dropped_records_total", "counter",
+         "Records of the topic that reached a share group's delivery limit, or were deleted while "
+         "they waited.",
+         GROUP_DROPPED},
     };
     for (size_t f = 0; f < sizeof families / sizeof *families; f++) {
         if ((without & METRICS_WITHOUT_PARTITIONS) &&
@@ -441,6 +459,7 @@ static void add_shares(struct text *text, const struct share_figures *shares)
         {"{event=\"rejected\"}", records->rejected},
         {"{event=\"lock_expired\"}", records->expired},
         {"{event=\"delivery_limit\"}", records->exhausted},
+        {"{event=\"deleted_waiting\"}", shares->counts.deleted_waiting},
         {"{event=\"dead_letter\"}", shares->counts.dead_letters},
     };
     series_begin(text, name, "counter",
@@ -450,6 +469,10 @@ static void add_shares(struct text *text, const struct share_figures *shares)
         series_add(text, name, slice_of(events[i].labels), (int64_t)events[i].count);
     series_one(text, "topicfs_share_sessions", "gauge", "Share sessions at this node.",
                shares->sessions);
+    series_one(text, "topicfs_share_held_up_partitions", "gauge",
+               "Partitions led by this node in which a share group gets no new records, because "
+               "too many wait.",
+               shares->held_up);
     series_one(text, "topicfs_share_state_writes_total", "counter",
                "Requests that this node has sent to store the state of share groups.",
                (int64_t)shares->counts.state_writes);

@@ -85,8 +85,10 @@ struct picture_offset {
     struct slice topic;
     int32_t partition;
     int64_t committed;
-    int64_t lag;                            /* -1: the end is not known. */
-    bool is_lag_given;                      /* By the coordinator of a share group. */
+    int64_t lag;       /* -1: the end is not known. */
+    bool is_lag_given; /* By the coordinator of a share group. */
+    bool has_counts;   /* A share coordinator has given the next two. */
+    int64_t waiting, dropped;
     const struct picture_partition *probed; /* Set while its lag is checked with the leader. */
 };
 

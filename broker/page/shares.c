@@ -31,6 +31,7 @@ static bool node_ask(struct client_gather *gather, const struct picture *picture
         if (is_share_of(&picture->groups[i], node_id))
             body->groups[body->groups_count++].group_id = picture->groups[i].name;
     }
+    body->with_counts = true;
     request->target = client_to_node(node_id);
     request->channel = CALL_READ;
     client_gather_send(request, REMOTE_WAIT_MS);
@@ -72,7 +73,10 @@ static enum error group_copy(struct picture *picture, struct picture_group *grou
                                             .partition = one->partition_index,
                                             .committed = one->start_offset,
                                             .lag = one->lag < 0 ? -1 : one->lag,
-                                            .is_lag_given = one->lag >= 0};
+                                            .is_lag_given = one->lag >= 0,
+                                            .has_counts = one->waiting_count >= 0,
+                                            .waiting = one->waiting_count,
+                                            .dropped = one->dropped_count};
         }
     }
     return ERROR_NONE;
@@ -108,4 +112,17 @@ enum error shares_take(struct picture *picture, struct monitor *monitor, struct 
     }
     client_gather_done(&requests.gather);
     return error;
+}
+
+struct share_sums shares_sum(const struct picture_offset *offsets, uint32_t count)
+{
+    struct share_sums sums = {.is_whole = true};
+    for (uint32_t i = 0; i < count; i++) {
+        sums.is_whole = sums.is_whole && offsets[i].has_counts;
+        if (!offsets[i].has_counts)
+            continue;
+        sums.waiting = saturated_sum(sums.waiting, offsets[i].waiting);
+        sums.dropped = saturated_sum(sums.dropped, offsets[i].dropped);
+    }
+    return sums;
 }

@@ -9,4 +9,11 @@
 /* Outside the monitor. A group that gets no complete answer keeps `lacks_offsets`. */
 enum error shares_take(struct picture *picture, struct monitor *monitor, struct broker *broker);
 
+struct share_sums {
+    int64_t waiting, dropped;
+    bool is_whole; /* False: some partitions have no counts. */
+};
+
+struct share_sums shares_sum(const struct picture_offset *offsets, uint32_t count);
+
 #endif

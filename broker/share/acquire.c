@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* From the window to the log and back. */
 #include "share/acquire.h"
+#include "base/report.h"
 #include "log/damage.h"
 #include "partition/repairing.h"
 
@@ -151,6 +152,20 @@ static enum error batches_acquire(struct reading *reading)
     return error;
 }
 
+static enum error trim(struct share_partition *share, int64_t log_start)
+{
+    int64_t before = share->window.dropped;
+    enum error error = window_trim(&share->window, log_start);
+    int64_t count = share->window.dropped - before;
+    share->leader->counts.deleted_waiting += (uint64_t)count;
+    if (count > 0)
+        share_partition_report(share, REPORT_WARNING, "share_waiting_deleted",
+                               "below=%lld records=%lld outcome=\"deleted from the topic before "
+                               "their next delivery; raise its retention\"",
+                               (long long)log_start, (long long)count);
+    return error;
+}
+
 static enum error records_acquire(struct reading *reading)
 {
     const struct share_ask *ask = reading->ask;
@@ -160,7 +175,7 @@ static enum error records_acquire(struct reading *reading)
     /* After a read error the log shows less than is committed, which is no hole to skip. */
     if (end > log_visible_offset(reading->log))
         end = log_visible_offset(reading->log);
-    enum error error = window_trim(window, reading->offsets.log_start_offset);
+    enum error error = trim(reading->share, reading->offsets.log_start_offset);
     if (error != ERROR_NONE ||
         !window_wanted(window, reading->rules.max_locks, ask->max_records, &reading->first,
                        &reading->last) ||

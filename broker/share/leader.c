@@ -35,6 +35,7 @@ struct share_figures share_leader_figures(const struct share_leader *leader)
     for (const struct share_partition *share = leader->share_partitions; share != NULL;
          share = share->hh.next) {
         int64_t count = window_archiving(&share->window);
+        figures.held_up += share_partition_is_held_up(share);
         figures.letters_waiting += count;
         figures.letters_stuck += share->letter_failures > 0 ? count : 0;
     }

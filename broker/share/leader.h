@@ -12,6 +12,7 @@
 /* Since the node started. */
 struct share_counts {
     struct window_counts records;
+    uint64_t deleted_waiting;      /* Removed from the log before their next delivery. */
     uint64_t dead_letters;         /* Stored in a dead letter topic. */
     uint64_t dead_letter_failures; /* Attempts that failed and will be repeated. */
     uint64_t state_writes;         /* Requests to a share coordinator. */
@@ -20,6 +21,7 @@ struct share_counts {
 struct share_figures {
     struct share_counts counts;
     uint32_t sessions;
+    uint32_t held_up;        /* See share_partition_is_held_up. */
     int64_t letters_waiting; /* Records whose dead letter is not written yet. */
     int64_t letters_stuck;   /* Letters whose last attempt failed. */
 };

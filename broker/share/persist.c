@@ -6,6 +6,7 @@
 #include "base/assertion.h"
 #include "base/backoff.h"
 #include "base/report.h"
+#include "config/config_group.h"
 #include "share/dead_letters.h"
 #include "share/state_coordinator.h"
 #include "wire/api_key.h"
@@ -14,11 +15,14 @@
 
 enum {
     CALL_PARTITIONS_MAX = 500,
+    READ_PARTITIONS_MAX = 50, /* The answer fits one message even if each has STATE_RANGES_MAX. */
     CALL_ARENA_BYTES_MAX = 16 << 20,
     RETRY_FIRST_MS = 10,
     RETRY_MAX_MS = 320,
     FAILURES_BEFORE_REPORT = 30, /* A change of coordinator takes fewer. */
 };
+
+_Static_assert(2 * WINDOW_UNFINISHED_MAX < (int)STATE_RANGES_MAX, "a wide window can be stored");
 
 struct persist_slot {
     struct share_partition *share; /* NULL once its answer is applied. */
@@ -141,6 +145,18 @@ static void slot_end(struct persist_slot *slot, enum error error)
     share_partition_changed(share);
 }
 
+/* A time further away than the stored wait shows that a clock was or is wrong. The corrected time
+ * is stored, because otherwise each new leader would begin the wait again. */
+static void wait_load(struct share_partition *share, const struct window_range *range,
+                      const struct read_share_group_state_response_state_batch *batch)
+{
+    int64_t most_ms = batch->wait_ms < SHARE_DELAY_MS_MAX ? batch->wait_ms : SHARE_DELAY_MS_MAX;
+    bool is_wrong = batch->due_timestamp > share->loaded_ms + most_ms;
+    int64_t left_ms = is_wrong ? most_ms : batch->due_timestamp - share->loaded_ms;
+    int64_t due_ms = left_ms > 0 ? executor_monotonic_ms(share->leader->executor) + left_ms : 0;
+    window_load_wait(&share->window, range, due_ms, is_wrong);
+}
+
 static enum error state_load(struct share_partition *share,
                              const struct read_share_group_state_response_partition_result *state)
 {
@@ -155,6 +171,7 @@ static enum error state_load(struct share_partition *share,
         return ERROR_NONE;
     }
     window_init(&share->window, state->start_offset);
+    share->window.dropped = state->dropped_count;
     for (uint32_t i = 0; i < state->state_batches_count; i++) {
         const struct read_share_group_state_response_state_batch *batch = &state->state_batches[i];
         struct window_range range = {batch->first_offset, batch->last_offset, batch->delivery_count,
@@ -164,6 +181,8 @@ static enum error state_load(struct share_partition *share,
             window_done(&share->window);
             return error;
         }
+        if (batch->due_timestamp > 0)
+            wait_load(share, &range, batch);
         share->stored_end = batch->last_offset + 1;
     }
     share->phase = SHARE_READY;
@@ -312,6 +331,15 @@ static void *read_body(struct persist_call *call)
     return body;
 }
 
+/* The next leader has another monotonic clock, so the end of a wait is stored as a date. */
+static void wait_write(struct executor *executor, const struct window_run *run,
+                       struct write_share_group_state_request_state_batch *batch)
+{
+    int64_t left_ms = run->due_ms - executor_monotonic_ms(executor);
+    batch->wait_ms = left_ms > 0 ? (int32_t)left_ms : 0;
+    batch->due_timestamp = executor_wall_clock_ms(executor) + batch->wait_ms;
+}
+
 static bool write_part(struct persist_call *call, struct persist_slot *slot,
                        struct write_share_group_state_request_partition_data *part)
 {
@@ -327,6 +355,7 @@ static bool write_part(struct persist_call *call, struct persist_slot *slot,
     part->leader_epoch = share->leader_epoch;
     part->start_offset = slot->start = window->start;
     part->delivery_complete_count = finished < INT32_MAX ? (int32_t)finished : INT32_MAX;
+    part->dropped_count = window->dropped;
     part->state_batches = batches;
     for (uint32_t i = 0; i < window->count; i++) {
         const struct window_run *run = &window->runs[i];
@@ -339,6 +368,8 @@ static bool write_part(struct persist_call *call, struct persist_slot *slot,
             .delivery_state = (int8_t)run->state,
             .delivery_count = run->count,
         };
+        if (window_run_waits(run))
+            wait_write(call->leader->executor, run, &batches[part->state_batches_count - 1]);
     }
     window_write_begin(window);
     return true;
@@ -375,6 +406,7 @@ static uint32_t due_take(struct share_leader *leader, struct list *taken)
     const struct share_partition *first =
         container_of(leader->due.next, struct share_partition, due);
     uint32_t count = 0, runs = 0;
+    uint32_t count_max = reads_next(first) ? READ_PARTITIONS_MAX : CALL_PARTITIONS_MAX;
     list_for_each_safe(link, &leader->due)
     {
         const struct share_partition *share = container_of(link, struct share_partition, due);
@@ -382,7 +414,7 @@ static uint32_t due_take(struct share_leader *leader, struct list *taken)
             !slice_equals(share->key.group_id, first->key.group_id))
             continue;
         runs += share->window.count;
-        if (count == CALL_PARTITIONS_MAX || (count > 0 && runs > WINDOW_WIDTH_MAX))
+        if (count == count_max || (count > 0 && runs > WINDOW_WIDTH_MAX))
             break;
         list_remove(link);
         list_push(taken, link);

@@ -19,6 +19,7 @@ struct share_settings {
     int32_t lock_duration_ms;
     int32_t delivery_count_limit;
     int32_t max_record_locks;
+    int32_t retry_delay_ms;
     struct share_reset reset;
     bool read_committed;
     bool renew_enabled;

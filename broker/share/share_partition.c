@@ -13,6 +13,7 @@
 
 enum { GROUP_SHOWN_BYTES = 160, NAME_HEAD_BYTES = UUID_BYTES + sizeof(int32_t) };
 enum { SUM_MS = 1100 }; /* Longer than a report hides the next one. */
+enum { HELD_UP_REPORT_MS = 60000 };
 
 static void serve_soon(struct share_partition *share)
 {
@@ -92,12 +93,15 @@ struct window_rules share_partition_rules(struct share_partition *share,
     share->read_committed = settings.read_committed;
     if (ret_settings != NULL)
         *ret_settings = settings;
+    int64_t now_ms = executor_monotonic_ms(leader->executor);
     return (struct window_rules){
         .delivery_limit = settings.delivery_count_limit,
         .max_locks = settings.max_record_locks,
+        .retry_delay_ms = settings.retry_delay_ms,
         .has_dead_letters = settings.dead_letter_topic.size > 0,
         .allows_renewal = settings.renew_enabled,
-        .lock_until_ms = executor_monotonic_ms(leader->executor) + settings.lock_duration_ms,
+        .now_ms = now_ms,
+        .lock_until_ms = now_ms + settings.lock_duration_ms,
         .counts = &leader->counts.records,
         .exhausted = report_exhausted,
         .context = share,
@@ -112,7 +116,7 @@ static void locks_expire(struct timer *timer)
     if (share_partition_check(share) != ERROR_NONE)
         return;
     struct window_rules rules = share_partition_rules(share, NULL);
-    window_expire(&share->window, &rules, executor_monotonic_ms(share->leader->executor));
+    window_expire(&share->window, &rules, rules.now_ms);
     share_partition_changed(share);
 }
 
@@ -214,12 +218,37 @@ static bool has_work(const struct share_partition *share)
            first < (share->read_committed ? offsets.last_stable_offset : offsets.high_watermark);
 }
 
+bool share_partition_is_held_up(const struct share_partition *share)
+{
+    struct partition_offsets offsets;
+    return window_is_wide(&share->window) && share->references > 0 &&
+           partition_offsets(share->partition, &offsets) == ERROR_NONE &&
+           window_is_held_up(&share->window, share->max_locks,
+                             share->read_committed ? offsets.last_stable_offset
+                                                   : offsets.high_watermark);
+}
+
+static void held_up_report(struct share_partition *share)
+{
+    if (!share_partition_is_held_up(share))
+        return;
+    int64_t now_ms = executor_monotonic_ms(share->leader->executor);
+    if (now_ms < share->held_up_report_ms)
+        return;
+    share->held_up_report_ms = now_ms + HELD_UP_REPORT_MS;
+    share_partition_report(share, REPORT_WARNING, "share_held_up",
+                           "waiting=%lld limit=%d outcome=\"no new records are delivered until "
+                           "some of the waiting ones are finished\"",
+                           (long long)window_waiting(&share->window), WINDOW_UNFINISHED_MAX);
+}
+
 static bool is_needed(const struct share_partition *share)
 {
     if (share->references > 0 || share->call != NULL || share->job != NULL ||
         timer_running(&share->sum_timer))
         return true;
-    return !window_is_stored(&share->window) || window_archiving(&share->window) > 0;
+    return !window_is_stored(&share->window) || window_archiving(&share->window) > 0 ||
+           window_waiting(&share->window) > 0;
 }
 
 static void share_partition_free(struct share_partition *share)
@@ -257,6 +286,7 @@ static void serve(struct task *task)
     }
     share->offered = NULL;
     share->is_serving = false;
+    held_up_report(share);
     if (!is_needed(share))
         share_partition_free(share);
 }
@@ -349,6 +379,7 @@ void share_waiter_fetch(struct share_waiter *waiter, struct share_partition *sha
     share->max_locks = settings->max_record_locks;
     share->read_committed = settings->read_committed;
     waiter_add(waiter, share, &share->fetchers, read);
+    held_up_report(share);
 }
 
 static bool only_renews(const struct window_acknowledgement *list, uint32_t count)

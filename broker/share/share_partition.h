@@ -3,9 +3,9 @@
  *
  *   LOADING --state read--> [UNPLACED --offset reset-->] READY        any of them --> FAILED
  *
- * It lives while a session or a request holds it, or while it has something left to store or
- * report. A failed one is no longer found, so the next request makes a new one. Inside the monitor.
- */
+ * It lives while a session or a request holds it, or while records wait in it, or while it has
+ * something left to store or report. A failed one is no longer found, so the next request makes a
+ * new one. Inside the monitor. */
 #ifndef BROKER_SHARE_SHARE_PARTITION_H
 #define BROKER_SHARE_SHARE_PARTITION_H
 
@@ -40,7 +40,8 @@ struct share_partition {
     int64_t loaded_ms;    /* Wall clock: a reset by duration counts back from here. */
     int32_t max_locks;    /* These two are the settings as last looked up. */
     bool read_committed;
-    struct timer lock_timer;
+    struct timer lock_timer;   /* Ends locks and waits. */
+    int64_t held_up_report_ms; /* share_held_up is not reported again before this time. */
     struct partition_wait wait;
 
     /* The records that have reached the delivery limit since the timer began. */
@@ -100,6 +101,9 @@ void share_partition_changed(struct share_partition *share);
 
 /* Gives up the window, for a state that an administrator has replaced. */
 void share_partition_forget(struct share_partition *share);
+
+/* Whether the group has a session here, and gets no new records because too many wait. */
+bool share_partition_is_held_up(const struct share_partition *share);
 
 /* Tells the operator about this group and partition. */
 void share_partition_report(struct share_partition *share, int level, const char *event,

@@ -13,7 +13,7 @@
 
 #define SHARE_STATE_TOPIC "__share_group_state"
 
-/* For one key. A leader's window has at most 10,000 offsets, so it never needs more. */
+/* For one key. A leader's window never needs more: see the limits in window.h. */
 enum { STATE_RANGES_MAX = 16384 };
 
 struct state_coordinator;
@@ -61,6 +61,8 @@ struct state_value {
         leader_epoch; /* The epoch of the newest leader that has read the state. -1: none has. */
     int64_t start_offset;    /* -1: the leader decides by share.auto.offset.reset. */
     int32_t completed_count; /* Finished records from the start offset on. -1: not known. */
+    int64_t
+        dropped_count; /* The window's `dropped`. It only rises until the next initialization. */
     struct state_ranges ranges;
     /* Until a leader has read the state: the first leader epoch after the start offset was set. 0:
      * unknown. */

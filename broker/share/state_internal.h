@@ -16,6 +16,9 @@
  */
 enum { STATE_KEY_BYTES_MAX = 2 + READER_STRING_MAX + UUID_BYTES + 4 };
 
+/* A leader can add to a count up to this one without an overflow. */
+#define STATE_DROPPED_MAX (INT64_MAX / 4)
+
 struct state_entry {
     UT_hash_handle hh;
     struct list link; /* In store->by_snapshot. */

@@ -29,7 +29,11 @@ static int compare_progress(const struct state_range *a, const struct state_rang
 {
     if (a->delivery_count != b->delivery_count)
         return a->delivery_count - b->delivery_count;
-    return a->delivery_state - b->delivery_state;
+    if (a->delivery_state != b->delivery_state)
+        return a->delivery_state - b->delivery_state;
+    if (a->due_timestamp != b->due_timestamp)
+        return a->due_timestamp < b->due_timestamp ? 1 : -1;
+    return (a->wait_ms < b->wait_ms) - (a->wait_ms > b->wait_ms);
 }
 
 /* The first range that reaches `offset`, or NULL. */
@@ -117,6 +121,16 @@ enum error state_ranges_merge(const struct state_ranges *stored, const struct st
     state_ranges_done(&half);
     state_ranges_done(&all);
     return error;
+}
+
+int64_t state_ranges_waiting(const struct state_ranges *ranges, int64_t now_ms)
+{
+    int64_t count = 0;
+    for (size_t i = 0; i < ranges->count; i++) {
+        if (ranges->each[i].due_timestamp > now_ms)
+            count += ranges->each[i].last - ranges->each[i].first + 1;
+    }
+    return count;
 }
 
 void state_ranges_done(struct state_ranges *ranges)

@@ -96,6 +96,7 @@ enum error state_entry_snapshot(struct state_store *store, struct state_entry *e
         .leader_epoch = value->leader_epoch,
         .start_offset = value->start_offset,
         .delivery_complete_count = value->completed_count,
+        .dropped_count = value->dropped_count,
         .unseen_epoch = value->leader_epoch < 0 ? value->unseen_epoch : 0,
         .fork_epoch = value->fork.epoch,
         .fork_offset = value->fork.offset,
@@ -132,6 +133,7 @@ static enum error add_update(struct state_store *store, struct state_entry *entr
         .leader_epoch = change->leader_epoch,
         .start_offset = change->start_offset,
         .delivery_complete_count = change->completed_count,
+        .dropped_count = change->dropped_count,
         .state_batches_count = (uint32_t)change->ranges.count,
     };
     body.state_batches = arena_allocate_array(&store->coordinator->scratch, change->ranges.count,
@@ -196,8 +198,8 @@ static enum error ranges_reserve(struct arena *arena, uint32_t count, struct sta
 static enum error merge_loaded(const struct state_ranges *stored, const struct state_value *change,
                                struct state_value *ret_value)
 {
-    if (change->start_offset < -1 || change->fork.offset < 0 ||
-        !state_ranges_are_valid(&change->ranges))
+    if (change->start_offset < -1 || change->fork.offset < 0 || change->dropped_count < 0 ||
+        change->dropped_count > STATE_DROPPED_MAX || !state_ranges_are_valid(&change->ranges))
         return ERROR_MALFORMED;
     return merge(stored, change, ret_value);
 }
@@ -216,6 +218,7 @@ static enum error load_snapshot(struct state_store *store, const struct state_ke
                                         .leader_epoch = body.leader_epoch,
                                         .start_offset = body.start_offset,
                                         .completed_count = body.delivery_complete_count,
+                                        .dropped_count = body.dropped_count,
                                         .unseen_epoch = body.unseen_epoch,
                                         .fork = {body.fork_epoch, body.fork_offset}};
     error = ranges_reserve(arena, body.state_batches_count, &value.ranges);
@@ -250,6 +253,8 @@ static enum error load_update(struct state_store *store, struct state_entry *ent
     if (body.start_offset != -1)
         change.start_offset = body.start_offset;
     change.completed_count = body.delivery_complete_count;
+    if (body.dropped_count > change.dropped_count)
+        change.dropped_count = body.dropped_count;
     error = ranges_reserve(arena, body.state_batches_count, &change.ranges);
     if (error != ERROR_NONE)
         return error;

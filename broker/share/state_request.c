@@ -134,7 +134,8 @@ static enum error check_write(const struct state_entry *entry, struct state_requ
                       "The state was initialized after this leader read it.");
     if (asked->ranges.count > STATE_RANGES_MAX)
         return ERROR_TOO_LARGE;
-    if (asked->start_offset < -1 || !state_ranges_are_valid(&asked->ranges))
+    if (asked->start_offset < -1 || asked->dropped_count > STATE_DROPPED_MAX ||
+        !state_ranges_are_valid(&asked->ranges))
         return refuse(request, ERROR_INVALID_REQUEST, "An offset or a range is not valid.");
     return ERROR_NONE;
 }
@@ -151,6 +152,8 @@ static enum error write_state(struct state_store *store, struct state_entry *ent
     change.ranges = asked->ranges;
     if (asked->leader_epoch > change.leader_epoch)
         change.leader_epoch = asked->leader_epoch;
+    if (asked->dropped_count > change.dropped_count)
+        change.dropped_count = asked->dropped_count;
     bool is_same_start = asked->start_offset == -1 || asked->start_offset == change.start_offset;
     if (asked->start_offset > change.start_offset ||
         (is_same_start && asked->completed_count > change.completed_count))

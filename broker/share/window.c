@@ -4,42 +4,19 @@
 #include "share/window.h"
 
 #include "base/assertion.h"
+#include "base/backoff.h"
 #include "base/memory.h"
+#include "config/config_group.h"
+#include "share/window_runs.h"
 
 #include <string.h>
 
 /* No log gets this far, and sums of offsets and counts below it cannot overflow. */
 #define OFFSET_MAX (INT64_MAX / 2)
 
-static int64_t lesser(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t greater(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
-static int64_t run_size(const struct window_run *run)
-{
-    return run->last - run->first + 1;
-}
-
-static bool is_finished(const struct window_run *run)
-{
-    return run->state == DELIVERY_ACKNOWLEDGED || run->state == DELIVERY_ARCHIVED;
-}
-
-/* A released record waits for its write, so that a new leader knows its delivery count. */
-static bool is_acquirable(const struct window *window, const struct window_run *run)
-{
-    return run->state == DELIVERY_AVAILABLE && window_run_is_stored(window, run);
-}
-
 /* ---- runs ---- */
 
-static bool reserve(struct window *window, uint32_t more)
+bool runs_reserve(struct window *window, uint32_t more)
 {
     if (window->count + more <= window->capacity)
         return true;
@@ -66,8 +43,7 @@ static uint32_t find(const struct window *window, int64_t offset)
     return low;
 }
 
-/* Makes a run begin at `offset`, if that is inside the window. Returns find(offset). */
-static uint32_t split(struct window *window, int64_t offset)
+uint32_t runs_split(struct window *window, int64_t offset)
 {
     uint32_t at = find(window, offset);
     if (at == window->count || window->runs[at].first >= offset)
@@ -80,8 +56,7 @@ static uint32_t split(struct window *window, int64_t offset)
     return at + 1;
 }
 
-/* Extends the window to `end` with offsets that were never delivered. */
-static void cover(struct window *window, int64_t end)
+void runs_cover(struct window *window, int64_t end)
 {
     if (end <= window->end)
         return;
@@ -97,18 +72,36 @@ static bool are_alike(const struct window_run *a, const struct window_run *b)
            a->is_rejected == b->is_rejected;
 }
 
-/* Moves the start over finished runs and joins neighbours. */
-static void settle(struct window *window)
+/* Finished runs would pile up without limit behind a waiting record. The joined run has the higher
+ * count and state, so its write also replaces both ranges at the coordinator. */
+static void finished_join(struct window *window, struct window_run *run,
+                          const struct window_run *next)
+{
+    if (run->count != next->count || run->state != next->state) {
+        window_touch(window);
+        run->write = window->changed;
+    } else if (next->write > run->write) {
+        run->write = next->write;
+    }
+    run->count = (int16_t)greater(run->count, next->count);
+    run->state = (uint8_t)greater(run->state, next->state);
+    run->last = next->last;
+}
+
+void runs_settle(struct window *window)
 {
     uint32_t kept = 0;
     for (uint32_t i = 0; i < window->count; i++) {
         struct window_run run = window->runs[i];
         if (window_run_is_stored(window, &run))
             run.write = 0;
-        if (kept == 0 && is_finished(&run))
+        if (kept == 0 && window_run_is_finished(&run))
             window->start = run.last + 1;
         else if (kept > 0 && are_alike(&window->runs[kept - 1], &run))
             window->runs[kept - 1].last = run.last;
+        else if (kept > 0 && window_is_wide(window) && window_run_is_finished(&run) &&
+                 window_run_is_finished(&window->runs[kept - 1]))
+            finished_join(window, &window->runs[kept - 1], &run);
         else
             window->runs[kept++] = run;
     }
@@ -127,7 +120,7 @@ static void become(struct window *window, struct window_run *run, enum delivery_
     run->state = (uint8_t)state;
     run->owner = 0;
     run->lock_until_ms = 0;
-    if (is_finished(run)) {
+    if (window_run_is_finished(run)) {
         run->spread = 0;
         run->is_rejected = false;
     }
@@ -138,16 +131,16 @@ static enum error archive(struct window *window, int64_t first, int64_t last, un
 {
     if (last < window->start || last < first)
         return ERROR_NONE;
-    if (!reserve(window, 3))
+    if (!runs_reserve(window, 3))
         return ERROR_OUT_OF_MEMORY;
     if (states & 1U << DELIVERY_AVAILABLE)
-        cover(window, last + 1);
-    uint32_t from = split(window, first), to = split(window, last + 1);
+        runs_cover(window, last + 1);
+    uint32_t from = runs_split(window, first), to = runs_split(window, last + 1);
     for (uint32_t i = from; i < to; i++) {
         if (states & 1U << window->runs[i].state)
             become(window, &window->runs[i], DELIVERY_ARCHIVED);
     }
-    settle(window);
+    runs_settle(window);
     return ERROR_NONE;
 }
 
@@ -174,9 +167,9 @@ enum error window_load(struct window *window, const struct window_range *range,
         return ERROR_CORRUPT_MESSAGE;
     if (range->last < window->end)
         return ERROR_NONE;
-    if (!reserve(window, 2))
+    if (!runs_reserve(window, 2))
         return ERROR_OUT_OF_MEMORY;
-    cover(window, range->first);
+    runs_cover(window, range->first);
     struct window_run run = {
         .first = window->end,
         .last = range->last,
@@ -186,162 +179,73 @@ enum error window_load(struct window *window, const struct window_range *range,
         .is_rejected = range->state == DELIVERY_ARCHIVING && range->count < delivery_limit,
     };
     if (run.state == DELIVERY_AVAILABLE && run.count > 0)
-        run.spread = (int32_t)lesser(run_size(&run), WINDOW_WIDTH_MAX);
+        run.spread = (int32_t)lesser(window_run_size(&run), WINDOW_WIDTH_MAX);
     window->end = run.last + 1;
-    if (window->count == 0 && is_finished(&run))
+    if (window->count == 0 && window_run_is_finished(&run))
         window->start = window->end;
     else
         window->runs[window->count++] = run;
     return ERROR_NONE;
 }
 
-/* ---- acquiring ---- */
+/* ---- waiting ---- */
 
-/* The last offset that may be delivered for the first time. */
-static int64_t last_in_reach(const struct window *window, int32_t max_locks)
+static void wait_until(struct window *window, struct window_run *run, int64_t due_ms)
 {
-    return window->start + lesser(max_locks, WINDOW_WIDTH_MAX) - 1;
+    ASSERT(run->state == DELIVERY_AVAILABLE);
+    run->due_ms = due_ms;
+    window->waited_end = greater(window->waited_end, run->last + 1);
 }
 
-bool window_wanted(const struct window *window, int32_t max_locks, int32_t max_records,
-                   int64_t *ret_first, int64_t *ret_last)
+void window_load_wait(struct window *window, const struct window_range *range, int64_t due_ms,
+                      bool is_changed)
 {
-    const struct window_run behind = {.first = window->end, .last = INT64_MAX};
-    int64_t left = max_records;
-    for (uint32_t i = 0; i <= window->count && left > 0; i++) {
-        const struct window_run *run = i < window->count ? &window->runs[i] : &behind;
-        int64_t last = lesser(run->last, run->first + left - 1);
-        if (run->count == 0)
-            last = lesser(last, last_in_reach(window, max_locks));
-        if (!is_acquirable(window, run) || last < run->first)
-            continue;
-        if (left == max_records)
-            *ret_first = run->first;
-        *ret_last = last;
-        left -= last - run->first + 1;
-    }
-    return left < max_records;
+    struct window_run *run = window->count > 0 ? &window->runs[window->count - 1] : NULL;
+    if (run == NULL || run->last != range->last || run->state != DELIVERY_AVAILABLE)
+        return;
+    if (is_changed)
+        become(window, run, DELIVERY_AVAILABLE);
+    wait_until(window, run, due_ms);
 }
 
-/* The first batch that ends at or above `offset`, or the last one. */
-static uint32_t batch_find(const struct window_ask *ask, int64_t offset)
+int64_t window_waiting(const struct window *window)
 {
-    uint32_t low = 0, high = ask->batch_count - 1;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        if (ask->batches[middle].last_offset < offset)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    int64_t count = 0;
+    for (uint32_t i = 0; i < window->count && window->runs[i].first < window->waited_end; i++)
+        count += window_run_waits(&window->runs[i]) ? window_run_size(&window->runs[i]) : 0;
+    return count;
 }
 
-/* The end of the batch that holds `offset`. An offset in a hole is not rounded. */
-static int64_t batch_end(const struct window_ask *ask, int64_t offset)
-{
-    const struct log_batch_place *batch = &ask->batches[batch_find(ask, offset)];
-    return batch->base_offset <= offset ? batch->last_offset : offset;
-}
-
-/* The last offset of `run` to take when `left` more are wanted. Below run->first: none. */
-static int64_t last_to_take(const struct window *window, const struct window_rules *rules,
-                            const struct window_ask *ask, const struct window_run *run,
-                            int64_t left)
-{
-    int64_t last = run->first + left - 1;
-    if (run->count == 0)
-        last = lesser(last, last_in_reach(window, rules->max_locks));
-    if (!ask->is_exact && last >= run->first) {
-        if (run->count == 0 && ask->batch_size > 0)
-            last = lesser(last, run->first + ask->batch_size - 1);
-        last = lesser(batch_end(ask, last), greater(last, window->start + WINDOW_WIDTH_MAX - 1));
-    }
-    return lesser(lesser(last, run->last), ask->batches[ask->batch_count - 1].last_offset);
-}
-
-/* A record that has failed often comes with fewer and fewer others, and at last alone. So a bad
- * record does not take its neighbours to the delivery limit. 0: the run is not limited. */
-static int64_t company_max(const struct window_rules *rules, const struct window_run *run)
-{
-    int64_t from = greater(2, (rules->delivery_limit + 1) / 2);
-    if (run->count < from)
-        return 0;
-    if (run->count >= rules->delivery_limit - 1)
-        return 1;
-    return greater(1, run->spread >> lesser(run->count - from + 1, 30));
-}
-
-static void lock(const struct window_rules *rules, const struct window_ask *ask,
-                 struct window_run *run, struct window_range *ranges, uint32_t *count)
-{
-    if (run->count == 0)
-        run->spread = (int32_t)run_size(run);
-    if (run->count < INT16_MAX)
-        run->count++;
-    run->state = DELIVERY_ACQUIRED;
-    run->owner = ask->owner;
-    run->lock_until_ms = rules->lock_until_ms;
-    rules->counts->acquired += (uint64_t)run_size(run);
-    struct window_range *before = *count > 0 ? &ranges[*count - 1] : NULL;
-    if (before != NULL && run->count > 1 && before->count == run->count &&
-        before->last + 1 == run->first)
-        before->last = run->last;
-    else
-        ranges[(*count)++] = (struct window_range){run->first, run->last, run->count, run->state};
-}
-
-enum error window_acquire(struct window *window, const struct window_rules *rules,
-                          const struct window_ask *ask, struct window_range *ret_ranges,
-                          uint32_t *ret_count)
-{
-    ASSERT(ask->owner != 0 && ask->batch_count > 0);
-    uint32_t ranges_max = window_ranges_max(window, ask);
-    int64_t left = ask->max_records;
-    bool is_limited = false;
-    *ret_count = 0;
-    if (!reserve(window, 2 * ask->batch_count + 4))
-        return ERROR_OUT_OF_MEMORY;
-    cover(window, ask->batches[ask->batch_count - 1].last_offset + 1);
-    for (uint32_t i = split(window, ask->batches[0].base_offset);
-         i < window->count && left > 0 && *ret_count < ranges_max; i++) {
-        struct window_run *run = &window->runs[i];
-        if (!is_acquirable(window, run))
-            continue;
-        int64_t company = company_max(rules, run);
-        if (*ret_count > 0 && (is_limited ? company < 2 : company > 0))
-            break;
-        int64_t last = last_to_take(window, rules, ask, run, left);
-        if (last < run->first)
-            continue;
-        if (company > 0 && !is_limited)
-            left = ask->is_exact ? lesser(left, company) : company;
-        is_limited = company > 0;
-        if (is_limited)
-            last = lesser(last, run->first + left - 1);
-        if (window->count == window->capacity)
-            break;
-        (void)split(window, last + 1);
-        lock(rules, ask, run, ret_ranges, ret_count);
-        left -= run_size(run);
-    }
-    settle(window);
-    return ERROR_NONE;
-}
+/* ---- offsets without a record ---- */
 
 enum error window_skip(struct window *window, int64_t first, int64_t last)
 {
     return archive(window, first, last, 1U << DELIVERY_AVAILABLE);
 }
 
+/* The number of offsets below `end` that were given back and have not been delivered again. */
+static int64_t retries_below(const struct window *window, int64_t end)
+{
+    int64_t count = 0;
+    for (uint32_t i = 0; i < window->count && window->runs[i].first < end; i++) {
+        const struct window_run *run = &window->runs[i];
+        if (run->state == DELIVERY_AVAILABLE && run->count > 0)
+            count += lesser(run->last + 1, end) - run->first;
+    }
+    return count;
+}
+
 enum error window_trim(struct window *window, int64_t log_start)
 {
     if (log_start <= window->log_start)
         return ERROR_NONE;
+    int64_t retries = retries_below(window, lesser(log_start, window->waited_end));
     enum error error = archive(window, window->start, log_start - 1,
                                1U << DELIVERY_AVAILABLE | 1U << DELIVERY_ACQUIRED);
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE) {
         window->log_start = log_start;
+        window->dropped += retries;
+    }
     return error;
 }
 
@@ -352,16 +256,43 @@ static void give_up(struct window *window, const struct window_rules *rules, str
     become(window, run, rules->has_dead_letters ? DELIVERY_ARCHIVING : DELIVERY_ARCHIVED);
 }
 
-static void give_back(struct window *window, const struct window_rules *rules,
-                      struct window_run *run)
+static void give_back_for(struct window *window, const struct window_rules *rules,
+                          struct window_run *run, int64_t delay_ms)
 {
     if (run->count < rules->delivery_limit) {
         become(window, run, DELIVERY_AVAILABLE);
+        if (delay_ms > 0)
+            wait_until(window, run, rules->now_ms + delay_ms);
         return;
     }
     give_up(window, rules, run);
-    rules->counts->exhausted += (uint64_t)run_size(run);
+    window->dropped += window_run_size(run);
+    rules->counts->exhausted += (uint64_t)window_run_size(run);
     rules->exhausted(rules->context, run);
+}
+
+static void give_back(struct window *window, const struct window_rules *rules,
+                      struct window_run *run)
+{
+    give_back_for(
+        window, rules, run,
+        backoff_after((uint32_t)run->count - 1, rules->retry_delay_ms, SHARE_DELAY_MS_MAX));
+}
+
+static void release_on_terms(struct window *window, const struct window_rules *rules,
+                             struct window_run *run, const struct window_release_terms *terms)
+{
+    rules->counts->released += (uint64_t)window_run_size(run);
+    if (!terms->is_unread) {
+        give_back_for(window, rules, run, terms->delay_ms);
+        return;
+    }
+    /* An acquisition is not stored, so undoing it needs no write. */
+    run->state = DELIVERY_AVAILABLE;
+    run->owner = 0;
+    run->lock_until_ms = 0;
+    if (--run->count == 0)
+        run->spread = 0;
 }
 
 bool window_acknowledgements_valid(const struct window_acknowledgement *list, uint32_t count,
@@ -370,7 +301,8 @@ bool window_acknowledgements_valid(const struct window_acknowledgement *list, ui
     int64_t before = -1;
     for (uint32_t i = 0; i < count; i++) {
         const struct window_acknowledgement *one = &list[i];
-        if (one->first > one->last || one->first < before || one->type_count == 0)
+        if (one->first > one->last || one->first < before || one->type_count == 0 ||
+            one->terms.delay_ms < 0 || one->terms.delay_ms > SHARE_DELAY_MS_MAX)
             return false;
         if (one->type_count > 1 &&
             (uint64_t)one->last - (uint64_t)one->first != one->type_count - 1)
@@ -430,15 +362,15 @@ static void run_acknowledge(struct window *window, const struct window_rules *ru
         become(window, run, DELIVERY_ARCHIVED);
         break;
     case ACKNOWLEDGE_ACCEPT:
-        rules->counts->accepted += (uint64_t)run_size(run);
+        rules->counts->accepted += (uint64_t)window_run_size(run);
         become(window, run, DELIVERY_ACKNOWLEDGED);
         break;
     case ACKNOWLEDGE_RELEASE:
-        rules->counts->released += (uint64_t)run_size(run);
+        rules->counts->released += (uint64_t)window_run_size(run);
         give_back(window, rules, run);
         break;
     case ACKNOWLEDGE_REJECT:
-        rules->counts->rejected += (uint64_t)run_size(run);
+        rules->counts->rejected += (uint64_t)window_run_size(run);
         run->is_rejected = true;
         give_up(window, rules, run);
         break;
@@ -465,18 +397,23 @@ enum error window_acknowledge(struct window *window, const struct window_rules *
         if (error != ERROR_NONE)
             return error;
     }
-    if (!reserve(window, splits))
+    if (!runs_reserve(window, splits))
         return ERROR_OUT_OF_MEMORY;
     for (uint32_t i = 0; i < count; i++) {
         for (int64_t first = greater(list[i].first, lowest), last; first <= list[i].last;
              first = last + 1) {
             enum acknowledge_type type = (enum acknowledge_type)type_at(&list[i], first, &last);
-            uint32_t from = split(window, first), to = split(window, last + 1);
-            for (uint32_t k = from; k < to; k++)
-                run_acknowledge(window, rules, &window->runs[k], type);
+            uint32_t from = runs_split(window, first), to = runs_split(window, last + 1);
+            const struct window_release_terms *terms = &list[i].terms;
+            for (uint32_t k = from; k < to; k++) {
+                if (type == ACKNOWLEDGE_RELEASE && (terms->has_delay || terms->is_unread))
+                    release_on_terms(window, rules, &window->runs[k], terms);
+                else
+                    run_acknowledge(window, rules, &window->runs[k], type);
+            }
         }
     }
-    settle(window);
+    runs_settle(window);
     return ERROR_NONE;
 }
 
@@ -496,19 +433,21 @@ void window_release(struct window *window, const struct window_rules *rules, uin
         if (window->runs[i].owner == owner)
             run_acknowledge(window, rules, &window->runs[i], ACKNOWLEDGE_RELEASE);
     }
-    settle(window);
+    runs_settle(window);
 }
 
 void window_expire(struct window *window, const struct window_rules *rules, int64_t now_ms)
 {
     for (uint32_t i = 0; i < window->count; i++) {
         struct window_run *run = &window->runs[i];
+        if (window_run_waits(run) && run->due_ms <= now_ms)
+            run->due_ms = 0;
         if (run->state != DELIVERY_ACQUIRED || run->lock_until_ms > now_ms)
             continue;
-        rules->counts->expired += (uint64_t)run_size(run);
+        rules->counts->expired += (uint64_t)window_run_size(run);
         give_back(window, rules, run);
     }
-    settle(window);
+    runs_settle(window);
 }
 
 int64_t window_next_expiry(const struct window *window)
@@ -517,6 +456,8 @@ int64_t window_next_expiry(const struct window *window)
     for (uint32_t i = 0; i < window->count; i++) {
         if (window->runs[i].state == DELIVERY_ACQUIRED)
             first_ms = lesser(first_ms, window->runs[i].lock_until_ms);
+        else if (window_run_waits(&window->runs[i]))
+            first_ms = lesser(first_ms, window->runs[i].due_ms);
     }
     return first_ms;
 }
@@ -531,14 +472,14 @@ void window_write_begin(struct window *window)
 void window_write_committed(struct window *window)
 {
     window->stored = window->begun;
-    settle(window);
+    runs_settle(window);
 }
 
 int64_t window_finished(const struct window *window)
 {
     int64_t count = 0;
     for (uint32_t i = 0; i < window->count; i++)
-        count += is_finished(&window->runs[i]) ? run_size(&window->runs[i]) : 0;
+        count += window_run_is_finished(&window->runs[i]) ? window_run_size(&window->runs[i]) : 0;
     return count;
 }
 
@@ -548,7 +489,8 @@ int64_t window_archiving(const struct window *window)
 {
     int64_t count = 0;
     for (uint32_t i = 0; i < window->count; i++)
-        count += window->runs[i].state == DELIVERY_ARCHIVING ? run_size(&window->runs[i]) : 0;
+        count +=
+            window->runs[i].state == DELIVERY_ARCHIVING ? window_run_size(&window->runs[i]) : 0;
     return count;
 }
 

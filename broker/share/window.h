@@ -6,6 +6,8 @@
  *       ^------- release, lock over ---'  |
  *                                         '-- reject, delivery limit --> [ARCHIVING] --> ARCHIVED
  *
+ * An available record may wait for a time before it is acquired again.
+ *
  * Every change but an acquisition has to be stored. Changes carry the number of the write that will
  * store them. They are never undone: the owner repeats a failed write. The window knows no clock,
  * no log and no request. A call that fails changes nothing. */
@@ -16,6 +18,10 @@
 
 /* Acquiring whole batches never widens a window beyond this. It bounds the size of a write. */
 enum { WINDOW_WIDTH_MAX = 16384 };
+
+/* A window with a record that has waited may have any width, but only so many unfinished offsets.
+ * With one finished run between each two of them, it needs no more ranges than any other window. */
+enum { WINDOW_UNFINISHED_MAX = 8000 };
 
 /* The numbers of these two are Kafka's. */
 enum delivery_state {
@@ -37,14 +43,32 @@ enum acknowledge_type {
 struct window_run {
     int64_t first;
     int64_t last;
-    uint64_t write;        /* The write that stores this state; 0: none is needed. */
-    uint64_t owner;        /* These two are 0 unless the run is acquired. */
-    int64_t lock_until_ms; /* Monotonic clock. */
-    int32_t spread;        /* The number of offsets that were first acquired together. */
-    int16_t count;         /* Deliveries so far. */
+    uint64_t write;            /* The write that stores this state; 0: none is needed. */
+    uint64_t owner;            /* 0 unless the run is acquired. */
+    union {                    /* Monotonic clock; 0 in the other states. */
+        int64_t lock_until_ms; /* For an acquired run. */
+        int64_t due_ms;        /* An available run waits until then; 0: it does not wait. */
+    };
+    int32_t spread; /* The number of offsets that were first acquired together. */
+    int16_t count;  /* Deliveries so far. */
     uint8_t state;
     bool is_rejected;
 };
+
+static inline int64_t window_run_size(const struct window_run *run)
+{
+    return run->last - run->first + 1;
+}
+
+static inline bool window_run_is_finished(const struct window_run *run)
+{
+    return run->state == DELIVERY_ACKNOWLEDGED || run->state == DELIVERY_ARCHIVED;
+}
+
+static inline bool window_run_waits(const struct window_run *run)
+{
+    return run->state == DELIVERY_AVAILABLE && run->due_ms != 0;
+}
 
 /* Counts of offsets. */
 struct window_counts {
@@ -54,8 +78,10 @@ struct window_counts {
 struct window_rules {
     int32_t delivery_limit;
     int32_t max_locks;
+    int32_t retry_delay_ms; /* The wait after a first delivery. It doubles with each further one. */
     bool has_dead_letters;
     bool allows_renewal;
+    int64_t now_ms;
     int64_t lock_until_ms; /* For a lock that is taken or renewed now. */
     struct window_counts *counts;
     /* Called for each run that reaches the delivery limit. It must leave the window alone. */
@@ -64,9 +90,11 @@ struct window_rules {
 };
 
 struct window {
-    int64_t start;           /* Every offset below it is finished. */
-    int64_t end;             /* The runs cover start to end - 1 without a hole. */
-    int64_t log_start;       /* Acknowledgements below it are ignored. */
+    int64_t start;      /* Every offset below it is finished. */
+    int64_t end;        /* The runs cover start to end - 1 without a hole. */
+    int64_t log_start;  /* Acknowledgements below it are ignored. */
+    int64_t waited_end; /* Behind the highest offset that has waited. */
+    int64_t dropped; /* Offsets that reached the delivery limit, or were deleted before a retry. */
     struct window_run *runs; /* Owned. */
     uint32_t count;
     uint32_t capacity;
@@ -90,6 +118,25 @@ void window_done(struct window *window);
  * left out. CORRUPT_MESSAGE for a range that no leader writes; OUT_OF_MEMORY. */
 enum error window_load(struct window *window, const struct window_range *range,
                        int32_t delivery_limit);
+
+/* Lets the range that was just loaded wait until `due_ms`; 0: its wait is over. `is_changed`: the
+ * stored time was wrong, and has to be replaced. */
+void window_load_wait(struct window *window, const struct window_range *range, int64_t due_ms,
+                      bool is_changed);
+
+/* ---- waiting ---- */
+
+/* Whether new records may pass the unfinished ones by any distance. */
+static inline bool window_is_wide(const struct window *window)
+{
+    return window->start < window->waited_end;
+}
+
+/* The number of offsets that wait. */
+int64_t window_waiting(const struct window *window);
+
+/* Whether records wait, and WINDOW_UNFINISHED_MAX keeps back the new ones below `log_end`. */
+bool window_is_held_up(const struct window *window, int32_t max_locks, int64_t log_end);
 
 /* ---- acquiring ---- */
 
@@ -126,14 +173,22 @@ enum error window_trim(struct window *window, int64_t log_start);
 
 /* ---- acknowledging ---- */
 
+/* Our additions to a release. All zero: the group's delay applies. */
+struct window_release_terms {
+    bool has_delay;
+    int32_t delay_ms;
+    bool is_unread; /* No reader has seen the record, so the delivery does not count. */
+};
+
 struct window_acknowledgement {
     int64_t first;
     int64_t last;
     const int8_t *types; /* One for all offsets, or one for each. */
     uint32_t type_count;
+    struct window_release_terms terms;
 };
 
-/* Whether the ranges are in order and their types are known. */
+/* Whether the ranges are in order, their types are known and their delays are allowed. */
 bool window_acknowledgements_valid(const struct window_acknowledgement *list, uint32_t count,
                                    bool may_renew);
 
@@ -145,9 +200,10 @@ enum error window_acknowledge(struct window *window, const struct window_rules *
 
 bool window_holds(const struct window *window, uint64_t owner);
 void window_release(struct window *window, const struct window_rules *rules, uint64_t owner);
+/* Ends the locks and the waits whose time has come. */
 void window_expire(struct window *window, const struct window_rules *rules, int64_t now_ms);
 
-/* When the first lock ends; INT64_MAX: there is none. */
+/* When the first lock or wait ends; INT64_MAX: there is none. */
 int64_t window_next_expiry(const struct window *window);
 
 /* ---- storing ---- */

@@ -5,6 +5,7 @@ set -e && cd "${1:-/mnt/kafka}"
 
 mkdir chores started finished .groups/queue-demo
 echo share > .groups/queue-demo/.type
+echo 1s > .groups/queue-demo/.config/topicfs.share.retry.delay.ms
 seq -f 'job %g' 200 >> chores/0
 next=.groups/queue-demo/chores/next.json
 while read -r job; do echo "$job" >> started/.json/0 || exit; kill -STOP $BASHPID; done < $next &

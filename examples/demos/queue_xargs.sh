@@ -6,6 +6,7 @@ set -e && cd "${1:-/mnt/kafka}"
 
 mkdir edges cubes .groups/cubing-demo
 echo share > .groups/cubing-demo/.type
+echo 1s > .groups/cubing-demo/.config/topicfs.share.retry.delay.ms
 seq 100 >> edges/0
 export queue=.groups/cubing-demo/edges
 export job='set -e; edge=$(jq ".payload | tonumber" <<< "$1")

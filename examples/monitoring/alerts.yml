@@ -88,11 +88,22 @@ groups:
         annotations:
           summary: 'Group {{ $labels.consumergroup }} falls behind in {{ $labels.topic }}: {{ $value }} records'
       - alert: TopicfsGroupStuck
-        expr: (kafka_consumergroup_lag_sum > 0 unless changes(kafka_consumergroup_current_offset_sum[15m]) > 0) and ignoring (topic) kafka_consumergroup_members > 0
+        expr: (kafka_consumergroup_lag_sum > 0 unless changes(kafka_consumergroup_current_offset_sum[15m]) > 0 unless max_over_time(topicfs_share_waiting_records[15m]) > 0) and ignoring (topic) kafka_consumergroup_members > 0
         for: 15m
         labels: {severity: warning}
         annotations:
           summary: 'Group {{ $labels.consumergroup }} has members, but commits none of {{ $value }} records in {{ $labels.topic }}'
+      - alert: TopicfsQueueDropsRecords
+        expr: sum without (event) (increase(topicfs_share_records_total{event=~"delivery_limit|deleted_waiting"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'A queue has dropped records: .errors of {{ $labels.instance }} names the group and the offsets'
+      - alert: TopicfsQueueHeldUp
+        expr: max_over_time(topicfs_share_held_up_partitions[2m]) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A queue gets no new records because too many wait for a retry: .errors of {{ $labels.instance }} names it'
       - alert: TopicfsSlowWrites
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(topicfs_kafka_request_latency_seconds_bucket{request="produce"}[5m]))) > 1
         for: 10m

@@ -167,7 +167,8 @@ struct kept_work {
     uint8_t is_partial; /* The line was not read to its end. */
     uint64_t
         is_shared; /* The group is a share group. Wide, so that it lies in no former padding. */
-    int64_t generation; /* See struct client_membership. */
+    int64_t generation;       /* See struct client_membership. */
+    uint64_t must_be_settled; /* See struct current. */
 };
 
 enum kept_offset_kind {
@@ -180,6 +181,7 @@ enum kept_offset_kind {
     KEPT_RELEASED,
     KEPT_REJECTED,
     KEPT_EPOCH, /* Follows KEPT_GIVEN_TO: the leader epoch of those records, or -1. */
+    KEPT_DUE,   /* Follows KEPT_RELEASED: when its named delay ends, on the monotonic clock. */
 };
 
 /* It has no size, and grows by new kinds. */

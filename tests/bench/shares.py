@@ -4,6 +4,7 @@
 and prints Markdown. Without --kafka it measures topicfs alone.
 
     tests/bench/shares.py --build build-release --kafka tests/bench/kafka.sh    # about 5 minutes
+    tests/bench/shares.py --build build-release --before PROGRAM    # beside an older topicfs
 
 One node of each broker with its default settings, so topicfs syncs each acknowledgement and Kafka
 does not. In each run a new group reads 4.8 million records of 100 bytes, in batches of 150. The
@@ -66,30 +67,37 @@ def measure_all(bench: Bench) -> None:
     arguments = bench.arguments
     ours = contenders.Topicfs(bench, port=arguments.port)
     kafkas = [contenders.Kafka(bench, arguments.kafka, 1, arguments.kafka_port)] if arguments.kafka else []
-    sides = [ours, *kafkas]
+    olders = [contenders.Topicfs(bench, "before", arguments.before, arguments.port + 2)] if arguments.before else []
+    if kafkas and olders:
+        raise SystemExit("give either --kafka or --before")
+    sides = [ours, *kafkas, *olders]
+    rate_goal, cpu_goal = (0.95, 1.05) if olders else (1, 0.5)
     works = [WORKS[name] for name in arguments.names]
     table.print_head("work", " ".join(["topicfs", *(f"`{setting}`" for setting in arguments.set)]),
-                     *(("Apache Kafka", "ratio", "goal") if kafkas else ()))
+                     *(("Apache Kafka" if kafkas else "before", "ratio", "goal") if len(sides) > 1 else ()))
     with bench.attempt("share groups"), table.stopped_afterwards(*sides):
-        ours.start(durability=None, extra=arguments.set)
+        for node in ours, *olders:
+            node.start(durability=None, extra=arguments.set)
         for kafka in kafkas:
             kafka.start()
         records = {partitions: min(fill(bench, side, partitions) for side in sides)
                    for partitions in sorted({work[2] for work in works})}
         for title, consumers, partitions in works:
             measure = functools.partial(consume, bench, consumers, partitions, records[partitions])
-            measure(ours)  # The first group makes the coordinators' topics.
+            for node in ours, *olders:
+                measure(node)  # The first group makes the coordinators' topics.
             warm_until = time.monotonic() + WARM_SECONDS * bench.scale / len(works)
             while kafkas and time.monotonic() < warm_until:
                 measure(kafkas[0])
             results = bench.take_turns(sides, measure)
-            table.print_row(title, results, latency("records_per_second"), table.RECORDS_PER_SECOND, 1)
-            table.print_row("the same: the broker's CPU", results, latency("cpu_ms"), CPU_PER_MILLION, 0.5)
+            table.print_row(title, results, latency("records_per_second"), table.RECORDS_PER_SECOND, rate_goal)
+            table.print_row("the same: the broker's CPU", results, latency("cpu_ms"), CPU_PER_MILLION, cpu_goal)
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--set", action="append", default=[], metavar="KEY=VALUE",
                         help="a setting of topicfs; may be repeated")
+    parser.add_argument("--before", metavar="PROGRAM", help="an older topicfs to compare with")
     parser.add_argument("--kafka-port", type=int, default=19092, help="the first of 2 free ports")
 
 

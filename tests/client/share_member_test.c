@@ -299,6 +299,37 @@ static void a_fetch_does_not_overtake_the_release_of_a_spare_record(void **state
     owner_end(&owner, true, "1=NONE");
 }
 
+static void a_named_delay_holds_although_the_lock_was_lost(void **state)
+{
+    struct share_rig *rig = *state;
+    struct owner owner;
+    fixture_append(rig->f, "orders", 0, 1, -1);
+    assert_int_equal(owner_start(&owner, rig, "me"), ERROR_NONE);
+    want(&owner, 2);
+    expect_after(&owner, SOON_MS, "0x1");
+    want(&owner, 0);
+    expect_after(&owner, SOON_MS, "");
+    rig_new_leader(rig);
+    settle(&owner, 0, CLIENT_RELEASE);
+    client_share_delay(owner.held[0], share_now_ms(&owner.share) + 10000);
+    want(&owner, 1);
+    expect_after(&owner, 9999, "0=NONE");
+    expect_after(&owner, SOON_MS, "0x2");
+    owner_end(&owner, true, "0=NONE");
+}
+
+static void with_a_delay_an_unread_record_keeps_its_delivery(void **state)
+{
+    struct share_rig *rig = *state;
+    struct owner owner;
+    struct member other = other_member(rig, 1);
+    rig_set(rig, "topicfs.share.retry.delay.ms", "60000");
+    begin(&owner, rig);
+    client_share_return(&owner.share, owner.held[2]);
+    owner_end(&owner, true, "0=NONE 1=NONE 2=NONE");
+    assert_string_equal(member_fetch(&other), "0:2-2x1");
+}
+
 static void a_full_group_still_gives_records(void **state)
 {
     struct share_rig *rig = *state;
@@ -419,6 +450,8 @@ int main(void)
         WITH_QUEUE(a_search_goes_past_lower_offsets),
         WITH_QUEUE(the_next_program_goes_on_with_the_records),
         WITH_QUEUE(a_fetch_does_not_overtake_the_release_of_a_spare_record),
+        WITH_QUEUE(a_named_delay_holds_although_the_lock_was_lost),
+        WITH_QUEUE(with_a_delay_an_unread_record_keeps_its_delivery),
         WITH_QUEUE(a_full_group_still_gives_records),
         WITH_QUEUE(the_deletion_of_the_topic_ends_it),
         WITH_QUEUE(every_allocation_may_fail),

@@ -50,7 +50,7 @@ static void a_groups_number_has_the_default_and_bounds_of_node_keys(void **state
 {
     (void)state;
     for (const struct config_row *row = config_rows; row < config_rows + config_row_count; row++) {
-        if (row->scope != CONFIG_GROUP || row->type != CONFIG_INT)
+        if (row->scope != CONFIG_GROUP || row->type != CONFIG_INT || row->synonym == NULL)
             continue;
         const struct config_row *node = config_find(CONFIG_NODE, row->synonym);
         assert_non_null(node);

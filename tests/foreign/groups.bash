@@ -119,3 +119,22 @@ check_queue() {
     check "$2: rmdir forgets the topic" rmdir "$files"
     check "$2: and the queue" rmdir "$group"
 }
+
+# check_delay ROOT NAME: topicfs follows a named delay, and Apache Kafka's mount refuses it.
+check_delay() {
+    local group=$1/.groups/$2 counts='1 0'
+    mkdir "$1/$2" "$group"
+    append_line "$group/.type" share
+    echo job | produce "$2" 0
+    exec 7<> "$group/$2/next"
+    read -r _ <&7
+    if [ "$BOOTSTRAP" = "${APACHE:-}" ]; then
+        counts='- -'
+        check_error "$2: a named delay is refused" 'Invalid argument' bash -c 'echo release 1h >&7'
+        check "$2: and the record is still held" bash -c 'echo release >&7'
+    else
+        check "$2: a release names its delay" bash -c 'echo release 1h >&7'
+    fi
+    check_equal "$2: the waiting and the dropped records" "$counts" "$(awk '$2 == 0 { print $3, $4 }' "$group/.queue")"
+    exec 7<&-
+}

@@ -22,6 +22,7 @@ for kind in afar compat; do
     check_offsets "$TEST_DIR/$kind" "$kind-offsets"
     check_workers "$TEST_DIR/$kind" "$kind-workers"
     check_queue "$TEST_DIR/$kind" "$kind-queue"
+    check_delay "$TEST_DIR/$kind" "$kind-delay"
 done
 
 # ---- a read-only mount has not seen the topic before ----

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* libFuzzer target: writes of share state, merged as ranges and compared with a plain array.
  * Each four bytes are a range: first offset, length, delivery count, state. A length of 255 ends a
- * write instead, and its first byte is the new start offset. */
+ * write instead, and its first byte is the new start offset. The last two bytes also choose the
+ * wait. */
 #include "base/assertion.h"
 #include "share/state_ranges.h"
 
@@ -12,7 +13,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 /* Above 0, and in the order in which one range wins over another. */
 static int rank(const struct state_range *range)
 {
-    return 1 + range->delivery_count * 256 + range->delivery_state;
+    return (1 + range->delivery_count * 256 + range->delivery_state) * 16 -
+           (int)range->due_timestamp * 4 - range->wait_ms;
 }
 
 static void compare(const struct state_ranges *ranges, const int *ranks, int64_t start)
@@ -39,8 +41,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (; size >= 4; data += 4, size -= 4) {
         if (data[1] != END_OF_WRITE) {
             struct state_range *range = &added[count++];
-            *range = (struct state_range){data[0], data[0] + data[1], (int16_t)(data[2] % 4),
-                                          (int8_t)(data[3] % 5)};
+            *range = (struct state_range){
+                data[0],      data[0] + data[1], (int16_t)(data[2] % 4), (int8_t)(data[3] % 5),
+                data[2] / 64, data[3] / 64};
             for (int64_t at = range->first; at <= range->last; at++)
                 ranks[at] = ranks[at] > rank(range) ? ranks[at] : rank(range);
         } else if (data[0] > start) {

@@ -189,12 +189,12 @@ static void state_is_merged_and_loaded_again(void **state)
 {
     struct broker_fixture *f = *state;
     open_partitions(f, 2);
-    assert_int_equal(write_state(f, WRITE(0, 0, {0, 19, AVAILABLE, 1})), ERROR_NONE);
-    written second = WRITE(0, 3, {10, 12, ACKNOWLEDGED, 2});
+    assert_int_equal(write_state(f, WRITE(0, 0, {0, 19, AVAILABLE, 1, 0, 0})), ERROR_NONE);
+    written second = WRITE(0, 3, {10, 12, ACKNOWLEDGED, 2, 0, 0});
     second.delivery_complete_count = 3;
     assert_int_equal(write_state(f, second), ERROR_NONE);
     /* A write that was overtaken moves nothing back. */
-    assert_int_equal(write_state(f, WRITE(0, 0, {0, 19, AVAILABLE, 1})), ERROR_NONE);
+    assert_int_equal(write_state(f, WRITE(0, 0, {0, 19, AVAILABLE, 1, 0, 0})), ERROR_NONE);
     assert_int_equal(delete_state(f, 1), ERROR_NONE);
     for (int round = 0; round < 2; round++, reload(f)) {
         assert_string_equal(read_state(f, 0, 0), "1 3 3-9:0*1 10-12:2*2 13-19:0*1");
@@ -209,7 +209,7 @@ static void epochs_fence_older_writers(void **state)
 {
     struct broker_fixture *f = *state;
     open_partitions(f, 1);
-    written part = WRITE(0, 5, {7, 7, AVAILABLE, 1});
+    written part = WRITE(0, 5, {7, 7, AVAILABLE, 1, 0, 0});
     assert_string_equal(read_state(f, 0, 4), "1 0");
     reload(f);
     assert_int_equal(write_state(f, part), ERROR_FENCED_LEADER_EPOCH);
@@ -234,11 +234,16 @@ static void bad_input_changes_nothing(void **state)
     struct broker_fixture *f = *state;
     open_partitions(f, 1);
     int64_t log_end = state_offsets(f).log_end_offset;
-    assert_int_equal(write_state(f, WRITE(0, 0, {5, 4, AVAILABLE, 1})), ERROR_INVALID_REQUEST);
-    assert_int_equal(write_state(f, WRITE(0, 0, {-1, 4, AVAILABLE, 1})), ERROR_INVALID_REQUEST);
-    assert_int_equal(write_state(f, WRITE(0, 0, {1, INT64_MAX, 0, 1})), ERROR_INVALID_REQUEST);
-    assert_int_equal(write_state(f, WRITE(0, -2, {1, 1, AVAILABLE, 1})), ERROR_INVALID_REQUEST);
-    assert_int_equal(write_state(f, WRITE(1, 0, {1, 1, AVAILABLE, 1})), ERROR_INVALID_REQUEST);
+    assert_int_equal(write_state(f, WRITE(0, 0, {5, 4, AVAILABLE, 1, 0, 0})),
+                     ERROR_INVALID_REQUEST);
+    assert_int_equal(write_state(f, WRITE(0, 0, {-1, 4, AVAILABLE, 1, 0, 0})),
+                     ERROR_INVALID_REQUEST);
+    assert_int_equal(write_state(f, WRITE(0, 0, {1, INT64_MAX, 0, 1, 0, 0})),
+                     ERROR_INVALID_REQUEST);
+    assert_int_equal(write_state(f, WRITE(0, -2, {1, 1, AVAILABLE, 1, 0, 0})),
+                     ERROR_INVALID_REQUEST);
+    assert_int_equal(write_state(f, WRITE(1, 0, {1, 1, AVAILABLE, 1, 0, 0})),
+                     ERROR_INVALID_REQUEST);
     assert_int_equal(initialize(f, -1, 1, 0), ERROR_INVALID_REQUEST);
     assert_int_equal(initialize(f, 1, 1, -2), ERROR_INVALID_REQUEST);
     assert_int_equal(initialize(f, 40, 1, 0), ERROR_UNKNOWN_TOPIC_OR_PARTITION);
@@ -250,7 +255,7 @@ static enum error write_many(struct broker_fixture *f, int64_t first, uint32_t c
 {
     range *ranges = memory_allocate_array(count, sizeof *ranges);
     for (uint32_t i = 0; i < count; i++)
-        ranges[i] = (range){first + 2 * (int64_t)i, first + 2 * (int64_t)i, ACKNOWLEDGED, 1};
+        ranges[i] = (range){first + 2 * (int64_t)i, first + 2 * (int64_t)i, ACKNOWLEDGED, 1, 0, 0};
     enum error error = write_state(
         f, (written){.state_epoch = 1, .state_batches = ranges, .state_batches_count = count});
     memory_free(ranges);
@@ -276,7 +281,7 @@ static void writes_of_one_turn_are_one_batch(void **state)
     open_partitions(f, 20);
     int64_t log_end = state_offsets(f).log_end_offset;
     for (int32_t i = 0; i < 20; i++)
-        write_start(f, &exchanges[i], WRITE(i, i, {50, 59, ACKNOWLEDGED, 1}));
+        write_start(f, &exchanges[i], WRITE(i, i, {50, 59, ACKNOWLEDGED, 1, 0, 0}));
     while (exchanges[0].done == 0) {
         int64_t added = state_offsets(f).log_end_offset - log_end;
         assert_true(added == 0 || added == 20);
@@ -294,10 +299,10 @@ static void a_failed_write_takes_those_behind_it_along(void **state)
     struct exchange first, second;
     open_partitions(f, 1);
     partition_table_full(f->broker.partitions, true);
-    write_start(f, &first, WRITE(0, 5, {7, 7, AVAILABLE, 1}));
+    write_start(f, &first, WRITE(0, 5, {7, 7, AVAILABLE, 1, 0, 0}));
     assert_true(simulated_executor_step(f->executor));
     partition_table_full(f->broker.partitions, false);
-    write_start(f, &second, WRITE(0, 6, {8, 8, AVAILABLE, 1}));
+    write_start(f, &second, WRITE(0, 6, {8, 8, AVAILABLE, 1, 0, 0}));
     assert_int_equal(write_end(f, &first), ERROR_COORDINATOR_NOT_AVAILABLE);
     assert_int_equal(write_end(f, &second), ERROR_COORDINATOR_NOT_AVAILABLE);
     simulated_executor_run_for(f->executor, 100);
@@ -309,7 +314,7 @@ static void only_the_loaded_leader_answers(void **state)
     struct broker_fixture *f = *state;
     struct exchange exchange;
     open_partitions(f, 1);
-    write_start(f, &exchange, WRITE(0, 5, {7, 7, AVAILABLE, 1}));
+    write_start(f, &exchange, WRITE(0, 5, {7, 7, AVAILABLE, 1, 0, 0}));
     state_coordinator_resigned(f->broker.share_state->coordinator, 0);
     assert_int_equal(write_end(f, &exchange), ERROR_NOT_COORDINATOR);
     assert_string_equal(read_state(f, 0, 0), "COORDINATOR_LOAD_IN_PROGRESS");
@@ -325,7 +330,8 @@ static void the_log_is_cut_behind_new_snapshots(void **state)
     struct broker_fixture *f = *state;
     open_partitions(f, 3);
     for (int64_t i = 0; i < 600; i++)
-        assert_int_equal(write_state(f, WRITE(0, i, {i + 1, i + 1, AVAILABLE, 1})), ERROR_NONE);
+        assert_int_equal(write_state(f, WRITE(0, i, {i + 1, i + 1, AVAILABLE, 1, 0, 0})),
+                         ERROR_NONE);
     assert_int_equal(delete_state(f, 2), ERROR_NONE);
     simulated_executor_run_for(f->executor, PRUNE_MS + 1000);
     struct partition_offsets offsets = state_offsets(f);
@@ -347,7 +353,8 @@ static void many_bytes_bring_the_cut_forward(void **state)
     while (state_offsets(f).log_start_offset == 0) {
         assert_true(++start < 100);
         assert_int_equal(write_many(f, 1, STATE_RANGES_MAX), ERROR_NONE);
-        assert_int_equal(write_state(f, WRITE(1, start, {200, 200, AVAILABLE, 1})), ERROR_NONE);
+        assert_int_equal(write_state(f, WRITE(1, start, {200, 200, AVAILABLE, 1, 0, 0})),
+                         ERROR_NONE);
         simulated_executor_run_for(f->executor, 1);
         simulated_executor_run_until_idle(f->executor);
     }
@@ -452,7 +459,7 @@ static void clients_need_the_right_of_nodes(void **state)
 static void prepare_state(struct broker_fixture *f)
 {
     open_partitions(f, 1);
-    assert_int_equal(write_state(f, WRITE(0, 3, {5, 9, AVAILABLE, 1})), ERROR_NONE);
+    assert_int_equal(write_state(f, WRITE(0, 3, {5, 9, AVAILABLE, 1, 0, 0})), ERROR_NONE);
 }
 
 static void loading_and_pruning_survive_each_refused_allocation(void **state)
@@ -468,8 +475,8 @@ static void loading_and_pruning_survive_each_refused_allocation(void **state)
         (void)read_state(f, 0, 0); /* A request starts a load that could not start. */
         simulated_executor_run_for(f->executor, 100);
         assert_string_equal(read_state(f, 0, 0), "1 3 5-9:0*1");
-        assert_int_equal(write_state(f, WRITE(0, 3, {5, 6, AVAILABLE, 1})), ERROR_NONE);
-        assert_int_equal(write_state(f, WRITE(0, 3, {7, 9, AVAILABLE, 1})), ERROR_NONE);
+        assert_int_equal(write_state(f, WRITE(0, 3, {5, 6, AVAILABLE, 1, 0, 0})), ERROR_NONE);
+        assert_int_equal(write_state(f, WRITE(0, 3, {7, 9, AVAILABLE, 1, 0, 0})), ERROR_NONE);
     }
 }
 
@@ -481,7 +488,7 @@ static void loading_and_pruning_survive_each_refused_allocation(void **state)
             (struct api##_request_partition_data){__VA_ARGS__};                                    \
     }
 
-static range swept_ranges[] = {{8, 12, ACKNOWLEDGED, 1}, {4, 8, AVAILABLE, 2}};
+static range swept_ranges[] = {{8, 12, ACKNOWLEDGED, 1, 0, 0}, {4, 8, AVAILABLE, 2, 0, 0}};
 
 FILL(initialize_share_group_state, .partition = 1, .state_epoch = 1)
 FILL(read_share_group_state, .leader_epoch = 1)
@@ -520,7 +527,7 @@ static void state_beyond_the_end_of_its_epoch_is_cut(void **state)
     prepare(f);
     for (int32_t i = 0; i < (int32_t)(sizeof cases / sizeof *cases); i++) {
         char expected[64];
-        written part = WRITE(i, 10, {20, 29, ACKNOWLEDGED, 1});
+        written part = WRITE(i, 10, {20, 29, ACKNOWLEDGED, 1, 0, 0});
         part.leader_epoch = 2;
         assert_int_equal(initialize(f, i, 1, 8), ERROR_NONE);
         assert_string_equal(read_beside_log(f, i, 2, &(epoch_end){1, 0}, 1), "1 8");
@@ -537,7 +544,7 @@ static void state_beyond_the_end_of_its_epoch_is_cut(void **state)
 static void an_unread_start_and_a_log_that_comes_back_are_cut(void **state)
 {
     struct broker_fixture *f = *state;
-    written part = WRITE(0, 80, {85, 89, ACKNOWLEDGED, 1});
+    written part = WRITE(0, 80, {85, 89, ACKNOWLEDGED, 1, 0, 0});
     part.leader_epoch = 2;
     prepare(f);
     assert_int_equal(initialize(f, 0, 1, 50), ERROR_NONE);

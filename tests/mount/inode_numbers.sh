@@ -18,7 +18,7 @@ echo 10 > .groups/blue/orders/0
 echo 90 > .groups/green/orders/0
 
 # Every name that is listed, and every name that only the manual tells of.
-hidden=(.all .all@1 .acls .bin .blob .config .coordinator .ctl .follow .info .json .kv .lag .members .metrics .protocol
+hidden=(.all .all@1 .acls .bin .blob .config .coordinator .ctl .follow .info .json .kv .lag .members .metrics .protocol .queue
     .raw .schemas .state .trash .tx .users 0 1 0@1 0@2 all all@1 next next.json take take.json)
 walk() {
     local path

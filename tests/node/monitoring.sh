@@ -15,6 +15,9 @@ http=$(sed -n 's/.* event=http_started .* port=//p' "$NODE_LOG" | tail -n 1)
 mkdir "$MOUNT/orders" "$MOUNT/.mirrors/old"
 kcat -b "$BOOTSTRAP" -P -t orders -p 0 < <(seq 10)
 kcat -b "$BOOTSTRAP" -G billing -X auto.offset.reset=earliest -c 10 -q orders > /dev/null 2> "$TEST_DIR/kcat.err"
+mkdir "$MOUNT/.groups/crew"
+echo share > "$MOUNT/.groups/crew/.type"
+head -n 1 "$MOUNT/.groups/crew/orders/take" > /dev/null
 
 # The example's files, in a hurry.
 check 'the alerts are sound' promtool check config "$examples/prometheus.yml"
@@ -75,6 +78,9 @@ exec 5< "$MOUNT/.groups/stuck/unread/next"
 read -r _ <&5
 check 'a consumer that is stuck in its first record gets a warning' wait_for 30 finds 'ALERTS{alertname="TopicfsGroupStuck",consumergroup="stuck"}'
 exec 5<&-
+check_not 'a queue that has dropped nothing has no alert' fires TopicfsQueueDropsRecords
+for _ in 1 2 3 4 5; do read -r _ <&5 && echo release >&5; done 5<> "$MOUNT/.groups/crew/unread/next"
+check 'a dropped record has one' wait_for 30 fires TopicfsQueueDropsRecords
 stop_node
 check 'a node that has stopped is critical' wait_for 30 fires TopicfsNodeDown
 kill "$prometheus_pid"

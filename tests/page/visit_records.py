@@ -178,6 +178,7 @@ def rewind(page: RecordsPage) -> None:
     page.shows("delivery counts")
     page.send("Set these offsets")
     page.shows("The offsets are set")
+    page.shows("Dropped")
     expect("a queue's start", "7\n", (MOUNT / ".groups/queue/counts/1").read_text())
     page.view("groups/group", name="reader")
     page.shows("<b>me")

@@ -243,8 +243,10 @@ void member_note(struct member *member, int32_t partition, int64_t first, int64_
              (member)->ack_count--, ack++)                                                         \
             parts[ack->partition]                                                                  \
                 .acknowledgement_batches[parts[ack->partition].acknowledgement_batches_count++] =  \
-                (__typeof__(*parts->acknowledgement_batches)){ack->first, ack->last, &ack->type,   \
-                                                              1};                                  \
+                (__typeof__(*parts->acknowledgement_batches)){.first_offset = ack->first,          \
+                                                              .last_offset = ack->last,            \
+                                                              .acknowledge_types = &ack->type,     \
+                                                              .acknowledge_types_count = 1};       \
     } while (false)
 
 void member_start(struct member *member, enum api_key key)

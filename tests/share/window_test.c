@@ -81,7 +81,7 @@ static void expect_fetch(struct rig *rig, struct window_ask ask, const char *exp
 static enum error acknowledge(struct rig *rig, uint64_t owner, int64_t first, int64_t last,
                               int8_t type)
 {
-    struct window_acknowledgement one = {first, last, &type, 1};
+    struct window_acknowledgement one = {first, last, &type, 1, {0}};
     return window_acknowledge(&rig->window, &rig->rules, owner, &one, 1);
 }
 
@@ -185,12 +185,16 @@ static void malformed_and_misplaced_acknowledgements(void **state)
 {
     static const int8_t types[] = {1, 1, 1, 4, 5, -1};
     static const struct window_acknowledgement bad[][2] = {
-        {{5, 4, types, 1}, {9, 9, types, 1}},     {{5, 6, types, 1}, {3, 4, types, 1}},
-        {{0, 1, types, 0}, {9, 9, types, 1}},     {{0, 1, types, 3}, {9, 9, types, 1}},
-        {{0, 1, types + 3, 1}, {9, 9, types, 1}}, {{0, 1, types + 4, 1}, {9, 9, types, 1}},
-        {{0, 1, types + 5, 1}, {9, 9, types, 1}}, {{-2, INT64_MAX, types, 2}, {9, 9, types, 1}},
+        {{5, 4, types, 1, {0}}, {9, 9, types, 1, {0}}},
+        {{5, 6, types, 1, {0}}, {3, 4, types, 1, {0}}},
+        {{0, 1, types, 0, {0}}, {9, 9, types, 1, {0}}},
+        {{0, 1, types, 3, {0}}, {9, 9, types, 1, {0}}},
+        {{0, 1, types + 3, 1, {0}}, {9, 9, types, 1, {0}}},
+        {{0, 1, types + 4, 1, {0}}, {9, 9, types, 1, {0}}},
+        {{0, 1, types + 5, 1, {0}}, {9, 9, types, 1, {0}}},
+        {{-2, INT64_MAX, types, 2, {0}}, {9, 9, types, 1, {0}}},
     };
-    const struct window_acknowledgement twice[] = {{0, 2, types, 1}, {2, 3, types, 1}};
+    const struct window_acknowledgement twice[] = {{0, 2, types, 1, {0}}, {2, 3, types, 1, {0}}};
     struct rig rig;
     (void)state;
     for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
@@ -209,13 +213,25 @@ static void malformed_and_misplaced_acknowledgements(void **state)
     window_done(&rig.window);
 }
 
+static void a_named_delay_has_a_limit(void **state)
+{
+    const int8_t type = ACKNOWLEDGE_RELEASE;
+    struct window_acknowledgement one = {0, 0, &type, 1, {true, 12 * 3600 * 1000, false}};
+    (void)state;
+    assert_true(window_acknowledgements_valid(&one, 1, false));
+    one.terms.delay_ms++;
+    assert_false(window_acknowledgements_valid(&one, 1, false));
+    one.terms.delay_ms = -1;
+    assert_false(window_acknowledgements_valid(&one, 1, false));
+}
+
 /* ---- the model ---- */
 
 struct modelled {
     uint8_t state;
     int16_t count;
     uint64_t owner;
-    int64_t until_ms;
+    int64_t until_ms; /* The end of its lock, or of its wait. */
     uint64_t write;
 };
 
@@ -224,8 +240,8 @@ struct model {
     struct modelled offsets[OFFSETS];
     struct modelled stored[OFFSETS]; /* As a coordinator has them. */
     struct modelled sent[OFFSETS];   /* `stored` after the write that is under way. */
-    int64_t stored_start, sent_start, log_start;
-    bool is_writing;
+    int64_t stored_start, sent_start, log_start, waited_end;
+    bool is_writing, has_delays;
     uint64_t exhausted;
     uint64_t random;
     int64_t now_ms;
@@ -256,8 +272,14 @@ static void model_set(struct model *model, int64_t offset, uint8_t state)
     *one = (struct modelled){state, one->count, 0, 0, model->rig.window.begun + 1};
 }
 
-static void model_apply(struct model *model, int64_t offset, int8_t type)
+static void model_apply(struct model *model, int64_t offset, int8_t type,
+                        struct window_release_terms terms)
 {
+    struct modelled *one = &model->offsets[offset];
+    if (type == ACKNOWLEDGE_RELEASE && terms.is_unread) {
+        *one = (struct modelled){.count = (int16_t)(one->count - 1)};
+        return;
+    }
     const struct window_rules *rules = &model->rig.rules;
     uint8_t given_up = rules->has_dead_letters ? DELIVERY_ARCHIVING : DELIVERY_ARCHIVED;
     bool is_last = model->offsets[offset].count >= rules->delivery_limit;
@@ -268,6 +290,11 @@ static void model_apply(struct model *model, int64_t offset, int8_t type)
         model->offsets[offset].until_ms = rules->lock_until_ms;
     else
         model_set(model, offset, after[type]);
+    int64_t delay_ms = terms.has_delay ? terms.delay_ms : rules->retry_delay_ms << (one->count - 1);
+    if (one->state == DELIVERY_AVAILABLE && delay_ms > 0) {
+        one->until_ms = model->now_ms + delay_ms;
+        model->waited_end = offset < model->waited_end ? model->waited_end : offset + 1;
+    }
 }
 
 static void model_compare(const struct model *model)
@@ -280,6 +307,10 @@ static void model_compare(const struct model *model)
         assert_true(run->first == offset && run->last >= offset);
         for (; offset <= run->last; offset++) {
             const struct modelled *one = &model->offsets[offset];
+            if (model->has_delays && is_finished(one) && window_run_is_finished(run) &&
+                run->count >= one->count &&
+                (one->write <= window->stored || !window_run_is_stored(window, run)))
+                continue; /* Finished runs may be joined. */
             if (run->state != one->state || run->count != one->count || run->owner != one->owner ||
                 run->lock_until_ms != one->until_ms ||
                 window_run_is_stored(window, run) != (one->write <= window->stored))
@@ -291,11 +322,23 @@ static void model_compare(const struct model *model)
     assert_int_equal(model->rig.counts.exhausted, model->exhausted);
 }
 
-static bool may_be_acquired(const struct model *model, int64_t offset, int64_t start)
+/* The first offset that is too far ahead for a first delivery. */
+static int64_t model_reach(const struct model *model)
+{
+    int64_t offset = model_start(model);
+    bool is_wide = offset < model->waited_end;
+    for (int32_t left = model->rig.rules.max_locks; left > 0 && offset < OFFSETS; offset++) {
+        const struct modelled *one = &model->offsets[offset];
+        left -= !is_wide || !(is_finished(one) || (one->owner == 0 && one->until_ms != 0));
+    }
+    return offset;
+}
+
+static bool may_be_acquired(const struct model *model, int64_t offset, int64_t reach)
 {
     const struct modelled *one = &model->offsets[offset];
     return one->state == DELIVERY_AVAILABLE && one->write <= model->rig.window.stored &&
-           (one->count > 0 || offset < start + model->rig.rules.max_locks);
+           one->until_ms == 0 && (one->count > 0 || offset < reach);
 }
 
 /* The lowest offsets come first, none is left out, and a last delivery comes alone. */
@@ -306,7 +349,7 @@ static void step_acquire(struct model *model, uint64_t owner)
                              .max_records = 1 + (int32_t)below(model, 30),
                              .batch_size = (int32_t)below(model, 20),
                              .is_exact = below(model, 2) == 0};
-    int64_t start = model_start(model), next = start, taken = 0;
+    int64_t reach = model_reach(model), next = model_start(model), taken = 0;
     bool has_last_delivery = false;
     if (rig_acquire(rig, ask) != ERROR_NONE)
         return;
@@ -314,10 +357,10 @@ static void step_acquire(struct model *model, uint64_t owner)
         for (; next <= rig->ranges[i].last; next++) {
             struct modelled *one = &model->offsets[next];
             if (next < rig->ranges[i].first) {
-                assert_false(may_be_acquired(model, next, start));
+                assert_false(may_be_acquired(model, next, reach));
                 continue;
             }
-            assert_true(may_be_acquired(model, next, ask.is_exact ? start : OFFSETS));
+            assert_true(may_be_acquired(model, next, ask.is_exact ? reach : OFFSETS));
             assert_int_equal(rig->ranges[i].count, one->count + 1);
             *one = (struct modelled){DELIVERY_ACQUIRED, rig->ranges[i].count, owner,
                                      rig->rules.lock_until_ms, 0};
@@ -326,7 +369,7 @@ static void step_acquire(struct model *model, uint64_t owner)
         }
     }
     for (; taken == 0 && next < OFFSETS; next++)
-        assert_false(may_be_acquired(model, next, start));
+        assert_false(may_be_acquired(model, next, reach));
     assert_true(!ask.is_exact || taken <= ask.max_records);
     assert_true(!has_last_delivery || rig->rules.delivery_limit == 2 || taken == 1);
 }
@@ -341,8 +384,13 @@ static void step_acknowledge(struct model *model, uint64_t owner)
     int64_t size = 1 + below(model, (int64_t)sizeof types);
     if (first < 0 || first + size > OFFSETS)
         return;
-    struct window_acknowledgement one = {first, first + size - 1, types,
-                                         below(model, 2) == 0 ? 1 : (uint32_t)size};
+    struct window_acknowledgement one = {
+        first, first + size - 1, types, below(model, 2) == 0 ? 1 : (uint32_t)size, {0}};
+    if (model->has_delays) {
+        one.terms.has_delay = below(model, 3) == 0;
+        one.terms.delay_ms = 300 * (int32_t)below(model, 4);
+        one.terms.is_unread = below(model, 6) == 0;
+    }
     bool holds = true;
     for (int64_t i = 0; i < size; i++) {
         types[i] = (int8_t)(i >= one.type_count ? types[0] : below(model, 5));
@@ -354,7 +402,7 @@ static void step_acknowledge(struct model *model, uint64_t owner)
         assert_int_equal(error == ERROR_NONE, holds);
     for (int64_t i = 0; error == ERROR_NONE && i < size; i++) {
         if (first + i >= lowest)
-            model_apply(model, first + i, types[i]);
+            model_apply(model, first + i, types[i], one.terms);
     }
 }
 
@@ -362,9 +410,11 @@ static void step_acknowledge(struct model *model, uint64_t owner)
 static void step_release(struct model *model, uint64_t owner)
 {
     for (int64_t i = 0; i < OFFSETS; i++) {
-        const struct modelled *one = &model->offsets[i];
+        struct modelled *one = &model->offsets[i];
+        if (owner == 0 && one->owner == 0 && one->until_ms <= model->now_ms)
+            one->until_ms = 0;
         if (one->owner != 0 && (owner != 0 ? one->owner == owner : one->until_ms <= model->now_ms))
-            model_apply(model, i, ACKNOWLEDGE_RELEASE);
+            model_apply(model, i, ACKNOWLEDGE_RELEASE, (struct window_release_terms){0});
     }
     if (owner != 0)
         window_release(&model->rig.window, &model->rig.rules, owner);
@@ -413,7 +463,8 @@ static void step_write(struct model *model)
         const struct window_run *run = &window->runs[at];
         for (int64_t i = run->first; i <= run->last && !window_run_is_stored(window, run); i++) {
             assert_int_not_equal(run->state, DELIVERY_ACQUIRED);
-            model->sent[i] = (struct modelled){.state = run->state, .count = run->count};
+            model->sent[i] = (struct modelled){
+                .state = run->state, .count = run->count, .until_ms = run->due_ms};
         }
     }
     window_write_begin(window);
@@ -426,6 +477,7 @@ static void step_new_leader(struct model *model)
     uint64_t stored = window->stored;
     window_done(window);
     window_init(window, model->stored_start);
+    model->waited_end = 0;
     for (int64_t i = 0; i < OFFSETS; i++) {
         struct modelled *one = &model->offsets[i], *kept = &model->stored[i];
         struct window_range range = {i, i, kept->count, kept->state};
@@ -433,8 +485,13 @@ static void step_new_leader(struct model *model)
             *kept = (struct modelled){.state = DELIVERY_ARCHIVED};
         else if (kept->count > 0 || kept->state != DELIVERY_AVAILABLE)
             assert_int_equal(window_load(window, &range, 5), ERROR_NONE);
+        if (kept->until_ms != 0) {
+            window_load_wait(window, &range, kept->until_ms, false);
+            model->waited_end = i + 1;
+        }
         assert_true(is_finished(one) || !is_finished(kept));
-        if (one->write != 0 && one->write <= stored && i >= model->stored_start)
+        if (one->write != 0 && one->write <= stored && i >= model->stored_start &&
+            !(model->has_delays && is_finished(one)))
             assert_true(one->state == kept->state && one->count == kept->count);
         if (one->write <= stored && is_finished(one))
             assert_true(is_finished(kept));
@@ -449,6 +506,7 @@ static void model_step(struct model *model)
     int64_t dice = below(model, 100);
     uint64_t owner = 1 + (uint64_t)below(model, 3);
     model->now_ms += below(model, 10);
+    model->rig.rules.now_ms = model->now_ms;
     model->rig.rules.lock_until_ms = model->now_ms + 150;
     if (dice < 99 && below(model, 10) == 0)
         memory_fault_arm(0);
@@ -473,9 +531,9 @@ static void seeded_histories_agree_with_the_model(void **state)
     static struct model model;
     uint64_t exhausted = 0;
     (void)state;
-    for (uint64_t seed = 1; seed <= 300; seed++) {
+    for (uint64_t seed = 1; seed <= 500; seed++) {
         struct rig *rig = &model.rig;
-        model = (struct model){.random = seed};
+        model = (struct model){.random = seed, .has_delays = seed > 300};
         rig_init(rig, 0, 0);
         for (int64_t base = 0, end; base < OFFSETS; base = end) {
             end = base + 1 + below(&model, 1 + (int64_t)seed % 25);
@@ -486,6 +544,7 @@ static void seeded_histories_agree_with_the_model(void **state)
         rig->rules.delivery_limit = 2 + (int32_t)below(&model, 5);
         rig->rules.max_locks = 5 + (int32_t)below(&model, 80);
         rig->rules.has_dead_letters = below(&model, 2) == 0;
+        rig->rules.retry_delay_ms = model.has_delays ? 20 * (int32_t)below(&model, 3) : 0;
         for (int step = 0; step < 600; step++)
             model_step(&model);
         exhausted += model.exhausted;
@@ -503,6 +562,7 @@ int main(void)
         cmocka_unit_test(records_that_fail_often_come_in_smaller_company),
         cmocka_unit_test(a_loaded_state_may_cut_through_batches),
         cmocka_unit_test(malformed_and_misplaced_acknowledgements),
+        cmocka_unit_test(a_named_delay_has_a_limit),
         cmocka_unit_test(seeded_histories_agree_with_the_model),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

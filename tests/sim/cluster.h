@@ -38,6 +38,7 @@ enum {
     CLUSTER_DISASTER_SEEDS = 100000,
     CLUSTER_BACKUP_SEEDS = 5000000, /* Up to the next: the cluster has a backup (backups.h). */
     CLUSTER_GROUP_SEEDS = 10000000, /* Up to the next: the clients are those of groups.h. */
+    CLUSTER_DELAY_SEEDS = 20000000, /* Up to the next: the same, and the queue has a delay. */
     CLUSTER_MOUNT_SEEDS = 30000000, /* Up to the next: the clients are in the nodes (mounts.h). */
     CLUSTER_COMBINED_SEEDS = 40000000, /* Up to the next: disasters meet features (combined.h). */
     CLUSTER_MIRROR_SEEDS = 50000000,   /* From here on there are two clusters (mirrors.h). */

@@ -223,6 +223,8 @@ void cluster_groups_init(struct cluster *cluster)
     settings->from_latest = random_chance(random, 1, 4);
     settings->dead_letters = random_chance(random, 1, 2);
     settings->ends_classic = random_chance(random, 1, 2);
+    if (cluster->seed >= CLUSTER_DELAY_SEEDS)
+        settings->retry_delay_ms = (int32_t)random_between(random, 50, 1500);
     for (int kind = 0; kind < GROUP_KINDS; kind++)
         group_init(all, (enum group_kind)kind);
     groups_admin_init(all);

@@ -183,7 +183,7 @@ struct member_group {
 
 /* The choices of a seed. */
 struct groups_settings {
-    int32_t assignment_interval_ms, standbys, lock_ms, delivery_limit;
+    int32_t assignment_interval_ms, standbys, lock_ms, delivery_limit, retry_delay_ms;
     bool read_committed, from_latest, dead_letters;
     bool ends_classic; /* The mixed group. */
 };
@@ -326,6 +326,7 @@ struct delivery {
     int64_t offset;
     int32_t count;
     uint64_t reign; /* Names one leadership on one node; 0: it changed during the request. */
+    int64_t acknowledged_ms; /* When its last acknowledgement was sent. */
     struct groups_moment asked;
     uint32_t unanswered;  /* From records_fetch_begins. */
     bool is_record;       /* Otherwise a control record or a hole. */

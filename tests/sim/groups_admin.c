@@ -129,6 +129,8 @@ static void configure(struct groups_admin *admin)
     key_set(queue, "share.auto.offset.reset", settings->from_latest ? "latest" : "earliest");
     key_set(queue, "share.isolation.level",
             settings->read_committed ? "read_committed" : "read_uncommitted");
+    if (settings->retry_delay_ms > 0)
+        key_set(queue, "topicfs.share.retry.delay.ms", number_text(call, settings->retry_delay_ms));
     if (settings->dead_letters)
         key_set(queue, "errors.deadletterqueue.topic.name", groups_dead_letter_topic);
     client_call_start(call, configure_ended);

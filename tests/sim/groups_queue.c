@@ -354,6 +354,7 @@ static uint32_t locks_choose(struct queue_consumer *consumer, bool renews)
         if (lock->slot != consumer->slot || (holds_back && groups_mishap(all, 50)))
             continue;
         lock->is_sent = true;
+        lock->delivery.acknowledged_ms = consumer->sent.ms;
         lock->type =
             renews && groups_mishap(all, 70) ? ACK_RENEW : type_choose(all, &lock->delivery);
         units |= 1U << lock->delivery.unit;

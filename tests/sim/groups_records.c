@@ -3,6 +3,7 @@
  *
  *   it is not delivered after an acceptance or rejection of it was answered
  *   its delivery count rises under one leader, and past an answered release under any leader
+ *   after an answered release it waits for its delay under any leader, unless clocks jump
  *   under read_committed it is not delivered before its commit was sent
  *   the start offset passes it only when a member may have settled it, or at its delivery limit
  *   at the limit it is counted, and is in the dead letter topic where the group has one
@@ -17,6 +18,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+enum { ROUNDING_MS = 5 }; /* A wait is converted between clocks that count whole milliseconds. */
+
 struct record_fate {
     uint32_t transaction; /* Known once its write was acknowledged; 0 in `t`. */
     int32_t count;        /* The highest that a member has seen. */
@@ -26,6 +29,7 @@ struct record_fate {
     uint64_t reign_tick;
     int32_t released_count; /* The last release that was answered, and when. */
     uint64_t released_tick;
+    int64_t due_ms;        /* The delay of that release ends no earlier. */
     uint64_t settled_tick; /* When an acceptance or rejection was answered; 0: never. */
     int32_t settlers;      /* Acknowledgements that were sent and not refused. */
     bool was_rejected;     /* A rejection was sent. */
@@ -179,6 +183,10 @@ void records_delivered(struct client_groups *all, const struct delivery *deliver
         delivery->count <= fate->reign_count)
         record_fail(all, unit, offset, "comes again from one leader with the count",
                     delivery->count);
+    int64_t early_ms = fate->due_ms - cluster_now_ms(all->cluster);
+    if (fate->released_tick < delivery->asked.tick && early_ms > ROUNDING_MS &&
+        !all->cluster->faults.clock_jumps)
+        record_fail(all, unit, offset, "comes before its delay is over; ms", early_ms);
     if (fate->count > 0)
         groups_met(is_same_leader ? MET_REDELIVERED : MET_REDELIVERED_ELSEWHERE);
     fate->reign = delivery->reign;
@@ -230,6 +238,8 @@ void records_acknowledged(struct client_groups *all, const struct delivery *deli
         fate->settled_tick = groups_now(all).tick;
     if (type == ACK_RELEASE && delivery->count > fate->released_count) {
         fate->released_count = delivery->count;
+        fate->due_ms =
+            delivery->acknowledged_ms + (all->settings.retry_delay_ms << (delivery->count - 1));
         fate->released_tick = groups_now(all).tick;
     }
 }

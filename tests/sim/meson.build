@@ -170,6 +170,7 @@ foreach name, slice : {
     'lost_file': [simulate_cluster, '70000', '10', ''],
     'failover': [simulate_cluster, '80000', '10', ''],
     'group': [simulate_cluster, '10000000', '20', '5'],
+    'delay': [simulate_cluster, '20000000', '5', ''],
     'client': [simulate_cluster, '30000000', '10', '2'],
     'combined': [simulate_cluster, '40000000', '24', '2'],
     'mirror': [simulate_cluster, '50000000', '10', '2'],

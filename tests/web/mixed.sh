@@ -27,5 +27,16 @@ at 3 post $queue/claim '' > claimed 2> /dev/null &
 at 3 post jobs/0 two
 wait_for 30 grep -q two claimed
 check_status 'a new node names the old one' '410 node 3 may hold the claim, but its release' at 1 post $queue/ack 0:1
+check_status 'a delay for that claim is refused too' 410 at 1 post $queue/ack 'release 1h 0:1'
 check 'where the ack works' at 3 post $queue/ack 0:1
+
+make_placed old 3
+make_placed new 1
+for topic in old new; do at 1 post $topic/0 'one\ntwo\n'; done
+line=$(at 1 post '.groups/crew/old/claim?wait=50' '')
+check_status 'an old leader takes no delay' '400 cannot delay' at 2 post .groups/crew/old/ack "release 1h $line"
+check 'and the record is still held' at 2 post .groups/crew/old/ack "$line"
+line=$(at 1 post '.groups/crew/new/claim?wait=50' '')
+check 'a new leader takes one through another node' at 2 post .groups/crew/new/ack "release 1h $line"
+check_equal 'and the next record passes' $'0:1\ttwo' "$(at 2 post '.groups/crew/new/claim?wait=50' '')"
 finish

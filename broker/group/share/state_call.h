@@ -21,6 +21,7 @@ struct state_item {
     int32_t partition;
     int64_t start_offset; /* The argument of INITIALIZE, and the result of SUMMARIZE. */
     int32_t leader_epoch, completed_count; /* Results of SUMMARIZE. */
+    int64_t waiting_count, dropped_count;  /* The same with `with_counts`; -1: not known. */
     /* The result of EPOCH; 0: there is no state. INITIALIZE sends it in place of the call's. */
     int32_t state_epoch;
     bool is_missing;    /* Another result of EPOCH. */
@@ -37,6 +38,7 @@ struct state_call {
     int32_t state_epoch;      /* For INITIALIZE. */
     struct state_item *items; /* Items of one topic should stand together. */
     uint32_t count;
+    bool with_counts;  /* For SUMMARIZE. */
     bool is_cancelled; /* The caller may set it at any time: nothing more is sent. */
     void (*done)(struct state_call *call);
 };

@@ -170,6 +170,7 @@ void broker_share_settings(const struct broker *broker, struct slice group_id,
         .lock_duration_ms = config_group_number(node, own, "share.record.lock.duration.ms"),
         .delivery_count_limit = config_group_number(node, own, "share.delivery.count.limit"),
         .max_record_locks = config_group_number(node, own, "share.partition.max.record.locks"),
+        .retry_delay_ms = config_group_number(node, own, SHARE_RETRY_DELAY_KEY),
         .reset = reset_of(config_group_value(node, own, "share.auto.offset.reset")),
         .read_committed =
             strcmp(config_group_value(node, own, "share.isolation.level"), "read_committed") == 0,

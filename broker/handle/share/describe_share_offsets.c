@@ -74,6 +74,8 @@ static void starts_known(struct state_call *state)
             continue;
         answer->start_offset = item->start_offset;
         answer->leader_epoch = item->leader_epoch;
+        answer->waiting_count = item->waiting_count;
+        answer->dropped_count = item->dropped_count;
         if (description->request->version >= 1 && item->start_offset >= 0 &&
             item->completed_count >= 0)
             state->items[kept++] = *item;
@@ -92,12 +94,14 @@ static bool has_state(const struct description *description, const struct uuid *
 
 static bool list_items(struct description *description)
 {
+    const struct describe_share_group_offsets_request *body = description->request->body;
     const group_answer *answer = description->answer;
     struct state_call *state = &description->state;
     size_t count = 0;
     for (uint32_t i = 0; i < answer->topics_count; i++)
         count += answer->topics[i].partitions_count;
     state->group_id = answer->group_id;
+    state->with_counts = body->with_counts;
     state->items = arena_allocate_array(&description->request->arena, count, sizeof *state->items);
     for (uint32_t i = 0; state->items != NULL && i < answer->topics_count; i++) {
         const topic_answer *topic = &answer->topics[i];
@@ -130,7 +134,11 @@ static topic_answer *add_topic(struct description *description, struct slice nam
 static void add_partition(topic_answer *topic, int32_t index, enum error error)
 {
     partition_answer *partition = &topic->partitions[topic->partitions_count++];
-    *partition = (partition_answer){.partition_index = index, .start_offset = -1, .lag = -1};
+    *partition = (partition_answer){.partition_index = index,
+                                    .start_offset = -1,
+                                    .lag = -1,
+                                    .waiting_count = -1,
+                                    .dropped_count = -1};
     set_error(&partition->error_code, &partition->error_message, error);
 }
 

@@ -77,9 +77,12 @@ static bool parts_collect(struct share_exchange *exchange, struct request *reque
             for (uint32_t n = 0; n < asked->acknowledgement_batches_count; n++) {
                 const struct share_acknowledge_request_acknowledgement_batch *batch =
                     &asked->acknowledgement_batches[n];
-                list[n] = (struct window_acknowledgement){batch->first_offset, batch->last_offset,
-                                                          batch->acknowledge_types,
-                                                          batch->acknowledge_types_count};
+                list[n] = (struct window_acknowledgement){
+                    batch->first_offset,
+                    batch->last_offset,
+                    batch->acknowledge_types,
+                    batch->acknowledge_types_count,
+                    {batch->has_delay, batch->delay_ms, batch->is_unread}};
             }
         }
     }

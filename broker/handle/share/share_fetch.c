@@ -2,7 +2,7 @@
 /* ShareFetch: applies the member's acknowledgements, then acquires records for it.
  *
  *   session -> acknowledgements stored -> a round over the session's partitions -> records? answer
- *                                            ^-- woken: append, release, end of a lock <-- no --'
+ *                                            ^-- woken: append, release, lock, delay <---- no --'
  */
 #include "handle/groups/group_catalog.h"
 #include "handle/handlers.h"
@@ -373,9 +373,11 @@ static bool acknowledgements_collect(struct share_exchange *exchange, struct req
             for (uint32_t n = 0; n < asked->acknowledgement_batches_count; n++) {
                 const struct share_fetch_request_acknowledgement_batch *batch =
                     &asked->acknowledgement_batches[n];
-                list[n] = (struct window_acknowledgement){batch->first_offset, batch->last_offset,
+                list[n] = (struct window_acknowledgement){batch->first_offset,
+                                                          batch->last_offset,
                                                           batch->acknowledge_types,
-                                                          batch->acknowledge_types_count};
+                                                          batch->acknowledge_types_count,
+                                                          {0}};
             }
         }
     }
@@ -466,6 +468,8 @@ void handle_share_fetch(struct request *request)
         request_fail(request);
         return;
     }
+    struct share_fetch_response *response = request->response;
+    response->supports_delays = body->asks_about_delays;
     int32_t wait_ms = body->max_wait_ms < WAIT_MS_MAX ? body->max_wait_ms : WAIT_MS_MAX;
     fetch->until_ms = now_ms(fetch) + (wait_ms > 0 ? wait_ms : 0);
     enum error error = share_exchange_check(request, body->group_id, body->member_id);

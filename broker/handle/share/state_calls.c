@@ -77,6 +77,7 @@ static bool summarize_fill(struct client_request *request, struct batcher_item *
                            uint32_t count)
 {
     STATE_BODY(read_share_group_state_summary);
+    body->with_counts = running_of(items[0])->call->with_counts;
     return true;
 }
 
@@ -129,6 +130,8 @@ static enum error summarize_answer(struct batcher_item *item, const struct clien
     state_of(item)->start_offset = part->start_offset;
     state_of(item)->leader_epoch = part->leader_epoch;
     state_of(item)->completed_count = part->delivery_complete_count;
+    state_of(item)->waiting_count = part->waiting_count;
+    state_of(item)->dropped_count = part->dropped_count;
     return error_from_kafka(part->error_code);
 }
 

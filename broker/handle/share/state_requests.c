@@ -86,6 +86,7 @@ static bool read_one(struct part *part,
         return true;
     answer->cut_from = part->state.cut_from;
     answer->cut_to = part->state.cut_to;
+    answer->dropped_count = value->dropped_count;
     answer->state_epoch = value->state_epoch;
     answer->start_offset = value->start_offset;
     answer->state_batches = arena_allocate_array(&part->request->arena, value->ranges.count,
@@ -111,6 +112,7 @@ static bool write_one(struct part *part,
                                              .leader_epoch = asked->leader_epoch,
                                              .start_offset = asked->start_offset,
                                              .completed_count = asked->delivery_complete_count,
+                                             .dropped_count = asked->dropped_count,
                                              .ranges = {ranges, asked->state_batches_count}};
     (void)part_start(part, STATE_WRITE);
     return true;
@@ -132,13 +134,20 @@ static bool summarize_one(struct part *part,
 {
     (void)asked;
     const struct state_value *value = &part->state.value;
+    const struct read_share_group_state_summary_request *body = part->request->body;
     answer->delivery_complete_count = -1;
+    answer->waiting_count = answer->dropped_count = -1;
     if (!part_start(part, STATE_SUMMARIZE))
         return true;
     answer->state_epoch = value->state_epoch;
     answer->leader_epoch = value->leader_epoch;
     answer->start_offset = value->start_offset;
     answer->delivery_complete_count = value->completed_count;
+    if (body->with_counts) {
+        answer->waiting_count = state_ranges_waiting(
+            &value->ranges, executor_wall_clock_ms(part->request->broker->executor));
+        answer->dropped_count = value->dropped_count;
+    }
     return true;
 }
 

@@ -76,18 +76,23 @@ async function preview(name, wish, signal, onChanged) {
     return shown;
 }
 
-function offsetTable(lags) {
-    return table(['Topic', '#Partition', '#Lag', '#Committed', '#End', 'Member'], lags.map(row => [
+// `counts` has the rows of a queue's .queue, and is null for other groups.
+function offsetTable(lags, counts) {
+    const placeOf = row => `${row.topic}/${row.partition}`;
+    const cells = new Map(counts?.map(row => [placeOf(row), [row.waiting, row.dropped]]));
+    const countsOf = row => counts ? cells.get(placeOf(row)) ?? ['-', '-'] : [];
+    return table(['Topic', '#Partition', '#Lag', ...counts ? ['#Waiting', '#Dropped'] : [], '#Committed', '#End', 'Member'], lags.map(row => [
         link(row.topic, 'topics/records', {name: topicFile(row.topic), partition: row.partition,
             ...isNumber(row.committed) && {place: 'offset', offset: row.committed}}),
-        row.partition, row.lag, row.committed, row.end, row.member]), 'The group has committed no offset.');
+        row.partition, row.lag, ...countsOf(row), row.committed, row.end, row.member]), 'The group has committed no offset.');
 }
 
 export async function group(main, {name}, signal) {
     const [[{state}], members, lags, type, topics] = await Promise.all([
         ...['.state', '.members', '.lag'].map(file => tableOf(name, file, signal)), read(['.groups', name, '.type'], signal), list([], signal)]);
-    const offsets = element('div', {id: 'offsets'}, offsetTable(lags));
-    const refresh = async () => offsets.replaceChildren(offsetTable(await tableOf(name, '.lag', signal)));
+    const readCounts = () => type.trim() === 'share' ? tableOf(name, '.queue', signal) : null;
+    const offsets = element('div', {id: 'offsets'}, offsetTable(lags, await readCounts()));
+    const refresh = async () => offsets.replaceChildren(offsetTable(await tableOf(name, '.lag', signal), await readCounts()));
     const choices = [...new Set([...lags.map(row => topicFile(row.topic)), ...topics])].map(topic => [topic, shownName(topic)]);
     main.append(
         element('p', stateBadge(state), badge(type.trim())), plotsOf('group', name, signal),

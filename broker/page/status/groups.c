@@ -2,6 +2,7 @@
 /* The table of groups, and the page of one. */
 #include "page/names.h"
 #include "page/readings.h"
+#include "page/shares.h"
 #include "page/status/listing.h"
 #include "page/status/pages.h"
 #include "page/status/plot.h"
@@ -368,6 +369,13 @@ void page_group(struct view *view)
     if (group->lag.uncommitted_records > 0) {
         view_figure(view, "Of that without a commit");
         view_number(view, group->lag.uncommitted_records, false);
+    }
+    if (group->type == GROUP_SHARE) {
+        struct share_sums sums = shares_sum(group->offsets, group->offset_count);
+        view_figure(view, "Waiting");
+        view_number(view, sums.waiting, !sums.is_whole || group->lacks_offsets);
+        view_figure(view, "Dropped");
+        view_number(view, sums.dropped, !sums.is_whole || group->lacks_offsets);
     }
     view_figure(view, "Members");
     view_number(view, group->member_count, group->lacks_members);

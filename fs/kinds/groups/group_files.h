@@ -14,6 +14,7 @@
 extern const struct inode_class group_class;
 extern const struct inode_class group_topic_class;  /* fs/kinds/groups/group_offsets.c */
 extern const struct inode_class group_lag_class;    /* fs/kinds/groups/group_lag.c */
+extern const struct inode_class group_queue_class;  /* fs/kinds/groups/group_queue.c */
 extern const struct inode_class group_config_class; /* fs/kinds/groups/group_config.c */
 extern const struct inode_class group_type_class;   /* fs/kinds/groups/group_type.c */
 

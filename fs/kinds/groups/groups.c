@@ -107,10 +107,15 @@ static const struct inode_class coordinator_class = {
 
 /* Not listed: who copies a group has its offsets, and can put them back. */
 static const struct fixed_entry group_entries[] = {
-    {".config", &group_config_class, true}, {".coordinator", &coordinator_class, true},
-    {".lag", &group_lag_class, true},       {".members", &members_class, true},
-    {".protocol", &protocol_class, true},   {".state", &state_class, true},
-    {".type", &group_type_class, true},     {NULL, NULL, false},
+    {".config", &group_config_class, true},
+    {".coordinator", &coordinator_class, true},
+    {".lag", &group_lag_class, true},
+    {".members", &members_class, true},
+    {".protocol", &protocol_class, true},
+    {".queue", &group_queue_class, true},
+    {".state", &state_class, true},
+    {".type", &group_type_class, true},
+    {NULL, NULL, false},
 };
 
 /* Runs `then` when the catalog knows whether the op's name is a topic. */

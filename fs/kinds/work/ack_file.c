@@ -50,29 +50,37 @@ static bool was_settled_before(const struct ack_op *ack)
     return false;
 }
 
+static const char *line_problem(struct slice head, struct slice text)
+{
+    if (typed_is_utf16(head))
+        return TYPED_UTF16_PROBLEM;
+    bool releases = verdict_take(&text).outcome == CLIENT_RELEASE;
+    (void)typed_word(&text);
+    if (releases && text.size > 0) /* More than an id is left. */
+        return BAD_DELAY_REASON;
+    return "write one PARTITION:OFFSET a line, such as 0:17, as it stands before the tab in claim; "
+           "for values with newlines read claim.json, and write its lines";
+}
+
 static void line_apply(struct ack_op *ack, const struct kept_ack_line *line)
 {
     struct record_id id;
-    enum client_outcome outcome;
+    struct verdict verdict;
     struct slice head = slice_from(line->head, line->size);
     struct slice text = typed_trim(typed_without_mark(head));
     if (text.size == 0 ? !line->is_skipping : text.data[0] == '#')
         return;
     if (line->size == sizeof line->head ||
-        !ack_line_parse(typed_without_comment(text), &outcome, &id)) {
+        !ack_line_parse(typed_without_comment(text), &verdict, &id)) {
         if (acks_fail(&ack->acks, ERROR_INVALID_REQUEST))
             (void)snprintf(ack->acks.reason, sizeof ack->acks.reason, "%s",
-                           typed_is_utf16(head)
-                               ? TYPED_UTF16_PROBLEM
-                               : "write one PARTITION:OFFSET a line, such as 0:17, as it stands "
-                                 "before the tab in claim; for values with newlines read "
-                                 "claim.json, and write its lines");
+                           line_problem(head, text));
         return;
     }
-    if (acks_apply(&ack->acks, id, outcome) || was_settled_before(ack))
+    if (acks_apply(&ack->acks, id, verdict) || was_settled_before(ack))
         return;
     if (!slice_is_null(ack->acks.user))
-        ack_relay_add(&ack->relay, id, outcome);
+        ack_relay_add(&ack->relay, id, verdict);
     else if (acks_fail(&ack->acks, ERROR_STALE))
         (void)snprintf(ack->acks.reason, sizeof ack->acks.reason,
                        "no reader of claim on this mount holds %" PRId32 ":%" PRId64

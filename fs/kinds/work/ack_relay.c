@@ -23,13 +23,15 @@ static struct slice line_take(struct slice *lines)
 
 /* ---- the node that the client asks ---- */
 
-void ack_relay_add(struct ack_relay *relay, struct record_id id, enum client_outcome outcome)
+void ack_relay_add(struct ack_relay *relay, struct record_id id, struct verdict verdict)
 {
     if (relay->known.size < LINES_MAX) {
-        const char *word = outcome == CLIENT_RELEASE  ? "release "
-                           : outcome == CLIENT_REJECT ? "reject "
-                                                      : "";
-        text_add(&relay->lines, "%s%" PRId32 ":%" PRId64 "\n", word, id.partition, id.offset);
+        if (verdict.outcome != CLIENT_ACCEPT)
+            text_add(&relay->lines, "%s ",
+                     verdict.outcome == CLIENT_RELEASE ? "release" : "reject");
+        if (verdict.has_delay)
+            text_add(&relay->lines, "%" PRId32 "ms ", verdict.delay_ms);
+        text_add(&relay->lines, "%" PRId32 ":%" PRId64 "\n", id.partition, id.offset);
         text_add_bytes(&relay->known, "", 1);
     } else if (acks_fail(relay->acks, ERROR_INVALID_REQUEST)) {
         (void)snprintf(relay->acks->reason, sizeof relay->acks->reason,
@@ -103,12 +105,14 @@ static void unknown_refuse(struct ack_relay *relay, struct slice line)
                                     "there, or upgrade that node"
                                   : "does not answer: the record may be given again");
     }
+    struct slice rest = line;
     if (acks_fail(acks, ERROR_STALE))
         (void)snprintf(
             acks->reason, sizeof acks->reason,
             "%.*s: no reader of claim holds it for this user. It is settled or was never given, or "
-            "its claim has ended with its hold, its reader or its partition",
-            SLICE_PRINT(line));
+            "its claim has ended with its hold, its reader or its partition%s",
+            SLICE_PRINT(line),
+            verdict_take(&rest).has_delay ? ", or its node is too old to take a delay" : "");
 }
 
 static void all_answered(struct client_gather *gather)
@@ -221,9 +225,9 @@ void ack_relay_serve(struct tree *tree, struct request *request)
     acks_begin(acks);
     for (struct slice lines = body->data; lines.size > 0 && count < count_max; count++) {
         struct record_id id;
-        enum client_outcome outcome;
-        relayed->known[count] = ack_line_parse(line_take(&lines), &outcome, &id) && may_know &&
-                                acks_apply(acks, id, outcome);
+        struct verdict verdict;
+        relayed->known[count] = ack_line_parse(line_take(&lines), &verdict, &id) && may_know &&
+                                acks_apply(acks, id, verdict);
     }
     ((struct files_response *)request->response)->data = slice_from(relayed->known, count);
     acks_release(acks);

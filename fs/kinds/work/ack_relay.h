@@ -19,7 +19,7 @@ struct ack_relay {
     struct client_gather gather;
 };
 
-void ack_relay_add(struct ack_relay *relay, struct record_id id, enum client_outcome outcome);
+void ack_relay_add(struct ack_relay *relay, struct record_id id, struct verdict verdict);
 /* Holds `acks` until each line has its result. */
 void ack_relay_send(struct ack_relay *relay);
 void ack_relay_cancel(struct ack_relay *relay);

@@ -3,7 +3,6 @@
 #include "fs/kinds/work/acks.h"
 
 #include "base/memory.h"
-#include "base/typed_text.h"
 #include "wire/user.h"
 
 #include <inttypes.h>
@@ -53,12 +52,12 @@ static void wait_over(struct commit_wait *commit, enum error error)
 {
     struct ack_wait *wait = container_of(commit, struct ack_wait, commit);
     struct acks *acks = wait->acks;
-    if (error != ERROR_NONE && acks_fail(acks, error) && error == ERROR_STALE)
-        (void)snprintf(acks->reason, sizeof acks->reason, "%s",
-                       commit->delivery != NULL
-                           ? LOCK_LOST_REASON
-                           : "the reader of claim lost the partition before the group's offset was "
-                             "stored: the record may be given again");
+    const char *reason = commit->delivery != NULL ? worker_queue_explain(error) : NULL;
+    if (commit->delivery == NULL && error == ERROR_STALE)
+        reason = "the reader of claim lost the partition before the group's offset was stored: the "
+                 "record may be given again";
+    if (error != ERROR_NONE && acks_fail(acks, error) && reason != NULL)
+        (void)snprintf(acks->reason, sizeof acks->reason, "%s", reason);
     list_remove(&wait->link);
     memory_free(wait);
     acks_release(acks);
@@ -94,11 +93,16 @@ static void ack_wait_add(struct acks *acks, struct worker *worker, const struct 
 }
 
 static void ack_settle(struct acks *acks, struct worker *worker, struct client_delivery *delivery,
-                       enum client_outcome outcome)
+                       struct verdict verdict)
 {
-    if (delivery->outcome == CLIENT_RENEW)
-        worker_queue_settle(worker, delivery, outcome);
-    if (delivery->outcome == outcome)
+    const char *refusal =
+        delivery->outcome == CLIENT_RENEW ? worker_queue_decide(worker, delivery, verdict) : NULL;
+    if (refusal != NULL) {
+        if (acks_fail(acks, ERROR_INVALID_REQUEST))
+            (void)snprintf(acks->reason, sizeof acks->reason, "%s", refusal);
+        return;
+    }
+    if (delivery->outcome == verdict.outcome && delivery->has_delay == verdict.has_delay)
         wait_add(acks, worker, (struct commit_wait){.delivery = delivery});
     else if (acks_fail(acks, ERROR_STALE))
         (void)snprintf(acks->reason, sizeof acks->reason,
@@ -133,13 +137,11 @@ static bool id_parse(struct slice text, struct record_id *ret_id)
     return number_take(&text, &ret_id->offset) && text.size == 0;
 }
 
-bool ack_line_parse(struct slice text, enum client_outcome *ret_outcome, struct record_id *ret_id)
+bool ack_line_parse(struct slice text, struct verdict *ret_verdict, struct record_id *ret_id)
 {
-    struct slice rest = text;
-    *ret_outcome = outcome_of_word(typed_word(&rest));
-    if (*ret_outcome != CLIENT_RENEW)
-        return id_parse(rest, ret_id);
-    *ret_outcome = CLIENT_ACCEPT;
+    *ret_verdict = verdict_take(&text);
+    if (ret_verdict->outcome == CLIENT_RENEW)
+        ret_verdict->outcome = CLIENT_ACCEPT;
     return id_parse(text, ret_id);
 }
 
@@ -175,14 +177,14 @@ static struct worker *reader_find(const struct acks *acks, struct record_id id)
     return found;
 }
 
-bool acks_apply(struct acks *acks, struct record_id id, enum client_outcome outcome)
+bool acks_apply(struct acks *acks, struct record_id id, struct verdict verdict)
 {
     struct worker *worker = reader_find(acks, id);
     if (worker == NULL)
         return false;
     if (worker->shared.queue != NULL)
-        ack_settle(acks, worker, worker_queue_find(worker, id), outcome);
-    else if (outcome == CLIENT_ACCEPT)
+        ack_settle(acks, worker, worker_queue_find(worker, id), verdict);
+    else if (verdict.outcome == CLIENT_ACCEPT)
         ack_wait_add(acks, worker, worker_acknowledge(worker, id));
     else if (acks_fail(acks, ERROR_INVALID_REQUEST))
         (void)snprintf(acks->reason, sizeof acks->reason,

@@ -22,8 +22,8 @@ struct acks {
     uint32_t holds;    /* `done` comes when the last one is released. */
 };
 
-/* Reads an id, or "ack", "release" or "reject" and an id. */
-bool ack_line_parse(struct slice text, enum client_outcome *ret_outcome, struct record_id *ret_id);
+/* Reads an id, or a verdict and an id. */
+bool ack_line_parse(struct slice text, struct verdict *ret_verdict, struct record_id *ret_id);
 
 /* Gives the caller one hold. */
 void acks_begin(struct acks *acks);
@@ -32,7 +32,7 @@ void acks_release(struct acks *acks);
 void acks_cancel(struct acks *acks);
 
 /* False: no reader knows the record. */
-bool acks_apply(struct acks *acks, struct record_id id, enum client_outcome outcome);
+bool acks_apply(struct acks *acks, struct record_id id, struct verdict verdict);
 
 /* Whether this is the first failure. The caller then sets the reason. */
 bool acks_fail(struct acks *acks, enum error error);

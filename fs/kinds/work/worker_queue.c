@@ -79,7 +79,8 @@ void worker_queue_ask(struct worker *worker)
     if (queue == NULL)
         return;
     const struct current *current = &worker->current;
-    bool is_free = current->record == NULL ? current->fetching == NULL : is_given_whole(current);
+    bool is_free = current->record == NULL ? current->fetching == NULL
+                                           : is_given_whole(current) && !current->must_be_settled;
     bool is_hungry =
         (!list_empty(&worker->reads) || shared->is_awaited) && is_free && has_room(worker);
     if (!is_hungry)
@@ -159,6 +160,33 @@ void worker_queue_settle(struct worker *worker, struct client_delivery *delivery
     worker_note(worker);
 }
 
+const char *worker_queue_decide(struct worker *worker, struct client_delivery *delivery,
+                                struct verdict verdict)
+{
+    struct client_share *share = &worker->shared.queue->share;
+    if (verdict.delay_ms > 0 && !client_share_can_delay(share, delivery))
+        return "the partition's leader cannot delay a record: that needs topicfs 0.6.0 or later. "
+               "The record is still held, so wait and then release it without a delay";
+    if (worker->mode == WORKER_NEXT && worker->current.delivery == delivery)
+        worker_current_drop(worker);
+    client_share_settle(share, delivery, verdict.outcome);
+    if (verdict.has_delay)
+        client_share_delay(delivery,
+                           executor_monotonic_ms(tree_executor(worker->tree)) + verdict.delay_ms);
+    worker_note(worker);
+    return NULL;
+}
+
+const char *worker_queue_explain(enum error error)
+{
+    if (error == ERROR_STALE)
+        return "the record's lock was lost, as in a restart or an election: it may be given again";
+    if (error == ERROR_UNSUPPORTED_VERSION)
+        return "the record is released without its delay: a delay needs topicfs 0.6.0 or later on "
+               "the partition's leader";
+    return NULL;
+}
+
 struct client_delivery *worker_queue_find(const struct worker *worker, struct record_id id)
 {
     struct client_delivery *found = NULL;
@@ -220,7 +248,8 @@ static void settled(struct client_share *share, struct client_delivery *delivery
              "had");
         worker_current_drop(worker);
     } else if (!waits_end(worker, delivery, error) && error != ERROR_NONE &&
-               delivery->outcome != CLIENT_RELEASE && !worker->stays_member) {
+               (delivery->outcome != CLIENT_RELEASE || delivery->has_delay) &&
+               !worker->stays_member) {
         warn(worker, delivery, error, "may be given again: its acknowledgement was not confirmed");
     }
     worker_note(worker);
@@ -358,7 +387,11 @@ void worker_queue_leave(struct worker *worker)
     list_for_each(link, &shared->held)
     {
         struct client_delivery *delivery = container_of(link, struct client_delivery, link);
-        if (delivery->outcome == CLIENT_RENEW && !worker->stays_member)
+        if (delivery->outcome != CLIENT_RENEW || worker->stays_member)
+            continue;
+        if (delivery == shared->ahead)
+            client_share_return(&queue->share, delivery);
+        else
             client_share_settle(&queue->share, delivery, CLIENT_RELEASE);
     }
     shared->ahead = NULL;

@@ -15,8 +15,9 @@ struct worker_op {
     struct worker *worker;
     struct commit_wait wait; /* The worker's other lists use wait.link too. */
     size_t size;
-    enum client_outcome outcome; /* For a write. */
-    uint64_t position;           /* The rest is for reads. */
+    struct verdict verdict; /* These two are for a write. */
+    bool has_bad_delay;
+    uint64_t position; /* The rest is for reads. */
     uint8_t *bytes;
     bool would_wait; /* And the file is open with O_NONBLOCK. */
 };
@@ -191,7 +192,7 @@ static void give(struct worker *worker, struct worker_op *read)
 static bool is_ready(struct worker *worker)
 {
     const struct current *current = &worker->current;
-    if (worker->error != ERROR_NONE)
+    if (worker->error != ERROR_NONE || current->must_be_settled)
         return true;
     if (current->fetching != NULL)
         return false;
@@ -219,19 +220,10 @@ bool worker_poll(struct worker *worker, struct open_file *file, bool waits)
     return false;
 }
 
-enum client_outcome outcome_of_word(struct slice word)
-{
-    if (slice_equals_text(word, "release"))
-        return CLIENT_RELEASE;
-    if (slice_equals_text(word, "reject"))
-        return CLIENT_REJECT;
-    return slice_equals_text(word, "ack") ? CLIENT_ACCEPT : CLIENT_RENEW;
-}
-
 static void ack_committed(struct commit_wait *wait, enum error error)
 {
     op_complete(&container_of(wait, struct worker_op, wait)->op, error,
-                error == ERROR_STALE && wait->delivery != NULL ? LOCK_LOST_REASON : NULL);
+                wait->delivery != NULL ? worker_queue_explain(error) : NULL);
 }
 
 /* A line that was written to the file. It is about the record read last. */
@@ -241,12 +233,20 @@ static void line_apply(struct worker *worker, struct worker_op *line)
     struct client_delivery *delivery =
         worker->mode == WORKER_NEXT && current->was_given ? current->delivery : NULL;
     line->wait.done = ack_committed;
-    if (line->outcome == CLIENT_ACCEPT) {
+    if (line->verdict.outcome == CLIENT_ACCEPT) {
+        current->must_be_settled = false;
         worker_confirm(worker);
     } else if (delivery != NULL) {
-        worker_current_drop(worker);
-        worker_queue_settle(worker, delivery, line->outcome);
-    } else if (!line->op.is_again) {
+        const char *refusal = line->has_bad_delay
+                                  ? BAD_DELAY_REASON
+                                  : worker_queue_decide(worker, delivery, line->verdict);
+        if (refusal != NULL) {
+            current->must_be_settled = true;
+            worker_note(worker);
+            op_complete(&line->op, ERROR_INVALID_REQUEST, refusal);
+            return;
+        }
+    } else if (!line->op.is_again || line->has_bad_delay) {
         op_complete(&line->op, ERROR_INVALID_REQUEST,
                     "release and reject need a share group, and an unsettled record from this "
                     "descriptor of next: exec 3<> next; read job <&3; echo release >&3");
@@ -278,6 +278,13 @@ void worker_serve(struct worker *worker)
         line_apply(worker, ack);
     }
     for (struct worker_op *read; (read = first_of(&worker->reads)) != NULL;) {
+        if (worker->error == ERROR_NONE && worker->current.must_be_settled) {
+            list_remove(&read->wait.link);
+            op_complete(&read->op, ERROR_INVALID_REQUEST,
+                        "the release of the last record was refused, and a read would count it as "
+                        "done: write release, reject or ack first");
+            continue;
+        }
         bool is_prepared = worker->error == ERROR_NONE && read_prepare(worker, read->position);
         if (!is_prepared && worker->error == ERROR_NONE && !worker_limit_ends_read(worker))
             break;
@@ -391,8 +398,10 @@ void worker_write(struct tree *tree, struct fuse_req *request, struct worker *wo
         return;
     monitor_enter(tree->monitor);
     op_enter(&ack->op);
-    ack->outcome = outcome_of_word(typed_trim(typed_without_mark(bytes)));
-    if (ack->outcome == CLIENT_RENEW) {
+    struct slice rest = typed_trim(typed_without_mark(bytes));
+    ack->verdict = verdict_take(&rest);
+    ack->has_bad_delay = ack->verdict.outcome == CLIENT_RELEASE && rest.size > 0;
+    if (ack->verdict.outcome == CLIENT_RENEW || (rest.size > 0 && !ack->has_bad_delay)) {
         op_complete(&ack->op, ERROR_INVALID_REQUEST,
                     "only the line ack can be written here: it commits the record read last. A "
                     "share group also takes release and reject");

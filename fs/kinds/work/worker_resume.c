@@ -28,6 +28,8 @@ static void deliveries_note(struct worker *worker)
                     delivery == worker->shared.ahead ? KEPT_RELEASED
                                                      : kind_of_outcome[delivery->outcome],
                     delivery->offset);
+        if (delivery->has_delay)
+            offset_note(worker, delivery->partition, KEPT_DUE, delivery->due_ms);
     }
 }
 
@@ -74,6 +76,7 @@ void worker_note(struct worker *worker)
         value.offset = current->offset;
         value.begin = current->begin;
         value.given = current->given;
+        value.must_be_settled = current->must_be_settled;
         value.is_partial =
             current->record == NULL ? current->is_partial : current->given < current->record->size;
     }
@@ -118,6 +121,7 @@ static enum error deliveries_resume(struct worker *worker, struct slice member_i
                                     struct slice values)
 {
     struct kept_offset value;
+    struct client_delivery *released = NULL; /* Set if the value before was a release. */
     enum error error = worker_queue_join(worker, member_id);
     for (size_t at = 0; error == ERROR_NONE && at + sizeof value <= values.size;
          at += sizeof value) {
@@ -127,6 +131,12 @@ static enum error deliveries_resume(struct worker *worker, struct slice member_i
                 error = worker_queue_adopt(
                     worker, (struct record_id){value.partition, value.offset}, outcome);
         }
+        if (value.kind == KEPT_DUE && released != NULL)
+            client_share_delay(released, value.offset);
+        released =
+            value.kind == KEPT_RELEASED
+                ? worker_queue_find(worker, (struct record_id){value.partition, value.offset})
+                : NULL;
     }
     return error;
 }
@@ -165,6 +175,7 @@ static enum error current_resume(struct worker *worker, const struct kept_work *
                                        .begin = was->begin,
                                        .given = was->given,
                                        .is_partial = was->is_partial,
+                                       .must_be_settled = was->must_be_settled != 0,
                                        .was_given = was->given > 0};
     worker->current.delivery =
         worker_queue_find(worker, (struct record_id){was->partition, was->offset});

@@ -6,6 +6,7 @@
 #include "client/member.h"
 #include "client/share_member.h"
 #include "fs/formats/format.h"
+#include "fs/kinds/work/verdict.h"
 #include "fs/kinds/work/worker.h"
 #include "fs/sources/supply.h"
 
@@ -34,10 +35,11 @@ struct current {
     struct client_delivery *delivery; /* In a share group, until the record is settled. */
     int32_t partition;
     int64_t offset;
-    uint64_t begin;  /* The record's position in the file. */
-    size_t given;    /* Bytes of its line. */
-    bool is_partial; /* While `fetching`: the reader has only a part of it. */
-    bool was_given;  /* The reader may have some of it. */
+    uint64_t begin;       /* The record's position in the file. */
+    size_t given;         /* Bytes of its line. */
+    bool is_partial;      /* While `fetching`: the reader has only a part of it. */
+    bool was_given;       /* The reader may have some of it. */
+    bool must_be_settled; /* A release was refused, so the next read must not acknowledge it. */
 };
 
 /* A worker's part in a share group. */
@@ -161,12 +163,6 @@ void worker_waits_check(struct worker *worker, const struct assigned *lost);
 /* Answers reads as far as there are records, and wakes poll(2). */
 void worker_serve(struct worker *worker);
 
-/* The outcome that "ack", "release" or "reject" stands for. CLIENT_RENEW: it is another word. */
-enum client_outcome outcome_of_word(struct slice word);
-
-#define LOCK_LOST_REASON                                                                           \
-    "the record's lock was lost, as in a restart or an election: it may be given again"
-
 /* Forgets the current record. */
 void worker_current_drop(struct worker *worker);
 
@@ -213,6 +209,13 @@ const struct client_delivery *worker_queue_last_settled(const struct worker *wor
 
 void worker_queue_settle(struct worker *worker, struct client_delivery *delivery,
                          enum client_outcome outcome);
+
+/* Settles the record as a user has asked. Returns NULL, or the reason why it stays unsettled. */
+const char *worker_queue_decide(struct worker *worker, struct client_delivery *delivery,
+                                struct verdict verdict);
+
+/* Explains the error with which the storing of an outcome has ended. NULL: its own text does. */
+const char *worker_queue_explain(enum error error);
 
 /* For the hand-over. */
 struct slice worker_queue_member_id(const struct worker *worker);

@@ -95,7 +95,8 @@ def settings(one: GroupBroker) -> None:
     def all_keys() -> None:
         answer = one.ask("describe_configs", 4, one.settings_request(None) | {"IncludeSynonyms": True}, silent=True)
         result = answer["Results"][0]
-        result["Configs"] = {config["Name"]: config for config in result["Configs"]}
+        result["Configs"] = {config["Name"]: config for config in result["Configs"]
+                             if not config["Name"].startswith("topicfs.")}
         one.said.append(("describe_configs 4", one.plain(result)))
 
     def is_listed(wanted: bool) -> None:

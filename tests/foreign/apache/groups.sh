@@ -10,6 +10,7 @@ mount_remote groups "$APACHE" -o write
 BOOTSTRAP=$APACHE check_offsets "$TEST_DIR/groups" "groups-offsets-$$"
 BOOTSTRAP=$APACHE check_workers "$TEST_DIR/groups" "groups-workers-$$"
 BOOTSTRAP=$APACHE check_queue "$TEST_DIR/groups" "groups-queue-$$"
+BOOTSTRAP=$APACHE check_delay "$TEST_DIR/groups" "groups-delay-$$"
 check 'a group has the settings that the broker lists, also those that are new in Kafka 4.4' \
     test -e "$TEST_DIR/groups/.groups/groups-workers-$$/.config/errors.deadletterqueue.topic.name"
 unmount_remote groups
