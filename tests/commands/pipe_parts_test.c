@@ -77,6 +77,7 @@ static void runs_do_not_shrink_where_that_saves_no_time(void **state)
     for (int64_t start_us = 2000000; start_us < INT64_C(1000) * LIMIT_MS; start_us += 7000000) {
         struct pace pace = pace_begin(32, 1, LIMIT_MS);
         assert_int_equal(settled(&pace, start_us, 1), PACE_RECORDS_MAX);
+        pace_note_timeout(&pace, 2);
         pace_note_timeout(&pace, 1);
         assert_int_equal(settled(&pace, start_us, 1), PACE_RECORDS_MAX);
         (void)settled(&pace, 1000, 1);
@@ -100,36 +101,37 @@ static void only_rounding_is_refused(void **state)
 {
     static const struct {
         const char *read, *written;
-        bool is_rounded, has_quoted_values;
+        bool is_rounded;
+        enum rounding_lines lines;
     } rows[] = {
-        {"[" ID "]", "[" ROUND "]", true, false},
-        {"[-" ID "]", "-1.2345678901234568e+18", true, false},
-        {"[" ID "]", "\"order-" ROUND "\"", true, false},
-        {"[1234567890123456768]", ROUND, true, false},
-        {"9007199254740993", "9007199254740992", true, false},
-        {"1000000000000000001", "1e+18", true, false},
-        {"[\"at " ID "\"," ID "]", "[\"at " ID "\"," ROUND "]", true, false},
-        {ID "\n" ROUND "\n", ROUND "\n", true, false},
-        {"[" ID ",1.234567890123456789]", "[" ID ",1.2345678901234567]", true, false},
-        {QUOTED("{\\\"a\\\":" ID "}"), QUOTED(ID) QUOTED(ROUND), true, true},
-        {QUOTED(ID) QUOTED(ROUND), QUOTED(ROUND) QUOTED(ID), false, true},
-        {QUOTED("\\\"" ID "\\\""), QUOTED(ROUND), false, true},
-        {"[" ID "]", "[]", false, false},
-        {"[" ID "]", "[1234567890123456790]", false, false},
-        {"[" ID "]", "[1234567890.1234568]", false, false},
-        {"[" ID "]", "\"" ID "\"", false, false},
-        {"1234567890123456799 " ID, ROUND " 1234567890123456790", false, false},
-        {ID " " ROUND " \"" ROUND "\"", "\"" ROUND "\"", false, false},
-        {"[" ROUND "]", ROUND, false, false},
-        {"1000000000000000000", "1e+18", false, false},
-        {"0.333333333333333314830", "0.3333333333333333", false, false},
-        {"0.33333333333333331", "0.3333333333333333", false, false},
+        {"[" ID "]", "[" ROUND "]", true, ROUNDING_PLAIN},
+        {"[-" ID "]", "-1.2345678901234568e+18", true, ROUNDING_PLAIN},
+        {"[" ID "]", "\"order-" ROUND "\"", true, ROUNDING_PLAIN},
+        {"[1234567890123456768]", ROUND, true, ROUNDING_PLAIN},
+        {"9007199254740993", "9007199254740992", true, ROUNDING_PLAIN},
+        {"1000000000000000001", "1e+18", true, ROUNDING_PLAIN},
+        {"[\"at " ID "\"," ID "]", "[\"at " ID "\"," ROUND "]", true, ROUNDING_PLAIN},
+        {ID "\t" ID "\n", ID "\t" ROUND "\n", true, ROUNDING_KEYED},
+        {"a " ID "\nb " ROUND "\n", "a " ROUND "\n", true, ROUNDING_PLAIN},
+        {"[" ID ",1.234567890123456789]", "[" ID ",1.2345678901234567]", true, ROUNDING_PLAIN},
+        {QUOTED("{\\\"a\\\":" ID "}"), QUOTED(ID) QUOTED(ROUND), true, ROUNDING_QUOTED},
+        {QUOTED(ID) QUOTED(ROUND), QUOTED(ROUND) QUOTED(ID), false, ROUNDING_QUOTED},
+        {QUOTED("\\\"" ID "\\\""), QUOTED(ROUND), false, ROUNDING_QUOTED},
+        {"[" ID "]", "[]", false, ROUNDING_PLAIN},
+        {"[" ID "]", "[1234567890123456790]", false, ROUNDING_PLAIN},
+        {"[" ID "]", "[1234567890.1234568]", false, ROUNDING_PLAIN},
+        {"[" ID "]", "\"" ID "\"", false, ROUNDING_PLAIN},
+        {"1234567890123456799 " ID, ROUND " 1234567890123456790", false, ROUNDING_PLAIN},
+        {ID " " ROUND " \"" ROUND "\"", "\"" ROUND "\"", false, ROUNDING_PLAIN},
+        {"[" ROUND "]", ROUND, false, ROUNDING_PLAIN},
+        {"1000000000000000000", "1e+18", false, ROUNDING_PLAIN},
+        {"0.333333333333333314830", "0.3333333333333333", false, ROUNDING_PLAIN},
+        {"0.33333333333333331", "0.3333333333333333", false, ROUNDING_PLAIN},
     };
     char cause[400];
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct rounding_watch watch = {1, rows[i].has_quoted_values,
-                                       ROUNDING_INTEGERS | ROUNDING_FRACTIONS};
+        struct rounding_watch watch = {1, rows[i].lines, ROUNDING_INTEGERS | ROUNDING_FRACTIONS};
         const struct rounding_texts texts = {{slice_of(rows[i].read)}, {slice_of(rows[i].written)}};
         if (rounding_check(&watch, &texts, cause, sizeof cause) !=
             (rows[i].is_rounded ? ERROR_INVALID_RECORD : ERROR_NONE))

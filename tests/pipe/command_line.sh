@@ -33,6 +33,7 @@ a topic and one field|a b --table c -- cat
 a topic and one field|a b --table c= -- cat
 a topic and one field|a b --table c=.customer -- cat
 a topic and one field|a b --table 'c=.payload.items[].id' -- cat
+has no fields|a b --view json --table c=.key --table d=.tables.c.id -- cat
 names c twice|a b --table c=.key --table c=.payload -- cat
 means success|a b --retry 0 -- cat
 means success|a b --ok 0,1 --retry 1 -- cat

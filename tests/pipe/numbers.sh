@@ -15,7 +15,9 @@ for mode in --view={parsed,json,kv} --each; do
 done
 check_error 'so it does on its way to the state' --allow-rounding pipe in --state state -- "${rounding[@]}"
 check_error 'or from a table' 'offset 0: the program has rounded' pipe in joined --table in=.key -- "${rounding[@]}"
-check 'unless that is allowed' pipe in allowed --allow-rounding -- "${rounding[@]}"
+check_error 'such a record is no dead letter' rounded pipe in spared --dead dead -- "${rounding[@]}"
+check_equal 'a sink only gets a warning' '1 0' "$(pipe in --group sink -- "${rounding[@]}" 2>&1 | grep -c rounded | tr '\n' ' '; echo "${PIPESTATUS[0]}")"
+check 'rounding can be allowed' pipe in allowed --allow-rounding -- "${rounding[@]}"
 pipe in paid -- jq -c 'select(.payload.paid)'
 check "after the README's line, the message's filter goes on" pipe in paid --view json -- jq -c 'select(.payload | fromjson | .paid)'
 check_same 'and no id has changed' "$MOUNT"/{in,paid}/0

@@ -44,6 +44,9 @@ check 'it finds each value that was written just before its record' wait_for 30 
 ends_with() { [ "$(tail -n 1 "$MOUNT/joined/0")" = "$1" ]; }
 put 1 100 null && echo 100 >> "$MOUNT/live/0"
 check 'a tombstone removes a key' wait_for 30 ends_with '"none"'
+put 2 150 150 1000 && put 0 150 null 2000 && printf '%s\n' 150 149 >> "$MOUNT/live/0"
+check 'the worker goes on' wait_for 30 ends_with 149
+check_equal 'a tombstone also counts in another partition' '"none"' "$(tail -n 2 "$MOUNT/joined/0" | head -n 1)"
 echo 4 > "$MOUNT/customers/.config/partitions"
 put 3 200 200 && echo 200 >> "$MOUNT/live/0"
 check 'a new partition counts at once' wait_for 30 ends_with 200
@@ -69,8 +72,10 @@ echo 86400000 > "$MOUNT/large/.config/retention.ms"
 check_equal 'a table with retention is named' 1 "$(pipe live big --table large=.payload -- cat 2>&1 | grep -c 'loses a key')"
 
 topic binary
-printf '%s\n' '{"key_b64":"AAAA/w==","payload":"1"}' '{"key":"a","payload_b64":"/w=="}' >> "$MOUNT/binary/.json/0"
-check_error 'no field can find a binary key' 'offset 0: the key is binary' pipe live none --table binary=.payload -- cat
+echo '{"key_b64":"AAAA/w==","payload":"1"}' >> "$MOUNT/binary/.json/0"
+check_error 'no field can find binary keys' 'are binary' pipe live none --table binary=.payload -- cat
+echo '{"key":"a","payload_b64":"/w=="}' >> "$MOUNT/binary/.json/0"
+check 'but one among others stops nothing' pipe live none --table binary=.payload -- cat
 check_error 'a binary value fails the record' 'offset 1: in the table binary' \
     pipe binary same --view json --table binary=.key -- jq -c '.payload += .tables.binary'
 check_equal 'but a key finds a binary key' 11 "$(values same)"

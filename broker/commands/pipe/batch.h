@@ -21,6 +21,7 @@ struct pipe_batch {
     struct procedure procedure;
     struct inbox inbox;
     uint32_t records_max;
+    size_t bytes_max;
     int64_t end; /* The offset behind it. */
     enum batch_stage stage;
     bool is_committing, is_committed;

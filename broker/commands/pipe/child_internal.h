@@ -18,8 +18,9 @@ struct child_runner {
     struct child_program program;
     struct pipe_guard guard;
     pthread_mutex_t idle_lock;
-    struct list idle;         /* struct child: the kept processes between two runs. */
-    atomic_bool has_answered; /* A kept process has finished a run. */
+    struct list idle;          /* struct child: the kept processes between two runs. */
+    atomic_bool has_answered;  /* A kept process has finished a run. */
+    atomic_uint empty_answers; /* Counts the first answers that came without output. */
     size_t environment_count;
     atomic_uint_fast64_t directory_count;
     const char *environment[];

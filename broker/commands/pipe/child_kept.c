@@ -7,7 +7,6 @@
  * last run has arrived, so it cannot pass for the answer to this one. */
 #include "commands/pipe/child_internal.h"
 
-#include "base/clock.h"
 #include "base/memory.h"
 #include "base/typed_text.h"
 
@@ -17,9 +16,9 @@ enum {
     /* No event says that a pipe is empty. The worker polls, and adds a small part to the time. */
     POLL_US_MIN = 50,
     POLL_PART = 32,
-    /* A program with stray output usually has some after its first answer, before any commit. */
-    FIRST_ANSWER_WATCH_US = 250000,
-    EXIT_WAIT_US = 2000000,
+    WATCH_US = 250000,
+    WATCHED_EMPTY_ANSWERS = 3,
+    EXIT_WAIT_US = 5000000,
     LAST_OUTPUT_BYTES_MAX = 1 << 20,
 };
 
@@ -116,13 +115,25 @@ static void answer_wait(struct exchange *exchange)
     }
 }
 
+/* The worker waits a moment for further output before it believes such an answer. Stray output
+ * usually follows the very first answer. And from a program that reads ahead, a late second answer
+ * looks like one without output. */
+static bool is_doubtful(const struct exchange *exchange)
+{
+    struct child_runner *runner = exchange->child->runner;
+    if (exchange->line_begin > 0 || runner->empty_answers >= WATCHED_EMPTY_ANSWERS)
+        return !runner->has_answered;
+    runner->empty_answers++;
+    return true;
+}
+
 static void answer_take(const struct exchange *exchange)
 {
     struct child *child = exchange->child;
     struct child_run *run = child->run;
-    for (int64_t us = 0;
-         us < FIRST_ANSWER_WATCH_US && !child->runner->has_answered && run->outcome == CHILD_OK;)
-        us += child_turn(child, CHILD_TURN_US);
+    for (int64_t left_us = is_doubtful(exchange) ? WATCH_US : 0;
+         left_us > 0 && run->outcome == CHILD_OK;)
+        left_us -= child_turn(child, CHILD_TURN_US);
     if (run->output.size > exchange->searched)
         stray_refuse(run);
     run->output.size = exchange->line_begin;
@@ -193,6 +204,9 @@ static bool exchange_make(struct child *child, bool is_first)
         verdict_give(&child->runner->program, run, &child->complaint, 0);
     if (has_left_early && run->outcome != CHILD_NOT_NOW)
         run->outcome = CHILD_UNFIT;
+    if (run->outcome == CHILD_STATUS && !child->runner->has_answered)
+        (void)snprintf(run->cause + strlen(run->cause), sizeof run->cause - strlen(run->cause),
+                       " (with --keep, an empty line ends each batch)");
     if (run->outcome == CHILD_TOO_SLOW || run->outcome == CHILD_NO_ANSWER)
         run->blames_program = !child->runner->has_answered;
     child_free(child);
@@ -226,7 +240,7 @@ void child_kept_run(struct child_runner *runner, struct child_run *run)
 void child_runner_finish(struct child_runner *runner, struct child_run *ret_run)
 {
     struct list ending;
-    int64_t until_us = clock_now_us() + EXIT_WAIT_US;
+    int64_t left_us = EXIT_WAIT_US;
     list_init(&ending);
     ret_run->output_bytes_max = LAST_OUTPUT_BYTES_MAX;
     for (struct child *child; (child = idle_take(runner, ret_run)) != NULL;) {
@@ -235,8 +249,8 @@ void child_runner_finish(struct child_runner *runner, struct child_run *ret_run)
     }
     for (struct list *link; (link = list_take(&ending)) != NULL;) {
         struct child *child = container_of(link, struct child, link);
-        while (!child->has_exited && clock_now_us() < until_us)
-            (void)child_turn(child, CHILD_TURN_US);
+        while (!child->has_exited && left_us > 0)
+            left_us -= child_turn(child, CHILD_TURN_US);
         output_drain(child);
         child_errors_drain(child);
         child_kill(child);

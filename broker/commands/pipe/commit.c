@@ -134,6 +134,7 @@ static enum error checkpoint_commit_await(struct procedure *self, struct pipe_pa
     }
     if (error == ERROR_NONE)
         partition->committed = *checkpoint;
+    worker->needs_mark = true;
     return pipe_judge(worker, error, "commit an offset of", worker->input.name, "READ");
 }
 

@@ -205,6 +205,7 @@ static enum error result_take(struct piece *piece, uint32_t index)
     const struct rounding_texts texts = {.read = {record.value}, .written = {output}};
     enum error error = rounding_check(&piece->batch->partition->worker->rounding, &texts,
                                       piece->cause, sizeof piece->cause);
+    piece->blames_program = error == ERROR_INVALID_RECORD;
     if (output.size > 0)
         record.value = value_of(output, record.value);
     return error == ERROR_NONE ? outbox_add(&piece->outputs[0], record) : error;

@@ -36,7 +36,7 @@ struct lookup_tables *lookup_tables_new(const struct pipe_options *options, uint
     tables->lock = (pthread_rwlock_t)PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
     for (uint32_t i = 0; i < options->table_count; i++) {
         tables->each[i].option = &options->tables[i];
-        tables->each[i].rows.seed = seed;
+        tables->each[i].rows.seed = tables->each[i].tombstones.seed = seed;
         tables->each[i].cursor.set = &tables->each[i].schemas;
     }
     return tables;
@@ -48,6 +48,7 @@ void lookup_tables_free(struct lookup_tables *tables)
         return;
     for (uint32_t i = 0; i < tables->options->table_count; i++) {
         key_table_done(&tables->each[i].rows);
+        key_table_done(&tables->each[i].tombstones);
         schema_set_done(&tables->each[i].schemas);
     }
     text_done(&tables->row);
@@ -131,7 +132,7 @@ static enum error value_add(struct lookup_tables *tables, struct lookup_table *t
 static bool is_outdated(const struct lookup_table *table, struct slice key, struct row_head head)
 {
     struct slice row;
-    if (!key_table_find(&table->rows, key, &row))
+    if (!key_table_find(&table->rows, key, &row) && !key_table_find(&table->tombstones, key, &row))
         return false;
     const struct row_head held = head_of(row);
     return held.partition != head.partition &&
@@ -148,7 +149,9 @@ enum error lookup_store(struct lookup_tables *tables, struct lookup_table *table
     if (slice_is_null(record->key))
         return ERROR_NONE;
     enum error error = key_make(tables, table, record, &key);
-    if (error == ERROR_MALFORMED && slice_is_null(record->value))
+    table->text_keys += error == ERROR_NONE;
+    table->binary_keys += error == ERROR_MALFORMED;
+    if (error == ERROR_MALFORMED)
         return ERROR_NONE;
     if (error != ERROR_NONE || is_outdated(table, key, head))
         return error;
@@ -164,26 +167,12 @@ enum error lookup_store(struct lookup_tables *tables, struct lookup_table *table
         return error;
     memcpy(row->bytes, &head, sizeof head);
     (void)pthread_rwlock_wrlock(&tables->lock);
-    if (head.kind == ROW_TOMBSTONE && !table->keeps_tombstones)
+    if (head.kind == ROW_TOMBSTONE)
         key_table_remove(&table->rows, key);
-    else
-        error = key_table_put(&table->rows, key, slice_from(row->bytes, row->size));
+    error = key_table_put(head.kind == ROW_TOMBSTONE ? &table->tombstones : &table->rows, key,
+                          slice_from(row->bytes, row->size));
     (void)pthread_rwlock_unlock(&tables->lock);
     return error;
-}
-
-void lookup_tombstones_drop(struct lookup_tables *tables, struct lookup_table *table)
-{
-    struct slice key, row;
-    table->keeps_tombstones = false;
-    (void)pthread_rwlock_wrlock(&tables->lock);
-    for (size_t at = 0; key_table_next(&table->rows, &at, &key, &row);) {
-        if (head_of(row).kind == ROW_TOMBSTONE) {
-            key_table_remove(&table->rows, key);
-            at--; /* The next row may have moved into this slot. */
-        }
-    }
-    (void)pthread_rwlock_unlock(&tables->lock);
 }
 
 /* ---- rows go into lines ---- */

@@ -10,9 +10,10 @@
 struct lookup_table {
     const struct pipe_table_option *option;
     struct key_table rows;
-    /* While this is set, a tombstone leaves a row. Older values of its key may still come from
-     * another partition. */
-    bool keeps_tombstones;
+    /* An older value of a deleted key may still come from another partition. The owner empties this
+     * when it has read all partitions. */
+    struct key_table tombstones;
+    int64_t text_keys, binary_keys; /* Counts of records. No field can find the latter. */
     struct schema_set schemas;
     struct schema_cursor cursor;
 };
@@ -30,12 +31,9 @@ struct lookup_tables *lookup_tables_new(const struct pipe_options *options, uint
 /* Accepts NULL. */
 void lookup_tables_free(struct lookup_tables *tables);
 
-/* PENDING: the table's cursor wants schemas. MALFORMED: the key is binary, so no field could find
- * it. OUT_OF_MEMORY. */
+/* PENDING: the table's cursor wants schemas. OUT_OF_MEMORY. */
 enum error lookup_store(struct lookup_tables *tables, struct lookup_table *table, int32_t partition,
                         const struct record *record);
-/* Ends keeps_tombstones. */
-void lookup_tombstones_drop(struct lookup_tables *tables, struct lookup_table *table);
 
 struct lookup_counts {
     int64_t records, with_field, found;

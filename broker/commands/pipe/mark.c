@@ -169,6 +169,7 @@ void pipe_mark_write_await(struct procedure *self, struct pipe_worker *worker)
     struct mark mark;
     if (client_backend(worker->broker)->is_topicfs)
         return;
+    worker->needs_mark = false;
     enum error error = mark_begin(worker, &mark);
     if (error == ERROR_NONE)
         error = pipe_marks_open_await(self, worker);
@@ -176,7 +177,8 @@ void pipe_mark_write_await(struct procedure *self, struct pipe_worker *worker)
         error = checkpoint_list_await(self, worker, &mark.value);
     if (error == ERROR_NONE && mark.value.size > mark.ids_size)
         error = send_await(self, worker, &mark);
-    if (error != ERROR_NONE && procedure_error(self) == ERROR_NONE)
+    worker->needs_mark |= error != ERROR_NONE && !pipe_is_refusal_of_marks(error);
+    if (error != ERROR_NONE && (worker->is_stopping || pipe_is_refusal_of_marks(error)))
         lack_say(worker, error);
     mark_done(&mark);
 }

@@ -217,6 +217,8 @@ static void tables_read(struct command_line *line, struct pipe_options *options)
                       "or customers=.key, not '%s'",
                       values[i]);
         name_check(line, topic);
+        if (options->view == PIPE_VIEW_JSON && path[1] == 't')
+            line_fail(line, "in --view json a table's value is a string, and has no fields");
         for (size_t other = 0; other < i; other++) {
             if (strcmp(options->tables[other].topic, topic) == 0)
                 line_fail(line, "--table names %s twice; use a second pipe for the second field",

@@ -72,12 +72,12 @@ void pace_note(struct pace *pace, uint32_t records, int64_t took_us)
     pace->records = (uint32_t)MIN(next, PACE_RECORDS_MAX);
 }
 
-/* Each halving would take the whole limit again. */
+/* Each halving would take the whole limit again. If one record alone is too slow, the size of the
+ * earlier runs was not to blame. */
 void pace_note_timeout(struct pace *pace, uint32_t records)
 {
     pace->records = 1;
-    if (records > 1)
-        pace->too_many = MIN(pace->too_many, records);
+    pace->too_many = records == 1 ? UINT32_MAX : MIN(pace->too_many, records);
 }
 
 int32_t pace_fetch_bytes(const struct pace *pace)

@@ -6,7 +6,6 @@
 #include "base/memory.h"
 #include "commands/pipe/batch.h"
 #include "commands/pipe/commit.h"
-#include "commands/pipe/mark.h"
 #include "commands/pipe/messages.h"
 #include "commands/pipe/state.h"
 
@@ -89,11 +88,7 @@ static enum error start_store_await(struct procedure *self, struct pipe_partitio
     }
     if (committed->offset < 0 || committed->was_reset || has_changed)
         error = pipe_start_commit_await(self, partition, partition->reader.next);
-    if (error == ERROR_NONE && !worker->has_marked) {
-        worker->has_marked = true;
-        pipe_mark_write_await(self, worker);
-        worker->has_marked = procedure_error(self) == ERROR_NONE || worker->is_stopping;
-    }
+    worker->needs_mark |= error == ERROR_NONE;
     return error;
 }
 
@@ -127,8 +122,7 @@ static enum error record_take(void *context, const struct record_place *place,
                               const struct record *record)
 {
     struct pipe_batch *batch = context;
-    if (batch->inbox.count >= batch->records_max ||
-        batch->inbox.bytes.size >= batch->partition->worker->pace.bytes)
+    if (batch->inbox.count >= batch->records_max || batch->inbox.bytes.size >= batch->bytes_max)
         return ERROR_PENDING;
     if (is_skipped(batch->partition, record->offset))
         return ERROR_NONE;
@@ -144,6 +138,7 @@ static enum error batch_fetch_await(struct procedure *self, struct pipe_partitio
     int64_t from = reader->next;
     if (batch == NULL)
         return ERROR_INTERRUPTED;
+    batch->bytes_max = worker->pace.bytes;
     batch->records_max = worker->options->dry_run > 0
                              ? MIN(worker->dry_records_left, PACE_RECORDS_MAX)
                              : worker->pace.records;

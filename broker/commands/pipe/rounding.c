@@ -29,7 +29,7 @@ static bool is_word_byte(uint8_t byte)
 }
 
 /* Most inputs have no long number, and this finds that out from every sixteenth byte. */
-static unsigned long_kinds_find(struct slice text, bool has_quoted_values)
+static unsigned long_kinds_find(struct slice text, enum rounding_lines lines)
 {
     unsigned kinds = 0;
     const uint8_t *bytes = text.data;
@@ -42,8 +42,8 @@ static unsigned long_kinds_find(struct slice text, bool has_quoted_values)
         while (at < text.size && (is_digit(bytes[at]) || bytes[at] == '.'))
             at++;
         if (at - begin < LONG_BYTES ||
-            (begin > 0 &&
-             (is_word_byte(bytes[begin - 1]) || (bytes[begin - 1] == '"' && !has_quoted_values))))
+            (begin > 0 && (is_word_byte(bytes[begin - 1]) ||
+                           (bytes[begin - 1] == '"' && lines != ROUNDING_QUOTED))))
             continue;
         while (begin < at && (bytes[begin] == '0' || bytes[begin] == '.'))
             begin++;
@@ -103,8 +103,9 @@ static bool number_parse(struct slice word, struct number *ret_number)
 struct scan {
     struct slice text;
     size_t at;
-    bool has_quoted_values;
+    enum rounding_lines lines;
     bool is_in_string, is_in_inner_string;
+    bool is_behind_tab;
     bool is_in_value; /* The string is a quoted value. */
 };
 
@@ -117,7 +118,8 @@ static void quote_pass(struct scan *scan)
     scan->is_in_inner_string = false;
     while (end > 0 && (bytes[end - 1] == ':' || bytes[end - 1] == ' '))
         end--;
-    scan->is_in_value = scan->has_quoted_values && scan->is_in_string && end >= strlen(name) &&
+    scan->is_in_value = scan->lines == ROUNDING_QUOTED && scan->is_in_string &&
+                        end >= strlen(name) &&
                         memcmp(bytes + end - strlen(name), name, strlen(name)) == 0;
 }
 
@@ -139,13 +141,16 @@ static bool number_next(struct scan *scan, struct number *ret_number)
         if (is_word_byte(byte)) {
             ret_number->is_bare =
                 !scan->is_in_string || (scan->is_in_value && !scan->is_in_inner_string);
+            ret_number->is_bare &= scan->lines != ROUNDING_KEYED || scan->is_behind_tab;
             if (number_parse(word_take(scan), ret_number))
                 return true;
             continue;
         }
+        if (byte == '\t' || byte == '\n')
+            scan->is_behind_tab = byte == '\t';
         if (byte == '"')
             quote_pass(scan);
-        else if (byte == '\n')
+        else if (byte == '\t' || byte == '\n')
             scan->is_in_string = false;
         else if (byte == '\\' && scan->at + 1 < scan->text.size)
             scan->is_in_inner_string ^= scan->text.data[++scan->at] == '"';
@@ -222,7 +227,7 @@ static enum error read_note(struct comparison *comparison, const struct number *
 }
 
 static void written_note(struct comparison *comparison, const struct number *number,
-                         bool has_quoted_values)
+                         enum rounding_lines lines)
 {
     const struct sources sources = sources_of(comparison, number);
     if (slice_is_null(sources.first) || (!number->is_bare && is_among(&comparison->quoted, number)))
@@ -233,7 +238,7 @@ static void written_note(struct comparison *comparison, const struct number *num
     if (!is_double(number)) {
         comparison->has_exact_number = true;
         /* A program may pass one quoted value on as a string, and parse the next. */
-        comparison->is_exact = is_new || !has_quoted_values;
+        comparison->is_exact = is_new || lines != ROUNDING_QUOTED;
     } else if (!comparison->is_sure && (is_new || !slice_is_null(sources.second))) {
         comparison->before =
             slice_equals(sources.first, number->text) ? sources.second : sources.first;
@@ -243,19 +248,19 @@ static void written_note(struct comparison *comparison, const struct number *num
 }
 
 static enum error compare(struct comparison *comparison, const struct rounding_texts *texts,
-                          bool has_quoted_values)
+                          enum rounding_lines lines)
 {
     struct number number;
     enum error error = ERROR_NONE;
     for (size_t i = 0; i < 2; i++) {
-        struct scan scan = {.text = texts->read[i], .has_quoted_values = has_quoted_values};
+        struct scan scan = {.text = texts->read[i], .lines = lines};
         while (error == ERROR_NONE && number_next(&scan, &number))
             error = read_note(comparison, &number);
     }
     for (size_t i = 0; i < 2 && error == ERROR_NONE && comparison->doubles.count > 0; i++) {
-        struct scan scan = {.text = texts->written[i], .has_quoted_values = has_quoted_values};
+        struct scan scan = {.text = texts->written[i], .lines = lines};
         while (!comparison->is_exact && number_next(&scan, &number))
-            written_note(comparison, &number, has_quoted_values);
+            written_note(comparison, &number, lines);
     }
     return error;
 }
@@ -267,7 +272,7 @@ static enum error kind_check(struct rounding_watch *watch, unsigned kind,
                                     .bare.seed = watch->seed,
                                     .quoted.seed = watch->seed,
                                     .doubles.seed = watch->seed};
-    enum error error = compare(&comparison, texts, watch->has_quoted_values);
+    enum error error = compare(&comparison, texts, watch->lines);
     key_table_done(&comparison.bare);
     key_table_done(&comparison.quoted);
     key_table_done(&comparison.doubles);
@@ -284,17 +289,30 @@ static enum error kind_check(struct rounding_watch *watch, unsigned kind,
     return ERROR_INVALID_RECORD;
 }
 
+/* Whether the program has only left lines out. This saves a filter the comparison. */
+static bool is_selection(struct slice read, struct slice written)
+{
+    while (read.size > 0 && written.size > 0) {
+        const uint8_t *end = memchr(read.data, '\n', read.size);
+        size_t size = end == NULL ? read.size : (size_t)(end + 1 - read.data);
+        if (size <= written.size && memcmp(read.data, written.data, size) == 0)
+            written = slice_from(written.data + size, written.size - size);
+        read = slice_from(read.data + size, read.size - size);
+    }
+    return written.size == 0;
+}
+
 enum error rounding_check(struct rounding_watch *watch, const struct rounding_texts *texts,
                           char *ret_cause, size_t cause_size)
 {
     enum error error = ERROR_NONE;
     unsigned kinds = watch->kinds;
+    if (kinds != 0)
+        kinds &= long_kinds_find(texts->read[0], watch->lines) |
+                 long_kinds_find(texts->read[1], watch->lines);
     if (kinds == 0 ||
-        (texts->written[1].size == 0 &&
-         (texts->written[0].size == 0 || slice_equals(texts->read[0], texts->written[0]))))
+        (texts->written[1].size == 0 && is_selection(texts->read[0], texts->written[0])))
         return ERROR_NONE;
-    kinds &= long_kinds_find(texts->read[0], watch->has_quoted_values) |
-             long_kinds_find(texts->read[1], watch->has_quoted_values);
     for (unsigned kind = ROUNDING_INTEGERS; kind <= ROUNDING_FRACTIONS && error == ERROR_NONE;
          kind <<= 1) {
         if ((kinds & kind) != 0)

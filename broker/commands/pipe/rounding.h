@@ -12,10 +12,16 @@
 /* Python keeps long integers, but rounds long fractions. */
 enum { ROUNDING_INTEGERS = 1, ROUNDING_FRACTIONS = 2 };
 
+enum rounding_lines {
+    ROUNDING_PLAIN,
+    ROUNDING_QUOTED, /* Each value is inside the string `payload`. */
+    ROUNDING_KEYED,  /* A line begins with a key and a tab. */
+};
+
 /* One for each program. */
 struct rounding_watch {
     uint64_t seed;
-    bool has_quoted_values; /* The lines have each value inside a string. */
+    enum rounding_lines lines;
     atomic_uint kinds; /* A kind is checked until the program has shown that it keeps it exact. */
 };
 

@@ -29,10 +29,9 @@ struct followed_table {
     struct lookup_table *table;
     struct table_partition *partitions;
     uint32_t partition_count;
-    int32_t bad_partition; /* These two name a record with a binary key. */
-    int64_t bad_offset;    /* -1: there is none. */
+    size_t counted_bytes; /* The table's part of the worker's state_bytes. */
     struct lookup_counts counts;
-    bool has_warned;
+    bool has_warned, has_noted_keys;
 };
 
 struct pipe_tables {
@@ -42,35 +41,31 @@ struct pipe_tables {
 
 /* ---- on the pool ---- */
 
-static void memory_count(const struct followed_table *followed, size_t before)
+static void memory_count(struct followed_table *followed)
 {
+    size_t bytes = followed->table->rows.bytes + followed->table->tombstones.bytes;
     atomic_fetch_add(&followed->worker->state_bytes,
-                     (int64_t)followed->table->rows.bytes - (int64_t)before);
+                     (int64_t)bytes - (int64_t)followed->counted_bytes);
+    followed->counted_bytes = bytes;
 }
 
 static enum error record_take(void *context, const struct record_place *place,
                               const struct record *record)
 {
     struct followed_table *followed = context;
-    size_t before = followed->table->rows.bytes;
     if (pipe_memory_is_full(followed->worker))
         return ERROR_PENDING;
     enum error error =
         lookup_store(followed->worker->lookup, followed->table, place->partition, record);
-    memory_count(followed, before);
-    if (error != ERROR_MALFORMED)
-        return error;
-    followed->bad_partition = place->partition;
-    followed->bad_offset = record->offset;
-    return ERROR_PENDING;
+    memory_count(followed);
+    return error;
 }
 
 static void tombstones_drop(void *context)
 {
     struct followed_table *followed = context;
-    size_t before = followed->table->rows.bytes;
-    lookup_tombstones_drop(followed->worker->lookup, followed->table);
-    memory_count(followed, before);
+    key_table_done(&followed->table->tombstones);
+    memory_count(followed);
 }
 
 /* ---- a round ---- */
@@ -79,12 +74,6 @@ static enum error fetch_check_await(struct procedure *self, void *context)
 {
     struct followed_table *followed = context;
     struct pipe_worker *worker = followed->worker;
-    if (followed->bad_offset >= 0)
-        return pipe_fail(worker,
-                         "%s/%d, offset %lld: the key is binary, so the field .%s can never find "
-                         "it. Use --view decoded for keys with a schema, or look up .key",
-                         followed->topic->name, followed->bad_partition,
-                         (long long)followed->bad_offset, followed->table->option->path);
     if (pipe_memory_is_full(worker))
         return pipe_fail(worker,
                          "the table %s does not fit into %lld bytes of memory, and each worker "
@@ -108,7 +97,6 @@ static enum error partitions_add(struct followed_table *followed)
                                                             .partition = (int32_t)i}};
     followed->partitions = partitions;
     followed->partition_count = count;
-    followed->table->keeps_tombstones = count > 1;
     return ERROR_NONE;
 }
 
@@ -140,6 +128,22 @@ static enum error partition_read_await(struct procedure *self, struct followed_t
                      followed->topic->name, reader->partition);
 }
 
+static enum error keys_check(struct followed_table *followed)
+{
+    const struct lookup_table *table = followed->table;
+    if (table->binary_keys == 0 || followed->has_noted_keys)
+        return ERROR_NONE;
+    if (table->text_keys == 0)
+        return pipe_fail(followed->worker,
+                         "the keys of the table %s are binary, so the field .%s can never find "
+                         "one. Use --view decoded for keys with a schema, or look up .key",
+                         followed->topic->name, table->option->path);
+    followed->has_noted_keys = true;
+    pipe_say(followed->worker, "the table %s has binary keys, which the field .%s cannot find",
+             followed->topic->name, table->option->path);
+    return ERROR_NONE;
+}
+
 static enum error table_read_await(struct procedure *self, struct followed_table *followed)
 {
     enum error error = pipe_topic_refresh_await(self, followed->worker, followed->topic);
@@ -150,9 +154,9 @@ static enum error table_read_await(struct procedure *self, struct followed_table
             each_await(self, followed->partition_count, REQUESTS_AT_ONCE, end_find_await, followed);
     for (uint32_t i = 0; i < followed->partition_count && error == ERROR_NONE; i++)
         error = partition_read_await(self, followed, &followed->partitions[i]);
-    if (error == ERROR_NONE && followed->table->keeps_tombstones)
+    if (error == ERROR_NONE && followed->table->tombstones.count > 0)
         error = work_await(self, WORK_REQUEST, tombstones_drop, followed);
-    return error;
+    return error == ERROR_NONE ? keys_check(followed) : error;
 }
 
 static enum error round_await(struct procedure *self, struct pipe_worker *worker)
@@ -200,10 +204,8 @@ enum error pipe_tables_load_await(struct procedure *self, struct pipe_worker *wo
         if (worker->following == NULL || worker->lookup == NULL)
             return pipe_fail(worker, "out of memory");
         for (uint32_t i = 0; i < worker->options->table_count; i++)
-            worker->following->each[i] = (struct followed_table){.worker = worker,
-                                                                 .topic = &worker->tables[i],
-                                                                 .table = &worker->lookup->each[i],
-                                                                 .bad_offset = -1};
+            worker->following->each[i] = (struct followed_table){
+                .worker = worker, .topic = &worker->tables[i], .table = &worker->lookup->each[i]};
     }
     return round_await(self, worker);
 }

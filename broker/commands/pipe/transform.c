@@ -172,7 +172,9 @@ static enum error numbers_check(struct transform *transform)
     enum error error = rounding_check(&transform->partition->worker->rounding, &texts, piece->cause,
                                       sizeof piece->cause);
     text_done(&transform->input);
-    return error;
+    piece->blames_program = error == ERROR_INVALID_RECORD;
+    /* A sink has had its effect, and its output may be only a log. */
+    return piece->blames_program && transform->options->is_sink ? ERROR_NONE : error;
 }
 
 static enum error output_take(void *context)
@@ -228,14 +230,9 @@ static enum error program_await(struct procedure *self, struct transform *transf
         return error;
     piece->has_run = true;
     pace_note(pace, piece->count, run->took_us);
-    return ERROR_NONE;
-}
-
-/* Lets the next batch run if the piece is the last of this one. */
-static void turn_pass(const struct piece *piece)
-{
     if (piece->first + piece->count == piece->batch->inbox.count)
         pipe_batch_advance(piece->batch, BATCH_RUN);
+    return ERROR_NONE;
 }
 
 /* These are likely mistakes. But a correct program may delete keys, or keep only the last value. */
@@ -249,6 +246,8 @@ static void doubts_say(const struct transform *transform)
                  "in %s covers only one batch",
                  worker->state.name);
     }
+    if (transform->piece->blames_program && atomic_exchange(&worker->rounding.kinds, 0) != 0)
+        pipe_say(worker, "%s", transform->piece->cause);
     if (transform->lines.has_ignored_topic && !worker->has_noted_topic) {
         worker->has_noted_topic = true;
         pipe_say(worker,
@@ -281,16 +280,11 @@ enum error pipe_transform_await(struct procedure *self, struct piece *piece)
     pipe_tables_note(partition->worker, &transform.lookups);
     if (error == ERROR_NONE)
         error = program_await(self, &transform);
-    /* A run is repeated if its output is refused. In a sink it must not follow a later batch. */
-    if (error == ERROR_NONE && !options->is_sink)
-        turn_pass(piece);
     transform.now_ms = executor_wall_clock_ms(self->executor);
     if (error == ERROR_NONE)
         error = convert_await(self, &transform, output_take);
-    if (error == ERROR_NONE) {
-        turn_pass(piece);
+    if (error == ERROR_NONE)
         doubts_say(&transform);
-    }
     if (options->dry_run > 0 || options->is_sink) {
         piece->printed = transform.run.output;
         transform.run.output = (struct text){0};

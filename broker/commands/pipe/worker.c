@@ -2,6 +2,7 @@
 /* A worker opens its topics, joins the group, runs its partitions, and leaves. */
 #include "commands/pipe/worker.h"
 
+#include "base/backoff.h"
 #include "base/memory.h"
 #include "commands/pipe/commit.h"
 #include "commands/pipe/mark.h"
@@ -18,6 +19,7 @@ enum {
     RETRY_MS = 200,
     GRACE_MS = 5000,
     LAST_MARK_MS = 3000,
+    MARK_PAUSE_MS_MAX = 300000,
     JOIN_PATIENCE_MS = 30000
 };
 
@@ -151,6 +153,12 @@ static bool supervise_await(struct procedure *self, struct pipe_worker *worker)
         if (now_ms - settled_ms > JOIN_PATIENCE_MS)
             pipe_warn(worker, "still waiting to join the group %s", worker->options->group);
         pipe_topics_check(worker);
+        if (worker->needs_mark && now_ms - worker->marked_ms >= worker->mark_pause_ms) {
+            worker->marked_ms = now_ms;
+            worker->mark_pause_ms =
+                backoff_next(worker->mark_pause_ms, PIPE_PROGRESS_MS, MARK_PAUSE_MS_MAX);
+            pipe_mark_write_await(self, worker);
+        }
         if (worker->options->until_end && is_at_end &&
             checkpoint_sum_await(self, worker, &sum) == ERROR_NONE &&
             sum.at_end == worker->end_count)
@@ -193,7 +201,7 @@ static void membership_await(struct procedure *self, struct pipe_worker *worker)
     worker->has_caught_up = supervise_await(self, worker);
     pipe_worker_stop(worker);
     (void)children_await(self);
-    if (worker->has_marked)
+    if (worker->needs_mark)
         last_mark_await(self, worker);
     client_member_end(&worker->member, true);
     (void)operation_await(self, NULL, NULL);
@@ -245,7 +253,9 @@ void pipe_worker_start(struct pipe_worker *worker, struct executor *executor,
     list_init(&worker->partitions);
     worker->program_hash = program_hash_of(options->program.arguments);
     worker->rounding.seed = executor_random(executor);
-    worker->rounding.has_quoted_values = options->view == PIPE_VIEW_JSON;
+    worker->rounding.lines = options->view == PIPE_VIEW_JSON ? ROUNDING_QUOTED
+                             : options->view == PIPE_VIEW_KV ? ROUNDING_KEYED
+                                                             : ROUNDING_PLAIN;
     worker->rounding.kinds = options->allows_rounding ? 0 : ROUNDING_INTEGERS | ROUNDING_FRACTIONS;
     gate_init(&worker->programs, options->jobs);
     gate_init(&worker->batches, options->jobs + SPARE_BATCHES);

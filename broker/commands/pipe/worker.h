@@ -30,7 +30,8 @@ struct pipe_worker {
     uint32_t program_hash; /* Of the program's command line. It is not 0. */
     struct rounding_watch rounding;
     bool is_new_group; /* The group had no offset when this worker started. */
-    bool has_marked;   /* A partition has begun to write the mark. */
+    bool needs_mark;   /* The offsets may have changed since the last mark. */
+    int64_t marked_ms, mark_pause_ms;
     enum codec codec;
     int64_t *ends; /* Of the input's partitions at the start, if an option needs them. */
     uint32_t end_count;
