@@ -5,17 +5,7 @@ limit_seconds=600
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/cluster/cluster.sh"
 . "$source_root/tests/pipe/count_logs.bash"
-
-leads_nothing() {
-    kcat -L -b "$(address_of "$(living)")" > "$TEST_DIR/leaders" 2> /dev/null && ! grep -q "leader $1," "$TEST_DIR/leaders"
-}
-
-crash_broker() {
-    local node=$(($1 + 1))
-    member_kill $node
-    check "the others take over from node $node" wait_for 30 leads_nothing $node
-    member_start $node
-}
+. "$source_root/tests/pipe/crash_cluster.bash"
 
 cluster_open 3
 trap 'workers_kill; cluster_clean_up; clean_up' EXIT

@@ -15,7 +15,7 @@ check_retry() {
 
 pipes_begin
 before_finish=postgres_stop
-user_home_enter && guide_files postgres.md load table.sql orders.sql && postgres_create || { fail 'the database starts'; finish; }
+{ user_home_enter && guide_files postgres.md load table.sql orders.sql && postgres_create; } || { fail 'the database starts'; finish; }
 topic orders
 printf 'a\t%s\n' '{\r\n\t"id": 9223372036854775807, "note": "\\\\.\\n\\u0001é,\\""\r\n}' >> "$MOUNT/orders/.kv/0"
 check_retry 'a missing table'
