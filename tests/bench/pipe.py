@@ -3,7 +3,7 @@
 """topicfs pipe on one node, with JSON values of 200 bytes. The settings are the defaults, but a new group does not
 wait 3 s for more members.
 
-    KAFKA_LIBS=JARS tests/bench/pipe.py --build build-release [--scale 0.1]
+    KAFKA_LIBS=JARS tests/bench/pipe.py --build build-release [--scale 0.1] [--older PROGRAM] [--only keep,lookup]
 
 filter   A whole command with --until-end on one partition, beside jq on the same lines in a file.
 streams  cat beside Kafka Streams, on 6 partitions. Each is held with SIGSTOP while a backlog is written, and timed
@@ -11,46 +11,33 @@ streams  cat beside Kafka Streams, on 6 partitions. Each is held with SIGSTOP wh
 latency  From an append to the line in a committed reader of the output, at 10 records a second.
 keys     The guide's kind of count, in awk, over the same number of records with many keys and with few.
 bounds   Processes and memory with 200 partitions, and the work of an idle pipe.
+keep     The latency of Python that needs 2 s to start, with --keep on 12 partitions, beside its own time for a batch.
+lookup   cat with a table of a million keys, beside cat without it. The start, which loads the table, is timed apart.
+postgres The guide's loader as a sink on one partition, beside one run of it on a file. It needs Debian's PostgreSQL.
+older-cat, older-filter, older-state, older-each, older-latency
+         This worker beside that of --older, in turns on the same node.
 """
 
 import argparse
-import contextlib
 import itertools
 import os
 import pathlib
 import re
-import signal
 import statistics
 import subprocess
 import time
 from collections.abc import Iterator
 
 import contenders
+import pipe_jobs
+import pipe_older
 import table
+from pipe_node import COUNT, FILTER, Node, expect, records, wait_until
 from table import Bench, Result
 
-FILTER = ("jq", "-c", "select(.payload.paid)")
-COUNT = ("awk", "-F", "\t", '{ n[$1] += new ? 1 : $2 } END { for (key in n) print key "\\t" n[key] }',
-         "/dev/fd/3", "new=1", "-")
 MEBIBYTES = table.Unit("MiB", False)
 WARM_ROUNDS = 2
 IDLE_SECONDS = 3
-
-
-def records(count: int, keys: int) -> bytes:
-    """Lines of .kv. Every second record is paid."""
-    tails = [f'"paid":{paid},"cents":1999,"note":"'.ljust(183, "x") + '"}' for paid in ("true", "false")]
-    return "".join(f'user-{number % keys}\t{{"id":{10_000_000 + number},{tails[number % 2]}\n'
-                   for number in range(count)).encode()
-
-
-def expect(subject: str, found: int, wanted: int) -> None:
-    if found != wanted:
-        raise RuntimeError(f"{subject}: {found} instead of {wanted}")
-
-
-def wait_until(moment: float) -> None:
-    time.sleep(max(0, moment - time.monotonic()))
 
 
 def peak_mib(pid: int) -> float:
@@ -59,41 +46,6 @@ def peak_mib(pid: int) -> float:
 
 def children(pid: int) -> int:
     return int(subprocess.run(["pgrep", "-cP", str(pid)], capture_output=True, check=False).stdout)
-
-
-class Node(contenders.Topicfs):
-    def __init__(self, bench: Bench) -> None:
-        super().__init__(bench, port=bench.arguments.port)
-        self.address = f"127.0.0.1:{self.port}"
-        self.names = (f"topic-{number}" for number in itertools.count())
-
-    def topic(self, partitions: int) -> str:
-        name = next(self.names)
-        (self.mount / name).mkdir()
-        for partition in range(1, partitions):
-            (self.mount / name / str(partition)).touch()
-        return name
-
-    def append(self, topic: str, lines: bytes) -> None:
-        with open(self.mount / topic / ".kv/all", "ab") as file:
-            file.write(lines)
-
-    def count(self, topic: str) -> int:
-        return int(table.output_of("wc", "-l", *(self.mount / topic).glob("[0-9]*")).split()[-2])
-
-    def committed(self, group: str, topic: str) -> int:
-        files = (self.mount / ".groups" / group / topic).glob("[0-9]*")
-        return sum(int(file.read_text().strip() or 0) for file in files)
-
-    def pipe(self, *words: str) -> list[str]:
-        return [str(self.program), "pipe", "-b", self.address, *words]
-
-    @contextlib.contextmanager
-    def worker(self, command: list[str]) -> Iterator[contenders.Contender]:
-        worker = contenders.Contender(self.bench, "worker")
-        with table.stopped_afterwards(worker):
-            worker.launch(command)
-            yield worker
 
 
 def measure_filter(bench: Bench, node: Node) -> None:
@@ -115,21 +67,11 @@ def copy_rounds(node: Node, command: list[str], source: str, target: str) -> lis
     backlog, total, runs = records(count, count), 100, []
     node.append(source, records(total, total))
     with node.worker(command) as worker:
-        def catch_up() -> float:
-            begun = time.monotonic()
-            contenders.wait_for("the copy", lambda: worker.alive() and node.committed(target, source) == total,
-                                pause_s=0.02)
-            return time.monotonic() - begun
-
-        catch_up()
+        node.catch_up(worker, target, source, total)
         for _ in range(WARM_ROUNDS + node.bench.arguments.rounds):
-            os.kill(worker.pid, signal.SIGSTOP)
-            try:
-                node.append(source, backlog)
-            finally:
-                os.kill(worker.pid, signal.SIGCONT)
+            node.append_backlog(worker, source, backlog)
             total += count
-            runs.append({"rate": count / catch_up(), "mib": peak_mib(worker.pid)})
+            runs.append({"rate": count / node.catch_up(worker, target, source, total), "mib": peak_mib(worker.pid)})
     expect("copied records", node.count(target), total)
     return runs[WARM_ROUNDS:]
 
@@ -208,12 +150,15 @@ def measure_bounds(bench: Bench, node: Node) -> None:
 
 
 WORKS = {"filter": measure_filter, "streams": measure_streams, "latency": measure_latency, "keys": measure_keys,
-         "bounds": measure_bounds}
+         "bounds": measure_bounds, "keep": pipe_jobs.measure_keep, "lookup": pipe_jobs.measure_lookup,
+         "postgres": pipe_jobs.measure_postgres, **pipe_older.WORKS}
 
 
 def measure_all(bench: Bench) -> None:
     table.print_head("work", "topicfs pipe", "beside", "ratio", "goal")
     for name in bench.arguments.names:
+        if name in pipe_older.WORKS and not bench.arguments.older and not bench.arguments.only:
+            continue
         node = Node(bench)
         with bench.attempt(name), table.stopped_afterwards(node):
             node.start(None, True, ["group.initial.rebalance.delay.ms=0"])
@@ -222,6 +167,7 @@ def measure_all(bench: Bench) -> None:
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--jars", default=os.environ.get("KAFKA_LIBS"), help="a directory with the jars of Apache Kafka")
+    parser.add_argument("--older", type=pathlib.Path, help="the program of an earlier release, for the rows older-*")
     parser.set_defaults(rounds=2)
 
 
