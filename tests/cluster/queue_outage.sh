@@ -65,7 +65,7 @@ worker_start 3
 member_start "$leader"
 end "${workers[2]}"
 check 'a new worker gets them after the kills' wait_for 120 grep -q '^RELEASE' worker.3
-outage_is_over() { [ $SECONDS -ge $outage_end ]; }
+outage_is_over() { ((SECONDS >= outage_end)); }
 wait_for $((outage_seconds + 10)) outage_is_over
 
 service_start

@@ -51,7 +51,8 @@ def offsets() -> Fields:
 
 
 def batch(step: int) -> Fields:
-    return {"FirstOffset": 2 * step + 1, "LastOffset": 2 * step + 1, "DeliveryState": 2, "DeliveryCount": 1}
+    return {"FirstOffset": 2 * step + 1, "LastOffset": 2 * step + 1, "DeliveryState": 2, "DeliveryCount": 1,
+            "DueTimestamp": 0, "WaitMs": 0}
 
 
 def start_after(steps: int) -> int:

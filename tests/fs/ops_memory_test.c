@@ -117,6 +117,7 @@ static int read_small_files(struct kernel *kernel)
                                         ".groups/billing/.state",
                                         ".groups/billing/.type",
                                         ".groups/billing/.members",
+                                        ".groups/billing/.queue",
                                         ".groups/billing/.coordinator",
                                         ".groups/billing/.protocol",
                                         ".groups/billing/orders/0",
