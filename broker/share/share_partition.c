@@ -230,10 +230,10 @@ bool share_partition_is_held_up(const struct share_partition *share)
 
 static void held_up_report(struct share_partition *share)
 {
-    if (!share_partition_is_held_up(share))
+    if (!window_is_wide(&share->window))
         return;
     int64_t now_ms = executor_monotonic_ms(share->leader->executor);
-    if (now_ms < share->held_up_report_ms)
+    if (now_ms < share->held_up_report_ms || !share_partition_is_held_up(share))
         return;
     share->held_up_report_ms = now_ms + HELD_UP_REPORT_MS;
     share_partition_report(share, REPORT_WARNING, "share_held_up",

@@ -61,8 +61,7 @@ struct state_value {
         leader_epoch; /* The epoch of the newest leader that has read the state. -1: none has. */
     int64_t start_offset;    /* -1: the leader decides by share.auto.offset.reset. */
     int32_t completed_count; /* Finished records from the start offset on. -1: not known. */
-    int64_t
-        dropped_count; /* The window's `dropped`. It only rises until the next initialization. */
+    int64_t dropped_count;   /* See struct window. Only an initialization lowers it. */
     struct state_ranges ranges;
     /* Until a leader has read the state: the first leader epoch after the start offset was set. 0:
      * unknown. */

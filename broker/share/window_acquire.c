@@ -47,15 +47,15 @@ static struct reach reach_of(const struct window *window, int32_t max_locks)
 
 bool window_is_held_up(const struct window *window, int32_t max_locks, int64_t log_end)
 {
-    if (window_waiting(window) == 0)
+    int64_t full = nth_unfinished(window, WINDOW_UNFINISHED_MAX, true);
+    if (full >= window->end || window_waiting(window) == 0)
         return false;
     uint32_t at = 0;
     while (at < window->count &&
            (window->runs[at].state != DELIVERY_AVAILABLE || window->runs[at].count > 0))
         at++;
     int64_t first_new = at < window->count ? window->runs[at].first : window->end;
-    return first_new < log_end && first_new >= window->start + max_locks &&
-           first_new > nth_unfinished(window, WINDOW_UNFINISHED_MAX, true);
+    return first_new < log_end && first_new >= window->start + max_locks && first_new > full;
 }
 
 /* ---- choosing and locking ---- */

@@ -2,7 +2,7 @@
 /* ShareFetch: applies the member's acknowledgements, then acquires records for it.
  *
  *   session -> acknowledgements stored -> a round over the session's partitions -> records? answer
- *                                            ^-- woken: append, release, lock, delay <---- no --'
+ *                                            ^-- woken: append, release, a timer <-------- no --'
  */
 #include "handle/groups/group_catalog.h"
 #include "handle/handlers.h"
