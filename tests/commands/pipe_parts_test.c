@@ -117,6 +117,10 @@ static void only_rounding_is_refused(void **state)
         {QUOTED("{\\\"a\\\":" ID "}"), QUOTED(ID) QUOTED(ROUND), true, ROUNDING_QUOTED},
         {QUOTED(ID) QUOTED(ROUND), QUOTED(ROUND) QUOTED(ID), false, ROUNDING_QUOTED},
         {QUOTED("\\\"" ID "\\\""), QUOTED(ROUND), false, ROUNDING_QUOTED},
+        {"[" ID "," ID "]", "[" ID ",1.23456789e+18]", true, ROUNDING_PLAIN},
+        {ID, "1.23457e+18", true, ROUNDING_PLAIN},
+        {"[" ID ",1.23457e+18]", "1.23457e+18", false, ROUNDING_PLAIN},
+        {ID, "2.46914e+18", false, ROUNDING_PLAIN},
         {"[" ID "]", "[]", false, ROUNDING_PLAIN},
         {"[" ID "]", "[1234567890123456790]", false, ROUNDING_PLAIN},
         {"[" ID "]", "[1234567890.1234568]", false, ROUNDING_PLAIN},
@@ -131,7 +135,7 @@ static void only_rounding_is_refused(void **state)
     char cause[400];
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct rounding_watch watch = {1, rows[i].lines, ROUNDING_INTEGERS | ROUNDING_FRACTIONS};
+        struct rounding_watch watch = {.lines = rows[i].lines, .kinds = ROUNDING_ALL};
         const struct rounding_texts texts = {{slice_of(rows[i].read)}, {slice_of(rows[i].written)}};
         if (rounding_check(&watch, &texts, cause, sizeof cause) !=
             (rows[i].is_rounded ? ERROR_INVALID_RECORD : ERROR_NONE))

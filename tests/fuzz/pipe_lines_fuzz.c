@@ -56,8 +56,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct slice typed = line_take(&rest), key = line_take(&rest);
     text_add(&path, "%.*s", SLICE_PRINT(typed));
     for (int is_parsed = 0; is_parsed < 2 && path.size > 0; is_parsed++) {
-        struct rounding_watch watch = {1, is_parsed ? ROUNDING_KEYED : ROUNDING_QUOTED,
-                                       ROUNDING_INTEGERS | ROUNDING_FRACTIONS};
+        struct rounding_watch watch = {.lines = is_parsed ? ROUNDING_KEYED : ROUNDING_QUOTED,
+                                       .has_tables = true,
+                                       .kinds = ROUNDING_ALL};
         lookup_try(path.bytes, &(struct record){.key = key, .value = rest, .headers = SLICE_EMPTY},
                    is_parsed);
         (void)rounding_check(&watch, &(struct rounding_texts){{rest}, {key}}, cause, sizeof cause);

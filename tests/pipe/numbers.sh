@@ -14,7 +14,9 @@ for mode in --view={parsed,json,kv} --each; do
     check_error "$mode: a rounded id fails" 'offset 1: the program has rounded the number 1234567890123456789' pipe in "out${mode#*=}" "$mode" -- "${rounding[@]}"
 done
 check_error 'so it does on its way to the state' --allow-rounding pipe in --state state -- "${rounding[@]}"
-check_error 'or from a table' 'offset 0: the program has rounded' pipe in joined --table in=.key -- "${rounding[@]}"
+check_error 'or from a table' 'offset 0: the program has rounded' pipe in joined --table in=.key -- \
+    sh -c 'sed "s/.payload.*.in.:/\"payload\":/; s/}}$/}/" | "$@"' - "${rounding[@]}"
+check 'but not if it stays in the field tables' pipe in unused --table in=.key --skip 0@1 --skip 0@2 -- "${rounding[@]}"
 check_error 'such a record is no dead letter' rounded pipe in spared --dead dead -- "${rounding[@]}"
 check_equal 'a sink only gets a warning' '1 0' "$(pipe in --group sink -- "${rounding[@]}" 2>&1 | grep -c rounded | tr '\n' ' '; echo "${PIPESTATUS[0]}")"
 check 'rounding can be allowed' pipe in allowed --allow-rounding -- "${rounding[@]}"

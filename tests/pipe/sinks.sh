@@ -42,6 +42,7 @@ check_equal 'each line chooses its output' '1 3 5, 2 4 6, 1 2 3 4 5 6' "$(values
 seq 7 9 >> "$MOUNT/few/0"
 check_error 'an unknown output fails its record' 'offset 7: a line' pipe few odd,even -- jq -c '., (select(.payload == 8) | .topic = "typo")'
 check_equal 'the first output names the group, and nothing of that record is stored' '1 3 5 7, 7' "$(values odd), $(< "$MOUNT/.groups/few:odd/few/0")"
+check_error 'another order does not begin again' 'add --group few:odd' pipe few even,odd -- cat
 echo compact > "$MOUNT/even/.config/cleanup.policy"
 check_error 'one output refuses a record' 'cannot write to even' pipe few odd,even -- jq -c '., (.topic = "even")'
 check_equal 'so the other gets none either' '1 3 5 7' "$(values odd)"

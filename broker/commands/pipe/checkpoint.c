@@ -3,6 +3,7 @@
  * writes no program. Any other metadata counts as zeros. */
 #include "commands/pipe/checkpoint.h"
 
+#include "base/topic_name.h"
 #include "client/await.h"
 #include "client/groups.h"
 #include "commands/pipe/messages.h"
@@ -33,20 +34,28 @@ static struct pipe_checkpoint checkpoint_of(const struct offset_fetch_response_p
 }
 
 /* A negative partition asks for all. Call client_request_done in any case. */
-static enum error ask_await(struct procedure *self, struct pipe_worker *worker, int32_t partition,
-                            struct client_request *request)
+static enum error group_ask_await(struct procedure *self, struct pipe_worker *worker,
+                                  const char *group, int32_t partition,
+                                  struct client_request *request)
 {
     struct slice topic = partition < 0 ? SLICE_NULL : slice_of(worker->input.name);
     enum error error = client_request_init(request, worker->broker, SLICE_NULL, API_OFFSET_FETCH,
                                            OFFSET_FETCH_VERSION);
     if (error == ERROR_NONE &&
-        !client_group_offsets_fill(request, slice_of(worker->options->group), topic, partition))
+        !client_group_offsets_fill(request, slice_of(group), topic, partition))
         error = ERROR_OUT_OF_MEMORY;
     if (error == ERROR_NONE) {
         ((struct offset_fetch_request *)request->body)->require_stable = partition >= 0;
         request->attempt_ms = client_backend(worker->broker)->answer_wait_ms;
         error = client_request_await(self, request, PIPE_REQUEST_MS);
     }
+    return error;
+}
+
+static enum error ask_await(struct procedure *self, struct pipe_worker *worker, int32_t partition,
+                            struct client_request *request)
+{
+    enum error error = group_ask_await(self, worker, worker->options->group, partition, request);
     return pipe_judge(worker, error, "read the group's offsets of", worker->input.name, "READ");
 }
 
@@ -116,4 +125,24 @@ enum error checkpoint_list_await(struct procedure *self, struct pipe_worker *wor
     }
     client_request_done(&request);
     return list->failed ? ERROR_OUT_OF_MEMORY : error;
+}
+
+enum error checkpoint_route_check_await(struct procedure *self, struct pipe_worker *worker,
+                                        const char *output)
+{
+    struct client_request request;
+    char group[2 * TOPIC_NAME_BYTES_MAX + sizeof ":"];
+    (void)snprintf(group, sizeof group, "%s:%s", worker->input.name, output);
+    enum error error = group_ask_await(self, worker, group, -1, &request);
+    bool has_run = error == ERROR_NONE && input_find(worker, &request) != NULL;
+    client_request_done(&request);
+    if (has_run)
+        return pipe_fail(
+            worker,
+            "a pipe from %s to %s has run before, but the first output names the "
+            "group. To go on where it has stopped, add --group %s. To begin again, add --group %s",
+            worker->input.name, output, group, worker->options->group);
+    if (error == ERROR_GROUP_AUTHORIZATION_FAILED) /* So that group is not this user's. */
+        return ERROR_NONE;
+    return pipe_judge(worker, error, "read the group's offsets of", worker->input.name, "READ");
 }

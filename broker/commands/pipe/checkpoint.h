@@ -42,4 +42,8 @@ enum error checkpoint_sum_await(struct procedure *self, struct pipe_worker *work
 enum error checkpoint_list_await(struct procedure *self, struct pipe_worker *worker,
                                  struct text *list);
 
+/* Fails the worker if a pipe with this further output as its first one has offsets. */
+enum error checkpoint_route_check_await(struct procedure *self, struct pipe_worker *worker,
+                                        const char *output);
+
 #endif

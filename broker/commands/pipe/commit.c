@@ -194,6 +194,7 @@ static void print(void *context)
     struct printing *printing = context;
     if (fwrite(printing->text->bytes, printing->text->size, 1, stdout) != 1 || fflush(stdout) != 0)
         printing->error_number = errno;
+    clearerr(stdout); /* The caller reports the failure. */
 }
 
 static enum error print_await(struct procedure *self, struct pipe_worker *worker,

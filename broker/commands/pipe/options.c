@@ -304,6 +304,7 @@ void pipe_options_parse(struct command_line *line, struct pipe_options *ret_opti
         .view = each ? PIPE_VIEW_VALUES : (enum pipe_view)choice_read(line, OPTION_VIEW),
         .drops_keys = line_has(line, OPTION_DROP_KEYS),
         .allows_rounding = line_has(line, OPTION_ALLOW_ROUNDING),
+        .has_default_group = !line_has(line, OPTION_GROUP),
         .each = each,
         .until_end = line_has(line, OPTION_UNTIL_END),
         .jobs = (uint32_t)line_number(line, OPTION_JOBS,

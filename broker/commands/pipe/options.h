@@ -43,6 +43,7 @@ struct pipe_options {
     struct pipe_table_option tables[PIPE_TABLES_MAX];
     uint32_t table_count;
     const char *group;
+    bool has_default_group;
     enum pipe_view view; /* With `each` it is PIPE_VIEW_VALUES. */
     bool drops_keys, each, until_end, allows_rounding;
     uint32_t jobs;       /* The most programs at a time. */

@@ -13,7 +13,11 @@ enum {
     LONG_BYTES = 16,    /* A double holds every integer with fewer digits. */
     DOUBLE_DIGITS = 17, /* A fraction with no more digits has probably been a double before. */
     NUMBER_BYTES_MAX = 100,
+    SHORTENED_MAX = 8,
+    SHORTENED_DIGITS_MIN = 5,
 };
+
+#define EXACT_MAX 0x1p53
 
 /* ---- the numbers in a text ---- */
 
@@ -103,24 +107,44 @@ static bool number_parse(struct slice word, struct number *ret_number)
 struct scan {
     struct slice text;
     size_t at;
-    enum rounding_lines lines;
+    const struct rounding_watch *watch;
+    bool is_written;
+    int64_t depth; /* Of objects. */
+    bool is_in_tables;
     bool is_in_string, is_in_inner_string;
     bool is_behind_tab;
     bool is_in_value; /* The string is a quoted value. */
 };
 
-static void quote_pass(struct scan *scan)
+/* Whether the value that begins here belongs to the member with this quoted name. */
+static bool follows_name(const struct scan *scan, const char *name)
 {
-    static const char name[] = "\"payload\"";
     const uint8_t *bytes = scan->text.data;
     size_t end = scan->at;
-    scan->is_in_string = !scan->is_in_string;
-    scan->is_in_inner_string = false;
     while (end > 0 && (bytes[end - 1] == ':' || bytes[end - 1] == ' '))
         end--;
-    scan->is_in_value = scan->lines == ROUNDING_QUOTED && scan->is_in_string &&
-                        end >= strlen(name) &&
-                        memcmp(bytes + end - strlen(name), name, strlen(name)) == 0;
+    return end >= strlen(name) && memcmp(bytes + end - strlen(name), name, strlen(name)) == 0;
+}
+
+static void mark_pass(struct scan *scan, uint8_t byte)
+{
+    if (byte == '"') {
+        scan->is_in_string = !scan->is_in_string;
+        scan->is_in_inner_string = false;
+        scan->is_in_value = scan->watch->lines == ROUNDING_QUOTED && scan->is_in_string &&
+                            (scan->is_in_tables || follows_name(scan, "\"payload\""));
+    } else if (byte == '\t' || byte == '\n') {
+        scan->is_behind_tab = byte == '\t';
+        scan->is_in_string = false;
+    } else if (byte == '\\' && scan->at + 1 < scan->text.size) {
+        scan->is_in_inner_string ^= scan->text.data[++scan->at] == '"';
+    } else if (byte == '{' && !scan->is_in_string) {
+        if (++scan->depth == 2)
+            scan->is_in_tables = scan->watch->has_tables && follows_name(scan, "\"tables\"");
+    } else if (byte == '}' && !scan->is_in_string) {
+        scan->is_in_tables &= --scan->depth >= 2;
+    }
+    scan->at++;
 }
 
 static struct slice word_take(struct scan *scan)
@@ -138,23 +162,15 @@ static bool number_next(struct scan *scan, struct number *ret_number)
 {
     while (scan->at < scan->text.size) {
         uint8_t byte = scan->text.data[scan->at];
-        if (is_word_byte(byte)) {
+        if (!is_word_byte(byte)) {
+            mark_pass(scan, byte);
+        } else if (number_parse(word_take(scan), ret_number) &&
+                   !(scan->is_written && scan->is_in_tables)) {
             ret_number->is_bare =
-                !scan->is_in_string || (scan->is_in_value && !scan->is_in_inner_string);
-            ret_number->is_bare &= scan->lines != ROUNDING_KEYED || scan->is_behind_tab;
-            if (number_parse(word_take(scan), ret_number))
-                return true;
-            continue;
+                (!scan->is_in_string || (scan->is_in_value && !scan->is_in_inner_string)) &&
+                (scan->watch->lines != ROUNDING_KEYED || scan->is_behind_tab);
+            return true;
         }
-        if (byte == '\t' || byte == '\n')
-            scan->is_behind_tab = byte == '\t';
-        if (byte == '"')
-            quote_pass(scan);
-        else if (byte == '\t' || byte == '\n')
-            scan->is_in_string = false;
-        else if (byte == '\\' && scan->at + 1 < scan->text.size)
-            scan->is_in_inner_string ^= scan->text.data[++scan->at] == '"';
-        scan->at++;
     }
     return false;
 }
@@ -248,21 +264,33 @@ static void written_note(struct comparison *comparison, const struct number *num
 }
 
 static enum error compare(struct comparison *comparison, const struct rounding_texts *texts,
-                          enum rounding_lines lines)
+                          const struct rounding_watch *watch)
 {
     struct number number;
     enum error error = ERROR_NONE;
     for (size_t i = 0; i < 2; i++) {
-        struct scan scan = {.text = texts->read[i], .lines = lines};
+        struct scan scan = {.text = texts->read[i], .watch = watch};
         while (error == ERROR_NONE && number_next(&scan, &number))
             error = read_note(comparison, &number);
     }
     for (size_t i = 0; i < 2 && error == ERROR_NONE && comparison->doubles.count > 0; i++) {
-        struct scan scan = {.text = texts->written[i], .lines = lines};
+        struct scan scan = {.text = texts->written[i], .watch = watch, .is_written = true};
         while (!comparison->is_exact && number_next(&scan, &number))
-            written_note(comparison, &number, lines);
+            written_note(comparison, &number, watch->lines);
     }
     return error;
+}
+
+static enum error refuse(struct slice before, struct slice after, char *ret_cause,
+                         size_t cause_size)
+{
+    (void)snprintf(
+        ret_cause, cause_size,
+        "the program has rounded the number %.*s to %.*s, as jq 1.6, JavaScript and pandas do. "
+        "Use jq 1.7 or another exact program, or filter with --view json and "
+        "'select(.payload | fromjson | ...)'. --allow-rounding accepts the change",
+        SLICE_PRINT(before), SLICE_PRINT(after));
+    return ERROR_INVALID_RECORD;
 }
 
 static enum error kind_check(struct rounding_watch *watch, unsigned kind,
@@ -272,7 +300,7 @@ static enum error kind_check(struct rounding_watch *watch, unsigned kind,
                                     .bare.seed = watch->seed,
                                     .quoted.seed = watch->seed,
                                     .doubles.seed = watch->seed};
-    enum error error = compare(&comparison, texts, watch->lines);
+    enum error error = compare(&comparison, texts, watch);
     key_table_done(&comparison.bare);
     key_table_done(&comparison.quoted);
     key_table_done(&comparison.doubles);
@@ -281,13 +309,71 @@ static enum error kind_check(struct rounding_watch *watch, unsigned kind,
     if (error != ERROR_NONE || comparison.is_exact || slice_is_null(comparison.after) ||
         (!comparison.is_sure && comparison.has_exact_number))
         return error;
-    (void)snprintf(ret_cause, cause_size,
-                   "the program has rounded the number %.*s to %.*s, as jq 1.6 and JavaScript do. "
-                   "Use jq 1.7 or another exact program, or filter with --view json and "
-                   "'select(.payload | fromjson | ...)'. --allow-rounding accepts the change",
-                   SLICE_PRINT(comparison.before), SLICE_PRINT(comparison.after));
-    return ERROR_INVALID_RECORD;
+    return refuse(comparison.before, comparison.after, ret_cause, cause_size);
 }
+
+/* ---- integers that have got an exponent ---- */
+
+struct shortened {
+    struct number number;
+    struct slice source; /* A long integer of the input that rounds to it, or null. */
+    bool was_read;
+};
+
+/* Such a program treats a whole column alike, so a few of the numbers are enough. */
+static size_t shortened_find(const struct rounding_watch *watch, const struct rounding_texts *texts,
+                             struct shortened ret_found[SHORTENED_MAX])
+{
+    struct number number;
+    size_t count = 0;
+    for (size_t i = 0; i < 2; i++) {
+        struct scan scan = {.text = texts->written[i], .watch = watch, .is_written = true};
+        if (scan.text.size == 0 || memmem(scan.text.data, scan.text.size, "e+", 2) == NULL)
+            continue;
+        while (count < SHORTENED_MAX && number_next(&scan, &number)) {
+            if (number.is_bare && number.digit_count >= SHORTENED_DIGITS_MIN &&
+                number.name.value >= EXACT_MAX &&
+                memchr(number.text.data, '+', number.text.size) != NULL)
+                ret_found[count++] = (struct shortened){.number = number};
+        }
+    }
+    return count;
+}
+
+static void shortened_compare(struct shortened *shortened, const struct number *read)
+{
+    const struct number *written = &shortened->number;
+    double half_unit = 0.5, distance = read->name.value - written->name.value;
+    for (size_t i = written->digit_count; i < read->text.size; i++)
+        half_unit *= 10;
+    if (slice_equals(name_of(read), name_of(written)))
+        shortened->was_read = true;
+    else if (read->is_bare && read->is_integer && distance <= half_unit && -distance <= half_unit)
+        shortened->source = read->text;
+}
+
+static enum error exponents_check(const struct rounding_watch *watch,
+                                  const struct rounding_texts *texts, char *ret_cause,
+                                  size_t cause_size)
+{
+    struct shortened found[SHORTENED_MAX];
+    struct number number;
+    size_t count = shortened_find(watch, texts, found);
+    for (size_t i = 0; i < 2 && count > 0; i++) {
+        for (struct scan scan = {.text = texts->read[i], .watch = watch};
+             number_next(&scan, &number);) {
+            for (size_t k = 0; k < count; k++)
+                shortened_compare(&found[k], &number);
+        }
+    }
+    for (size_t k = 0; k < count; k++) {
+        if (!found[k].was_read && !slice_is_null(found[k].source))
+            return refuse(found[k].source, found[k].number.text, ret_cause, cause_size);
+    }
+    return ERROR_NONE;
+}
+
+/* ---- a run ---- */
 
 /* Whether the program has only left lines out. This saves a filter the comparison. */
 static bool is_selection(struct slice read, struct slice written)
@@ -306,17 +392,17 @@ enum error rounding_check(struct rounding_watch *watch, const struct rounding_te
                           char *ret_cause, size_t cause_size)
 {
     enum error error = ERROR_NONE;
-    unsigned kinds = watch->kinds;
-    if (kinds != 0)
-        kinds &= long_kinds_find(texts->read[0], watch->lines) |
-                 long_kinds_find(texts->read[1], watch->lines);
-    if (kinds == 0 ||
+    if (watch->kinds == 0 ||
         (texts->written[1].size == 0 && is_selection(texts->read[0], texts->written[0])))
         return ERROR_NONE;
+    unsigned kinds = long_kinds_find(texts->read[0], watch->lines) |
+                     long_kinds_find(texts->read[1], watch->lines);
     for (unsigned kind = ROUNDING_INTEGERS; kind <= ROUNDING_FRACTIONS && error == ERROR_NONE;
          kind <<= 1) {
-        if ((kinds & kind) != 0)
+        if ((kinds & watch->kinds & kind) != 0)
             error = kind_check(watch, kind, texts, ret_cause, cause_size);
     }
+    if (error == ERROR_NONE && (kinds & ROUNDING_INTEGERS) != 0)
+        error = exponents_check(watch, texts, ret_cause, cause_size);
     return error;
 }

@@ -9,8 +9,9 @@
 
 #include <stdatomic.h>
 
-/* Python keeps long integers, but rounds long fractions. */
-enum { ROUNDING_INTEGERS = 1, ROUNDING_FRACTIONS = 2 };
+/* Python keeps long integers, but rounds long fractions. pandas and awk keep an integer in one
+ * place, and print it with few digits and an exponent in another. */
+enum { ROUNDING_INTEGERS = 1, ROUNDING_FRACTIONS = 2, ROUNDING_EXPONENTS = 4, ROUNDING_ALL = 7 };
 
 enum rounding_lines {
     ROUNDING_PLAIN,
@@ -22,6 +23,7 @@ enum rounding_lines {
 struct rounding_watch {
     uint64_t seed;
     enum rounding_lines lines;
+    bool has_tables;   /* The field `tables` of a written line is not stored. */
     atomic_uint kinds; /* A kind is checked until the program has shown that it keeps it exact. */
 };
 

@@ -54,9 +54,9 @@ enum error pipe_placement_check_await(struct procedure *self, struct pipe_partit
     return pipe_fail(
         partition->worker,
         "a key of %s may be in two partitions, and would get two partial values: its producers, or "
-        "other writers of the state, "
-        "choose partitions in different ways, or the partition count has changed. Aggregate a copy "
-        "into a new state topic. This makes the copy: topicfs pipe %s %s.by-key --view json -- cat",
+        "other writers of the state, choose partitions in different ways, or the partition count "
+        "has changed. Make a copy of each input of this state, and aggregate the copies into a new "
+        "state topic. This makes a copy: topicfs pipe %s %s.by-key --view json -- cat",
         name, name, name);
 }
 

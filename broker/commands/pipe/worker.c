@@ -53,6 +53,16 @@ static enum error end_find_await(struct procedure *self, void *context, size_t i
     return pipe_offset_await(self, &reader, CLIENT_OFFSET_LATEST, &worker->ends[index]);
 }
 
+static enum error earlier_work_check_await(struct procedure *self, struct pipe_worker *worker)
+{
+    const struct pipe_options *options = worker->options;
+    enum error error = pipe_mark_check_await(self, worker);
+    for (uint32_t i = 1;
+         options->has_default_group && i < options->output_count && error == ERROR_NONE; i++)
+        error = checkpoint_route_check_await(self, worker, options->outputs[i]);
+    return error;
+}
+
 static enum error prepare_await(struct procedure *self, struct pipe_worker *worker)
 {
     const struct pipe_options *options = worker->options;
@@ -76,7 +86,7 @@ static enum error prepare_await(struct procedure *self, struct pipe_worker *work
     worker->dead_in_row = sum.dead_in_row;
     worker->is_new_group = !sum.has_offset;
     if (error == ERROR_NONE && options->dry_run == 0 && worker->is_new_group)
-        error = pipe_mark_check_await(self, worker);
+        error = earlier_work_check_await(self, worker);
     /* Before the join, so that the other workers keep their partitions meanwhile. */
     return error == ERROR_NONE ? pipe_tables_load_await(self, worker) : error;
 }
@@ -256,7 +266,8 @@ void pipe_worker_start(struct pipe_worker *worker, struct executor *executor,
     worker->rounding.lines = options->view == PIPE_VIEW_JSON ? ROUNDING_QUOTED
                              : options->view == PIPE_VIEW_KV ? ROUNDING_KEYED
                                                              : ROUNDING_PLAIN;
-    worker->rounding.kinds = options->allows_rounding ? 0 : ROUNDING_INTEGERS | ROUNDING_FRACTIONS;
+    worker->rounding.kinds = options->allows_rounding ? 0 : ROUNDING_ALL;
+    worker->rounding.has_tables = options->table_count > 0;
     gate_init(&worker->programs, options->jobs);
     gate_init(&worker->batches, options->jobs + SPARE_BATCHES);
     worker->pace = options->each
