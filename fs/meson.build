@@ -160,6 +160,7 @@ fs_sources = files(
     'kinds/work/ack_file.c',
     'kinds/work/ack_relay.c',
     'kinds/work/acks.c',
+    'kinds/work/line_end.c',
     'kinds/work/queue_file.c',
     'kinds/work/verdict.c',
     'kinds/work/worker.c',

@@ -318,6 +318,39 @@ static void a_named_delay_holds_although_the_lock_was_lost(void **state)
     owner_end(&owner, true, "0=NONE");
 }
 
+/* The leader is replaced after each step of the release in turn. */
+static void a_named_delay_holds_whenever_the_leader_changes(void **state)
+{
+    struct share_rig *rig = *state;
+    bool was_answered = false;
+    for (int steps = 0; !was_answered; steps++) {
+        struct owner owner;
+        fixture_append(rig->f, "orders", 0, 1, -1);
+        assert_int_equal(owner_start(&owner, rig, ""), ERROR_NONE);
+        want(&owner, 1);
+        rig_run_for(rig, SOON_MS);
+        assert_int_equal(owner.count, 1);
+        settle(&owner, 0, CLIENT_RELEASE);
+        client_share_delay(owner.held[0], share_now_ms(&owner.share) + 10000);
+        for (int i = 0; i < steps; i++)
+            assert_true(simulated_executor_step(rig->f->executor));
+        was_answered = strchr(owner.log, '=') != NULL;
+        rig_new_leader(rig);
+        want(&owner, 1);
+        rig_run_for(rig, 9000);
+        assert_non_null(strstr(owner.log, "=NONE"));
+        assert_int_equal(owner.count, 1);
+        rig_run_for(rig, 2000);
+        assert_int_equal(owner.count, 2);
+        assert_int_equal(owner.held[1]->offset, steps);
+        assert_int_equal(owner.held[1]->count, 2);
+        settle(&owner, 1, CLIENT_ACCEPT);
+        client_share_end(&owner.share, true);
+        rig_run_for(rig, SOON_MS);
+        assert_true(owner.has_ended);
+    }
+}
+
 static void with_a_delay_an_unread_record_keeps_its_delivery(void **state)
 {
     struct share_rig *rig = *state;
@@ -451,6 +484,7 @@ int main(void)
         WITH_QUEUE(the_next_program_goes_on_with_the_records),
         WITH_QUEUE(a_fetch_does_not_overtake_the_release_of_a_spare_record),
         WITH_QUEUE(a_named_delay_holds_although_the_lock_was_lost),
+        WITH_QUEUE(a_named_delay_holds_whenever_the_leader_changes),
         WITH_QUEUE(with_a_delay_an_unread_record_keeps_its_delivery),
         WITH_QUEUE(a_full_group_still_gives_records),
         WITH_QUEUE(the_deletion_of_the_topic_ends_it),

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A member of the share group "work" for dead_letters.sh: share_worker.py make|work|hold ADDRESS,...
+"""A member of the share group "work": share_worker.py make|work|fail|hold ADDRESS,...
 
 It reads partition 0 of "jobs", whose record at offset N is the number N + 1. `work` rejects multiples of 10, releases
-the job 7 each time, and accepts the others. `hold` acknowledges nothing. Both print each job with its delivery count,
-follow the leader, and run until they are killed. `make` tries once to make the group with the start offset 0."""
+the job 7 each time, and accepts the others. `fail` releases every job. `hold` acknowledges nothing.
+These three print each job with its delivery count, follow the leader, and run until they are killed.
+`make` tries once to make the group with the start offset 0."""
 import pathlib
 import sys
 import time
@@ -18,6 +19,8 @@ PAUSE_SECONDS = 0.05
 
 
 def verdict(job: int) -> int:
+    if sys.argv[1] == "fail":
+        return RELEASE
     return REJECT if job % 10 == 0 else RELEASE if job == 7 else ACCEPT
 
 
@@ -60,7 +63,7 @@ def wait_for_leaders() -> None:
     while True:
         for address in sys.argv[2].split(","):
             try:
-                run_session(address, sys.argv[1] == "work")
+                run_session(address, sys.argv[1] != "hold")
             except OSError as error:
                 print(f"{address}: {error}", file=sys.stderr)
         time.sleep(PAUSE_SECONDS)

@@ -47,6 +47,32 @@ check_equal 'a named delay replaces that of the group' 2 "$job"
 exec 5>&-
 check 'the record of a closed file waits' wait_for 20 counts_are '1 1'
 
+# ---- a delay in the wrong place ----
+use_queue misplaced 0
+printf '%s\n' 'sleep 30s' 30s "$(seq -s ' ' 3000) } 5m " >> "$MOUNT/misplaced/0"
+for file in claim claim.json; do
+    exec 5< "$queue/$file"
+    for _ in 1 2 3; do read -r -u 5 line && echo "$line"; done > lines
+    while read -r line; do
+        for end in ' 30s' $'\t2d\r'; do
+            check_error "a delay behind a line of $file is refused" 'Invalid argument' write "$queue/ack" "release $line$end"
+        done
+        check 'a value that ends like a delay is released' write "$queue/ack" "release $line"
+    done < lines
+    exec 5<&-
+done
+check_equal 'and does not wait' '0 0' "$(counts)"
+use_queue noted 3
+exec 5<> "$queue/next"
+read -r -u 5 job
+for bad in soon 0:0; do check_error "next refuses release $bad" 'Invalid argument' answer "release $bad"; done
+check 'these are no delays, so reads go on' read -r -u 5 job
+exec 6< "$queue/claim"
+read -r -u 6 line
+check_error 'a delay behind an id and a tab is refused' 'Invalid argument' write "$queue/ack" $'release 0:2\t30s'
+check 'a note there is ignored' write "$queue/ack" "release $line failed after 30s"
+exec 5>&- 6<&-
+
 # ---- named delays, without the setting ----
 use_queue named 250
 write "$group/.config/share.partition.max.record.locks" 100
@@ -62,7 +88,7 @@ check_status 'HTTP names the limit' '400 at most 12h' post .groups/named/named/a
 check 'and takes a delay within it' post .groups/named/named/ack "release 1h $line"
 exec 5<> "$queue/next"
 read -r -u 5 job
-for bad in 43200001ms -1s 1.5s 30 soon '1s 2s' 99999999999999999999h; do
+for bad in 43200001ms -1s 1.5s 30 1h30m '1s 2s' 99999999999999999999h; do
     check_error "next refuses release $bad" 'Invalid argument' answer "release $bad"
 done
 check_error 'a read does not count that record as done' 'Invalid argument' bash -c 'read -r -u 5'

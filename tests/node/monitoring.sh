@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # A real Prometheus with the example's configuration: it scrapes a node, every query of the dashboard and of the alerts finds
 # what it asks for, and an alert fires when the node is gone.
-limit_seconds=120
+limit_seconds=240
 . "$(dirname "$0")/../harness.sh"
 
 needs kcat curl prometheus promtool python3
@@ -81,6 +81,21 @@ exec 5<&-
 check_not 'a queue that has dropped nothing has no alert' fires TopicfsQueueDropsRecords
 for _ in 1 2 3 4 5; do read -r _ <&5 && echo release >&5; done 5<> "$MOUNT/.groups/crew/unread/next"
 check 'a dropped record has one' wait_for 30 fires TopicfsQueueDropsRecords
+shows() { curl -sS --max-time 20 "http://127.0.0.1:$http/group?name=$1" | sed 's/<[^>]*>//g' | grep "$2" > /dev/null; }
+check 'the status page counts it' wait_for 30 shows crew Waiting0Dropped1Members
+
+mkdir "$MOUNT/jobs" "$MOUNT/.groups/work"
+echo share > "$MOUNT/.groups/work/.type"
+echo 1h > "$MOUNT/.groups/work/.config/topicfs.share.retry.delay.ms"
+seq 8002 >> "$MOUNT/jobs/0"
+head -n 1 "$MOUNT/.groups/work/jobs/take" > /dev/null
+check_not 'a backlog does not count as held up' fires TopicfsQueueHeldUp
+python3 -B "$source_root/tests/cluster/share_worker.py" fail "127.0.0.1:$node_port" > "$TEST_DIR/failed" 2>&1 &
+worker=$!
+check 'a queue in which too many records wait has an alert' wait_for 90 fires TopicfsQueueHeldUp
+check 'the status page counts them' wait_for 30 shows work Waiting8,000Dropped0Members
+kill "$worker"
+wait "$worker"
 stop_node
 check 'a node that has stopped is critical' wait_for 30 fires TopicfsNodeDown
 kill "$prometheus_pid"

@@ -37,6 +37,9 @@ line=$(at 1 post '.groups/crew/old/claim?wait=50' '')
 check_status 'an old leader takes no delay' '400 cannot delay' at 2 post .groups/crew/old/ack "release 1h $line"
 check 'and the record is still held' at 2 post .groups/crew/old/ack "$line"
 line=$(at 1 post '.groups/crew/new/claim?wait=50' '')
+check_status 'a delay behind the line is refused through another node' '400 right after release' \
+    at 2 post .groups/crew/new/ack "release $line 1h"
 check 'a new leader takes one through another node' at 2 post .groups/crew/new/ack "release 1h $line"
 check_equal 'and the next record passes' $'0:1\ttwo' "$(at 2 post '.groups/crew/new/claim?wait=50' '')"
+check 'a note that ends like a delay is ignored' at 1 post .groups/crew/new/ack 'release 0:1\tfailed after 1h'
 finish

@@ -7,6 +7,7 @@
 #include "base/typed_text.h"
 #include "fs/kinds/records/appender.h"
 #include "fs/kinds/work/ack_relay.h"
+#include "fs/kinds/work/line_end.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/principals.h"
 
@@ -24,12 +25,18 @@ struct ack_op {
     size_t size;
     struct acks acks;
     struct ack_relay relay;
-    bool is_repeated; /* The program before has applied its lines. */
+    struct line_end *end; /* In the file; valid while the lines are applied. */
+    bool is_repeated;     /* The program before has applied its lines. */
+};
+
+struct ack_file {
+    struct kept_ack kept;
+    struct line_end end; /* It only serves to refuse a mistake, so a restart may lose it. */
 };
 
 static struct kept_ack *state_of(const struct open_file *file)
 {
-    return file->state;
+    return &((struct ack_file *)file->state)->kept;
 }
 
 /* ---- lines ---- */
@@ -77,6 +84,14 @@ static void line_apply(struct ack_op *ack, const struct kept_ack_line *line)
                            line_problem(head, text));
         return;
     }
+    verdict.ends_in_delay = verdict.outcome == CLIENT_RELEASE && !verdict.has_delay &&
+                            line->is_skipping && line_end_is_delay(ack->end);
+    verdict.sum_before = ack->end->sum_before;
+    if (verdict.ends_in_delay && ack->end->is_json) {
+        if (acks_fail(&ack->acks, ERROR_INVALID_REQUEST))
+            (void)snprintf(ack->acks.reason, sizeof ack->acks.reason, "%s", BAD_DELAY_REASON);
+        return;
+    }
     if (acks_apply(&ack->acks, id, verdict) || was_settled_before(ack))
         return;
     if (!slice_is_null(ack->acks.user))
@@ -116,10 +131,14 @@ static void lines_apply(struct ack_op *ack, struct kept_ack_line *line, struct s
         if (bytes.data[i] == '\n') {
             line_apply(ack, line);
             *line = (struct kept_ack_line){0};
+        } else if (line->is_skipping) {
+            line_end_add(ack->end, bytes.data[i]);
         } else if (bytes.data[i] == '\t' || line->size == sizeof line->head) {
             line->is_skipping = true;
-        } else if (!line->is_skipping) {
+            *ack->end = (struct line_end){0};
+        } else {
             head_add(line, bytes.data[i]);
+            *ack->end = (struct line_end){.is_json = line->is_skipping};
         }
     }
     line->may_be_cut = line->size > 0 && !line->is_skipping && bytes.size % BUFFER_UNIT_BYTES == 0;
@@ -196,6 +215,7 @@ static void ack_run(struct tree *tree, struct fuse_req *request, struct open_fil
     ack->op.cancel = ack_cancel;
     ack->op.release = ack_free;
     ack->size = bytes.size;
+    ack->end = &((struct ack_file *)file->state)->end;
     monitor_enter(tree->monitor);
     op_enter(&ack->op);
     ack->acks = (struct acks){
@@ -250,7 +270,7 @@ static void ack_open(struct node_op *op, struct inode *inode)
 static void ack_save(struct tree *tree, struct open_file *file, struct kept_file *saved)
 {
     (void)saved;
-    kept_put(tree->kept, KEPT_ACK, file->kernel_number, file->state, sizeof(struct kept_ack));
+    kept_put(tree->kept, KEPT_ACK, file->kernel_number, state_of(file), sizeof(struct kept_ack));
 }
 
 /* The beginning of an id is the id of another record. */
@@ -280,7 +300,7 @@ static enum error ack_resume(struct tree *tree, struct open_file *file,
 const struct file_ops ack_file_ops = {
     .name = "ack",
     .changes_by_reading = true,
-    .state_size = sizeof(struct kept_ack),
+    .state_size = sizeof(struct ack_file),
     .has_own_inodes = true,
     .init = ack_init,
     .open = ack_open,

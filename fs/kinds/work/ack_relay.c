@@ -10,8 +10,13 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 enum { LINES_MAX = 10000, ANSWER_MS = 15000 };
+enum { SUM_LINES_MAX = 400 }; /* Only the first lines get sums, to leave room for the ids. */
+
+/* A line with this start gives `sum_before` for the next line. Earlier releases skip it. */
+#define SUM_PREFIX "sum "
 
 static struct slice line_take(struct slice *lines)
 {
@@ -25,6 +30,10 @@ static struct slice line_take(struct slice *lines)
 
 void ack_relay_add(struct ack_relay *relay, struct record_id id, struct verdict verdict)
 {
+    if (verdict.ends_in_delay && relay->known.size < SUM_LINES_MAX) {
+        text_add(&relay->lines, SUM_PREFIX "%" PRIu32 "\n", verdict.sum_before);
+        text_add_bytes(&relay->known, "\1", 1);
+    }
     if (relay->known.size < LINES_MAX) {
         if (verdict.outcome != CLIENT_ACCEPT)
             text_add(&relay->lines, "%s ",
@@ -201,6 +210,20 @@ static void relayed_cancel(struct request *request)
     relayed_answer(&relayed->acks);
 }
 
+static bool line_serve(struct acks *acks, struct slice line, struct slice line_before)
+{
+    char before[sizeof SUM_PREFIX "4294967295"];
+    struct record_id id;
+    struct verdict verdict;
+    if (!ack_line_parse(line, &verdict, &id))
+        return false;
+    (void)snprintf(before, sizeof before, "%.*s", SLICE_PRINT(line_before));
+    verdict.ends_in_delay = strncmp(before, SUM_PREFIX, strlen(SUM_PREFIX)) == 0;
+    if (verdict.ends_in_delay)
+        verdict.sum_before = (uint32_t)strtoul(before + strlen(SUM_PREFIX), NULL, 10);
+    return acks_apply(acks, id, verdict);
+}
+
 void ack_relay_serve(struct tree *tree, struct request *request)
 {
     char topic_id[UUID_TEXT_BYTES];
@@ -223,11 +246,11 @@ void ack_relay_serve(struct tree *tree, struct request *request)
     (void)snprintf(topic_id, sizeof topic_id, "%.*s", SLICE_PRINT(body->new_path));
     bool may_know = tree != NULL && uuid_from_text(topic_id, &acks->topic_id);
     acks_begin(acks);
+    struct slice line_before = SLICE_EMPTY;
     for (struct slice lines = body->data; lines.size > 0 && count < count_max; count++) {
-        struct record_id id;
-        struct verdict verdict;
-        relayed->known[count] = ack_line_parse(line_take(&lines), &verdict, &id) && may_know &&
-                                acks_apply(acks, id, verdict);
+        struct slice line = line_take(&lines);
+        relayed->known[count] = may_know && line_serve(acks, line, line_before);
+        line_before = line;
     }
     ((struct files_response *)request->response)->data = slice_from(relayed->known, count);
     acks_release(acks);

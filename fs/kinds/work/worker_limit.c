@@ -25,6 +25,8 @@ bool worker_limit_ends_read(struct worker *worker)
     struct executor *executor = tree_executor(worker->tree);
     if (!limit->is_set)
         return false;
+    if (timer_running(&worker->shared.caution))
+        return true; /* No record comes until the caller has got the last one and settled it. */
     int64_t left_ms = limit->until_ms - executor_monotonic_ms(executor);
     limit->is_over = left_ms <= 0;
     worker_queue_ask(worker);

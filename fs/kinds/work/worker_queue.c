@@ -5,6 +5,7 @@
  *   worker is hungry --> queue->hungry --> the member acquires --> worker->ahead --> current */
 #include "base/memory.h"
 #include "fs/kinds/records/kinds_state.h"
+#include "fs/kinds/work/line_end.h"
 #include "fs/kinds/work/worker_state.h"
 #include "handle/groups/group_catalog.h"
 
@@ -164,6 +165,8 @@ const char *worker_queue_decide(struct worker *worker, struct client_delivery *d
                                 struct verdict verdict)
 {
     struct client_share *share = &worker->shared.queue->share;
+    if (verdict.ends_in_delay && line_end_is_added(verdict.sum_before, delivery->record.value))
+        return BAD_DELAY_REASON;
     if (verdict.delay_ms > 0 && !client_share_can_delay(share, delivery))
         return "the partition's leader cannot delay a record: that needs topicfs 0.6.0 or later. "
                "The record is still held, so wait and then release it without a delay";

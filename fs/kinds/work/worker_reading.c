@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "base/typed_text.h"
 #include "fs/kinds/records/reason.h"
+#include "fs/kinds/work/line_end.h"
 #include "fs/kinds/work/worker_state.h"
 #include "fs/tree/activity.h"
 #include "handle/broker.h"
@@ -400,11 +401,12 @@ void worker_write(struct tree *tree, struct fuse_req *request, struct worker *wo
     op_enter(&ack->op);
     struct slice rest = typed_trim(typed_without_mark(bytes));
     ack->verdict = verdict_take(&rest);
-    ack->has_bad_delay = ack->verdict.outcome == CLIENT_RELEASE && rest.size > 0;
+    ack->has_bad_delay = ack->verdict.outcome == CLIENT_RELEASE && rest.size > 0 &&
+                         (ack->verdict.has_delay || line_names_delay(rest));
     if (ack->verdict.outcome == CLIENT_RENEW || (rest.size > 0 && !ack->has_bad_delay)) {
         op_complete(&ack->op, ERROR_INVALID_REQUEST,
                     "only the line ack can be written here: it commits the record read last. A "
-                    "share group also takes release and reject");
+                    "share group also takes release and reject, and a delay as in release 30s");
     } else {
         list_push(&worker->acks, &ack->wait.link);
         worker_serve(worker);
