@@ -470,8 +470,8 @@ static enum error seal_compare(struct recover *recover)
     return error == ERROR_CORRUPT_MESSAGE ? ERROR_NONE : error;
 }
 
-/* Its batches look sound, but are not those of the seal: it is an older copy or another log's file,
- * or an offset has moved within a gap. All of it becomes a hole. */
+/* The segment's batches look sound, but do not match the seal. It is an older copy or another log's
+ * file, or an offset has moved within a gap. All of it becomes a hole. */
 static enum error stranger_reject(struct recover *recover)
 {
     struct segment *segment = recover->segment;

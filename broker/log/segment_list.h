@@ -23,7 +23,7 @@ enum seal_sum {
     SEAL_LINE_INDEX,
     SEAL_ABORTED,     /* 0: the segment has no abort marker. */
     SEAL_INDEX_ENDS,  /* The sizes and last entries of the indexes, which every opening reads. */
-    SEAL_FIRST_BATCH, /* Its CRC, which tells the file from that of another log; 0: unknown. */
+    SEAL_FIRST_BATCH, /* That batch's CRC tells the file from another log's. 0: unknown. */
     SEAL_SUMS,
 };
 

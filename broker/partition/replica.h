@@ -36,7 +36,7 @@ struct follower {
     int64_t caught_up_ms; /* When it last had all there was; CAUGHT_UP_NEVER. */
     int64_t mark_offset;  /* Our end at mark_ms: with a vote there, it had caught up by then. */
     int64_t mark_ms;
-    uint32_t producers_max; /* Its last report of partition_producers_max. */
+    uint32_t producers_max; /* The last reported partition_producers_max. */
 };
 
 #define CAUGHT_UP_NEVER INT64_MIN

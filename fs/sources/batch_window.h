@@ -25,7 +25,7 @@ struct batch_window {
     uint32_t hole_skipped; /* So many bytes of that hole were passed. */
     bool is_dense;         /* No offset is missing in the slice. The CRC does not cover offsets. */
     int64_t next_offset;   /* The next batch of a dense slice begins here. */
-    uint8_t *bytes;        /* Those from `begin` to `end` are read and not parsed yet. */
+    uint8_t *bytes;        /* The bytes from `begin` to `end` are read and not parsed yet. */
     size_t capacity;
     size_t begin;
     size_t end;

@@ -46,7 +46,7 @@ struct remote_partition {
      * measured once: retention may remove the anchor afterwards. */
     struct partition *replica;
     int64_t replica_shift;
-    uint32_t replica_copies; /* Its partition_copies at that time. */
+    uint32_t replica_copies; /* The replica's partition_copies at that time. */
 };
 
 struct remotes {

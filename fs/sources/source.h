@@ -43,7 +43,7 @@ struct source {
     /* Private. */
     uint32_t stale_cursors;      /* While there are any, a replica that lags is read. */
     struct partition *replica;   /* Counted. NULL: this node has none that can be read yet. */
-    uint32_t copies;             /* Its partition_copies when it was chosen. */
+    uint32_t copies;             /* The replica's partition_copies when it was chosen. */
     int64_t shift;               /* The replica's text positions less the file's. */
     uint64_t detours;            /* sources.detours when that shift was last confirmed. */
     struct measuring *measuring; /* Owned; NULL unless that shift waits for the disk. */

@@ -42,7 +42,7 @@ struct found_record {
 struct target {
     uint8_t key[ENTRY_POSITION_AT]; /* The ticket and the base offset, as in an entry. */
     bool is_void;                   /* It was cut, replaced or deleted since. */
-    bool has_ticket;                /* Its directory still has that ticket. */
+    bool has_ticket;                /* The log's directory still has that ticket. */
     bool has_gap;
     bool is_uncached; /* Reads show what the disk has, and the writes of this replay. */
     uint64_t size;
