@@ -13,7 +13,8 @@ suite_dir=$source_root/tests/clients
 
 prepare_java
 # Apache Kafka's own settings
-apache_settings=$(printf '%s\n' group.initial.rebalance.delay.ms=0 offsets.topic.num.partitions=1 transaction.state.log.num.partitions=1)
+apache_settings=$(printf '%s\n' group.initial.rebalance.delay.ms=0 offsets.topic.num.partitions=1 transaction.state.log.num.partitions=1 \
+    authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer allow.everyone.if.no.acl.found=true)
 start_apache_kafka
 BOOTSTRAP=$APACHE
 cd "$TEST_DIR" || finish
@@ -50,4 +51,11 @@ check 'and take the state over' total --group third --from end
 echo ann:5 | send
 pipe in --state total --view kv -- sh -c 'mkdir once 2> /dev/null && echo ann:100 | kcat -P -b "$0" -t total -K :; exec "$@"' "$BOOTSTRAP" "${awk_sum[@]}"
 check_equal "another writer's change during a run is applied" 105 "$(read_all total | awk '{print $NF}')"
+
+tool kafka-acls --add --deny-principal 'User:*' --operation All --topic _topicfs_pipes
+is_denied() { kcat -L -b "$BOOTSTRAP" -t _topicfs_pipes | grep -q 'authorization failed'; }
+check 'the user loses the rights on the marks' wait_for 30 is_denied
+check_empty 'a known pipe goes on in silence' copy
+check_equal 'a new one names the risk once' 1 "$(pipe in unmarked -- cat 2>&1 | grep -c 'begins again as a new one')"
+check_equal 'and does its work' '1 2 3 4 5' "$(read_all unmarked)"
 finish
