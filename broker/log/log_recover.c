@@ -240,6 +240,10 @@ static enum error batches_walk(struct recover *recover, uint64_t *ret_position)
             return error;
         bool next = valid && fits_seal(recover, position) && follows(recover);
         recover->unsound = position;
+        /* A second batch of the same epoch confirms that epoch, even if its offsets do not follow.
+         * Otherwise the next opening, which has the epoch in its file, would find another end. */
+        if (valid && recover->check.facts.header.leader_epoch == recover->epoch)
+            recover->pending.epoch_jumps = false;
         if (!next && pending_jumps(recover) && !jump_holds(recover, position, valid)) {
             *ret_position = recover->pending.position;
             pending_drop(recover);
