@@ -112,12 +112,14 @@ static void pending_set(struct recover *recover, uint64_t position)
     const struct log_recovery *recovery = recover->recovery;
     bool epoch_known = recovery->epochs_known &&
                        epoch_cache_at(epochs, batch_last_offset(header)) == header->leader_epoch;
+    /* A batch that begins in an earlier epoch only reaches into the offsets of later batches. */
+    int32_t first_epoch = epoch_cache_at(epochs, header->base_offset);
+    epoch_known = epoch_known && (first_epoch < 0 || first_epoch == header->leader_epoch);
     /* What no sync has covered may have come without the file that says when its epoch began. */
     bool epoch_may_be = header->base_offset >= recovery->recovery_point &&
                         header->leader_epoch <= recovery->leader_epoch;
     bool is_sealed = position < recovery->seal.size && has_sum(&recovery->seal);
-    bool has_epoch = recover->epoch >= 0 ||
-                     (recovery->epochs_known && epoch_cache_at(epochs, header->base_offset) >= 0);
+    bool has_epoch = recover->epoch >= 0 || (recovery->epochs_known && first_epoch >= 0);
     recover->pending = (struct pending_batch){
         .there = true,
         .offset_jumps = !is_sealed && header->base_offset > recover->expected,
@@ -240,10 +242,6 @@ static enum error batches_walk(struct recover *recover, uint64_t *ret_position)
             return error;
         bool next = valid && fits_seal(recover, position) && follows(recover);
         recover->unsound = position;
-        /* A second batch of the same epoch confirms that epoch, even if its offsets do not follow.
-         * Otherwise the next opening, which has the epoch in its file, would find another end. */
-        if (valid && recover->check.facts.header.leader_epoch == recover->epoch)
-            recover->pending.epoch_jumps = false;
         if (!next && pending_jumps(recover) && !jump_holds(recover, position, valid)) {
             *ret_position = recover->pending.position;
             pending_drop(recover);
