@@ -109,7 +109,7 @@ struct scan {
     size_t at;
     const struct rounding_watch *watch;
     bool is_written;
-    int64_t depth; /* Of objects. */
+    int64_t depth; /* The number of JSON objects that are open. */
     bool is_in_tables;
     bool is_in_string, is_in_inner_string;
     bool is_behind_tab;

@@ -27,7 +27,7 @@ struct pipe_worker {
     struct lookup_tables *lookup; /* These three are for --table. */
     struct pipe_tables *following;
     struct procedure follower;
-    uint32_t program_hash; /* Of the program's command line. It is not 0. */
+    uint32_t program_hash; /* A checksum of the program's command line. It is never 0. */
     struct rounding_watch rounding;
     bool is_new_group; /* The group had no offset when this worker started. */
     bool needs_mark;   /* The offsets may have changed since the last mark. */
