@@ -11,7 +11,6 @@
 #include <stdio.h>
 
 enum {
-    /* Leaves time for the first syncs of what was recovered. */
     RECOVERED_CHECKPOINT_MS = 1000,
     OWNER_CHAINS = 2048,
 };
@@ -135,6 +134,10 @@ void partition_table_sort(struct partition_table *table)
 bool partition_table_recover_on(struct partition_table *table)
 {
     if (table->openings_begun > 0 || table->writer.is_due || table->writer.is_running)
+        return false;
+    /* Recovered records count only after their first sync, which is in place. A sole replica that
+     * served before it would show readers an end that is too early. */
+    if (table->sync_wanted_count > 0 || table->syncs_under_way > 0)
         return false;
     table->is_recovering = false;
     /* What was read again need not be read a third time, should the node go down once more. */

@@ -89,6 +89,29 @@ static void a_power_cut_keeps_what_was_acknowledged(void **state)
     assert_int_equal(fixture_append_one(f, partition), 3);
 }
 
+/* The port opens when the recovery ends, so the first reader must find every record. */
+static void acknowledged_records_are_visible_when_the_recovery_ends(void **state)
+{
+    enum { MANY = 100 };
+    struct partition_fixture *f = *state;
+    for (int32_t i = 0; i < MANY; i++)
+        (void)fixture_append_one(f, fixture_assign(f, "orders", 1, i));
+    fixture_close(f, false);
+    fixture_open(f);
+    struct partition *partitions[MANY];
+    for (int32_t i = 0; i < MANY; i++)
+        partitions[i] = fixture_assign(f, "orders", 1, i);
+
+    settled_recover(f->table);
+
+    for (int32_t i = 0; i < MANY; i++) {
+        struct partition_position position;
+        assert_int_equal(partition_position(partitions[i], &position), ERROR_NONE);
+        assert_int_equal(position.high_watermark, 1);
+    }
+    fixture_run(f);
+}
+
 /* One partition that cannot be opened does not stop the others. */
 static void one_bad_partition_does_not_stop_the_rest(void **state)
 {
@@ -287,6 +310,7 @@ int main(void)
         TEST(a_directory_of_no_topic_is_set_aside),
         TEST(a_clean_start_names_strays_and_ends_deletions),
         TEST(a_power_cut_keeps_what_was_acknowledged),
+        TEST(acknowledged_records_are_visible_when_the_recovery_ends),
         TEST(one_bad_partition_does_not_stop_the_rest),
         TEST(many_logs_are_opened_in_turns),
         TEST(slow_logs_are_opened_by_a_work_each),
