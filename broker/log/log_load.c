@@ -310,6 +310,11 @@ enum error log_segments_load(struct log *log, const struct log_open_options *opt
         log->directory_made ? ERROR_NONE : log_files_list(log, &loading.found, failure);
     if (error == ERROR_NONE)
         error = segments_load(&loading);
+    if (memory->has_list && memory->list.count == 0) { /* Gaps were only presumed so far. */
+        log->has_jumps = log->config.compact_enabled;
+        for (uint32_t i = 0; i < log->segment_count; i++)
+            log->has_jumps = log->has_jumps || log->segments[i]->has_gaps;
+    }
     log_listing_done(&loading.found);
     log_listing_done(&loading.wanted);
     return error;
@@ -351,8 +356,7 @@ enum error log_memory_read(struct log *log, struct log_open_options *options,
         return ERROR_NONE;
     }
     /* A reset empties the list first. If it was interrupted, any segment may be the last. */
-    log->has_jumps = list->count > 0 ? (list->seals[list->count - 1].flags & SEAL_LOG_JUMPS) != 0
-                                     : log->config.compact_enabled;
+    log->has_jumps = list->count == 0 || (list->seals[list->count - 1].flags & SEAL_LOG_JUMPS) != 0;
     log->rewind_epoch = list->rewind_epoch;
     log->expired_offset = list->expired_offset;
     if (list->start_offset > options->log_start_offset)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Taking records away at the end: a follower that diverged, or begins anew. */
-#include "log/tier_state.h"
+#include "log/log_truncate.h"
 
 #include "base/assertion.h"
+#include "log/tier_state.h"
 
 /* Removes segments [first, count) and their files, newest first, so that a crash leaves a log that
  * only ends later. */
@@ -75,6 +76,13 @@ static bool holds_nothing_below(const struct log *log, int64_t offset)
     return log->segments[0]->place.base_offset > offset;
 }
 
+static bool needs_reset(const struct log *log, int64_t offset)
+{
+    return (offset <= log->start_offset && offset < log->visible_offset) ||
+           holds_nothing_below(log, offset);
+}
+
+/* At a gap this is only a lower bound, because no look-up finds the batch before the gap. */
 int64_t log_truncates_to(struct log *log, int64_t offset, struct log_lookup *lookup)
 {
     struct log_point point;
@@ -89,7 +97,49 @@ int64_t log_truncates_to(struct log *log, int64_t offset, struct log_lookup *loo
     enum error error = log_locate(log, offset, lookup, &point, &header);
     if (error != ERROR_NONE && error != ERROR_NOT_FOUND)
         return log->start_offset; /* Cannot be told: at least that. */
-    return error == ERROR_NONE && header.base_offset < offset ? header.base_offset : offset;
+    int64_t end = error == ERROR_NONE && header.base_offset < offset ? header.base_offset : offset;
+    int64_t base = log->segments[log_segment_index(log, offset)]->place.base_offset;
+    if (end > base && (log_locate(log, end - 1, lookup, &point, &header) != ERROR_NONE ||
+                       header.base_offset >= end))
+        end = base;
+    piece_end = log_tier_truncates_to(log, end);
+    if (piece_end >= 0)
+        return piece_end;
+    return end > log->start_offset ? end : log->start_offset;
+}
+
+int64_t log_truncation_floor(struct log *log, int64_t offset, struct log_lookup *lookup)
+{
+    if (offset >= log->end_offset)
+        return log->end_offset;
+    int64_t end = log_truncates_to(log, offset, lookup);
+    /* A reset empties the first segment before it moves it to the new end. */
+    bool may_reset = end <= log->start_offset || log_tier_truncates_to(log, end) >= 0;
+    return may_reset ? 0 : end;
+}
+
+/* Lowers *offset to the end of the last batch that a cut keeps in its segment, or to the segment's
+ * base. No file could store an end behind a gap, so the next opening would report lost records. */
+static enum error cut_align(struct log *log, int64_t *offset)
+{
+    struct segment *segment = log->segments[log_segment_index(log, *offset)];
+    int64_t end = segment->place.base_offset;
+    struct batch_header header;
+    uint64_t position;
+    if (*offset <= end || needs_reset(log, *offset) || log_tier_truncates_to(log, *offset) >= 0)
+        return ERROR_NONE;
+    enum error error =
+        segment_find_offset(segment, *offset - 1, segment->size_bytes, &header, &position);
+    if (error != ERROR_NOT_FOUND && (error != ERROR_NONE || batch_last_offset(&header) < *offset))
+        return error;
+    struct segment_scan scan;
+    segment_scan_init(&scan, segment, 0, position, end);
+    while ((error = segment_scan_next(&scan, &header, &position)) == ERROR_NONE)
+        end = batch_last_offset(&header) + 1;
+    if (error != ERROR_NOT_FOUND)
+        return error;
+    *offset = end;
+    return ERROR_NONE;
 }
 
 enum error log_truncate(struct log *log, int64_t offset)
@@ -99,11 +149,13 @@ enum error log_truncate(struct log *log, int64_t offset)
         return epoch_cache_truncate_end(&log->epochs, log->end_offset)
                    ? log_epochs_store(log, false)
                    : ERROR_NONE;
+    enum error align_error = cut_align(log, &offset);
+    if (align_error != ERROR_NONE)
+        return align_error;
     int64_t piece_end = log_tier_truncates_to(log, offset);
     if (piece_end >= 0)
         return log_tier_truncate(log, piece_end);
-    if ((offset <= log->start_offset && offset < log->visible_offset) ||
-        holds_nothing_below(log, offset))
+    if (needs_reset(log, offset))
         return log_reset(log, log->start_offset);
     if (log->expired_offset > offset) /* New producers will write there. */
         log->expired_offset = offset;

@@ -6,8 +6,10 @@
 #include "base/assertion.h"
 #include "base/report.h"
 #include "log/backlog.h"
+#include "log/log_truncate.h"
 #include "log/set_aside.h"
 #include "partition/comparison.h"
+#include "partition/stale_producers.h"
 
 /* The copy of the records that a cut removes. The pool thread owns it during the loan. */
 struct aside_copy {
@@ -201,6 +203,7 @@ static const struct log_loan_kind cut = {cut_begin, cut_run, cut_done, .cuts = t
 static const struct log_loan_kind recut = {cut_begin, cut_run, cut_done, .cuts = true};
 static const struct log_loan_kind reset = {reset_begin, reset_run, reset_done, .cuts = true};
 static const struct log_loan_kind restart = {NULL, reset_run, reset_done, .cuts = true};
+static const struct log_loan_kind forget = {NULL, reset_run, reset_done, .cuts = true};
 
 /* ---- before it ---- */
 
@@ -256,6 +259,18 @@ static enum error checkpoint_lower_start(const struct partition_truncation *trun
     return log_directory_set(directory, topic, partition->index, -1, offset, -1);
 }
 
+/* The leader has already counted the log's end. If a crash interrupts the reset, the stored log
+ * start makes the next opening return to that end. */
+static enum error checkpoint_raise_start(struct partition *partition, int64_t offset)
+{
+    struct log_directory *directory = partition->table->options.directory;
+    const char *topic = partition->topic->directory;
+    if (log_directory_start_offset(directory, topic, partition->index) >= offset)
+        return ERROR_NONE;
+    partition->checkpoint_owed = true;
+    return log_directory_set(directory, topic, partition->index, -1, offset, -1);
+}
+
 /* Whether compaction may have used committed records that the leader lacks. It has then removed
  * values that are the newest of their keys again. A crash can lose the cleaned offset, so every
  * sealed segment counts. */
@@ -267,7 +282,7 @@ static bool may_lack_values(const struct partition *partition, int64_t offset)
            (offset < partition->high_watermark || comparison_is_doubted(partition));
 }
 
-/* Sets the offset to cut at; *ret_end is where the log will end. */
+/* Sets the offset to cut at; the recovery point must not lie above *ret_end. */
 static enum error cut_find(struct partition_truncation *truncation, int64_t *ret_end)
 {
     struct log *log = truncation->partition->log;
@@ -282,9 +297,7 @@ static enum error cut_find(struct partition_truncation *truncation, int64_t *ret
         return ERROR_LEADER_NOT_AVAILABLE;
     if (may_lack_values(truncation->partition, truncation->offset))
         truncation->offset = log_start_offset(log);
-    *ret_end = truncation->offset < log_start_offset(log)
-                   ? truncation->offset
-                   : log_truncates_to(log, truncation->offset, &truncation->lookup);
+    *ret_end = log_truncation_floor(log, truncation->offset, &truncation->lookup);
     return ERROR_NONE;
 }
 
@@ -333,6 +346,8 @@ static void truncation_attempt(struct task *task)
         error = checkpoint_lower(partition, end);
     if (error == ERROR_NONE && truncation->kind != &adopt)
         error = checkpoint_lower_start(truncation);
+    if (error == ERROR_NONE && truncation->kind == &forget)
+        error = checkpoint_raise_start(partition, truncation->offset);
     if (error == ERROR_NONE && !partition->checkpoint_owed)
         error = aside_prepare(truncation);
     if (error != ERROR_NONE) {
@@ -394,4 +409,40 @@ void partition_adopt(struct partition *partition, int32_t leader_epoch,
                      struct partition_adoption *adoption)
 {
     truncation_begin(partition, leader_epoch, &adoption->truncation, &adopt);
+}
+
+/* ---- producer state that no epoch vouches for ---- */
+
+static void producer_found(void *context, const struct log_producer *producer)
+{
+    (void)producer;
+    *(bool *)context = true;
+}
+
+bool partition_may_have_stale_producers(const struct partition *partition, int64_t leader_start)
+{
+    if (partition->agreed_epoch >= partition->leader_epoch)
+        return false;
+    struct partition_position own = loan_position(partition);
+    if (own.end_offset == 0 || own.last_epoch == partition->leader_epoch)
+        return false;
+    bool lacks_epochs = own.end_offset == leader_start ||
+                        (own.end_offset == own.log_start_offset && own.last_epoch < 0);
+    /* Only a leader from outside the ISR can lack committed records. */
+    bool is_doubted = partition->doubted_epoch > 0 && own.last_epoch < partition->doubted_epoch &&
+                      partition->agreed_epoch < partition->doubted_epoch;
+    if (!lacks_epochs || (own.high_watermark >= own.end_offset && !is_doubted))
+        return false;
+    if (partition->log == NULL) /* It is lent, and cannot be asked. */
+        return true;
+    bool has_producers = false;
+    log_producer_each(partition->log, producer_found, &has_producers);
+    return has_producers;
+}
+
+void partition_drop_stale_producers(struct partition *partition, int32_t leader_epoch,
+                                    struct partition_truncation *truncation)
+{
+    truncation->offset = loan_position(partition).end_offset;
+    truncation_begin(partition, leader_epoch, truncation, &forget);
 }

@@ -13,6 +13,7 @@
 #include "base/prefetch.h"
 #include "partition/prefetch.h"
 #include "partition/producer_expiry.h"
+#include "partition/stale_producers.h"
 #include "replicate/core/fetcher_state.h"
 
 /* ---- truncations ---- */
@@ -403,6 +404,12 @@ static void answer_take(struct flight *flight, const struct uuid *topic_id,
         truncation_prepare(fetched);
         partition_truncate_replica(fetched->partition, fetched->leader_epoch, divergence,
                                    &fetched->truncation);
+    } else if (fetched->parts == 0 &&
+               partition_may_have_stale_producers(fetched->partition, answer->log_start_offset)) {
+        truncation_prepare(fetched);
+        fetched->renewed = true; /* The leader must send this answer's records again. */
+        partition_drop_stale_producers(fetched->partition, fetched->leader_epoch,
+                                       &fetched->truncation);
     } else if (answer->records.data.size > 0) {
         part_add(flight, fetched, answer, early);
     } else {

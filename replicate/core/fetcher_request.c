@@ -3,6 +3,7 @@
 #include "base/assertion.h"
 #include "partition/prefetch.h"
 #include "partition/producer_expiry.h"
+#include "partition/stale_producers.h"
 #include "replicate/core/fetcher_state.h"
 
 enum {
@@ -52,6 +53,9 @@ static void name(struct building *building, struct fetched *fetched,
     named->log_start_offset = position->log_start_offset;
     named->last_fetched_epoch = ahead ? fetched->ahead_epoch : position->last_epoch;
     named->high_watermark = position->high_watermark;
+    /* The leader's answer settles this, and an idle leader answers only if it has news. */
+    if (partition_may_have_stale_producers(fetched->partition, position->log_start_offset))
+        named->high_watermark = -1;
     named->high_watermark_awaited =
         position->awaited || position->high_watermark < fetched->looked_offset;
     named->max_bytes = config->fetch_max_bytes;

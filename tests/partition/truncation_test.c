@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Logs that part and are made one again: by epochs alone. */
+#include "base/memory.h"
 #include "pair_fixture.h"
 #include "sim/settled.h"
 
@@ -356,6 +357,92 @@ static void after_a_failed_truncation_nothing_is_taken(void **state)
     }
 }
 
+/* A follower on a new disk, with the batches 0-2, 3-5, 10-12 and 20-22 below its recovery point. */
+static struct partition *follower_with_gaps(struct partition_fixture *f)
+{
+    static const int64_t bases[] = {0, 3, 10, 20};
+    fixture_close(f, true);
+    simulated_storage_free(f->disk);
+    f->disk = simulated_storage_new(1);
+    fixture_open(f);
+    struct partition *a = pair_follow(f, 'a', 2);
+    struct partition *b = pair_lead(f, 'b', 1);
+    struct fixture_append append;
+    fixture_append_start(f, b, &append, 3, 1, FIXTURE_WAIT_MS);
+    fixture_run(f);
+    fixture_append_done(&append);
+    size_t size;
+    uint8_t *bytes = pair_read(b, 0, &size);
+    for (size_t i = 0; i < sizeof bases / sizeof bases[0]; i++) {
+        struct partition_batches batches;
+        batch_set_base_offset(bytes, bases[i]);
+        assert_int_equal(partition_batches_check(bytes, size, NULL, &batches), ERROR_NONE);
+        assert_int_equal(pair_append_replica(f, a, 2, &batches), ERROR_NONE);
+        partition_batches_done(&batches);
+    }
+    memory_free(bytes);
+    simulated_executor_run_for(f->events, 61000);
+    assert_int_equal(log_directory_recovery_point(f->directory, "a", 0), 23);
+    return a;
+}
+
+/* Kills the node at each step of the cut, and last after the next checkpoint. */
+static void cut_with_each_kill(struct partition_fixture *f, int64_t start, int64_t offset,
+                               int64_t end)
+{
+    bool failed = true;
+    for (long countdown = 0; failed; countdown++) {
+        struct partition *a = follower_with_gaps(f);
+        assert_int_equal(partition_replica_high_watermark(a, 2, start, start), ERROR_NONE);
+        fixture_run(f);
+        struct simulated_fault fault = {.operations = SIMULATED_ANY,
+                                        .error = ERROR_STORAGE,
+                                        .countdown = countdown,
+                                        .persistent = true};
+        /* A failed write tears the list of segments, which a kill does not. */
+        fault.operations &= ~(unsigned)SIMULATED_WRITE;
+        simulated_storage_fail(f->disk, &fault);
+
+        (void)pair_truncate(f, a, 2,
+                            (struct partition_divergence){.epoch = 1, .end_offset = offset});
+
+        failed = simulated_storage_faults_met(f->disk) > 0;
+        simulated_storage_fail_end(f->disk);
+        if (!failed)
+            simulated_executor_run_for(f->events, 61000);
+        simulated_storage_power_off(f->disk);
+        fixture_close(f, false);
+        simulated_storage_kill(f->disk);
+        f->reported[0] = '\0';
+        fixture_open(f);
+        a = pair_follow(f, 'a', 2);
+        (void)pair_lead(f, 'b', 1);
+        settled_recover(f->table);
+        assert_string_equal(f->reported, "");
+        if (!failed)
+            assert_int_equal(fixture_end(a), end);
+    }
+}
+
+static void a_cut_at_a_gap_leaves_no_damage(void **state)
+{
+    cut_with_each_kill(*state, 0, 8, 6);
+    cut_with_each_kill(*state, 0, 10, 6);
+    cut_with_each_kill(*state, 0, 21, 13);
+    cut_with_each_kill(*state, 7, 9, 7);
+}
+
+static void a_cut_below_the_log_start_leaves_no_damage(void **state)
+{
+    cut_with_each_kill(*state, 6, 3, 3);
+}
+
+static void a_cut_of_the_batch_that_holds_the_log_start_ends_at_the_start(void **state)
+{
+    cut_with_each_kill(*state, 4, 5, 4);
+    cut_with_each_kill(*state, 4, 4, 4);
+}
+
 #define TRUNCATION_TEST(name)                                                                      \
     cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
 
@@ -377,6 +464,9 @@ int main(void)
         TRUNCATION_TEST(a_truncation_for_another_epoch_is_fenced),
         TRUNCATION_TEST(a_truncation_survives_any_failing_call),
         TRUNCATION_TEST(after_a_failed_truncation_nothing_is_taken),
+        TRUNCATION_TEST(a_cut_at_a_gap_leaves_no_damage),
+        TRUNCATION_TEST(a_cut_below_the_log_start_leaves_no_damage),
+        TRUNCATION_TEST(a_cut_of_the_batch_that_holds_the_log_start_ends_at_the_start),
     };
     return cmocka_run_group_tests_name("truncation", tests, NULL, NULL);
 }
