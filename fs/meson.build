@@ -188,6 +188,7 @@ fs_sources = files(
     'sources/leader_read.c',
     'sources/local.c',
     'sources/losses.c',
+    'sources/lost_log.c',
     'sources/node.c',
     'sources/other_cluster.c',
     'sources/own_cluster.c',

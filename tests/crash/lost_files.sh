@@ -23,7 +23,17 @@ rm -r "$data"/emptied-0/* "$data/gone-0" "$data/quiet-0/topicfs.segments"
 start_node
 check 'an unread log without a list, as of an earlier release, gets one' wait_for 30 test -s "$data/quiet-0/topicfs.segments"
 for topic in "${unread[@]}"; do check "$topic: the loss is found without a reader" wait_for 30 health_has "^damaged: $topic/0 "; done
+for topic in emptied gone; do
+    for file in 0 0@5 .json/0 .all; do
+        check "$topic/$file has no size" meets_damage stat "$MOUNT/$topic/$file"
+        check 'nor for wc' meets_damage wc -c "$MOUNT/$topic/$file"
+    done
+    check_equal "$topic is listed" 0 "$(ls "$MOUNT/$topic" 2>&1)"
+done
+check_equal 'a log with sound records keeps its size' "$(seq 0 299 | wc -c)" "$(stat -c %s "$MOUNT/old/0" 2>&1)"
+check 'a lost log takes records from a writer that asks for the size' eval "echo 300 | cat >> '$MOUNT/emptied/0'"
 for topic in "${unread[@]}"; do check "$topic: the loss is accepted" accept_as_told "$topic"; done
+check_equal 'then the sizes are known' $'4\n0' "$(stat -c %s "$MOUNT"/{emptied,gone}/0 2>&1)"
 
 check 'a partition is read' grep -qx 299 "$MOUNT/quiet/0"
 check 'another is written' fill written 300 400

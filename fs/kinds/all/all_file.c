@@ -12,6 +12,7 @@
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/kinds/records/time_check.h"
 #include "fs/process/size_need.h"
+#include "fs/sources/lost_log.h"
 #include "fs/tree/open_as.h"
 #include "fs/tree/user_inode.h"
 
@@ -211,6 +212,17 @@ static void count_begin(struct node_op *op, struct range *range, struct size_bud
     all_stream_read(count->stream, NULL, SIZE_MAX);
 }
 
+static bool lacks_a_size(struct tree *tree, const struct inode *inode, const struct range *range)
+{
+    for (int32_t i = 0; !inode->class->is_selection && i < (int32_t)range->count; i++) {
+        struct source source;
+        source_glance(&source, tree, &inode->topic_id, i);
+        if (source_size_is_lost(&source))
+            return true;
+    }
+    return false;
+}
+
 /* A leader that does not answer is not waited for long: then the size is that of before. */
 static void stat_ranged(struct node_op *op)
 {
@@ -225,6 +237,11 @@ static void stat_ranged(struct node_op *op)
                  -1);
     } else if (range == NULL) {
         node_op_done(op, error);
+    } else if (lacks_a_size(op->op.tree, inode, range)) {
+        memory_free(range);
+        op->op.verb = "stat"; /* So that .errors has the reason. */
+        node_op_fail(op, ERROR_CORRUPT_MESSAGE,
+                     "all records of a partition are damaged: see .health");
     } else if (inode_is_counted(op->op.tree, inode) || range->skip > 0 ||
                all_inode_of(inode)->read_range != NULL) {
         count_begin(op, range, NULL);

@@ -7,6 +7,7 @@
 #include "fs/kinds/records/pinned_file.h"
 #include "fs/kinds/records/reason.h"
 #include "fs/kinds/records/schema_fetch.h"
+#include "fs/sources/lost_log.h"
 
 enum { STAT_BLOCK_BYTES = 512 };
 
@@ -34,14 +35,23 @@ static void partition_stat(struct tree *tree, struct inode *inode, struct stat *
         stat_set_time(stat, records->modified_ms);
 }
 
+/* A selection that is empty, such as 0@end, has lost nothing. */
+static bool size_is_lost(struct tree *tree, struct inode *inode)
+{
+    uint64_t size;
+    return !inode->class->follows && source_size_is_lost(source_of(tree, inode)) &&
+           (!inode->class->is_selection ||
+            partition_file_extent(tree, inode, &size) != ERROR_NONE || size > 0);
+}
+
 static bool partition_must_wait(struct tree *tree, struct inode *inode)
 {
     const struct inode_class *class = inode->class;
     if (records_of(inode)->has_pages)
         return true;
     const struct source *source = source_of(tree, inode);
-    return !class->follows &&
-           (class->format != NULL || class->is_selection || !source_is_current(source));
+    return !class->follows && (class->format != NULL || class->is_selection ||
+                               !source_is_current(source) || source_size_is_lost(source));
 }
 
 /* A file is counted only for a stat(2) that asks again. */
@@ -144,6 +154,10 @@ static void stat_looked(struct node_op *op)
         return;
     if (inode->class->is_selection)
         view_looked(inode, &look->find);
+    if (size_is_lost(op->op.tree, inode) && !is_by_appender(op)) {
+        stat_fail(op, ERROR_CORRUPT_MESSAGE);
+        return;
+    }
     if (inode->class->format != NULL && error == ERROR_NONE && !is_by_appender(op)) {
         look->count.done = stat_counted;
         file_count_start(op->op.tree, inode, &look->count);
@@ -196,7 +210,7 @@ static void found_looked(struct node_op *op)
         op->found = partition_file_renew(tree, op->found);
     guard_stat(tree, op->op.caller, op->found, &op->found_stat);
     bool is_counted = class->format != NULL && !class->follows;
-    if (is_counted || misses_place(op->found, &look->find))
+    if (is_counted || misses_place(op->found, &look->find) || size_is_lost(tree, op->found))
         op->found_stat.st_size = VIEW_SIZE_UNKNOWN;
     look->count.done = found_counted;
     struct inode_records *records = records_of(op->found);
