@@ -3,6 +3,7 @@
  * only gain fields at its end. */
 #include "catalog/note_kinds.h"
 
+#include "catalog/loss_notes.h"
 #include "catalog/restoring.h"
 
 const char note_stops_backup[] = "the backup writes no checkpoint and removes nothing";
@@ -20,6 +21,7 @@ const struct note_kind note_kinds[] = {
     {NOTE_AHEAD, NOTE_OF_CLUSTER, &ahead_note_format, "the backup keeps the lost records"},
     {NOTE_ACCEPTED, NOTE_OF_PARTITION, &accepted_note_format,
      "the checkpoints with the lost records expire as usual"},
+    {NOTE_EMPTIED, NOTE_OF_PARTITION, &text_note_format, "a log shipper may send records again"},
     {NOTE_MISSING, NOTE_OF_CLUSTER, &text_note_format, only_shown},
     {NOTE_LOST, NOTE_OF_PARTITION, &loss_format, "the disks keep the records that are uploaded"},
 
@@ -27,6 +29,8 @@ const struct note_kind note_kinds[] = {
     {NOTE_RECOVERED, NOTE_OF_CLUSTER, &recovered_note_format, note_stops_backup},
     {NOTE_RESTORING, NOTE_OF_PARTITION, &restoring_note_format,
      "the partition is closed until it is restored"},
+    {NOTE_SKIPPED, NOTE_OF_PARTITION, &manifest_head_format,
+     "the offsets of skipped records may be given again"},
 
     {"_schemas", NOTE_OF_CLUSTER, &deletion_note_format, deleted},
     {"__consumer_offsets", NOTE_OF_CLUSTER, &deletion_note_format, deleted},

@@ -472,6 +472,34 @@ static void test_a_fault_at_any_step_loses_nothing_and_leaves_no_transaction_ope
     grown_free(&grown);
 }
 
+static bool is_skipping(void *context)
+{
+    const struct backup_node *node = context;
+    return strstr(node->reports, "lost=\"its records\"") != NULL;
+}
+
+static void test_a_fault_after_a_skipped_manifest_gives_no_offset_twice(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 4; i++) {
+        bool is_met = true;
+        int nth = 1;
+        for (; is_met; nth++) {
+            struct grown grown = grown_begin(configs[i < 2 ? 2 : 0], NULL);
+            grow(&grown, 20);
+            recover_with_older_bucket(&grown);
+            await(grown.node, RESTORE_STUCK);
+            begin(grown.node, (struct restore_order){.skips_damage = true});
+            backup_node_until(grown.node, is_skipping, grown.node);
+            is_met = fault_meet(&grown, (i & 1) == 0 ? FAULT_POWER : FAULT_REQUEST, nth);
+            assert_refilled(&grown);
+            assert_int_equal(backup_node_produce(grown.node, "orders", 0, "next=1"), 40);
+            grown_free(&grown);
+        }
+        assert_true(nth > 2);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -485,6 +513,7 @@ int main(void)
         cmocka_unit_test(test_a_partition_with_a_leader_is_never_overwritten),
         cmocka_unit_test(test_an_empty_bucket_gives_nothing_up),
         cmocka_unit_test(test_skipping_a_later_manifest_keeps_the_records_of_the_checkpoint),
+        cmocka_unit_test(test_a_fault_after_a_skipped_manifest_gives_no_offset_twice),
         cmocka_unit_test(test_a_restore_names_a_missing_piece_that_it_does_not_download),
         cmocka_unit_test(test_a_cancelled_restore_notes_that_it_deleted_the_schemas),
         cmocka_unit_test(test_a_fault_at_any_step_loses_nothing_and_leaves_no_transaction_open),

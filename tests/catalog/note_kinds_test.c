@@ -98,6 +98,11 @@ static const struct sample {
     SAMPLE("fork", "2 30 4", fork_note, .turn = 2, .offset = 30, .adopted_ms = 4),
     /* After c8bb96ed */
     SAMPLE("drill", "5", drill_note, .switched_ms = 5),
+    SAMPLE("emptied", "3", text_note, .text = TEXT("3")),
+    SAMPLE("skipped", "AAAAAAAAAAAAAAAAAAAAAKsAAAAAAAAAAAAAAAAAAAEAAA"
+                      "AAAAAAAQAAAAAAAAAJAAAAAAAAAAMAAAAEAAAAAAAAAAU=",
+           manifest_head, .id = ID, .start_offset = 1, .end_offset = 9, .batch_bytes = 3,
+           .last_epoch = 4, .first_end_offset = 5),
     {0},
 };
 /* clang-format on */

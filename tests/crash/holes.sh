@@ -119,7 +119,10 @@ check 'a later deletion is named too' wait_for 30 health_has '^damaged: freed/0 
 check 'their space is freed' wait_for 30 holds_no_deleted_file
 check 'one order accepts all of it' order freed/0@0:600
 check_not 'a partition without its directory is not read' cat "$MOUNT/gone/0"
+number=$(stat -c %i "$MOUNT/middle/0")
 for topic in middle old last marker running gone; do check "the command in .health accepts the loss in $topic" accept_as_told $topic; done
+has_new_number() { new_number=$(stat -c %i "$MOUNT/middle/0") && [ "$new_number" != "$number" ]; }
+check 'the byte positions have moved, so a log shipper sees another file' wait_for 20 has_new_number
 check 'the partition that was gone takes records' fill gone 500 600
 
 declare -A left=([middle]=$(seq 0 99; seq 200 299; seq 400 599) [old]=$(seq 2300 2499) [last]=$(seq 0 399; seq 500 599)
@@ -138,6 +141,7 @@ kill_node
 lose_segments "$data/newest-0" 100
 start_node "${settings[@]}"
 check_left 'after a crash'
+check_equal 'the new inode number stays' "$new_number" "$(stat -c %i "$MOUNT/middle/0" 2>&1)"
 check 'a segment that was lost with the crash is a hole' meets_damage cat "$MOUNT/newest/0"
 check 'for a consumer too' meets_damage kcat -C -q -e -b "$BOOTSTRAP" -t newest -p 0
 check 'and its loss is accepted' accept_as_told newest

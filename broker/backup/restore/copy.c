@@ -7,6 +7,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "catalog/loss_notes.h"
 #include "partition/restoring.h"
 
 #include <stdio.h>
@@ -94,6 +95,11 @@ enum error copy_note_await(struct copy *copy, const char *kind, const char *valu
     note_propose_await(&copy->procedure, copy, kind, value);
     copy->restorer->marks_running--;
     return look_await(copy);
+}
+
+const char *copy_skipped_note(const struct copy *copy)
+{
+    return catalog_note_find(copy->restorer->broker->catalog, note_of(copy, NOTE_SKIPPED));
 }
 
 static void progress_note_run(struct procedure *self)
@@ -281,6 +287,10 @@ static enum error later_manifest_skip_await(struct copy *copy, enum error error)
     const struct restore_entry *entry = copy->entry;
     char text[MANIFEST_NOTE_BYTES];
     error = damage_skip_await(copy, error, entry->row->end_offset, copy->row.end_offset);
+    /* A copy that begins again must still know the skipped offsets. */
+    manifest_head_text(&copy->row.manifest, text);
+    while (error == ERROR_NONE && !slice_equals(slice_of(copy_skipped_note(copy)), slice_of(text)))
+        error = copy_note_await(copy, NOTE_SKIPPED, text);
     copy->row.manifest = entry->row->manifest;
     manifest_head_text(&copy->row.manifest, text);
     /* The replicas of a tiered partition read through the catalog's manifest. */

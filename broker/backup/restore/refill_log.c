@@ -15,13 +15,24 @@ static void row_choose(struct copy *copy)
     struct checkpoint_row *row = &copy->row;
     struct manifest_head noted =
         manifest_head_of(restorer->broker->catalog, &entry->topic_id, entry->partition);
+    /* Only the offsets of a skipped manifest count. A job that skips nothing ignores the note. */
+    struct manifest_head skipped;
+    bool is_skipped = (restorer->job.flags & RESTORE_HAS_SKIPPED) != 0 &&
+                      note_read(copy_skipped_note(copy), &skipped) == NOTE_FOUND &&
+                      skipped.end_offset >= noted.end_offset;
     entry->is_by_reference = partition_config(copy->partition)->log.remote_enabled;
+    /* A tiered partition must repeat the skip if the catalog still names that manifest. */
+    if (is_skipped && entry->is_by_reference && noted.end_offset > row->manifest.end_offset)
+        is_skipped = false;
+    if (is_skipped)
+        noted = skipped;
     struct uuid own = generation_noted(restorer->broker->catalog, NOTE_GENERATION);
     bool counts = entry->is_by_reference || uuid_equals(&noted.generation, &own);
     if (!counts || noted.end_offset <= row->end_offset || noted.last_epoch < row->last_epoch)
         return;
     entry->hides_producers &= entry->is_by_reference; /* These pieces have the present ids. */
-    row->manifest = noted;
+    if (!is_skipped)
+        row->manifest = noted;
     row->end_offset = noted.end_offset;
     row->last_epoch = noted.last_epoch;
     if (noted.start_offset > row->start_offset)

@@ -2,6 +2,7 @@
 /* The end of a copy: the batches that a restore makes itself, the log start, and the wait until
  * all of that would survive this node. */
 #include "backup/restore/state.h"
+#include "catalog/loss_notes.h"
 #include "catalog/survivors.h"
 #include "partition/mirrored.h"
 #include "partition/sealing.h"
@@ -164,8 +165,9 @@ enum error seal_commit_await(struct copy *copy)
             continue;
         }
         bool is_committed = is_durable && sealing_replicas_agree(copy->partition, start, end);
+        const char *next_note = copy_skipped_note(copy) != NULL ? NOTE_SKIPPED : NOTE_RESTORING;
         if ((end == 0 || is_committed) && copy->restorer->marks_running < PROPOSALS_MAX)
-            error = copy_note_await(copy, NOTE_RESTORING, NULL);
+            error = copy_note_await(copy, next_note, NULL);
         else
             error = copy_change_await(copy);
     }

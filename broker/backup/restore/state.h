@@ -283,6 +283,8 @@ enum error copy_append_await(struct copy *copy, const struct partition_batches *
 /* Proposes a note of the partition, and waits for the restorer's next look. The proposal may be
  * lost, so the caller repeats this until the catalog has the note. */
 enum error copy_note_await(struct copy *copy, const char *kind, const char *value);
+/* The text of NOTE_SKIPPED. NULL: there is none. */
+const char *copy_skipped_note(const struct copy *copy);
 /* Appends an empty batch that takes the log's end from `end_offset` to `to_offset`. */
 enum error seal_gap_await(struct copy *copy, int64_t end_offset, int64_t to_offset,
                           int32_t leader_epoch);

@@ -8,6 +8,7 @@
 #include "handle/records/accept_loss.h"
 
 #include "base/procedure.h"
+#include "catalog/loss_notes.h"
 #include "catalog/note_kinds.h"
 #include "catalog/setback.h"
 #include "handle/handlers.h"
@@ -124,6 +125,20 @@ static enum error backup_tell_await(struct procedure *self, const struct accepta
     return proposal_await(self, broker, &command, PROPOSAL_MS, NULL);
 }
 
+/* An accepted loss moves byte positions. The setback cannot tell that to a later reader, because a
+ * crash that loses nothing may be a setback too. */
+static enum error files_tell_await(struct procedure *self, const struct acceptance *acceptance)
+{
+    struct broker *broker = acceptance->request->broker;
+    struct catalog_note place = {NOTE_EMPTIED, partition_topic_id(acceptance->partition),
+                                 partition_index(acceptance->partition)};
+    char text[NOTE_SHORT_BYTES];
+    (void)snprintf(text, sizeof text, "%d", partition_leader_epoch(acceptance->partition));
+    struct catalog_command command =
+        catalog_note_command(place, -1, catalog_note_find(broker->catalog, place), text);
+    return proposal_await(self, broker, &command, PROPOSAL_MS, NULL);
+}
+
 static enum error setback_await(struct procedure *self, const struct acceptance *acceptance)
 {
     struct broker *broker = acceptance->request->broker;
@@ -132,7 +147,8 @@ static enum error setback_await(struct procedure *self, const struct acceptance 
         &id, partition_index(acceptance->partition), partition_leader_epoch(acceptance->partition));
     if (catalog_level(broker->catalog) < CATALOG_LEVEL_SETBACKS)
         return ERROR_UNSUPPORTED_VERSION;
-    return proposal_await(self, broker, &command, PROPOSAL_MS, NULL);
+    enum error error = files_tell_await(self, acceptance); /* Files read it at the setback. */
+    return error != ERROR_NONE ? error : proposal_await(self, broker, &command, PROPOSAL_MS, NULL);
 }
 
 static void acceptance_run(struct procedure *self)

@@ -2,12 +2,15 @@
 /* Partition files seen from the outside: how large, and from where to where. */
 #include "fs/kinds/records/partition_file.h"
 
+#include "base/crc32c.h"
+#include "catalog/loss_notes.h"
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/marks_file.h"
 #include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/topic_stat.h"
 #include "fs/sources/text_position.h"
 #include "fs/tree/kept.h"
+#include "handle/broker.h"
 
 /* The number of a file whose position 0 is there. It is the same after a restart as long as all
  * positions are. Compaction moves them behind the first record too, and nobody knows that after a
@@ -20,6 +23,10 @@ static uint64_t number_of(struct tree *tree, const struct inode *inode,
         life = ((uint64_t)tree->started_ms << 20) + extent->text_start;
     if (format_is_decoded(inode->class->format))
         life ^= (uint64_t)topic_state_of(topic_around(inode))->renewals << 48;
+    const char *emptied = catalog_note_find(
+        tree->broker->catalog, (struct catalog_note){NOTE_EMPTIED, inode->topic_id, inode->index});
+    if (emptied != NULL)
+        life ^= (uint64_t)crc32c(0, emptied, strlen(emptied)) << 32;
     return inode_number_in(inode, life);
 }
 
