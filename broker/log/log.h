@@ -176,8 +176,12 @@ enum error log_roll(struct log *log);
  * error the log is failed. */
 enum error log_truncate(struct log *log, int64_t offset);
 
-/* Where log_truncate to `offset` would end the log: what lies below stays. */
+/* Where log_truncate to `offset` would end the log. At a gap this is only a lower bound. */
 int64_t log_truncates_to(struct log *log, int64_t offset, struct log_lookup *lookup);
+
+/* An offset that the files reach at every step of log_truncate to `offset`. With a higher recovery
+ * point, a crash during the cut could look like damage. */
+int64_t log_truncation_floor(struct log *log, int64_t offset, struct log_lookup *lookup);
 
 /* Drops all records; the next offset is `offset` (Kafka: truncateFullyAndStartAt; blocks). As
  * above: a recovery point above `offset` must have been checkpointed away before, or the next open

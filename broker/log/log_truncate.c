@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Taking records away at the end: a follower that diverged, or begins anew. */
-#include "log/log_truncate.h"
+#include "log/tier_state.h"
 
 #include "base/assertion.h"
-#include "log/tier_state.h"
 
 /* Removes segments [first, count) and their files, newest first, so that a crash leaves a log that
  * only ends later. */
@@ -82,7 +81,7 @@ static bool needs_reset(const struct log *log, int64_t offset)
            holds_nothing_below(log, offset);
 }
 
-/* At a gap this is only a lower bound, because no look-up finds the batch before the gap. */
+/* No look-up finds the batch before a gap, so the base of its segment stands in for it. */
 int64_t log_truncates_to(struct log *log, int64_t offset, struct log_lookup *lookup)
 {
     struct log_point point;

@@ -6,7 +6,6 @@
 #include "base/assertion.h"
 #include "base/report.h"
 #include "log/backlog.h"
-#include "log/log_truncate.h"
 #include "log/set_aside.h"
 #include "partition/comparison.h"
 #include "partition/stale_producers.h"
