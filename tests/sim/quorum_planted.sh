@@ -3,6 +3,7 @@
 # What Raft stands on, broken one at a time: the simulated quorum shows each within a few seeds, and nothing without.
 limit_seconds=300
 . "$(dirname "$0")/../harness.sh"
+causes damage 'a planted bug loses a vote'
 
 simulate=${TOPICFS%/broker/daemon/topicfs}/tests/sim/simulate_quorum
 
