@@ -124,6 +124,8 @@ enum error log_list_renew(struct log *log, bool had_list, bool is_clean)
 enum error log_list_sync(struct log *log)
 {
     struct log_list_change change;
+    if (log->is_half_changed) /* The old seals would make the new files look damaged. */
+        return ERROR_STORAGE;
     log_list_begin(log, true, &change);
     enum error error = change_write(&log_active(log)->place, &change);
     log_list_end(log, &change);
@@ -135,6 +137,8 @@ enum error log_list_retract(struct log *log, uint32_t first, uint32_t count)
     struct log_list_change change;
     struct segment_list *list = &change.list;
     ASSERT(first + count <= log->segment_count);
+    if (log->is_half_changed)
+        return ERROR_STORAGE;
     log_list_begin(log, true, &change);
     if (list->seals != NULL && count > 0) {
         struct seal *seal = &list->seals[first];

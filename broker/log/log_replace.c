@@ -110,7 +110,7 @@ enum error log_segments_replace(struct log *log, uint32_t first, uint32_t count,
     if (error == ERROR_NONE) /* Before the list has the new seal. */
         error = storage_sync_directory(log->storage, log->directory);
     if (error != ERROR_NONE) {
-        log->failed = true;
+        log->failed = log->is_half_changed = true;
         log->cuts++; /* A look-up may have read the new files as the old ones. */
         segment_unref(fresh);
         return error;

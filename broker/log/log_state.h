@@ -137,6 +137,9 @@ struct log {
     uint32_t cuts;             /* Truncations so far: what was read before one means nothing. */
     struct log_write *write;   /* Under way; NULL: none. */
     bool failed;               /* A sync failed: final. */
+    /* With `failed`: a change of the segments stopped half way. The files no longer match
+     * `segments`, and only the next opening can judge them. */
+    bool is_half_changed;
     bool sync_under_way;
     bool directory_unsynced; /* Names in it changed. */
     bool parent_unsynced;    /* The directory itself was made, and partition.metadata in it. */

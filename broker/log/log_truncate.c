@@ -63,7 +63,7 @@ static enum error segment_cut(struct log *log, struct segment *segment, int64_t 
 /* A truncation that stopped half-way leaves what only opening the log can put right. */
 static enum error truncate_fail(struct log *log, enum error error)
 {
-    log->failed = true;
+    log->failed = log->is_half_changed = true;
     if (log->synced_offset > log->visible_offset)
         log->synced_offset = log->visible_offset;
     return error;

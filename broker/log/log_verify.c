@@ -243,6 +243,10 @@ enum error log_verify(struct log *log, int64_t offset, size_t max_bytes,
                             .offset = offset > log->start_offset ? offset : log->start_offset,
                             .left = max_bytes,
                             .damage = {.offset = -1}};
+    if (log->is_half_changed) {
+        *ret_damage = verify.damage;
+        return ERROR_NONE;
+    }
     enum error error = ERROR_NONE;
     for (uint32_t i = log_segment_index(log, verify.offset);
          error == ERROR_NONE && verify.damage.offset < 0 && verify.left > 0 &&

@@ -323,7 +323,7 @@ static enum error log_begin_behind(struct log *log, struct beginning *beginning)
     if (error == ERROR_NONE)
         error = log_names_sync(log);
     if (error != ERROR_NONE) {
-        log->failed = true;
+        log->failed = log->is_half_changed = true;
         return error;
     }
     producer_state_done(&log->producers);

@@ -23,6 +23,7 @@ foreach name : [
     'epoch_cache_test',
     'fault_test',
     'file_name_test',
+    'half_change_test',
     'journal_replay_test',
     'journal_test',
     'key_map_test',
