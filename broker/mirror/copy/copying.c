@@ -235,6 +235,8 @@ static void copy_on(struct copying *copying)
         return;
     if (copying_is_verified(copying) && start_follows(copying))
         return;
+    if (copying_is_verified(copying) && misses_correct(copying))
+        return;
     if (!list_empty(&copying->parts))
         write_part(copying);
     else if (!may_fetch || markers_stop(copying))

@@ -353,6 +353,8 @@ bool markers_stop(struct copying *copying);
  * False: a note comes first, and the parts are dropped. */
 bool misses_admit_start(struct copying *copying, int64_t offset);
 bool misses_admit(struct copying *copying, int64_t end_offset, int64_t record_count);
+/* True: the note names offsets that an idle copy does not lack, and is being corrected. */
+bool misses_correct(struct copying *copying);
 /* Adds the warning. */
 void misses_report(struct copying *copying, struct mirror_progress *progress);
 

@@ -47,18 +47,36 @@ bool misses_admit_start(struct copying *copying, int64_t offset)
     return false;
 }
 
-/* An empty log keeps no deleted key. After a rewind it may also get records that it had missed. */
+/* A log that has skipped offsets starts behind them. It starts earlier after a rewind, or if the
+ * skip was noted and never made: a switch came first, or the source had the records again. */
+static bool deletion_narrows(struct copying *copying, struct mirror_missed missed)
+{
+    int64_t start = copying->offsets.log_start_offset;
+    if (missed.deleted_ms == 0 || start >= missed.deleted_end)
+        return false;
+    missed.deleted_end = start;
+    if (start <= missed.deleted_offset)
+        missed.deleted_ms = missed.deleted_offset = missed.deleted_end = 0;
+    missed_store(copying, &missed, NULL);
+    return true;
+}
+
+bool misses_correct(struct copying *copying)
+{
+    /* A copy that is behind may be about to skip the noted offsets. */
+    bool is_current = copying->is_answered && copying->source_start >= 0 &&
+                      copying->source_end == copying->offsets.log_end_offset;
+    return is_current && deletion_narrows(copying, missed_of(copying));
+}
+
+/* An empty log keeps no deleted key. */
 static bool empty_admit(struct copying *copying, struct mirror_missed missed)
 {
-    bool is_refilled =
-        missed.deleted_ms != 0 && copying->offsets.log_end_offset <= missed.deleted_offset;
     copying->empty_ms = copier_now_ms(copying->copier);
-    if (missed.compacted_ms == 0 && !is_refilled)
+    if (missed.compacted_ms == 0)
         return true;
     missed.compacted_ms = missed.compacted_offset = 0;
     missed.is_avoidable = false;
-    if (is_refilled)
-        missed.deleted_ms = 0;
     missed_store(copying, &missed, NULL);
     return false;
 }
@@ -67,11 +85,13 @@ bool misses_admit(struct copying *copying, int64_t end_offset, int64_t record_co
 {
     char text[MIRROR_MISSED_BYTES];
     int64_t end = copying->offsets.log_end_offset, now_ms = copier_now_ms(copying->copier);
+    struct mirror_missed missed = missed_of(copying);
+    if (deletion_narrows(copying, missed))
+        return false;
     if (end == copying->offsets.log_start_offset)
-        return empty_admit(copying, missed_of(copying));
+        return empty_admit(copying, missed);
     if (end + record_count >= end_offset)
         return true;
-    struct mirror_missed missed = missed_of(copying);
     int64_t lag_ms = progress_lag_ms(copying);
     if (copying->empty_ms > 0 && now_ms - copying->empty_ms < lag_ms)
         lag_ms = now_ms - copying->empty_ms;
