@@ -111,6 +111,7 @@ struct side_log {
     int64_t end;                          /* Behind the last of them. */
     int64_t deleted_to;                   /* No order has deleted records from here on. */
     int64_t purged_to;                    /* The same for its own clients, since its last switch. */
+    int64_t shared_end;                   /* The last switch has sealed the copy here. */
     int64_t start;                        /* In the last view. */
     bool is_unchecked;                    /* It may lose records now. */
     struct {

@@ -165,6 +165,7 @@ void switch_compare_sealed(struct mirroring *all, uint32_t logs, bool is_exact)
         if (note.state != MIRRORED_SEALED)
             ledger_fail(log, log->end, "the partition is not sealed after its switch");
         ledger_compare_sealed(log, note.offset, is_exact);
+        log->shared_end = twin_of(log)->shared_end = note.offset;
     }
 }
 
@@ -262,9 +263,11 @@ void switch_rewind(struct mirroring *all, uint32_t may_stop)
         disaster_disk_back(target, old, disk);
 }
 
+/* The other side may have deleted copied records before the ledger has seen them there. */
 static bool has_own_record(const struct side_log *log)
 {
-    for (int64_t offset = log->deleted_to; offset < log->end; offset++) {
+    int64_t first = log->deleted_to > log->shared_end ? log->deleted_to : log->shared_end;
+    for (int64_t offset = first; offset < log->end; offset++) {
         uint32_t serial = log->cells[offset].serial;
         if (serial != 0 && log->side->all->records[serial].side == log->side &&
             twin_of(log)->cells[offset].serial != serial)
