@@ -276,6 +276,9 @@ static enum error log_load(struct log *log, struct log_open_options *options,
     if (log->synced_offset < log->start_offset)
         log->synced_offset = log->start_offset;
     error = log_losses_find(log);
+    /* A recovery point tells the next opening that the directory and its topic id are stored. */
+    if (error == ERROR_NONE && log->parent_unsynced && log->synced_offset > 0)
+        error = log_names_sync(log);
     if (error != ERROR_NONE)
         return error;
     indexes_settle(log);

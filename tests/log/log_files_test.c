@@ -126,6 +126,34 @@ static void another_topics_directory_is_refused(void **state)
     fixture_done(&fixture);
 }
 
+/* A power cut has taken a log that was never synced, but not its start. Deleted offsets count as
+ * synced, so the new log has a recovery point at once. */
+static void a_log_with_a_recovery_point_survives_a_power_cut(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    fixture_init(&fixture, 93);
+    struct log_open_options options = {.storage = fixture.storage,
+                                       .executor = fixture.executor,
+                                       .directory = FIXTURE_DIRECTORY,
+                                       .config = fixture.config,
+                                       .topic_id = {{1, 2, 3}},
+                                       .create = true,
+                                       .log_start_offset = 10};
+    assert_int_equal(log_open(&options, &fixture.log, NULL), ERROR_NONE);
+    options.recovery_point = log_recovery_point(fixture.log);
+    options.create = false;
+    assert_int_equal(options.recovery_point, 10);
+
+    log_discard(fixture.log);
+    simulated_storage_crash_losing_all(fixture.disk);
+
+    assert_int_equal(log_open(&options, &fixture.log, NULL), ERROR_NONE);
+    assert_int_equal(log_damage(fixture.log).offset, -1);
+    assert_int_equal(log_end_offset(fixture.log), 10);
+    fixture_done(&fixture);
+}
+
 /* Without `create` an absent directory is NOT_FOUND and stays absent. */
 static void an_absent_directory_is_not_made_unasked(void **state)
 {
@@ -149,6 +177,7 @@ int main(void)
         cmocka_unit_test(leftovers_are_removed),
         cmocka_unit_test(a_swap_is_finished_or_undone),
         cmocka_unit_test(another_topics_directory_is_refused),
+        cmocka_unit_test(a_log_with_a_recovery_point_survives_a_power_cut),
         cmocka_unit_test(an_absent_directory_is_not_made_unasked),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
