@@ -50,6 +50,16 @@ static bool is_known(void *owners, const char *directory, int32_t index)
     return false;
 }
 
+/* The checkpoint files are written one by one, the recovery points first. So offsets without a
+ * recovery point and a directory belong to a deleted partition of that name. */
+static bool owns_offsets(void *owners, const char *topic, int32_t index)
+{
+    const struct log_directory *directory = ((struct owners *)owners)->table->options.directory;
+    return is_known(owners, topic, index) &&
+           (log_directory_recovery_point(directory, topic, index) >= 0 ||
+            log_directory_is_present(directory, topic, index));
+}
+
 static void report_stray(struct partition_table *table, const char *topic, int32_t index,
                          const char *format, ...) __attribute__((format(printf, 4, 5)));
 
@@ -121,7 +131,7 @@ void partition_table_sort(struct partition_table *table)
 {
     struct owners owners;
     owners_find(table, &owners);
-    log_directory_retain(table->options.directory, is_known, &owners);
+    log_directory_retain(table->options.directory, owns_offsets, &owners);
     log_directory_each_present(table->options.directory, stray_set_aside, &owners);
     if (log_directory_had_deleted(table->options.directory))
         directory_sweep(table);

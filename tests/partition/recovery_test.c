@@ -277,6 +277,21 @@ static void an_empty_topic_does_not_get_its_predecessors_offsets(void **state)
     assert_int_equal(fixture_append_one(f, partition), 0);
 }
 
+/* The deletion has reached only the first of the checkpoint files. */
+static void a_new_topic_does_not_get_its_predecessors_log_start(void **state)
+{
+    struct partition_fixture *f = *state;
+    assert_int_equal(log_directory_set(f->directory, "orders", 0, -1, 110, 120), ERROR_NONE);
+    assert_int_equal(OUTSIDE(log_directory_checkpoint(f->directory)), ERROR_NONE);
+    fixture_close(f, false);
+    fixture_open(f);
+    struct partition *partition = fixture_assign(f, "orders", 2, 0);
+
+    settled_recover(f->table);
+
+    assert_int_equal(fixture_append_one(f, partition), 0);
+}
+
 /* The same when the old directory is still there under the name. */
 static void a_foreign_directory_is_set_aside_with_its_offsets(void **state)
 {
@@ -316,6 +331,7 @@ int main(void)
         TEST(slow_logs_are_opened_by_a_work_each),
         TEST(a_new_log_does_not_begin_below_its_predecessors_offsets),
         TEST(an_empty_topic_does_not_get_its_predecessors_offsets),
+        TEST(a_new_topic_does_not_get_its_predecessors_log_start),
         TEST(a_foreign_directory_is_set_aside_with_its_offsets),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
