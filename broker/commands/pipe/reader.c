@@ -82,6 +82,11 @@ static enum error fetch_judge(const struct pipe_reader *reader, const struct fet
         silence_warn(reader);
     if (fetching->consumer.is_overtaken)
         return ERROR_OFFSET_OUT_OF_RANGE;
+    if (error == ERROR_CORRUPT_MESSAGE)
+        return pipe_fail(reader->worker,
+                         "cannot read %s/%d from offset %lld on: a batch is damaged. On topicfs, "
+                         "see .health of the partition's leader",
+                         name, reader->partition, (long long)reader->next);
     if (error != ERROR_STALE)
         return pipe_judge(reader->worker, error, "read", name, "READ");
     pipe_topics_check(reader->worker);
