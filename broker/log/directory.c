@@ -27,6 +27,7 @@ struct log_directory {
     struct checkpoint_store store; /* The thread of `writing` owns all of it but the era. */
     struct checkpoint_table table;
     struct checkpoint_table replayed; /* The journal's recovery points, until `table` is read. */
+    struct checkpoint_table unowned;  /* The ends of its void entries, for as long. */
     struct checkpoint_table present;  /* A row for each partition directory. */
     const struct log_checkpoint *writing; /* NULL: none is under way. */
     int64_t registration;
@@ -72,7 +73,7 @@ static enum error journal_recover(struct log_directory *directory, const struct 
     if (error != ERROR_NONE || mark->id == 0)
         return error;
     return journal_replay(storage, is_on_disk ? disk : storage, mark, &directory->replayed,
-                          ret_is_damaged, failure);
+                          &directory->unowned, ret_is_damaged, failure);
 }
 
 /* The segments have all that the journal held. */
@@ -230,6 +231,19 @@ static enum error clean_mark_take(struct log_directory *directory)
 
 static enum error present_load(struct log_directory *directory);
 
+static bool is_lost(void *context, const char *topic, int32_t partition)
+{
+    return !log_directory_is_present(context, topic, partition) &&
+           log_directory_recovery_point(context, topic, partition) > 0;
+}
+
+/* A lost directory takes its ticket along. The journal still knows which offsets it had given. */
+static enum error lost_ends_take(struct log_directory *directory)
+{
+    checkpoint_table_retain(&directory->unowned, is_lost, directory);
+    return checkpoint_table_raise_all(&directory->table, &directory->unowned);
+}
+
 static enum error directory_load(struct log_directory *directory, const char *lost_journal,
                                  struct failure *failure)
 {
@@ -246,6 +260,8 @@ static enum error directory_load(struct log_directory *directory, const char *lo
     error = checkpoint_table_raise_all(&directory->table, &directory->replayed);
     if (error == ERROR_NONE)
         error = present_load(directory);
+    if (error == ERROR_NONE)
+        error = lost_ends_take(directory);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "list the partitions");
     error = clean_mark_take(directory);
@@ -277,8 +293,10 @@ enum error log_directory_open_with(struct storage *storage, struct storage *jour
     checkpoint_table_init(&directory->table);
     checkpoint_table_init(&directory->present);
     checkpoint_table_init(&directory->replayed);
+    checkpoint_table_init(&directory->unowned);
     enum error error = directory_load(directory, lost_journal, failure);
     checkpoint_table_done(&directory->replayed);
+    checkpoint_table_done(&directory->unowned);
     if (error != ERROR_NONE) {
         log_directory_close(directory);
         return error;

@@ -31,6 +31,8 @@ for topic in emptied gone; do
     check_equal "$topic is listed" 0 "$(ls "$MOUNT/$topic" 2>&1)"
 done
 check_equal 'a log with sound records keeps its size' "$(seq 0 299 | wc -c)" "$(stat -c %s "$MOUNT/old/0" 2>&1)"
+check_error 'a pipe names the damaged place' 'cannot read cut/0 from offset 200 on' \
+    "$TOPICFS" pipe -b "$BOOTSTRAP" cut --group sink --until-end -- wc -l
 check 'a lost log takes records from a writer that asks for the size' eval "echo 300 | cat >> '$MOUNT/emptied/0'"
 for topic in "${unread[@]}"; do check "$topic: the loss is accepted" accept_as_told "$topic"; done
 check_equal 'then the sizes are known' $'4\n0' "$(stat -c %s "$MOUNT"/{emptied,gone}/0 2>&1)"
@@ -52,5 +54,20 @@ for topic in quiet written; do
     check "$topic takes records again" fill $topic 400 500
     check_equal 'and serves them' "$(seq 400 499)" "$(cat "$MOUNT/$topic/0" 2>&1)"
 done
+stop_node
+
+# A sink that skips known offsets would drop new records, if they got the offsets of the lost ones.
+start_node
+end=300
+appends_to_journal() {
+    append_line "$MOUNT/old/0" "mark-$((end++))" && grep -qs "mark-$((end - 1))" "$data"/topicfs.journal.*
+}
+check 'a record behind the checkpoint is in the journal' wait_for 30 appends_to_journal
+kill_node
+rm -r "$data/old-0"
+start_node
+check 'the loss of a directory in a crash is accepted' accept_as_told old
+append_line "$MOUNT/old/0" next
+check_equal 'no offset is given twice' "$end next" "$(kcat -Cqe -b "$BOOTSTRAP" -t old -f '%o %s')"
 stop_node
 finish

@@ -292,7 +292,7 @@ static enum error sweep_replay_alone(struct storage *storage, void *context)
 {
     struct crashed *c = context;
     bool is_damaged;
-    return journal_replay(storage, storage, &c->writer.mark, NULL, &is_damaged, NULL);
+    return journal_replay(storage, storage, &c->writer.mark, NULL, NULL, &is_damaged, NULL);
 }
 
 static void sweep_check(struct storage *storage, void *context, enum error got)

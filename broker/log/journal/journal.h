@@ -132,10 +132,12 @@ enum error journal_directory_leave(struct storage *storage, const char *director
 /* Writes all entries to their segments and syncs these. A journal that is damaged is replayed as
  * far as it can be, reported, and copied to set-aside/; *ret_is_damaged says so. NOT_FOUND: a file
  * is missing. MALFORMED: a file is another journal's. STALE: the files are an old copy.
- * They are read from `files`. `synced` gets a recovery point for each log that has entries. */
+ * They are read from `files`. `synced` gets a recovery point for each log that has entries.
+ * `unowned` gets the end offsets of the entries whose directory no longer has their ticket. */
 enum error journal_replay(struct storage *storage, struct storage *files,
                           const struct journal_mark *mark, struct checkpoint_table *synced,
-                          bool *ret_is_damaged, struct failure *failure);
+                          struct checkpoint_table *unowned, bool *ret_is_damaged,
+                          struct failure *failure);
 
 /* ---- for some logs, while the node runs ---- */
 

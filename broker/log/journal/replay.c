@@ -58,6 +58,7 @@ struct replay {
     const struct journal_mark *mark;
     const struct journal_rewrite *rewrite; /* NULL: after a crash, for all logs. */
     struct checkpoint_table *synced;       /* Result, after a crash. */
+    struct checkpoint_table *unowned;      /* The same for entries whose ticket is gone. */
     struct failure *failure;
     uint8_t *bytes; /* Holds file `loaded`, which has `size` bytes. */
     uint32_t loaded;
@@ -323,8 +324,8 @@ static enum error synced_note(struct replay *replay, const struct target *target
     int32_t partition;
     int64_t point = -1;
     bool is_written = !target->is_void && !target->has_gap;
-    if (replay->synced == NULL || !target->has_ticket ||
-        !partition_name_parse(directory, topic, &partition))
+    struct checkpoint_table *table = target->has_ticket ? replay->synced : replay->unowned;
+    if (table == NULL || !partition_name_parse(directory, topic, &partition))
         return ERROR_NONE;
     struct batch_header header;
     for (size_t at = 0; at < batches.size; at += header.size) {
@@ -333,7 +334,7 @@ static enum error synced_note(struct replay *replay, const struct target *target
             break;
         point = is_written ? header.base_offset : batch_last_offset(&header) + 1;
     }
-    return checkpoint_table_raise(replay->synced, topic, partition, point);
+    return checkpoint_table_raise(table, topic, partition, point);
 }
 
 enum target_step { WRITE_BACK_START, WRITE_BACK_WAIT, SYNC_FILE };
@@ -515,10 +516,15 @@ static void replay_done(struct replay *replay)
 
 enum error journal_replay(struct storage *storage, struct storage *files,
                           const struct journal_mark *mark, struct checkpoint_table *synced,
-                          bool *ret_is_damaged, struct failure *failure)
+                          struct checkpoint_table *unowned, bool *ret_is_damaged,
+                          struct failure *failure)
 {
-    struct replay replay = {
-        .storage = storage, .files = files, .mark = mark, .synced = synced, .failure = failure};
+    struct replay replay = {.storage = storage,
+                            .files = files,
+                            .mark = mark,
+                            .synced = synced,
+                            .unowned = unowned,
+                            .failure = failure};
     struct journal_witness witness;
     enum error error = journal_witness_read(storage, &witness, failure);
     replay.witnessed = witness.id == mark->id ? witness.sequence : 0;
