@@ -33,16 +33,20 @@ static struct log *reopen(struct storage *storage, struct executor *executor)
     return log;
 }
 
-/* Reads everything; the offset reached. */
+/* Reads everything; the offset reached. That includes a gap right before the damage. */
 static int64_t read_all(struct log *log)
 {
     int64_t offset = log_start_offset(log);
-    for (;;) {
+    for (uint64_t position = 0;;) {
         struct log_slice slice;
         enum error error = log_read(log, offset, 1 << 20, true, LOG_READ_END, NULL, &slice);
         ASSERT(error == ERROR_NONE || error == ERROR_CORRUPT_MESSAGE);
+        struct log_damage damage = log_damage(log);
+        if (error != ERROR_NONE && damage.position == position && damage.offset > offset)
+            return damage.offset;
         if (error != ERROR_NONE || slice.size == 0)
             return offset;
+        position += slice.size;
         uint8_t *copy = malloc(slice.size);
         size_t got;
         ASSERT(storage_read(slice.file, slice.position, copy, slice.size, &got) == ERROR_NONE);
