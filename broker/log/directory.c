@@ -27,7 +27,7 @@ struct log_directory {
     struct checkpoint_store store; /* The thread of `writing` owns all of it but the era. */
     struct checkpoint_table table;
     struct checkpoint_table replayed; /* The journal's recovery points, until `table` is read. */
-    struct checkpoint_table unowned;  /* The ends of its void entries, for as long. */
+    struct checkpoint_table unowned;  /* The end offsets of the void entries in the journal. */
     struct checkpoint_table present;  /* A row for each partition directory. */
     const struct log_checkpoint *writing; /* NULL: none is under way. */
     int64_t registration;
