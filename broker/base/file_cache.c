@@ -336,6 +336,7 @@ struct storage *file_cache_new(struct storage *inner, bool trusts_write_back)
     if (cache == NULL)
         return NULL;
     cache->base.ops = &cache_ops;
+    cache->base.is_in_memory = inner->is_in_memory;
     cache->inner = inner;
     cache->trusts_write_back = trusts_write_back;
     (void)pthread_mutex_init(&cache->mutex, NULL); /* Neither can fail without attributes. */

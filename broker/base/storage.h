@@ -86,6 +86,7 @@ struct storage {
     const struct storage_ops *ops;
     atomic_uint full_count;   /* Calls refused for want of space so far. */
     atomic_bool files_scarce; /* Set by `open` when few descriptors are left. */
+    bool is_in_memory;        /* On tmpfs or ramfs: files take memory, and syncs cost nothing. */
 };
 
 struct storage_file {
