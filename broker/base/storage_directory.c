@@ -25,14 +25,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/magic.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
-#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -544,13 +542,6 @@ static const struct storage_ops directory_ops = {
     .space = directory_space,
 };
 
-static bool is_in_memory(int root)
-{
-    struct statfs status;
-    return fstatfs(root, &status) == 0 &&
-           (status.f_type == TMPFS_MAGIC || (uint32_t)status.f_type == RAMFS_MAGIC);
-}
-
 enum error storage_directory_open(const char *path, struct storage **ret_storage)
 {
     ASSERT(path[0] != '\0');
@@ -571,7 +562,7 @@ enum error storage_directory_open(const char *path, struct storage **ret_storage
 
     memory_free(scratch);
     directory->base.ops = &directory_ops;
-    directory->base.is_in_memory = is_in_memory(root);
+    directory->base.is_in_memory = filesystem_is_in_memory(root);
     directory->root = root;
     directory->descriptor_limit = descriptor_limit_of();
     directory->syncs_all = syncfs_is_trusted(root);

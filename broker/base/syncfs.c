@@ -26,6 +26,13 @@ bool syncfs_is_trusted(int root)
            kernel_tells_errors();
 }
 
+bool filesystem_is_in_memory(int root)
+{
+    struct statfs status;
+    return fstatfs(root, &status) == 0 &&
+           (status.f_type == TMPFS_MAGIC || (uint32_t)status.f_type == RAMFS_MAGIC);
+}
+
 uint64_t syncfs_unwritten_bytes(int memory_facts)
 {
     enum { FACTS_BYTES_MAX = 4096, KIBIBYTE = 1024 };

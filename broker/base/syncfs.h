@@ -10,6 +10,9 @@
 /* On the filesystem of that open directory. */
 bool syncfs_is_trusted(int root);
 
+/* On tmpfs and ramfs a sync writes nothing. */
+bool filesystem_is_in_memory(int root);
+
 /* The bytes that the kernel has yet to write to any disk; a huge number: unknown. `memory_facts` is
  * the open /proc/meminfo, or -1. */
 uint64_t syncfs_unwritten_bytes(int memory_facts);

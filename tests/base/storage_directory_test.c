@@ -320,6 +320,7 @@ static void a_filesystem_that_cannot_be_trusted_is_not_synced_at_once(void **sta
     struct storage *memory;
     assert_int_equal(storage_directory_open(root, &memory), ERROR_NONE);
     assert_false(storage_can_sync_all(memory, 100000));
+    assert_true(memory->is_in_memory);
     storage_directory_close(memory);
     assert_int_equal(umount(root), 0);
 }
