@@ -37,6 +37,7 @@ struct sync_choice {
     struct sync_window window;
     int64_t ended_ms; /* The last write. */
     int64_t overhead_ended_ms;
+    int64_t large_ended_ms; /* The last sync that might pay in place. */
     double journal_rate; /* Bytes a millisecond that the journal sustained before the trial. */
     double lead_ms;      /* The journal would need so long to catch up with the trial. */
     uint32_t windows;    /* The length of the trial so far. */
@@ -52,6 +53,10 @@ void sync_choice_note(struct sync_choice *choice, struct sync_load *load, struct
 
 /* Call it after writes were noted, but not during a flush, whose bytes are noted at its end. */
 void sync_choice_decide(struct sync_choice *choice);
+
+/* No client waits for the disk, so the time since the last large sync was a pause and not a stall.
+ * After a pause of a second all partitions use the journal again. */
+void sync_choice_note_idle(struct sync_choice *choice, int64_t now_ms);
 
 /* Whether the partition's next sync is in place. */
 bool sync_choice_route(const struct sync_choice *choice, struct sync_load *load);

@@ -102,6 +102,17 @@ struct journal_header {
     uint32_t size;
 };
 
+/* Names the file that is being written. A replay then finds that file without its first record. */
+struct journal_head {
+    uint32_t file;
+    uint64_t sequence; /* The file's first record, which is on stable storage; 0: there is none. */
+};
+
+/* Writes the head into the header of file 0, and syncs it. Call it before the second record of each
+ * file. */
+enum error journal_head_store(struct storage *storage, uint64_t id, uint32_t file_bytes,
+                              struct journal_head head);
+
 /* Writes the bytes `from` to `end` of a new file, so that later syncs change no metadata. The first
  * piece sets *file, and the last one syncs. Records begin at JOURNAL_BLOCK_BYTES. After an error no
  * file is left. */

@@ -55,6 +55,8 @@ struct journal_care {
     bool was_light;
     int64_t period_ms; /* The load is counted since then, when `period_bytes` were journaled. */
     uint64_t period_bytes;
+    int64_t needed_ms; /* The load has asked for at most `files_peak` since then. */
+    uint32_t files_peak;
     int64_t retry_ms;
 };
 
@@ -134,6 +136,7 @@ struct journal {
     size_t record_room;
     struct storage_file *file;
     uint64_t position;
+    struct journal_head head; /* Names `file`. */
     enum error error;
 };
 
