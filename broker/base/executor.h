@@ -19,6 +19,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+struct disk_gate;
 struct executor;
 
 /* Something to run soon, inside the monitor, from a clean stack, in the order posted.
@@ -47,6 +48,7 @@ enum work_class {
     WORK_LOG,     /* Other work on logs that appends and fetches wait for. */
     WORK_REQUEST, /* Schemas, assignors, logins, remote reads and the mount's files. */
     WORK_COLD,    /* Reads for clients that the page cache cannot serve: see disk_wait.h. */
+    WORK_URGENT,  /* Reads and syncs for replicas that must not wait behind those reads. */
     WORK_UPKEEP,  /* No client waits for it: compaction, retention, the scrub and the backup. */
     WORK_CLASSES
 };
@@ -90,6 +92,7 @@ struct executor {
     int work_threads;       /* The limit of each class; 0 in the simulator. */
     uint32_t turn_size_max; /* Tests make turns short with it; 0: no limit. */
     struct kept_time time;
+    struct disk_gate *disk_gate; /* WORK_COLD and WORK_UPKEEP wait at it. NULL in the simulator. */
 };
 
 /* Scales a limit on parallel work that suits a small machine to this one. Any thread. */

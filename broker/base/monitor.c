@@ -516,6 +516,7 @@ enum error monitor_new(int work_threads, void (*wake)(void *context, int64_t del
                                                     [WORK_LOG] = "log",
                                                     [WORK_REQUEST] = "request",
                                                     [WORK_COLD] = "cold",
+                                                    [WORK_URGENT] = "urgent",
                                                     [WORK_UPKEEP] = "upkeep"};
     struct monitor *monitor = memory_allocate(sizeof *monitor);
     if (monitor == NULL)

@@ -371,7 +371,8 @@ static void questions_done(struct work *work)
     struct log_questions *questions = container_of(work, struct log_questions, work);
     if (questions->lookup != NULL && !list_empty(&questions->open)) {
         *work = (struct work){.run = questions_run, .done = questions_done};
-        executor_work_as(questions->executor, WORK_COLD, work);
+        executor_work_as(questions->executor,
+                         questions->lookup->is_urgent ? WORK_URGENT : WORK_COLD, work);
         return;
     }
     questions->is_running = false;

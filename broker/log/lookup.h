@@ -27,6 +27,7 @@ struct log_lookup {
     struct list *awaited;
     uint64_t since;  /* The owner's note of when this lookup first had to wait; 0: never. */
     uint32_t rounds; /* How often it has waited. */
+    bool is_urgent;  /* Uncached bytes are read as WORK_URGENT. Set it in each attempt. */
 };
 
 /* Whether the last attempt met PENDING. Then wait or end before the monitor is left. */
