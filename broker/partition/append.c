@@ -204,7 +204,7 @@ static enum error take(struct partition *partition, struct partition_append *app
     if (append->marker != NULL) {
         error = queue_check_marker(partition, append->marker);
         if (error == ERROR_NONE)
-            guards_break(partition, append->marker->producer_id);
+            guards_break(partition, append->marker);
     }
     if (error != ERROR_NONE)
         return error;
@@ -272,7 +272,7 @@ static enum error admit(struct partition *partition, struct partition_append *ap
     if (!append->is_held)
         return error == ERROR_NONE ? take(partition, append) : error;
     if (append->marker != NULL) /* A guard may end before the marker is checked. */
-        guards_break(partition, append->marker->producer_id);
+        guards_break(partition, append->marker);
     return queue_hold(partition, append);
 }
 

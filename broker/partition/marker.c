@@ -75,7 +75,9 @@ bool partition_guard_begin(struct partition *partition, const struct batch_heade
     if (producer.current_transaction_start_offset >= 0 &&
         producer.producer_epoch == header->producer_epoch)
         return false;
-    *guard = (struct partition_guard){.producer_id = header->producer_id, .is_new = !is_known};
+    *guard = (struct partition_guard){.producer_id = header->producer_id,
+                                      .producer_epoch = header->producer_epoch,
+                                      .is_new = !is_known};
     list_init(&guard->link);
     list_push(&partition->guards, &guard->link);
     return true;
@@ -87,12 +89,21 @@ void partition_guard_end(struct partition_guard *guard)
         list_remove(&guard->link);
 }
 
-void guards_break(struct partition *partition, int64_t producer_id)
+/* With transaction version 2 a marker has a higher epoch than the records that it ends, unless the
+ * epochs are used up. So the previous transaction's marker has the guard's own epoch. */
+static bool may_end(const struct partition_marker *marker, const struct partition_guard *guard)
+{
+    bool ends_previous = marker->transaction_version >= 2 && marker->producer_epoch < INT16_MAX &&
+                         marker->producer_epoch == guard->producer_epoch;
+    return marker->producer_id == guard->producer_id && !ends_previous;
+}
+
+void guards_break(struct partition *partition, const struct partition_marker *marker)
 {
     list_for_each(link, &partition->guards)
     {
         struct partition_guard *guard = container_of(link, struct partition_guard, link);
-        guard->is_broken = guard->is_broken || guard->producer_id == producer_id;
+        guard->is_broken = guard->is_broken || may_end(marker, guard);
     }
 }
 

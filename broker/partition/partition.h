@@ -139,6 +139,7 @@ void partition_append_cancel(struct partition_append *append);
 struct partition_guard {
     struct list link; /* Inside. */
     int64_t producer_id;
+    int16_t producer_epoch;
     bool is_broken;   /* The batch is not to be appended: INVALID_TXN_STATE. */
     bool is_new;      /* The partition knows nothing of the producer. */
     enum error error; /* Whether it needs permission cannot be told now: it is to be refused. */

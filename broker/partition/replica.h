@@ -326,7 +326,7 @@ struct partition_table {
 /* ---- marker.c ---- */
 
 /* Those of a producer whose transaction ends. */
-void guards_break(struct partition *partition, int64_t producer_id);
+void guards_break(struct partition *partition, const struct partition_marker *marker);
 /* All: another leader may have written markers, and the request may outlive the partition. */
 void guards_abandon(struct partition *partition);
 

@@ -111,8 +111,8 @@ static void late_records_are_refused(void **state)
     assert_int_equal(fixture_end_offset(f, "orders", 0), 3);
 }
 
-/* The last transaction's marker comes while the coordinator is asked for the next one's records:
- * the producer sends them again. */
+/* The last transaction's marker comes while the coordinator is asked for the next one's records.
+ * A refusal would cost the producer its back-off. */
 static void a_marker_crosses_the_next_records(void **state)
 {
     struct broker_fixture *f = *state;
@@ -128,7 +128,6 @@ static void a_marker_crosses_the_next_records(void **state)
     exchange_start(f, &exchange);
     copier.epoch++;
     copier.sequence = 0;
-    assert_int_equal(copier_produce(f, &copier, 12), ERROR_CONCURRENT_TRANSACTIONS);
     assert_int_equal(copier_produce(f, &copier, 12), ERROR_NONE);
     const struct end_txn_response *answer = exchange_answer(&exchange);
     assert_int_equal(answer->producer_epoch, copier.epoch);

@@ -64,7 +64,7 @@ static void enrolled(struct enrolment *enrolment)
     struct request *request = state->request;
     request->cancel = NULL;
     partition_guard_end(&state->guard);
-    /* The last transaction's marker has come meanwhile: the producer asks again. */
+    /* A marker may have ended the transaction meanwhile: the producer asks again. */
     if (state->enrolled == ERROR_NONE && state->guard.is_broken)
         state->enrolled = ERROR_COORDINATOR_LOAD_IN_PROGRESS;
     if (state->enrolled == ERROR_NONE)
