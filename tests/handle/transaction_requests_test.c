@@ -92,6 +92,7 @@ static int16_t add(struct broker_fixture *f, int16_t version, const struct produ
     body->v3_and_below_topics_count = 1;
     body->transactions = &transaction;
     body->transactions_count = 1;
+    body->may_wait = version == 5; /* Version 4 stands for a node that does not set it. */
     const struct add_partitions_to_txn_response *answer = answer_of(f, &exchange);
     assert_int_equal(answer->error_code, 0);
     const struct add_partitions_to_txn_response_add_partitions_to_txn_topic_result *result =
@@ -149,7 +150,7 @@ static void every_version_does_transactions(void **state)
     assert_kafka_error(initialise(f, 5, &producer), ERROR_NONE);
     (void)add_offsets(f, 0, &producer); /* Makes the topic. */
     for (int16_t version = 0; version <= 5; version++) {
-        if (version >= 4) { /* Nodes ask for many at once: nobody waits for the last markers. */
+        if (version == 4) { /* Without MayWait a node does not wait for the last markers. */
             assert_kafka_error(add(f, version, &producer, 1, &second),
                                ERROR_CONCURRENT_TRANSACTIONS);
             simulated_executor_run_for(f->executor, 200);

@@ -158,6 +158,7 @@ static bool add_for_node(struct request *request, struct addition *addition, uin
         .producer_id = transaction->producer_id,
         .producer_epoch = transaction->producer_epoch,
         .version = 2,
+        .waits = body->may_wait,
     };
     addition->request = request;
     result->transactional_id = transaction->transactional_id;
