@@ -11,7 +11,7 @@ limit_seconds=900
 needs kcat jlink
 
 rounds=${1:-3}
-libs=${KAFKA_LIBS:-$HOME/.cache/kafka-4.3.1}
+libs=$("$source_root/tests/bench/kafka.sh" libs) || exit 1
 
 # Kafka's jars and a Java runtime on top of our image. Its storage is formatted beforehand, which saves it a second JVM.
 make_kafka_image() {

@@ -187,8 +187,9 @@ class Topicfs(Contender):
 
     def kill(self):
         """Without a word; its mount stays behind."""
-        self.process.kill()
-        self.process.wait(DEADLINE_S)
+        if self.process is not None:
+            self.process.kill()
+            self.process.wait(DEADLINE_S)
 
     def file(self, topic="t", partition=0):
         return self.mount / topic / str(partition)
@@ -229,8 +230,15 @@ class TopicfsCluster(Contender):
     def pids(self):
         return [process.pid for process in self.nodes.values()]
 
+    def address(self, number: int) -> str:
+        """Where the other nodes reach this one."""
+        return f"127.0.0.1:{self.ports[number]}"
+
     def listeners(self, number: int) -> str:
         return f"PLAINTEXT://127.0.0.1:{self.ports[number]}"
+
+    def settings(self, number: int) -> list[str]:
+        return [f"listeners={self.listeners(number)}", f"log.dirs={self.folder}/{number}"]
 
     def environment(self, number: int) -> dict[str, str]:
         return dict(os.environ)
@@ -238,10 +246,9 @@ class TopicfsCluster(Contender):
     def start_node(self, number):
         words = [str(self.program), "-f", str(self.mounts[number]) if self.mounts else "--no-mount"]
         words += overrides(self.durability,
-                           "topicfs.nodes=" + ",".join(f"127.0.0.1:{port}" for port in self.ports),
+                           "topicfs.nodes=" + ",".join(map(self.address, range(len(self.ports)))),
                            f"topicfs.token.file={self.folder}/token",
-                           f"listeners={self.listeners(number)}",
-                           f"log.dirs={self.folder}/{number}", *self.extra)
+                           *self.settings(number), *self.extra)
         with open(self.folder.with_suffix(".out"), "ab") as log:
             self.nodes[number] = subprocess.Popen(words, stdout=log, stderr=log,
                                                   env=self.environment(number))
@@ -259,7 +266,8 @@ class TopicfsCluster(Contender):
     def start(self):
         self.folder.mkdir(parents=True, exist_ok=True)
         token = self.folder / "token"
-        token.write_text(os.urandom(32).hex())
+        if not token.exists():
+            token.write_text(os.urandom(32).hex())
         token.chmod(0o600)
         for mount in self.mounts:
             mount.mkdir(exist_ok=True)
@@ -286,11 +294,19 @@ class TopicfsCluster(Contender):
         for number in list(self.nodes):
             self.stop_node(number)
 
+    def kill(self) -> None:
+        for process in self.nodes.values():
+            process.kill()
+        self.stop()
+
 
 def create_replicated(contender, topic, partitions, replicas, configs):
     """A topic that every replica has in sync, and that was written to once."""
     Contender.create(contender, topic, partitions, "--replicas", replicas, **configs)
+    wait_writable(contender, topic, partitions)
 
+
+def wait_writable(contender, topic, partitions):
     def led():
         """It answers before it leads: the first requests may be refused."""
         try:

@@ -4,20 +4,37 @@
 #   kafka.sh start DIR [NODES]        1 node or 3, on every second port from $KAFKA_PORT (19092)
 #   kafka.sh stop DIR                 kills them: their data is of no further use
 #   kafka.sh pids DIR                 prints their process ids
+#   kafka.sh libs                     prints the directory of Kafka's jars
 #   kafka.sh tool DIR CLASS WORD...   runs one of Kafka's tools
-# $KAFKA_LIBS is the directory of Kafka's jars: libs/ of a release. Without it, ~/.cache/kafka-4.3.1.
+# $KAFKA_LIBS is the directory of Kafka's jars: libs/ of a release. Without it, Maven fetches those of the tests, once.
 # The settings are Kafka's defaults, but for replication factors that one node cannot meet, and for the lines of $KAFKA_EXTRA.
 set -euo pipefail
-libs=${KAFKA_LIBS:-$HOME/.cache/kafka-4.3.1}
-first_port=${KAFKA_PORT:-19092}
-# The flags of Kafka's own kafka-run-class.sh.
-java=(java -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35
-    -XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15 -Djava.awt.headless=true -cp "$libs/*")
 
 refuse() {
     echo "kafka.sh: $*" >&2
     exit 2
 }
+
+# The tests' scripts call these two functions of their harness.
+needs() { hash "$@" || refuse 'apt install default-jdk-headless maven'; }
+skip_all() { refuse "$@"; }
+
+fetched_libs() (
+    suite_dir=$(realpath "$(dirname "$0")/../clients") TEST_NAME='Apache Kafka' TEST_DIR=$(mktemp -d)
+    trap 'rm -r "$TEST_DIR"' EXIT
+    # shellcheck source=../clients/cache.sh
+    . "$suite_dir/cache.sh"
+    # shellcheck source=../clients/java/prepare.sh
+    . "$suite_dir/java/prepare.sh"
+    prepare_java >&2
+    echo "$jars"
+)
+
+libs=${KAFKA_LIBS:-$(fetched_libs)}
+first_port=${KAFKA_PORT:-19092}
+# The flags of Kafka's own kafka-run-class.sh.
+java=(java -server -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35
+    -XX:+ExplicitGCInvokesConcurrent -XX:MaxInlineLevel=15 -Djava.awt.headless=true -cp "$libs/*")
 
 print_settings() {
     local id=$1 nodes=$2 port=$((first_port + 2 * $1)) voter voters=
@@ -77,6 +94,7 @@ start() {
     wait_for_nodes "$nodes"
 }
 
+[ "$*" != libs ] || exec echo "$libs"
 [ $# -ge 2 ] || refuse "usage: kafka.sh start|stop|pids|tool DIR ..."
 dir=$(realpath -m "$2")
 compgen -G "$libs/kafka-clients-*.jar" > /dev/null || refuse "no Kafka in $libs: set KAFKA_LIBS to libs/ of a release"

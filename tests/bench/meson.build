@@ -27,6 +27,7 @@ bench_fuse = dependency('fuse3', required: false, include_type: 'system')
 if bench_fuse.found()
     bench_programs += executable('bare_mount', 'bare_mount.c', link_with: bench_measure,
         dependencies: [bench_fuse, threads])
+    bench_programs += executable('emulate_disk', 'emulate_disk.c', link_with: bench_measure, dependencies: bench_fuse)
 endif
 bench_programs += shared_library('hold_watch', 'hold_watch.c', dependencies: [threads])
 alias_target('bench', bench_programs)

@@ -15,20 +15,15 @@ two nodes with its own defaults, and is left out without --kafka.
 """
 
 import collections
-import contextlib
-import fcntl
 import itertools
 import os
 import pathlib
-import select
 import socket
-import struct
 import sys
-import threading
 import time
-import typing
 
 import contenders
+import delay_line
 import table
 from table import Bench, Result
 
@@ -176,42 +171,11 @@ def measure_switch(bench: Bench, mirror: Mirror) -> None:
     table.print_cells("their switch", f"{mirror.order('switch', topic):.2f} s", "", "", "under 5 s")
 
 
-def reflect(device: int, ended: threading.Event) -> None:
-    """Gives each packet back later, with its addresses swapped. That leaves its checksums right."""
-    held: collections.deque[tuple[float, bytes]] = collections.deque()
-    while not ended.is_set():
-        if select.select([device], [], [], max(0, held[0][0] - time.monotonic()) if held else 0.1)[0]:
-            packet = os.read(device, 65536)
-            if packet[0] >> 4 == 4:
-                held.append((time.monotonic() + DELAY_S, packet[:12] + packet[16:20] + packet[12:16] + packet[20:]))
-        while held and held[0][0] <= time.monotonic():
-            os.write(device, held.popleft()[1])
-
-
-@contextlib.contextmanager
-def long_link() -> typing.Iterator[tuple[str, str]]:
-    """An address of this machine, and another that leads to it with a delay. Not every kernel has netem."""
-    set_interface, tun_without_header = 0x400454CA, 0x1001
-    name, near, far = f"far{os.getpid()}", "198.18.0.1", "198.18.0.2"
-    ended = threading.Event()
-    with open("/dev/net/tun", "r+b", buffering=0) as device:
-        fcntl.ioctl(device, set_interface, struct.pack("16sH22x", name.encode(), tun_without_header))
-        table.output_of("ip", "address", "add", near, "peer", far, "dev", name)
-        table.output_of("ip", "link", "set", name, "mtu", 9000, "txqueuelen", 10000, "up")
-        thread = threading.Thread(target=reflect, args=(device.fileno(), ended))
-        thread.start()
-        try:
-            yield near, far
-        finally:
-            ended.set()
-            thread.join()
-
-
 def measure_distance(bench: Bench, mirror: Mirror) -> None:
     source, port = mirror.source, bench.arguments.port + 4
     topic = source.fill(1, int(256 * BATCHES_PER_MIB * bench.scale))
     source.stop()
-    with long_link() as (near, far), table.stopped_afterwards(source, mirror.target):
+    with delay_line.long_link(DELAY_S) as (near, far), table.stopped_afterwards(source, mirror.target):
         source.begin("replicated", f"listeners=PLAINTEXT://{source.address},FAR://{near}:{port}",
                      f"advertised.listeners=PLAINTEXT://{source.address},FAR://{far}:{port}",
                      "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,FAR:PLAINTEXT", "topicfs.insecure=true")

@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Shared by defaults.py and releases.py: contenders take turns, and the best run of each goes into a
-Markdown table."""
+"""Shared by most scripts: contenders take turns, and their results go into a Markdown table."""
 
 import argparse
 import contextlib
@@ -8,6 +7,7 @@ import dataclasses
 import os
 import pathlib
 import platform
+import signal
 import subprocess
 import sys
 import time
@@ -18,6 +18,7 @@ import run
 
 Result = dict[str, float]
 Contender = typing.Any
+ENDING_SIGNALS = (signal.SIGINT, signal.SIGTERM)
 
 
 class Bench:
@@ -39,13 +40,15 @@ class Bench:
             run.touch_memory(int(touch_bytes * self.scale))
 
     def take_turns(self, sides: list[Contender], measure: typing.Callable[[Contender], Result],
-                   touch_bytes: int = 0) -> list[list[Result]]:
-        """The results of each side. The side that begins changes with each round."""
+                   touch_bytes: int | None = 0) -> list[list[Result]]:
+        """The results of each side. The side that begins changes with each round. If `touch_bytes` is
+        None, the machine's disks are not synced either."""
         results: list[list[Result]] = [[] for _ in sides]
         turns = list(zip(sides, results))
         for _ in range(self.arguments.rounds):
             for side, its_results in turns:
-                self.settle(touch_bytes)
+                if touch_bytes is not None:
+                    self.settle(touch_bytes)
                 its_results.append(measure(side))
                 if self.arguments.verbose:
                     print(side.name, its_results[-1], file=sys.stderr, flush=True)
@@ -131,6 +134,13 @@ def stopped_afterwards(*sides: contenders.Contender) -> typing.Iterator[None]:
         yield
 
 
+def end_once(number: int, _frame: object) -> None:
+    """A second signal must not interrupt the cleaning up."""
+    for each in ENDING_SIGNALS:
+        signal.signal(each, signal.SIG_IGN)
+    sys.exit(128 + number)
+
+
 def main(description: str, names: typing.Iterable[str],
          add_options: typing.Callable[[argparse.ArgumentParser], None],
          measure: typing.Callable[[Bench], None], summary: str = "Best") -> None:
@@ -146,6 +156,8 @@ def main(description: str, names: typing.Iterable[str],
     congestion = pathlib.Path("/proc/sys/net/ipv4/tcp_congestion_control").read_text().strip()
     print(f"{os.cpu_count()} cores, {memory_gib:.0f} GiB, Linux {platform.release()}, {file_system}, "
           f"TCP {congestion}; clients and brokers share the machine. {summary} of {bench.arguments.rounds}.")
+    for number in ENDING_SIGNALS:
+        signal.signal(number, end_once)
     try:
         measure(bench)
     finally:
