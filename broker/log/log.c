@@ -14,6 +14,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/log_preallocate.h"
+#include "log/log_resume.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -236,6 +237,36 @@ static void indexes_settle(struct log *log)
     }
 }
 
+/* The checkpoint may be a minute old. A resume point proves a later sync. */
+static enum error segments_recover(struct log *log, struct log_open_options *options,
+                                   struct log_memory *memory, struct log_recovery *ret_recovery,
+                                   struct failure *failure)
+{
+    struct resume_point point;
+    enum error error = log->directory_made
+                           ? ERROR_NOT_FOUND
+                           : epoch_cache_load(&log->epochs, log->storage, log->directory);
+    bool has_epochs = error == ERROR_NONE;
+    if (error != ERROR_NONE && error != ERROR_NOT_FOUND && error != ERROR_MALFORMED &&
+        error != ERROR_TOO_LARGE)
+        return failure_at(failure, error, "read %s", EPOCH_FILE_NAME);
+    error = log_resume_open(log, memory->has_list, &point);
+    if (error != ERROR_NONE)
+        return failure_at(failure, error, "check %s", RESUME_POINT_FILE_NAME);
+    if (point.bytes != NULL && point.seal.next_offset > options->recovery_point)
+        options->recovery_point = point.seal.next_offset;
+    *ret_recovery =
+        (struct log_recovery){.recovery_point = options->recovery_point,
+                              .leader_epoch = options->leader_epoch,
+                              .start_offset = options->log_start_offset,
+                              .resume = point.bytes != NULL && !options->clean ? &point : NULL,
+                              .epochs_known = has_epochs && !epochs_differ(log, options, memory)};
+    error = log_segments_load(log, options, memory, ret_recovery, failure);
+    ret_recovery->resume = NULL;
+    resume_point_done(&point);
+    return error;
+}
+
 static enum error log_load(struct log *log, struct log_open_options *options,
                            struct log_memory *memory, struct failure *failure)
 {
@@ -248,20 +279,11 @@ static enum error log_load(struct log *log, struct log_open_options *options,
     error = log_metadata_agree(log, options, memory, failure);
     if (error != ERROR_NONE)
         return error;
-    error = log->directory_made ? ERROR_NOT_FOUND
-                                : epoch_cache_load(&log->epochs, log->storage, log->directory);
-    bool epochs_known = error == ERROR_NONE && !epochs_differ(log, options, memory);
-    if (error != ERROR_NONE && error != ERROR_NOT_FOUND && error != ERROR_MALFORMED &&
-        error != ERROR_TOO_LARGE)
-        return failure_at(failure, error, "read %s", EPOCH_FILE_NAME);
-    struct log_recovery recovery = {.recovery_point = options->recovery_point,
-                                    .leader_epoch = options->leader_epoch,
-                                    .start_offset = options->log_start_offset,
-                                    .epochs_known = epochs_known};
-    error = log_segments_load(log, options, memory, &recovery, failure);
+    struct log_recovery recovery = {0};
+    error = segments_recover(log, options, memory, &recovery, failure);
     if (error != ERROR_NONE)
         return error;
-    unsynced_names_note(log, options, epochs_known);
+    unsynced_names_note(log, options, recovery.epochs_known);
     log->end_offset = log_active(log)->next_offset;
     log->start_offset = log->segments[0]->place.base_offset;
     if (options->log_start_offset > log->start_offset)
@@ -282,8 +304,8 @@ static enum error log_load(struct log *log, struct log_open_options *options,
     if (error != ERROR_NONE)
         return error;
     indexes_settle(log);
-    error = epochs_settle(log, epochs_known && !recovery.epochs_doubted, recovery.epochs_changed,
-                          failure);
+    error = epochs_settle(log, recovery.epochs_known && !recovery.epochs_doubted,
+                          recovery.epochs_changed, failure);
     if (error == ERROR_NONE)
         error = log_producers_reload(log);
     if (error == ERROR_NONE)
@@ -412,6 +434,7 @@ void log_finish(struct log *log)
     }
     (void)log_snapshot_take(log); /* Without it the next open reads more. */
     log->finished = true;
+    log_resume_want(log);
     log_list_store(log);
     log->list_unsynced = true;
 }

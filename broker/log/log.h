@@ -54,6 +54,7 @@ struct log_config {
 struct arena;
 struct log;
 struct piece_source;
+struct resume_point;
 struct segment; /* Counted; see log_slice. */
 
 /* Where a damaged batch was found; offset -1: none. */
@@ -212,6 +213,11 @@ struct log_sync {
     uint64_t range_at, range_size;  /* Only log_sync_begin_range sets these. */
     uint64_t ticket;                /* To be written; 0: none, or it could not be. */
     bool ticket_written;
+    bool resume_indexes; /* The active segment's index files go along. */
+    bool resume_list;    /* So does the list of segments. */
+    /* Owned; NULL: none is due. The log must not be cut or rewritten before this sync has run. */
+    struct resume_point *resume;
+    enum error resume_error; /* The point is not written, and the log stays sound. */
     enum error error;
 };
 
@@ -219,6 +225,9 @@ struct log_sync {
  * log_sync takes it along: many logs are then closed for the price of one sync. Nothing is appended
  * any more. An error is told again by log_close. */
 void log_finish(struct log *log);
+
+/* Lets the next sync write a resume point also after few bytes, because the log may stay idle. */
+void log_resume_want(struct log *log);
 
 /* Whether log_sync_begin would find work. */
 bool log_needs_sync(const struct log *log);
@@ -235,6 +244,8 @@ void log_sync_run(struct log_sync *sync);
  * would sync. After the second call storage_sync_all takes the place of log_sync_run; sync->error
  * tells which of them failed already. */
 void log_sync_write_back(struct log_sync *sync, bool wait);
+/* Writes the resume point after storage_sync_all, on a pool thread. */
+void log_sync_conclude(struct log_sync *sync);
 /* About so many bytes were neither synced nor written back. */
 uint64_t log_unwritten_bytes(const struct log *log);
 /* Begins a sync that only writes the oldest `bytes` of those back. It makes nothing durable, but

@@ -3,10 +3,12 @@
  *
  *   synced, and as its seal says ------> trusted without reading its batches
  *   synced, and the log has no list ---> the same, if its line index ends with it
+ *   it has the resume point -----------> trusted up to there, and scanned behind it
  *   any other, also a missing one -----> scanned: log_recover.c */
 #include "log/tier_state.h"
 
 #include "base/memory.h"
+#include "log/log_resume.h"
 #include "log/segment_check.h"
 
 #include <inttypes.h>
@@ -164,14 +166,19 @@ static enum error aborted_trim(struct segment *segment)
     return transaction_index_truncate(&segment->aborted, &segment->place, segment->next_offset);
 }
 
+static bool is_doubted(const struct loading *loading, const struct seal *seal)
+{
+    return (seal->flags & SEAL_DISTRUSTED) != 0 ||
+           log_listing_has(&loading->memory->suspects, seal->base_offset);
+}
+
 static enum error segment_trust(struct loading *loading, struct segment *segment,
                                 const struct seal *seal, bool *ret_trusted)
 {
     const struct log_open_options *options = loading->options;
     const struct log_recovery *recovery = loading->recovery;
     *ret_trusted = false;
-    if ((seal->flags & SEAL_DISTRUSTED) != 0 ||
-        log_listing_has(&loading->memory->suspects, segment->place.base_offset) ||
+    if (is_doubted(loading, seal) ||
         (!options->clean && recovery->next_base > options->recovery_point))
         return ERROR_NONE;
     /* The last segment too may lie below the recovery point: its line index then ends with it. */
@@ -218,8 +225,9 @@ static enum error segment_settle(struct loading *loading, uint32_t index, struct
     recovery->producers_ready = recovery->producers_ready && !trusted;
     if (error != ERROR_NONE || trusted)
         return error;
+    recovery->may_resume = recovery->resume != NULL && !is_doubted(loading, &seal) &&
+                           recovery->resume->seal.base_offset == seal.base_offset;
     error = log_segment_recover(loading->log, segment, recovery, loading->failure);
-    segment->is_scanned = true;
     segment->is_suspect = false;
     /* After a crash, an index may be incomplete without any fault of the disk. */
     if (loading->options->clean && recovery->seal.size > 0 && !segment_has_holes(segment) &&

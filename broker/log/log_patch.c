@@ -11,6 +11,7 @@
 
 #include "base/memory.h"
 #include "log/batch_check.h"
+#include "log/log_resume.h"
 #include "log/segment_check.h"
 #include "record/build.h"
 
@@ -327,6 +328,8 @@ static enum error segments_patch(struct patching *patching, struct failure *fail
     /* The source may have compacted the last batches. */
     log->has_jumps = log->has_jumps || log->config.compact_enabled;
     enum error error = log_names_sync(log);
+    if (error == ERROR_NONE)
+        error = log_resume_drop(log, 0);
     if (error == ERROR_NONE && outdated < log->end_offset)
         error = log_snapshots_drop_above(log, outdated + 1);
     for (uint32_t i = 0; error == ERROR_NONE && i < log->segment_count; i++) {

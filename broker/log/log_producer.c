@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "log/log_resume.h"
 #include "log/producer_budget.h"
 
 #include <string.h>
@@ -201,12 +202,11 @@ static enum error removals_sync(const struct log *log, uint32_t count_before)
 enum error log_snapshots_drop_above(struct log *log, int64_t offset)
 {
     uint32_t before = log->snapshot_count;
-    while (log->snapshot_count > 0 && log->snapshots[log->snapshot_count - 1] >= offset) {
-        enum error error = snapshot_remove(log, log->snapshot_count - 1);
-        if (error != ERROR_NONE)
-            return error;
-    }
-    return removals_sync(log, before);
+    enum error error = log_resume_drop(log, offset);
+    while (error == ERROR_NONE && log->snapshot_count > 0 &&
+           log->snapshots[log->snapshot_count - 1] >= offset)
+        error = snapshot_remove(log, log->snapshot_count - 1);
+    return error == ERROR_NONE ? removals_sync(log, before) : error;
 }
 
 static bool is_a_segments(const struct log *log, int64_t offset)
@@ -396,14 +396,19 @@ enum error log_producers_seek(struct log *log, int64_t offset)
 
 static enum error producers_reload(struct log *log)
 {
-    int64_t offset;
-    enum error error = snapshot_load(log, &offset);
-    if (error == ERROR_NONE) {
-        producers_recall(log, offset);
-        log_ended_truncate(log, offset);
-    }
-    if (error != ERROR_NONE || offset >= log->end_offset)
+    int64_t snapshot_offset;
+    enum error error = snapshot_load(log, &snapshot_offset);
+    if (error != ERROR_NONE)
         return error;
+    int64_t offset = snapshot_offset;
+    error = log_resume_producers(log, &offset);
+    if (error != ERROR_NONE)
+        return error;
+    if (offset == snapshot_offset)
+        producers_recall(log, offset);
+    log_ended_truncate(log, offset);
+    if (offset >= log->end_offset)
+        return ERROR_NONE;
     for (uint32_t i = log_segment_index(log, offset); i < log->segment_count; i++) {
         error = segment_replay(log, log->segments[i], offset);
         if (error != ERROR_NOT_FOUND)

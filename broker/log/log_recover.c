@@ -10,8 +10,7 @@
  *   | sound | ? | sound | sound |        damage
  * Below it all was synced, so that no crash explains it: damage.
  */
-#include "log/batch_check.h"
-#include "log/log_state.h"
+#include "log/log_recover.h"
 
 #include "base/assertion.h"
 #include "base/lost_pages.h"
@@ -19,35 +18,6 @@
 #include "log/segment_check.h"
 
 #include <inttypes.h>
-
-/* A sound batch that waits for the next one: a header's offset and epoch lie outside its checksum,
- * so where they jump, only what follows can confirm them. */
-struct pending_batch {
-    bool there;
-    bool offset_jumps;
-    bool epoch_jumps;
-    uint64_t position;
-    uint8_t *bytes; /* Owned; the header points into it. */
-    struct batch_header header;
-    int64_t text_bytes;
-};
-
-struct recover {
-    struct log *log;
-    struct segment *segment;
-    struct log_recovery *recovery;
-    struct batch_check check;
-    struct pending_batch pending;
-    uint64_t end;      /* Of the file. */
-    int64_t expected;  /* The offset behind the last sound batch. */
-    int32_t epoch;     /* Of the last sound batch, -1 so far. */
-    uint64_t unsound;  /* Where the last walk stopped. It may have dropped the batch before. */
-    int64_t lost_text; /* The first hole gets it. */
-    bool is_vouched;   /* The headers are as the seal says. */
-    bool is_stranger;  /* They are not, and nothing tells which batch is wrong. */
-    bool is_compared;  /* The bytes above the recovery point were compared with the disk. */
-    bool foreign;      /* Written by Apache Kafka, whose compaction leaves gaps behind files. */
-};
 
 /* Above the recovery point the batch is right: no sync has covered it, and the epoch file may be
  * older than it. Later epochs in the file are those of batches that were cut, or come again. */
@@ -98,11 +68,6 @@ static void pending_drop(struct recover *recover)
     recover->pending = (struct pending_batch){0};
 }
 
-static bool has_sum(const struct seal *seal)
-{
-    return (seal->flags & 1U << SEAL_HEADERS) != 0;
-}
-
 /* Takes the checked batch as the pending one. */
 static void pending_set(struct recover *recover, uint64_t position)
 {
@@ -118,7 +83,7 @@ static void pending_set(struct recover *recover, uint64_t position)
     /* What no sync has covered may have come without the file that says when its epoch began. */
     bool epoch_may_be = header->base_offset >= recovery->recovery_point &&
                         header->leader_epoch <= recovery->leader_epoch;
-    bool is_sealed = position < recovery->seal.size && has_sum(&recovery->seal);
+    bool is_sealed = position < recovery->seal.size && seal_has_headers(&recovery->seal);
     bool has_epoch = recover->epoch >= 0 || (recovery->epochs_known && first_epoch >= 0);
     recover->pending = (struct pending_batch){
         .there = true,
@@ -157,7 +122,8 @@ static bool fits_seal(struct recover *recover, uint64_t position)
         recover->is_vouched = false;
         recover->is_stranger = true;
     }
-    if (position >= recovery->seal.size || !has_sum(&recovery->seal) || recover->is_vouched)
+    if (position >= recovery->seal.size || !seal_has_headers(&recovery->seal) ||
+        recover->is_vouched)
         return true;
     if ((recovery->seal.flags & SEAL_HAS_GAPS) != 0) {
         recover->is_stranger |= header->base_offset < recover->expected;
@@ -319,7 +285,7 @@ static void doubted_add(void *context, const struct log_producer *producer)
 
 /* Keeps the bytes up to `end` and serves nothing of them. Their offsets are not given again. A
  * search by time must not step over them, so they get the newest time that they may have had. */
-static enum error hole_add(struct recover *recover, uint64_t end, int64_t end_offset)
+enum error recover_hole_add(struct recover *recover, uint64_t end, int64_t end_offset)
 {
     struct log *log = recover->log;
     struct segment *segment = recover->segment;
@@ -360,7 +326,7 @@ static enum error inner_hole_add(struct recover *recover, uint64_t position)
     enum error error =
         segment_resumption_find(segment, position, segment->next_offset, recover->end,
                                 next_base < 0 ? INT64_MAX : next_base, &position, &next);
-    return error == ERROR_NONE ? hole_add(recover, position, next.base_offset) : error;
+    return error == ERROR_NONE ? recover_hole_add(recover, position, next.base_offset) : error;
 }
 
 /* Whether a crash can have left this at `position`: never below the recovery point, which is
@@ -411,8 +377,8 @@ static enum error unsound_judge(struct recover *recover, uint64_t position)
         return error;
     if (next_offset < recovery->recovery_point)
         next_offset = recovery->recovery_point;
-    return hole_add(recover, recover->end,
-                    recovery->next_base < 0 ? next_offset : recovery->next_base);
+    return recover_hole_add(recover, recover->end,
+                            recovery->next_base < 0 ? next_offset : recovery->next_base);
 }
 
 /* The offset that the segment had reached, if its file has lost its end. */
@@ -446,8 +412,8 @@ static enum error segment_walk(struct recover *recover)
     if (error != ERROR_NONE || recovery->cut)
         return error;
     if (segment->next_offset < promised_end(recover))
-        return hole_add(recover, 0,
-                        recovery->next_base < 0 ? promised_end(recover) : recovery->next_base);
+        return recover_hole_add(
+            recover, 0, recovery->next_base < 0 ? promised_end(recover) : recovery->next_base);
     /* Our own segments follow each other without a gap, compacted ones too: offsets missing above
      * the recovery point are the end of this file, lost in a crash that kept the next file. */
     if (recovery->next_base <= segment->next_offset ||
@@ -460,98 +426,11 @@ static enum error segment_walk(struct recover *recover)
     return ERROR_NONE;
 }
 
-static enum error seal_compare(struct recover *recover)
+enum error recover_scan(struct recover *recover)
 {
-    const struct seal *seal = &recover->recovery->seal;
-    struct header_sum sum;
-    if (seal->size == 0 || seal->size > recover->end)
-        return ERROR_NONE;
-    enum error error = segment_headers_sum(recover->segment, 0, seal->size, &sum);
-    recover->is_vouched =
-        error == ERROR_NONE && (!has_sum(seal) || sum.value == seal->sums[SEAL_HEADERS]);
-    return error == ERROR_CORRUPT_MESSAGE ? ERROR_NONE : error;
-}
-
-/* The segment's batches look sound, but do not match the seal. It is an older copy or another log's
- * file, or an offset has moved within a gap. All of it becomes a hole. */
-static enum error stranger_reject(struct recover *recover)
-{
-    struct segment *segment = recover->segment;
-    const struct log_recovery *recovery = recover->recovery;
-    int64_t end_offset = segment->next_offset;
-    if (end_offset < recovery->seal.next_offset)
-        end_offset = recovery->seal.next_offset;
-    if (recovery->next_base >= 0 && !recovery->cut)
-        end_offset = recovery->next_base;
-    log_ended_truncate(recover->log, segment->place.base_offset);
-    enum error error = log_producers_seek(recover->log, segment->place.base_offset);
-    if (error == ERROR_NONE)
-        error = segment_index_reset(segment);
-    return error == ERROR_NONE ? hole_add(recover, recover->end, end_offset) : error;
-}
-
-/* Takes its own copy of the state, so that it can run twice. */
-static enum error segment_scan_whole(struct recover recover)
-{
-    struct log *log = recover.log;
-    struct segment *segment = recover.segment;
-    struct log_recovery *recovery = recover.recovery;
-    enum error error = ERROR_NONE;
-    if (!recovery->producers_ready)
-        error = log_producers_seek(log, segment->place.base_offset);
-    if (error == ERROR_NONE)
-        error = segment_index_reset(segment);
-    if (error == ERROR_NONE && recover.foreign)
-        error = segment_mark_foreign(segment);
-    if (error != ERROR_NONE)
-        return error;
-    batch_check_init(&recover.check);
-    error = segment_walk(&recover);
-    pending_drop(&recover);
-    batch_check_done(&recover.check);
-    if (error == ERROR_NONE && recovery->seal.size > 0 && !recover.is_vouched &&
-        (recover.is_stranger || !segment_has_holes(segment)))
-        error = stranger_reject(&recover);
-    recovery->producers_ready = !segment_has_holes(segment); /* A snapshot may know more. */
-    return error;
-}
-
-/* The epoch of the last batch of the segments so far; -1: unknown. */
-static int32_t epoch_before(const struct log *log, const struct log_recovery *recovery)
-{
-    const struct segment *last = log->segment_count > 0 ? log_active(log) : NULL;
-    if (last == NULL || last->size_bytes == 0 || !segment_is_dense(last) ||
-        segment_has_holes(last) || !recovery->epochs_known || recovery->epochs_doubted)
-        return -1;
-    return epoch_cache_at(&log->epochs, last->next_offset - 1);
-}
-
-enum error log_segment_recover(struct log *log, struct segment *segment,
-                               struct log_recovery *recovery, struct failure *failure)
-{
-    struct recover recover = {.log = log,
-                              .segment = segment,
-                              .recovery = recovery,
-                              .end = segment->size_bytes,
-                              .expected = segment->place.base_offset,
-                              .epoch = epoch_before(log, recovery)};
-    enum error error = seal_compare(&recover);
-    if (error == ERROR_NONE && log->config.compact_enabled)
-        error = segment_is_foreign(segment, &recover.foreign);
-    if (error == ERROR_NONE)
-        error = segment_scan_whole(recover);
-    /* A program that resumes at a byte position must find the same records behind a hole. Only now
-     * is it known how much text the hole has taken. */
-    recover.lost_text = recovery->seal.text_bytes - segment->text_bytes;
-    if (error == ERROR_NONE && segment_has_holes(segment) && recover.lost_text > 0 &&
-        segment->next_offset == recovery->seal.next_offset && recover.end <= recovery->seal.size) {
-        log_ended_truncate(log, segment->place.base_offset);
-        error = segment_scan_whole(recover);
-    }
-    if (error == ERROR_NONE && recovery->next_base >= 0 && !recovery->cut)
-        error = segment_seal(segment);
-    log->directory_unsynced = true;
-    if (error == ERROR_UNSUPPORTED_FOR_MESSAGE_FORMAT)
-        return failure_at(failure, error, "a message of Kafka before 0.11 (magic 0 or 1)");
+    batch_check_init(&recover->check);
+    enum error error = segment_walk(recover);
+    pending_drop(recover);
+    batch_check_done(&recover->check);
     return error;
 }

@@ -14,6 +14,7 @@
 #include "log/log_state.h"
 
 #include "base/assertion.h"
+#include "log/log_resume.h"
 #include "log/segment_check.h"
 
 /* As the log will have it: open already, for after step 2 nothing may fail for want of memory. */
@@ -91,6 +92,8 @@ enum error log_segments_replace(struct log *log, uint32_t first, uint32_t count,
     log_point_normalise(log, &log->visible);
     ASSERT(log->visible.segment->place.base_offset > last->place.base_offset);
     enum error error = log_journal_leave(log);
+    if (error == ERROR_NONE && log->resume.base_offset <= last->place.base_offset)
+        error = log_resume_drop(log, 0);
     if (error == ERROR_NONE)
         error = log_removals_reserve(log, count);
     if (error == ERROR_NONE)

@@ -72,6 +72,15 @@ struct log_fresh {
     int64_t until_ms;
 };
 
+/* The newest resume point that may be in the log's directory (log_resume.h). Zero: none. */
+struct log_resume {
+    int64_t offset;
+    int64_t base_offset; /* The point lies in this segment. */
+    uint32_t position;
+    uint32_t synced_entries; /* In that segment's three index files together. */
+    bool is_wanted;
+};
+
 /* A segment of ours ends where the next begins, unless the offsets jump at least this far. */
 enum { LOG_JUMP_OFFSETS = 1 << 30 };
 
@@ -125,6 +134,7 @@ struct log {
     void (*suspects)(void *context, int64_t offset); /* See log_watch. */
     void *watcher;
     uint64_t era;
+    struct log_resume resume;
     struct segment_list_file list_file;
     int32_t rewind_epoch;
     uint32_t rebuilt_count;
@@ -344,13 +354,14 @@ bool log_snapshot_due(const struct log *log);
 /* Those that are no segment's, nor that of one at `base_offset`: how many, at most `most`. */
 uint32_t log_snapshots_needless(const struct log *log, int64_t base_offset, int64_t *ret_offsets,
                                 uint32_t most);
-/* Removes snapshots at or above `offset`. */
+/* Removes the snapshots at or above `offset`, and such a resume point. */
 enum error log_snapshots_drop_above(struct log *log, int64_t offset);
 /* Removes snapshots that are no segment's and not the newest. */
 enum error log_snapshots_prune(struct log *log);
 /* The state as of `offset`, from segments loaded so far; snapshots are left alone. */
 enum error log_producers_seek(struct log *log, int64_t offset);
-/* The state as of end_offset: newest valid snapshot, then the batches behind it. */
+/* The state as of end_offset: the newest valid snapshot or resume point, then the batches behind
+ * it. */
 enum error log_producers_reload(struct log *log);
 
 /* With `synced` on stable storage when it returns, else with the log's next sync. */
@@ -413,8 +424,10 @@ struct log_recovery {
     int32_t leader_epoch;   /* None above it was ever written here, as far as the owner knows. */
     int64_t next_base;      /* Of the following segment; -1: this is the last. */
     int64_t start_offset;
-    int64_t synced_end;   /* The segment had the offsets below it. */
-    struct seal seal;     /* It had these bytes; size 0: unknown. */
+    int64_t synced_end;                /* The segment had the offsets below it. */
+    struct seal seal;                  /* It had these bytes; size 0: unknown. */
+    const struct resume_point *resume; /* It fits the files; NULL: there is none. */
+    bool may_resume;      /* That point lies in this segment, which is under no suspicion. */
     bool epochs_doubted;  /* Result: the epoch file disagrees with synced batches. */
     bool epochs_known;    /* The epoch file was read. */
     bool producers_ready; /* The producer state is as of this segment's start. */
@@ -427,8 +440,8 @@ enum error log_segments_load(struct log *log, const struct log_open_options *opt
                              struct log_memory *memory, struct log_recovery *recovery,
                              struct failure *failure);
 
-/* Scans the whole segment with checksums, rebuilding its indexes; cuts a torn tail, and makes holes
- * of damage. */
+/* Scans the segment with checksums from its resume point or its start, and rebuilds its indexes.
+ * It cuts a torn tail, and makes holes of damage. */
 enum error log_segment_recover(struct log *log, struct segment *segment,
                                struct log_recovery *recovery, struct failure *failure);
 

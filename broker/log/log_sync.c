@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "log/journal/journal.h"
+#include "log/log_resume.h"
 
 #include <string.h>
 
@@ -16,7 +17,7 @@ enum {
 bool log_needs_sync(const struct log *log)
 {
     return log_active(log)->unsynced || log_active(log)->indexes_unsynced ||
-           log->directory_unsynced || log->parent_unsynced;
+           log->directory_unsynced || log->parent_unsynced || log_resume_is_due(log);
 }
 
 bool log_sync_begin(struct log *log, struct log_sync *sync)
@@ -55,7 +56,9 @@ bool log_sync_begin(struct log *log, struct log_sync *sync)
     /* Segments that retention has yet to rename are not covered, and a crash brings them back. */
     if ((log->write != NULL && log_write_trim(log->write) != NULL) || log_has_left_overs(log))
         sync->reach.base_offset = -1;
-    if (sync->segment_count == 0 && !sync->directory && !sync->parent)
+    if (sync->reach.base_offset >= 0)
+        log_resume_begin(log, sync);
+    if (sync->segment_count == 0 && !sync->directory && !sync->parent && sync->resume == NULL)
         return false;
     log->directory_unsynced = false;
     log->parent_unsynced = false;
@@ -144,11 +147,32 @@ static enum error path_run(struct storage *storage, const char *path, enum file_
     return error;
 }
 
-static enum error index_run(const struct file_place *place, const char *suffix, enum file_step step)
+static enum error indexes_run(const struct file_place *place, enum file_step step)
 {
+    static const char *const suffixes[] = {OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX,
+                                           LINE_INDEX_SUFFIX};
     char path[FILE_PATH_BYTES];
-    file_path(place, suffix, path);
-    return path_run(place->storage, path, step);
+    enum error error = ERROR_NONE;
+    for (int i = 0; error == ERROR_NONE && i < 3; i++) {
+        file_path(place, suffixes[i], path);
+        error = path_run(place->storage, path, step);
+    }
+    return error;
+}
+
+/* No record depends on these files yet, so their failure costs only the resume point. */
+static void resume_files_run(struct log_sync *sync, enum file_step step)
+{
+    const struct log *log = sync->log;
+    char path[FILE_PATH_BYTES];
+    if (sync->resume_indexes && sync->resume_error == ERROR_NONE)
+        sync->resume_error = indexes_run(
+            &(struct file_place){log->storage, log->directory, sync->resume->seal.base_offset},
+            step);
+    if (sync->resume_list && sync->resume_error == ERROR_NONE) {
+        file_path_in(log->directory, SEGMENT_LIST_FILE_NAME, path);
+        sync->resume_error = path_run(log->storage, path, step);
+    }
 }
 
 /* A log without a ticket is synced in place, so a failure here is not the log's. */
@@ -190,19 +214,15 @@ static enum error notes_run(const struct log_sync *sync, enum file_step step)
 
 static enum error segment_run(const struct log_sync *sync, uint32_t place, enum file_step step)
 {
-    static const char *const suffixes[] = {OFFSET_INDEX_SUFFIX, TIME_INDEX_SUFFIX,
-                                           LINE_INDEX_SUFFIX};
     const struct segment *segment = sync->segments[place];
     enum error error = ERROR_NONE;
     /* A file that rests has nothing unsynced: the segment is here for its indexes. */
     if (segment->file != NULL)
         error = file_run(segment->file, step);
     uint32_t mask = step == FILE_SYNC ? sync->index_mask : sync->index_mask & ~sync->empty_mask;
-    if ((mask & 1u << place) == 0)
+    if (error != ERROR_NONE || (mask & 1u << place) == 0)
         return error;
-    for (int i = 0; error == ERROR_NONE && i < 3; i++)
-        error = index_run(&segment->place, suffixes[i], step);
-    return error;
+    return indexes_run(&segment->place, step);
 }
 
 static enum error parent_sync(const struct log *log)
@@ -231,6 +251,7 @@ void log_sync_run(struct log_sync *sync)
             storage_write_back_range(sync->segments[0]->file, sync->range_at, sync->range_size);
         return;
     }
+    resume_files_run(sync, FILE_WRITE_BACK_START); /* They share the segment's commit. */
     ticket_run(sync, FILE_SYNC);
     enum error error = notes_run(sync, FILE_SYNC);
     for (uint32_t i = 0; i < sync->segment_count && error == ERROR_NONE; i++)
@@ -240,6 +261,8 @@ void log_sync_run(struct log_sync *sync)
     if (error == ERROR_NONE && sync->parent)
         error = parent_sync(sync->log);
     sync->error = error;
+    resume_files_run(sync, FILE_SYNC);
+    log_sync_conclude(sync);
 }
 
 void log_sync_write_back(struct log_sync *sync, bool wait)
@@ -250,6 +273,7 @@ void log_sync_write_back(struct log_sync *sync, bool wait)
         sync->error = notes_run(sync, step);
     for (uint32_t i = 0; i < sync->segment_count && sync->error == ERROR_NONE; i++)
         sync->error = segment_run(sync, i, step);
+    resume_files_run(sync, step);
 }
 
 bool log_has_failed(const struct log *log)
@@ -267,6 +291,7 @@ enum error log_sync_end(struct log *log, struct log_sync *sync)
     ASSERT(log->sync_under_way);
     log->sync_under_way = false;
     log->epochs_syncing = false;
+    log_resume_end(log, sync);
     log->list_is_stale |= sync->index_mask != 0; /* The recovery point moves. */
     for (uint32_t i = 0; i < sync->segment_count; i++) {
         /* After a truncation meanwhile it may not be sealed any more, or anew. */

@@ -3,6 +3,7 @@
 #include "log/log_state.h"
 
 #include "base/assertion.h"
+#include "log/log_resume.h"
 #include "log/segment_check.h"
 
 /* ---- indexes ---- */
@@ -41,6 +42,7 @@ enum error log_indexes_mend(struct log *log, struct segment *segment)
     if (made == NULL)
         return ERROR_OUT_OF_MEMORY;
     log->cuts++; /* A look-up may be reading the indexes. */
+    log_resume_outdate(log, segment);
     /* Until the new ones are whole, reads go through the segment from its start. */
     segment->offsets.sum.state = segment->times.sum.state = segment->lines.sum.state = SUM_FAILED;
     made->distrusted = segment->distrusted || segment_has_holes(segment);

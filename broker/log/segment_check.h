@@ -12,6 +12,8 @@
 /* ---- in memory ---- */
 
 struct seal segment_seal_of(const struct segment *segment);
+/* The same for all batches of a sound segment, also if it is not finished. */
+struct seal segment_seal_so_far(const struct segment *segment);
 
 /* Takes the sums of the seal. False: the seal does not fit what the opening has read. */
 bool segment_seal_adopt(struct segment *segment, const struct seal *seal);

@@ -23,8 +23,6 @@ enum {
     EXPIRED_AT = 80,
     HEADER_CRC_AT = 88,
     HEADER_BYTES = 92,
-    SEAL_SUMS_AT = 40,
-    SEAL_BYTES = SEAL_SUMS_AT + 4 * SEAL_SUMS,
     FILE_BYTES_MAX = 256 << 20,
 };
 
@@ -49,7 +47,7 @@ static struct segment_list_file file_of(const uint8_t *bytes)
 
 /* ---- reading ---- */
 
-static bool seal_decode(const uint8_t *at, int64_t previous_base, struct seal *seal)
+bool seal_decode(const uint8_t *at, int64_t previous_base, struct seal *seal)
 {
     seal->base_offset = (int64_t)load_be64(at);
     seal->next_offset = (int64_t)load_be64(at + 8);
@@ -133,7 +131,7 @@ void segment_list_done(struct segment_list *list)
 
 /* ---- writing ---- */
 
-static void seal_encode(const struct seal *seal, uint8_t *at)
+void seal_encode(const struct seal *seal, uint8_t *at)
 {
     store_be64(at, (uint64_t)seal->base_offset);
     store_be64(at + 8, (uint64_t)seal->next_offset);

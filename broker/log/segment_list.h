@@ -46,6 +46,12 @@ struct seal {
     uint32_t sums[SEAL_SUMS];
 };
 
+enum { SEAL_SUMS_AT = 40, SEAL_BYTES = SEAL_SUMS_AT + 4 * SEAL_SUMS };
+
+void seal_encode(const struct seal *seal, uint8_t *at);
+/* False: no segment behind `previous_base` can have this seal. */
+bool seal_decode(const uint8_t *at, int64_t previous_base, struct seal *seal);
+
 struct segment_list {
     struct uuid topic_id;
     uint64_t era;

@@ -303,8 +303,9 @@ static enum error text_count(struct segment *segment, struct text_cursor *cursor
 enum error segment_text_at(struct segment *segment, uint64_t position, int64_t *ret_text)
 {
     ASSERT(position <= segment->size_bytes);
-    if (position == segment->size_bytes) {
-        *ret_text = segment->text_bytes;
+    /* Each opening asks for the start, and a search would first check the whole index. */
+    if (position == 0 || position == segment->size_bytes) {
+        *ret_text = position == 0 ? 0 : segment->text_bytes;
         return ERROR_NONE;
     }
     struct line_entry entry = {0};

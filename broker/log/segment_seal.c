@@ -44,6 +44,12 @@ struct seal segment_seal_of(const struct segment *segment)
     }
     if (segment->size_bytes == 0 || (!segment->distrusted && !is_finished(segment)))
         return seal;
+    return segment_seal_so_far(segment);
+}
+
+struct seal segment_seal_so_far(const struct segment *segment)
+{
+    struct seal seal = {.base_offset = segment->place.base_offset};
     seal.next_offset = segment->next_offset;
     seal.largest_timestamp = segment->largest_timestamp;
     seal.text_bytes = segment->text_bytes;

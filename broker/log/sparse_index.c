@@ -180,6 +180,26 @@ enum error sparse_index_load(struct sparse_index *index, const struct file_place
     return error;
 }
 
+enum error sparse_index_resume(struct sparse_index *index, const struct file_place *place,
+                               uint32_t file_count, struct slice later)
+{
+    bool opened;
+    uint64_t size, kept = (uint64_t)file_count * index->entry_bytes;
+    sparse_index_done(index);
+    enum error error = file_open(index, place, &opened);
+    if (error == ERROR_NONE)
+        error = storage_size(index->file, &size);
+    if (error == ERROR_NONE && size != kept)
+        error = size < kept ? ERROR_MALFORMED : storage_truncate(index->file, kept);
+    if (error == ERROR_NONE)
+        error = sparse_index_reserve(index, place, (uint32_t)(later.size / index->entry_bytes));
+    file_close(index, opened);
+    index->unsynced = true;
+    for (size_t at = 0; error == ERROR_NONE && at < later.size; at += index->entry_bytes)
+        sparse_index_append(index, later.data + at);
+    return error;
+}
+
 uint32_t sparse_index_count(const struct sparse_index *index)
 {
     return index->file_count + index->pending_count;

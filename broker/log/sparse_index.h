@@ -50,6 +50,11 @@ enum error sparse_index_create(struct sparse_index *index, const struct file_pla
  * the size is not a multiple of the entry size (an unclean Kafka's preallocated file may be so). */
 enum error sparse_index_load(struct sparse_index *index, const struct file_place *place);
 
+/* Keeps the file's first `file_count` entries, and adds the `later` ones in memory. The sum is then
+ * unknown. NOT_FOUND; MALFORMED if the file has fewer. */
+enum error sparse_index_resume(struct sparse_index *index, const struct file_place *place,
+                               uint32_t file_count, struct slice later);
+
 uint32_t sparse_index_count(const struct sparse_index *index);
 
 /* False while the index is not loaded. */

@@ -156,6 +156,20 @@ enum error transaction_index_load(struct transaction_index *index, const struct 
     return ERROR_NONE;
 }
 
+enum error transaction_index_resume(struct transaction_index *index, const struct file_place *place,
+                                    uint32_t count)
+{
+    enum error error = transaction_index_load(index, place);
+    if (error != ERROR_NONE)
+        return error;
+    if (index->count < count)
+        return ERROR_MALFORMED;
+    index->count = index->file_count = count;
+    index->sum = entries_sum(index->entries, count);
+    index->is_stale = true;
+    return ERROR_NONE;
+}
+
 /* A write that failed may have left more in the file than is known: it is cut in any case, and the
  * cut is synced, or a power cut could bring back what was aborted at these offsets before. */
 enum error transaction_index_truncate(struct transaction_index *index,

@@ -43,6 +43,10 @@ void transaction_index_reset(struct transaction_index *index);
  * no whole number of sound entries. */
 enum error transaction_index_load(struct transaction_index *index, const struct file_place *place);
 
+/* Loads only the file's first `count` entries. MALFORMED also if it has fewer. */
+enum error transaction_index_resume(struct transaction_index *index, const struct file_place *place,
+                                    uint32_t count);
+
 /* Compares the file with the counts and the sum, and sets has_failed (blocks). */
 enum error transaction_index_check(struct transaction_index *index, const struct file_place *place);
 /* Writes a file anew that has failed (blocks). */

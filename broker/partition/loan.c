@@ -10,7 +10,8 @@
  *
  * A loan that cuts or rewrites the log makes its entries in the journal void, after a sync of its
  * own. The kernel reports lost pages to one sync only. So that loan waits for a sync under way, and
- * finds the log failed if that one fails. */
+ * finds the log failed if that one fails. It also waits for a sync that writes a resume point,
+ * which it may have to remove. */
 #include "partition/replica.h"
 
 #include "base/assertion.h"
@@ -106,8 +107,9 @@ static void loan_begin(struct log_loan *loan)
     partition->log = NULL;
     partition->queue.begun_ms = executor_monotonic_ms(executor);
     partition->queue.work = (struct work){.run = loan_run, .done = loan_returned};
-    partition->lent.awaits_sync =
-        (loan->kind->cuts || loan->kind->rewrites) && partition->syncing && is_pinning(partition);
+    partition->lent.awaits_sync = (loan->kind->cuts || loan->kind->rewrites) &&
+                                  partition->syncing &&
+                                  (is_pinning(partition) || partition->sync->resume != NULL);
     if (!partition->lent.awaits_sync)
         executor_work_as(executor, WORK_LOG, &partition->queue.work);
 }

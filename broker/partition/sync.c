@@ -268,6 +268,7 @@ void sync_write_back_together(struct storage *storage, struct sync_together *tog
     {
         if (sync_of(link)->error == ERROR_NONE)
             sync_of(link)->error = error;
+        log_sync_conclude(sync_of(link));
     }
 }
 

@@ -59,6 +59,7 @@ static void checkpoint_one(struct partition_walk *walk, struct partition *partit
     if (partition->log == NULL)
         return;
     files_report_enough(partition);
+    log_resume_want(partition->log);
     (void)partition_note_checkpoint(partition); /* Without memory: next time. */
 }
 

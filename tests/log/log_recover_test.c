@@ -168,8 +168,7 @@ static void rot_at_the_end_of_a_sealed_segment_is_damage(void **state)
     int64_t end = log_end_offset(fixture.log);
     uint32_t segments = log_segment_count(fixture.log);
     assert_true(segments > 3);
-    assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
-    fixture_close(&fixture, false);
+    fixture_close(&fixture, false); /* Without a sync, so that the opening scans it. */
     simulated_storage_rot(fixture.disk, SEGMENT_ZERO ".log",
                           size_of(&fixture, SEGMENT_ZERO ".log") - 1, 3);
 

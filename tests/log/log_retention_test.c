@@ -280,8 +280,7 @@ static void retention_takes_damage_along(void **state)
     fixture_open(&fixture, false, -1);
     for (int i = 0; i < 20; i++)
         fixture_append(fixture.log, 2, 0);
-    assert_int_equal(fixture_sync(fixture.log), ERROR_NONE);
-    fixture_close(&fixture, false);
+    fixture_close(&fixture, false); /* Without a sync, so that the opening scans it. */
     simulated_storage_rot(fixture.disk, FIXTURE_DIRECTORY "/00000000000000000000.log", 300, 1);
     fixture_open(&fixture, false, 0);
     int64_t damaged = log_damage(fixture.log).offset;

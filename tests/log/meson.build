@@ -38,6 +38,7 @@ foreach name : [
     'log_read_test',
     'log_recover_test',
     'log_replace_test',
+    'log_resume_test',
     'log_retention_test',
     'log_roll_test',
     'log_sync_test',

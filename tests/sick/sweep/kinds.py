@@ -32,6 +32,7 @@ OF_PARTITION = [
     Kind("epochs", PARTITION + "leader-epoch-checkpoint"),
     Kind("metadata", PARTITION + r"partition\.metadata", is_rewritten=False),
     Kind("segments", PARTITION + r"topicfs\.segments"),
+    Kind("resume", PARTITION + r"topicfs\.resume"),
     Kind("ticket", PARTITION + r"topicfs\.ticket", is_vital=True),  # It says which entries of the journal count.
     Kind("pieces", PARTITION + r"topicfs\.pieces"),
     Kind("marks", PARTITION + r"topicfs\.marks\.\w+", is_rewritten=False),
