@@ -13,6 +13,7 @@ more than 5 % worse.
   port         durability `replicated`: rate and CPU of produce and fetch
   checks       what the checks of stored bytes cost: produce and a consumer that keeps up, a read
                from the disk and from the cache after a restart, a clean start with 20,000 partitions
+  disk         default settings: idle memory, a fetch of uncached records, produce on one node and on three
   floor        fetches of 1 MiB beside `bare_node` instead of the other program
   client       `topicfs mount` of a node, also with the requests for any Kafka: its start, `echo >>`
                and `cat >>`
@@ -25,7 +26,9 @@ import pathlib
 import time
 import typing
 
+import bursts
 import contenders
+import defaults
 import table
 from cluster import leader_of
 from cold import evict, read_old
@@ -310,9 +313,45 @@ def measure_checks(bench: Bench) -> None:
                         table.MILLISECONDS, 1.1)
 
 
+def measure_disk(bench: Bench) -> None:
+    """Only one side runs at a time, because an idle node still writes its journal."""
+    mib = int(512 * bench.scale)
+    nodes = single_nodes(bench)
+
+    def idle_and_read(side: Contender) -> Result:
+        evict(side)
+        side.start(durability=None, mount=True)
+        bursts.wait_for_idle_disk(bench, 0.5)
+        kib = contenders.memory_bytes(side.pid) / 1024
+        bench.settle(TOUCH_BYTES)
+        result = {"kib": kib, **read_old(side, "clear", 1, mib)}
+        side.stop()
+        return result
+
+    def write(side: Contender) -> Result:
+        with table.stopped_afterwards(side):
+            side.start(**({"durability": None} if side in nodes else {}))
+            contenders.create_replicated(side, "new", 6, len(side.pids()), {})
+            bench.settle(TOUCH_BYTES)
+            return defaults.produce(side, "new", 6, 5, 3000 * bench.scale)
+
+    with table.stopped_afterwards(*nodes):
+        for side in nodes:
+            side.start()
+            side.create("old")
+            side.drive("produce", "--topic", "old", "--in-flight", 5, "--batch-bytes", 16384, "--requests", 64 * mib)
+            side.stop()
+        results = bench.take_turns(nodes, idle_and_read)
+    print_row("idle memory", results, latency("kib"), table.Unit("KiB", False))
+    print_row("fetch of uncached records", results, mib_rate, table.MIB_PER_SECOND)
+    clusters = [contenders.TopicfsCluster(bench, None, *program) for program in programs(bench)]
+    for title, sides in ("one node", nodes), ("three nodes", clusters):
+        print_row(f"produce to {title}", bench.take_turns(sides, write), mib_rate, table.MIB_PER_SECOND)
+
+
 FIGURES = {"start": measure_start, "mount": measure_mount, "shell": measure_shell, "remote": measure_remote,
            "readers": measure_readers, "client": measure_client, "port": measure_port, "checks": measure_checks,
-           "floor": measure_floor}
+           "disk": measure_disk, "floor": measure_floor}
 
 
 def measure_all(bench: Bench) -> None:
