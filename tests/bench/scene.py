@@ -52,7 +52,7 @@ def fill(side: Contender, partitions: int, mib: float) -> None:
                "--requests", int(mib * (1 << 20)) // defaults.BATCH_BYTES)
 
 
-def flow_words(partitions: int, seconds: float) -> list[object]:
+def flow_words(partitions: int, seconds: float, rate: int = RECORDS_PER_SECOND) -> list[object]:
     """The words of drive_port for a steady flow of single records into the topic `new`."""
-    return [*produce_words("new", partitions), "--batch-bytes", 1024, "--rate", RECORDS_PER_SECOND / 1024,
+    return [*produce_words("new", partitions), "--batch-bytes", 1024, "--rate", rate / 1024,
             "--milliseconds", int(1000 * seconds)]

@@ -14,7 +14,7 @@ import scene
 from table import Bench, Contender, Result
 from three_nodes import kafka, metadata
 
-PARTITIONS, WARM_SECONDS, ALONE_SECONDS = 6, 1, 3
+PARTITIONS, WARM_SECONDS, ALONE_SECONDS = 6, 1.5, 4
 READERS, READ_MIB, READ_SECONDS = 4, 1024, 5
 COPY_MIB, COPY_SECONDS_MAX = 576, 60
 ALTER_PARTITION_REASSIGNMENTS = 45
@@ -25,7 +25,8 @@ FILL_SETTINGS = (*scene.NO_HTTP, "topicfs.journal.bytes=0")
 def disturb(side: Contender, disks: list[cloud_disk.Disk], calm: str, title: str,
             work: typing.Callable[[], Result]) -> Result:
     contenders.create_replicated(side, "new", PARTITIONS, len(disks), {})
-    side.drive(*scene.flow_words(PARTITIONS, WARM_SECONDS))
+    # A faster flow grows the new journal now. Later that would raise the undisturbed p99.
+    side.drive(*scene.flow_words(PARTITIONS, WARM_SECONDS, 2 * scene.RECORDS_PER_SECOND))
     for disk in disks:
         disk.limit()
     alone = side.drive(*scene.flow_words(PARTITIONS, ALONE_SECONDS))

@@ -16,6 +16,7 @@ from table import Bench, Contender, Result
 from three_nodes import wait_pause
 
 PARTITIONS, GIB, LOAD_SECONDS = 6, 1.35, 3
+GROWTH_SECONDS = 6  # The journal reaches its full size only in a pause.
 
 
 def start(title: str, node: Contender, disk: cloud_disk.Disk) -> Result:
@@ -60,6 +61,7 @@ def killed_busy(bench: Bench) -> typing.Iterator[scene.Round]:
     with scene.node_on_disk(bench) as (node, disk):
         node.start(durability=None, extra=scene.NO_HTTP)
         scene.fill(node, PARTITIONS, 1024 * GIB * bench.scale)
+        wait_pause(GROWTH_SECONDS)
         disk.limit()
         with node.drive_beside(*scene.produce_words("old", PARTITIONS), "--batch-bytes", defaults.BATCH_BYTES,
                                "--milliseconds", 2000 * LOAD_SECONDS) as load:
