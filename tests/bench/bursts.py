@@ -3,51 +3,77 @@
 """Measures bursts into one node with default settings, and what its ready journal costs. It prints
 medians as Markdown.
 
-    tests/bench/bursts.py --build build-release --kafka tests/bench/kafka.sh    # about 4 minutes
+    tests/bench/bursts.py --build build-release    # about 3 minutes
 
-  bursts   300 MiB into a node that has had such a burst before, beside Apache Kafka if it is given.
+  restart  300 MiB into a node that has had such a burst before, and again after a restart.
            Each burst waits until the disk is idle
-  starts   the time to the first answer, and the memory once the disk is idle
+  starts   the time of a clean start, and the memory once the disk is idle
 """
 
 import argparse
-import contextlib
 import pathlib
 import statistics
+import sys
 import time
+import urllib.request
 
-import contenders
 import defaults
 import disk
 import table
 from figures import mib_rate
-from table import Bench, Contender
+from table import Bench, Contender, Result
 
-BURST_BYTES = 300 << 20
-IDLE_SECONDS, IDLE_BYTES, IDLE_LOOKS_MAX = 2, 8 << 20, 60
+BURST_BYTES, BURST_MS_MAX = 300 << 20, 3000
+IDLE_SECONDS, IDLE_BYTES, IDLE_WAIT_SECONDS_MAX = 2.2, 8 << 20, 15  # A node counts as idle after two seconds.
 
 
-def wait_for_idle_disk(bench: Bench) -> None:
-    for _ in range(IDLE_LOOKS_MAX):
-        before = disk.written_bytes(bench.folder)
-        time.sleep(IDLE_SECONDS)
-        if disk.written_bytes(bench.folder) - before < IDLE_BYTES:
+def wait_for_idle_disk(bench: Bench, seconds: float = IDLE_SECONDS) -> None:
+    begun = busy_at = time.monotonic()
+    before = disk.written_bytes(bench.folder)
+    while (now := time.monotonic()) < busy_at + seconds:
+        if now > begun + IDLE_WAIT_SECONDS_MAX:
+            print("The disk is not idle, so the next run is disturbed.", file=sys.stderr)
             return
-    raise RuntimeError("the disk is never idle")
+        time.sleep(0.05)
+        if (written := disk.written_bytes(bench.folder)) - before > IDLE_BYTES:
+            busy_at, before = time.monotonic(), written
 
 
-def burst(bench: Bench, side: Contender, partitions: int) -> float:
+def metrics_setting(port: int) -> str:
+    return f"topicfs.http.listener=127.0.0.1:{port + 1}"
+
+
+def saves_bandwidth(node: Contender) -> bool:
+    with urllib.request.urlopen(f"http://127.0.0.1:{node.port + 1}/metrics", timeout=60) as answer:
+        return next(int(line.split()[1]) for line in answer if line.startswith(b"topicfs_storage_saves_bandwidth ")) == 1
+
+
+def send(bench: Bench, broker: Contender, topic: str, partitions: int) -> Result:
+    result: Result = broker.drive(
+        "produce", "--topic", topic, "--partitions", partitions, "--connections", partitions, "--leaders",
+        "--in-flight", disk.IN_FLIGHT[partitions], "--acks", -1, "--batch-bytes", defaults.BATCH_BYTES,
+        "--requests", int(BURST_BYTES * bench.scale) // defaults.BATCH_BYTES, "--milliseconds", BURST_MS_MAX)
+    return result
+
+
+def send_watched(bench: Bench, node: Contender, topic: str, partitions: int) -> Result:
+    """Also notes whether the node bypassed its journal before or after the burst."""
+    before = saves_bandwidth(node)
+    return {**send(bench, node, topic, partitions), "saves_bandwidth": saves_bandwidth(node) or before}
+
+
+def bypasses(runs: list[Result]) -> str:
+    return f"in {sum(run['saves_bandwidth'] for run in runs)} of {len(runs)}"
+
+
+def burst(bench: Bench, node: Contender, partitions: int) -> Result:
     bench.settle(0)
     wait_for_idle_disk(bench)
     bench.settle(2 * BURST_BYTES)
-    rate: float = mib_rate(side.drive(
-        "produce", "--topic", f"t{partitions}", "--partitions", partitions, "--connections",
-        partitions, "--leaders", "--in-flight", disk.IN_FLIGHT[partitions], "--acks", -1,
-        "--batch-bytes", defaults.BATCH_BYTES, "--requests",
-        int(BURST_BYTES * bench.scale) // defaults.BATCH_BYTES))
+    result = send_watched(bench, node, f"t{partitions}", partitions)
     if bench.arguments.verbose:
-        print(f"{side.name}: {rate:.0f} MiB/s; journal: {journal_mib(side)} MiB", flush=True)
-    return rate
+        print(f"{mib_rate(result):.0f} MiB/s; journal: {journal_mib(node)} MiB", flush=True)
+    return result
 
 
 def journal_files(side: Contender) -> list[pathlib.Path]:
@@ -58,31 +84,21 @@ def journal_mib(side: Contender) -> int:
     return sum(path.stat().st_size for path in journal_files(side)) >> 20
 
 
-def burst_round(bench: Bench, ours: Contender, partitions: int) -> list[float]:
+def burst_round(bench: Bench, ours: Contender, partitions: int) -> list[Result]:
     ready = burst(bench, ours, partitions)
     ours.stop()
     ours.start(durability=None, extra=bench.arguments.set)
     return [ready, burst(bench, ours, partitions)]
 
 
-def measure_bursts(bench: Bench) -> None:
-    with contextlib.ExitStack() as stack:
-        peers = []
-        if bench.arguments.kafka:
-            peers.append(contenders.Kafka(bench, bench.arguments.kafka, 1, bench.arguments.kafka_port))
-            stack.enter_context(table.stopped_afterwards(*peers))
-            defaults.start_kafka(bench, peers[0], False)
-        table.print_head("partitions", "topicfs", "after its restart", *("Apache Kafka" for _ in peers))
-        for partitions in bench.arguments.partitions or (6, 200):
-            for peer in peers:
-                disk.prepare(peer, partitions)
-            with disk.node(bench, partitions) as ours:
-                burst(bench, ours, partitions)
-                rounds = [burst_round(bench, ours, partitions) +
-                          [burst(bench, peer, partitions) for peer in peers]
-                          for _ in range(bench.arguments.rounds)]
-            table.print_cells(str(partitions), *(
-                table.MIB_PER_SECOND.text(statistics.median(rates)) for rates in zip(*rounds)))
+def measure_restart(bench: Bench) -> None:
+    table.print_head("partitions", "before a restart", "after it", "`saves_bandwidth`")
+    for partitions in bench.arguments.partitions or (6, 200):
+        with disk.node(bench, partitions) as ours:
+            burst(bench, ours, partitions)
+            rounds = [burst_round(bench, ours, partitions) for _ in range(bench.arguments.rounds)]
+        rates = [statistics.median(map(mib_rate, runs)) for runs in zip(*rounds)]
+        table.print_cells(str(partitions), *map(table.MIB_PER_SECOND.text, rates), bypasses(sum(rounds, [])))
 
 
 def start(ours: Contender) -> tuple[float, float, float]:
@@ -105,9 +121,6 @@ def measure_starts(bench: Bench) -> None:
     with disk.node(bench, 6) as ours:
         for _ in range(3):
             burst(bench, ours, 6)
-        ours.kill()
-        print_starts("after kill -9 at the end of a burst", [start(ours)])
-        ours.start(durability=None)
         wait_for_idle_disk(bench)
         ours.stop()
         print_starts("clean", [start(ours) for _ in range(bench.arguments.rounds)])
@@ -117,10 +130,11 @@ def measure_starts(bench: Bench) -> None:
         print_starts("clean, without the journal", [start(ours) for _ in range(bench.arguments.rounds)])
 
 
-FIGURES = {"bursts": measure_bursts, "starts": measure_starts}
+FIGURES = {"restart": measure_restart, "starts": measure_starts}
 
 
 def measure_all(bench: Bench) -> None:
+    bench.arguments.set.append(metrics_setting(bench.arguments.port))
     for name in bench.arguments.names:
         with bench.attempt(name):
             FIGURES[name](bench)
@@ -131,7 +145,6 @@ def add_options(parser: argparse.ArgumentParser) -> None:
                         help="a setting of topicfs for the bursts; may be repeated")
     parser.add_argument("--partitions", type=int, action="append", choices=(6, 200),
                         help="only this row; may be repeated")
-    parser.add_argument("--kafka-port", type=int, default=19092, help="the first of 2 free ports")
 
 
 if __name__ == "__main__":

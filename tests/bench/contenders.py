@@ -361,7 +361,7 @@ class Kafka(Contender):
             load(self, "warm")
 
     def stop(self):
-        if self.pid:
+        if self.folder.exists():  # Also after a start that was interrupted.
             subprocess.run([self.script, "stop", str(self.folder)], check=True)
         self.pid = 0
         self.node_pids = []

@@ -7,7 +7,7 @@ Markdown. Without --kafka it measures topicfs alone.
 record before it answers, and Kafka answers from memory. It prints Markdown: absolute rates, their
 ratio and the goal. It needs 30 GiB of disk and ports 19970 to 19999.
 
-    tests/bench/defaults.py --build build-release --kafka tests/bench/kafka.sh --only six,kcat
+    tests/bench/defaults.py --build build-release --kafka tests/bench/kafka.sh --only one,three
     tests/bench/defaults.py --build build-release --only many --details --topicfs OTHER/topicfs --set topicfs.durability=replicated
 
 Without `--kafka` it measures topicfs alone. `--details` adds p99 and CPU, and `--verbose` shows
@@ -17,7 +17,6 @@ cache, and 2 GiB of memory are touched.
 
   one, six, many `drive_port` for 2.5 s: 15 records of 1 KiB a request, one connection for each of
                1, 6 or 200 partitions, with 5, 5 or 1 requests in flight
-  kcat         `kcat -P` of 500,000 lines of 1,000 bytes into 6 partitions, from its start to its end
   three        like six, on three nodes with three replicas
   busy         three nodes take 20 MiB/s while `dd` writes and syncs 12 GiB on the same disk; one
                run. Meanwhile `bare_sync` writes and syncs 20 MiB/s. Both count a latency from when
@@ -26,15 +25,12 @@ cache, and 2 GiB of memory are touched.
 
 import argparse
 import dataclasses
-import functools
 import json
 import os
 import pathlib
-import re
 import signal
 import subprocess
 import time
-import typing
 
 import contenders
 import table
@@ -46,8 +42,6 @@ from table import Bench, Contender, Result
 BATCH_BYTES = 15 * 1024  # The records of 1 KiB that fit into a request of 16 KiB.
 RUN_MS = 2500
 WARM_SECONDS = 30
-CLIENT_RECORDS = 500000
-CLIENT_RECORD_BYTES = 1000
 TOUCH_BYTES = 2 << 30
 
 
@@ -57,7 +51,7 @@ class Work:
     nodes: int
     partitions: int
     goal: float | None
-    measure: typing.Callable[[Bench, Contender, str, int], Result]
+    in_flight: int
 
 
 def produce(side: Contender, topic: str, partitions: int, in_flight: int, milliseconds: float,
@@ -70,43 +64,11 @@ def produce(side: Contender, topic: str, partitions: int, in_flight: int, millis
     return result
 
 
-def requests(in_flight: int, bench: Bench, side: Contender, topic: str, partitions: int) -> Result:
-    return produce(side, topic, partitions, in_flight, RUN_MS * bench.scale)
-
-
-def producer_tool(bench: Bench, side: Contender, topic: str) -> Result:
-    """The class behind kafka-producer-perf-test.sh. Its rate leaves the start of the JVM out."""
-    script = bench.arguments.kafka or pathlib.Path(__file__).resolve().with_name("kafka.sh")
-    output = table.output_of(
-        script, "tool", bench.folder, "org.apache.kafka.tools.ProducerPerformance", "--topic", topic,
-        "--num-records", int(CLIENT_RECORDS * bench.scale), "--record-size", CLIENT_RECORD_BYTES,
-        "--throughput", -1, "--bootstrap-server", f"127.0.0.1:{side.port}", "--command-property",
-        "acks=all")
-    total = re.search(r"^(\d+) records sent, ([\d.]+) records/sec.* (\d+) ms 99th", output, re.M)
-    if total is None or int(total[1]) != int(CLIENT_RECORDS * bench.scale):
-        raise RuntimeError(f"the producer tool did not send every record: {output[-500:]}")
-    return {"records_per_second": float(total[2]), "p99_ms": float(total[3])}
-
-
-def kcat(bench: Bench, side: Contender, topic: str, _partitions: int) -> Result:
-    lines, count = bench.folder / "lines", int(CLIENT_RECORDS * bench.scale)
-    if not lines.exists():
-        with open(lines, "wb") as file:
-            file.writelines(b"%0*d\n" % (CLIENT_RECORD_BYTES, number) for number in range(count))
-        bench.settle(TOUCH_BYTES)
-    seconds = table.seconds_of("kcat", "-P", "-b", f"127.0.0.1:{side.port}", "-t", topic, "-X",
-                               "acks=all", "-l", lines)
-    return {"records_per_second": count / seconds}
-
-
 WORKS = {
-    "one": Work("requests of 16 KiB, 1 partition, 5 in flight", 1, 1, 1.2,
-                functools.partial(requests, 5)),
-    "six": Work("6 partitions, 5 in flight each", 1, 6, 1.2, functools.partial(requests, 5)),
-    "many": Work("200 partitions, 1 in flight each", 1, 200, 1.5, functools.partial(requests, 1)),
-    "kcat": Work("kcat, 1 KB records, 6 partitions", 1, 6, None, kcat),
-    "three": Work("three nodes, three replicas, 6 partitions, 5 in flight each", 3, 6, 5,
-                  functools.partial(requests, 5)),
+    "one": Work("requests of 16 KiB, 1 partition, 5 in flight", 1, 1, 1.2, 5),
+    "six": Work("6 partitions, 5 in flight each", 1, 6, 1.2, 5),
+    "many": Work("200 partitions, 1 in flight each", 1, 200, 1.5, 1),
+    "three": Work("three nodes, three replicas, 6 partitions, 5 in flight each", 3, 6, 5, 5),
 }
 
 
@@ -121,17 +83,11 @@ def drop_from_cache(folder: pathlib.Path) -> None:
             continue  # The broker has removed it meanwhile.
 
 
-def start_kafka(bench: Bench, kafka: Contender, with_tool: bool) -> None:
-    kafka.start()
-    warm_kafka(bench, kafka, with_tool)
-
-
-def warm_kafka(bench: Bench, kafka: Contender, with_tool: bool) -> None:
+def start_kafka(bench: Bench, kafka: Contender) -> None:
     """The JVM compiles by the number of calls, so small requests warm it up with little disk."""
+    kafka.start()
     kafka.create("warm", 6, kafka.nodes)
     end = time.monotonic() + WARM_SECONDS * bench.scale
-    if with_tool:  # Only this client is idempotent, which takes other code in the broker.
-        producer_tool(bench, kafka, "warm")
     while time.monotonic() < end:
         produce(kafka, "warm", 6, 5, 2000 * bench.scale, 1024)
         produce(kafka, "warm", 6, 5, 500 * bench.scale)
@@ -157,7 +113,7 @@ def measure_work(bench: Bench, name: str, kafkas: list[Contender]) -> None:
     sides = [ours, *kafkas]
 
     def measure(side: Contender) -> Result:
-        result = work.measure(bench, side, name, work.partitions)
+        result = produce(side, name, work.partitions, work.in_flight, RUN_MS * bench.scale)
         drop_from_cache(side.folder)
         return result
 
@@ -168,10 +124,6 @@ def measure_work(bench: Bench, name: str, kafkas: list[Contender]) -> None:
             produce(side, name, work.partitions, 1, 300 * bench.scale)
             drop_from_cache(side.folder)
         results = bench.take_turns(sides, measure, TOUCH_BYTES)
-    if "records_per_second" in results[0][0]:
-        table.print_row(work.title, results, latency("records_per_second"),
-                        table.RECORDS_PER_SECOND, work.goal)
-        return
     table.print_row(work.title, results, mib_rate, table.MIB_PER_SECOND, work.goal)
     if bench.arguments.details:
         table.print_row("the same: p99", results, latency("p99_ms"), table.MILLISECONDS, None)
@@ -184,7 +136,7 @@ def measure_works(bench: Bench, nodes: int, names: list[str]) -> None:
     kafkas = [contenders.Kafka(bench, script, nodes, port)] if script else []
     with bench.attempt(f"{nodes} node(s)"), table.stopped_afterwards(*kafkas):
         for kafka in kafkas:
-            start_kafka(bench, kafka, False)
+            start_kafka(bench, kafka)
         for name in names:
             with bench.attempt(WORKS[name].title):
                 measure_work(bench, name, kafkas)

@@ -148,7 +148,7 @@ def warm_kafka(bench: Bench, partitions: int) -> typing.Iterator[Contender]:
         raise RuntimeError("it needs --kafka")
     kafka = contenders.Kafka(bench, bench.arguments.kafka, 1, bench.arguments.kafka_port)
     with table.stopped_afterwards(kafka):
-        defaults.start_kafka(bench, kafka, False)
+        defaults.start_kafka(bench, kafka)
         prepare(kafka, partitions)
         defaults.drop_from_cache(kafka.folder)
         yield kafka

@@ -6,6 +6,7 @@
 
 #include <argp.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdlib.h>
 
 enum { CONFIGS_MAX = 16, READY_BYTES_MAX = 256 << 20 };
@@ -46,9 +47,9 @@ static const struct argp_option option_rows[] = {
     {"batch-bytes", 'b', "N", 0, "of values in a batch, whole records (65536)", 0},
     {"fetch-bytes", 'm', "N", 0, "at most in an answer (1048576)", 0},
     {"acks", 'a', "0|1|-1", 0, "(1)", 0},
-    {"requests", 'n', "N", 0, "to measure (1000)", 0},
+    {"requests", 'n', "N", 0, "to measure (1000, or no limit with --milliseconds)", 0},
     {"requests-before", 'w', "N", 0, "to send before measuring (0)", 0},
-    {"milliseconds", 's', "N", 0, "to send for, instead of a number of requests", 0},
+    {"milliseconds", 's', "N", 0, "to send for, at most", 0},
     {"rate", 'R', "MIB", 0,
      "MiB of values a second, of fetch-bytes when fetching; 0: as fast as answers come (0)", 0},
     {"pid", 'i', "PID[,PID...]", 0, "the brokers', for their processor time", 0},
@@ -230,7 +231,7 @@ static struct load_wish wish_of(const struct options *options)
         .place_count = place_count,
         .connections = (uint32_t)options->connections,
         .in_flight = (uint32_t)options->in_flight,
-        .requests = options->milliseconds > 0 ? INT64_MAX : (uint64_t)options->requests,
+        .requests = (uint64_t)options->requests,
         .seconds = (double)options->milliseconds / 1e3,
         .requests_before = (uint64_t)options->requests_before,
         .pids = options->pids,
@@ -324,10 +325,12 @@ int main(int argc, char **argv)
         .batch_bytes = 65536,
         .fetch_bytes = 1 << 20,
         .acks = 1,
-        .requests = 1000,
+        .requests = -1,
         .replicas = -1,
     };
     (void)argp_parse(&parser, argc, argv, 0, NULL, &options);
+    if (options.requests < 0)
+        options.requests = options.milliseconds > 0 ? LONG_MAX : 1000;
     if (strcmp(options.verb, "create") == 0)
         run_create(&options);
     else if (strcmp(options.verb, "leaders") == 0)

@@ -2,120 +2,161 @@
 # SPDX-License-Identifier: Apache-2.0
 """Measures the README's figures beside Apache Kafka, prints them as its table, and draws its plot.
 
-    KAFKA_LIBS=JARS tests/bench/headline.py --build build-release --write    # about 8 minutes
-    KAFKA_LIBS=JARS tests/bench/headline.py --build build-release --trial    # about 2 minutes
+    tests/bench/headline.py --build build-release --write    # about 10 minutes
+    tests/bench/headline.py --build build-release --trial    # about 2 minutes
 
-With --write the measured rows replace those of README.md and figures.md, and the plot replaces
+With --write each measured row goes into README.md and figures.md at once, and the plot replaces
 latency.svg. Otherwise the plot goes into the build directory. figures.md has the method.
 
-  memory       of a new, idle broker
   latency      from a producer to a consumer; it draws the plot
+  java         Java's producer
+  librdkafka   librdkafka's producer
   bursts       300 MiB into 6 and into 200 partitions
-  sustained    20 s of the same load, into 6 partitions
-  tool         Kafka's kafka-producer-perf-test.sh
-  failover     the stall of a writer to the mount when its leader is killed; without Kafka
+  sustained    10 s of the same load, into 6 partitions
+  memory       of a new, idle broker
   mount        `cat >>` beside `dd`; without Kafka
   small        the CPU time of small requests beside bare_node; without Kafka
 """
 
 import argparse
+import functools
+import json
 import pathlib
-import re
 import statistics
+import subprocess
 import sys
+import time
 import typing
 
 import bursts
 import contenders
 import defaults
-import disk
-import failover
 import latency
+import like_for_like
+import pages
 import plot
 import table
-import three_nodes
-from figures import mib_rate
+from figures import cpu_per_gib, mib_rate
+from like_for_like import Side
 from table import Bench, Contender, Result
 
 HERE = pathlib.Path(__file__).resolve().parent
-PAGES = (HERE.parent.parent / "README.md", HERE / "figures.md")
+DRIVERS = ("drive_port", "drive_latency", "drive_librdkafka", "bare_node")
 TRIAL_SCALE = 0.05
-LATENCY_SECONDS = 60  # The run includes a checkpoint and the kernel's write-back.
-SUSTAINED_SECONDS = 20
+PARTITIONS = 6
+WARM_SECONDS, LATENCY_SECONDS, CLIENT_SECONDS, SUSTAINED_SECONDS = 50, 7, 2.5, 10
 MOUNT_MIB = 128
 SMALL_REQUESTS = 4096
 
-Rows = typing.Iterator[list[str]]
+
+class Row(typing.NamedTuple):
+    cells: list[str]
+    is_in_readme: bool = False
+
+
+Rows = typing.Iterator[Row]
 
 
 def medians(results: list[list[Result]], value: typing.Callable[[Result], float]) -> list[float]:
     return [statistics.median(map(value, runs)) for runs in results]
 
 
-def measure_memory(_bench: Bench, sides: list[Contender]) -> Rows:
-    yield ["idle memory", *(f"{contenders.memory_bytes(side.pid) / (1 << 20):.0f} MiB" for side in sides)]
+def cells_of(title: str, results: list[list[Result]], value: typing.Callable[[Result], float]) -> list[str]:
+    return [title, *(pages.median_and_range(list(map(value, runs))) for runs in results)]
 
 
-def latency_run(bench: Bench, broker: Contender, warm_seconds: int, seconds: float) -> dict[str, typing.Any]:
-    """Without a broker it runs the bare loop. Small batches warm the JVM up with more calls."""
-    side = latency.Side("", broker, "latency")
-    if broker is not None:
-        contenders.create_replicated(broker, side.topic, latency.PARTITIONS, 1, {})
-        latency.measure(bench, side, 4, warm_seconds * bench.scale)
-    bench.settle(1 << 29)
-    return latency.measure(bench, side, 16, seconds * bench.scale)
+def rate_rows(title: str, results: list[list[Result]]) -> Rows:
+    yield Row(cells_of(f"{title}, MiB/s", results, mib_rate), True)
+    yield Row(cells_of(f"{title}, broker CPU s/GiB", results, cpu_per_gib))
 
 
-def measure_latency(bench: Bench, sides: list[Contender]) -> Rows:
-    """The node comes last, because it goes on writing after its turn."""
-    kafka = latency_run(bench, sides[1], 25, LATENCY_SECONDS)
-    bare = latency_run(bench, None, 0, LATENCY_SECONDS / 2)
-    ours = latency_run(bench, sides[0], 10, LATENCY_SECONDS)
-    path = (HERE if bench.arguments.write else bench.build) / "latency.svg"
-    path.write_text(plot.draw(
+def client_words(bench: Bench, side: Side, topic: str, seconds: float) -> list[str]:
+    return [f"127.0.0.1:{side.broker.port}", topic, str(int(1000 * seconds * bench.scale))]
+
+
+def run_java(bench: Bench, java: subprocess.Popen[str], side: Side, topic: str, seconds: float = CLIENT_SECONDS) -> Result:
+    assert java.stdin and java.stdout
+    print(*client_words(bench, side, topic, seconds), file=java.stdin, flush=True)
+    line = java.stdout.readline()
+    if not line:
+        raise RuntimeError("Java's producer has ended")
+    result: Result = json.loads(line)
+    return result
+
+
+def run_librdkafka(bench: Bench, side: Side, topic: str, seconds: float = CLIENT_SECONDS) -> Result:
+    result: Result = json.loads(table.output_of(bench.program("drive_librdkafka"), *client_words(bench, side, topic, seconds)))
+    return result
+
+
+def run_latency(bench: Bench, records: int, seconds: float, side: Side, topic: str) -> Result:
+    return latency.measure(bench, side.broker, topic, records, seconds * bench.scale)
+
+
+def warm_kafka(bench: Bench, sides: list[Side], java: subprocess.Popen[str]) -> None:
+    """Every client runs, with and without syncs. The JVM compiles by the number of calls, so most requests are small."""
+    end = time.monotonic() + WARM_SECONDS * bench.scale
+    topics = [(side, side.create("warm", latency.PARTITIONS), side.create("warm-clients", PARTITIONS))
+              for side in sides if isinstance(side.broker, contenders.Kafka)]
+    while time.monotonic() < end:
+        for side, wide, narrow in topics:
+            defaults.produce(side.broker, narrow, PARTITIONS, 5, 1500 * bench.scale, 1024)
+            run_java(bench, java, side, narrow, 1)
+            run_librdkafka(bench, side, narrow, 0.1)
+            if side.configs:
+                run_latency(bench, 16, 0.5, side, wide)
+            else:
+                run_latency(bench, 2, 3, side, wide)
+    for side, _, narrow in topics:
+        side.delete(narrow)
+
+
+def median_curve(runs: list[dict[str, typing.Any]]) -> plot.Curve:
+    return [(points[0][0], statistics.median(milliseconds for _, milliseconds in points))
+            for points in zip(*(run["curve"] for run in runs))]
+
+
+def measure_latency(bench: Bench, sides: list[Side]) -> Rows:
+    results = like_for_like.turns_on_one_topic(
+        bench, sides, "latency", latency.PARTITIONS, functools.partial(run_latency, bench, 16, 2),
+        functools.partial(run_latency, bench, 16, LATENCY_SECONDS), 1 << 27)
+    root = pages.root_for(bench)
+    ((root / pages.FIGURES.parent if root else bench.build) / "latency.svg").write_text(plot.draw(
         f"From a producer to a consumer: {latency.MIB_PER_SECOND} MiB/s into {latency.PARTITIONS} partitions",
-        {"topicfs, synced": ours["curve"], "Kafka, not synced": kafka["curve"],
-         "write and fdatasync alone": bare["curve"]}))
+        {side.name.removesuffix(" (default)"): median_curve(runs) for side, runs in zip(sides, results)}))
     for name, key in (("p50", "p50_ms"), ("p99", "p99_ms"), ("p99.9", "p999_ms")):
-        yield [f"end-to-end {name}", *(table.MILLISECONDS.text(run[key]) for run in (ours, kafka))]
+        yield Row(cells_of(f"{name} latency, ms", results, lambda run: run[key]), name == "p99")
 
 
-def measure_bursts(bench: Bench, sides: list[Contender]) -> Rows:
+def measure_client(bench: Bench, sides: list[Side], title: str, load: like_for_like.Load) -> Rows:
+    results = like_for_like.turns_on_new_topics(bench, sides, title, PARTITIONS, load)
+    yield Row(cells_of(f"{title} producer, MiB/s", results, mib_rate), True)
+    yield Row(cells_of(f"{title}, broker CPU s/GiB", results, cpu_per_gib), True)
+
+
+def measure_bursts(bench: Bench, sides: list[Side]) -> Rows:
+    def burst(side: Side, topic: str) -> Result:
+        if side.has_journal:
+            return bursts.send_watched(bench, side.broker, topic, partitions)
+        return bursts.send(bench, side.broker, topic, partitions)
+
+    def warm(side: Side, topic: str) -> Result:
+        """A node sizes its journal by the load that it has seen."""
+        return burst(side, topic) if side.has_journal else defaults.produce(side.broker, topic, partitions, 1, 300)
+
     for partitions in (6, 200):
-        for side in sides:
-            disk.prepare(side, partitions)
-        bursts.burst(bench, sides[0], partitions)  # A node sizes its journal by the load it has seen.
-        results = bench.take_turns(sides, lambda side: {"rate": bursts.burst(bench, side, partitions)})
-        yield [f"burst, {partitions} partitions",
-               *map(table.MIB_PER_SECOND.text, medians(results, lambda run: run["rate"]))]
+        title = f"{partitions}-partition burst"
+        results = like_for_like.turns_on_one_topic(bench, sides, f"burst{partitions}", partitions, warm, burst,
+                                                   2 * bursts.BURST_BYTES)
+        yield from rate_rows(title, results)
+        yield Row([f"{title}, `saves_bandwidth`",
+                   *(bursts.bypasses(runs) if side.has_journal else " " for side, runs in zip(sides, results))])
 
 
-def measure_sustained(bench: Bench, sides: list[Contender]) -> Rows:
-    rates = []
-    for side in sides:
-        contenders.create_replicated(side, "sustained", 6, 1, {})
-        bench.settle(2 * defaults.TOUCH_BYTES)
-        rates.append(mib_rate(defaults.produce(side, "sustained", 6, 5, 1000 * SUSTAINED_SECONDS * bench.scale)))
-        defaults.drop_from_cache(side.folder)
-    yield [f"over {SUSTAINED_SECONDS} seconds", *map(table.MIB_PER_SECOND.text, rates)]
-
-
-def measure_tool(bench: Bench, sides: list[Contender]) -> Rows:
-    for side in sides:
-        contenders.create_replicated(side, "tool", 6, 1, {})
-    results = bench.take_turns(sides, lambda side: defaults.producer_tool(bench, side, "tool"), 1 << 30)
-    yield ["Kafka's producer tool",
-           *map(table.RECORDS_PER_SECOND.text, medians(results, lambda run: run["records_per_second"]))]
-
-
-def measure_failover(bench: Bench) -> Rows:
-    cluster = three_nodes.Cluster(bench.topicfs, bench.folder / "three", (), True)
-    try:
-        cluster.start(None)
-        stalls = failover.kill_rounds(failover.Scene(bench.arguments, cluster), False)["file"]
-    finally:
-        cluster.stop()
-    yield ["failover", table.MILLISECONDS.text(statistics.median(stalls)), "not measured"]
+def measure_sustained(bench: Bench, sides: list[Side]) -> Rows:
+    yield from rate_rows("sustained", like_for_like.turns_on_new_topics(
+        bench, sides, "sustained", PARTITIONS,
+        lambda side, topic: defaults.produce(side.broker, topic, PARTITIONS, 5, 1000 * SUSTAINED_SECONDS * bench.scale)))
 
 
 def measure_mount(bench: Bench) -> Rows:
@@ -133,8 +174,8 @@ def measure_mount(bench: Bench) -> Rows:
         append(ours.file())
         results = bench.take_turns([ours.file(), bench.folder / "local"], append, 2 * MOUNT_MIB << 20)
     cat, dd = medians(results, lambda run: run["rate"])
-    yield ["`cat >>` of 1 KiB lines",
-           f"{table.MIB_PER_SECOND.text(cat)}: {cat / dd:.2f} of `dd bs=1M oflag=dsync` into a local file"]
+    yield Row(["`cat >>` of 1 KiB lines",
+               f"{table.MIB_PER_SECOND.text(cat)}: {cat / dd:.2f} of `dd bs=1M oflag=dsync` into a local file"])
 
 
 def measure_small(bench: Bench) -> Rows:
@@ -154,61 +195,50 @@ def measure_small(bench: Bench) -> Rows:
         bare.start()
         results = bench.take_turns([ours, bare], produce, 1 << 26)
     node, floor = medians(results, lambda run: run["microseconds"])
-    yield ["CPU of a request of 1 KiB", f"{node / floor:.2f} times a bare node's"]
+    yield Row(["CPU of a request of 1 KiB", f"{node / floor:.2f} times a bare node's"])
 
 
 BESIDE_BARE = {"mount": measure_mount, "small": measure_small}
-BESIDE_KAFKA = {"latency": measure_latency, "bursts": measure_bursts, "sustained": measure_sustained,
-                "tool": measure_tool}
+BESIDE_KAFKA = ("latency", "java", "librdkafka", "bursts", "sustained", "memory")
 
 
-def write_row(cells: list[str]) -> None:
-    """Replaces the row with the same first cell, in each page that has one."""
-    pattern = re.compile(rf"^\| {re.escape(cells[0])} \|.*$", re.M)
-    pages = [page for page in PAGES if pattern.search(page.read_text())]
-    if not pages:
-        raise RuntimeError(f"no page has the row '{cells[0]}'")
-    for page in pages:
-        page.write_text(pattern.sub("| " + " | ".join(cells) + " |", page.read_text(), count=1))
-
-
-def report(bench: Bench, name: str, rows: Rows) -> None:
+def report(bench: Bench, table_name: str, head: list[str], figures: typing.Mapping[str, typing.Iterable[Row]]) -> None:
     """The rows are measured while they are read, so a figure that is not wanted costs nothing."""
-    if name not in bench.arguments.names:
-        return
-    with bench.attempt(name):
-        for cells in rows:
-            table.print_cells(*cells)
-            if bench.arguments.write:
-                write_row(cells)
+    root = pages.root_for(bench)
+    table.print_head(*head)
+    for name in filter(bench.arguments.names.count, figures):
+        with bench.attempt(name):
+            for row in figures[name]:
+                table.print_cells(*row.cells)
+                if root:
+                    pages.write_row(root / pages.FIGURES, table_name, head, row.cells)
+                if root and row.is_in_readme:
+                    pages.write_row(root / pages.README, table_name, head, row.cells)
 
 
 def measure_beside_kafka(bench: Bench) -> None:
-    ours = contenders.Topicfs(bench, port=bench.arguments.port)
-    kafka = contenders.Kafka(bench, bench.arguments.kafka, 1, bench.arguments.kafka_port)
-    sides = [ours, kafka]
-    with bench.attempt("the brokers"), table.stopped_afterwards(*sides):
-        ours.start(durability=None, mount=True)
-        kafka.start()
-        report(bench, "memory", measure_memory(bench, sides))
-        defaults.warm_kafka(bench, kafka, "tool" in bench.arguments.names)
-        for name, measure in BESIDE_KAFKA.items():
-            for side in sides:
-                defaults.drop_from_cache(side.folder)
-            report(bench, name, measure(bench, sides))
+    words = [bench.arguments.kafka, "tool", bench.folder, HERE / "DriveJava.java"]
+    with bench.attempt("the brokers"), like_for_like.running(bench) as sides:
+        memory = [pages.number(side.idle_bytes / (1 << 20)) for side in sides]
+        with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as java:
+            warm_kafka(bench, sides, java)
+            report(bench, "headline", ["work", *(side.name for side in sides)], {
+                "latency": measure_latency(bench, sides),
+                "java": measure_client(bench, sides, "Java", functools.partial(run_java, bench, java)),
+                "librdkafka": measure_client(bench, sides, "librdkafka", functools.partial(run_librdkafka, bench)),
+                "bursts": measure_bursts(bench, sides),
+                "sustained": measure_sustained(bench, sides),
+                "memory": [Row(["idle memory, MiB", *memory], True)]})
 
 
 def measure_all(bench: Bench) -> None:
-    if bench.arguments.write and bench.scale != 1:
-        sys.exit("--write needs the full work, which the pages describe: leave out --trial and --scale")
-    table.print_head("work", "topicfs", "Apache Kafka")
-    if {"memory", *BESIDE_KAFKA}.intersection(bench.arguments.names):
+    pages.root_for(bench)  # A wrong command is refused before the long warm-up.
+    if not all(bench.program(name).exists() for name in DRIVERS):
+        sys.exit(f"the drivers are missing: ninja -C {bench.build} bench")
+    if set(BESIDE_KAFKA).intersection(bench.arguments.names):
         measure_beside_kafka(bench)
-    report(bench, "failover", measure_failover(bench))
     if BESIDE_BARE.keys() & bench.arguments.names:
-        table.print_head("work", "value")
-    for name, measure in BESIDE_BARE.items():
-        report(bench, name, measure(bench))
+        report(bench, "bare", ["work", "value"], {name: measure(bench) for name, measure in BESIDE_BARE.items()})
 
 
 class Trial(argparse.Action):
@@ -218,7 +248,7 @@ class Trial(argparse.Action):
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--write", action="store_true", help="puts the results into the pages")
+    pages.add_option(parser)
     parser.add_argument("--trial", action=Trial, nargs=0,
                         help=f"--scale {TRIAL_SCALE} --rounds 1: shows that all works, with a cold Kafka")
     parser.add_argument("--kafka-port", type=int, default=19092, help="the first of 2 free ports")
@@ -226,4 +256,4 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 if __name__ == "__main__":
-    table.main(__doc__, ["memory", *BESIDE_KAFKA, "failover", *BESIDE_BARE], add_options, measure_all, "Median")
+    table.main(__doc__, [*BESIDE_KAFKA, *BESIDE_BARE], add_options, measure_all, "Median")

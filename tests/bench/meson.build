@@ -20,6 +20,7 @@ bench_programs = [
         dependencies: bench_load_uses),
     executable('drive_crowd', 'drive_crowd.c', link_with: [bench_load, bench_measure], dependencies: bench_load_uses),
     executable('drive_peer', 'drive_peer.c', link_with: bench_measure, dependencies: [peer_dep, net_dep, threads]),
+    executable('drive_librdkafka', 'drive_librdkafka.c', link_with: bench_measure, dependencies: rdkafka),
     executable('drive_file', 'drive_file.c', link_with: bench_measure),
     executable('drive_table', 'drive_table.c', dependencies: [fs_dep, table_dep]),
 ]

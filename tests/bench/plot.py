@@ -13,7 +13,8 @@ PERCENTILES = (50, 90, 99, 99.9)
 # The dashes tell the lines apart without colour.
 STROKES = ('stroke="#2563ab" stroke-width="3"',
            'stroke="#c2570c" stroke-width="2.5" stroke-dasharray="9 4"',
-           'stroke="#616e7c" stroke-width="2" stroke-dasharray="2 3"')
+           'stroke="#2563ab" stroke-width="1.2"',
+           'stroke="#c2570c" stroke-width="1.5" stroke-dasharray="2 3"')
 
 
 def x_of(fraction: float) -> float:

@@ -21,7 +21,6 @@ These run for 20 s from the start of a job on another topic, which has 512 MiB:
   compaction   each key has two records
   retention    all sealed segments are deleted
   scrub        the records are not in the page cache
-  replica      three nodes; the topic gets a second replica
   parquet      all Parquet files are read
 """
 
@@ -49,7 +48,6 @@ JOBS = {
     "compaction": 'echo compact > .config/cleanup.policy; until grep -q "event=compacted.*other" "$LOG"; do sleep 1; done',
     "retention": 'echo 1 > .config/retention.bytes; until grep -q event=retention "$LOG"; do sleep 1; done',
     "scrub": "true",
-    "replica": "echo 2 > .config/replication.factor",
     "parquet": "cat .parquet/*.parquet > /dev/null",
 }
 SOON = {
@@ -96,10 +94,10 @@ def job(name: str, ours: Contender, mount: pathlib.Path) -> typing.Iterator[None
 
 
 def measure_node(bench: Bench, name: str, seconds: float) -> Result:
-    nodes, partitions = 3 if name in ("three", "replica") else 1, 1000 if name == "thousand" else 100
+    nodes, partitions = 3 if name == "three" else 1, 1000 if name == "thousand" else 100
     port, settings, has_job = bench.arguments.port, SOON.get(name, []) + bench.arguments.set, name in JOBS
     ours: Contender = contenders.Topicfs(bench, port=port) if nodes == 1 else \
-        contenders.TopicfsCluster(bench, None, "topicfs", port=port, extra=settings, mounts=has_job)
+        contenders.TopicfsCluster(bench, None, "topicfs", port=port, extra=settings)
     with table.stopped_afterwards(ours), contextlib.ExitStack() as stack:
         ours.folder.with_suffix(".out").unlink(missing_ok=True)
         ours.start(**({"durability": None, "mount": has_job, "extra": settings} if nodes == 1 else {}))
@@ -109,7 +107,7 @@ def measure_node(bench: Bench, name: str, seconds: float) -> Result:
         bench.settle(1 << 30)
         produce(bench, ours, partitions, WARM_SECONDS)
         if has_job:
-            stack.enter_context(job(name, ours, ours.mount if nodes == 1 else ours.mounts[0]))
+            stack.enter_context(job(name, ours, ours.mount))
         result = produce(bench, ours, partitions, seconds)
     return result
 
