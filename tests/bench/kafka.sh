@@ -19,7 +19,7 @@ refuse() {
 needs() { hash "$@" || refuse 'apt install default-jdk-headless maven'; }
 skip_all() { refuse "$@"; }
 
-fetched_libs() (
+fetched_libs() {
     suite_dir=$(realpath "$(dirname "$0")/../clients") TEST_NAME='Apache Kafka' TEST_DIR=$(mktemp -d)
     trap 'rm -r "$TEST_DIR"' EXIT
     # shellcheck source=../clients/cache.sh
@@ -28,7 +28,7 @@ fetched_libs() (
     . "$suite_dir/java/prepare.sh"
     prepare_java >&2
     echo "$jars"
-)
+}
 
 libs=${KAFKA_LIBS:-$(fetched_libs)}
 first_port=${KAFKA_PORT:-19092}
