@@ -2,7 +2,7 @@
 """The start after kill -9. A node is killed once, and each round starts from that state of its disk."""
 
 import contextlib
-import functools
+import itertools
 import threading
 import time
 import typing
@@ -17,6 +17,7 @@ from three_nodes import wait_pause
 
 PARTITIONS, GIB, LOAD_SECONDS = 6, 1.35, 3
 GROWTH_SECONDS = 6  # The journal reaches its full size only in a pause.
+REPEATED_SECONDS_MAX = 10
 
 
 def start(title: str, node: Contender, disk: cloud_disk.Disk) -> Result:
@@ -34,6 +35,15 @@ def start(title: str, node: Contender, disk: cloud_disk.Disk) -> Result:
     return result
 
 
+def starts(title: str, node: Contender, disk: cloud_disk.Disk) -> typing.Iterator[Result]:
+    """A slow start is measured once, because the disk's rate sets its time."""
+    disk.save()
+    while True:
+        begun = time.monotonic()
+        result = start(title, node, disk)
+        yield from itertools.repeat(result) if time.monotonic() - begun > REPEATED_SECONDS_MAX else [result]
+
+
 @contextlib.contextmanager
 def killed_idle(bench: Bench, factor: int = 1) -> typing.Iterator[scene.Round]:
     gib = factor * GIB * bench.scale
@@ -42,12 +52,11 @@ def killed_idle(bench: Bench, factor: int = 1) -> typing.Iterator[scene.Round]:
         scene.fill(node, PARTITIONS, 1024 * gib)
         # The next program fills its disk while this one idles.
         killer = threading.Timer(bench.arguments.idle, node.kill)
-        save_once = functools.cache(disk.save)
+        results = starts(f"killed idle with {gib:.3g} GiB", node, disk)
 
         def measure() -> Result:
             killer.join()
-            save_once()
-            return start(f"killed idle with {gib:.3g} GiB", node, disk)
+            return next(results)
 
         killer.start()
         try:
@@ -69,5 +78,5 @@ def killed_busy(bench: Bench) -> typing.Iterator[scene.Round]:
             if load.poll() is not None:
                 raise RuntimeError("the load ended before the kill")
             node.kill()
-        disk.save()
-        yield functools.partial(start, "killed under load", node, disk)
+        results = starts("killed under load", node, disk)
+        yield lambda: next(results)
