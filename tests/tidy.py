@@ -549,7 +549,7 @@ def check_planted(tidy):
     program = shutil.which("patch")
     if program is None:
         return
-    for path in sorted(ROOT.glob("tests/sim/planted*/*.patch")):
+    for path in sorted(ROOT.glob("tests/*/planted*/*.patch")):
         result = subprocess.run([program, "-p1", "--dry-run", "--force", "-i", str(path)], cwd=ROOT,
                                 capture_output=True, text=True, check=False)
         if result.returncode != 0:

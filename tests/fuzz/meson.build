@@ -36,6 +36,7 @@ if meson.get_compiler('c').get_id() == 'clang'
         'principal_rules_fuzz': secure_dep,
         'registry_answer_fuzz': remote_registry_dep,
         'rest_request_fuzz': rest_dep,
+        'resume_point_fuzz': log_fixture_dep,
         'protobuf_fuzz': schema_dep,
         's3_fuzz': s3_dep,
         'sasl_fuzz': secure_dep,
