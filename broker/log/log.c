@@ -250,7 +250,7 @@ static enum error segments_recover(struct log *log, struct log_open_options *opt
     if (error != ERROR_NONE && error != ERROR_NOT_FOUND && error != ERROR_MALFORMED &&
         error != ERROR_TOO_LARGE)
         return failure_at(failure, error, "read %s", EPOCH_FILE_NAME);
-    error = log_resume_open(log, memory->has_list, &point);
+    error = log_resume_open(log, memory->has_list, options->log_start_offset, &point);
     if (error != ERROR_NONE)
         return failure_at(failure, error, "check %s", RESUME_POINT_FILE_NAME);
     if (point.bytes != NULL && point.seal.next_offset > options->recovery_point)

@@ -297,9 +297,13 @@ static enum error batch_replay(struct log *log, struct segment *segment, uint64_
 static enum error segment_replay(struct log *log, struct segment *segment, int64_t offset)
 {
     struct batch_header header;
-    uint64_t position;
+    uint64_t position = log->resume.position;
+    /* A search would first check the whole index. */
+    bool is_known = position > 0 && offset == log->resume.offset &&
+                    segment->place.base_offset == log->resume.base_offset;
     enum error error =
-        segment_find_offset(segment, offset, segment->size_bytes, &header, &position);
+        is_known ? ERROR_NONE
+                 : segment_find_offset(segment, offset, segment->size_bytes, &header, &position);
     if (error != ERROR_NONE)
         return error;
     struct segment_scan scan;

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
+#include "log/producer_budget.h"
 #include "log/segment_check.h"
 
 enum {
@@ -70,6 +71,8 @@ bool log_resume_is_due(const struct log *log)
 
 void log_resume_want(struct log *log)
 {
+    if (log->resume.has_failed) /* A retry at each sync would never end on a full disk. */
+        log->resume.position = 0;
     log->resume.is_wanted = true;
     log->resume.is_wanted = log_resume_is_due(log);
 }
@@ -85,7 +88,8 @@ void log_resume_begin(struct log *log, struct log_sync *sync)
     }
     struct log_resume before = log->resume;
     log->resume = resume_of(point);
-    bool is_first = before.position == 0 || before.base_offset != log->resume.base_offset;
+    bool is_first =
+        before.position == 0 || before.has_failed || before.base_offset != log->resume.base_offset;
     sync->resume = point;
     sync->resume_indexes = log->resume.synced_entries != (is_first ? 0 : before.synced_entries);
     /* Without their seals, a recovery would scan the earlier segments. */
@@ -122,8 +126,7 @@ void log_resume_end(struct log *log, struct log_sync *sync)
 {
     if (sync->resume == NULL)
         return;
-    if (sync->resume_error != ERROR_NONE) /* The next point syncs the indexes in any case. */
-        log->resume.synced_entries = 0;
+    log->resume.has_failed = sync->resume_error != ERROR_NONE;
     resume_point_done(sync->resume);
     memory_free(sync->resume);
     sync->resume = NULL;
@@ -156,16 +159,18 @@ void log_resume_outdate(struct log *log, const struct segment *segment)
 
 /* ---- resuming ---- */
 
-static enum error point_check(const struct log *log, const struct resume_point *point)
+static enum error point_check(const struct log *log, const struct resume_point *point,
+                              int64_t start)
 {
     uint32_t crc;
-    if (point->epochs_sum != log_epochs_sum(log, point->epochs_from, point->seal.next_offset))
+    if (!resume_point_has_epochs(point, &log->epochs, start))
         return ERROR_MALFORMED;
     enum error error = tail_crc_read(log, &point->seal, &crc);
     return error == ERROR_NONE && crc != point->tail_crc ? ERROR_MALFORMED : error;
 }
 
-enum error log_resume_open(struct log *log, bool has_list, struct resume_point *ret_point)
+enum error log_resume_open(struct log *log, bool has_list, int64_t start_offset,
+                           struct resume_point *ret_point)
 {
     *ret_point = (struct resume_point){0};
     if (log->directory_made)
@@ -174,7 +179,7 @@ enum error log_resume_open(struct log *log, bool has_list, struct resume_point *
     if (error == ERROR_NOT_FOUND)
         return ERROR_NONE;
     if (error == ERROR_NONE)
-        error = has_list ? point_check(log, ret_point) : ERROR_MALFORMED;
+        error = has_list ? point_check(log, ret_point, start_offset) : ERROR_MALFORMED;
     if (error == ERROR_NONE) {
         log->resume = resume_of(ret_point);
         return ERROR_NONE;
@@ -234,6 +239,7 @@ enum error log_resume_producers(struct log *log, int64_t *offset)
         return error_is_shortage(error) ? error : ERROR_NONE;
     if (point.seal.next_offset == log->resume.offset) {
         error = producers_replace(log, &point);
+        log_producers_shed(log); /* The budget may have been lowered. */
         *offset = log->resume.offset;
     }
     resume_point_done(&point);

@@ -23,7 +23,8 @@ void log_resume_end(struct log *log, struct log_sync *sync);
 
 /* Reads the point and compares it with the segment's bytes and the log's epochs. If it does not
  * fit, or the log has no list of this era, the file is removed and *ret_point has no bytes. */
-enum error log_resume_open(struct log *log, bool has_list, struct resume_point *ret_point);
+enum error log_resume_open(struct log *log, bool has_list, int64_t start_offset,
+                           struct resume_point *ret_point);
 
 /* Gives the segment and the log the state of a scan that has reached the point. If the indexes do
  * not fit, *ret_fits is false and the caller must scan the whole segment. */
@@ -37,7 +38,7 @@ enum error log_resume_producers(struct log *log, int64_t *offset);
 /* Removes the point from stable storage if it lies at or above `offset`. */
 enum error log_resume_drop(struct log *log, int64_t offset);
 
-/* The segment's indexes were made anew, so a point in it may no longer fit them. */
+/* The segment's indexes have changed, so a point in it may no longer fit them. */
 void log_resume_outdate(struct log *log, const struct segment *segment);
 
 #endif

@@ -79,6 +79,7 @@ struct log_resume {
     uint32_t position;
     uint32_t synced_entries; /* In that segment's three index files together. */
     bool is_wanted;
+    bool has_failed; /* It could not be written. */
 };
 
 /* A segment of ours ends where the next begins, unless the offsets jump at least this far. */

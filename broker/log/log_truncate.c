@@ -3,6 +3,7 @@
 #include "log/tier_state.h"
 
 #include "base/assertion.h"
+#include "log/log_resume.h"
 
 /* Removes segments [first, count) and their files, newest first, so that a crash leaves a log that
  * only ends later. */
@@ -45,6 +46,8 @@ static enum error segment_cut(struct log *log, struct segment *segment, int64_t 
         return error;
     else if (header.base_offset < offset)
         offset = header.base_offset;
+    if (position == log->resume.position) /* The cut may take the point's last index entry. */
+        log_resume_outdate(log, segment);
     int64_t text;
     error = segment_text_at(segment, position, &text);
     if (error == ERROR_NONE)

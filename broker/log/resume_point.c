@@ -17,6 +17,7 @@ enum {
     SEAL_AT = 20,
     NUMBERS_AT = SEAL_AT + SEAL_BYTES,
     NUMBER_BYTES = 8,
+    EPOCH_BYTES = 3 * NUMBER_BYTES,
     ABORTED_BYTES = 4 * NUMBER_BYTES,
     ENDED_BYTES = 2 * NUMBER_BYTES,
 };
@@ -87,8 +88,7 @@ static bool parts_find(struct resume_point *point)
 {
     struct input input = {.left = slice_from(point->bytes + NUMBERS_AT, point->size - NUMBERS_AT)};
     point->tail_crc = load_be32(point->bytes + TAIL_CRC_AT);
-    point->epochs_from = number_take(&input);
-    point->epochs_sum = (uint32_t)number_take(&input);
+    point->epochs = bytes_take(&input, (uint64_t)count_take(&input) * EPOCH_BYTES);
     point->sparse[0] = index_take(&input, OFFSET_ENTRY_BYTES);
     point->sparse[1] = index_take(&input, TIME_ENTRY_BYTES);
     point->sparse[2] = index_take(&input, LINE_ENTRY_BYTES);
@@ -141,6 +141,22 @@ void resume_point_done(struct resume_point *point)
 {
     memory_free(point->bytes);
     *point = (struct resume_point){0};
+}
+
+bool resume_point_has_epochs(const struct resume_point *point, const struct epoch_cache *epochs,
+                             int64_t start)
+{
+    for (struct input input = {.left = point->epochs}; input.left.size > 0;) {
+        int64_t epoch = number_take(&input);
+        int64_t first = number_take(&input);
+        int64_t end = number_take(&input);
+        if (first < start)
+            first = start;
+        if (first < end &&
+            (epoch_cache_at(epochs, first) != epoch || epoch_cache_at(epochs, end - 1) != epoch))
+            return false;
+    }
+    return true;
 }
 
 enum error resume_point_add_aborted(const struct resume_point *point,
@@ -201,6 +217,18 @@ static void number_put(struct output *output, int64_t number)
     output->size += NUMBER_BYTES;
 }
 
+static void epochs_put(struct output *output, const struct log *log, int64_t base, int64_t end)
+{
+    struct epoch_cache epochs = log_epochs_between(log, base, end);
+    number_put(output, epochs.count);
+    for (uint32_t i = 0; i < epochs.count; i++) {
+        const struct epoch_entry *entry = &epochs.entries[i];
+        number_put(output, entry->epoch);
+        number_put(output, entry->start_offset > base ? entry->start_offset : base);
+        number_put(output, i + 1 < epochs.count ? entry[1].start_offset : end);
+    }
+}
+
 static void sparse_put(struct output *output, const struct sparse_index *index)
 {
     size_t size = (size_t)index->pending_count * index->entry_bytes;
@@ -245,11 +273,8 @@ static void producer_put(struct output *output, const struct producer *producer)
 static void log_put(struct output *output, const struct log *log)
 {
     const struct segment *active = log_active(log);
-    int64_t base = active->place.base_offset;
-    int64_t from = log->start_offset > base ? log->start_offset : base;
     output->size = NUMBERS_AT;
-    number_put(output, from);
-    number_put(output, log_epochs_sum(log, from, active->next_offset));
+    epochs_put(output, log, active->place.base_offset, active->next_offset);
     sparse_put(output, &active->offsets);
     sparse_put(output, &active->times);
     sparse_put(output, &active->lines);

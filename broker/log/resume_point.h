@@ -3,7 +3,7 @@
  *
  *   header     "TFSRESU1", uint32 size, CRC-32C of the rest, CRC-32C of the segment's last bytes
  *   seal       of the segment up to that position, as in segment_list.h
- *   epochs     the first offset of their sum, that sum
+ *   epochs     count; leader epoch, first offset, end offset
  *   indexes    for each of the four: entries in its file, count, the entries that follow them
  *   ended      count; first offset, marker
  *   producers  count; id, epoch, time, start of its transaction, end of its marker, coordinator
@@ -31,8 +31,7 @@ struct resume_point {
     size_t size;
     uint32_t tail_crc;
     struct seal seal;
-    int64_t epochs_from;
-    uint32_t epochs_sum;
+    struct slice epochs;
     struct resume_index sparse[RESUME_SPARSE_INDEXES]; /* Offsets, times, lines. */
     struct resume_index aborted;
     struct slice ended;
@@ -49,6 +48,10 @@ void resume_point_finish(struct resume_point *point, uint32_t tail_crc);
 enum error resume_point_read(struct storage *storage, const char *directory,
                              struct resume_point *ret_point);
 void resume_point_done(struct resume_point *point);
+
+/* Whether the segment's offsets from `start` on still have the same leader epochs. */
+bool resume_point_has_epochs(const struct resume_point *point, const struct epoch_cache *epochs,
+                             int64_t start);
 
 /* Each adds its part of the point to the second argument. OUT_OF_MEMORY. */
 enum error resume_point_add_aborted(const struct resume_point *point,

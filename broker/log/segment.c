@@ -442,11 +442,11 @@ enum error segment_is_foreign(struct segment *segment, bool *ret_foreign)
 {
     uint8_t entry[LINE_ENTRY_BYTES];
     bool found = false;
-    enum error error =
-        sparse_index_floor(&segment->lines, &segment->place, LINE_KEY_POSITION, 0, entry, &found);
+    enum error error = sparse_index_first(&segment->lines, &segment->place, entry, &found);
     /* A power cut may leave zeros of an entry. */
     *ret_foreign = error == ERROR_NOT_FOUND ||
-                   (error == ERROR_NONE && found && line_entry_read(entry).first_offset == -1);
+                   (error == ERROR_NONE && found && line_entry_read(entry).first_offset == -1 &&
+                    line_entry_read(entry).position == 0);
     return error == ERROR_NOT_FOUND || error == ERROR_MALFORMED ? ERROR_NONE : error;
 }
 

@@ -205,6 +205,25 @@ uint32_t sparse_index_count(const struct sparse_index *index)
     return index->file_count + index->pending_count;
 }
 
+enum error sparse_index_first(struct sparse_index *index, const struct file_place *place,
+                              uint8_t *ret_entry, bool *ret_found)
+{
+    bool opened;
+    enum error error = sparse_index_load(index, place);
+    *ret_found = error == ERROR_NONE && sparse_index_count(index) > 0;
+    if (!*ret_found)
+        return error;
+    if (index->file_count == 0) {
+        memcpy(ret_entry, index->pending, index->entry_bytes);
+        return ERROR_NONE;
+    }
+    error = file_open(index, place, &opened);
+    if (error == ERROR_NONE)
+        error = entries_read(index, 0, 1, ret_entry);
+    file_close(index, opened);
+    return error;
+}
+
 const uint8_t *sparse_index_last(const struct sparse_index *index)
 {
     ASSERT(index->loaded);

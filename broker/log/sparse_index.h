@@ -63,6 +63,10 @@ static inline bool sparse_index_is_empty(const struct sparse_index *index)
     return index->loaded && sparse_index_count(index) == 0;
 }
 
+/* Reads the first entry, without a check of the file. Loads. */
+enum error sparse_index_first(struct sparse_index *index, const struct file_place *place,
+                              uint8_t *ret_entry, bool *ret_found);
+
 /* The last entry, pending or not; NULL when there is none. Loaded only. */
 const uint8_t *sparse_index_last(const struct sparse_index *index);
 

@@ -38,8 +38,10 @@ void partition_close_log(struct partition *partition, bool clean)
 void partition_discard_log(struct partition *partition)
 {
     ASSERT(partition->deleted);
-    /* A ticket is written by name: a late one would replace that of the next log of this name. */
-    if (!queue_is_busy(partition) && !partition->journal.writes_ticket)
+    /* A late ticket or resume point would replace that of the next log of this name. */
+    bool writes_by_name =
+        partition->journal.writes_ticket || (partition->syncing && partition->sync->resume != NULL);
+    if (!queue_is_busy(partition) && !writes_by_name)
         directory_move_release(partition->table, &partition->removal);
     if (partition->syncing || partition->journal.is_member || queue_is_busy(partition))
         return; /* Whichever ends last comes here again. */

@@ -12,6 +12,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *input, size_t input_size);
 static void parts_use(const struct resume_point *point, struct log *log)
 {
     struct transaction_index aborted = {0};
+    (void)resume_point_has_epochs(point, &log->epochs, 0);
     ASSERT(resume_point_add_aborted(point, &aborted) == ERROR_NONE);
     transaction_index_done(&aborted);
     ASSERT(resume_point_add_ended(point, log) == ERROR_NONE);

@@ -285,6 +285,22 @@ static void a_point_of_other_records_is_not_believed(void **state)
     fixture_done(&fixture);
 }
 
+static void the_point_outlives_deleted_records(void **state)
+{
+    (void)state;
+    struct fixture fixture;
+    plain_write(&fixture);
+    log_visible_advance(fixture.log, 1000);
+    assert_int_equal(log_start_advance(fixture.log, 500), ERROR_NONE);
+    fixture.leader_epoch = 1;
+    fixture_append(fixture.log, 1, 1); /* The file of the epochs now begins at 500. */
+    node_kill(&fixture);
+    (void)recover(&fixture);
+    assert_true(has_resumed(&fixture));
+    assert_int_equal(fixture_verify(fixture.log, 500), 1001);
+    fixture_done(&fixture);
+}
+
 static void only_a_successful_sync_writes_a_point(void **state)
 {
     (void)state;
@@ -304,6 +320,11 @@ static void only_a_successful_sync_writes_a_point(void **state)
         assert_int_equal(fixture_sync(fixture.log), i == 0 ? ERROR_STORAGE : ERROR_NONE);
         assert_true(simulated_storage_faults_met(fixture.disk) > 0);
         assert_int_equal(size_of(&fixture, POINT), 0);
+        simulated_storage_fail_end(fixture.disk);
+        assert_false(log_needs_sync(fixture.log));
+        if (i > 0) /* The next checkpoint tries again. */
+            point_store(&fixture);
+        assert_int_equal(size_of(&fixture, POINT) > 0, i > 0);
         fixture_done(&fixture);
     }
 }
@@ -317,6 +338,7 @@ int main(void)
         cmocka_unit_test(no_fault_beside_the_segment_changes_an_answer),
         cmocka_unit_test(skipped_damage_is_neither_served_nor_cut),
         cmocka_unit_test(a_point_of_other_records_is_not_believed),
+        cmocka_unit_test(the_point_outlives_deleted_records),
         cmocka_unit_test(only_a_successful_sync_writes_a_point),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
