@@ -10,7 +10,7 @@ foreach name : ['comparison_test', 'replica_test', 'rewinds_test', 'role_test', 
 endforeach
 test('partition_renewal_test', executable('partition_renewal_test', 'renewal_test.c', link_with: partition_fixture,
     dependencies: [partition_dep, simulation_dep]), suite: 'unit')
-foreach name : ['flush_test', 'journal_test', 'journal_care_test', 'journal_ring_test', 'preallocation_test', 'turns_test']
+foreach name : ['flush_test', 'journal_test', 'journal_care_test', 'journal_ring_test', 'preallocation_test', 'resume_test', 'turns_test']
     test('partition_' + name, executable('partition_' + name, name + '.c', 'journal_load.c', link_with: partition_fixture,
         dependencies: [partition_dep, simulation_dep]), suite: 'unit')
 endforeach
