@@ -18,6 +18,7 @@ log_sources = files(
     'journal/disk.c',
     'journal/kept.c',
     'journal/replay.c',
+    'journal/search.c',
     'layout.c',
     'key_map.c',
     'log.c',

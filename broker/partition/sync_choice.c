@@ -2,15 +2,16 @@
 /* The choice between the journal and syncs in place.
  *
  *   all use the journal --(its overhead keeps the disk busy)--> trial: large syncs go in place
- *           ^------------(the trial falls behind the journal's rate, or is old)------'
+ *           ^------(the trial falls behind the journal, is old, or the load pauses)--'
  *
  * It compares rates, because the time of one sync says nothing: a throttled disk answers at once
  * until its budget is spent, and then stalls whichever write comes next. */
 #include "partition/sync_choice.h"
 
 enum {
-    WINDOW_MS = 500, /* Several periods of a throttle. */
-    IDLE_MS = 100,   /* A longer pause of the load is left out of the window. */
+    WINDOW_MS = 500,  /* Several periods of a throttle. */
+    IDLE_MS = 100,    /* A longer pause of the load is left out of the window. */
+    FORGET_MS = 1000, /* After such a pause the next load may be a burst that fits the journal. */
     /* Overhead takes at least half of the time of a disk whose bandwidth is used up. */
     OVERHEAD_PERCENT_MIN = 30,
     GAIN_PERCENT_MIN = 10,
@@ -49,6 +50,9 @@ void sync_choice_note(struct sync_choice *choice, struct sync_load *load, struct
     window->bytes.overhead += bytes.overhead;
     if (load == NULL || bytes.journaled + bytes.in_place == 0)
         return;
+    /* Small syncs, such as commits of offsets, do not end a pause. */
+    if (2 * (bytes.journaled + bytes.in_place) >= choice->large_bytes)
+        choice->large_ended_ms = now_ms;
     load->mean_bytes = (7 * load->mean_bytes + bytes.journaled + bytes.in_place) / 8;
     if (load->mean_bytes >= choice->large_bytes) {
         window->large_bytes += bytes.journaled;
@@ -114,6 +118,17 @@ void sync_choice_decide(struct sync_choice *choice)
         trial_consider(choice);
     else
         return; /* Only a flush shows the disk's bandwidth. */
+    choice->window = (struct sync_window){0};
+}
+
+void sync_choice_note_idle(struct sync_choice *choice, int64_t now_ms)
+{
+    if (now_ms - choice->large_ended_ms < FORGET_MS)
+        return;
+    choice->in_place_bytes = 0;
+    choice->wins = 0;
+    choice->is_hurried = false;
+    /* A flush in the pause has the disk to itself, which would look like a shortage. */
     choice->window = (struct sync_window){0};
 }
 

@@ -29,11 +29,15 @@ enum error writer_put(struct journal_writer *writer, struct journal_record *reco
     char name[FILE_PATH_BYTES];
     struct storage_file *file = NULL;
     uint64_t block = 1 + writer->sequence % WRITER_RECORDS_PER_FILE;
-    journal_file_name((uint32_t)(writer->sequence / WRITER_RECORDS_PER_FILE % WRITER_FILES), name);
+    struct journal_head head = {
+        (uint32_t)(writer->sequence / WRITER_RECORDS_PER_FILE % WRITER_FILES), writer->sequence};
+    journal_file_name(head.file, name);
     record->id = writer->mark.id;
     record->sequence = ++writer->sequence;
     record->live_from = writer->live_from;
     enum error error = storage_open(writer->storage, name, STORAGE_WRITE, &file);
+    if (error == ERROR_NONE && block == 2)
+        error = journal_head_store(writer->storage, record->id, WRITER_FILE_BYTES, head);
     if (error == ERROR_NONE)
         error = journal_record_write(record, file, block * JOURNAL_BLOCK_BYTES);
     storage_close(file);

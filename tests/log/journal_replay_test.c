@@ -89,6 +89,19 @@ static void records_of_an_earlier_turn_do_not_count(void **state)
     assert_false(writer_was_reported(&c->writer, "event="));
 }
 
+/* A write to a part of an uncached page would make the kernel read that page first. */
+static void small_entries_are_written_a_page_at_a_time(void **state)
+{
+    struct crashed *c = *state;
+    bool is_damaged;
+    uint64_t before = simulated_storage_counters(c->disk.disk).writes;
+    assert_int_equal(journal_replay(c->disk.storage, c->disk.storage, &c->writer.mark, NULL, NULL,
+                                    &is_damaged, NULL),
+                     ERROR_NONE);
+    assert_int_equal(simulated_storage_counters(c->disk.disk).writes - before, 1);
+    assert_int_equal(recovered_end(c->disk.storage, c->disk.executor), CRASH_END);
+}
+
 static void any_bad_byte_of_the_last_record_is_named(void **state)
 {
     struct crashed *c = *state;
@@ -339,6 +352,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_sound_journal_is_replayed_and_removed),
         TEST(records_of_an_earlier_turn_do_not_count),
+        TEST(small_entries_are_written_a_page_at_a_time),
         TEST(any_bad_byte_of_the_last_record_is_named),
         TEST(any_bad_byte_of_an_earlier_record_is_damage),
         TEST(a_rotten_file_header_costs_no_record),

@@ -25,6 +25,7 @@ foreach name : [
     'file_name_test',
     'half_change_test',
     'journal_replay_test',
+    'journal_search_test',
     'journal_test',
     'key_map_test',
     'log_append_run_test',

@@ -12,6 +12,8 @@ enum {
     ROUNDS = 2 * LOAD_RECORDS_PER_TURN,
     IDLE_MS = 45000,
     PROMISED_MS = 300000,
+    HOUR_MS = 3600000,
+    MANY_FILES = 64,
 };
 
 static void idle(struct partition_fixture *f, int64_t ms)
@@ -55,6 +57,85 @@ static void only_load_makes_an_idle_journal_grow(void **state)
     f->table->journal.figures.journaled_bytes += LOAD_JOURNAL_BYTES;
     idle(f, 3000);
     assert_int_equal(files_with(f, JOURNAL_MAGIC), FILES);
+}
+
+static uint32_t file_count(const struct partition_fixture *f)
+{
+    return f->table->journal.ring.mark.file_count;
+}
+
+/* With the setting alone, a ring of many files would have 4 MiB in each. */
+static void many_files_allow(struct partition_fixture *f)
+{
+    f->table->journal.ring.files_max = f->table->journal.ring.files_limit = MANY_FILES;
+    load_rounds(f, 1, 4);
+}
+
+static void burst_pretend(struct partition_fixture *f, uint64_t files)
+{
+    f->table->journal.figures.journaled_bytes += files * FILE_BYTES;
+    idle(f, IDLE_MS);
+}
+
+static void a_journal_in_memory_stays_small(void **state)
+{
+    struct partition_fixture *f = *state;
+    f->table->journal.ring.storage->is_in_memory = true;
+    many_files_allow(f);
+    burst_pretend(f, MANY_FILES);
+    assert_int_equal(file_count(f), JOURNAL_FILES_FIRST);
+    for (int i = 0; i < 10; i++) {
+        load_rounds(f, 1, ROUNDS);
+        idle(f, 300);
+    }
+    assert_int_equal(file_count(f), 8);
+}
+
+static void the_ring_shrinks_to_the_load_of_the_last_hour(void **state)
+{
+    struct partition_fixture *f = *state;
+    many_files_allow(f);
+    for (int i = 0; i < 2; i++) {
+        burst_pretend(f, MANY_FILES);
+        idle(f, HOUR_MS - PROMISED_MS);
+        assert_int_equal(file_count(f), MANY_FILES);
+    }
+    burst_pretend(f, 2);
+    idle(f, PROMISED_MS);
+    assert_int_equal(file_count(f), 16);
+    load_rounds(f, 1, 1);
+    idle(f, HOUR_MS);
+    assert_false(load_has_file(f, "topicfs.journal.2"));
+    burst_pretend(f, MANY_FILES);
+    assert_int_equal(file_count(f), MANY_FILES);
+    load_expect_durable(f, 1, 5);
+}
+
+static void the_ring_of_the_last_run_shrinks_too(void **state)
+{
+    struct partition_fixture *f = *state;
+    ring_fill(f);
+    load_power_cut(f);
+    idle(f, HOUR_MS - IDLE_MS);
+    assert_int_equal(file_count(f), FILES);
+    idle(f, PROMISED_MS);
+    assert_int_equal(files_with(f, JOURNAL_MAGIC), JOURNAL_FILES_FIRST);
+    load_expect_durable(f, 2, ROUNDS);
+}
+
+static void a_start_reads_few_files_soon_after_a_burst(void **state)
+{
+    enum { BURST_ROUNDS = 36, PROBES_BYTES = MANY_FILES * 2 * JOURNAL_BLOCK_BYTES };
+    struct partition_fixture *f = *state;
+    many_files_allow(f);
+    burst_pretend(f, MANY_FILES);
+    load_rounds(f, 1, BURST_ROUNDS);
+    assert_in_range(f->table->journal.ring.live_count, 6, 8);
+    idle(f, 2500);
+    uint64_t before = simulated_storage_counters(f->disk).bytes_read;
+    load_expect_durable(f, 1, 4 + BURST_ROUNDS);
+    assert_in_range(simulated_storage_counters(f->disk).bytes_read - before, PROBES_BYTES,
+                    PROBES_BYTES + 4 * FILE_BYTES);
 }
 
 static void an_idle_journal_forgets_its_records(void **state)
@@ -194,6 +275,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         LOAD_TEST(only_load_makes_an_idle_journal_grow),
+        LOAD_TEST(a_journal_in_memory_stays_small),
+        LOAD_TEST(the_ring_shrinks_to_the_load_of_the_last_hour),
+        LOAD_TEST(the_ring_of_the_last_run_shrinks_too),
+        LOAD_TEST(a_start_reads_few_files_soon_after_a_burst),
         LOAD_TEST(an_idle_journal_forgets_its_records),
         LOAD_TEST(a_node_that_is_never_idle_forgets_them_too),
         LOAD_TEST(a_stop_keeps_the_files_without_their_records),

@@ -25,7 +25,8 @@ static void a_round_costs_one_sync_however_many_partitions_it_has(void **state)
     for (size_t i = 0; i < sizeof counts / sizeof *counts; i++) {
         uint64_t before = all_syncs(f);
         load_rounds(f, counts[i], 10);
-        assert_int_equal(all_syncs(f) - before, 10);
+        assert_int_equal(all_syncs(f) - before,
+                         10 + (i == 0)); /* The head is synced once a file. */
     }
     load_expect_durable(f, 1, WARM_ROUNDS + 40);
     assert_int_equal(fixture_end(load_partition(f, LOAD_PARTITIONS_MAX - 1)), WARM_ROUNDS + 10);
@@ -139,6 +140,29 @@ static void a_draft_that_cannot_be_written_is_synced_in_place(void **state)
     }
 }
 
+static void choice_force(struct partition_fixture *f, bool is_in_place)
+{
+    struct sync_choice *choice = &f->table->journal.choice;
+    choice->in_place_bytes = is_in_place;
+    choice->window = (struct sync_window){0};
+    choice->large_ended_ms = executor_monotonic_ms(f->table->options.executor);
+}
+
+static void the_first_sync_after_a_pause_uses_the_journal(void **state)
+{
+    struct partition_fixture *f = *state;
+    load_rounds(f, 3, WARM_ROUNDS + 1);
+    simulated_executor_run_for(f->events, 500); /* The pause ends between two looks. */
+    choice_force(f, true);
+    uint64_t before = partition_table_sync_figures(f->table).in_place_bytes;
+    simulated_executor_run_for(f->events, 1000);
+    load_rounds(f, 3, 1);
+    assert_int_equal(partition_table_sync_figures(f->table).in_place_bytes, before);
+    choice_force(f, true);
+    simulated_executor_run_for(f->events, 2000);
+    assert_false(partition_table_sync_figures(f->table).saves_bandwidth);
+}
+
 static void partitions_follow_the_choice_and_lose_nothing(void **state)
 {
     for (int switches = 1; switches <= 4; switches++) {
@@ -146,8 +170,7 @@ static void partitions_follow_the_choice_and_lose_nothing(void **state)
         load_rounds(f, 3, WARM_ROUNDS + 1);
         for (int i = 1; i <= switches; i++) {
             struct sync_figures before = partition_table_sync_figures(f->table);
-            f->table->journal.choice.in_place_bytes = i % 2;
-            f->table->journal.choice.window = (struct sync_window){0};
+            choice_force(f, i % 2);
             load_rounds(f, 3, 2);
             struct sync_figures after = partition_table_sync_figures(f->table);
             assert_int_equal(after.in_place_bytes > before.in_place_bytes, i % 2);
@@ -264,6 +287,7 @@ int main(void)
         LOAD_TEST(a_segment_that_cannot_be_read_is_synced_in_place),
         LOAD_TEST(a_part_may_lack_an_entry),
         LOAD_TEST(a_draft_that_cannot_be_written_is_synced_in_place),
+        LOAD_TEST(the_first_sync_after_a_pause_uses_the_journal),
         LOAD_TEST(partitions_follow_the_choice_and_lose_nothing),
         LOAD_TEST(a_log_without_a_ticket_is_synced_in_place),
         LOAD_TEST(no_answer_is_wrong_when_memory_is_short),

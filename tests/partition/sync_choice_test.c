@@ -136,6 +136,12 @@ static int run(struct model *m, int seconds)
     return (int)(100 * m->in_place / (m->in_place + m->journaled));
 }
 
+static void rest(struct model *m, int ms)
+{
+    m->now_ms += ms;
+    sync_choice_note_idle(&m->choice, (int64_t)m->now_ms);
+}
+
 static double rate_of(struct model m, enum way way)
 {
     m.way = way;
@@ -203,11 +209,47 @@ static void it_follows_the_load(void **state)
         m.groups[0].bytes = 80 * KIB;
         (void)run(&m, 3);
         assert_in_range(run(&m, 10), 95, 100);
-        m.now_ms += 60000; /* A pause says nothing about the disk. */
+        rest(&m, 900); /* A short pause says nothing about the disk. */
         assert_int_equal(run(&m, 1), 100);
         m.groups[0].bytes = 2 * KIB;
         (void)run(&m, 1);
         assert_int_equal(run(&m, 10), 0);
+    }
+}
+
+static void expect_burst_journaled(struct model *m)
+{
+    m->groups[0].bytes = 80 * KIB;
+    m->flush_bytes = 128 << 20;
+    assert_int_equal(run(m, 2), 0);
+}
+
+static void a_pause_ends_the_choice_also_beside_small_syncs(void **state)
+{
+    (void)state;
+    for (int trickle_bytes = 0; trickle_bytes <= 100; trickle_bytes += 100) {
+        struct model m = model_of(throttled, 6, 80 * KIB);
+        assert_in_range(run(&m, 10), 80, 100);
+        m.groups[0].bytes = trickle_bytes;
+        for (int i = 0; i < 4; i++) {
+            round_run(&m);
+            rest(&m, 250);
+        }
+        expect_burst_journaled(&m);
+        (void)run(&m, 10);
+        assert_in_range(run(&m, 10), 95, 100); /* A load that lasts leaves the journal again. */
+    }
+}
+
+static void a_flush_in_a_pause_does_not_send_the_next_burst_in_place(void **state)
+{
+    struct model m = model_of(throttled, 6, 80 * KIB);
+    (void)state;
+    for (int i = 0; i < 3; i++) {
+        expect_burst_journaled(&m);
+        m.flush_bytes = 0;
+        round_run(&m);
+        rest(&m, 0);
     }
 }
 
@@ -248,6 +290,8 @@ int main(void)
         cmocka_unit_test(each_partition_gets_its_own_way),
         cmocka_unit_test(only_the_largest_leave_when_operations_are_scarce_too),
         cmocka_unit_test(it_follows_the_load),
+        cmocka_unit_test(a_pause_ends_the_choice_also_beside_small_syncs),
+        cmocka_unit_test(a_flush_in_a_pause_does_not_send_the_next_burst_in_place),
         cmocka_unit_test(it_follows_a_disk_whose_burst_ends),
         cmocka_unit_test(it_returns_when_the_disk_gets_more_bandwidth),
         cmocka_unit_test(one_stall_does_not_end_a_trial_that_wins),

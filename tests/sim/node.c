@@ -89,6 +89,7 @@ void journal_switch_step(struct partition_table *table, uint64_t seed)
     uint64_t turn = (done.journaled_bytes + done.in_place_bytes) / 1024;
     table->journal.choice.in_place_bytes = limits[turn % 4];
     table->journal.choice.journal_rate = 1;
+    table->journal.choice.large_ended_ms = executor_monotonic_ms(table->options.executor);
 }
 
 void journal_expect_invariants(const struct core *core)

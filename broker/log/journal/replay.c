@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Replaying the journal: after a crash, or for logs whose sync has failed.
  *
- *   find the records in all files --> sort by sequence --> write each entry --> sync the segments
+ *   find the live records (search.c) --> write each entry --> sync the segments
  *
  * Only the last record can be torn: the next one is written after its sync. Any other record that
  * is missing or fails its checksum has rotted. */
@@ -15,27 +15,20 @@
 #include "log/checkpoint_table.h"
 #include "log/directory.h"
 #include "log/journal/format.h"
+#include "log/journal/search.h"
 #include "log/partition_name.h"
 #include "log/segment.h"
 #include "log/set_aside.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 
 enum {
     COMPARED_BYTES = 16 << 10, /* At a time. */
     /* With fewer free bytes than so many times the journal's, the replay spares space. */
     FREE_SPACE_FACTOR = 8,
-};
-
-struct found_record {
-    uint64_t sequence;
-    uint64_t live_from;
-    uint32_t file;
-    uint32_t position;
-    uint32_t body_size;
-    uint32_t body_crc;
+    PAGE_BYTES = 4096,
+    TAILS_MAX = 4096, /* Only so many targets hold back a page, which bounds the memory. */
 };
 
 /* A segment that entries name. */
@@ -49,23 +42,19 @@ struct target {
     struct storage_file *file; /* Open until its sync: a close could lose a write error. */
     char path[FILE_PATH_BYTES];
     UT_hash_handle hh;
+    bool holds_tail;
+    uint64_t tail_position;
+    size_t tail_size;
+    uint8_t tail[]; /* With `holds_tail`, a page for bytes that are not written yet. */
 };
 
 struct replay {
     struct storage *storage;
-    struct storage *files; /* Has the journal. */
-    uint64_t witnessed;    /* That record was on stable storage; 0: unknown. */
-    const struct journal_mark *mark;
+    struct journal_search search;
     const struct journal_rewrite *rewrite; /* NULL: after a crash, for all logs. */
     struct checkpoint_table *synced;       /* Result, after a crash. */
     struct checkpoint_table *unowned;      /* The same for entries whose ticket is gone. */
     struct failure *failure;
-    uint8_t *bytes; /* Holds file `loaded`, which has `size` bytes. */
-    uint32_t loaded;
-    size_t size;
-    struct found_record *records;
-    size_t record_count;
-    uint64_t journal_bytes;
     bool spares_space; /* Bytes that the disk has are not written again. */
     struct target *targets;
     uint64_t entry_count;
@@ -74,97 +63,6 @@ struct replay {
     bool is_tail_cut;    /* The last record fails a checksum, or may be one whose header does. */
     char subject[sizeof "journal=0123456789abcdef"];
 };
-
-/* ---- finding records ---- */
-
-static enum error file_load(struct replay *replay, uint32_t index)
-{
-    char name[FILE_PATH_BYTES];
-    struct storage_file *file = NULL;
-    ASSERT(index < replay->mark->file_count);
-    if (index == replay->loaded)
-        return ERROR_NONE;
-    journal_file_name(index, name);
-    enum error error = storage_open(replay->files, name, STORAGE_READ, &file);
-    if (error == ERROR_NONE)
-        error = storage_read(file, 0, replay->bytes, JOURNAL_FILE_BYTES_MAX, &replay->size);
-    storage_close(file);
-    replay->loaded = index;
-    if (error == ERROR_NONE && replay->size == 0)
-        error = ERROR_NOT_FOUND;
-    if (error == ERROR_NOT_FOUND || error == ERROR_STORAGE)
-        return failure_because(replay->failure, error,
-                               "%s is %s: check topicfs.journal.dir. If it is lost, set "
-                               "topicfs.journal.lost=%016" PRIx64,
-                               name, error == ERROR_NOT_FOUND ? "missing" : "unreadable",
-                               replay->mark->id);
-    return error == ERROR_NONE ? error : failure_at(replay->failure, error, "read %s", name);
-}
-
-static enum error header_check(struct replay *replay, uint32_t index)
-{
-    const uint8_t *header = replay->bytes;
-    bool is_sound = journal_header_is_sound(header, replay->size);
-    if (is_sound && (load_be64(header + FILE_ID_AT) != replay->mark->id ||
-                     load_be32(header + FILE_INDEX_AT) != index))
-        return failure_because(
-            replay->failure, ERROR_MALFORMED,
-            JOURNAL_FILE_PREFIX "%" PRIu32 " is from another node or run: " JOURNAL_ADVICE, index);
-    if (is_sound && load_be32(header + FILE_SIZE_AT) == JOURNAL_BLOCK_BYTES)
-        return ERROR_NONE; /* A crash may have interrupted journal_file_empty. */
-    replay->faults += !is_sound || load_be32(header + FILE_SIZE_AT) != replay->size;
-    return ERROR_NONE;
-}
-
-/* A record's contents cannot pass for a header: no client knows the journal's id. A block that has
- * either the id or the checksum that goes with it is a header that has rotted. */
-static bool record_begins(struct replay *replay, const uint8_t *block)
-{
-    uint8_t header[RECORD_CRC_AT];
-    memcpy(header, block, sizeof header);
-    store_be64(header, replay->mark->id);
-    bool has_id = load_be64(block) == replay->mark->id;
-    bool has_crc = load_be32(block + RECORD_CRC_AT) == crc32c(0, header, sizeof header);
-    replay->is_tail_cut = replay->is_tail_cut || has_id != has_crc;
-    return has_id && has_crc;
-}
-
-static enum error file_scan(struct replay *replay, uint32_t index)
-{
-    enum error error = file_load(replay, index);
-    if (error == ERROR_NONE)
-        error = header_check(replay, index);
-    replay->journal_bytes += replay->size;
-    size_t block_count = replay->size / JOURNAL_BLOCK_BYTES;
-    if (error != ERROR_NONE || block_count == 0)
-        return error;
-    struct found_record *grown =
-        memory_resize(replay->records, (replay->record_count + block_count) * sizeof *grown);
-    if (grown == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    replay->records = grown;
-    for (size_t block = 1; block < block_count; block++) {
-        size_t position = block * JOURNAL_BLOCK_BYTES;
-        const uint8_t *header = replay->bytes + position;
-        if (!record_begins(replay, header))
-            continue;
-        grown[replay->record_count++] = (struct found_record){
-            .sequence = load_be64(header + RECORD_SEQUENCE_AT),
-            .live_from = load_be64(header + RECORD_LIVE_FROM_AT),
-            .file = index,
-            .position = (uint32_t)position,
-            .body_size = load_be32(header + RECORD_SIZE_AT),
-            .body_crc = load_be32(header + RECORD_BODY_CRC_AT),
-        };
-    }
-    return ERROR_NONE;
-}
-
-static int by_sequence(const void *a, const void *b)
-{
-    const struct found_record *one = a, *other = b;
-    return one->sequence < other->sequence ? -1 : one->sequence > other->sequence;
-}
 
 /* ---- segments ---- */
 
@@ -240,9 +138,11 @@ static enum error target_get(struct replay *replay, const uint8_t *entry, const 
     *ret_target = target;
     if (target != NULL)
         return ERROR_NONE;
-    target = memory_allocate(sizeof *target);
+    bool holds_tail = HASH_COUNT(replay->targets) < TAILS_MAX;
+    target = memory_allocate(sizeof *target + (holds_tail ? PAGE_BYTES : 0));
     if (target == NULL)
         return ERROR_OUT_OF_MEMORY;
+    target->holds_tail = holds_tail;
     memcpy(target->key, entry, sizeof target->key);
     HASH_ADD(hh, replay->targets, key, sizeof target->key, target);
     if (target->hh.tbl == NULL) {
@@ -298,6 +198,49 @@ static enum error target_restore(struct replay *replay, struct target *target, u
     return storage_write(target->file, position, batches.data, batches.size);
 }
 
+static enum error tail_write(struct replay *replay, struct target *target)
+{
+    struct slice tail = slice_from(target->tail, target->tail_size);
+    target->tail_size = 0;
+    return tail.size > 0 ? target_restore(replay, target, target->tail_position, tail) : ERROR_NONE;
+}
+
+/* The kernel reads an uncached page before it overwrites a part of it. That would cost a read for
+ * each entry. So the end of an entry waits until the next entry has filled its page. */
+static enum error pages_write(struct replay *replay, struct target *target, uint64_t position,
+                              struct slice bytes)
+{
+    bool follows = position == target->tail_position + target->tail_size;
+    enum error error = follows ? ERROR_NONE : tail_write(replay, target);
+    for (size_t at = 0, size; error == ERROR_NONE && at < bytes.size; at += size) {
+        size_t left = bytes.size - at, room = PAGE_BYTES - (position + at) % PAGE_BYTES;
+        if (room == PAGE_BYTES && left >= PAGE_BYTES) {
+            size = left - left % PAGE_BYTES;
+            error =
+                target_restore(replay, target, position + at, slice_from(bytes.data + at, size));
+            continue;
+        }
+        size = left < room ? left : room;
+        ASSERT(target->tail_size + size <= PAGE_BYTES);
+        memcpy(target->tail + target->tail_size, bytes.data + at, size);
+        target->tail_position = position + at - target->tail_size;
+        target->tail_size += size;
+        if (size == room)
+            error = tail_write(replay, target);
+    }
+    return error;
+}
+
+static enum error tails_write(struct replay *replay)
+{
+    for (struct target *target = replay->targets; target != NULL; target = target->hh.next) {
+        enum error error = tail_write(replay, target);
+        if (error != ERROR_NONE)
+            return failure_at(replay->failure, error, "replay the journal into %s", target->path);
+    }
+    return ERROR_NONE;
+}
+
 static enum error target_write(struct replay *replay, struct target *target, uint64_t position,
                                struct slice batches)
 {
@@ -307,11 +250,11 @@ static enum error target_write(struct replay *replay, struct target *target, uin
         replay->void_count++;
         return ERROR_NONE;
     }
-    enum error error = target_restore(replay, target, position, batches);
     if (position + batches.size > target->size)
         target->size = position + batches.size;
     replay->entry_count++;
-    return error;
+    return target->holds_tail ? pages_write(replay, target, position, batches)
+                              : target_restore(replay, target, position, batches);
 }
 
 /* An entry proves that the log was durable up to its end, so no crash explains damage before it.
@@ -406,14 +349,15 @@ static enum error entries_write(struct replay *replay, const uint8_t *entry, siz
 static enum error record_replay(struct replay *replay, const struct found_record *record,
                                 bool is_last)
 {
-    enum error error = file_load(replay, record->file);
+    struct journal_search *search = &replay->search;
+    enum error error = journal_search_load(search, record->file);
     size_t body_at = record->position + JOURNAL_RECORD_HEADER_BYTES;
     if (error != ERROR_NONE)
         return error;
-    ASSERT(replay->loaded == record->file && record->position >= JOURNAL_BLOCK_BYTES);
-    if (body_at + record->body_size <= replay->size &&
-        crc32c(0, replay->bytes + body_at, record->body_size) == record->body_crc)
-        return entries_write(replay, replay->bytes + body_at, record->body_size);
+    ASSERT(search->loaded == record->file && record->position >= JOURNAL_BLOCK_BYTES);
+    if (body_at + record->body_size <= search->size &&
+        crc32c(0, search->bytes + body_at, record->body_size) == record->body_crc)
+        return entries_write(replay, search->bytes + body_at, record->body_size);
     replay->is_tail_cut = replay->is_tail_cut || is_last;
     replay->faults += !is_last;
     return ERROR_NONE;
@@ -421,33 +365,34 @@ static enum error record_replay(struct replay *replay, const struct found_record
 
 static enum error records_replay(struct replay *replay)
 {
-    if (replay->record_count == 0)
+    const struct journal_search *search = &replay->search;
+    if (search->record_count == 0)
         return ERROR_NONE;
-    qsort(replay->records, replay->record_count, sizeof *replay->records, by_sequence);
-    const struct found_record *last = &replay->records[replay->record_count - 1];
+    const struct found_record *last = &search->records[search->record_count - 1];
     uint64_t expected = last->live_from;
     enum error error = ERROR_NONE;
-    for (const struct found_record *at = replay->records; error == ERROR_NONE && at <= last; at++) {
+    for (const struct found_record *at = search->records; error == ERROR_NONE && at <= last; at++) {
         if (at->sequence < expected) /* From an earlier turn of the ring. */
             continue;
         replay->faults += at->sequence > expected;
         expected = at->sequence + 1;
-        error = record_replay(replay, at, at == last && at->sequence > replay->witnessed);
+        error = record_replay(replay, at, at == last && at->sequence > search->witnessed);
     }
-    return error;
+    return error == ERROR_NONE ? tails_write(replay) : error;
 }
 
 /* A copy, so that a crash meanwhile leaves the journal whole. */
 static enum error journal_set_aside(struct replay *replay)
 {
+    struct journal_search *search = &replay->search;
     char path[FILE_PATH_BYTES];
     enum error error = set_aside_make(replay->storage);
-    for (uint32_t i = 0; error == ERROR_NONE && i < replay->mark->file_count; i++) {
+    for (uint32_t i = 0; error == ERROR_NONE && i < search->mark->file_count; i++) {
         (void)snprintf(path, sizeof path, SET_ASIDE_DIRECTORY "/journal-%016" PRIx64 ".%" PRIu32,
-                       replay->mark->id, i);
-        error = file_load(replay, i);
+                       search->mark->id, i);
+        error = journal_search_load(search, i);
         if (error == ERROR_NONE)
-            error = storage_write_whole(replay->storage, path, replay->bytes, replay->size);
+            error = storage_write_whole(replay->storage, path, search->bytes, search->size);
     }
     if (error != ERROR_NONE)
         return failure_at(replay->failure, error,
@@ -456,7 +401,7 @@ static enum error journal_set_aside(struct replay *replay)
            "faults=%" PRIu64 " file=" SET_ASIDE_DIRECTORY "/journal-%016" PRIx64 ".* lost=\"the "
            "newest records of some partitions may be missing on this node\" do=\"check the disk; "
            "then remove the copy. Only partitions with other replicas get their records back\"",
-           replay->faults, replay->mark->id);
+           replay->faults, search->mark->id);
     return ERROR_NONE;
 }
 
@@ -464,35 +409,16 @@ static bool space_is_scarce(const struct replay *replay)
 {
     struct storage_space space;
     return storage_space(replay->storage, &space) == ERROR_NONE &&
-           space.free_bytes / FREE_SPACE_FACTOR < replay->journal_bytes;
-}
-
-/* An old copy is refused before it is replayed, because the right one may still exist. */
-static enum error age_check(struct replay *replay)
-{
-    bool is_reached = replay->witnessed == 0;
-    for (size_t i = 0; i < replay->record_count; i++)
-        is_reached = is_reached || replay->records[i].sequence >= replay->witnessed;
-    if (!is_reached && replay->faults == 0 && !replay->is_tail_cut)
-        return failure_because(
-            replay->failure, ERROR_STALE,
-            "it is an old copy that lacks acknowledged records: " JOURNAL_ADVICE);
-    replay->faults += !is_reached;
-    return ERROR_NONE;
+           space.free_bytes / FREE_SPACE_FACTOR < replay->search.journal_bytes;
 }
 
 static enum error replay_run(struct replay *replay)
 {
-    ASSERT(replay->mark->id != 0 && replay->mark->file_count <= JOURNAL_FILES_MAX);
-    replay->bytes = memory_allocate_raw(JOURNAL_FILE_BYTES_MAX);
-    replay->loaded = UINT32_MAX;
-    enum error error = replay->bytes == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
     (void)snprintf(replay->subject, sizeof replay->subject, "journal=%016" PRIx64,
-                   replay->mark->id);
-    for (uint32_t i = 0; error == ERROR_NONE && i < replay->mark->file_count; i++)
-        error = file_scan(replay, i);
-    if (error == ERROR_NONE)
-        error = age_check(replay);
+                   replay->search.mark->id);
+    enum error error = journal_search_run(&replay->search);
+    replay->faults = replay->search.faults;
+    replay->is_tail_cut = replay->search.has_rotten_header;
     replay->spares_space = replay->rewrite == NULL && space_is_scarce(replay);
     if (error == ERROR_NONE)
         error = records_replay(replay);
@@ -510,8 +436,7 @@ static void replay_done(struct replay *replay)
         storage_close(target->file);
         memory_free(target);
     }
-    memory_free(replay->records);
-    memory_free(replay->bytes);
+    journal_search_done(&replay->search);
 }
 
 enum error journal_replay(struct storage *storage, struct storage *files,
@@ -520,14 +445,13 @@ enum error journal_replay(struct storage *storage, struct storage *files,
                           struct failure *failure)
 {
     struct replay replay = {.storage = storage,
-                            .files = files,
-                            .mark = mark,
+                            .search = {.files = files, .mark = mark, .failure = failure},
                             .synced = synced,
                             .unowned = unowned,
                             .failure = failure};
     struct journal_witness witness;
     enum error error = journal_witness_read(storage, &witness, failure);
-    replay.witnessed = witness.id == mark->id ? witness.sequence : 0;
+    replay.search.witnessed = witness.id == mark->id ? witness.sequence : 0;
     if (error == ERROR_NONE)
         error = replay_run(&replay);
     if (error == ERROR_NONE && replay.faults > 0)
@@ -548,15 +472,15 @@ enum error journal_replay(struct storage *storage, struct storage *files,
 enum error journal_rewrite(struct storage *storage, const struct journal_rewrite *rewrite)
 {
     struct failure failure = {0};
-    struct replay replay = {.storage = storage,
-                            .files = rewrite->files,
-                            .mark = &rewrite->mark,
-                            .rewrite = rewrite,
-                            .failure = &failure};
+    struct replay replay = {
+        .storage = storage,
+        .search = {.files = rewrite->files, .mark = &rewrite->mark, .failure = &failure},
+        .rewrite = rewrite,
+        .failure = &failure};
     enum error error = replay_run(&replay);
     if (error == ERROR_NONE &&
-        (replay.faults > 0 || replay.is_tail_cut || replay.record_count == 0 ||
-         replay.records[replay.record_count - 1].sequence != rewrite->last_sequence))
+        (replay.faults > 0 || replay.is_tail_cut || replay.search.record_count == 0 ||
+         replay.search.records[replay.search.record_count - 1].sequence != rewrite->last_sequence))
         error = ERROR_CORRUPT_MESSAGE;
     replay_done(&replay);
     return error;

@@ -26,7 +26,23 @@ bool journal_header_is_sound(const uint8_t *header, size_t size)
            load_be32(header + FILE_CRC_AT) == crc32c(0, header, FILE_CRC_AT);
 }
 
-enum error journal_header_write(struct storage_file *file, struct journal_header header)
+static uint32_t head_crc(const uint8_t *header)
+{
+    return crc32c(load_be32(header + FILE_CRC_AT), header + HEAD_FILE_AT,
+                  HEAD_CRC_AT - HEAD_FILE_AT);
+}
+
+bool journal_head_parse(const uint8_t *header, struct journal_head *ret_head)
+{
+    if (load_be32(header + HEAD_CRC_AT) != head_crc(header))
+        return false;
+    ret_head->file = load_be32(header + HEAD_FILE_AT);
+    ret_head->sequence = load_be64(header + HEAD_SEQUENCE_AT);
+    return true;
+}
+
+static enum error first_block_write(struct storage_file *file, struct journal_header header,
+                                    struct journal_head head)
 {
     uint8_t memory[2 * JOURNAL_BLOCK_BYTES] = {0}, *block = journal_align(memory);
     memcpy(block, JOURNAL_MAGIC, FILE_ID_AT);
@@ -34,7 +50,32 @@ enum error journal_header_write(struct storage_file *file, struct journal_header
     store_be32(block + FILE_INDEX_AT, header.index);
     store_be32(block + FILE_SIZE_AT, header.size);
     store_be32(block + FILE_CRC_AT, crc32c(0, block, FILE_CRC_AT));
+    store_be32(block + HEAD_FILE_AT, head.file);
+    store_be64(block + HEAD_SEQUENCE_AT, head.sequence);
+    store_be32(block + HEAD_CRC_AT, head_crc(block));
     return storage_write(file, 0, block, JOURNAL_BLOCK_BYTES);
+}
+
+enum error journal_header_write(struct storage_file *file, struct journal_header header)
+{
+    return first_block_write(file, header, (struct journal_head){0});
+}
+
+/* The file is opened anew, because another thread may be erasing it. The header's own bytes stay
+ * the same, so a torn write can damage only the head. */
+enum error journal_head_store(struct storage *storage, uint64_t id, uint32_t file_bytes,
+                              struct journal_head head)
+{
+    struct storage_file *file = NULL;
+    ASSERT(head.file < JOURNAL_FILES_MAX && head.sequence > 0);
+    enum error error =
+        storage_open(storage, JOURNAL_FILE_PREFIX "0", STORAGE_WRITE | STORAGE_UNCACHED, &file);
+    if (error == ERROR_NONE)
+        error = first_block_write(file, (struct journal_header){id, 0, file_bytes}, head);
+    if (error == ERROR_NONE)
+        error = storage_sync(file);
+    storage_close(file);
+    return error;
 }
 
 enum error journal_file_zero(struct storage_file *file, uint32_t from, uint32_t end)

@@ -17,7 +17,12 @@ enum {
     /* The ring is made ready for so many times the bytes of its busiest period. */
     LOAD_PERIOD_MS = 15000,
     LOAD_FACTOR = 8,
-    QUIET_FLUSH_PART = 8, /* A quiet node is flushed if more than this part of the ring is live. */
+    SHRINK_MS = 3600000,  /* The ring shrinks when no load has needed half of it for so long. */
+    MEMORY_FILES_MAX = 8, /* A flush costs nothing in memory, so a larger ring gains nothing. */
+    QUIET_FLUSH_PART = 8, /* An idle node is flushed if more than this part of the ring is live. */
+    /* A pause leaves so many live files for a replay, and more where a flush takes many syncs. */
+    QUIET_LIVE_FILES = 2,
+    QUIET_PINS_PER_FILE = 32,
     /* A file is flushed at this age. That costs a sync for each pin, so many pins wait longer. */
     LIVE_MS = 15000,
     LIVE_MS_PER_PIN = 10,
@@ -53,6 +58,26 @@ bool care_is_idle(const struct partition_table *table)
 
 /* ---- the size ---- */
 
+/* The present load would like a ring of `files`. */
+static void need_note(struct partition_table *table, uint32_t files)
+{
+    struct journal_ring *ring = &table->journal.ring;
+    struct journal_care *care = &table->journal.care;
+    if (files > care->files_peak)
+        care->files_peak = files;
+    if (2 * care->files_peak < ring->mark.file_count) {
+        if (now_ms(table) - care->needed_ms < SHRINK_MS)
+            return;
+        care->files_ready =
+            care->files_peak > JOURNAL_FILES_FIRST ? care->files_peak : JOURNAL_FILES_FIRST;
+        ring->files_wanted = JOURNAL_FILES_FIRST;
+        if (care->files_ready < ring->files_limit)
+            ring->files_limit = care->files_ready;
+    }
+    care->needed_ms = now_ms(table);
+    care->files_peak = 0;
+}
+
 static void load_note(struct partition_table *table)
 {
     struct journal *journal = &table->journal;
@@ -62,8 +87,10 @@ static void load_note(struct partition_table *table)
     /* A ring that is too small sends most of a burst in place, so the last second counts whole. */
     uint64_t recent = (synced_bytes(journal) - care->looked_bytes) / journal->ring.file_bytes;
     uint32_t ready = ring_bounded(&journal->ring, LOAD_FACTOR * (files > recent ? files : recent));
-    if (files >= JOURNAL_FILES_FIRST && ready > care->files_ready)
+    if (files >= JOURNAL_FILES_FIRST && ready > care->files_ready &&
+        !journal->ring.storage->is_in_memory)
         care->files_ready = ready;
+    need_note(table, ready);
     care->was_light = load_is_light(journal);
     care->looked_bytes = synced_bytes(journal);
     /* A period does not end inside a short burst, which it would count as two. */
@@ -82,6 +109,8 @@ static uint32_t files_allowed(const struct partition_table *table, uint32_t held
         return ring_bounded(ring, held);
     uint64_t count = (space.free_bytes / ring->file_bytes + held) /
                      (journal_has_own_disk(table) ? OWN_DISK_SPACE_PART : FREE_SPACE_PART);
+    if (ring->storage->is_in_memory && count > MEMORY_FILES_MAX)
+        count = MEMORY_FILES_MAX;
     if (count >= JOURNAL_FILES_FIRST)
         return ring_bounded(ring, count);
     /* A ring of one file could not turn, and would keep its records. */
@@ -177,6 +206,19 @@ static bool erase_consider(struct partition_table *table, int64_t age_ms)
     return true;
 }
 
+/* A flush in a pause makes room for the next burst, and shortens the start after a crash. It writes
+ * little once the logs were written back, so then it need not wait until the node is idle. */
+static bool pause_wants_flush(const struct partition_table *table)
+{
+    const struct journal_ring *ring = &table->journal.ring;
+    if (!pacer_is_quiet(&table->pacer))
+        return false;
+    if (care_is_idle(table) && ring->live_count > ring->mark.file_count / QUIET_FLUSH_PART)
+        return true;
+    return list_empty(&table->flush.dirty) &&
+           ring->live_count > QUIET_LIVE_FILES + ring->pin_count / QUIET_PINS_PER_FILE;
+}
+
 static void live_files_release(struct partition_table *table)
 {
     struct journal_ring *ring = &table->journal.ring;
@@ -188,10 +230,9 @@ static void live_files_release(struct partition_table *table)
     ring->must_turn = (active->has_entries && active->turn_ms <= before_ms) ||
                       active->index >= ring->files_limit || ring->position == ring->file_bytes;
     journal_release(table);
-    bool is_quiet = care_is_idle(table) && pacer_is_quiet(&table->pacer);
     if (ring->live_count > 1 && !table->flush.under_way &&
         (journal_file_at(ring->live.next)->turn_ms <= before_ms || is_shrinking(ring) ||
-         (is_quiet && ring->live_count > ring->mark.file_count / QUIET_FLUSH_PART)))
+         pause_wants_flush(table)))
         flush_start(table);
 }
 
@@ -264,6 +305,7 @@ static void look(struct timer *timer)
     if (table->journal.ring.mark.file_count > 0 && !table->closing) {
         load_note(table);
         space_note(table);
+        journal_note_idle(table);
         live_files_release(table);
     } else {
         table->journal.care.refusals = storage_full_count(table->journal.ring.storage);
@@ -278,7 +320,7 @@ void care_init(struct partition_table *table)
     if (journal->ring.storage == NULL)
         return;
     journal->care.timer.fire = look;
-    journal->care.period_ms = now_ms(table);
+    journal->care.period_ms = journal->care.needed_ms = now_ms(table);
     journal->care.refusals = storage_full_count(journal->ring.storage);
     if (log_directory_kept_journal(table->options.directory)->count > 0)
         executor_timer_start(table->options.executor, &journal->care.timer, FIRST_LOOK_MS);

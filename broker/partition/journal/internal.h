@@ -20,6 +20,9 @@ static inline int64_t journal_file_oldest_ms(const struct journal_file *file)
 /* Turns the ring and frees its files as a record would, in case that none comes. */
 void journal_release(struct partition_table *table);
 
+/* Lets the choice see a pause of the load, unless a client waits for the disk. */
+void journal_note_idle(struct partition_table *table);
+
 /* ---- care.c ---- */
 
 void care_init(struct partition_table *table);

@@ -33,7 +33,7 @@ enum {
     /* Below this size, a sync in place writes more for the filesystem than the journal's copy. */
     LARGE_SYNC_BYTES = 24 << 10,
     RETRY_MS = 5000,
-    REWRITE_PAUSE_MAX_MS = 64 * RETRY_MS, /* Each attempt reads the whole journal. */
+    REWRITE_PAUSE_MAX_MS = 64 * RETRY_MS, /* Each attempt reads all live files. */
 };
 
 static struct partition *member_at(struct list *link)
@@ -64,7 +64,12 @@ static void record_run(struct work *work)
     {
         journal_record_add(&journal->record, &member_at(link)->journal.entry);
     }
-    journal->error = journal_record_write(&journal->record, journal->file, journal->position);
+    journal->error = ERROR_NONE;
+    if (journal->record.sequence == journal->head.sequence + 1)
+        journal->error = journal_head_store(journal->ring.storage, journal->record.id,
+                                            journal->ring.file_bytes, journal->head);
+    if (journal->error == ERROR_NONE)
+        journal->error = journal_record_write(&journal->record, journal->file, journal->position);
 }
 
 /* Takes the member's hold. */
@@ -414,7 +419,9 @@ static void record_write(struct partition_table *table)
         journal->record.sequence++;
     journal->record.live_from = ring_live_from(&journal->ring);
     journal->record.size = JOURNAL_RECORD_HEADER_BYTES;
-    journal->file = ring_active(&journal->ring)->file;
+    const struct journal_file *active = ring_active(&journal->ring);
+    journal->file = active->file;
+    journal->head = (struct journal_head){active->index, active->first_sequence};
     journal->position = journal->ring.position;
     journal->work = (struct work){.run = record_run, .done = record_done};
     if (!journal->has_failed && !sync_choice_saves_bandwidth(&journal->choice))
@@ -467,6 +474,14 @@ void journal_release(struct partition_table *table)
         record_ask(table);
 }
 
+void journal_note_idle(struct partition_table *table)
+{
+    struct journal *journal = &table->journal;
+    if (!journal->is_writing && list_empty(&journal->wanted) && table->syncs_under_way == 0 &&
+        table->sync_wanted_count == 0)
+        sync_choice_note_idle(&journal->choice, now_ms(table));
+}
+
 static bool memory_prepare(struct journal *journal)
 {
     if (journal->record_memory != NULL)
@@ -491,6 +506,7 @@ bool journal_sync(struct partition *partition)
     struct partition_table *table = partition->table;
     struct journal *journal = &table->journal;
     const struct log *log = partition->log;
+    journal_note_idle(table);
     if (resumption_is_due(table))
         record_ask(table);
     if (log == NULL || table->closing || is_paused(journal) || !log_journal_qualifies(log))
