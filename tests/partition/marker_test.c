@@ -127,6 +127,31 @@ static void a_guard_outlives_its_partition(void **state)
     partition_guard_end(&guard);
 }
 
+static void only_the_previous_marker_spares_a_guard(void **state)
+{
+    static const struct {
+        int16_t batch_epoch, marker_epoch;
+        int8_t version;
+        bool breaks;
+    } cases[] = {
+        {1, 1, 2, false}, {2, 3, 2, true}, {4, 4, 0, true}, {INT16_MAX, INT16_MAX, 2, true}};
+    struct partition_fixture *f = *state;
+    struct partition *partition = fixture_assign(f, "orders", 1, 0);
+    transaction_append(f, partition, 0, 0);
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct batch_header first = {.attributes = BATCH_TRANSACTIONAL,
+                                     .producer_id = 7,
+                                     .producer_epoch = cases[i].batch_epoch,
+                                     .record_count = 1};
+        struct partition_guard guard;
+        assert_true(partition_guard_begin(partition, &first, &guard));
+        assert_int_equal(marker_write(f, partition, cases[i].marker_epoch, 0, cases[i].version),
+                         ERROR_NONE);
+        partition_guard_end(&guard);
+        assert_int_equal(guard.is_broken, cases[i].breaks);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -138,6 +163,8 @@ int main(void)
                                         partition_fixture_teardown),
         cmocka_unit_test_setup_teardown(a_guard_outlives_its_partition, partition_fixture_setup,
                                         partition_fixture_teardown),
+        cmocka_unit_test_setup_teardown(only_the_previous_marker_spares_a_guard,
+                                        partition_fixture_setup, partition_fixture_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
