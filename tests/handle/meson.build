@@ -88,6 +88,8 @@ test('login_test', executable('login_test', 'login_test.c', dependencies: [handl
     suite: 'unit')
 test('streams_requests_test', executable('streams_requests_test', 'streams_requests_test.c', '../group/topology_text.c',
     dependencies: handle_fixture_dep), suite: 'unit')
+test('enrolment_test', executable('enrolment_test', 'enrolment_test.c', '../client/peer_fixture.c',
+    dependencies: handle_fixture_dep), suite: 'unit')
 test('request_walk_test', executable('request_walk_test', 'request_walk_test.c', '../page/commit_fixture.c',
     dependencies: handle_fixture_dep), suite: 'unit')
 

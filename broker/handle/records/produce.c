@@ -64,10 +64,10 @@ struct produce {
     struct produce_enrolment enrolment;
     struct enrolled_batch *enrolled; /* One a part; NULL: nobody was asked. */
     uint32_t checks_running;
-    bool has_checks;       /* A topic of it checks schemas. */
-    bool waits_for_checks; /* The batches are appended once the running checks have ended. */
-    bool transactional;    /* A batch of it is. */
-    bool failed;           /* A part failed: closes the connection with acks=0. */
+    bool has_checks;      /* A topic of it checks schemas. */
+    bool is_turn_delayed; /* By the running checks, or by an early enrolment. */
+    bool transactional;   /* A batch of it is. */
+    bool failed;          /* A part failed: closes the connection with acks=0. */
 };
 
 /* The audit's records are its nodes' own. */
@@ -315,21 +315,6 @@ bool produce_prepare_within(struct request *request, struct codec_context *conte
     return true;
 }
 
-/* v10+: tells the client where to go instead (KIP-951). */
-static void fill_leader(struct produce_part *part)
-{
-    if (part->error != ERROR_NOT_LEADER_OR_FOLLOWER)
-        return;
-    struct request *request = part->produce->request;
-    const struct catalog *catalog = request->broker->catalog;
-    const struct catalog_topic *topic = request->version >= 13
-                                            ? catalog_topic_find_id(catalog, &part->topic->topic_id)
-                                            : catalog_topic_find(catalog, part->topic->name);
-    (void)leader_hint(request->broker, topic, part->answer->index, part->error,
-                      &part->answer->current_leader.leader_id,
-                      &part->answer->current_leader.leader_epoch);
-}
-
 static void part_answer(struct produce_part *part)
 {
     struct produce_response_partition_produce_response *answer = part->answer;
@@ -342,7 +327,8 @@ static void part_answer(struct produce_part *part)
         answer->base_offset = -1;
         part->produce->failed = true;
         produce_answer_refusal(answer, part->refusal, part->produce->request);
-        fill_leader(part);
+        if (part->error == ERROR_NOT_LEADER_OR_FOLLOWER)
+            produce_answer_leader(answer, part->topic, part->produce->request);
     }
     partition_unref(part->partition);
     part->partition = NULL;
@@ -378,9 +364,9 @@ static void part_start(struct produce_part *part)
 {
     struct produce *produce = part->produce;
     const struct produce_request *body = produce->request->body;
-    if (part->error == ERROR_NONE && produce->enrolled != NULL)
-        part->error =
-            produce_enrolment_admit(produce->request, &produce->enrolled[part - produce->parts]);
+    if (produce->enrolled != NULL)
+        part->error = produce_enrolment_admit(
+            produce->request, &produce->enrolled[part - produce->parts], part->error);
     if (part->error != ERROR_NONE) {
         partition_table_refused(produce->request->broker->partitions, part->answer->index,
                                 part->records, part->error);
@@ -446,27 +432,36 @@ static void produce_cancel(struct request *request)
     enrolment_cancel(request->broker, &produce->enrolment.enrolment);
 }
 
+static void turns_begin(struct timer *timer);
+
 static void produce_enrolled(struct produce_enrolment *enrolment)
 {
-    turn_due(&container_of(enrolment, struct produce, enrolment)->turn_timer);
+    struct produce *produce = container_of(enrolment, struct produce, enrolment);
+    if (!enrolment->is_early)
+        turn_due(&produce->turn_timer);
+    else if (produce->is_turn_delayed)
+        turns_begin(&produce->turn_timer);
 }
 
 /* Whether the first turn has to wait for the coordinator. */
-static bool produce_enrol(struct produce *produce)
+static bool produce_enrol(struct produce *produce, bool is_early)
 {
     struct request *request = produce->request;
     uint32_t count = produce->parts_count;
     if (!produce->transactional)
         return false;
-    produce->enrolled = arena_allocate_array(&request->arena, count, sizeof *produce->enrolled);
+    if (produce->enrolled == NULL)
+        produce->enrolled = arena_allocate_array(&request->arena, count, sizeof *produce->enrolled);
     for (uint32_t i = 0; i < count; i++) {
         struct produce_part *part = &produce->parts[i];
-        if (part->error == ERROR_NONE && produce->enrolled == NULL)
+        if (produce->enrolled != NULL) {
+            produce->enrolled[i].partition = part->error == ERROR_NONE ? part->partition : NULL;
+            produce->enrolled[i].header = &part->facts.header;
+        } else if (part->error == ERROR_NONE) {
             part->error = ERROR_OUT_OF_MEMORY;
-        if (part->error == ERROR_NONE)
-            produce->enrolled[i] = (struct enrolled_batch){.partition = part->partition,
-                                                           .header = &part->facts.header};
+        }
     }
+    produce->enrolment.is_early = is_early;
     produce->enrolment.done = produce_enrolled;
     if (produce->enrolled == NULL ||
         !produce_enrolment_start(request, produce->enrolled, count, &produce->enrolment))
@@ -487,15 +482,15 @@ static void logs_await(struct request *request)
         if (error != ERROR_PENDING)
             part->error = error;
     }
-    if (!request_wait_for_disk(request, logs_await) && !produce_enrol(produce))
+    if (!request_wait_for_disk(request, logs_await) && !produce_enrol(produce, false))
         turn_due(&produce->turn_timer);
 }
 
 static void turns_begin(struct timer *timer)
 {
     struct produce *produce = container_of(timer, struct produce, turn_timer);
-    produce->waits_for_checks = produce->checks_running > 0;
-    if (produce->waits_for_checks)
+    produce->is_turn_delayed = produce->checks_running > 0 || produce->enrolment.is_running;
+    if (produce->is_turn_delayed)
         return;
     timer->fire = turn_due;
     logs_await(produce->request);
@@ -512,6 +507,8 @@ static void turns_take(struct produce *produce)
     produce->turn_timer = (struct timer){.fire = turns_begin};
     if (first)
         turns_begin(&produce->turn_timer);
+    else if (produce->checks_running == 0)
+        (void)produce_enrol(produce, true);
 }
 
 /* ---- schemas ---- */
@@ -536,7 +533,7 @@ static void part_checked(struct write_check *check, enum error error,
     produce->request->cancel = NULL;
     if (!has_connection(produce))
         turns_take(produce);
-    else if (produce->waits_for_checks)
+    else if (produce->is_turn_delayed)
         turns_begin(&produce->turn_timer);
 }
 

@@ -72,3 +72,15 @@ struct slice produce_answer_mirrored(struct request *request, const struct parti
     (void)mirrored_refusal(request->broker->catalog, partition_topic_id(partition), text);
     return arena_copy(&request->arena, slice_of(text));
 }
+
+void produce_answer_leader(struct produce_response_partition_produce_response *answer,
+                           const struct produce_request_topic_produce_data *asked,
+                           const struct request *request)
+{
+    const struct catalog *catalog = request->broker->catalog;
+    const struct catalog_topic *topic = request->version >= 13
+                                            ? catalog_topic_find_id(catalog, &asked->topic_id)
+                                            : catalog_topic_find(catalog, asked->name);
+    (void)leader_hint(request->broker, topic, answer->index, ERROR_NOT_LEADER_OR_FOLLOWER,
+                      &answer->current_leader.leader_id, &answer->current_leader.leader_epoch);
+}

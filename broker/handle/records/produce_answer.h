@@ -12,6 +12,11 @@
 void produce_answer_refusal(struct produce_response_partition_produce_response *answer,
                             const struct batch_refusal *refusal, struct request *request);
 
+/* Tells the client which node leads the partition instead (KIP-951, from version 10). */
+void produce_answer_leader(struct produce_response_partition_produce_response *answer,
+                           const struct produce_request_topic_produce_data *asked,
+                           const struct request *request);
+
 /* Adds the address of each leader that the response names, once. */
 void produce_answer_endpoints(struct request *request, uint32_t partition_count);
 

@@ -38,6 +38,7 @@ static void enrolled(struct enrolment *asked)
     struct produce_enrolment *enrolment = container_of(asked, struct produce_enrolment, enrolment);
     const struct request *request = enrolment->request;
     enrolment->request->cancel = NULL; /* What follows ends by itself. */
+    enrolment->is_running = false;
     for (uint32_t i = 0; i < asked->partition_count; i++) {
         struct enrolled_batch *batch = enrolment->batches[i];
         batch->error = answer_for(request, asked->errors[i]);
@@ -54,6 +55,21 @@ static void refuse_all(struct enrolled_batch *batches, uint32_t count, enum erro
 {
     for (uint32_t i = 0; i < count; i++)
         batches[i].error = error;
+}
+
+/* Whether the coordinator is to be asked now. */
+static bool guard_begin(struct enrolled_batch *batch, bool is_early)
+{
+    if (!partition_guard_begin(batch->partition, batch->header, &batch->guard)) {
+        if (!is_early)
+            batch->error = batch->guard.error;
+        return false;
+    }
+    /* The producer's first batch may be in an earlier request, so check 21 has to wait. */
+    bool is_too_early = is_early && batch->guard.is_new && batch->header->base_sequence != 0;
+    if (is_too_early)
+        partition_guard_end(&batch->guard);
+    return !is_too_early;
 }
 
 bool produce_enrolment_start(struct request *request, struct enrolled_batch *batches,
@@ -83,10 +99,9 @@ bool produce_enrolment_start(struct request *request, struct enrolled_batch *bat
             batch->error = ERROR_INVALID_PRODUCER_ID_MAPPING;
             continue;
         }
-        if (!partition_guard_begin(batch->partition, batch->header, &batch->guard)) {
-            batch->error = batch->guard.error;
+        if (batch->is_asked || !guard_begin(batch, enrolment->is_early))
             continue;
-        }
+        batch->is_asked = true;
         partitions[asked] = (struct transaction_partition){
             slice_of(partition_topic(batch->partition)), partition_index(batch->partition)};
         enrolment->batches[asked++] = batch;
@@ -94,6 +109,7 @@ bool produce_enrolment_start(struct request *request, struct enrolled_batch *bat
     if (asked == 0)
         return false;
     enrolment->request = request;
+    enrolment->is_running = true;
     enrolment->enrolment = (struct enrolment){.transactional_id = body->transactional_id,
                                               .producer_id = first->producer_id,
                                               .producer_epoch = first->producer_epoch,
@@ -106,11 +122,14 @@ bool produce_enrolment_start(struct request *request, struct enrolled_batch *bat
     return true;
 }
 
-/* The last transaction's marker may come here while the coordinator is asked for the next one's
- * batch: the producer sends it again, and the coordinator is asked again. */
-enum error produce_enrolment_admit(const struct request *request, struct enrolled_batch *batch)
+/* A marker may have ended the batch's transaction since the coordinator was asked. The producer
+ * then sends the batch again, and the coordinator is asked again. */
+enum error produce_enrolment_admit(const struct request *request, struct enrolled_batch *batch,
+                                   enum error error)
 {
     partition_guard_end(&batch->guard);
+    if (error != ERROR_NONE)
+        return error;
     if (batch->error == ERROR_NONE && batch->guard.is_broken)
         batch->error = answer_for(request, ERROR_CONCURRENT_TRANSACTIONS);
     return batch->error;

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Enrolling partitions in transactions: at the coordinator on this node, or in one request a
- * coordinator for all that came while it answered the one before. */
+/* Enrolling partitions in transactions: at the coordinator on this node, or with a request to
+ * another node. */
 #include "handle/transactions/enrolment.h"
 
 #include "base/arena.h"
@@ -8,7 +8,12 @@
 #include "handle/transactions/coordination.h"
 #include "wire/api_add_partitions_to_txn.h"
 
-enum { ARENA_BYTES_MAX = 16 << 20, RETRIES_MAX = 100 };
+enum {
+    ARENA_BYTES_MAX = 16 << 20,
+    RETRY_MS_MAX = 500,
+    ITEMS_MAX = 500,
+    ATTEMPT_MS = 4000 /* A coordinator that fell silent is replaced sooner. */
+};
 
 #define TOPIC struct add_partitions_to_txn_request_add_partitions_to_txn_topic
 #define TRANSACTION struct add_partitions_to_txn_request_add_partitions_to_txn_transaction
@@ -156,6 +161,7 @@ static bool enrolments_fill(struct client_request *request, struct batcher_item 
     struct add_partitions_to_txn_request *body = request->body;
     body->transactions = arena_allocate_array(&request->arena, count, sizeof *body->transactions);
     body->transactions_count = count;
+    body->may_wait = count == 1 && !enrolment_of(items[0])->verify_only;
     bool is_filled = body->transactions != NULL;
     for (uint32_t i = 0; is_filled && i < count; i++)
         is_filled =
@@ -197,8 +203,8 @@ static enum error enrolment_read_answer(struct batcher_item *item,
     return fits ? ERROR_NONE : ERROR_NETWORK;
 }
 
-/* The coordinator answers many producers at once, so it lets none wait for the end of its last
- * transaction. That wait is done here. The producer retries after any other error. */
+/* An addition does not wait at the coordinator if it shares its request, or if the coordinator is
+ * of a release without MayWait. It is then polled. The producer retries after any other error. */
 static enum batcher_verdict enrolment_conclude(struct batcher_item *item, enum error error)
 {
     struct enrolment *enrolment = enrolment_of(item);
@@ -207,17 +213,31 @@ static enum batcher_verdict enrolment_conclude(struct batcher_item *item, enum e
     if (enrolment->verify_only || enrolment->partition_count == 0 ||
         enrolment->errors[0] != ERROR_CONCURRENT_TRANSACTIONS || item->batcher->broker->stopping)
         return BATCHER_FINAL;
-    return enrolment->retries++ < RETRIES_MAX ? BATCHER_RETRY : BATCHER_FINAL;
+    return BATCHER_RETRY;
 }
 
-static const struct batcher_kind enrolment_kind = {
+/* An addition takes a disk write, so it leaves at once and alone while a request is free. */
+static const struct batcher_kind addition_kind = {
     .api_key = API_ADD_PARTITIONS_TO_TXN,
     .version = 5,
-    .items_max = 500,
-    .shared_requests_max = 1,
-    .attempt_ms = 4000, /* A coordinator that fell silent is replaced sooner. */
+    .items_max = ITEMS_MAX,
+    .shared_requests_max = 256,
+    .attempt_ms = ATTEMPT_MS,
     .backoff_first_ms = 3,
-    .backoff_max_ms = 5,
+    .backoff_max_ms = 10,
+    .target_of = enrolment_target,
+    .fill = enrolments_fill,
+    .read_answer = enrolment_read_answer,
+    .conclude = enrolment_conclude,
+};
+
+/* Verifications are answered from memory, and never queue behind an addition. */
+static const struct batcher_kind verification_kind = {
+    .api_key = API_ADD_PARTITIONS_TO_TXN,
+    .version = 5,
+    .items_max = ITEMS_MAX,
+    .shared_requests_max = 1,
+    .attempt_ms = ATTEMPT_MS,
     .target_of = enrolment_target,
     .fill = enrolments_fill,
     .read_answer = enrolment_read_answer,
@@ -235,9 +255,9 @@ static void node_answered(struct batcher *batcher)
 void enrolment_start(struct broker *broker, struct enrolment *enrolment)
 {
     list_init(&enrolment->task.link);
-    batcher_init(&enrolment->batcher, broker, &enrolment_kind, node_answered);
+    batcher_init(&enrolment->batcher, broker,
+                 enrolment->verify_only ? &verification_kind : &addition_kind, node_answered);
     enrolment->held_at = NULL;
-    enrolment->retries = 0;
     enrolment->node_id = transaction_coordinator_node(broker, enrolment->transactional_id);
     if (enrolment->node_id < 0 || broker->stopping) {
         conclude_all(broker, enrolment, ERROR_COORDINATOR_NOT_AVAILABLE);
@@ -245,7 +265,7 @@ void enrolment_start(struct broker *broker, struct enrolment *enrolment)
         ask_here(broker, enrolment);
     } else {
         batcher_add(&enrolment->batcher, &enrolment->item);
-        batcher_start(&enrolment->batcher, CLIENT_NO_DEADLINE);
+        batcher_start(&enrolment->batcher, RETRY_MS_MAX);
     }
 }
 

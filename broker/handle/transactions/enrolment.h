@@ -30,10 +30,9 @@ struct enrolment {
     /* The inside. */
     struct task task;
     struct enrolment **held_at; /* While the coordinator on this node has it. */
-    struct batcher batcher;     /* These four are for a coordinator on another node. */
+    struct batcher batcher;     /* These three are for a coordinator on another node. */
     struct batcher_item item;
     int32_t node_id;
-    int retries;
 };
 
 void enrolment_start(struct broker *broker, struct enrolment *enrolment);
