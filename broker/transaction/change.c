@@ -1,21 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A transition on its way: judged, stored, answered; then a prepared transaction's markers and the
- * record that says it is complete. */
+ * record that says it is complete. Additions that have waited share one write. */
 #include "transaction/state.h"
 
 #include "base/assertion.h"
 
-enum { RETRY_MS = 100, WAIT_MS_MAX = 500 };
+enum { RETRY_MS = 100, WAIT_MS_MAX = 500, MERGED_PARTITIONS_MAX = 10000 };
 
-/* One record of a transactional id on its way. */
+/* One batch of a transactional id on its way. `next` is its last record. */
 struct transaction_write {
     struct state_log_write write;
     struct transaction *transaction;
     struct transaction_record next;
     bool removes;
-    struct transaction_request *request; /* NULL: nobody waits. */
-    enum error answer;                   /* The request's, once this is committed. */
+    struct list requests;
+    enum error answer; /* For all the requests, once the batch is committed. */
 };
+
+static bool additions_write(struct transaction *transaction);
+
+static struct transaction_request *request_at(struct list *link)
+{
+    return container_of(link, struct transaction_request, link);
+}
 
 static void run_done(struct task *task)
 {
@@ -42,7 +49,7 @@ void transaction_refuse_waiting(struct transaction *transaction, enum error erro
     struct transaction_coordinator *coordinator = transaction->coordinator;
     executor_timer_stop(coordinator->options.executor, &transaction->wait_timer);
     for (struct list *link; (link = list_take(&transaction->waiting)) != NULL;)
-        answer(coordinator, container_of(link, struct transaction_request, link), error);
+        answer(coordinator, request_at(link), error);
 }
 
 static void waited_long(struct timer *timer)
@@ -68,8 +75,7 @@ static void wake(struct transaction *transaction)
     list_move(&transaction->waiting, &waiting);
     executor_timer_stop(coordinator->options.executor, &transaction->wait_timer);
     for (struct list *link; (link = list_take(&waiting)) != NULL;)
-        transaction_request_start(coordinator,
-                                  container_of(link, struct transaction_request, link));
+        transaction_request_start(coordinator, request_at(link));
 }
 
 /* ---- writing ---- */
@@ -117,8 +123,8 @@ static void written(struct state_log_write *log_write, enum error error)
     } else if (write->next.partitions != transaction->record.partitions) {
         memory_free(write->next.partitions);
     }
-    if (write->request != NULL)
-        conclude(transaction, write->request, error == ERROR_NONE ? write->answer : error);
+    for (struct list *link; (link = list_take(&write->requests)) != NULL;)
+        conclude(transaction, request_at(link), error == ERROR_NONE ? write->answer : error);
     bool removes = (error == ERROR_NONE && write->removes) ||
                    transaction->record.producer_epoch == -1; /* Its first record was refused. */
     state_log_write_done(&write->write);
@@ -131,7 +137,7 @@ static void written(struct state_log_write *log_write, enum error error)
         retry_soon(transaction);
     else if (transaction_is_prepared(&transaction->record))
         transaction_go_on(transaction);
-    else
+    else if (!additions_write(transaction))
         wake(transaction);
 }
 
@@ -143,7 +149,9 @@ static bool may_become(const struct transaction *transaction, const struct trans
         bool commits = now->state == TRANSACTION_PREPARE_COMMIT;
         bool has_markers = transaction->delivered || transaction_set_count(now->partitions) == 0;
         return has_markers && next != NULL &&
-               next->state == (commits ? TRANSACTION_COMPLETE_COMMIT : TRANSACTION_COMPLETE_ABORT);
+               (next->state == TRANSACTION_ONGOING ||
+                next->state ==
+                    (commits ? TRANSACTION_COMPLETE_COMMIT : TRANSACTION_COMPLETE_ABORT));
     }
     if (next == NULL || next->state == TRANSACTION_EMPTY)
         return now->state != TRANSACTION_ONGOING;
@@ -153,8 +161,28 @@ static bool may_become(const struct transaction *transaction, const struct trans
     return next->state == TRANSACTION_ONGOING || next->state == TRANSACTION_PREPARE_ABORT;
 }
 
-enum error transaction_write(struct transaction *transaction, const struct transaction_record *next,
-                             struct transaction_request *request, enum error answer)
+/* A transaction that follows a prepared one brings that one's COMPLETE along. A batch is stored
+ * whole or not at all, so the log never skips a state. */
+static enum error batch_fill(struct batch_builder *builder, const struct transaction *transaction,
+                             const struct transaction_record *next)
+{
+    int64_t now_ms = executor_wall_clock_ms(transaction->coordinator->options.executor);
+    struct slice id = transaction_id_of(transaction);
+    if (next != NULL && next->state == TRANSACTION_ONGOING &&
+        transaction_is_prepared(&transaction->record)) {
+        struct transaction_record completed =
+            transaction_completed(&transaction->record, next->updated_ms);
+        enum error error = transaction_encode(builder, id, &completed, now_ms);
+        if (error != ERROR_NONE)
+            return error;
+    }
+    return transaction_encode(builder, id, next, now_ms);
+}
+
+/* The caller adds the requests that wait for *ret_write. */
+static enum error write_start(struct transaction *transaction,
+                              const struct transaction_record *next,
+                              struct transaction_write **ret_write)
 {
     struct transaction_coordinator *coordinator = transaction->coordinator;
     struct executor *executor = coordinator->options.executor;
@@ -165,8 +193,7 @@ enum error transaction_write(struct transaction *transaction, const struct trans
     enum error error = ERROR_OUT_OF_MEMORY;
     if (write != NULL) {
         state_log_write_init(&write->write);
-        error = transaction_encode(&write->write.builder, transaction_id_of(transaction), next,
-                                   executor_wall_clock_ms(executor));
+        error = batch_fill(&write->write.builder, transaction, next);
     }
     if (error != ERROR_NONE) {
         if (write != NULL)
@@ -174,26 +201,111 @@ enum error transaction_write(struct transaction *transaction, const struct trans
         memory_free(write);
         if (next != NULL && next->partitions != transaction->record.partitions)
             memory_free(next->partitions);
-        return state_log_answer(error);
+        return error;
     }
     write->transaction = transaction;
     write->removes = next == NULL;
     write->next = next == NULL ? transaction->record : *next;
-    write->request = request;
-    write->answer = answer;
+    list_init(&write->requests);
+    write->answer = ERROR_NONE;
     write->write.done = written;
     transaction->writing = true;
     coordinator->commits_writing += write->next.state == TRANSACTION_PREPARE_COMMIT;
     coordinator->under_way++;
     state_log_write_submit(&write->write, executor, transaction_log_of(transaction),
                            coordinator->options.config.write_timeout_ms);
+    *ret_write = write;
     return ERROR_NONE;
+}
+
+enum error transaction_write(struct transaction *transaction, const struct transaction_record *next,
+                             struct transaction_request *request, enum error answer)
+{
+    struct transaction_write *write;
+    enum error error = write_start(transaction, next, &write);
+    if (error != ERROR_NONE)
+        return state_log_answer(error);
+    write->answer = answer;
+    if (request != NULL)
+        list_push(&write->requests, &request->link);
+    return ERROR_NONE;
+}
+
+/* ---- additions that have waited ---- */
+
+/* Counts the additions at the head of the queue that differ only in their partitions. Any other
+ * request ends the run, so no addition overtakes an EndTxn or a new instance. */
+static uint32_t additions_count(const struct list *waiting, uint32_t *ret_partition_count)
+{
+    uint32_t count = 0;
+    *ret_partition_count = 0;
+    list_for_each(link, waiting)
+    {
+        const struct transaction_request *first = request_at(waiting->next);
+        const struct transaction_request *request = request_at(link);
+        if (request->kind != TRANSACTION_ADD || request->producer_id != first->producer_id ||
+            request->producer_epoch != first->producer_epoch ||
+            request->version != first->version ||
+            request->partition_count > MERGED_PARTITIONS_MAX - *ret_partition_count)
+            break;
+        *ret_partition_count += request->partition_count;
+        count++;
+    }
+    return count;
+}
+
+/* Judges that run as one request. Returns its length, or 0 if there is no record to write. */
+static uint32_t additions_judge(const struct transaction *transaction,
+                                struct transaction_verdict *ret_verdict)
+{
+    uint32_t total;
+    uint32_t count = additions_count(&transaction->waiting, &total);
+    struct transaction_partition *partitions =
+        total == 0 ? NULL : memory_allocate(total * sizeof *partitions);
+    if (partitions == NULL)
+        return 0;
+    struct list *link = transaction->waiting.next;
+    struct transaction_request merged = *request_at(link);
+    merged.partitions = partitions;
+    for (merged.partition_count = 0; merged.partition_count < total; link = link->next) {
+        for (uint32_t i = 0; i < request_at(link)->partition_count; i++)
+            partitions[merged.partition_count++] = request_at(link)->partitions[i];
+    }
+    int64_t now_ms = executor_wall_clock_ms(transaction->coordinator->options.executor);
+    struct transaction_record now = transaction->record;
+    if (transaction_is_prepared(&now))
+        now = transaction_completed(&now, now_ms);
+    transaction_judge(&now, false, &merged, now_ms, ret_verdict);
+    memory_free(partitions);
+    return ret_verdict->writes ? count : 0;
+}
+
+/* Stores the waiting additions in one write. False: nothing has changed, and each request gets its
+ * own verdict later. So no refusal rests on a COMPLETE that is not stored. */
+static bool additions_write(struct transaction *transaction)
+{
+    struct transaction_coordinator *coordinator = transaction->coordinator;
+    if (list_empty(&transaction->waiting) ||
+        transaction_coordinator_check(coordinator, transaction_id_of(transaction)) != ERROR_NONE)
+        return false;
+    struct transaction_verdict verdict;
+    struct transaction_write *write;
+    uint32_t count = additions_judge(transaction, &verdict);
+    if (count == 0 || write_start(transaction, &verdict.next, &write) != ERROR_NONE)
+        return false;
+    for (uint32_t i = 0; i < count; i++)
+        list_push(&write->requests, list_take(&transaction->waiting));
+    if (list_empty(&transaction->waiting))
+        executor_timer_stop(coordinator->options.executor, &transaction->wait_timer);
+    return true;
 }
 
 /* ---- markers ---- */
 
 static void complete(struct transaction *transaction)
 {
+    if (additions_write(transaction))
+        return;
     struct executor *executor = transaction->coordinator->options.executor;
     struct transaction_record next =
         transaction_completed(&transaction->record, executor_wall_clock_ms(executor));

@@ -9,6 +9,7 @@ foreach name : [
     'hold_test',
     'load_test',
     'machine_test',
+    'merge_test',
     'set_test',
     'store_test',
 ]
