@@ -13,6 +13,7 @@ figures.md has the method. The disks are in memory: `large` takes 8 GiB for each
   readers      the latency of produce, alone and beside four readers of uncached records
   replicas     the same on three nodes, while replicas are added
   distance     the round trips of a record, with nodes 20 ms apart
+  transactions the serial disk writes of a transaction. Run `kafka.sh libs` once before: a scene has no network
 """
 
 import argparse
@@ -29,6 +30,7 @@ import scene
 import scene_catch_up
 import scene_distance
 import scene_start
+import scene_transactions
 import table
 from table import Bench
 
@@ -39,6 +41,7 @@ SCENES: dict[str, scene.Scene] = {
     "readers": scene_catch_up.readers,
     "replicas": scene_catch_up.replicas,
     "distance": scene_distance.steady_flow,
+    "transactions": scene_transactions.serial_writes,
 }
 PORTS_EACH = 10
 

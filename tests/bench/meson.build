@@ -23,6 +23,7 @@ bench_programs = [
     executable('drive_librdkafka', 'drive_librdkafka.c', link_with: bench_measure, dependencies: rdkafka),
     executable('drive_file', 'drive_file.c', link_with: bench_measure),
     executable('drive_table', 'drive_table.c', dependencies: [fs_dep, table_dep]),
+    executable('transactional_producer', '../cluster/transactional_producer.c', dependencies: rdkafka),
 ]
 bench_fuse = dependency('fuse3', required: false, include_type: 'system')
 if bench_fuse.found()

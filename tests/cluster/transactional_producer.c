@@ -91,7 +91,7 @@ int main(int argc, char **argv)
         char value[64];
         int size = snprintf(value, sizeof value, "%s %d", argv[4], number);
         int sent = succeeded("begin", rd_kafka_begin_transaction(client));
-        for (int partition = 0; sent && partition < atoi(argv[3]); partition++)
+        for (int partition = 0; sent && partition < strtol(argv[3], NULL, 10); partition++)
             sent = rd_kafka_producev(client, RD_KAFKA_V_TOPIC(argv[2]),
                                      RD_KAFKA_V_PARTITION(partition),
                                      RD_KAFKA_V_VALUE(value, (size_t)size),
