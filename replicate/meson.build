@@ -54,6 +54,7 @@ replication_library = static_library('replication', files(
     'core/fetcher_lanes.c',
     'core/fetcher_repair.c',
     'core/fetcher_request.c',
+    'core/fetcher_slots.c',
     'core/fetcher_throttle.c',
     'core/founding.c',
     'core/handovers.c',

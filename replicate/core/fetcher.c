@@ -47,7 +47,7 @@ void fetched_announce(struct fetched *fetched)
     ASSERT(fetched_may_be_named(fetched));
     list_remove(&fetched->link);
     list_push(&fetched->lane->news, &fetched->link);
-    fetch_lane_wake(fetched->lane);
+    fetch_lane_urge(fetched->lane, fetched->urgency);
 }
 
 static void fetched_retry(struct timer *timer)
@@ -143,9 +143,11 @@ static void fetched_news(struct partition_news *news, unsigned kinds)
     if (!votes && !start)
         return;
     struct partition_position position;
-    if (!start && partition_position(fetched->partition, &position) == ERROR_NONE &&
-        fetched_vote_can_wait(fetched, position.synced_offset))
-        return;
+    if (votes && partition_position(fetched->partition, &position) == ERROR_NONE) {
+        if (!start && fetched_vote_can_wait(fetched, position.synced_offset))
+            return;
+        fetched_urge(fetched, URGENCY_VOTE, position.synced_offset);
+    }
     if (fetched_may_be_named(fetched) && fetched->awaited && list_empty(&fetched->link))
         fetched_announce(fetched);
 }

@@ -7,9 +7,9 @@
  *             partition_append_replica, truncation, high watermark <---- records, divergence
  *
  * There is one session for each leader node, in one or more lanes (fetcher_lanes.c).
- * A request names only the partitions with news (a
- * longer log, a sync, a new place to fetch from), so a partition at rest costs nothing. While one
- * request waits at the leader, news go out with a second, which ends the first one's wait.
+ * A request names only the partitions with news (a longer log, a sync, a new place to fetch from),
+ * so a partition at rest costs nothing. While one request waits at the leader, news go out with
+ * the next, which ends that wait. fetcher_slots.c limits the requests under way.
  *
  *   OPENING -> FETCHING <-> CHECKING/APPENDING
  *                 ^  '--> TRUNCATING --'        FAILED: retried after a pause that doubles

@@ -84,10 +84,10 @@ static void moved_to_bucket(struct fetched *fetched,
 
 /* ---- records ---- */
 
-static void batches_check(struct flight *flight, struct slice records,
+static void batches_check(struct codec_context *codec, struct slice records,
                           struct partition_batches *ret_batches, enum error *ret_error)
 {
-    *ret_error = partition_batches_check(records.data, records.size, &flight->codec, ret_batches);
+    *ret_error = partition_batches_check(records.data, records.size, codec, ret_batches);
 }
 
 static size_t records_bytes(const struct replica_fetch_response *response, uint32_t *ret_count)
@@ -118,11 +118,11 @@ void flight_check_early(struct call *call)
         for (uint32_t k = 0; k < topic->partitions_count; k++) {
             struct early_check *early = &flight->early[flight->early_count++];
             *early = (struct early_check){0};
-            batches_check(flight, topic->partitions[k].records.data, &early->batches,
-                          &early->error);
+            batches_check(&flight->lane->early_codec, topic->partitions[k].records.data,
+                          &early->batches, &early->error);
         }
     }
-    codec_context_trim(&flight->codec);
+    codec_context_trim(&flight->lane->early_codec);
 }
 
 void flight_early_done(struct flight *flight)
@@ -137,9 +137,9 @@ static void parts_check(struct flight *flight)
 {
     for (uint32_t i = 0; i < flight->parts_count; i++) {
         struct flight_part *part = &flight->parts[i];
-        batches_check(flight, part->records, &part->batches, &part->error);
+        batches_check(&flight->lane->pool_codec, part->records, &part->batches, &part->error);
     }
-    codec_context_trim(&flight->codec);
+    codec_context_trim(&flight->lane->pool_codec);
 }
 
 /* Nothing more of what is on its way counts; the partition is named anew after its parts. */
@@ -201,7 +201,10 @@ static void part_end(struct flight_part *part, enum error error)
         partition_producers_expire_below(fetched->partition, part->expired_offset);
         part_succeed(part);
         const struct batch_facts *last = &part->batches.facts[part->batches.count - 1];
-        silent = fetched_vote_can_wait(fetched, batch_last_offset(&last->header) + 1);
+        int64_t end_offset = batch_last_offset(&last->header) + 1;
+        bool votes = partition_config(fetched->partition)->durability != PARTITION_FSYNC;
+        fetched_urge(fetched, votes ? URGENCY_VOTE : URGENCY_NEXT_RECORDS, end_offset);
+        silent = fetched_vote_can_wait(fetched, end_offset);
     }
     if (fetched->state != FETCHED_CHECKING)
         return;
@@ -445,7 +448,9 @@ void flight_take(struct flight *flight, const struct replica_fetch_response *res
 {
     struct fetch_lane *lane = flight->lane;
     uint32_t count;
-    (void)records_bytes(response, &count);
+    flight->bytes = records_bytes(response, &count);
+    if (flight->bytes > 0)
+        lane->answer_bytes = flight->bytes;
     fetch_lanes_fit(lane->fetcher);
     ASSERT(flight->parts_count == 0);
     ASSERT(!flight->landed);

@@ -49,8 +49,9 @@ struct fetch_lane *fetch_lane_find(struct fetcher *fetcher, int32_t number)
     for (int i = 0; i < FLIGHTS; i++) {
         lane->flights[i].lane = lane;
         list_init(&lane->flights[i].link);
-        codec_context_init(&lane->flights[i].codec);
     }
+    codec_context_init(&lane->early_codec);
+    codec_context_init(&lane->pool_codec);
     list_push(&fetcher->lanes, &lane->link);
     return lane;
 }
@@ -207,8 +208,8 @@ void fetch_lanes_free(struct fetcher *fetcher)
     list_for_each_safe(link, &fetcher->lanes)
     {
         struct fetch_lane *lane = container_of(link, struct fetch_lane, link);
-        for (int i = 0; i < FLIGHTS; i++)
-            codec_context_done(&lane->flights[i].codec);
+        codec_context_done(&lane->early_codec);
+        codec_context_done(&lane->pool_codec);
         memory_free(lane->forgotten);
         memory_free(lane);
     }

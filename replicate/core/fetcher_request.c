@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* When the next request goes out, and what it names. */
+/* Builds and sends the next request of a lane. */
 #include "base/assertion.h"
 #include "partition/prefetch.h"
 #include "partition/producer_expiry.h"
@@ -67,6 +67,7 @@ static void name(struct building *building, struct fetched *fetched,
     fetched->asked_offset = named->fetch_offset;
     fetched->awaited = true;
     fetched->renewed = false;
+    fetched->urgency = URGENCY_NONE;
     list_remove(&fetched->link);
 }
 
@@ -150,16 +151,6 @@ static uint32_t news_count(const struct fetch_lane *lane)
     return count;
 }
 
-/* The lanes share one answer's memory, down to one partition's records each. */
-static int32_t answer_bytes_max(const struct fetcher *fetcher)
-{
-    const struct fetchers_config *config = &fetcher->fetchers->options.config;
-    if (fetcher->spread.width == 0 || config->response_max_bytes < config->fetch_max_bytes)
-        return config->response_max_bytes;
-    int32_t share = config->response_max_bytes / fetcher->spread.width;
-    return share > config->fetch_max_bytes ? share : config->fetch_max_bytes;
-}
-
 /* False when out of memory; nothing was taken from the news then. */
 static bool build(struct fetch_lane *lane, struct flight *flight)
 {
@@ -178,6 +169,7 @@ static bool build(struct fetch_lane *lane, struct flight *flight)
     if (!memory || !forgotten_fill(lane, flight, most))
         return false;
     lane->forgotten_count = 0;
+    lane->urgency = URGENCY_NONE;
     list_for_each_safe(link, &lane->news)
     {
         struct fetched *fetched = container_of(link, struct fetched, link);
@@ -192,7 +184,7 @@ static bool build(struct fetch_lane *lane, struct flight *flight)
     body->session_id = fetcher->session_id;
     body->session_epoch = lane->session_epoch;
     body->max_wait_ms = (int32_t)options->config.wait_max_ms;
-    body->max_bytes = answer_bytes_max(fetcher);
+    body->max_bytes = (int32_t)flight->bytes;
     body->producers_max = (int32_t)partition_producers_max();
     body->lane = lane->number;
     body->sequence = fetcher_has_lanes(fetcher) ? (int64_t)flight->number : 0;
@@ -258,31 +250,6 @@ static void send(struct fetch_lane *lane, struct flight *flight)
         fetch_lane_wake(lane);
 }
 
-/* A free flight when a request may go out now: one that waits at the leader, and beside it one with
- * news. While an answer is being worked on only news are worth a request: there will be some. As
- * many answers are in memory at most as there are flights. */
-static struct flight *flight_free(struct fetch_lane *lane)
-{
-    bool news = !list_empty(&lane->news) || lane->forgotten_count > 0;
-    uint32_t sent = 0;
-    uint32_t landed = 0;
-    struct flight *unused = NULL;
-    for (int i = 0; i < FLIGHTS; i++) {
-        struct flight *flight = &lane->flights[i];
-        sent += flight->sent;
-        landed += flight->landed;
-        if (!flight->sent && !flight->landed)
-            unused = flight;
-    }
-    if (sent == FLIGHTS_SENT_MAX)
-        return NULL;
-    if (lane->fetcher->session_id == 0)
-        return sent + landed == 0 && news ? unused : NULL;
-    if (sent > 0 || landed > 0 || lane->session_epoch == 0)
-        return news ? unused : NULL;
-    return unused;
-}
-
 void fetch_lane_consider(struct fetch_lane *lane)
 {
     struct fetcher *fetcher = lane->fetcher;
@@ -302,7 +269,7 @@ void fetch_lane_consider(struct fetch_lane *lane)
         if (fetcher->session_id != 0)
             fetcher_restart(fetcher, false);
     }
-    struct flight *flight = flight_free(lane);
+    struct flight *flight = fetch_lane_next_flight(lane);
     if (flight != NULL)
         send(lane, flight);
 }

@@ -2,8 +2,8 @@
 /* What the files of the fetcher share. Only replicate/core/fetcher*.c includes it.
  *
  *   fetchers --1 a leader node--> fetcher --1 a partition--> fetched
- *                                    '-- lanes -- flights: two requests under way at most, and
- *                                                 answers that are worked on
+ *                                    '-- lanes -- flights: requests under way, and answers
+ *                                                 that are worked on
  *
  * A fetched is in its lane's `news` while the next request has to name it, in `held` while a
  * throttle holds it back, else in no list. */
@@ -19,7 +19,14 @@
 #include "replicate/core/fetcher.h"
 #include "wire/api_replica_fetch.h"
 
-enum { FLIGHTS = 3, FLIGHTS_SENT_MAX = 2 };
+enum { FLIGHTS = 16 };
+
+/* How much a producer depends on some news. More urgent news may use more flights. */
+enum fetch_urgency {
+    URGENCY_NONE,
+    URGENCY_NEXT_RECORDS, /* The replica has all committed records, and asks for the next ones. */
+    URGENCY_VOTE          /* The vote may move the leader's high watermark. */
+};
 
 enum fetched_state {
     FETCHED_FETCHING,
@@ -40,6 +47,7 @@ struct fetched {
     struct partition_key key;
     int32_t leader_epoch;
     enum fetched_state state;
+    enum fetch_urgency urgency;    /* The highest since it was last named. */
     bool awaited;                  /* Named, and not answered with anything that needs an answer. */
     int64_t leader_high_watermark; /* As its last records' answer had it. */
     int64_t looked_offset;         /* Where our log ended when somebody read it: the leader is to
@@ -99,7 +107,7 @@ struct flight {
     struct early_check *early; /* One a partition of the answer, in its order; NULL: none. */
     uint32_t early_count;
     size_t early_bytes_max;
-    struct codec_context codec;
+    size_t bytes;        /* Sent: the records that it asks for. Landed: those that came. */
     uint64_t number;     /* Counts the flights to this leader. A lane answers in order. */
     uint32_t generation; /* Of the session it was sent in. */
     bool sent;           /* Until its answer came. */
@@ -116,12 +124,16 @@ struct fetch_lane {
     int32_t number;
     int32_t session_epoch; /* 0: this session has not used the lane yet. */
     struct list news;
+    enum fetch_urgency urgency;      /* The highest among the news since the last request. */
+    size_t answer_bytes;             /* The records in the last answer that had any. */
     struct partition_key *forgotten; /* To be told to the leader. */
     uint32_t forgotten_count;
     uint32_t forgotten_capacity;
     struct flight flights[FLIGHTS];
     struct list landed; /* struct flight.link: parts to be appended, in the order they came. */
     struct task task;   /* Posted: consider the next request. */
+    /* The lane's thread checks one answer at a time, and so does the pool. */
+    struct codec_context early_codec, pool_codec;
 };
 
 /* How one leader's partitions are dealt out to lanes. */
@@ -226,6 +238,16 @@ static inline bool fetcher_has_lanes(const struct fetcher *fetcher)
 {
     return fetcher->lanes.previous != &fetcher->first->link;
 }
+
+/* ---- fetcher_slots.c ---- */
+
+/* Wakes the lane for news of that urgency. */
+void fetch_lane_urge(struct fetch_lane *lane, enum fetch_urgency urgency);
+/* The log has grown, or is synced, up to `offset`. That is urgent only above the leader's high
+ * watermark. It does not announce the partition. */
+void fetched_urge(struct fetched *fetched, enum fetch_urgency urgency, int64_t offset);
+/* The flight for the next request, with its `bytes` set. NULL: no request goes out now. */
+struct flight *fetch_lane_next_flight(struct fetch_lane *lane);
 
 /* ---- fetcher_request.c ---- */
 

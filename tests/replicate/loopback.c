@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Calls that are carried as bytes, a millisecond each way. */
+/* Calls that are carried as bytes. Each way takes the cluster's way_ms. */
 #include "replicate/loopback.h"
 
 #include "base/assertion.h"
@@ -11,8 +11,6 @@
 #include <cmocka.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum { WAY_MS = 1 };
 
 struct carried {
     struct list link; /* In the caller's calls. */
@@ -140,7 +138,7 @@ static void answered(struct request *request)
         carried->from->cluster->records_bytes += carried->bytes->size;
     request_done(request);
     carried->timer.fire = answer_arrived;
-    executor_timer_start(network(carried), &carried->timer, WAY_MS);
+    executor_timer_start(network(carried), &carried->timer, carried->from->cluster->way_ms);
 }
 
 static void request_arrived(struct timer *timer)
@@ -195,7 +193,7 @@ static void start(struct caller *caller, struct call *call)
         return;
     }
     carried->timer.fire = request_arrived;
-    executor_timer_start(network(carried), &carried->timer, WAY_MS);
+    executor_timer_start(network(carried), &carried->timer, carried->from->cluster->way_ms);
 }
 
 static void cancel(struct caller *caller, struct call *call)
@@ -211,4 +209,18 @@ void loopback_init(struct replica_node *node)
 {
     node->caller.ops = &loopback_ops;
     list_init(&node->calls);
+}
+
+struct loopback_asked loopback_asked(const struct replica_node *node)
+{
+    struct loopback_asked asked = {0};
+    list_for_each(link, &node->calls)
+    {
+        const struct call *call = container_of(link, struct carried, link)->call;
+        if (call == NULL)
+            continue;
+        asked.requests++;
+        asked.bytes += ((const struct replica_fetch_request *)call->body)->max_bytes;
+    }
+    return asked;
 }

@@ -8,4 +8,10 @@
 
 void loopback_init(struct replica_node *node);
 
+/* The node's unanswered requests, and the sum of their MaxBytes. */
+struct loopback_asked {
+    int64_t requests, bytes;
+};
+struct loopback_asked loopback_asked(const struct replica_node *node);
+
 #endif

@@ -270,6 +270,7 @@ int replicas_setup(void **state)
     assert_non_null(c);
     c->clock.wall_at_zero_ms = SIMULATED_WALL_CLOCK_MS;
     c->network = simulated_executor_new(99, &c->clock);
+    c->way_ms = 1;
     c->topic_id.bytes[0] = 1;
     c->config = (struct partition_config){
         .log = {.segment_bytes = 1 << 20,
@@ -473,6 +474,23 @@ static bool never(void *context)
 void replicas_run_for(struct replicas *c, int64_t ms)
 {
     (void)run_until(c, never, NULL, ms);
+}
+
+static void ignore(struct timer *timer)
+{
+    (void)timer;
+}
+
+static bool has_fired(void *timer)
+{
+    return !timer_running(timer);
+}
+
+void replicas_run_exactly(struct replicas *c, int64_t ms)
+{
+    struct timer timer = {.fire = ignore};
+    executor_timer_start(simulated_executor_seam(c->network), &timer, ms);
+    assert_true(run_until(c, has_fired, &timer, ms + 1));
 }
 
 struct settling {

@@ -41,6 +41,7 @@ struct replica_node {
 struct replicas {
     struct simulated_clock clock;
     struct simulated_executor *network;
+    int64_t way_ms; /* Half of a round trip; 1 unless set. */
     struct replica_node nodes[REPLICAS_NODES];
     struct partition_config config;
     struct fetchers_config fetching;
@@ -93,7 +94,9 @@ void replicas_append_start(struct replicas *c, int32_t node, uint32_t partition,
 void replicas_append(struct replicas *c, int32_t node, uint32_t partition, int32_t count,
                      size_t value_bytes, int8_t acks, enum error expected);
 
+/* Ends with the first event after `ms`. */
 void replicas_run_for(struct replicas *c, int64_t ms);
+void replicas_run_exactly(struct replicas *c, int64_t ms);
 /* Until every node that is up and replicates it has the leader's log and high watermark; false
  * after `timeout_ms`. */
 bool replicas_settle(struct replicas *c, uint32_t partition, int64_t timeout_ms);
