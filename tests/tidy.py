@@ -110,6 +110,7 @@ MUTABLE_GLOBALS = {
     "broker/base/memory.c": "the refusals that tests arm reach every allocation",
     "broker/base/coroutine.c": "stacks are the whole process's, like the heap",
     "broker/base/crash.c": "a signal handler gets no context",
+    "broker/base/disk_gate.c": "the page cache is the whole process's, and any thread may start its read-ahead",
     "broker/base/json_document.c": "jansson passes no context to its allocator",
     "broker/base/shortage.c": "descriptors and memory are the whole process's",
     "broker/base/report.c": "anyone may report, before anything else is set up",

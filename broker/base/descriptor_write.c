@@ -2,25 +2,31 @@
 /* Retries short writes, and decides which errors allow a second try. */
 #include "base/descriptor_write.h"
 
+#include "base/disk_gate.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
 enum { WRITE_PARTS_MAX = 64 }; /* In one call. */
+enum { GATED_WRITE_BYTES = 2 * DISK_GATE_UNIT_BYTES };
 
-/* Fills `ret_parts` with what is left of the parts behind their first `done` bytes. */
-static int parts_left(const struct slice *parts, uint32_t count, size_t done,
+/* Fills `ret_parts` with what is left of the parts behind their first `done` bytes, up to `room`
+ * bytes. */
+static int parts_left(const struct slice *parts, uint32_t count, size_t done, size_t room,
                       struct iovec ret_parts[WRITE_PARTS_MAX])
 {
     int left = 0;
-    for (uint32_t i = 0; i < count && left < WRITE_PARTS_MAX; i++) {
+    for (uint32_t i = 0; i < count && left < WRITE_PARTS_MAX && room > 0; i++) {
         if (done >= parts[i].size) {
             done -= parts[i].size;
             continue;
         }
-        ret_parts[left++] = (struct iovec){.iov_base = (void *)(parts[i].data + done),
-                                           .iov_len = parts[i].size - done};
+        size_t size = parts[i].size - done < room ? parts[i].size - done : room;
+        ret_parts[left++] =
+            (struct iovec){.iov_base = (void *)(parts[i].data + done), .iov_len = size};
+        room -= size;
         done = 0;
     }
     return left;
@@ -41,7 +47,9 @@ ssize_t descriptor_write(int descriptor, bool *is_uncached, uint64_t at, const s
 {
     struct iovec left[WRITE_PARTS_MAX];
     size_t used = 0;
-    for (int left_count; (left_count = parts_left(parts, count, used, left)) > 0;) {
+    /* A large write gets large folios, and the kernel writes a folio back only as a whole. */
+    size_t room = !*is_uncached && disk_gate_is_busy() ? GATED_WRITE_BYTES : SIZE_MAX;
+    for (int left_count; (left_count = parts_left(parts, count, used, room, left)) > 0;) {
         ssize_t put = left_count == 1
                           ? pwrite(descriptor, left->iov_base, left->iov_len, (off_t)(at + used))
                           : pwritev(descriptor, left, left_count, (off_t)(at + used));
@@ -106,5 +114,14 @@ bool descriptor_write_back(int descriptor, struct sync_state *state, uint64_t at
 {
     if (!wait) /* Only a call that waits takes the error from the kernel. */
         return write_back(descriptor, at, size, false);
-    return sync_end(state, sync_begin(state) && write_back(descriptor, at, size, true));
+    bool is_written;
+    do {
+        struct disk_piece piece = disk_gate_enter(size);
+        is_written =
+            sync_end(state, sync_begin(state) && write_back(descriptor, at, piece.bytes, true));
+        disk_gate_leave(piece);
+        at += piece.bytes;
+        size -= piece.bytes;
+    } while (is_written && size > 0);
+    return is_written;
 }

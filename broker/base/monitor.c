@@ -12,6 +12,7 @@
 #include "base/monitor.h"
 
 #include "base/assertion.h"
+#include "base/disk_gate.h"
 #include "base/memory.h"
 #include "base/polite.h"
 #include "base/thread.h"
@@ -77,6 +78,7 @@ struct monitor {
     bool has_submitted; /* Work, since monitor_free last looked. */
     pthread_cond_t admitted;
     struct class_pool pools[WORK_CLASSES];
+    struct disk_gate disk_gate;
 
     atomic_uint_fast64_t random_counter;
     uint64_t random_keys[2];
@@ -417,8 +419,11 @@ static void work_run(struct thread_pool *threads, struct list *job, void **sessi
     struct monitor *monitor = pool->monitor;
     struct work *work = container_of(job, struct work, link);
     int64_t begun_ns = work->is_write ? monitor_monotonic_ns(&monitor->base) : 0;
-    polite_set(pool == &monitor->pools[WORK_UPKEEP]);
+    bool is_upkeep = pool == &monitor->pools[WORK_UPKEEP];
+    polite_set(is_upkeep);
+    disk_gate_join(is_upkeep || pool == &monitor->pools[WORK_COLD] ? &monitor->disk_gate : NULL);
     work->run(work);
+    disk_gate_join(NULL);
     polite_set(false);
     monitor_enter(monitor);
     if (work->is_write)
@@ -512,12 +517,9 @@ enum error monitor_new(int work_threads, void (*wake)(void *context, int64_t del
                        void *context, struct monitor **ret_monitor)
 {
     static const struct thread_pool_ops pool_ops = {.run = work_run};
-    static const char *const names[WORK_CLASSES] = {[WORK_SYNC] = "sync",
-                                                    [WORK_LOG] = "log",
-                                                    [WORK_REQUEST] = "request",
-                                                    [WORK_COLD] = "cold",
-                                                    [WORK_URGENT] = "urgent",
-                                                    [WORK_UPKEEP] = "upkeep"};
+    static const char *const names[WORK_CLASSES] = {
+        [WORK_SYNC] = "sync", [WORK_LOG] = "log",       [WORK_REQUEST] = "request",
+        [WORK_COLD] = "cold", [WORK_URGENT] = "urgent", [WORK_UPKEEP] = "upkeep"};
     struct monitor *monitor = memory_allocate(sizeof *monitor);
     if (monitor == NULL)
         return ERROR_OUT_OF_MEMORY;
@@ -538,6 +540,8 @@ enum error monitor_new(int work_threads, void (*wake)(void *context, int64_t del
     }
     (void)pthread_mutex_init(&monitor->inside, NULL); /* Cannot fail without attributes. */
     (void)pthread_cond_init(&monitor->admitted, NULL);
+    disk_gate_init(&monitor->disk_gate);
+    monitor->base.disk_gate = &monitor->disk_gate;
     for (int i = 0; i < WORK_CLASSES; i++) {
         monitor->pools[i].monitor = monitor;
         thread_pool_init(&monitor->pools[i].threads, &pool_ops, names[i], work_threads);
@@ -571,6 +575,7 @@ void monitor_free(struct monitor *monitor)
 
     ASSERT(list_empty(&monitor->tasks));
     ASSERT(list_empty(&monitor->writes));
+    disk_gate_done(&monitor->disk_gate);
     (void)pthread_cond_destroy(&monitor->admitted);
     (void)pthread_mutex_destroy(&monitor->inside);
     memory_free(monitor);

@@ -10,12 +10,15 @@
 
 #include "base/clock.h"
 #include "base/crc32c.h"
+#include "base/disk_gate.h"
 #include "base/disk_wait.h"
+#include "base/gated_read.h"
 #include "base/polite.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/openat2.h>
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/sendfile.h>
@@ -33,6 +36,7 @@ enum {
     COUNTED_PAGES_MIN = 128,
     CALL_CACHESTAT = 451, /* Debian 12's headers lack it. */
     LOAD_COPY_BYTES = 64 << 10,
+    WATCHED_BYTES_MIN = 32 << 10, /* Watching would slow smaller reads down. */
     NAME_SECONDS = 60,
 };
 
@@ -94,8 +98,7 @@ static bool is_whole(int descriptor, uint64_t at, char *mapping, size_t count, s
            mincore(mapping + (count - 1) * page, page, &last) == 0 && (first & last & 1) != 0;
 }
 
-/* The position of the first page from `at` on that is missing; `end` or more if none is. */
-static uint64_t cached_until(int descriptor, uint64_t at, uint64_t end)
+uint64_t page_cache_end(int descriptor, uint64_t at, uint64_t end)
 {
     size_t page = (size_t)getpagesize();
     for (at -= at % page; at < end;) {
@@ -131,7 +134,7 @@ bool page_cache_has(struct page_notes *notes, int descriptor, uint64_t at, size_
     /* The mapping costs as much as a MiB of pages, so the probe for a fast reader looks ahead. */
     uint64_t ahead = note_covers(probed, at, 0) ? 2 * (probed.end - probed.begin) : 0;
     uint64_t end =
-        cached_until(descriptor, at, at + size + (ahead < AHEAD_BYTES ? ahead : AHEAD_BYTES));
+        page_cache_end(descriptor, at, at + size + (ahead < AHEAD_BYTES ? ahead : AHEAD_BYTES));
     notes->probed = end > at ? note_pack((struct note){at, end, now_ms}) : 0;
     return end >= at + size;
 }
@@ -152,14 +155,15 @@ static size_t read_nowait(struct page_notes *notes, int descriptor, uint64_t at,
     return got < 0 ? 0 : (size_t)got;
 }
 
-ssize_t page_cache_read(struct page_notes *notes, int descriptor, uint64_t at, void *bytes,
+static ssize_t read_all(struct page_notes *notes, int descriptor, uint64_t at, void *bytes,
                         size_t size)
 {
     size_t used = 0;
     if (disk_wait_is_forbidden()) {
         if (disk_wait_was_refused())
             return refuse();
-        used = read_nowait(notes, descriptor, at, (struct iovec){bytes, size});
+        if (!disk_gate_is_busy())
+            used = read_nowait(notes, descriptor, at, (struct iovec){bytes, size});
         if (used < size && !page_cache_has(notes, descriptor, at + used, size - used))
             return refuse();
     }
@@ -177,15 +181,41 @@ ssize_t page_cache_read(struct page_notes *notes, int descriptor, uint64_t at, v
     return (ssize_t)used;
 }
 
+/* A read of cached pages may make the kernel read ahead. A thread that may wait then ends that. */
+ssize_t page_cache_read(struct page_notes *notes, int descriptor, uint64_t at, void *bytes,
+                        size_t size)
+{
+    bool is_attempt = disk_wait_is_forbidden(), is_gated = !is_attempt && disk_gate_applies();
+    if (is_gated && !page_cache_has(notes, descriptor, at, size))
+        gated_read_load(descriptor, at, size);
+    bool is_watched =
+        size >= WATCHED_BYTES_MIN && (is_gated || (is_attempt && disk_gate_any_limits()));
+    long blocks = is_watched ? gated_read_thread_blocks() : 0;
+    ssize_t got = read_all(notes, descriptor, at, bytes, size);
+    if (got > 0 && is_watched && gated_read_thread_blocks() != blocks) {
+        notes->read_ahead_from = at + size;
+        if (is_attempt)
+            return refuse();
+    }
+    uint64_t from = is_watched && is_gated && got > 0 ? notes->read_ahead_from : 0;
+    if (from > at && from <= at + size && atomic_exchange(&notes->read_ahead_from, 0) != 0)
+        gated_read_overtake(descriptor, from);
+    return got;
+}
+
 /* Unlike readahead(2), sendfile(2) waits for the pages, and keeps the kernel reading ahead. If it
  * stops early for any reason, plain reads do the rest or find the error. */
 ssize_t page_cache_load(int descriptor, uint64_t at, size_t size)
 {
     off_t position = (off_t)at, end = (off_t)(at + size);
+    bool is_gated = disk_gate_applies();
+    if (is_gated)
+        gated_read_load(descriptor, at, size);
     int nowhere = size > LOAD_COPY_BYTES ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
     if (nowhere >= 0) {
         /* Twice the read-ahead keeps the disk busy while the loaded bytes are sent. */
-        (void)posix_fadvise(descriptor, 0, 0, POSIX_FADV_SEQUENTIAL);
+        if (!is_gated)
+            (void)posix_fadvise(descriptor, 0, 0, POSIX_FADV_SEQUENTIAL);
         (void)sendfile(nowhere, descriptor, &position, size);
         (void)close(nowhere);
     }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Asks the kernel which bytes and names it has in memory, and reads with respect to disk_wait.h.
+/* Asks the kernel which bytes and names it has in memory, and reads with respect to disk_wait.h
+ * and disk_gate.h.
  *
  * A wrong answer costs time and never changes a result. Any thread. Failures set errno. */
 #ifndef BROKER_BASE_PAGE_CACHE_H
@@ -13,10 +14,14 @@
 struct page_notes {
     _Atomic uint64_t written;
     _Atomic uint64_t probed;
+    _Atomic uint64_t read_ahead_from; /* The kernel reads past the gate there; 0: it does not. */
     _Atomic bool lacks_nowait;
 };
 
 void page_cache_note_write(struct page_notes *notes, uint64_t at, size_t size);
+
+/* The position of the first page from `at` on that is missing; `end` or more if none is. */
+uint64_t page_cache_end(int descriptor, uint64_t at, uint64_t end);
 
 /* Whether every page of the range is in memory and has been read completely. False in doubt. */
 bool page_cache_has(struct page_notes *notes, int descriptor, uint64_t at, size_t size);

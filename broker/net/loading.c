@@ -105,6 +105,8 @@ enum error loading_start(struct connection *connection)
     load->count = ranges_find(connection, load);
     connection->is_loading = true;
     connection->holds++;
-    loop_errand_start(connection->loop, WORK_COLD, &load->errand);
+    /* An answer to a follower may have records that producers wait for. */
+    loop_errand_start(connection->loop, connection_peer(connection) >= 0 ? WORK_URGENT : WORK_COLD,
+                      &load->errand);
     return ERROR_NONE;
 }

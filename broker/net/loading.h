@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Brings the records that a connection owes next into the page cache, on a thread of WORK_COLD.
+/* Brings the records that a connection owes next into the page cache, on a pool thread.
  *
  * The connection sends nothing meanwhile. Afterwards it sends the loaded bytes without another
  * probe, so it also gets on where the probe never finds a page. */

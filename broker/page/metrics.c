@@ -499,6 +499,13 @@ static void add_syncs(struct text *text, const struct sync_figures *syncs)
                syncs->saves_bandwidth);
     series_one(text, "topicfs_storage_flushing", "gauge",
                "1 while segments are synced in the background.", syncs->is_flushing);
+    series_one(text, "topicfs_storage_budget_bytes", "gauge",
+               "Bytes that uncached reads and copies of replicas may have in flight; 0: no limit.",
+               syncs->budget_bytes);
+    series_begin(text, "topicfs_storage_budget_wait_seconds_total", "counter",
+                 "Time that reads and copies have waited for that budget, summed over threads.");
+    text_add(text, "topicfs_storage_budget_wait_seconds_total %.6f\n",
+             (double)syncs->budget_waited_us / 1e6);
 }
 
 static void add_verdict(struct text *text, const struct verdict *verdict)

@@ -13,6 +13,7 @@
 #include "partition/cleaner.h"
 
 #include "base/assertion.h"
+#include "base/disk_gate.h"
 #include "base/report.h"
 #include "partition/replica.h"
 
@@ -136,6 +137,8 @@ static bool window_move(struct partition_table *table, struct partition_cursor n
 static void piece_run(struct work *work)
 {
     struct cleaner *cleaner = container_of(work, struct cleaner, work);
+    if (cleaner->turn_bytes == PACE_BYTES_MAX) /* An urgent cleaning passes the budget too. */
+        disk_gate_join(NULL);
     log_cleaning_run_paced(cleaner->cleaning, cleaner->turn_bytes);
 }
 

@@ -113,7 +113,9 @@ int64_t partition_votes(const struct partition *partition)
              * high watermark that runs ahead of it (Kafka: maybeIncrementLeaderHW). */
             if (now_ms == 0)
                 now_ms = executor_monotonic_ms(partition->table->options.executor);
-            counts = vote >= 0 && follower_caught_up(partition, follower, now_ms) &&
+            /* A copy that gains arrives anyway, and it may be yielding the disk. */
+            counts = vote >= 0 && follower->gain.state != GAIN_ENOUGH &&
+                     follower_caught_up(partition, follower, now_ms) &&
                      follower_may_join(partition, follower);
         }
         if (counts)
@@ -130,6 +132,7 @@ static void follower_forget(struct follower *follower, int64_t end_offset, int64
     follower->end_offset = -1;
     follower->synced_offset = -1;
     follower->log_start_offset = -1;
+    follower->gain = (struct gain){0};
     follower->caught_up_ms = follower->in_isr ? now_ms : CAUGHT_UP_NEVER;
     follower->mark_offset = end_offset;
     follower->mark_ms = now_ms;
@@ -264,6 +267,15 @@ bool partition_in_isr(const struct partition *partition, int32_t node_id)
     return follower != NULL && follower->in_isr;
 }
 
+bool partition_follower_is_urgent(const struct partition *partition, int32_t node_id)
+{
+    const struct follower *follower = follower_find(partition->followers, node_id);
+    return follower != NULL &&
+           (follower->in_isr || follower->joining || follower->gain.state == GAIN_TOO_LITTLE ||
+            follower->gain.state == GAIN_ARRIVED ||
+            partition_isr_size(partition) < partition_min_insync(partition));
+}
+
 void partition_replica_progress(struct partition *partition, int32_t node_id, int64_t node_epoch,
                                 int64_t end_offset, int64_t synced_offset, int64_t log_start_offset)
 {
@@ -284,6 +296,10 @@ void partition_replica_progress(struct partition *partition, int32_t node_id, in
     follower->synced_offset = synced_offset;
     follower->log_start_offset = log_start_offset;
     follower_mark(partition, follower, first);
+    if (follower->in_isr)
+        follower->gain.state = GAIN_UNKNOWN;
+    else
+        gain_note(&follower->gain, end_offset, partition->high_watermark);
     partition_commit(partition);
     if (!follower->in_isr || end_offset < partition->high_watermark)
         isr_consider(partition);

@@ -3,6 +3,7 @@
 #include "partition/pacer.h"
 
 #include "base/assertion.h"
+#include "base/disk_gate.h"
 
 enum {
     QUIET_MS = 250,
@@ -119,6 +120,7 @@ static void look_due(struct timer *timer)
 void pacer_init(struct pacer *pacer, struct executor *executor)
 {
     *pacer = (struct pacer){.executor = executor, .task.run = look_asked, .timer.fire = look_due};
+    disk_budget_init(&pacer->budget);
     list_init(&pacer->waiting);
     list_init(&pacer->task.link);
 }
@@ -126,6 +128,8 @@ void pacer_init(struct pacer *pacer, struct executor *executor)
 void pacer_stop(struct pacer *pacer)
 {
     pacer->is_stopping = true;
+    if (pacer->executor->disk_gate != NULL)
+        disk_gate_limit(pacer->executor->disk_gate, 0, 0);
     look_soon(pacer);
 }
 
@@ -149,8 +153,35 @@ void pacer_done(struct pacer *pacer, struct paced_job *job)
     look_soon(pacer);
 }
 
-void pacer_note_sync(struct pacer *pacer)
+uint32_t pacer_budget_bytes(const struct pacer *pacer)
 {
+    int64_t now_us = executor_monotonic_ms(pacer->executor) * 1000;
+    return pacer->is_stopping ? 0 : disk_budget_limit(&pacer->budget, now_us);
+}
+
+uint64_t pacer_budget_waited_us(const struct pacer *pacer)
+{
+    return pacer->executor->disk_gate != NULL ? pacer->executor->disk_gate->waited_us : 0;
+}
+
+static void budget_note(struct pacer *pacer, int64_t begun_ns)
+{
+    struct disk_gate *gate = pacer->executor->disk_gate;
+    int64_t now_us = executor_monotonic_ns(pacer->executor) / 1000;
+    if (!disk_budget_note(&pacer->budget, begun_ns / 1000, now_us))
+        return;
+    disk_budget_adjust(&pacer->budget, gate != NULL ? disk_gate_take_peak(gate) : 0);
+    uint32_t bytes = pacer_budget_bytes(pacer);
+    if (gate != NULL)
+        disk_gate_limit(gate, bytes,
+                        bytes == 0 ? 0 : (pacer->budget.held_until_us - now_us) / 1000);
+}
+
+void pacer_note_sync(struct pacer *pacer, int64_t begun_ns)
+{
+    if (begun_ns != pacer->noted_ns)
+        budget_note(pacer, begun_ns);
+    pacer->noted_ns = begun_ns;
     pacer->quiet_from_ms = executor_monotonic_ms(pacer->executor) + QUIET_MS;
     pacer->has_gap = !list_empty(&pacer->waiting);
     look_soon(pacer);

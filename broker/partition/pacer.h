@@ -1,8 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Gives the node's background jobs their turns on the disk. Inside the monitor.
+/* Shares the disk between clients' syncs and all other work. Inside the monitor.
  *
  * A producer's sync waits behind all that the disk was given before it. So while producers sync,
- * one job at a time writes a small piece and waits for it, and a pause follows.
+ * other work goes to the disk in small pieces and waits for each, unless it has become urgent.
+ *
+ * Reads and copies should end soon. So their pieces follow each other at once, within the budget
+ * (disk_budget.h) that the pacer sets at the executor's gate (base/disk_gate.h).
+ *
+ * Background jobs only have to keep a plan. So one at a time writes a piece, and a pause follows.
  *
  *   pacer_ask --> (a pause, then the end of a client's sync) --> turn --> a work --> pacer_done
  *
@@ -12,6 +17,7 @@
 #define BROKER_PARTITION_PACER_H
 
 #include "base/executor.h"
+#include "partition/disk_budget.h"
 
 enum {
     PACE_CALM = 0,
@@ -40,7 +46,9 @@ struct pacer {
     int64_t quiet_from_ms;
     int64_t ended_ms; /* The last piece ended then, and had taken `piece_ms`. */
     int64_t piece_ms;
-    bool has_gap; /* A client's sync has just ended. */
+    struct disk_budget budget;
+    int64_t noted_ns; /* The last noted sync began then. */
+    bool has_gap;     /* A client's sync has just ended. */
     bool is_stopping;
 };
 
@@ -50,7 +58,7 @@ struct partition_table;
 struct pacer *partition_table_pacer(struct partition_table *table);
 
 void pacer_init(struct pacer *pacer, struct executor *executor);
-/* From now on each job gets its turn at once. */
+/* From now on each job gets its turn at once, and the budget has no limit. */
 void pacer_stop(struct pacer *pacer);
 
 /* The job gets exactly one turn, also during a stop. Its owner keeps the pacer alive until then. */
@@ -58,8 +66,12 @@ void pacer_ask(struct pacer *pacer, struct paced_job *job);
 /* Ends the job's turn. It may be called from inside `turn`. */
 void pacer_done(struct pacer *pacer, struct paced_job *job);
 
-/* A sync that a client waited for has ended. */
-void pacer_note_sync(struct pacer *pacer);
+/* A sync that a client waited for has ended. Calls in a row with the same `begun_ns` count once. */
+void pacer_note_sync(struct pacer *pacer, int64_t begun_ns);
+/* The bytes that reads and copies may have in flight. 0: there is no limit. */
+uint32_t pacer_budget_bytes(const struct pacer *pacer);
+/* How long threads have waited for the budget so far, summed. */
+uint64_t pacer_budget_waited_us(const struct pacer *pacer);
 /* Whether no client has synced for a while. */
 bool pacer_is_quiet(const struct pacer *pacer);
 

@@ -6,6 +6,7 @@
 #include "base/table.h"
 #include "log/producer_state.h"
 #include "log/text_shift.h"
+#include "partition/copy_pace.h"
 #include "partition/flush.h"
 #include "partition/handover.h"
 #include "partition/journal/journal.h"
@@ -37,6 +38,7 @@ struct follower {
     int64_t mark_offset;  /* Our end at mark_ms: with a vote there, it had caught up by then. */
     int64_t mark_ms;
     uint32_t producers_max; /* The last reported partition_producers_max. */
+    struct gain gain;       /* Kept while it is outside the ISR. */
 };
 
 #define CAUGHT_UP_NEVER INT64_MIN
@@ -213,6 +215,8 @@ struct partition {
     struct work sync_work;
     int64_t epoch_begun_ms;
     int64_t sync_begun_ms;
+    int64_t sync_begun_ns;
+    struct copy_pace copy_pace;
     /* The estimated cost of syncing this log, in bytes, by which the running flush measures its
      * progress. 0: the flush does not have to sync this log. */
     uint64_t flush_weight;
@@ -302,6 +306,7 @@ struct partition_table {
     struct flush flush;
     struct journal journal;
     struct pacer pacer;
+    struct copy_writer copy_writer;
     struct step_back step_back;
     uint64_t queued_bytes; /* Of all queues. */
     bool disk_stalled;     /* A write or a sync has been under way for replica.lag.time.max.ms. */

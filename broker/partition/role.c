@@ -174,6 +174,7 @@ static enum error assign(struct partition *partition, const struct partition_ass
     if (moved || compared)
         partition_wake_waits(partition);
     rejoin_follow(partition, partition->repair.is_in_isr);
+    copy_pace_assigned(partition, assignment, moved);
     partition_commit(partition);
     isr_consider(partition);
     partition_check(partition);

@@ -80,8 +80,9 @@ void sync_count_bytes(struct partition *partition, bool is_journaled)
         return;
     if (fresh > 0)
         preallocation_note_sync(partition, is_journaled);
-    if (fresh > 0 && (is_journaled || !partition->flushing))
-        pacer_note_sync(&partition->table->pacer);
+    if (fresh > 0 && (is_journaled || !partition->flushing) && !partition_is_copy(partition))
+        pacer_note_sync(&partition->table->pacer,
+                        is_journaled ? journal->begun_ns : partition->sync_begun_ns);
     struct sync_bytes bytes = {.in_place = fresh, .overhead = own->flushing_bytes};
     if (is_journaled)
         bytes = (struct sync_bytes){.journaled = fresh};
@@ -106,6 +107,8 @@ struct sync_figures partition_table_sync_figures(const struct partition_table *t
     struct sync_figures figures = table->journal.figures;
     figures.saves_bandwidth = sync_choice_saves_bandwidth(&table->journal.choice);
     figures.is_flushing = table->flush.under_way;
+    figures.budget_bytes = pacer_budget_bytes(&table->pacer);
+    figures.budget_waited_us = pacer_budget_waited_us(&table->pacer);
     return figures;
 }
 
@@ -196,6 +199,7 @@ static void sync_note_begun(struct partition *partition, bool is_flush, uint64_t
     partition->flushing = is_flush;
     partition->syncing = true;
     partition->sync_begun_ms = executor_monotonic_ms(table->options.executor);
+    partition->sync_begun_ns = executor_monotonic_ns(table->options.executor);
     table->syncs_under_way += !is_flush;
     table->works_under_way++;
 }
@@ -425,6 +429,8 @@ enum error partition_sync(struct partition *partition)
 
 void partition_sync_vote(struct partition *partition)
 {
+    if (copy_pace_takes(partition))
+        return;
     if (partition->log != NULL && partition->topic->config.durability == PARTITION_FSYNC &&
         log_synced_offset(partition->log) < log_end_offset(partition->log))
         (void)partition_sync(partition); /* A failure was reported when it came. */

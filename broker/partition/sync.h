@@ -33,8 +33,9 @@ void sync_count_bytes(struct partition *partition, bool is_journaled);
 /* After the syncs that ended together were counted. */
 void sync_choose(struct partition_table *table);
 
-/* These are the steps of a sync, for flush.c. The first two return false if there is nothing to do.
- * A write-back takes the place of a sync, because the kernel reports lost pages only once. */
+/* These are the steps of a sync, for flush.c and copy_pace.c. The first two return false if there
+ * is nothing to do. A write-back takes the place of a sync, because the kernel reports lost pages
+ * only once. */
 bool sync_begin(struct partition *partition, bool is_flush);
 bool sync_begin_write_back(struct partition *partition, uint64_t bytes);
 /* Runs on a pool thread, which owns the members and their syncs. */

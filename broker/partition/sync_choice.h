@@ -38,10 +38,10 @@ struct sync_choice {
     int64_t ended_ms; /* The last write. */
     int64_t overhead_ended_ms;
     int64_t large_ended_ms; /* The last sync that might pay in place. */
-    double journal_rate; /* Bytes a millisecond that the journal sustained before the trial. */
-    double lead_ms;      /* The journal would need so long to catch up with the trial. */
-    uint32_t windows;    /* The length of the trial so far. */
-    uint32_t wins;       /* These two count trials in a row. */
+    double journal_rate;    /* Bytes a millisecond that the journal sustained before the trial. */
+    double lead_ms;         /* The journal would need so long to catch up with the trial. */
+    uint32_t windows;       /* The length of the trial so far. */
+    uint32_t wins;          /* These two count trials in a row. */
     uint32_t losses;
     int64_t trial_after_ms;
     bool is_hurried; /* The journal is used only to measure it. */
@@ -73,6 +73,8 @@ static inline bool sync_choice_saves_bandwidth(const struct sync_choice *choice)
 struct sync_figures {
     uint64_t journaled_bytes;
     uint64_t in_place_bytes;
+    uint64_t budget_waited_us;
+    uint32_t budget_bytes;
     bool saves_bandwidth;
     bool is_flushing;
 };

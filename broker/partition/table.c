@@ -17,6 +17,7 @@ enum error partition_table_new(const struct partition_table_options *options,
     table->leased = true;
     table->piece_source.get = tiering_get;
     list_init(&table->openings);
+    list_init(&table->copy_writer.waiting);
     table->open_failures = 1;
     pacer_init(&table->pacer, options->executor);
     directory_writer_init(table);
@@ -208,6 +209,7 @@ static enum error partition_new(struct table_topic *topic, struct partition_tabl
     list_init(&partition->news);
     list_init(&partition->sync_link);
     list_init(&partition->flush_link);
+    list_init(&partition->copy_pace.link);
     list_init(&partition->journal.link);
     list_init(&partition->isr_link);
     list_init(&partition->rejoin_link);
@@ -456,6 +458,7 @@ void partition_table_stop(struct partition_table *table)
     table->closing = true;
     pacer_stop(&table->pacer);
     flush_stop(table);
+    copy_writer_stop(table);
     upkeep_stop(table);
     isr_watch_stop(table);
     rejoins_stop(table);

@@ -4,6 +4,7 @@
  *   ask a peer --> the pool checks the batches --> all are read --> this copy is spare
  *     ^   '-- it cannot: the next peer  |  (and stores them)   '--> or they fill its hole
  *     '---------------------------------' */
+#include "base/disk_gate.h"
 #include "base/report.h"
 #include "log/damage.h"
 #include "log/file_name.h"
@@ -301,6 +302,9 @@ static enum error batches_store(struct transfer *transfer, const struct partitio
                              STORAGE_WRITE | STORAGE_CREATE | STORAGE_TRUNCATE, &transfer->file);
     if (error == ERROR_NONE && size > 0)
         error = storage_write(transfer->file, transfer->file_size, transfer->bytes, size);
+    /* The kernel would write a large patch all at once. */
+    if (error == ERROR_NONE && size > 0 && disk_gate_applies())
+        error = storage_write_back_range(transfer->file, transfer->file_size, size);
     transfer->file_size += size;
     return error;
 }
@@ -365,7 +369,7 @@ static void search_done(struct log_loan *loan, struct partition *partition, enum
 {
     struct transfer *transfer = container_of(loan, struct transfer, loan);
     if (error == ERROR_NONE && !transfer->own_gaps.is_found) {
-        executor_work_as(partition->table->options.executor, WORK_LOG, &transfer->work);
+        executor_work_as(partition->table->options.executor, WORK_COLD, &transfer->work);
         return;
     }
     memory_free(transfer->bytes);
@@ -389,7 +393,7 @@ static void batches_take(struct transfer *transfer, struct slice records)
     if (transfer->own_gaps.from < transfer->own_gaps.to)
         loan_ask(transfer->read.partition, &transfer->loan, &search);
     else
-        executor_work_as(transfer->read.partition->table->options.executor, WORK_LOG,
+        executor_work_as(transfer->read.partition->table->options.executor, WORK_COLD,
                          &transfer->work);
 }
 

@@ -137,6 +137,7 @@ static void fetched_news(struct partition_news *news, unsigned kinds)
     struct fetched *fetched = container_of(news, struct fetched, news);
     if ((kinds & PARTITION_NEWS_AWAITED) != 0)
         fetched_looked(fetched);
+    throttle_note_written(fetched);
     bool votes = (kinds & PARTITION_NEWS_SYNCED) != 0 &&
                  partition_config(fetched->partition)->durability == PARTITION_FSYNC;
     bool start = (kinds & PARTITION_NEWS_START) != 0;

@@ -259,6 +259,7 @@ static void part_begin(struct flight_part *part)
         part_end(part, error);
         return;
     }
+    partition_copy_note(fetched->partition, &part->batches, part->high_watermark);
     part->flight->parts_left++;
     part->append = (struct partition_replica_append){.done = part_appended};
     partition_append_replica(fetched->partition, fetched->leader_epoch, &part->batches,

@@ -6,8 +6,13 @@
  *      '-- a partition brings records, and they are appended --> one of `width` lanes, in turn
  *
  * Lanes follow the load, because each takes a thread and makes the answers of the others smaller.
+ * While the disk's budget has a limit, copies get one more lane. Their large answers then delay no
+ * partition that is in sync.
+ *
  * A failure in any lane ends the session, and all partitions begin in lane 0 again. */
 #include "replicate/core/fetcher_state.h"
+
+#include "handle/nodes/replica_session.h"
 
 enum {
     WINDOW_MS = 1000,
@@ -150,12 +155,27 @@ void fetch_lanes_fit(struct fetcher *fetcher)
     width_set(spread, width < allowed ? (int32_t)width : allowed);
 }
 
+/* NULL: there is none. */
+static struct fetch_lane *lane_for_copies(struct fetcher *fetcher)
+{
+    int32_t allowed = lanes_allowed(fetcher);
+    int64_t now_ms = executor_monotonic_ms(fetcher->fetchers->options.executor);
+    if (fetcher->session_id == 0 || allowed >= fetcher->spread.offered ||
+        allowed >= REPLICA_LANE_MAX || now_ms < fetcher->spread.barred_until_ms)
+        return NULL;
+    return fetch_lane_find(fetcher, allowed + 1);
+}
+
 /* In turn and not by a hash: a leader often has every third partition, and few of them busy. */
 struct fetch_lane *fetched_next_lane(struct fetched *fetched)
 {
     struct fetcher *fetcher = fetched->fetcher;
     struct fetch_spread *spread = &fetcher->spread;
     int32_t allowed = lanes_allowed(fetcher);
+    struct fetch_lane *apart =
+        partition_copy_is_limited(fetched->partition) ? lane_for_copies(fetcher) : NULL;
+    if (apart != NULL)
+        return apart;
     if (spread->width == 0 || allowed <= 0)
         return fetcher->first;
     if (fetched->next_lane == NULL || fetched->layout != spread->layout) {

@@ -58,7 +58,7 @@ static void name(struct building *building, struct fetched *fetched,
         named->high_watermark = -1;
     named->high_watermark_awaited =
         position->awaited || position->high_watermark < fetched->looked_offset;
-    named->max_bytes = config->fetch_max_bytes;
+    named->max_bytes = partition_copy_fetch_bytes(fetched->partition, config->fetch_max_bytes);
     named->unsound_offset = fetched->unsound_offset;
     fetched->unsound_offset = -1;
     topic->partitions_count++;

@@ -13,6 +13,7 @@
 #include "base/memory.h"
 #include "base/partition_map.h"
 #include "base/rate_limit.h"
+#include "partition/copy_pace.h"
 #include "partition/peer_read.h"
 #include "partition/tiering.h"
 #include "record/codec.h"
@@ -63,6 +64,7 @@ struct fetched {
     bool gone;    /* Not followed any more; freed when its state lets go. */
     enum fetch_throttle throttle; /* Chosen for the fetchers' settings `settings`. */
     uint32_t settings;
+    bool awaits_disk;       /* It was last held back for its copy's write-back. */
     int64_t unsound_offset; /* Of records that came damaged: the leader is to look; -1: none. */
     int64_t backoff_ms;
     struct timer timer;
@@ -275,6 +277,8 @@ enum fetch_throttle throttle_current(struct fetched *fetched);
 void throttle_release(struct fetchers *fetchers);
 /* False: it is held back, and announced again when there is quota. */
 bool throttle_admits(struct fetched *fetched);
+/* Announces a copy that was held back, if enough of it is written back now. */
+void throttle_note_written(struct fetched *fetched);
 void throttle_spend(struct fetched *fetched, size_t bytes);
 
 #endif

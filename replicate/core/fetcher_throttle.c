@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Partitions of one kind share so many bytes a second: those that an operator throttles
  * (follower.replication.throttled.rate), in the ISR or not, and those that balancing moves to this
- * node. What was asked for is taken, and paid for afterwards. */
+ * node. What was asked for is taken, and paid for afterwards.
+ *
+ * A copy is also held back until the disk has taken its last answers (partition/copy_pace.h). */
 #include "replicate/core/fetcher_state.h"
+
+enum { DISK_LOOK_MS = 100 }; /* The budget may lapse without any news from the partition. */
 
 void throttle_release(struct fetchers *fetchers)
 {
@@ -69,10 +73,32 @@ static int64_t rate_of(struct fetched *fetched)
     return INT64_MAX;
 }
 
+static void hold(struct fetched *fetched, struct quota *quota, int64_t wait_ms)
+{
+    list_remove(&fetched->link);
+    list_push(&fetched->fetcher->held, &fetched->link);
+    if (!timer_running(&quota->timer))
+        executor_timer_start(quota->fetchers->options.executor, &quota->timer, wait_ms);
+}
+
+void throttle_note_written(struct fetched *fetched)
+{
+    if (!fetched->awaits_disk || partition_copy_waits(fetched->partition))
+        return;
+    fetched->awaits_disk = false;
+    if (!list_empty(&fetched->link) && fetched_may_be_named(fetched))
+        fetched_announce(fetched);
+}
+
 bool throttle_admits(struct fetched *fetched)
 {
     struct fetchers *fetchers = fetched->fetcher->fetchers;
     struct executor *executor = fetchers->options.executor;
+    fetched->awaits_disk = partition_copy_waits(fetched->partition);
+    if (fetched->awaits_disk) {
+        hold(fetched, &fetchers->quotas[FETCH_FREE], DISK_LOOK_MS);
+        return false;
+    }
     if (fetched->throttle == FETCH_BALANCED)
         throttle_choose(fetched); /* It may have arrived. */
     int64_t rate = rate_of(fetched);
@@ -80,10 +106,7 @@ bool throttle_admits(struct fetched *fetched)
     if (rate_is_unlimited(rate) ||
         rate_limit_left(&quota->limit, rate, executor_monotonic_ms(executor)))
         return true;
-    list_remove(&fetched->link);
-    list_push(&fetched->fetcher->held, &fetched->link);
-    if (!timer_running(&quota->timer))
-        executor_timer_start(executor, &quota->timer, rate_limit_wait_ms(&quota->limit, rate));
+    hold(fetched, quota, rate_limit_wait_ms(&quota->limit, rate));
     return false;
 }
 

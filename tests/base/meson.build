@@ -6,6 +6,7 @@ foreach name : [
     'buffer_test',
     'cluster_name_test',
     'crc32c_test',
+    'disk_gate_test',
     'doubts_test',
     'error_test',
     'file_cache_test',

@@ -125,6 +125,24 @@ static void a_follower_joins_once_its_vote_is_at_the_high_watermark(void **state
     fixture_expect_isr(f, NULL);
 }
 
+static void producers_wait_for_a_copy_only_while_it_does_not_gain(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = lead(f, "0");
+    append(f, partition, 100);
+    fixture_progress(f, partition, 2, 0, 0);
+    append(f, partition, 50);
+    fixture_progress(f, partition, 2, 100, 100);
+    append(f, partition, 50);
+    assert_int_equal(fixture_high_watermark(partition), 200);
+
+    fixture_progress(f, partition, 2, 110, 110);
+    append(f, partition, 10);
+    assert_int_equal(fixture_high_watermark(partition), 200);
+    fixture_progress(f, partition, 2, 160, 160);
+    assert_int_equal(fixture_high_watermark(partition), 210);
+}
+
 /* The high watermark may be old in a new epoch: a follower must also have what the leader had when
  * it was elected (Kafka: isFollowerInSync). */
 static void a_follower_joins_only_from_where_the_epoch_begins(void **state)
@@ -382,6 +400,7 @@ int main(void)
         ISR_TEST(a_joining_member_counts_when_the_same_assignment_comes_again),
         ISR_TEST(a_member_of_a_partition_at_rest_stays),
         ISR_TEST(a_follower_joins_once_its_vote_is_at_the_high_watermark),
+        ISR_TEST(producers_wait_for_a_copy_only_while_it_does_not_gain),
         ISR_TEST(a_follower_joins_only_from_where_the_epoch_begins),
         ISR_TEST(a_follower_at_a_resting_high_watermark_must_keep_up_to_join),
         ISR_TEST(a_fenced_follower_joins_as_soon_as_it_may),

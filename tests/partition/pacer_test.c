@@ -33,7 +33,7 @@ static uint64_t mib_in_a_second(struct partition_fixture *f, uint32_t urgency, b
         if (counted.job.state == PACED_IDLE)
             pacer_ask(pacer, &counted.job);
         if (has_producer)
-            pacer_note_sync(pacer);
+            pacer_note_sync(pacer, executor_monotonic_ns(pacer->executor));
         simulated_executor_run_for(f->events, 1);
         if (counted.job.state == PACED_RUNNING)
             pacer_done(pacer, &counted.job);
@@ -59,7 +59,7 @@ static void only_urgency_or_a_stop_passes_a_piece_under_way(void **state)
     struct partition_fixture *f = *state;
     struct pacer *pacer = &f->table->pacer;
     struct counted_job jobs[] = {job_of(PACE_CALM), job_of(PACE_CALM), job_of(PACE_CALM)};
-    pacer_note_sync(pacer);
+    pacer_note_sync(pacer, executor_monotonic_ns(pacer->executor));
     for (int i = 0; i < 3; i++)
         pacer_ask(pacer, &jobs[i].job);
     simulated_executor_run_for(f->events, 50);
@@ -80,7 +80,7 @@ static void an_urgent_job_does_not_starve_a_calm_one(void **state)
     struct counted_job calm = job_of(PACE_CALM), urgent = job_of(PACE_URGENT);
     pacer_ask(pacer, &calm.job);
     for (int ms = 0; ms < 1100; ms += 10) {
-        pacer_note_sync(pacer);
+        pacer_note_sync(pacer, executor_monotonic_ns(pacer->executor));
         pacer_ask(pacer, &urgent.job);
         simulated_executor_run_for(f->events, 10);
         pacer_done(pacer, &urgent.job);

@@ -10,6 +10,7 @@
 #include "base/assertion.h"
 #include "handle/handlers.h"
 #include "handle/nodes/replica_session.h"
+#include "partition/copy_pace.h"
 #include "partition/peer_read.h"
 #include "partition/prefetch.h"
 #include "partition/producer_expiry.h"
@@ -109,6 +110,8 @@ static bool fill(struct filling *filling, struct replica_entry *entry,
         error = ERROR_UNKNOWN_LEADER_EPOCH; /* This node has not heard of it yet: asked again. */
     } else if (there) {
         int64_t limit = entry->max_bytes < filling->left ? entry->max_bytes : filling->left;
+        entry->lookup.is_urgent =
+            partition_follower_is_urgent(entry->partition, entry->session->node_id);
         /* One batch at least, of which a follower can use no part: the answer may so become larger
          * than asked for by one batch. */
         error = partition_read_replica(

@@ -423,6 +423,7 @@ static void record_write(struct partition_table *table)
     journal->file = active->file;
     journal->head = (struct journal_head){active->index, active->first_sequence};
     journal->position = journal->ring.position;
+    journal->begun_ns = executor_monotonic_ns(table->options.executor);
     journal->work = (struct work){.run = record_run, .done = record_done};
     if (!journal->has_failed && !sync_choice_saves_bandwidth(&journal->choice))
         table->round_waiting = 0; /* These appends do not wait for a round in place. */

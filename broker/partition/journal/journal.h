@@ -123,6 +123,7 @@ struct journal {
     bool has_failed;   /* The last record did. No partition uses the journal until it resumes. */
     int64_t resume_ms; /* Monotonic: the next attempt is not before it. */
     int64_t begun_ms;
+    int64_t begun_ns;  /* The record went to the disk then, with its parts copied. */
     bool is_rewriting; /* With is_writing: the work is `rewrite`, and nobody waits for it. */
     struct journal_rewrite rewrite;
     int64_t rewrite_after_ms; /* Monotonic. */
