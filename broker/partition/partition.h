@@ -133,9 +133,8 @@ void partition_append_cancel(struct partition_append *append);
 
 /* ---- transactions ---- */
 
-/* From the question whether a batch may begin a transaction in this partition until its append: a
- * marker that comes in between ends the transaction before the batch is there, and nobody would
- * ever end what the batch begins (KIP-890). Embedded in whoever asks. */
+/* Watches for markers while the coordinator is asked whether a batch may begin a transaction here.
+ * Behind its own marker the batch would begin one that never ends (KIP-890). The caller owns it. */
 struct partition_guard {
     struct list link; /* Inside. */
     int64_t producer_id;
