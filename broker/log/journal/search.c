@@ -186,6 +186,8 @@ static bool head_fits(const struct journal_search *search, const struct survey *
 {
     for (size_t i = 0; i < search->record_count; i++) {
         const struct found_record *record = &search->records[i];
+        if (record->sequence < survey->first_sequence[record->file])
+            continue; /* It is left from the file's last use. */
         if (record->sequence > survey->head.sequence && record->position > JOURNAL_BLOCK_BYTES &&
             survey->first_sequence[record->file] != survey->head.sequence)
             return false;
