@@ -68,19 +68,18 @@ bool partition_guard_begin(struct partition *partition, const struct batch_heade
     guard->error = partition_check_leader(partition, -1);
     if (guard->error == ERROR_NONE)
         guard->error = partition_open(partition);
-    if (guard->error != ERROR_NONE ||
-        queue_check_producer(partition, header, &duplicate, &error) != LOG_PRODUCER_APPEND)
+    if (guard->error != ERROR_NONE)
         return false;
     bool is_known = queue_find_producer(partition, header->producer_id, &producer);
-    if (producer.current_transaction_start_offset >= 0 &&
-        producer.producer_epoch == header->producer_epoch)
-        return false;
+    bool is_open = producer.current_transaction_start_offset >= 0 &&
+                   producer.producer_epoch == header->producer_epoch;
     *guard = (struct partition_guard){.producer_id = header->producer_id,
                                       .producer_epoch = header->producer_epoch,
                                       .is_new = !is_known};
     list_init(&guard->link);
     list_push(&partition->guards, &guard->link);
-    return true;
+    return !is_open &&
+           queue_check_producer(partition, header, &duplicate, &error) == LOG_PRODUCER_APPEND;
 }
 
 void partition_guard_end(struct partition_guard *guard)

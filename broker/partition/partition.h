@@ -145,7 +145,7 @@ struct partition_guard {
 };
 
 /* False: with an error; or the batch needs no permission, since it belongs to a transaction that is
- * open here, repeats what is there, or will be refused anyway. */
+ * open here, repeats what is there, or will be refused anyway. End the guard in any case. */
 bool partition_guard_begin(struct partition *partition, const struct batch_header *header,
                            struct partition_guard *guard);
 /* Accepts one that was never begun, if it is zero, or has ended. */

@@ -29,18 +29,20 @@ static void cluster_begin(struct broker_fixture *f)
     peers_begin(&peers, f);
 }
 
-/* One record. All requests come over the same connection. */
-static void produce_start(struct exchange *exchange, int16_t version, int32_t partition,
-                          int32_t sequence)
+/* One record for each of `count` partitions. All requests come over the same connection. */
+static void produce_start_many(struct exchange *exchange, int16_t version, int32_t partition,
+                               int32_t count, int32_t sequence)
 {
     struct buffer *batch = batch_make_idempotent(1, 7, 0, sequence);
     store_be16(batch->data + BATCH_ATTRIBUTES_AT, BATCH_TRANSACTIONAL);
     batch_set_crc(batch->data, batch->size);
     struct produce_request *body = exchange_begin(peers.f, exchange, API_PRODUCE, version);
-    struct produce_request_partition_produce_data data = {
-        .index = partition, .records.data = slice_from(batch->data, batch->size)};
+    struct produce_request_partition_produce_data data[PARTITIONS];
+    for (int32_t i = 0; i < count; i++)
+        data[i] = (struct produce_request_partition_produce_data){
+            .index = partition + i, .records.data = slice_from(batch->data, batch->size)};
     struct produce_request_topic_produce_data topic = {
-        .name = slice_of("orders"), .partition_data = &data, .partition_data_count = 1};
+        .name = slice_of("orders"), .partition_data = data, .partition_data_count = count};
     *body = (struct produce_request){.transactional_id = slice_of("copier"),
                                      .acks = -1,
                                      .timeout_ms = 1000,
@@ -50,6 +52,12 @@ static void produce_start(struct exchange *exchange, int16_t version, int32_t pa
     exchange_start(peers.f, exchange);
     buffer_unref(batch);
     simulated_executor_run_for(peers.f->executor, 0);
+}
+
+static void produce_start(struct exchange *exchange, int16_t version, int32_t partition,
+                          int32_t sequence)
+{
+    produce_start_many(exchange, version, partition, 1, sequence);
 }
 
 static void produce_expect(struct exchange *exchange, enum error error, int64_t offset)
@@ -167,6 +175,21 @@ static void a_marker_voids_an_early_verification(void **state)
     produce_expect(&second, ERROR_NOT_ENOUGH_REPLICAS, -1);
 }
 
+static void a_marker_voids_a_batch_that_waits_for_another_partition(void **state)
+{
+    struct exchange exchange;
+    cluster_begin(*state);
+    produce_start(&exchange, VERIFIES, 0, 0);
+    oldest_answer(ERROR_NONE);
+    produce_expect(&exchange, ERROR_NONE, 1);
+    produce_start_many(&exchange, VERIFIES, 0, 2, 1);
+    struct partition_marker marker = {.producer_id = 7, .done = marker_written};
+    partition_marker_write(partition_table_find(peers.f->broker.partitions, slice_of("orders"), 0),
+                           &marker);
+    oldest_answer(ERROR_NONE);
+    produce_expect(&exchange, ERROR_NOT_ENOUGH_REPLICAS, -1);
+}
+
 static void a_coordinator_that_does_not_wait_is_polled_for_a_while(void **state)
 {
     struct exchange exchange;
@@ -203,6 +226,7 @@ int main(void)
         WITH_BROKER(a_second_batch_is_judged_at_its_turn),
         WITH_BROKER(an_early_refusal_or_cancel_stores_nothing),
         WITH_BROKER(a_marker_voids_an_early_verification),
+        WITH_BROKER(a_marker_voids_a_batch_that_waits_for_another_partition),
         WITH_BROKER(a_coordinator_that_does_not_wait_is_polled_for_a_while),
         WITH_BROKER(additions_that_share_a_request_do_not_wait),
     };

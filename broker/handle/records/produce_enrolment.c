@@ -61,7 +61,9 @@ static void refuse_all(struct enrolled_batch *batches, uint32_t count, enum erro
 static bool guard_begin(struct enrolled_batch *batch, bool is_early)
 {
     if (!partition_guard_begin(batch->partition, batch->header, &batch->guard)) {
-        if (!is_early)
+        if (is_early)
+            partition_guard_end(&batch->guard);
+        else /* The guard stays, because the request may wait for its other partitions. */
             batch->error = batch->guard.error;
         return false;
     }

@@ -193,8 +193,10 @@ static bool begins_transaction(struct txn_commit *state)
     if (partition == NULL)
         return false;
     state->guard.error = partition_need_log(partition, &request->lookup);
-    return state->guard.error == ERROR_NONE &&
-           partition_guard_begin(partition, &first, &state->guard);
+    if (state->guard.error == ERROR_NONE && partition_guard_begin(partition, &first, &state->guard))
+        return true;
+    partition_guard_end(&state->guard);
+    return false;
 }
 
 static void enrol(struct txn_commit *state)
