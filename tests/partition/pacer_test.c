@@ -3,6 +3,8 @@
  */
 #include "journal_load.h"
 
+#include "base/disk_gate.h"
+
 struct counted_job {
     struct paced_job job;
     uint32_t urgency;
@@ -88,6 +90,23 @@ static void an_urgent_job_does_not_starve_a_calm_one(void **state)
     assert_int_equal(calm.bytes, PACE_BYTES_MIN);
 }
 
+static void a_producer_limits_the_gate_and_a_stop_opens_it(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct pacer *pacer = &f->table->pacer;
+    struct disk_gate gate;
+    disk_gate_init(&gate);
+    pacer->executor->disk_gate = &gate;
+    simulated_executor_run_for(f->events, 100);
+    (void)fixture_append_one(f, fixture_assign(f, "orders", 1, 0));
+    assert_int_equal(gate.limit_bytes, DISK_BUDGET_BYTES_MIN);
+    assert_int_equal(partition_table_sync_figures(f->table).budget_bytes, DISK_BUDGET_BYTES_MIN);
+    pacer_stop(pacer);
+    assert_false(disk_gate_any_limits());
+    pacer->executor->disk_gate = NULL;
+    disk_gate_done(&gate);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -96,6 +115,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(only_urgency_or_a_stop_passes_a_piece_under_way,
                                         partition_fixture_setup, partition_fixture_teardown),
         cmocka_unit_test_setup_teardown(an_urgent_job_does_not_starve_a_calm_one,
+                                        partition_fixture_setup, partition_fixture_teardown),
+        cmocka_unit_test_setup_teardown(a_producer_limits_the_gate_and_a_stop_opens_it,
                                         partition_fixture_setup, partition_fixture_teardown),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
