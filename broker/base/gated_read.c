@@ -102,7 +102,8 @@ void gated_read_load(int descriptor, uint64_t at, uint64_t size)
     at = page_cache_end(descriptor, at, end);
     if (at >= end)
         return;
-    if (at > 0 && is_cached(descriptor, at - smaller(at, SEQUENTIAL_BYTES), at))
+    if (size >= SEQUENTIAL_BYTES ||
+        (at > 0 && is_cached(descriptor, at - smaller(at, SEQUENTIAL_BYTES), at)))
         least = kernel_ahead_bytes(status.st_dev) + STEP_BYTES / 2;
     if (end < at + least)
         end = smaller(at + least, (uint64_t)status.st_size);

@@ -8,7 +8,7 @@ enum {
     ROUND_US = 10000,
     PAUSE_US = 1000000,
     TARGET_US_MIN = 1500, /* Shorter syncs vary more with the scheduler than with the disk. */
-    TARGET_PERCENT = 133,
+    TARGET_PERCENT = 115,
     /* A throttled disk hides an overload until its burst is spent, so the budget grows slowly. */
     GROWTH_PERCENT_MAX = 125,
     SHRINK_PERCENT_MIN = 50,

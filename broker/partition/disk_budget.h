@@ -3,7 +3,7 @@
  * syncs take. It has no clock and does no I/O.
  *
  * After each round of syncs the budget is multiplied by their target time over their mean time. The
- * target is a third more than the base, which is their time beside the smallest budget.
+ * target is 15 % more than the base, which is their time beside the smallest budget.
  *
  * Even that budget may slow the syncs: a copy also takes the processor, and the kernel may queue
  * flushes behind its writes. No client waits for a copy, so it then pauses between its pieces. */

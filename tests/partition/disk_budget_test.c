@@ -130,7 +130,7 @@ static void copies_pause_only_while_they_slow_the_syncs(void **state)
     (void)run(&model, SECOND_US);
     assert_int_equal(disk_budget_take_pause_ms(&model.budget), 8);
     /* The long pauses show that the disk is that slow without the copy too. */
-    for (int second = 0; second < 10; second++) {
+    for (int second = 0; second < 20; second++) {
         model.wanted_bytes = 0;
         (void)run(&model, 1000 * (disk_budget_take_pause_ms(&model.budget) / 10 * 10) + 1);
         model.wanted_bytes = READERS_BYTES;
