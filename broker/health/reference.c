@@ -222,7 +222,9 @@ static const struct entry reports[] = {
      "the named node, and the other two are about this node. See CLOCKS in topicfs-cluster(7)."},
     {"committed_records_given_up, unclean_election",
      "unclean_election: a replica that may lack committed records was made leader, by "
-     "unclean.leader.election.enable or by an operator. committed_records_given_up: this replica "
+     "unclean.leader.election.enable, by an operator, or because all replicas of a topic with "
+     "topicfs.durability=replicated have crashed. "
+     "committed_records_given_up: this replica "
      "empties its log to copy the leader's anew, and so deletes committed records that the leader "
      "lacks. Unlike with records_set_aside, it keeps no copy. This report is expected after an "
      "unclean election. Otherwise check the leader's disk."},
