@@ -24,9 +24,9 @@ struct recover {
     struct log_recovery *recovery;
     struct batch_check check;
     struct pending_batch pending;
-    uint64_t end;      /* Of the file. */
+    uint64_t end;      /* The file ends here. */
     int64_t expected;  /* The offset behind the last sound batch. */
-    int32_t epoch;     /* Of the last sound batch, -1 so far. */
+    int32_t epoch;     /* The last sound batch has it; -1: none. */
     uint64_t unsound;  /* Where the last walk stopped. It may have dropped the batch before. */
     int64_t lost_text; /* The first hole gets it. */
     bool is_vouched;   /* The headers are as the seal says. */

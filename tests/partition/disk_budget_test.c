@@ -19,7 +19,7 @@ struct model {
 struct outcome {
     int64_t slow_syncs; /* They took more than twice their undisturbed time. */
     int64_t limited_syncs;
-    int64_t read_percent; /* Of the disk's rate. */
+    int64_t read_percent; /* The readers' share of the disk. */
 };
 
 static struct model model_of(int64_t latency_us, int64_t bytes_per_us)
