@@ -125,7 +125,7 @@ def measure_latency(bench: Bench, sides: list[Side]) -> Rows:
         f"From a producer to a consumer: {latency.MIB_PER_SECOND} MiB/s into {latency.PARTITIONS} partitions",
         {side.name.removesuffix(" (default)"): median_curve(runs) for side, runs in zip(sides, results)}))
     for name, key in (("p50", "p50_ms"), ("p99", "p99_ms"), ("p99.9", "p999_ms")):
-        yield Row(cells_of(f"{name} latency, ms", results, lambda run: run[key]), name == "p99")
+        yield Row(cells_of(f"{name} latency, ms", results, lambda run: run[key]))
 
 
 def measure_client(bench: Bench, sides: list[Side], title: str, load: like_for_like.Load) -> Rows:
