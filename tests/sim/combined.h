@@ -127,6 +127,7 @@ struct combined_record {
     bool is_live;            /* It is committed, and no loss of it has been accepted. */
     bool is_named;           /* No disk has it, and an order has named its offset. */
     bool has_expired;        /* A leader has begun behind it. The next one may have it again. */
+    bool was_deleted;        /* By the retention of a replica, which need not set it aside. */
     bool is_read, is_hidden; /* In the running comparison. */
     uint32_t got;            /* Groups, a bit each. */
     uint32_t found;          /* Its holders at the last search, */

@@ -183,6 +183,18 @@ void combined_holders_note(struct combined *all, const struct checkpoint_name *n
     all->producer_id = -1;
 }
 
+/* A power cut may bring a deleted segment back, but the log then still begins behind it. */
+static void retention_note(struct combined *all, const struct combined_log *log, const char *detail)
+{
+    const char *start = strstr(detail, "log_start_offset=");
+    ASSERT(start != NULL);
+    int64_t offset = strtoll(strchr(start, '=') + 1, NULL, 10);
+    records_for_each(record, all)
+    {
+        record->was_deleted |= record->log == log && record->is_live && record->offset < offset;
+    }
+}
+
 void cluster_combined_reported(struct combined *all, const char *event, const char *topic,
                                int32_t partition, const char *detail)
 {
@@ -199,6 +211,9 @@ void cluster_combined_reported(struct combined *all, const char *event, const ch
                         (strcmp(event, "backup_topic_missing") == 0 ||
                          (strcmp(event, "backup_ahead") == 0 && partition == log->partition));
         log->is_reported |= names_it || is_halted;
+        if (strcmp(event, "retention") == 0 && strcmp(topic, log->topic) == 0 &&
+            partition == log->partition)
+            retention_note(all, log, detail);
         log->given_up |= is_halted ? HELD_BY_CHECKPOINT : 0;
     }
 }
@@ -303,6 +318,7 @@ static void loss_judge(struct combined *all, struct combined_record *record)
     if ((held & ~all->away) != 0)
         combined_record_fail(all, record, "is given up without an order", "");
     bool is_cut = held != 0 || (record->log->is_elected && (record->held & all->away) != 0);
+    is_cut &= !record->was_deleted || sequel.count < COMBINED_RETAINED;
     record->owed = (record->held & HELD_BY_CHECKPOINT) | (is_cut ? HELD_ASIDE : 0);
     combined_seen(record->held == 0 ? SEEN_DESTROYED : SEEN_GIVEN_UP,
                   (record->held & ~record->log->given_up) == 0);
