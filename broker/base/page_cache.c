@@ -162,7 +162,8 @@ static ssize_t read_all(struct page_notes *notes, int descriptor, uint64_t at, v
     if (disk_wait_is_forbidden()) {
         if (disk_wait_was_refused())
             return refuse();
-        if (!disk_gate_is_busy())
+        /* A refused RWF_NOWAIT starts a read-ahead, which no gate can hold back. */
+        if (!disk_gate_any_limits())
             used = read_nowait(notes, descriptor, at, (struct iovec){bytes, size});
         if (used < size && !page_cache_has(notes, descriptor, at + used, size - used))
             return refuse();
