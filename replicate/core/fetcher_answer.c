@@ -354,7 +354,9 @@ static void part_add(struct flight *flight, struct fetched *fetched,
         part->error = early->error;
         early->batches = (struct partition_batches){0};
     }
-    fetch_lanes_count(fetched->fetcher, part->records.size);
+    /* A limited copy has its own lane, and must not make the others wait for new connections. */
+    if (!partition_copy_is_limited(fetched->partition))
+        fetch_lanes_count(fetched->fetcher, part->records.size);
     fetched->parts++;
     fetched->state = FETCHED_CHECKING;
     fetched->awaited = false;
