@@ -44,7 +44,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 DRIVERS = ("drive_port", "drive_latency", "drive_librdkafka", "bare_node")
 TRIAL_SCALE = 0.05
 PARTITIONS = 6
-WARM_SECONDS, LATENCY_SECONDS, CLIENT_SECONDS, SUSTAINED_SECONDS = 50, 7, 2.5, 10
+WARM_SECONDS, LATENCY_SECONDS, CLIENT_SECONDS, SUSTAINED_SECONDS = 50, 15, 2.5, 10
+LATENCY_WARM_SECONDS = 45
 MOUNT_MIB = 128
 SMALL_REQUESTS = 4096
 
@@ -117,15 +118,20 @@ def median_curve(runs: list[dict[str, typing.Any]]) -> plot.Curve:
 
 
 def measure_latency(bench: Bench, sides: list[Side]) -> Rows:
+    def warm(side: Side, topic: str) -> Result:
+        """The JVM compiles again for a new kind of load, and its compiler then delays the requests."""
+        is_kafka = isinstance(side.broker, contenders.Kafka)
+        return run_latency(bench, 16, LATENCY_WARM_SECONDS if is_kafka else 2, side, topic)
+
     results = like_for_like.turns_on_one_topic(
-        bench, sides, "latency", latency.PARTITIONS, functools.partial(run_latency, bench, 16, 2),
+        bench, sides, "latency", latency.PARTITIONS, warm,
         functools.partial(run_latency, bench, 16, LATENCY_SECONDS), 1 << 27)
     root = pages.root_for(bench)
     ((root / pages.FIGURES.parent if root else bench.build) / "latency.svg").write_text(plot.draw(
         f"From a producer to a consumer: {latency.MIB_PER_SECOND} MiB/s into {latency.PARTITIONS} partitions",
         {side.name.removesuffix(" (default)"): median_curve(runs) for side, runs in zip(sides, results)}))
     for name, key in (("p50", "p50_ms"), ("p99", "p99_ms"), ("p99.9", "p999_ms")):
-        yield Row(cells_of(f"{name} latency, ms", results, lambda run: run[key]))
+        yield Row(cells_of(f"{name} latency, ms", results, lambda run: run[key]), name == "p99")
 
 
 def measure_client(bench: Bench, sides: list[Side], title: str, load: like_for_like.Load) -> Rows:
