@@ -137,13 +137,13 @@ enum error assign_range(struct assignor_member *members, uint32_t count,
     return error;
 }
 
-struct slice assignor_subscription(struct slice topic, struct arena *arena)
+struct slice assignor_subscription(struct slice *topics, uint32_t count, struct arena *arena)
 {
     struct slice bytes = SLICE_NULL;
     struct consumer_protocol_subscription subscription;
     consumer_protocol_subscription_init(&subscription);
-    subscription.topics = &topic;
-    subscription.topics_count = 1;
+    subscription.topics = topics;
+    subscription.topics_count = count;
     struct writer writer;
     writer_init(&writer);
     write_int16(&writer, PROTOCOL_VERSION);

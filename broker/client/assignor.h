@@ -24,7 +24,7 @@ typedef uint32_t assignor_partitions(void *context, struct slice topic);
 enum error assign_range(struct assignor_member *members, uint32_t count,
                         assignor_partitions *partitions, void *context, struct arena *arena);
 
-/* What a member that wants one topic tells: a subscription, in the arena; null without memory. */
-struct slice assignor_subscription(struct slice topic, struct arena *arena);
+/* A subscription to these topics, in the arena. Null: out of memory. */
+struct slice assignor_subscription(struct slice *topics, uint32_t count, struct arena *arena);
 
 #endif

@@ -140,7 +140,10 @@ static bool led_topics_have_grown(const struct client_member *member)
 
 static void topics_refresh(struct client_member *member)
 {
-    bool leads_others = member->led_topics.size > member->topic.size + 1;
+    size_t own_size = member->topic.size + 1;
+    for (uint32_t i = 1; i < member->subscribed_count; i++)
+        own_size += member->subscribed[i].size + 1;
+    bool leads_others = member->led_topics.size > own_size;
     client_upkeep(member->broker, &member->upkeep_ms, leads_others ? FOREIGN_TOPICS : FOREIGN_TOPIC,
                   leads_others ? SLICE_NULL : member->topic);
 }
@@ -323,7 +326,10 @@ static void join(struct client_member *member)
     struct join_group_request_protocol *protocol =
         body == NULL ? NULL : arena_allocate(&request->arena, sizeof *protocol);
     if (protocol != NULL)
-        protocol->metadata = assignor_subscription(member->topic, &request->arena);
+        protocol->metadata = member->subscribed == NULL
+                                 ? assignor_subscription(&member->topic, 1, &request->arena)
+                                 : assignor_subscription(member->subscribed,
+                                                         member->subscribed_count, &request->arena);
     if (protocol == NULL || slice_is_null(protocol->metadata)) {
         await_memory(member, request);
         return;

@@ -34,6 +34,10 @@ struct client_member {
     struct slice user; /* See struct client_request. */
     struct slice group;
     struct slice topic;
+    /* Optional: that topic and further ones, whose assignments it ignores. Kafka expires a group's
+     * offsets in a topic to which no member subscribes. */
+    struct slice *subscribed;
+    uint32_t subscribed_count;
     /* These partitions are the member's until the next call. `continues`: it has missed no
      * assignment, also across client_member_resume, so no other member had those it keeps. */
     void (*assigned)(struct client_member *member, const int32_t *partitions, uint32_t count,

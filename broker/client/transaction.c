@@ -271,6 +271,45 @@ static enum error batch_send(struct client_transaction *transaction)
 
 /* ---- TxnOffsetCommit ---- */
 
+static uint32_t offsets_count(const struct client_transaction *transaction)
+{
+    uint32_t count = 0;
+    for (const struct transaction_offset *one = &transaction->offset; one != NULL; one = one->next)
+        count++;
+    return count;
+}
+
+/* False: out of memory. */
+static bool offsets_fill(struct client_transaction *transaction)
+{
+    struct txn_offset_commit_request *body = transaction->request.body;
+    struct arena *arena = &transaction->request.arena;
+    uint32_t count = offsets_count(transaction);
+    struct txn_offset_commit_request_topic *topic = NULL;
+    body->topics = arena_allocate_array(arena, count, sizeof *topic);
+    struct txn_offset_commit_request_partition *partition =
+        arena_allocate_array(arena, count, sizeof *partition);
+    if (body->topics == NULL || partition == NULL)
+        return false;
+    for (const struct transaction_offset *one = &transaction->offset; one != NULL;
+         one = one->next, partition++) {
+        if (topic == NULL || !slice_equals(topic->name, one->topic)) {
+            topic = &body->topics[body->topics_count++];
+            txn_offset_commit_request_topic_init(topic);
+            topic->name = one->topic;
+            topic->partitions = partition;
+        }
+        topic->partitions_count++;
+        txn_offset_commit_request_partition_init(partition);
+        partition->partition_index = one->partition;
+        partition->committed_offset = one->offset;
+        if (one->has_epoch)
+            partition->committed_leader_epoch = one->epoch;
+        partition->committed_metadata = slice_is_null(one->metadata) ? SLICE_EMPTY : one->metadata;
+    }
+    return true;
+}
+
 static enum error offset_prepare(struct client_request *request, int32_t wait_ms)
 {
     struct client_transaction *transaction = transaction_of(request);
@@ -289,9 +328,15 @@ static enum error offset_error(struct client_request *request)
 {
     struct client_transaction *transaction = transaction_of(request);
     const struct txn_offset_commit_response *response = request->response;
-    if (response->topics_count != 1 || response->topics[0].partitions_count != 1)
+    enum error error = ERROR_NONE;
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < response->topics_count; i++) {
+        count += response->topics[i].partitions_count;
+        for (uint32_t k = 0; k < response->topics[i].partitions_count && error == ERROR_NONE; k++)
+            error = error_from_kafka(response->topics[i].partitions[k].error_code);
+    }
+    if (count != offsets_count(transaction))
         return ERROR_NETWORK;
-    enum error error = error_from_kafka(response->topics[0].partitions[0].error_code);
     if (!client_member_is_outdated(error) || transaction->offset.member == NULL)
         return error;
     transaction->offset.refused(transaction);
@@ -314,29 +359,13 @@ static enum error offset_send(struct client_transaction *transaction)
     if (error != ERROR_NONE)
         return error;
     struct txn_offset_commit_request *body = request->body;
-    struct txn_offset_commit_request_topic *topic = arena_allocate(&request->arena, sizeof *topic);
-    struct txn_offset_commit_request_partition *partition =
-        arena_allocate(&request->arena, sizeof *partition);
-    if (topic == NULL || partition == NULL)
+    if (!offsets_fill(transaction))
         return ERROR_OUT_OF_MEMORY;
-    txn_offset_commit_request_partition_init(partition);
-    partition->partition_index = transaction->offset.partition;
-    partition->committed_offset = transaction->offset.offset;
-    if (transaction->offset.has_epoch)
-        partition->committed_leader_epoch = transaction->offset.epoch;
-    partition->committed_metadata =
-        slice_is_null(transaction->offset.metadata) ? SLICE_EMPTY : transaction->offset.metadata;
-    txn_offset_commit_request_topic_init(topic);
-    topic->name = transaction->offset.topic;
-    topic->partitions = partition;
-    topic->partitions_count = 1;
     body->transactional_id = slice_of(transaction->id);
     body->group_id = transaction->offset.group;
     body->producer_id = transaction->producer_id;
     body->producer_epoch = transaction->producer_epoch;
     body->member_id = SLICE_EMPTY;
-    body->topics = topic;
-    body->topics_count = 1;
     request->target = client_to_group(body->group_id);
     request->prepare = offset_prepare;
     request->error_of = offset_error;

@@ -47,6 +47,8 @@ struct transaction_offset {
     bool (*member)(struct client_transaction *transaction, int32_t *ret_generation,
                    struct slice *ret_member_id);
     void (*refused)(struct client_transaction *transaction);
+    /* More offsets for the same request, sorted by topic. They have this one's group and member. */
+    const struct transaction_offset *next;
 };
 
 struct transaction_sequence {

@@ -27,7 +27,8 @@ struct record_input {
     /* The owner sets these for fs/formats/decoded.h. */
     struct line_encoder *encoder;
     const char *topic;
-    bool skips_tables; /* A line of JSON may have the field `tables`, which a pipe adds. */
+    bool skips_tables;  /* A line of JSON may have the field `tables`, which a pipe adds. */
+    bool skips_old_key; /* The same for `old_key`. */
 };
 
 struct record_format {

@@ -214,6 +214,7 @@ enum field_kind {
     FIELD_TIMESTAMP_TYPE,
     FIELD_BROKER,
     FIELD_TABLES,
+    FIELD_OLD_KEY,
     FIELD_SCHEMA_ID, /* From here on: only in `.decoded`. */
     FIELD_MESSAGE,
     FIELD_ERROR
@@ -255,6 +256,7 @@ static bool is_text_field(const struct field *field)
 static const struct field *field_find(const struct json_reader *reader, struct slice name)
 {
     static const struct field tables = {"tables", FIELD_TABLES, false};
+    static const struct field old_key = {"old_key", FIELD_OLD_KEY, false};
     for (size_t i = 0; i < sizeof fields / sizeof fields[0]; i++)
         if (name.size > 0 && name.data[0] == (uint8_t)fields[i].name[0] &&
             slice_equals_text(name, fields[i].name))
@@ -262,6 +264,9 @@ static const struct field *field_find(const struct json_reader *reader, struct s
                            (fields[i].kind < FIELD_SCHEMA_ID && !is_text_field(&fields[i]))
                        ? &fields[i]
                        : NULL;
+    if (reader->input->skips_old_key &&
+        (slice_equals_text(name, old_key.name) || slice_equals_text(name, "old_key_b64")))
+        return &old_key;
     return reader->input->skips_tables && slice_equals_text(name, tables.name) ? &tables : NULL;
 }
 
@@ -430,6 +435,8 @@ static enum error value_read(struct json_reader *reader, const struct field *fie
         return headers_read(reader, headers);
     case FIELD_TABLES:
         return tables_skip(reader);
+    case FIELD_OLD_KEY:
+        return takes_null(reader) ? ERROR_NONE : string_read(reader, &(struct slice){0});
     case FIELD_TIMESTAMP:
         if (takes_null(reader))
             return ERROR_NONE;

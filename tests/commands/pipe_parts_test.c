@@ -35,7 +35,8 @@ static void the_table_agrees_with_an_array(void **state)
         count += choice < 4;
         assert_int_equal(table.count, count);
     }
-    for (size_t at = 0; key_table_next(&table, &at, &key, &value);)
+    struct key_row row;
+    for (size_t at = 0; key_table_next(&table, &at, &row);)
         count--;
     assert_int_equal(count, 0);
     assert_in_range(table.bytes, table.count * sizeof(int), KEYS * 100);

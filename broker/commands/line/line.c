@@ -26,8 +26,8 @@ static bool is_abbreviation(const char *word, const struct option_row *option)
 
 enum option_id option_find(const struct command_row *row, const char *word)
 {
-    enum option_id found[2] = {OPTION_NONE, OPTION_NONE}; /* The second yields. */
-    uint32_t counts[2] = {0, 0};
+    enum option_id found = OPTION_NONE;
+    uint8_t least = UINT8_MAX;
     for (const enum option_id *id = row->options; *id != OPTION_NONE; id++) {
         const struct option_row *option = &option_rows[*id];
         if (word[1] == option->letter)
@@ -36,17 +36,19 @@ enum option_id option_find(const struct command_row *row, const char *word)
             continue;
         if (strlen(option->name) == strcspn(word + 2, "="))
             return *id;
-        found[option->yields] = *id;
-        counts[option->yields]++;
+        if (option->yields <= least) {
+            found = option->yields < least ? *id : OPTION_NONE;
+            least = option->yields;
+        }
     }
-    size_t rank = counts[0] == 0;
-    return counts[rank] == 1 ? found[rank] : OPTION_NONE;
+    return found;
 }
 
 static enum option_id option_prefer(enum option_id found, enum option_id other)
 {
-    return other != OPTION_NONE && (found == OPTION_NONE || option_rows[found].yields) ? other
-                                                                                       : found;
+    uint8_t yields = found == OPTION_NONE ? UINT8_MAX : option_rows[found].yields;
+    return other != OPTION_NONE && yields > 0 && yields >= option_rows[other].yields ? other
+                                                                                     : found;
 }
 
 enum option_id option_find_below(const struct command_row *row, const char *word)
@@ -399,7 +401,7 @@ static void options_check(struct command_line *line)
     for (uint32_t i = 0; i < line->option_count; i++) {
         const struct given_option *given = &line->options[i];
         if (is_seen[given->id] && line->command->refuses_repeats && given->id != OPTION_PROPERTY &&
-            given->id != OPTION_SKIP && given->id != OPTION_TABLE)
+            !option_rows[given->id].may_repeat)
             line_fail(line, "%s is given twice", option_text(line, given->id));
         is_seen[given->id] = true;
         if (given->value != NULL)
@@ -439,8 +441,7 @@ void line_check(struct command_line *line)
     if (verb->takes_program && !line->has_ended_options && line->operand_count > verb->operands_max)
         line_fail(line, "put -- before the program");
     options_check(line);
-    if (line->operand_count < verb->operands_min ||
-        (verb->takes_program && line->program_count == 0))
+    if (line->operand_count < verb->operands_min)
         line_fail(line, "%s", verb->missing);
     if (line->operand_count > verb->operands_max)
         line_fail(line, "a word too many: %s", line->operands[verb->operands_max]);

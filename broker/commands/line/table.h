@@ -21,7 +21,9 @@ enum option_id {
     OPTION_GROUP, OPTION_VIEW, OPTION_DROP_KEYS, OPTION_DEAD, OPTION_SKIP, OPTION_OK, OPTION_STDERR,
     OPTION_LIMIT, OPTION_STATE, OPTION_STATE_MEMORY, OPTION_EACH, OPTION_JOBS, OPTION_DRY_RUN,
     OPTION_FROM, OPTION_UNTIL_END, OPTION_DEAD_LIMIT, OPTION_RETRY, OPTION_TABLE, OPTION_KEEP,
-    OPTION_ALLOW_ROUNDING,
+    OPTION_ALLOW_ROUNDING, OPTION_BY, OPTION_TIME, OPTION_WINDOW, OPTION_EXPIRE, OPTION_GRACE,
+    OPTION_IDLE, OPTION_FINAL, OPTION_CLOSE, OPTION_COUNT_RECORDS, OPTION_SUM, OPTION_MIN,
+    OPTION_MAX, OPTION_MEAN,
     /* backup */
     OPTION_CHECKPOINT, OPTION_GENERATION, OPTION_TOPIC, OPTION_AS, OPTION_OFFLINE, OPTION_PARTITION,
     OPTION_SKIP_DAMAGED, OPTION_KEEP_EXPIRED, OPTION_RESTORE_ACCEPT, OPTION_CANCEL, OPTION_GIVE_UP,
@@ -51,13 +53,14 @@ struct option_row {
     enum offer offer;
     enum option_id same_as; /* The row is another name of that option. */
     char letter;            /* If two options of a command have one letter, the first gets it. */
-    /* An abbreviation that also fits another option means the other. Set it in a new row, so that
-     * the abbreviations in scripts keep their meaning. */
-    bool yields;
+    /* An abbreviation means the option that yields least. A new row yields more than the released
+     * ones of its command, so that the abbreviations in scripts keep their meaning. */
+    uint8_t yields;
+    bool may_repeat;     /* Even in a command that refuses repeats. */
     bool may_lack_value; /* So a value must follow an equals sign. */
 };
 
-enum { COMMAND_OPTIONS_MAX = 28, OPERANDS_ANY = INT32_MAX };
+enum { COMMAND_OPTIONS_MAX = 42, OPERANDS_ANY = INT32_MAX };
 
 struct aside_command;
 struct backup_command;

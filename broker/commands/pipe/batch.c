@@ -4,6 +4,8 @@
 
 #include "base/backoff.h"
 #include "base/memory.h"
+#include "commands/pipe/aggregate.h"
+#include "commands/pipe/changes.h"
 #include "commands/pipe/commit.h"
 #include "commands/pipe/dead_letter.h"
 #include "commands/pipe/jobs.h"
@@ -15,6 +17,7 @@
 #include <sys/param.h>
 
 enum { POSTPONE_MS_MIN = 200, POSTPONE_MS_MAX = 10000, STOP_CHECK_MS = 200 };
+enum { BATCHES_MAX = 3 }; /* One commits, one runs, and one is fetched. */
 
 /* ---- the order of a partition's batches ---- */
 
@@ -59,6 +62,13 @@ static enum error oldest_await(struct procedure *self, const struct pipe_batch *
     return error;
 }
 
+struct record_place pipe_batch_place(const struct pipe_batch *batch, uint32_t index)
+{
+    const struct inbox_entry *entry = inbox_entry(&batch->inbox, index);
+    return (struct record_place){batch->partition->worker->options->inputs[entry->input].topic,
+                                 entry->partition, entry->has_append_time};
+}
+
 enum error pipe_batch_postpone_await(struct procedure *self, struct pipe_batch *batch,
                                      uint32_t index, const char *cause, int64_t *pause_ms)
 {
@@ -66,8 +76,13 @@ enum error pipe_batch_postpone_await(struct procedure *self, struct pipe_batch *
     enum error error = ERROR_NONE;
     if (worker->options->dry_run > 0)
         return pipe_fail(worker, "%s. A dry run does not retry", cause);
-    pipe_warn(worker, "%s/%d waits at offset %lld, trying again: %s", worker->input.name,
-              batch->partition->index, (long long)inbox_record(&batch->inbox, index).offset, cause);
+    if (index < batch->inbox.count) {
+        const struct record_place place = pipe_batch_place(batch, index);
+        pipe_warn(worker, "%s/%d waits at offset %lld, trying again: %s", place.topic,
+                  place.partition, (long long)inbox_entry(&batch->inbox, index)->offset, cause);
+    } else {
+        pipe_warn(worker, "cannot close windows yet, trying again: %s", cause);
+    }
     *pause_ms = backoff_next(*pause_ms, POSTPONE_MS_MIN, POSTPONE_MS_MAX);
     /* A stop cancels no batch of a sink, but it need not wait for this one. */
     for (int64_t left_ms = backoff_jitter(*pause_ms, executor_random(self->executor));
@@ -88,19 +103,35 @@ int64_t piece_output_count(const struct piece *piece)
     return count;
 }
 
+int64_t piece_watermark(const struct piece *piece)
+{
+    const struct pipe_batch *batch = piece->batch;
+    uint32_t end = piece->first + piece->count;
+    int64_t own = end == batch->inbox.count ? batch->watermark
+                  : end == 0                ? PIPE_NO_TIME
+                                            : inbox_entry(&batch->inbox, end - 1)->watermark;
+    int64_t before = MAX(piece->watermark, batch->partition->committed.watermark);
+    return pipe_is_timed(piece->windows.options) ? MAX(own, before) : PIPE_NO_TIME;
+}
+
 static struct piece piece_of(struct pipe_batch *batch, uint32_t first, uint32_t count)
 {
     const struct pipe_worker *worker = batch->partition->worker;
     struct piece piece = {.batch = batch,
                           .first = first,
                           .count = count,
-                          .changes.seed = executor_random(batch->procedure.executor)};
+                          .now_ms = executor_wall_clock_ms(batch->procedure.executor),
+                          .changes = {.seed = executor_random(batch->procedure.executor),
+                                      .extra_bytes = change_extra_bytes(worker->options)},
+                          .windows.options = worker->options,
+                          .watermark = PIPE_NO_TIME};
     const struct outbox empty = {.codec = worker->codec, .source = batch->partition->index};
     for (uint32_t i = 0; i < worker->options->output_count; i++) {
         piece.outputs[i] = empty;
         piece.outputs[i].topic = worker->outputs[i];
     }
-    piece.dead = piece.changelog = empty;
+    piece.dead = piece.changelog = piece.finals = empty;
+    piece.finals.topic = worker->final;
     piece.dead.topic = worker->dead;
     piece.changelog.topic = worker->state;
     piece.changelog.ignores_keys = true;
@@ -112,7 +143,10 @@ static void piece_done(struct piece *piece)
     for (uint32_t i = 0; i < piece->batch->partition->worker->options->output_count; i++)
         outbox_done(&piece->outputs[i]);
     outbox_done(&piece->changelog);
+    outbox_done(&piece->finals);
     outbox_done(&piece->dead);
+    windows_done(&piece->windows);
+    text_done(&piece->scratch);
     text_done(&piece->printed);
     key_table_done(&piece->changes);
 }
@@ -120,15 +154,22 @@ static void piece_done(struct piece *piece)
 /* It may lower the piece's count. */
 static enum error piece_try_await(struct procedure *self, struct piece *piece)
 {
-    const struct pipe_options *options = piece->batch->partition->worker->options;
+    struct pipe_partition *partition = piece->batch->partition;
+    const struct pipe_options *options = partition->worker->options;
     /* The state in memory is the committed one, so a run has to wait for the last commit. */
     enum error error = options->state == NULL ? ERROR_NONE : oldest_await(self, piece->batch);
+    piece->watermark = partition->committed.watermark;
+    if (partition->deadline <= piece->watermark) /* The last piece has left windows to close. */
+        piece->count = 0;
+    bool has_work = piece->count > 0 || pipe_is_timed(options);
     if (error == ERROR_NONE && piece->count > 0)
         error = pipe_tables_await(self, piece->batch);
-    if (error == ERROR_NONE && piece->count > 0)
-        error = pipe_state_follow_await(self, piece->batch->partition);
-    if (error == ERROR_NONE && piece->count > 0)
-        error = options->each ? pipe_jobs_await(self, piece) : pipe_transform_await(self, piece);
+    if (error == ERROR_NONE && has_work)
+        error = pipe_state_follow_await(self, partition);
+    if (error == ERROR_NONE && has_work)
+        error = options->tallies || piece->count == 0 ? pipe_aggregate_await(self, piece)
+                : options->each                       ? pipe_jobs_await(self, piece)
+                                                      : pipe_transform_await(self, piece);
     if (error == ERROR_NONE)
         error = oldest_await(self, piece->batch);
     return error == ERROR_NONE ? pipe_commit_await(self, piece) : error;
@@ -164,7 +205,7 @@ static enum error step_await(struct procedure *self, struct pipe_batch *batch,
     enum error error = piece_try_await(self, &piece);
     piece_done(&piece);
     if (error == ERROR_PENDING) {
-        search->width = piece.count;
+        search->width = MAX(piece.count, 1);
         search->tries = 0; /* The outage may have caused the failures before it too. */
         return pipe_batch_postpone_await(self, batch, piece.first, piece.cause, &search->pause_ms);
     }
@@ -181,6 +222,8 @@ static enum error step_await(struct procedure *self, struct pipe_batch *batch,
         return pipe_fail(worker, "out of memory");
     if (error != ERROR_INVALID_RECORD)
         return error;
+    if (piece.count == 0)
+        return pipe_fail(worker, "%s", piece.cause);
     if (piece.count > 1) {
         search->suspect_end = search->next + piece.count;
         search->width = piece.count / 2;
@@ -196,6 +239,12 @@ static enum error step_await(struct procedure *self, struct pipe_batch *batch,
 
 /* ---- its life ---- */
 
+static bool has_closings(const struct pipe_batch *batch)
+{
+    const struct pipe_partition *partition = batch->partition;
+    return partition->deadline <= MAX(partition->committed.watermark, batch->closes_until);
+}
+
 static void batch_run(struct procedure *self)
 {
     struct pipe_batch *batch = container_of(self, struct pipe_batch, procedure);
@@ -203,7 +252,7 @@ static void batch_run(struct procedure *self)
     enum error error;
     do
         error = step_await(self, batch, &search);
-    while (error == ERROR_NONE && search.next < batch->inbox.count);
+    while (error == ERROR_NONE && (search.next < batch->inbox.count || has_closings(batch)));
     batch->is_committed = error == ERROR_NONE;
 }
 
@@ -222,9 +271,21 @@ static void batch_ended(struct procedure *self)
     pipe_batches_wake(partition);
 }
 
+/* A batch that was fetched any earlier would only be smaller. */
+static bool wants_batch(const struct pipe_partition *partition)
+{
+    return partition->batch_count == 0 ||
+           (partition->batch_count < BATCHES_MAX &&
+            batch_of(partition->batches.previous)->stage != BATCH_FETCHED);
+}
+
 struct pipe_batch *pipe_batch_new_await(struct procedure *self, struct pipe_partition *partition)
 {
-    if (gate_enter_await(self, &partition->worker->batches) != ERROR_NONE)
+    const struct pipe_worker *worker = partition->worker;
+    enum error error = ERROR_NONE;
+    while (error == ERROR_NONE && !wants_batch(partition))
+        error = signal_await(self, PROCEDURE_FOREVER);
+    if (error != ERROR_NONE || gate_enter_await(self, &partition->worker->batches) != ERROR_NONE)
         return NULL;
     struct pipe_batch *batch = memory_allocate(sizeof *batch);
     if (batch == NULL) {
@@ -233,12 +294,21 @@ struct pipe_batch *pipe_batch_new_await(struct procedure *self, struct pipe_part
         return NULL;
     }
     batch->partition = partition;
+    batch->bytes_max = worker->pace.bytes;
+    batch->records_max = worker->options->dry_run > 0
+                             ? MIN(worker->dry_records_left, PACE_RECORDS_MAX)
+                             : worker->pace.records;
     return batch;
 }
 
 void pipe_batch_start(struct pipe_batch *batch, int64_t end)
 {
     struct pipe_partition *partition = batch->partition;
+    struct pipe_worker *worker = partition->worker;
+    if (batch->inbox.count > 0)
+        worker->pace.record_bytes = batch->inbox.bytes.size / batch->inbox.count;
+    if (worker->options->dry_run > 0)
+        worker->dry_records_left -= batch->inbox.count;
     batch->end = end;
     list_push(&partition->batches, &batch->link);
     partition->batch_count++;
@@ -250,5 +320,6 @@ void pipe_batch_free(struct pipe_batch *batch)
     gate_leave(&batch->partition->worker->batches);
     pipe_jobs_free(batch);
     inbox_done(&batch->inbox);
+    memory_free(batch->rests);
     memory_free(batch);
 }

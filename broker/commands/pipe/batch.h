@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The records of one Fetch, from their run to their commit. Inside the monitor. */
+/* The records of one Fetch or of one step of the merge, from their run to their commit. Inside the
+ * monitor. */
 #ifndef BROKER_COMMANDS_PIPE_BATCH_H
 #define BROKER_COMMANDS_PIPE_BATCH_H
 
 #include "commands/pipe/inbox.h"
 #include "commands/pipe/outbox.h"
 #include "commands/pipe/partition.h"
+#include "commands/pipe/windows.h"
 
 enum { PIPE_TRIES = 3 };
 
@@ -22,7 +24,11 @@ struct pipe_batch {
     struct inbox inbox;
     uint32_t records_max;
     size_t bytes_max;
-    int64_t end; /* The offset behind it. */
+    int64_t end; /* The offset behind it. In a merged pipe, a number that grows with newer input. */
+    /* These three are for a merged pipe. The first two hold behind the batch: see merge.h. */
+    int64_t *rests;
+    int64_t watermark;
+    int64_t closes_until; /* The windows up to here close without a record. */
     enum batch_stage stage;
     bool is_committing, is_committed;
     struct pipe_jobs *jobs; /* With --each. */
@@ -35,7 +41,8 @@ struct piece {
     struct pipe_batch *batch;
     uint32_t first, count;
     bool is_last_try;
-    struct outbox outputs[PIPE_OUTPUTS_MAX], changelog, dead;
+    struct outbox outputs[PIPE_OUTPUTS_MAX], changelog, finals, dead;
+    int64_t now_ms;           /* The time of the records that it writes. */
     struct text printed;      /* For the worker's standard output. */
     struct key_table changes; /* The new state of each of its keys. */
     uint32_t ruled_out;       /* See partitioners_ruled_out. */
@@ -43,11 +50,22 @@ struct piece {
     bool blames_program;      /* The failure must not make a dead letter. */
     uint32_t tries;           /* Not 0: its one record has failed for good, after so many. */
     char cause[CHILD_CAUSE_BYTES];
+    /* The rest is for changes.h. */
+    struct windows windows;
+    struct text scratch;
+    int64_t watermark; /* The committed one, or the end of a later window that it closes. */
+    int64_t late_count;
+    int64_t disorder_ms; /* A record has begun a session so far behind the watermark. */
 };
 
+/* The watermark behind the piece. */
+int64_t piece_watermark(const struct piece *piece);
+/* Where the record at `index` comes from. */
+struct record_place pipe_batch_place(const struct pipe_batch *batch, uint32_t index);
 int64_t piece_output_count(const struct piece *piece);
 
-/* Waits until the worker has room for a batch. NULL: it was cancelled, or the worker has failed. */
+/* Waits until the partition wants a batch, and the worker has room for it. NULL: it was cancelled,
+ * or the worker has failed. */
 struct pipe_batch *pipe_batch_new_await(struct procedure *self, struct pipe_partition *partition);
 /* The batch frees itself. If it fails, it cancels the feeder and the later batches. */
 void pipe_batch_start(struct pipe_batch *batch, int64_t end);

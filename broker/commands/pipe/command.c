@@ -60,10 +60,12 @@ int pipe_command_run(struct command_line *line)
     pipe_options_parse(line, &options);
     client_load(line, &options.client);
     options.program.secrets = secrets_list(tool, options.client.login);
-    if (child_runner_open(&options.program, &options.runner, &failure) != ERROR_NONE)
+    if (!options.tallies &&
+        child_runner_open(&options.program, &options.runner, &failure) != ERROR_NONE)
         tool_fail(tool, "%s", failure.where);
     int status = pipe_run(&options);
-    child_runner_close(options.runner);
+    if (!options.tallies)
+        child_runner_close(options.runner);
     client_properties_done(&options.client);
     command_tool_close(tool);
     return status;

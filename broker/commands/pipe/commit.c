@@ -2,6 +2,7 @@
 /* Produce, TxnOffsetCommit with the member's generation, EndTxn. */
 #include "commands/pipe/commit.h"
 
+#include "base/memory.h"
 #include "commands/pipe/messages.h"
 #include "commands/pipe/state.h"
 
@@ -50,7 +51,7 @@ enum error pipe_fence_await(struct procedure *self, struct pipe_partition *parti
 {
     client_transaction_abort(&partition->transaction, timeout_ms);
     return pipe_judge(partition->worker, call_await(self, partition), "begin a transaction for",
-                      partition->worker->input.name, "READ");
+                      partition->worker->options->input, "READ");
 }
 
 /* ---- records ---- */
@@ -81,6 +82,8 @@ static enum error outbox_send_await(struct procedure *self, struct piece *piece,
         return pipe_judge(partition->worker, error, "write to", outbox->topic.name, "WRITE");
     (void)snprintf(piece->cause, sizeof piece->cause, "cannot write to %s: %s", outbox->topic.name,
                    refusal->size > 0 ? refusal->bytes : error_text(error));
+    if (outbox == &piece->finals) /* The record that closes a window is not to blame. */
+        return pipe_fail(partition->worker, "%s", piece->cause);
     error = pipe_fence_await(self, partition, PIPE_REQUEST_MS);
     return error == ERROR_NONE ? ERROR_INVALID_RECORD : error;
 }
@@ -114,38 +117,90 @@ static void member_refused(struct client_transaction *transaction)
     client_member_doubt(&partition_of(transaction)->worker->member);
 }
 
+struct offset_room {
+    struct transaction_offset offset;
+    char metadata[CHECKPOINT_TEXT_BYTES];
+};
+
+/* The start has no piece. */
+static void places_find(const struct pipe_partition *partition, const struct piece *piece,
+                        struct merge_place *places)
+{
+    for (uint32_t i = 0; i < partition->source_count; i++) {
+        places[i] = partition->sources[i].committed;
+        places[i].offset = partition->sources[i].reader.next;
+    }
+    if (piece == NULL)
+        return;
+    const struct pipe_batch *batch = piece->batch;
+    uint32_t end = piece->first + piece->count;
+    if (batch->rests != NULL)
+        merge_places_advance(&partition->merge, &batch->inbox, end, batch->rests, places);
+    else
+        places->offset =
+            end == batch->inbox.count ? batch->end : inbox_entry(&batch->inbox, end)->offset;
+}
+
+/* It leaves out the sources that have not moved, but never the first one. */
+static void offsets_chain(const struct pipe_partition *partition,
+                          const struct pipe_checkpoint *checkpoint,
+                          const struct merge_place *places, bool takes_all,
+                          struct offset_room *room)
+{
+    for (uint32_t i = 0; i < partition->source_count; i++) {
+        const struct pipe_source *source = &partition->sources[i];
+        if (i > 0 && !takes_all && memcmp(&places[i], &source->committed, sizeof *places) == 0)
+            continue;
+        room->offset =
+            (struct transaction_offset){.group = partition->worker->member.group,
+                                        .topic = slice_of(source->reader.topic->name),
+                                        .partition = source->reader.partition,
+                                        .offset = places[i].offset,
+                                        .metadata = checkpoint_metadata(&source->reader, checkpoint,
+                                                                        &places[i], room->metadata),
+                                        .member = member_tell,
+                                        .refused = member_refused};
+        if (i > 0)
+            room[-1].offset.next = &room->offset;
+        room++;
+    }
+}
+
 static enum error checkpoint_commit_await(struct procedure *self, struct pipe_partition *partition,
-                                          const struct pipe_checkpoint *checkpoint)
+                                          const struct pipe_checkpoint *checkpoint,
+                                          const struct piece *piece)
 {
     struct pipe_worker *worker = partition->worker;
-    char metadata[CHECKPOINT_TEXT_BYTES];
-    const struct transaction_offset offset = {.group = worker->member.group,
-                                              .topic = worker->member.topic,
-                                              .partition = partition->index,
-                                              .offset = checkpoint->offset,
-                                              .metadata = checkpoint_metadata(checkpoint, metadata),
-                                              .member = member_tell,
-                                              .refused = member_refused};
-    client_transaction_send_offset(&partition->transaction, &offset, PIPE_REQUEST_MS);
-    enum error error = call_await(self, partition);
-    if (error == ERROR_NONE) {
-        client_transaction_commit(&partition->transaction, PIPE_REQUEST_MS);
+    struct merge_place *places = memory_allocate_array(partition->source_count, sizeof *places);
+    struct offset_room *rooms = memory_allocate_raw(partition->source_count * sizeof *rooms);
+    enum error error =
+        places == NULL || rooms == NULL ? pipe_fail(worker, "out of memory") : ERROR_NONE;
+    if (places != NULL && rooms != NULL) {
+        bool takes_all = piece == NULL || checkpoint->has_shape != partition->committed.has_shape;
+        places_find(partition, piece, places);
+        offsets_chain(partition, checkpoint, places, takes_all, rooms);
+        client_transaction_send_offset(&partition->transaction, &rooms->offset, PIPE_REQUEST_MS);
         error = call_await(self, partition);
+        if (error == ERROR_NONE) {
+            client_transaction_commit(&partition->transaction, PIPE_REQUEST_MS);
+            error = call_await(self, partition);
+        }
+        for (uint32_t i = 0; error == ERROR_NONE && i < partition->source_count; i++)
+            partition->sources[i].committed = places[i];
     }
     if (error == ERROR_NONE)
         partition->committed = *checkpoint;
+    memory_free(places);
+    memory_free(rooms);
     worker->needs_mark = true;
-    return pipe_judge(worker, error, "commit an offset of", worker->input.name, "READ");
+    return pipe_judge(worker, error, "commit an offset of", worker->options->input, "READ");
 }
 
-enum error pipe_start_commit_await(struct procedure *self, struct pipe_partition *partition,
-                                   int64_t offset)
+enum error pipe_start_commit_await(struct procedure *self, struct pipe_partition *partition)
 {
     struct pipe_checkpoint start = partition->committed;
-    start.offset = offset;
-    start.first_partitions = partition->worker->first_partitions;
     start.program = partition->worker->program_hash;
-    return checkpoint_commit_await(self, partition, &start);
+    return checkpoint_commit_await(self, partition, &start, NULL);
 }
 
 /* ---- a piece ---- */
@@ -154,9 +209,12 @@ static struct pipe_checkpoint checkpoint_after(const struct piece *piece)
 {
     const struct pipe_batch *batch = piece->batch;
     struct pipe_checkpoint next = batch->partition->committed;
-    uint32_t end = piece->first + piece->count;
-    next.offset = end == batch->inbox.count ? batch->end : inbox_record(&batch->inbox, end).offset;
-    next.dead_in_row = piece->has_run ? 0 : next.dead_in_row + (uint32_t)piece->dead.record_count;
+    uint32_t failed = (uint32_t)(piece->dead.record_count - piece->late_count);
+    next.dead_in_row = piece->has_run ? 0 : next.dead_in_row + failed;
+    next.watermark = piece_watermark(piece);
+    /* Until then the user may still correct a mistyped field. */
+    next.has_shape |=
+        piece->count > 0 && inbox_entry(&batch->inbox, piece->first)->time != PIPE_NO_TIME;
     next.program = batch->partition->worker->program_hash;
     next.ruled_out |= piece->ruled_out;
     next.has_state |= piece->changelog.record_count > 0;
@@ -175,9 +233,11 @@ static enum error store_await(struct procedure *self, struct piece *piece)
     for (uint32_t i = 0; i < partition->worker->options->output_count && error == ERROR_NONE; i++)
         error = outbox_send_await(self, piece, &piece->outputs[i]);
     if (error == ERROR_NONE)
+        error = outbox_send_await(self, piece, &piece->finals);
+    if (error == ERROR_NONE)
         error = outbox_send_await(self, piece, &piece->dead);
     if (error == ERROR_NONE)
-        error = checkpoint_commit_await(self, partition, &next);
+        error = checkpoint_commit_await(self, partition, &next, piece);
     /* Of two partitions that commit at the same time, at least one sees the other now. */
     if (error == ERROR_NONE && rules_out_more)
         error = pipe_placement_check_await(self, partition, next.ruled_out);
@@ -226,10 +286,14 @@ enum error pipe_commit_await(struct procedure *self, struct piece *piece)
     if (piece->has_run)
         worker->dead_in_row = 0;
     worker->counts.read += piece->count;
-    worker->counts.written += worker->options->output_count > 0 ? piece_output_count(piece)
-                                                                : piece->changelog.record_count;
+    worker->counts.written += worker->options->output_count > 0 || worker->final.name != NULL
+                                  ? piece_output_count(piece) + piece->finals.record_count
+                                  : piece->changelog.record_count;
     worker->counts.dead += piece->dead.record_count;
-    if (worker->options->until_end && partition->committed.offset >= partition->reader.end)
+    worker->counts.late += piece->late_count;
+    partition->has_committed = true;
+    if (worker->options->until_end &&
+        partition->sources->committed.offset >= partition->sources->reader.end)
         procedure_signal(&worker->procedure);
     return piece->changes.count > 0 ? pipe_state_apply_await(self, piece) : ERROR_NONE;
 }

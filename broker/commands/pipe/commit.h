@@ -13,8 +13,8 @@ void pipe_transaction_init(struct pipe_partition *partition);
 enum error pipe_fence_await(struct procedure *self, struct pipe_partition *partition,
                             int64_t timeout_ms);
 
-enum error pipe_start_commit_await(struct procedure *self, struct pipe_partition *partition,
-                                   int64_t offset);
+/* Commits the next offset of each source's reader. */
+enum error pipe_start_commit_await(struct procedure *self, struct pipe_partition *partition);
 
 /* Stores the piece's records with the offset behind it. A dry run only prints. INVALID_RECORD: a
  * broker refuses a record. PENDING: the state has changed. After these two errors the transaction

@@ -4,6 +4,7 @@
 
 #include "commands/pipe/commit.h"
 #include "commands/pipe/messages.h"
+#include "commands/pipe/place.h"
 
 #include <stdio.h>
 #include <sys/param.h>
@@ -30,11 +31,11 @@ static void number_add(struct headers *headers, const char *key, int64_t number)
     header_add(headers, slice_of(key), slice_of(text));
 }
 
-static enum error letter_make(struct piece *piece, const char *cause, uint32_t tries)
+enum error pipe_letter_add(struct piece *piece, uint32_t index, const char *cause, uint32_t tries)
 {
-    const struct pipe_partition *partition = piece->batch->partition;
-    const struct pipe_options *options = partition->worker->options;
-    struct record record = inbox_record(&piece->batch->inbox, piece->first);
+    const struct pipe_options *options = piece->batch->partition->worker->options;
+    const struct record_place place = pipe_batch_place(piece->batch, index);
+    struct record record = inbox_record(&piece->batch->inbox, index);
     struct headers headers = {0};
     struct slice key, value;
     while (record_header_next(&record.headers, &key, &value)) {
@@ -42,8 +43,8 @@ static enum error letter_make(struct piece *piece, const char *cause, uint32_t t
         if (key.size < strlen(PREFIX) || memcmp(key.data, PREFIX, strlen(PREFIX)) != 0)
             header_add(&headers, key, value);
     }
-    header_add(&headers, slice_of(PREFIX "topic"), slice_of(options->input));
-    number_add(&headers, PREFIX "partition", partition->index);
+    header_add(&headers, slice_of(PREFIX "topic"), slice_of(place.topic));
+    number_add(&headers, PREFIX "partition", place.partition);
     number_add(&headers, PREFIX "offset", record.offset);
     header_add(&headers, slice_of(PREFIX "group"), slice_of(options->group));
     number_add(&headers, PREFIX "delivery.count", tries);
@@ -51,11 +52,11 @@ static enum error letter_make(struct piece *piece, const char *cause, uint32_t t
     record.headers = slice_from(headers.bytes.bytes, headers.bytes.size);
     record.header_count = headers.count;
     /* With the record's own time, retention might remove the letter at once. */
-    record.timestamp = executor_wall_clock_ms(partition->procedure.executor);
+    record.timestamp = piece->now_ms;
     enum error error =
         headers.bytes.failed ? ERROR_OUT_OF_MEMORY : outbox_add(&piece->dead, record);
     text_done(&headers.bytes);
-    return error == ERROR_NONE ? outbox_finish(&piece->dead) : error;
+    return error;
 }
 
 enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, const char *cause,
@@ -66,12 +67,13 @@ enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, c
     const struct pipe_options *options = worker->options;
     long long offset = inbox_record(&piece->batch->inbox, piece->first).offset;
     uint32_t in_row = MAX(worker->dead_in_row, partition->committed.dead_in_row);
-    char failure[2 * CHILD_CAUSE_BYTES], skip[64];
+    char failure[2 * CHILD_CAUSE_BYTES], skip[SKIP_TEXT_BYTES];
+    const struct record_place place = pipe_batch_place(piece->batch, piece->first);
     if (worker->is_stopping)
         return ERROR_INTERRUPTED;
-    (void)snprintf(failure, sizeof failure, "%s/%d, offset %lld: %s", options->input,
-                   partition->index, offset, cause);
-    (void)snprintf(skip, sizeof skip, "--skip %d@%lld", partition->index, offset);
+    (void)snprintf(failure, sizeof failure, "%s/%d, offset %lld: %s", place.topic, place.partition,
+                   offset, cause);
+    (void)pipe_skip_text(options, place.topic, place.partition, offset, skip);
     if (piece->blames_program)
         return pipe_fail(worker, "%s. Check the program. If only this record is bad, add %s",
                          failure, skip);
@@ -83,7 +85,9 @@ enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, c
                          "%s. It follows %u dead letters in a row, so check the program. If the "
                          "records are bad, add %s or raise --dead-limit",
                          failure, in_row, skip);
-    if (options->dry_run == 0 && letter_make(piece, cause, tries) != ERROR_NONE)
+    if (options->dry_run == 0 &&
+        (pipe_letter_add(piece, piece->first, cause, tries) != ERROR_NONE ||
+         outbox_finish(&piece->dead) != ERROR_NONE))
         return pipe_fail(worker, "out of memory");
     worker->dead_in_row++; /* Before the wait, because other partitions go on. */
     enum error error = pipe_commit_await(self, piece);

@@ -5,6 +5,9 @@
 
 #include "commands/pipe/batch.h"
 
+/* Adds the letter of the batch's record at `index` to the piece. Any thread. OUT_OF_MEMORY. */
+enum error pipe_letter_add(struct piece *piece, uint32_t index, const char *cause, uint32_t tries);
+
 /* Commits the piece's one record as a dead letter, or fails the worker. */
 enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, const char *cause,
                                   uint32_t tries);

@@ -7,9 +7,9 @@
 enum { CAPACITY_MIN = 16, MALLOC_OVERHEAD_BYTES = 16 };
 
 struct entry {
-    uint32_t key_size, value_size;
-    bool is_null;
-    uint8_t bytes[];
+    uint32_t key_size;
+    uint32_t value_size : 31, is_null : 1;
+    uint8_t bytes[]; /* The extra, the key and the value. */
 };
 
 struct key_slot {
@@ -17,32 +17,42 @@ struct key_slot {
     struct entry *entry; /* NULL: the slot is free. */
 };
 
+static uint64_t mix(uint64_t word)
+{
+    __uint128_t product = (__uint128_t)word * UINT64_C(0x9e3779b97f4a7c15);
+    return (uint64_t)product ^ (uint64_t)(product >> 64);
+}
+
 static uint64_t hash_of(const struct key_table *table, struct slice key)
 {
-    uint64_t hash = table->seed;
-    for (size_t i = 0; i < key.size; i++) {
-        hash = (hash ^ key.data[i]) * UINT64_C(0x9e3779b97f4a7c15);
-        hash ^= hash >> 32;
+    uint64_t hash = mix(table->seed ^ key.size), word;
+    size_t at = 0;
+    for (; at + sizeof word <= key.size; at += sizeof word) {
+        memcpy(&word, key.data + at, sizeof word);
+        hash = mix(hash ^ word);
     }
-    return hash;
+    for (word = 0; at < key.size; at++)
+        word = word << 8 | key.data[at];
+    return mix(mix(hash ^ word));
 }
 
-static struct slice key_of(const struct entry *entry)
+static struct key_row row_of(const struct key_table *table, const struct key_slot *slot)
 {
-    return slice_from(entry->bytes, entry->key_size);
+    struct entry *entry = slot->entry;
+    if (entry == NULL)
+        return (struct key_row){0};
+    const uint8_t *key = entry->bytes + table->extra_bytes;
+    return (struct key_row){slice_from(key, entry->key_size),
+                            entry->is_null ? SLICE_NULL
+                                           : slice_from(key + entry->key_size, entry->value_size),
+                            slot->hash, entry->bytes};
 }
 
-static struct slice value_of(const struct entry *entry)
+static size_t cost_of(const struct key_table *table, const struct entry *entry)
 {
-    return entry->is_null ? SLICE_NULL
-                          : slice_from(entry->bytes + entry->key_size, entry->value_size);
-}
-
-static size_t cost_of(const struct entry *entry)
-{
-    return entry == NULL
-               ? 0
-               : MALLOC_OVERHEAD_BYTES + sizeof *entry + entry->key_size + entry->value_size;
+    return entry == NULL ? 0
+                         : MALLOC_OVERHEAD_BYTES + sizeof *entry + table->extra_bytes +
+                               entry->key_size + entry->value_size;
 }
 
 /* The key's slot, or the free one that it would get. */
@@ -50,7 +60,8 @@ static struct key_slot *slot_find(const struct key_table *table, struct slice ke
 {
     for (size_t at = hash;; at++) {
         struct key_slot *slot = &table->slots[at & (table->capacity - 1)];
-        if (slot->entry == NULL || (slot->hash == hash && slice_equals(key_of(slot->entry), key)))
+        if (slot->entry == NULL ||
+            (slot->hash == hash && slice_equals(row_of(table, slot).key, key)))
             return slot;
     }
 }
@@ -76,34 +87,49 @@ static bool grow(struct key_table *table)
     return true;
 }
 
+struct key_row key_table_row(const struct key_table *table, struct slice key)
+{
+    return table->count == 0 ? (struct key_row){0}
+                             : row_of(table, slot_find(table, key, hash_of(table, key)));
+}
+
 bool key_table_find(const struct key_table *table, struct slice key, struct slice *ret_value)
 {
-    const struct entry *entry =
-        table->count == 0 ? NULL : slot_find(table, key, hash_of(table, key))->entry;
-    *ret_value = entry == NULL ? SLICE_NULL : value_of(entry);
-    return entry != NULL;
+    const struct key_row row = key_table_row(table, key);
+    *ret_value = row.value;
+    return row.extra != NULL;
+}
+
+/* The key may lie in the row that it names. */
+struct key_row key_table_set(struct key_table *table, struct slice key, struct slice value)
+{
+    uint64_t hash = hash_of(table, key);
+    if (table->count >= table->capacity / 4 * 3 && key_table_row(table, key).extra == NULL &&
+        !grow(table))
+        return (struct key_row){0};
+    struct key_slot *slot = slot_find(table, key, hash);
+    size_t former_cost = cost_of(table, slot->entry);
+    struct entry *entry = slot->entry;
+    if (entry == NULL || entry->value_size != value.size)
+        entry = memory_resize(entry, sizeof *entry + table->extra_bytes + key.size + value.size);
+    if (entry == NULL)
+        return (struct key_row){0};
+    *entry = (struct entry){(uint32_t)key.size, value.size & INT32_MAX, slice_is_null(value)};
+    if (former_cost == 0) {
+        memset(entry->bytes, 0, table->extra_bytes);
+        memcpy(entry->bytes + table->extra_bytes, key.data, key.size);
+        table->count++;
+    }
+    if (value.size > 0)
+        memcpy(entry->bytes + table->extra_bytes + key.size, value.data, value.size);
+    table->bytes = table->bytes + cost_of(table, entry) - former_cost;
+    *slot = (struct key_slot){hash, entry};
+    return row_of(table, slot);
 }
 
 enum error key_table_put(struct key_table *table, struct slice key, struct slice value)
 {
-    if (table->count >= table->capacity / 4 * 3 && !grow(table))
-        return ERROR_OUT_OF_MEMORY;
-    uint64_t hash = hash_of(table, key);
-    struct key_slot *slot = slot_find(table, key, hash);
-    size_t former_cost = cost_of(slot->entry);
-    struct entry *entry = slot->entry;
-    if (entry == NULL || entry->value_size != value.size)
-        entry = memory_resize(entry, sizeof *entry + key.size + value.size);
-    if (entry == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    *entry = (struct entry){(uint32_t)key.size, (uint32_t)value.size, slice_is_null(value)};
-    memcpy(entry->bytes, key.data, key.size);
-    if (value.size > 0)
-        memcpy(entry->bytes + key.size, value.data, value.size);
-    table->count += former_cost == 0;
-    table->bytes = table->bytes + cost_of(entry) - former_cost;
-    *slot = (struct key_slot){hash, entry};
-    return ERROR_NONE;
+    return key_table_set(table, key, value).extra == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
 void key_table_remove(struct key_table *table, struct slice key)
@@ -112,7 +138,7 @@ void key_table_remove(struct key_table *table, struct slice key)
     if (slot == NULL || slot->entry == NULL)
         return;
     table->count--;
-    table->bytes -= cost_of(slot->entry);
+    table->bytes -= cost_of(table, slot->entry);
     memory_free(slot->entry);
     /* An entry moves into the hole if its probe has passed there. */
     size_t mask = table->capacity - 1, hole = (size_t)(slot - table->slots);
@@ -125,15 +151,24 @@ void key_table_remove(struct key_table *table, struct slice key)
     table->slots[hole].entry = NULL;
 }
 
-bool key_table_next(const struct key_table *table, size_t *position, struct slice *ret_key,
-                    struct slice *ret_value)
+bool key_table_next(const struct key_table *table, size_t *position, struct key_row *ret_row)
 {
     while (*position < table->capacity) {
-        const struct entry *entry = table->slots[(*position)++].entry;
-        if (entry != NULL) {
-            *ret_key = key_of(entry);
-            *ret_value = value_of(entry);
+        *ret_row = row_of(table, &table->slots[(*position)++]);
+        if (ret_row->extra != NULL)
             return true;
+    }
+    return false;
+}
+
+bool key_table_next_of(const struct key_table *table, uint64_t hash, size_t *position,
+                       struct key_row *ret_row)
+{
+    while (table->count > 0) {
+        const struct key_slot *slot = &table->slots[(hash + (*position)++) & (table->capacity - 1)];
+        if (slot->entry == NULL || slot->hash == hash) {
+            *ret_row = row_of(table, slot);
+            return slot->entry != NULL;
         }
     }
     return false;
@@ -144,5 +179,5 @@ void key_table_done(struct key_table *table)
     for (size_t i = 0; i < table->capacity; i++)
         memory_free(table->slots[i].entry);
     memory_free(table->slots);
-    *table = (struct key_table){.seed = table->seed};
+    *table = (struct key_table){.seed = table->seed, .extra_bytes = table->extra_bytes};
 }

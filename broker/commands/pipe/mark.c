@@ -22,11 +22,11 @@ struct mark {
 static enum error mark_begin(const struct pipe_worker *worker, struct mark *ret_mark)
 {
     char input[UUID_TEXT_BYTES], target[UUID_TEXT_BYTES];
-    uuid_to_text(&worker->input.id, input);
+    uuid_to_text(&worker->inputs->id, input);
     uuid_to_text(worker->options->output_count > 0 ? &worker->outputs[0].id : &worker->state.id,
                  target);
     *ret_mark = (struct mark){0};
-    text_add(&ret_mark->key, "%s %s", worker->input.name, worker->options->group);
+    text_add(&ret_mark->key, "%s %s", worker->options->input, worker->options->group);
     text_add(&ret_mark->value, "%s %s", input, target);
     ret_mark->ids_size = ret_mark->value.size;
     return ret_mark->key.failed || ret_mark->value.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
@@ -92,7 +92,7 @@ static enum error refuse_await(struct procedure *self, struct pipe_worker *worke
     char shown[SHOWN_OFFSETS_BYTES];
     size_t size = mark->value.size - mark->ids_size;
     enum error error = checkpoint_sum_await(self, worker, &sum);
-    if (error != ERROR_NONE || sum.has_offset)
+    if (error != ERROR_NONE || sum.all.has_offset)
         return error;
     return pipe_fail(
         worker,

@@ -5,6 +5,7 @@
 #include "base/size.h"
 #include "base/topic_name.h"
 #include "commands/backup/progress.h"
+#include "commands/pipe/option_words.h"
 #include "config/node/resources.h"
 #include "fs/formats/selector.h"
 
@@ -38,21 +39,36 @@ static uint32_t choice_read(struct command_line *line, enum option_id id)
     line_fail(line, "--%s takes one of %s, not '%s'", row->name, row->hints, value);
 }
 
-static int64_t duration_read(const struct command_line *line, enum option_id id, const char *usual)
+static const struct {
+    const char *name;
+    int64_t ms;
+} units[] = {{"d", 86400000}, {"h", 3600000}, {"m", 60000}, {"s", 1000}, {"ms", 1}, {"", 1000}};
+
+const char *option_duration_text(struct tool *tool, int64_t ms)
 {
-    static const struct {
-        const char *name;
-        int64_t ms;
-    } units[] = {{"", 1000}, {"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
-    const char *value = line_value(line, id, usual), *unit = value;
+    size_t at = 0;
+    while (ms % units[at].ms != 0)
+        at++;
+    return tool_format(tool, "%lld%s", (long long)(ms / units[at].ms), units[at].name);
+}
+
+int64_t option_duration_parse(const struct command_line *line, enum option_id id, const char *value,
+                              int64_t least)
+{
+    const char *unit = value;
     int64_t count = 0;
-    bool has_count = number_take(&unit, INT32_MAX, &count) && count > 0;
+    bool has_count = number_take(&unit, INT32_MAX, &count) && count >= least;
     for (size_t i = 0; has_count && i < sizeof units / sizeof units[0]; i++) {
         if (strcmp(unit, units[i].name) == 0)
             return count * units[i].ms;
     }
     line_fail(line, "--%s takes a duration such as 500ms, 90s, 10m or 2h, not '%s'",
               option_rows[id].name, value);
+}
+
+static int64_t duration_read(const struct command_line *line, enum option_id id, const char *usual)
+{
+    return option_duration_parse(line, id, line_value(line, id, usual), 1);
 }
 
 static void statuses_read(const struct command_line *line, enum option_id id, const char *example,
@@ -93,10 +109,11 @@ static void keep_read(const struct command_line *line, struct pipe_options *opti
 static void program_read(struct command_line *line, struct pipe_options *options)
 {
     struct child_program *program = &options->program;
-    if (line->program[0][0] == '\0')
+    if (!options->tallies && line->program[0][0] == '\0')
         line_fail(line, "the program's name is empty");
     program->arguments = tool_allocate(&line->tool, line->program_count + 1, sizeof(char *));
-    memcpy(program->arguments, line->program, line->program_count * sizeof(char *));
+    if (!options->tallies)
+        memcpy(program->arguments, line->program, line->program_count * sizeof(char *));
     program->limit_ms = duration_read(line, OPTION_LIMIT, "60s");
     program->logs_errors = choice_read(line, OPTION_STDERR) == 1;
     program->takes_value = options->each;
@@ -118,13 +135,20 @@ static void skips_read(struct command_line *line, struct pipe_options *options)
     char **values = line_values(line, OPTION_SKIP, &options->skip_count);
     options->skips = tool_allocate(&line->tool, options->skip_count, sizeof *options->skips);
     for (size_t i = 0; i < options->skip_count; i++) {
-        const char *at = values[i];
+        const char *slash = strchr(values[i], '/'), *at = slash == NULL ? values[i] : slash + 1;
+        uint32_t input = 0;
+        if (slash != NULL)
+            input = option_input_find(line, options, OPTION_SKIP,
+                                      slice_from(values[i], (size_t)(slash - values[i])));
+        else if (options->input_count > 1)
+            line_fail(line, "with several inputs, --skip takes TOPIC/PARTITION@OFFSET, not '%s'",
+                      at);
         int64_t partition, offset;
         bool has_partition = number_take(&at, INT32_MAX, &partition) && *at == '@';
         at += has_partition;
         if (!has_partition || !number_take(&at, INT64_MAX - 1, &offset) || *at != '\0')
             line_fail(line, "--skip takes PARTITION@OFFSET such as 0@1500, not '%s'", values[i]);
-        options->skips[i] = (struct pipe_skip){(int32_t)partition, offset};
+        options->skips[i] = (struct pipe_skip){input, (int32_t)partition, offset};
     }
 }
 
@@ -180,11 +204,10 @@ static void outputs_read(struct command_line *line, struct pipe_options *options
             line_fail(line, "a pipe may have at most %d outputs", PIPE_OUTPUTS_MAX);
         options->outputs[options->output_count++] = strsep(&rest, ",");
     }
-    options->is_sink = options->output_count == 0 && options->state == NULL;
 }
 
 /* A path that no line can have would give null for every record. */
-static bool is_path(const char *path)
+bool option_is_path(const char *path)
 {
     static const char *const roots[] = {".payload", ".key", ".tables"};
     if (path[0] != '.' || strpbrk(path, "|\"'(),*?+ \t\r") != NULL || strstr(path, "..") != NULL ||
@@ -211,7 +234,7 @@ static void tables_read(struct command_line *line, struct pipe_options *options)
     for (size_t i = 0; i < count; i++) {
         char *path = tool_format(&line->tool, "%s", values[i]);
         const char *topic = strsep(&path, "=");
-        if (path == NULL || !is_path(path))
+        if (path == NULL || !option_is_path(path))
             line_fail(line,
                       "--table takes a topic and one field, such as customers=.payload.customer "
                       "or customers=.key, not '%s'",
@@ -219,6 +242,8 @@ static void tables_read(struct command_line *line, struct pipe_options *options)
         name_check(line, topic);
         if (options->view == PIPE_VIEW_JSON && path[1] == 't')
             line_fail(line, "in --view json a table's value is a string, and has no fields");
+        if (options->window_ms > 0 && path[1] == 'k')
+            line_fail(line, "with --window a key has a time in it, so --table needs another field");
         for (size_t other = 0; other < i; other++) {
             if (strcmp(options->tables[other].topic, topic) == 0)
                 line_fail(line, "--table names %s twice; use a second pipe for the second field",
@@ -232,8 +257,13 @@ static void topics_check(const struct command_line *line, const struct pipe_opti
 {
     struct topic_role {
         const char *name, *role;
-    } topics[PIPE_OUTPUTS_MAX + 3] = {{options->input, "the input"}};
-    size_t count = 1;
+    } topics[PIPE_INPUTS_MAX + PIPE_OUTPUTS_MAX + 3];
+    size_t count = 0;
+    for (uint32_t i = 0; i < options->input_count; i++)
+        topics[count++] =
+            (struct topic_role){options->inputs[i].topic, i == 0 ? "the input" : "a further input"};
+    if (options->final != NULL)
+        topics[count++] = (struct topic_role){options->final, "the topic of the results"};
     for (uint32_t i = 0; i < options->output_count; i++)
         topics[count++] =
             (struct topic_role){options->outputs[i], i == 0 ? "the output" : "a further output"};
@@ -244,7 +274,7 @@ static void topics_check(const struct command_line *line, const struct pipe_opti
     for (size_t i = 0; i < count; i++) {
         const char *name = topics[i].name;
         name_check(line, name);
-        if (i > 0 && topic_name_internal(slice_of(name)))
+        if (i >= options->input_count && topic_name_internal(slice_of(name)))
             line_fail(line, "%s is an internal topic, and cannot be written", name);
         for (size_t other = 0; other < i; other++) {
             if (strcmp(topics[other].name, name) == 0)
@@ -279,7 +309,9 @@ static void combinations_check(const struct command_line *line, const struct pip
  * counts, so that a pipe keeps its offsets when it gets a further route. */
 static const char *group_read(struct command_line *line, const struct pipe_options *options)
 {
-    const char *target = options->output_count > 0 ? options->outputs[0] : options->state;
+    const char *target = options->output_count > 0 ? options->outputs[0]
+                         : options->final != NULL  ? options->final
+                                                   : options->state;
     const char *group = line_value(line, OPTION_GROUP, NULL);
     if (group != NULL && (strlen(group) > GROUP_BYTES_MAX || !text_is_utf8(slice_of(group))))
         line_fail(line, "--group takes at most %d bytes of UTF-8", GROUP_BYTES_MAX);
@@ -316,6 +348,8 @@ void pipe_options_parse(struct command_line *line, struct pipe_options *ret_opti
         ret_options->state_memory_bytes == 0)
         line_fail(line, "--state-memory takes a size such as 512M or 4G, not '%s'", memory);
     outputs_read(line, ret_options);
+    options_merged_read(line, ret_options);
+    ret_options->is_sink = ret_options->output_count == 0 && ret_options->state == NULL;
     tables_read(line, ret_options);
     topics_check(line, ret_options);
     combinations_check(line, ret_options);

@@ -5,6 +5,7 @@
 
 #include "commands/line/line.h"
 #include "commands/pipe/child.h"
+#include "commands/pipe/tally.h"
 #include "daemon/client_link.h"
 
 /* In the order of the hints of --view. */
@@ -19,11 +20,21 @@ enum pipe_view {
 enum pipe_from { PIPE_FROM_START, PIPE_FROM_END, PIPE_FROM_TIME };
 
 struct pipe_skip {
+    uint32_t input;
     int32_t partition;
     int64_t offset;
 };
 
-enum { PIPE_OUTPUTS_MAX = 64, PIPE_TABLES_MAX = 16 };
+enum { PIPE_OUTPUTS_MAX = 64, PIPE_TABLES_MAX = 16, PIPE_INPUTS_MAX = 16, PIPE_KEY_FIELDS_MAX = 8 };
+
+/* The paths are those of jq, without the first dot. */
+struct pipe_input {
+    const char *topic;
+    const char *by[PIPE_KEY_FIELDS_MAX];
+    uint32_t by_count; /* 0: all records have the key "all". */
+    const char *time;  /* NULL: the record's timestamp. */
+    int time_exponent; /* A number in that field has units of 10^N milliseconds. */
+};
 
 struct pipe_table_option {
     const char *topic;
@@ -36,9 +47,11 @@ struct pipe_options {
     struct child_runner *runner;     /* Runs `program`. */
     struct child_program program;
 
-    /* Valid names that differ. `dead` and `state` may be NULL. */
-    const char *input, *dead, *state, *outputs[PIPE_OUTPUTS_MAX];
-    uint32_t output_count;
+    const char *input; /* The names of all inputs, with commas between. */
+    /* Valid names that differ. `dead`, `state` and `final` may be NULL. */
+    struct pipe_input inputs[PIPE_INPUTS_MAX];
+    const char *dead, *state, *final, *outputs[PIPE_OUTPUTS_MAX];
+    uint32_t input_count, output_count;
     bool is_sink; /* It has neither an output nor a state. */
     struct pipe_table_option tables[PIPE_TABLES_MAX];
     uint32_t table_count;
@@ -57,7 +70,22 @@ struct pipe_options {
     bool accepts_reset; /* --from offsets, which leaves the three above at their defaults. */
     struct pipe_skip *skips;
     size_t skip_count;
+
+    bool is_merged; /* One worker reads all partitions. Otherwise the rest is zeros. */
+    bool sets_keys; /* The lines get the keys of `by`. */
+    bool tallies;   /* There is no program, and no runner. */
+    bool closes;
+    struct tally_plan tally;
+    int64_t window_ms, hop_ms, expire_ms, grace_ms, idle_ms;
+    /* With a state: the options that give it its meaning, and their checksum, which is not 0. */
+    const char *shape_text;
+    uint32_t shape;
 };
+
+static inline bool pipe_is_timed(const struct pipe_options *options)
+{
+    return options->window_ms > 0 || options->expire_ms > 0;
+}
 
 /* Fills all but `client` and `runner`. Exits after a command line that makes no sense. */
 void pipe_options_parse(struct command_line *line, struct pipe_options *ret_options);

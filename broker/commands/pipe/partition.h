@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* One partition of the input while this worker has it. After any error of the cluster it begins
- * again: it fences, and reads its checkpoint and its state. Inside the monitor. */
+ * again: it fences, and reads its checkpoint and its state. Inside the monitor.
+ *
+ * A merged pipe has only the partition 0, which reads all partitions of all inputs. */
 #ifndef BROKER_COMMANDS_PIPE_PARTITION_H
 #define BROKER_COMMANDS_PIPE_PARTITION_H
 
 #include "client/transaction.h"
 #include "commands/pipe/checkpoint.h"
-#include "commands/pipe/key_table.h"
 #include "commands/pipe/reader.h"
+#include "commands/pipe/store.h"
 
 struct pipe_partition {
     struct list link;
@@ -17,7 +19,9 @@ struct pipe_partition {
     bool is_ready;              /* It has its checkpoint and its state, and has fetched. */
     struct procedure procedure; /* The parent of the feeder and of the batches. */
     struct procedure feeder;
-    struct pipe_reader reader;
+    struct pipe_source *sources;
+    uint32_t source_count;
+    struct merge merge;
     struct list batches; /* struct pipe_batch, the oldest first. */
     uint32_t batch_count;
     int64_t tables_end; /* The tables are at least as new as the records before this offset. */
@@ -29,7 +33,10 @@ struct pipe_partition {
     struct client_transaction transaction;
     struct procedure *committer;
     enum error commit_error;
-    struct key_table state;
+    bool has_committed; /* A piece, since it has last begun. */
+    struct store state;
+    int64_t deadline; /* The state's earliest one. Unlike the state, the feeder may read it. */
+    struct key_table strangers;      /* The keys whose values were made with other options. */
     struct pipe_reader state_reader; /* `state` has all changes before its next offset. */
     int64_t state_end;          /* The offset behind this worker's last write to the state topic. */
     int64_t state_stored;       /* The records of that write whose offsets the leader has told. */

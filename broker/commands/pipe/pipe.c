@@ -167,7 +167,8 @@ int pipe_run(const struct pipe_options *options)
     if (error == ERROR_NONE) {
         struct child_run last = {0};
         error = serve(&process, &failure);
-        child_runner_finish(options->runner, &last);
+        if (!options->tallies)
+            child_runner_finish(options->runner, &last);
         if (last.outcome != CHILD_OK)
             (void)pipe_fail(worker, "%s", last.cause);
         control_done(&process.control);

@@ -40,8 +40,10 @@ static enum error execute_await(struct procedure *self, struct pipe_batch *batch
     /* A kept process gets batches of any partition. */
     const char *const variables[] = {topic, options->program.is_kept ? NULL : partition, offset,
                                      NULL};
-    (void)snprintf(topic, sizeof topic, "TOPICFS_TOPIC=%s", options->input);
-    (void)snprintf(partition, sizeof partition, "TOPICFS_PARTITION=%d", batch->partition->index);
+    const struct record_place place = pipe_batch_place(batch, first);
+    (void)snprintf(topic, sizeof topic, "TOPICFS_TOPIC=%s",
+                   options->program.is_kept ? options->input : place.topic);
+    (void)snprintf(partition, sizeof partition, "TOPICFS_PARTITION=%d", place.partition);
     (void)snprintf(offset, sizeof offset, "TOPICFS_OFFSET=%lld",
                    (long long)inbox_record(&batch->inbox, first).offset);
     run->variables = variables;

@@ -3,6 +3,7 @@
 #include "commands/pipe/progress.h"
 
 #include "base/clock.h"
+#include "base/text.h"
 
 #include <inttypes.h>
 #include <unistd.h>
@@ -34,6 +35,12 @@ void pipe_progress_text(struct pipe_progress *progress, int64_t now_ms,
         (void)snprintf(ret_line, PROGRESS_BYTES, TOTALS ", %.*f records/s, lag %s, %u partition%s",
                        counts->read, counts->written, counts->dead, rate > 0 && rate < 10, rate,
                        lag, counts->partitions, plural(counts->partitions));
+    size_t size = strlen(ret_line);
+    char time[TIME_TEXT_BYTES];
+    if (counts->partitions > 0 && counts->open > 0)
+        (void)snprintf(ret_line + size, PROGRESS_BYTES - size,
+                       ", %" PRId64 " open until a record of %s", counts->open,
+                       text_time(counts->closing_ms, time));
 }
 
 /* A job in the background would write over the user's prompt. */

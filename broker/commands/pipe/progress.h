@@ -11,6 +11,9 @@ struct pipe_counts {
     int64_t read, written, dead; /* The records that this worker has committed. */
     int64_t lag;                 /* Of its partitions. Negative: it is not known yet. */
     uint32_t partitions;
+    int64_t late;       /* These are among the dead ones. */
+    int64_t open, held; /* Windows, and records that wait for the grace. */
+    int64_t closing_ms; /* A record of this time closes the next window. */
 };
 
 /* Zero-initialised. */

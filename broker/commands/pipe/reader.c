@@ -2,6 +2,7 @@
 /* Awaits around the client's consumer and the cluster's watches. */
 #include "commands/pipe/reader.h"
 
+#include "base/memory.h"
 #include "client/await.h"
 #include "commands/pipe/messages.h"
 #include "wire/api_list_offsets.h"
@@ -90,7 +91,7 @@ static enum error fetch_judge(const struct pipe_reader *reader, const struct fet
     if (error != ERROR_STALE)
         return pipe_judge(reader->worker, error, "read", name, "READ");
     pipe_topics_check(reader->worker);
-    if (reader->topic != &reader->worker->input)
+    if (!reader->is_input)
         return pipe_fail(reader->worker,
                          "%s/%d has lost records before offset %lld, which this worker has read. "
                          "To go on with the values that are left, start it again",
@@ -129,33 +130,66 @@ enum error pipe_fetch_await(struct procedure *self, struct pipe_reader *reader, 
 struct watching {
     struct foreign_watch watch;
     struct procedure *waiter;
-    bool is_woken;
+    bool *is_woken;
 };
 
 static void woken(struct foreign_watch *watch)
 {
     struct watching *watching = container_of(watch, struct watching, watch);
-    watching->is_woken = true;
+    *watching->is_woken = true;
     procedure_signal(watching->waiter);
+}
+
+static enum error watch_start(struct procedure *self, const struct pipe_reader *reader,
+                              struct watching *watching)
+{
+    struct broker *broker = reader->worker->broker;
+    watching->waiter = self;
+    watching->watch = (struct foreign_watch){.topic_id = reader->topic->id,
+                                             .partition = reader->partition,
+                                             .offset = reader->next,
+                                             .read_uncommitted = reader->reads_uncommitted,
+                                             .woken = woken};
+    return pipe_judge(reader->worker, client_backend(broker)->watch_start(broker, &watching->watch),
+                      "read", reader->topic->name, "READ");
+}
+
+enum error pipe_any_news_await(struct procedure *self, const struct pipe_source *sources,
+                               uint32_t count, int64_t timeout_ms)
+{
+    struct watching *all = memory_allocate_array(count, sizeof *all);
+    enum error error = all == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+    bool is_woken = false, has_news = false;
+    uint32_t started = 0;
+    while (started < count && error == ERROR_NONE) {
+        all[started].is_woken = &is_woken;
+        error = watch_start(self, &sources[started].reader, &all[started]);
+        started += error == ERROR_NONE;
+    }
+    if (error == ERROR_NONE)
+        flag_await(self, &is_woken, timeout_ms);
+    for (uint32_t i = 0; i < started; i++) {
+        has_news |= all[i].watch.end_offset > sources[i].reader.next;
+        client_backend(sources->reader.worker->broker)->watch_stop(&all[i].watch);
+    }
+    memory_free(all);
+    if (error != ERROR_NONE)
+        return error;
+    return is_woken && !has_news ? pause_await(self, FRUITLESS_PAUSE_MS) : procedure_error(self);
 }
 
 enum error pipe_news_await(struct procedure *self, struct pipe_reader *reader)
 {
-    struct broker *broker = reader->worker->broker;
-    struct watching watching = {.watch = {.topic_id = reader->topic->id,
-                                          .partition = reader->partition,
-                                          .offset = reader->next,
-                                          .read_uncommitted = reader->reads_uncommitted,
-                                          .woken = woken},
-                                .waiter = self};
+    bool is_woken = false;
+    struct watching watching = {.is_woken = &is_woken};
     if (reader->next < reader->end && !reader->was_fruitless)
         return procedure_error(self);
     int64_t rested_ms = executor_monotonic_ms(self->executor) + FRUITLESS_PAUSE_MS;
-    enum error error = client_backend(broker)->watch_start(broker, &watching.watch);
+    enum error error = watch_start(self, reader, &watching);
     if (error != ERROR_NONE)
-        return pipe_judge(reader->worker, error, "read", reader->topic->name, "READ");
-    flag_await(self, &watching.is_woken, WATCH_MS);
-    client_backend(broker)->watch_stop(&watching.watch);
+        return error;
+    flag_await(self, &is_woken, WATCH_MS);
+    client_backend(reader->worker->broker)->watch_stop(&watching.watch);
     /* A watch that is woken for nothing must not make a busy loop. */
     int64_t pause_ms = rested_ms - executor_monotonic_ms(self->executor);
     return reader->was_fruitless && pause_ms > 0 ? pause_await(self, pause_ms)

@@ -5,17 +5,25 @@
 #define BROKER_COMMANDS_PIPE_READER_H
 
 #include "client/consumer.h"
+#include "commands/pipe/merge.h"
 #include "commands/pipe/worker.h"
 
 struct pipe_reader {
     struct pipe_worker *worker;
     const struct pipe_topic *topic;
     int32_t partition;
-    bool reads_uncommitted;
+    bool reads_uncommitted, is_input;
     int64_t next;
     int64_t end; /* Of the committed records, at the last Fetch. */
     struct client_place place;
     bool was_fruitless; /* The last Fetch has not moved `next`. */
+};
+
+/* A partition of an input. */
+struct pipe_source {
+    struct pipe_reader reader;
+    struct merge_place committed; /* The offset is -1 if the group has none. */
+    int64_t latest; /* In a merged pipe: its end at the last survey, with open transactions. */
 };
 
 /* As client_consumer.take, but any error other than PENDING ends the call. */
@@ -41,6 +49,10 @@ enum error pipe_read_await(struct procedure *self, struct pipe_reader *reader, i
 
 /* Waits until a Fetch is likely to give more. */
 enum error pipe_news_await(struct procedure *self, struct pipe_reader *reader);
+
+/* The same for any of several sources, which are all at their ends. */
+enum error pipe_any_news_await(struct procedure *self, const struct pipe_source *sources,
+                               uint32_t count, int64_t timeout_ms);
 
 /* `which` is a time or a CLIENT_OFFSET_. Open transactions count, since committed records may lie
  * behind them. The offset is -1 if no record is that late. */

@@ -12,7 +12,8 @@
 enum { RETRY_MS = 500 };
 
 struct lookup {
-    const struct pipe_batch *batch;
+    const struct pipe_topic *input; /* NULL: the schemas are for a table. */
+    const struct inbox *sample;
     struct pipe_worker *worker;
     struct procedure *waiter;
     struct registry_load load;
@@ -84,7 +85,7 @@ static void holder_take(struct registry_question *question, const struct registr
 {
     struct lookup *lookup = container_of(question, struct lookup, question);
     enum kinship kinship =
-        kinship_of(without_context(item->word), lookup->worker->input.name, question->is_key);
+        kinship_of(without_context(item->word), lookup->input->name, question->is_key);
     if (lookup->evidence.kinship < kinship)
         lookup->evidence.kinship = kinship;
 }
@@ -101,14 +102,13 @@ static enum error evidence_gather(void *context)
 {
     struct lookup *lookup = context;
     enum error error = ERROR_NONE;
-    for (uint32_t i = 0; i < lookup->batch->inbox.count && error == ERROR_NONE; i++) {
-        const struct record record = inbox_record(&lookup->batch->inbox, i);
+    for (uint32_t i = 0; i < lookup->sample->count && error == ERROR_NONE; i++) {
+        const struct record record = inbox_record(lookup->sample, i);
         error = evidence_add(&lookup->evidence, &record);
     }
     return error;
 }
 
-/* The batch is the sample. */
 static enum error trial_await(struct procedure *self, struct lookup *lookup,
                               struct schema_answer *answer)
 {
@@ -152,8 +152,7 @@ static enum error wanted_await(struct procedure *self, struct lookup *lookup,
                                              .is_key = cursor->is_wanted_for_key[i]};
         error = load_await(self, lookup, wanted);
         struct schema_answer answer = answer_of(&lookup->load, *claim);
-        if (error == ERROR_NONE && answer.schema != NULL && lookup->batch != NULL &&
-            topic == &lookup->worker->input) {
+        if (error == ERROR_NONE && answer.schema != NULL && topic == lookup->input) {
             if (claim_is_doubtful(claim))
                 error = trial_await(self, lookup, &answer);
             else
@@ -187,14 +186,14 @@ static enum error latest_await(struct procedure *self, struct lookup *lookup,
     return error;
 }
 
-enum error pipe_schemas_await(struct procedure *self, const struct pipe_batch *batch,
+enum error pipe_schemas_await(struct procedure *self, struct pipe_worker *worker,
+                              const struct pipe_topic *input, const struct inbox *sample,
                               struct pipe_lines *lines)
 {
-    struct pipe_worker *worker = batch->partition->worker;
-    struct lookup lookup = {.batch = batch, .worker = worker, .waiter = self};
+    struct lookup lookup = {.input = input, .sample = sample, .worker = worker, .waiter = self};
     struct line_encoder *encoder = lines->encoders[lines->route];
     const struct pipe_topic *output = &worker->outputs[lines->route];
-    enum error error = wanted_await(self, &lookup, &lines->cursor, &worker->input);
+    enum error error = wanted_await(self, &lookup, &lines->cursor, input);
     if (error != ERROR_NONE || encoder == NULL)
         return error;
     error = wanted_await(self, &lookup, &encoder->cursor, output);

@@ -8,7 +8,8 @@
 
 /* Answers all that the lines want. It waits for a registry that is down, since that is no fault of
  * a record. OUT_OF_MEMORY, INTERRUPTED. */
-enum error pipe_schemas_await(struct procedure *self, const struct pipe_batch *batch,
+enum error pipe_schemas_await(struct procedure *self, struct pipe_worker *worker,
+                              const struct pipe_topic *input, const struct inbox *sample,
                               struct pipe_lines *lines);
 
 /* The same for the records of a table. */

@@ -9,6 +9,8 @@
 enum error pipe_state_load_await(struct procedure *self, struct pipe_partition *partition);
 /* Before a run: applies the changes of other writers. */
 enum error pipe_state_follow_await(struct procedure *self, struct pipe_partition *partition);
+/* Any thread. OUT_OF_MEMORY. */
+enum error pipe_changelog_add(struct piece *piece, const struct stored *change);
 /* For client_transaction.stored. */
 void pipe_state_stored(struct client_transaction *transaction,
                        const struct transaction_batch *batch, struct slice part,
@@ -22,6 +24,8 @@ void pipe_state_drop(struct pipe_partition *partition);
 
 /* Whether the state and the tables together exceed --state-memory. Any thread. */
 bool pipe_memory_is_full(struct pipe_worker *worker);
+/* Fails the worker if they do. */
+enum error pipe_memory_check(struct pipe_worker *worker);
 
 /* Adds to `ruled_out` a bit for each common partitioner that would put the key elsewhere. While one
  * of them explains all keys of a topic, no key can be in two partitions. Any thread. */

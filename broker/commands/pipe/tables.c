@@ -13,7 +13,6 @@
 enum {
     IDLE_ROUND_MS = 5000, /* Without input too, or compaction might remove an unread tombstone. */
     RETRY_MS = 200,
-    REQUESTS_AT_ONCE = 64,
     DOUBTFUL_MISSES = 30,
 };
 
@@ -150,8 +149,8 @@ static enum error table_read_await(struct procedure *self, struct followed_table
     if (error == ERROR_NONE)
         error = partitions_add(followed);
     if (error == ERROR_NONE)
-        error =
-            each_await(self, followed->partition_count, REQUESTS_AT_ONCE, end_find_await, followed);
+        error = each_await(self, followed->partition_count, PIPE_REQUESTS_AT_ONCE, end_find_await,
+                           followed);
     for (uint32_t i = 0; i < followed->partition_count && error == ERROR_NONE; i++)
         error = partition_read_await(self, followed, &followed->partitions[i]);
     if (error == ERROR_NONE && followed->table->tombstones.count > 0)
@@ -235,7 +234,8 @@ enum error pipe_tables_await(struct procedure *self, struct pipe_batch *batch)
     if (tables == NULL || worker->options->dry_run > 0 || batch->end <= partition->tables_end)
         return ERROR_NONE;
     /* One round serves the whole backlog, which was written before it too. */
-    int64_t end = MAX(batch->end, partition->reader.end);
+    int64_t end =
+        worker->options->is_merged ? batch->end : MAX(batch->end, partition->sources->reader.end);
     uint64_t round = tables->last_wanted = tables->rounds_begun + 1;
     procedure_signal(&worker->follower);
     while (error == ERROR_NONE && tables->last_done < round)

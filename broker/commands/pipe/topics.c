@@ -13,6 +13,8 @@
 
 enum { CREATE_TOPICS_VERSION = 7, LOOKS = 25, LOOK_MS = 200 };
 enum { DEFAULT_MESSAGE_BYTES = 1048588, NUMBER_BYTES = 24, DAY_MS = 86400000 };
+/* The offsets of one commit must fit into one batch of the coordinator. */
+enum { MERGED_PARTITIONS_MAX = 2000 };
 
 /* NOT_FOUND: there is no such topic. */
 static enum error find_await(struct procedure *self, struct pipe_worker *worker,
@@ -85,16 +87,20 @@ static enum error create_await(struct procedure *self, struct pipe_worker *worke
 {
     struct client_request request;
     struct create_topics_request_creatable_topic_config configs[] = {
+        /* Only a full segment is compacted, and a takeover reads the whole state. */
+        {.name = slice_of("segment.bytes"), .value = slice_of("67108864")},
         {.name = slice_of("cleanup.policy"), .value = slice_of("compact")},
         {.name = slice_of("max.message.bytes"), .value = slice_of(size_limit)}};
     bool is_compacted = topic == &worker->state || topic == &worker->marks;
+    bool is_merged_state = topic == &worker->state && worker->options->is_merged;
+    uint32_t left_out = is_merged_state ? 0 : is_compacted ? 1 : 2;
     struct create_topics_request_creatable_topic wanted = {
         .name = slice_of(topic->name),
-        .num_partitions = topic == &worker->marks ? 1 : (int32_t)worker->input.partition_count,
+        .num_partitions = topic == &worker->marks ? 1 : (int32_t)topic->partition_count,
         .replication_factor = -1,
         .assignments = WIRE_EMPTY,
-        .configs = is_compacted ? configs : configs + 1,
-        .configs_count = (uint32_t)(is_compacted + (size_limit[0] != '\0'))};
+        .configs = configs + left_out,
+        .configs_count = 2 - left_out + (size_limit[0] != '\0')};
     enum error error = client_request_init(&request, worker->broker, SLICE_NULL, API_CREATE_TOPICS,
                                            CREATE_TOPICS_VERSION);
     if (error == ERROR_NONE) {
@@ -122,7 +128,7 @@ static enum error output_loss_check_await(struct procedure *self, struct pipe_wo
     enum error error = checkpoint_sum_await(self, worker, &sum);
     if (error != ERROR_NONE)
         return error;
-    if (!sum.has_advanced)
+    if (!sum.all.has_advanced)
         return ERROR_NOT_FOUND;
     error = expect_await(self, worker, output, "WRITE");
     if (error != ERROR_NOT_FOUND)
@@ -140,7 +146,7 @@ static enum error create_like_input_await(struct procedure *self, struct pipe_wo
 {
     const struct config_set *settings;
     char size_limit[NUMBER_BYTES] = "";
-    enum error error = settings_await(self, worker, worker->input.name, &settings);
+    enum error error = settings_await(self, worker, worker->inputs->name, &settings);
     int64_t input_ms = retention_ms_of(settings);
     const char *limit = setting_of(settings, "max.message.bytes");
     if (strtoll(limit, NULL, 10) > DEFAULT_MESSAGE_BYTES)
@@ -159,7 +165,7 @@ static enum error create_like_input_await(struct procedure *self, struct pipe_wo
         pipe_say(worker,
                  "%s deletes records whose time is more than %.3g days ago, but %s keeps them %s. "
                  "To keep them as long, set retention.ms of %s to %lld",
-                 topic->name, (double)own_ms / DAY_MS, worker->input.name,
+                 topic->name, (double)own_ms / DAY_MS, worker->inputs->name,
                  input_ms == INT64_MAX ? "for ever" : "longer", topic->name,
                  input_ms == INT64_MAX ? -1 : (long long)input_ms);
     return error;
@@ -168,7 +174,10 @@ static enum error create_like_input_await(struct procedure *self, struct pipe_wo
 static enum error provide_await(struct procedure *self, struct pipe_worker *worker,
                                 struct pipe_topic *topic, const char *name)
 {
-    *topic = (struct pipe_topic){.name = name, .partition_count = worker->input.partition_count};
+    bool is_single =
+        topic == &worker->final || (topic == &worker->state && worker->options->is_merged);
+    *topic = (struct pipe_topic){
+        .name = name, .partition_count = is_single ? 1 : worker->inputs->partition_count};
     if (name == NULL || worker->options->dry_run > 0)
         return ERROR_NONE;
     enum error error = find_await(self, worker, topic, "WRITE");
@@ -233,9 +242,10 @@ static enum error skips_check(struct pipe_worker *worker)
 {
     for (size_t i = 0; i < worker->options->skip_count; i++) {
         const struct pipe_skip *skip = &worker->options->skips[i];
-        if ((uint32_t)skip->partition >= worker->input.partition_count)
+        const struct pipe_topic *input = &worker->inputs[skip->input];
+        if ((uint32_t)skip->partition >= input->partition_count)
             return pipe_fail(worker, "--skip %d@%lld: %s has no partition %d", skip->partition,
-                             (long long)skip->offset, worker->input.name, skip->partition);
+                             (long long)skip->offset, input->name, skip->partition);
     }
     return ERROR_NONE;
 }
@@ -243,13 +253,17 @@ static enum error skips_check(struct pipe_worker *worker)
 enum error pipe_topics_open_await(struct procedure *self, struct pipe_worker *worker)
 {
     const struct pipe_options *options = worker->options;
-    enum error error = source_open_await(self, worker, &worker->input, options->input);
+    enum error error = ERROR_NONE;
+    for (uint32_t i = 0; i < options->input_count && error == ERROR_NONE; i++)
+        error = source_open_await(self, worker, &worker->inputs[i], options->inputs[i].topic);
     if (error == ERROR_NONE)
         error = skips_check(worker);
     for (uint32_t i = 0; i < options->table_count && error == ERROR_NONE; i++)
         error = table_open_await(self, worker, i);
     for (uint32_t i = 0; i < options->output_count && error == ERROR_NONE; i++)
         error = provide_await(self, worker, &worker->outputs[i], options->outputs[i]);
+    if (error == ERROR_NONE)
+        error = provide_await(self, worker, &worker->final, options->final);
     if (error == ERROR_NONE)
         error = provide_await(self, worker, &worker->dead, options->dead);
     if (error == ERROR_NONE)
@@ -283,18 +297,43 @@ enum error pipe_topic_refresh_await(struct procedure *self, struct pipe_worker *
     return pipe_judge(worker, error, "find", topic->name, "READ");
 }
 
+uint32_t pipe_input_partitions(const struct pipe_worker *worker)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < worker->options->input_count; i++)
+        count += worker->inputs[i].partition_count;
+    return count;
+}
+
+static void merged_counts_check(struct pipe_worker *worker)
+{
+    if (pipe_input_partitions(worker) > MERGED_PARTITIONS_MAX)
+        (void)pipe_fail(worker, "one worker merges at most %d partitions, but %s has %u",
+                        MERGED_PARTITIONS_MAX, worker->options->input,
+                        pipe_input_partitions(worker));
+    if (worker->state.partition_count > 1)
+        (void)pipe_fail(worker,
+                        "the state %s has %u partitions, but this pipe needs one with a single "
+                        "partition: name a topic that does not exist yet",
+                        worker->state.name, worker->state.partition_count);
+}
+
 void pipe_topics_check(struct pipe_worker *worker)
 {
-    const struct pipe_topic *input = &worker->input, *state = &worker->state;
-    topic_check(worker, &worker->input);
+    const struct pipe_topic *input = worker->inputs, *state = &worker->state;
+    for (uint32_t i = 0; i < worker->options->input_count; i++)
+        topic_check(worker, &worker->inputs[i]);
     for (uint32_t i = 0; i < worker->options->output_count; i++)
         topic_check(worker, &worker->outputs[i]);
     for (uint32_t i = 0; i < worker->options->table_count; i++)
         topic_check(worker, &worker->tables[i]);
     topic_check(worker, &worker->dead);
     topic_check(worker, &worker->state);
-    if (state->name != NULL && (state->partition_count != input->partition_count ||
-                                worker->end_count != input->partition_count))
+    topic_check(worker, &worker->final);
+    if (worker->options->is_merged)
+        merged_counts_check(worker);
+    else if (state->name != NULL && (state->partition_count != input->partition_count ||
+                                     input->end_count != input->partition_count))
         (void)pipe_fail(worker,
                         "%s has %u partitions and its state %s has %u, but both must keep the same "
                         "count: name a new state topic and a new group",

@@ -15,6 +15,10 @@ struct pipe_topic {
     struct uuid id;
     uint32_t partition_count;
     int64_t upkeep_ms;
+    /* The rest is for an input. */
+    int64_t *ends; /* At the worker's start, if an option needs them. */
+    uint32_t end_count;
+    uint32_t first_partitions; /* It had so many when the group began. */
 };
 
 /* Errors have been through pipe_judge. It may be repeated. */
@@ -26,6 +30,9 @@ enum error pipe_marks_open_await(struct procedure *self, struct pipe_worker *wor
 /* Asks for the topic's new partitions now. */
 enum error pipe_topic_refresh_await(struct procedure *self, struct pipe_worker *worker,
                                     struct pipe_topic *topic);
+
+/* The partitions of all inputs. */
+uint32_t pipe_input_partitions(const struct pipe_worker *worker);
 
 /* Follows new partitions. The worker fails if a topic is gone, or the state no longer fits. */
 void pipe_topics_check(struct pipe_worker *worker);

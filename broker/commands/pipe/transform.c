@@ -5,6 +5,7 @@
 #include "commands/pipe/transform.h"
 
 #include "base/report.h"
+#include "commands/pipe/changes.h"
 #include "commands/pipe/messages.h"
 #include "commands/pipe/program.h"
 #include "commands/pipe/schemas.h"
@@ -14,6 +15,7 @@
 #include <stdio.h>
 
 enum { INPUT_BYTES_MAX = 16 << 20, SHOWN_KEY_BYTES = 100, LINE_EXTRA_BYTES = 100 };
+enum { REPEATED_BYTES_MAX = 64 << 20 }; /* The lines of one record in all its windows. */
 
 struct transform {
     struct piece *piece;
@@ -21,47 +23,83 @@ struct transform {
     const struct pipe_options *options;
     struct pipe_lines lines;
     struct lookup_run lookups;
-    uint32_t shown; /* The records in `input`. */
+    uint32_t shown;     /* The records in `input`, and the late ones between them. */
+    uint8_t last_input; /* The last record that was tried is from this input. */
     struct text input, state;
     struct child_run run;
     size_t output_taken, state_taken;
-    int64_t now_ms;
     bool got_tombstone, made_tombstone;
 };
 
 /* ---- the input ---- */
 
-static enum error key_show(struct transform *transform, struct slice key)
+static enum error key_show(struct transform *transform, const struct visit *visit, struct slice key)
 {
     struct piece *piece = transform->piece;
-    struct slice value;
-    if (key_table_find(&piece->changes, key, &value))
-        return ERROR_NONE;
-    if (key_table_find(&transform->partition->state, key, &value))
-        pipe_lines_write_state(&transform->lines, key, value, &transform->state);
+    struct key_row row;
+    bool is_new;
+    enum error error = change_open(piece, visit, key, &row, &is_new);
+    if (error != ERROR_NONE || !is_new)
+        return error;
+    if (!slice_is_null(row.value))
+        pipe_lines_write_state(&transform->lines, key, row.value, &transform->state);
     else
         piece->ruled_out = partitioners_ruled_out(piece->ruled_out, key, transform->partition);
-    return transform->state.failed ? ERROR_OUT_OF_MEMORY
-                                   : key_table_put(&piece->changes, key, value);
+    return transform->state.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
-static enum error record_show(struct transform *transform, uint32_t index)
+/* Only a record's first line can be refused, because the others differ only in their keys. */
+static enum error line_show(struct transform *transform, uint32_t index, const struct visit *visit)
 {
-    const struct inbox *inbox = &transform->piece->batch->inbox;
-    const struct record record = inbox_record(inbox, index);
-    const struct record_place place = {transform->options->input, transform->partition->index,
-                                       inbox_has_append_time(inbox, index)};
-    bool has_state = transform->options->state != NULL;
+    const struct pipe_options *options = transform->options;
+    struct piece *piece = transform->piece;
+    const struct record_place place = pipe_batch_place(piece->batch, index);
+    struct record record = inbox_record(&piece->batch->inbox, index);
+    struct slice old_key = record.key;
+    if (options->sets_keys)
+        record.key = window_key(&piece->windows, visit->key, visit->span);
+    if (piece->windows.key.failed)
+        return ERROR_OUT_OF_MEMORY;
+    bool has_state = options->state != NULL;
     const char *problem = has_state ? pipe_lines_key_problem(&transform->lines, &record) : NULL;
     if (problem != NULL)
         return record_input_refuse(&transform->lines.input, "%s", problem);
     size_t begin = transform->input.size;
     enum error error = pipe_lines_write(&transform->lines, &place, &record, &transform->input);
-    if (error == ERROR_NONE && transform->options->table_count > 0)
+    if (error == ERROR_NONE && options->sets_keys)
+        pipe_lines_add_old_key(&transform->lines, old_key, &transform->input);
+    if (transform->input.failed)
+        return ERROR_OUT_OF_MEMORY;
+    if (error == ERROR_NONE && options->table_count > 0)
         error = lookup_line_extend(&transform->lookups, &record, &transform->input, begin,
                                    &transform->lines.input);
+    size_t repeats = options->window_ms == 0 ? 0 : (size_t)(options->window_ms / options->hop_ms);
+    if (error == ERROR_NONE && repeats * (transform->input.size - begin) > REPEATED_BYTES_MAX) {
+        transform->input.size = begin;
+        error = record_input_refuse(&transform->lines.input,
+                                    "its lines for %zu windows would exceed 64 MiB", repeats);
+    }
     transform->got_tombstone |= error == ERROR_NONE && slice_is_null(record.value);
-    return error == ERROR_NONE && has_state ? key_show(transform, record.key) : error;
+    return error == ERROR_NONE && has_state ? key_show(transform, visit, record.key) : error;
+}
+
+/* MALFORMED: the piece ends before this record. For its first record, the piece has a cause. */
+static enum error record_show(struct transform *transform, uint32_t index)
+{
+    struct piece *piece = transform->piece;
+    struct visit visit;
+    transform->last_input = inbox_entry(&piece->batch->inbox, index)->input;
+    enum error error = visit_begin(piece, index, &visit);
+    if (error != ERROR_NONE)
+        return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    if (visit_follows_expiry(piece, &visit)) /* One run would mix two sessions of the key. */
+        return ERROR_MALFORMED;
+    do
+        error = line_show(transform, index, &visit);
+    while (error == ERROR_NONE && window_next(transform->options, visit.time, &visit.span));
+    if (error == ERROR_MALFORMED)
+        (void)snprintf(piece->cause, sizeof piece->cause, "%s", transform->lines.input.reason);
+    return error;
 }
 
 static enum error input_make(void *context)
@@ -76,14 +114,8 @@ static enum error input_make(void *context)
         transform->shown += error == ERROR_NONE;
     }
     lookup_run_end(&transform->lookups);
-    if (error != ERROR_NONE && error != ERROR_MALFORMED)
-        return error;
-    piece->count = transform->shown;
-    if (piece->count > 0)
-        return ERROR_NONE;
-    piece->count = piece->tries = 1;
-    (void)snprintf(piece->cause, sizeof piece->cause, "%s", transform->lines.input.reason);
-    return ERROR_INVALID_RECORD;
+    return error == ERROR_NONE || error == ERROR_MALFORMED ? piece_cut(piece, transform->shown)
+                                                           : error;
 }
 
 /* ---- the output ---- */
@@ -98,8 +130,8 @@ static enum error change_take(struct transform *transform)
     if (!key_table_find(&transform->piece->changes, key, &former))
         return record_input_refuse(
             input,
-            "no record of this run has the key \"%s\", so another worker may own it: to aggregate "
-            "by a field, let a first pipe make it the key",
+            "no record of this run has the key \"%s\", so the program cannot know its value: "
+            "print each line's own key, and choose that with --by",
             report_escape(key.data, key.size, shown, sizeof shown));
     return key_table_put(&transform->piece->changes, key, input->record.value);
 }
@@ -110,11 +142,13 @@ static enum error line_take(struct transform *transform, struct slice line, bool
     enum error error = pipe_lines_read(&transform->lines, line, is_state);
     if (error != ERROR_NONE)
         return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
-    transform->made_tombstone |= slice_is_null(input->record.value);
+    /* A join removes a key when both sides have come. */
+    transform->made_tombstone |=
+        slice_is_null(input->record.value) && !(is_state && transform->options->expire_ms > 0);
     if (is_state)
         return change_take(transform);
     if (!input->has_timestamp)
-        input->record.timestamp = transform->now_ms;
+        input->record.timestamp = transform->piece->now_ms;
     return outbox_add(&transform->piece->outputs[transform->lines.route], input->record);
 }
 
@@ -137,23 +171,6 @@ static enum error lines_take(struct transform *transform, const struct text *tex
                    text == &transform->run.output ? "the program's output" : "$STATE",
                    transform->lines.input.reason);
     return ERROR_INVALID_RECORD;
-}
-
-static enum error changelog_make(struct transform *transform)
-{
-    struct piece *piece = transform->piece;
-    struct record record = {.timestamp = transform->now_ms, .headers = SLICE_EMPTY};
-    enum error error = ERROR_NONE;
-    size_t at = 0;
-    while (error == ERROR_NONE &&
-           key_table_next(&piece->changes, &at, &record.key, &record.value)) {
-        struct slice former;
-        bool had_value = key_table_find(&transform->partition->state, record.key, &former);
-        if (had_value == slice_is_null(record.value) ||
-            (had_value && !slice_equals(former, record.value)))
-            error = outbox_add(&piece->changelog, record);
-    }
-    return error == ERROR_NONE ? outbox_finish(&piece->changelog) : error;
 }
 
 /* Frees the input, which is needed no longer. */
@@ -190,7 +207,7 @@ static enum error output_take(void *context)
         error = lines_take(transform, &transform->run.output, &transform->output_taken,
                            options->output_count == 0);
     if (error == ERROR_NONE)
-        error = changelog_make(transform);
+        error = piece_settle(transform->piece);
     for (uint32_t i = 0; i < options->output_count && error == ERROR_NONE; i++)
         error = outbox_finish(&transform->piece->outputs[i]);
     return error;
@@ -205,7 +222,9 @@ static enum error convert_await(struct procedure *self, struct transform *transf
         enum error error = work_result_await(self, WORK_REQUEST, convert, transform);
         if (error != ERROR_PENDING)
             return error;
-        error = pipe_schemas_await(self, transform->piece->batch, &transform->lines);
+        struct pipe_worker *worker = transform->partition->worker;
+        error = pipe_schemas_await(self, worker, &worker->inputs[transform->last_input],
+                                   &transform->piece->batch->inbox, &transform->lines);
         if (error != ERROR_NONE)
             return error;
     }
@@ -278,14 +297,17 @@ enum error pipe_transform_await(struct procedure *self, struct piece *piece)
                        piece->count * (inbox->bytes.size / inbox->count + LINE_EXTRA_BYTES));
     enum error error = convert_await(self, &transform, input_make);
     pipe_tables_note(partition->worker, &transform.lookups);
-    if (error == ERROR_NONE)
+    if (error == ERROR_NONE && transform.input.size > 0)
         error = program_await(self, &transform);
-    transform.now_ms = executor_wall_clock_ms(self->executor);
+    piece->now_ms = executor_wall_clock_ms(self->executor);
     if (error == ERROR_NONE)
         error = convert_await(self, &transform, output_take);
     if (error == ERROR_NONE)
         doubts_say(&transform);
     if (options->dry_run > 0 || options->is_sink) {
+        text_add_bytes(&transform.run.output, piece->printed.bytes, piece->printed.size);
+        text_done(&piece->printed);
+        error = transform.run.output.failed ? ERROR_OUT_OF_MEMORY : error;
         piece->printed = transform.run.output;
         transform.run.output = (struct text){0};
     }

@@ -7,6 +7,7 @@
 #include "base/report.h"
 #include "base/typed_text.h"
 #include "fs/formats/json.h"
+#include "schema/json_print.h"
 
 #include <stdio.h>
 
@@ -28,6 +29,7 @@ void pipe_lines_init(struct pipe_lines *lines, const struct pipe_options *option
     lines->options = options;
     lines->cursor.set = &lines->schemas;
     lines->input.skips_tables = options->table_count > 0;
+    lines->input.skips_old_key = options->sets_keys;
 }
 
 void pipe_lines_done(struct pipe_lines *lines)
@@ -132,14 +134,25 @@ enum error pipe_lines_write(struct pipe_lines *lines, const struct record_place 
     return error;
 }
 
+void pipe_lines_add_old_key(struct pipe_lines *lines, struct slice key, struct text *text)
+{
+    if (lines->view == PIPE_VIEW_KV || slice_is_null(key))
+        return;
+    lines->keys.has_base64 |= !text_is_utf8(key);
+    text->size -= strlen("}\n");
+    json_print_word(text, ",\"old_key");
+    json_field_write(key, text);
+    json_print_word(text, "}\n");
+}
+
 const char *pipe_lines_key_problem(const struct pipe_lines *lines, const struct record *record)
 {
     struct schema_tag claim;
     struct schema_datum datum;
     if (slice_is_null(record->key))
-        return "--state needs records with keys: let a first pipe give each one a key";
+        return "--state needs records with keys: name a field as the key with --by";
     if (lines->view == PIPE_VIEW_DECODED && claim_read(record, true, &claim, &datum))
-        return "--state needs keys without a schema: let a first pipe make each key a string";
+        return "--state needs keys without a schema: add --by .key";
     return NULL;
 }
 
@@ -193,8 +206,12 @@ static enum error route_choose(struct pipe_lines *lines)
     struct slice topic = lines->input.named_topic;
     char shown[SHOWN_TOPIC_BYTES];
     lines->route = 0;
-    if (slice_is_null(topic) || slice_equals_text(topic, options->input))
+    if (slice_is_null(topic))
         return ERROR_NONE;
+    for (uint32_t i = 0; i < options->input_count; i++) {
+        if (slice_equals_text(topic, options->inputs[i].topic))
+            return ERROR_NONE;
+    }
     for (uint32_t i = 0; i < options->output_count; i++) {
         if (slice_equals_text(topic, options->outputs[i])) {
             lines->route = i;

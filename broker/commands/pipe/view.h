@@ -35,6 +35,9 @@ enum error pipe_lines_write(struct pipe_lines *lines, const struct record_place 
 void pipe_lines_write_state(const struct pipe_lines *lines, struct slice key, struct slice value,
                             struct text *text);
 
+/* Adds the key that --by has replaced to the last line. */
+void pipe_lines_add_old_key(struct pipe_lines *lines, struct slice key, struct text *text);
+
 /* Why the record's key cannot have a state, or NULL. */
 const char *pipe_lines_key_problem(const struct pipe_lines *lines, const struct record *record);
 

@@ -15,7 +15,7 @@
 enum {
     FIRST_RECORDS = 32,
     SPARE_BATCHES = 2,
-    LOOKUPS_AT_ONCE = 16,
+    TALLY_BATCH_BYTES = 8 << 20,
     RETRY_MS = 200,
     GRACE_MS = 5000,
     LAST_MARK_MS = 3000,
@@ -47,10 +47,26 @@ void pipe_worker_stop(struct pipe_worker *worker)
 
 static enum error end_find_await(struct procedure *self, void *context, size_t index)
 {
-    struct pipe_worker *worker = context;
-    const struct pipe_reader reader = {
-        .worker = worker, .topic = &worker->input, .partition = (int32_t)index};
-    return pipe_offset_await(self, &reader, CLIENT_OFFSET_LATEST, &worker->ends[index]);
+    struct pipe_reader reader = *(const struct pipe_reader *)context;
+    reader.partition = (int32_t)index;
+    return pipe_offset_await(self, &reader, CLIENT_OFFSET_LATEST, &reader.topic->ends[index]);
+}
+
+static enum error ends_find_await(struct procedure *self, struct pipe_worker *worker,
+                                  struct pipe_topic *input)
+{
+    const struct pipe_options *options = worker->options;
+    memory_free(input->ends);
+    input->end_count = input->partition_count;
+    input->ends = memory_allocate_array(input->end_count, sizeof *input->ends);
+    if (input->ends == NULL)
+        return pipe_fail(worker, "out of memory");
+    pipe_topics_check(worker);
+    if (!options->until_end && options->from == PIPE_FROM_START &&
+        !(options->is_merged && options->dry_run > 0))
+        return ERROR_NONE;
+    return each_await(self, input->end_count, PIPE_REQUESTS_AT_ONCE, end_find_await,
+                      &(struct pipe_reader){.worker = worker, .topic = input});
 }
 
 static enum error earlier_work_check_await(struct procedure *self, struct pipe_worker *worker)
@@ -68,23 +84,17 @@ static enum error prepare_await(struct procedure *self, struct pipe_worker *work
     const struct pipe_options *options = worker->options;
     struct checkpoint_sum sum = {0};
     enum error error = pipe_topics_open_await(self, worker);
-    if (error != ERROR_NONE)
-        return error;
-    memory_free(worker->ends);
-    worker->end_count = worker->input.partition_count;
-    worker->ends = memory_allocate_array(worker->end_count, sizeof *worker->ends);
-    if (worker->ends == NULL)
-        return pipe_fail(worker, "out of memory");
-    pipe_topics_check(worker);
-    if (options->until_end || options->from != PIPE_FROM_START)
-        error = each_await(self, worker->end_count, LOOKUPS_AT_ONCE, end_find_await, worker);
+    for (uint32_t i = 0; i < options->input_count && error == ERROR_NONE; i++)
+        error = ends_find_await(self, worker, &worker->inputs[i]);
     if (error == ERROR_NONE && options->dry_run == 0)
         error = checkpoint_sum_await(self, worker, &sum);
-    worker->first_partitions =
-        sum.first_partitions > 0 ? MIN(sum.first_partitions, worker->end_count) : worker->end_count;
+    for (uint32_t i = 0; i < options->input_count; i++) {
+        uint32_t first = sum.first_partitions[i], count = worker->inputs[i].end_count;
+        worker->inputs[i].first_partitions = first > 0 ? MIN(first, count) : count;
+    }
     /* Otherwise each restart would let a wrong program make as many letters again. */
-    worker->dead_in_row = sum.dead_in_row;
-    worker->is_new_group = !sum.has_offset;
+    worker->dead_in_row = sum.all.dead_in_row;
+    worker->is_new_group = !sum.all.has_offset;
     if (error == ERROR_NONE && options->dry_run == 0 && worker->is_new_group)
         error = earlier_work_check_await(self, worker);
     /* Before the join, so that the other workers keep their partitions meanwhile. */
@@ -106,15 +116,17 @@ static void assigned(struct client_member *member, const int32_t *indexes, uint3
             pipe_partition_revoke(partition_of(link));
     }
     pipe_topics_check(worker);
-    for (uint32_t i = 0; i < count && !worker->is_stopping; i++)
-        (void)pipe_partition_assign(worker, indexes[i]);
+    for (uint32_t i = 0; i < count && !worker->is_stopping; i++) {
+        if (indexes[i] == 0 || !worker->options->is_merged)
+            (void)pipe_partition_assign(worker, indexes[i]);
+    }
 }
 
 static void member_failed(struct client_member *member, enum error error)
 {
     struct pipe_worker *worker = container_of(member, struct pipe_worker, member);
     if (error == ERROR_GROUP_AUTHORIZATION_FAILED)
-        (void)pipe_judge(worker, error, "read", worker->input.name, "READ");
+        (void)pipe_judge(worker, error, "read", worker->options->input, "READ");
     else
         (void)pipe_fail(worker, "cannot join the group %s: %s", worker->options->group,
                         error_text(error));
@@ -134,13 +146,19 @@ static bool partitions_survey(struct pipe_worker *worker)
     list_for_each(link, &worker->partitions)
     {
         const struct pipe_partition *partition = partition_of(link);
-        uint32_t index = (uint32_t)partition->index;
         if (!partition->is_assigned)
             continue;
-        worker->counts.partitions++;
         is_known &= partition->is_ready;
-        is_behind |= index < worker->end_count && partition->committed.offset < worker->ends[index];
-        lag += MAX(partition->reader.end - partition->committed.offset, 0);
+        is_behind |= worker->options->is_merged; /* The feeder of a merged pipe finds the end. */
+        for (uint32_t i = 0; i < partition->source_count; i++) {
+            const struct pipe_source *source = &partition->sources[i];
+            const struct pipe_reader *reader = &source->reader;
+            int64_t offset = source->committed.offset, end = MAX(reader->end, source->latest);
+            worker->counts.partitions++;
+            is_behind |= (uint32_t)reader->partition < reader->topic->end_count &&
+                         offset < reader->topic->ends[reader->partition];
+            lag += MAX(end - offset, 0);
+        }
     }
     worker->counts.lag = is_known ? lag : -1;
     return is_known && !is_behind;
@@ -169,9 +187,12 @@ static bool supervise_await(struct procedure *self, struct pipe_worker *worker)
                 backoff_next(worker->mark_pause_ms, PIPE_PROGRESS_MS, MARK_PAUSE_MS_MAX);
             pipe_mark_write_await(self, worker);
         }
-        if (worker->options->until_end && is_at_end &&
-            checkpoint_sum_await(self, worker, &sum) == ERROR_NONE &&
-            sum.at_end == worker->end_count)
+        pipe_late_say(worker);
+        if (worker->options->until_end && is_at_end && pipe_is_timed(worker->options))
+            pipe_warn(worker, "waiting for another worker of the group %s, which has the windows",
+                      worker->options->group);
+        if (worker->options->until_end && is_at_end && !worker->options->closes &&
+            checkpoint_sum_await(self, worker, &sum) == ERROR_NONE && sum.behind == 0)
             return true;
     }
     return false;
@@ -200,17 +221,24 @@ static void last_mark_await(struct procedure *self, struct pipe_worker *worker)
 
 static void membership_await(struct procedure *self, struct pipe_worker *worker)
 {
+    struct slice topics[PIPE_INPUTS_MAX] = {0};
+    for (uint32_t i = 0; i < worker->options->input_count; i++)
+        topics[i] = slice_of(worker->inputs[i].name);
     worker->member = (struct client_member){.broker = worker->broker,
                                             .group = slice_of(worker->options->group),
-                                            .topic = slice_of(worker->input.name),
+                                            .topic = topics[0],
+                                            .subscribed = topics,
+                                            .subscribed_count = worker->options->input_count,
                                             .assigned = assigned,
                                             .failed = member_failed,
                                             .ended = member_ended};
     pipe_tables_follow(worker);
     client_member_start(&worker->member);
-    worker->has_caught_up = supervise_await(self, worker);
+    if (supervise_await(self, worker))
+        worker->has_caught_up = true;
     pipe_worker_stop(worker);
     (void)children_await(self);
+    pipe_late_say(worker);
     if (worker->needs_mark)
         last_mark_await(self, worker);
     client_member_end(&worker->member, true);
@@ -223,13 +251,15 @@ static void membership_await(struct procedure *self, struct pipe_worker *worker)
 static void dry_run_await(struct procedure *self, struct pipe_worker *worker)
 {
     worker->dry_records_left = worker->options->dry_run;
-    for (uint32_t i = 0; i < worker->end_count && worker->dry_records_left > 0; i++) {
+    uint32_t count = worker->options->is_merged ? 1 : worker->inputs->end_count;
+    for (uint32_t i = 0; i < count && worker->dry_records_left > 0; i++) {
         (void)pipe_partition_assign(worker, (int32_t)i);
         (void)children_await(self);
         if (worker->is_stopping)
             return;
     }
     worker->has_caught_up = true;
+    pipe_late_say(worker);
     pipe_say(worker, "the dry run has read %lld record%s, and stored nothing",
              (long long)worker->counts.read, worker->counts.read == 1 ? "" : "s");
 }
@@ -245,7 +275,8 @@ static void worker_run(struct procedure *self)
         membership_await(self, worker);
     list_for_each_safe(link, &worker->partitions) pipe_partition_free(partition_of(link));
     pipe_tables_free(worker);
-    memory_free(worker->ends);
+    for (uint32_t i = 0; i < worker->options->input_count; i++)
+        memory_free(worker->inputs[i].ends);
 }
 
 static uint32_t program_hash_of(char *const *arguments)
@@ -273,6 +304,8 @@ void pipe_worker_start(struct pipe_worker *worker, struct executor *executor,
     worker->pace = options->each
                        ? pace_begin(options->jobs, options->jobs, options->program.limit_ms)
                        : pace_begin(FIRST_RECORDS, 1, options->program.limit_ms);
+    if (options->tallies)
+        worker->pace = (struct pace){.records = PACE_RECORDS_MAX, .bytes = TALLY_BATCH_BYTES};
     if (!codec_from_name(client_property(&options->client, "compression.type", "none"),
                          &worker->codec))
         worker->codec = CODEC_NONE;

@@ -14,7 +14,7 @@
 #include "record/codec.h"
 #include "schema/envelope.h"
 
-enum { PIPE_REQUEST_MS = 30000, PIPE_SURE_TAGS = 64 };
+enum { PIPE_REQUEST_MS = 30000, PIPE_REQUESTS_AT_ONCE = 64, PIPE_SURE_TAGS = 64 };
 
 struct pipe_worker {
     /* The owner sets these two, and zeroes the rest. */
@@ -23,7 +23,8 @@ struct pipe_worker {
 
     struct procedure procedure;
     bool is_stopping, has_failed, has_caught_up;
-    struct pipe_topic input, dead, state, marks, outputs[PIPE_OUTPUTS_MAX], tables[PIPE_TABLES_MAX];
+    struct pipe_topic dead, state, final, marks;
+    struct pipe_topic inputs[PIPE_INPUTS_MAX], outputs[PIPE_OUTPUTS_MAX], tables[PIPE_TABLES_MAX];
     struct lookup_tables *lookup; /* These three are for --table. */
     struct pipe_tables *following;
     struct procedure follower;
@@ -33,19 +34,17 @@ struct pipe_worker {
     bool needs_mark;   /* The offsets may have changed since the last mark. */
     int64_t marked_ms, mark_pause_ms;
     enum codec codec;
-    int64_t *ends; /* Of the input's partitions at the start, if an option needs them. */
-    uint32_t end_count;
-    uint32_t first_partitions; /* The input had so many when the group began. */
     struct client_member member;
     struct list partitions; /* struct pipe_partition: all that it has ever had. */
     struct gate batches, programs;
     struct pace pace;
     uint32_t dead_in_row; /* In all partitions together. */
     uint32_t dry_records_left;
-    atomic_int_fast64_t state_bytes;                /* With the tables. */
+    atomic_int_fast64_t state_bytes;                /* With the tables and the held records. */
     struct schema_tag sure_tags[2][PIPE_SURE_TAGS]; /* That values and keys have surely named. */
     bool has_noted_from, has_noted_state, has_noted_unread, has_noted_tombstones;
-    bool has_noted_program, has_noted_topic, has_noted_marks;
+    bool has_noted_program, has_noted_topic, has_noted_marks, has_noted_quiet, has_noted_disorder;
+    int64_t late_said, late_said_ms; /* The count in the last message on late records. */
     int64_t quiet_until_ms;
     struct pipe_counts counts;
     struct pipe_progress progress;

@@ -1,0 +1,303 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The options that make one worker merge all partitions of all inputs. */
+#include "commands/pipe/option_words.h"
+
+#include <zlib.h>
+
+enum { HOPS_MAX = 1000, DAYS_MAX = 3660, DAY_MS = 86400000 };
+
+static const enum option_id tally_options[TALLY_KINDS] = {OPTION_SUM, OPTION_MIN, OPTION_MAX,
+                                                          OPTION_MEAN};
+
+/* ---- inputs and their fields ---- */
+
+uint32_t option_input_find(const struct command_line *line, const struct pipe_options *options,
+                           enum option_id id, struct slice topic)
+{
+    for (uint32_t i = 0; i < options->input_count; i++) {
+        if (slice_equals_text(topic, options->inputs[i].topic))
+            return i;
+    }
+    line_fail(line, "--%s names %.*s, which is no input", option_rows[id].name, SLICE_PRINT(topic));
+}
+
+static const char *path_parse(const struct command_line *line, enum option_id id, const char *path)
+{
+    if (!option_is_path(path) || path[1] == 't' || !text_is_utf8(slice_of(path)))
+        line_fail(line, "--%s takes a field such as .payload.%s, not '%s'", option_rows[id].name,
+                  id == OPTION_BY     ? "shop, or .key, or all"
+                  : id == OPTION_TIME ? "at"
+                                      : "total",
+                  path);
+    return path + 1;
+}
+
+/* Returns a copy of the option's value for one input, or NULL. TOPIC=VALUE wins over VALUE. */
+static char *input_value(struct command_line *line, const struct pipe_options *options,
+                         enum option_id id, uint32_t input)
+{
+    size_t count;
+    char **values = line_values(line, id, &count);
+    const char *found[2] = {NULL, NULL};
+    for (size_t i = 0; i < count; i++) {
+        size_t size = strcspn(values[i], "=");
+        bool is_named = values[i][size] == '=';
+        if (is_named && option_input_find(line, options, id, slice_from(values[i], size)) != input)
+            continue;
+        if (found[is_named] != NULL)
+            line_fail(line, "--%s is given twice for %s%s", option_rows[id].name,
+                      options->inputs[input].topic,
+                      id == OPTION_BY ? "; put commas between the fields of one key" : "");
+        found[is_named] = is_named ? values[i] + size + 1 : values[i];
+    }
+    const char *value = found[found[1] != NULL];
+    return value == NULL ? NULL : tool_format(&line->tool, "%s", value);
+}
+
+static void key_parse(struct command_line *line, struct pipe_input *input, char *rest)
+{
+    if (rest == NULL)
+        input->by[input->by_count++] = "key";
+    else if (strcmp(rest, "all") == 0)
+        return;
+    while (rest != NULL) {
+        if (input->by_count == PIPE_KEY_FIELDS_MAX)
+            line_fail(line, "a key may have at most %d fields", PIPE_KEY_FIELDS_MAX);
+        input->by[input->by_count++] = path_parse(line, OPTION_BY, strsep(&rest, ","));
+    }
+}
+
+static const char *const time_units[] = {":ns", ":us", ":ms", ":s"};
+
+static void time_parse(struct command_line *line, struct pipe_input *input, char *value)
+{
+    if (value == NULL || strcmp(value, ".ts") == 0)
+        return;
+    char *unit = strrchr(value, ':');
+    for (int i = 0; unit != NULL && *unit != '\0'; i++) {
+        if (i == sizeof time_units / sizeof time_units[0])
+            line_fail(line, "the unit of --time is :s, :ms, :us or :ns, not '%s'", unit);
+        input->time_exponent = 3 * (i - 2);
+        if (strcmp(unit, time_units[i]) == 0)
+            *unit = '\0';
+    }
+    input->time = path_parse(line, OPTION_TIME, value);
+}
+
+static void inputs_read(struct command_line *line, struct pipe_options *options)
+{
+    for (char *rest = tool_format(&line->tool, "%s", options->input); rest != NULL;) {
+        if (options->input_count == PIPE_INPUTS_MAX)
+            line_fail(line, "a pipe may have at most %d inputs", PIPE_INPUTS_MAX);
+        options->inputs[options->input_count++].topic = strsep(&rest, ",");
+    }
+    for (uint32_t i = 0; i < options->input_count; i++) {
+        key_parse(line, &options->inputs[i], input_value(line, options, OPTION_BY, i));
+        time_parse(line, &options->inputs[i], input_value(line, options, OPTION_TIME, i));
+        if (options->inputs[i].by_count != options->inputs[0].by_count)
+            line_fail(line, "the keys of %s and %s need the same number of fields in --by",
+                      options->inputs[0].topic, options->inputs[i].topic);
+    }
+}
+
+/* ---- windows ---- */
+
+static int64_t span_parse(const struct command_line *line, enum option_id id, const char *value)
+{
+    int64_t ms = value == NULL ? 0 : option_duration_parse(line, id, value, id != OPTION_GRACE);
+    if (ms > 0 && value[strspn(value, "0123456789")] == '\0')
+        line_fail(line, "--%s needs a unit, as in %ss or %sms", option_rows[id].name, value, value);
+    if (ms > (int64_t)DAYS_MAX * DAY_MS)
+        line_fail(line, "--%s takes at most %dd, not '%s'", option_rows[id].name, DAYS_MAX, value);
+    return ms;
+}
+
+static void window_read(struct command_line *line, struct pipe_options *options)
+{
+    const char *value = line_value(line, OPTION_WINDOW, NULL);
+    char *hop = tool_format(&line->tool, "%s", value);
+    options->window_ms = span_parse(line, OPTION_WINDOW, strsep(&hop, "/"));
+    options->hop_ms = hop == NULL ? options->window_ms : span_parse(line, OPTION_WINDOW, hop);
+    if (options->hop_ms > options->window_ms)
+        line_fail(line, "--window %s would leave records out: write the length first, as in 10m/1m",
+                  value);
+    if (options->window_ms > HOPS_MAX * options->hop_ms)
+        line_fail(line, "--window %s would put each record into more than %d windows", value,
+                  HOPS_MAX);
+    if (line_has(line, OPTION_EXPIRE))
+        line_fail(line, "a window closes at its end, so --window takes no --expire");
+}
+
+static void times_read(struct command_line *line, struct pipe_options *options)
+{
+    static const enum option_id dependents[] = {OPTION_GRACE, OPTION_IDLE, OPTION_FINAL,
+                                                OPTION_CLOSE};
+    if (line_has(line, OPTION_WINDOW))
+        window_read(line, options);
+    const char *grace = line_value(line, OPTION_GRACE, options->window_ms > 0 ? "30s" : NULL);
+    options->grace_ms = span_parse(line, OPTION_GRACE, grace);
+    options->expire_ms = span_parse(line, OPTION_EXPIRE, line_value(line, OPTION_EXPIRE, NULL));
+    options->idle_ms = span_parse(line, OPTION_IDLE, line_value(line, OPTION_IDLE, NULL));
+    options->final = line_value(line, OPTION_FINAL, NULL);
+    options->closes = line_has(line, OPTION_CLOSE);
+    options->until_end |= options->closes;
+    for (size_t i = 0; i < sizeof dependents / sizeof dependents[0]; i++) {
+        if (line_has(line, dependents[i]) && !pipe_is_timed(options))
+            line_fail(line, "--%s needs --window or --expire", option_rows[dependents[i]].name);
+    }
+}
+
+/* ---- tallies ---- */
+
+/* The fields are sorted, so that the order of the options does not count. */
+static struct tally_field *field_get(const struct command_line *line, struct tally_plan *plan,
+                                     const char *path)
+{
+    uint32_t at = 0;
+    while (at < plan->field_count && strcmp(plan->fields[at].path, path) < 0)
+        at++;
+    struct tally_field *field = plan->fields + at;
+    if (at < plan->field_count && strcmp(field->path, path) == 0)
+        return field;
+    if (plan->field_count == TALLY_FIELDS_MAX)
+        line_fail(line, "a pipe may aggregate at most %d fields", TALLY_FIELDS_MAX);
+    memmove(field + 1, field, (plan->field_count++ - at) * sizeof *field);
+    *field = (struct tally_field){.path = path};
+    return field;
+}
+
+/* With several fields, the sum of .payload.items[0].price is sum_items_0_price. */
+static void names_extend(struct command_line *line, struct tally_plan *plan)
+{
+    char *endings[TALLY_FIELDS_MAX];
+    for (uint32_t i = 0; i < plan->field_count; i++) {
+        struct tally_field *field = &plan->fields[i];
+        const char *at = field->path;
+        char *end = endings[i] = tool_allocate(&line->tool, strlen(at) + 1, 1);
+        if (strncmp(at, "payload.", strlen("payload.")) == 0)
+            at += strlen("payload.");
+        for (; *at != '\0'; at++) {
+            if (*at != ']')
+                *end++ = (char)(*at == '.' || *at == '[' ? '_' : *at);
+        }
+        for (uint32_t other = 0; other < i; other++) {
+            if (strcmp(endings[other], endings[i]) == 0)
+                line_fail(line, "the results of .%s and .%s would have the same name",
+                          plan->fields[other].path, field->path);
+        }
+        for (int kind = 0; kind < TALLY_KINDS; kind++) {
+            if (field->names[kind] != NULL)
+                field->names[kind] =
+                    tool_format(&line->tool, "%s_%s", field->names[kind], endings[i]);
+        }
+    }
+}
+
+static void tally_read(struct command_line *line, struct pipe_options *options)
+{
+    for (int kind = 0; kind < TALLY_KINDS; kind++) {
+        size_t count;
+        enum option_id id = tally_options[kind];
+        char **values = line_values(line, id, &count);
+        for (size_t i = 0; i < count; i++) {
+            struct tally_field *field =
+                field_get(line, &options->tally, path_parse(line, id, values[i]));
+            field->names[kind] = option_rows[id].name;
+            if (kind == TALLY_MEAN)
+                field->names[TALLY_SUM] = option_rows[OPTION_SUM].name;
+        }
+    }
+    if (options->tally.field_count > 1)
+        names_extend(line, &options->tally);
+    options->tallies = options->tally.field_count > 0 || line_has(line, OPTION_COUNT_RECORDS);
+}
+
+static void tally_target_read(const struct command_line *line, struct pipe_options *options)
+{
+    static const enum option_id for_programs[] = {
+        OPTION_KEEP,  OPTION_JOBS,      OPTION_TABLE,
+        OPTION_OK,    OPTION_RETRY,     OPTION_STDERR,
+        OPTION_LIMIT, OPTION_DROP_KEYS, OPTION_ALLOW_ROUNDING};
+    const char **target = pipe_is_timed(options) ? &options->final : &options->state;
+    if (line->program_count > 0)
+        line_fail(line, "--count, --sum, --min, --max and --mean take no program; filter the "
+                        "records in a first pipe");
+    for (size_t i = 0; i < sizeof for_programs / sizeof for_programs[0]; i++) {
+        if (line_has(line, for_programs[i]))
+            line_fail(line, "--%s needs a program", option_rows[for_programs[i]].name);
+    }
+    if (options->output_count + (*target != NULL) > 1)
+        line_fail(line, "the results go to one topic, so name only one");
+    if (options->output_count > 0)
+        *target = options->outputs[0];
+    options->output_count = 0;
+    if (options->final == NULL && options->state == NULL && options->dry_run > 0)
+        *target = "dry-run";
+    if (options->final == NULL && options->state == NULL)
+        line_fail(line, "name a topic for the results behind the input");
+}
+
+/* ---- all of them ---- */
+
+static const char *input_shape(struct tool *tool, const struct pipe_input *input, bool is_named)
+{
+    const char *name = is_named ? tool_format(tool, "%s=", input->topic) : "";
+    const char *text = tool_format(tool, " --by %s%s", name, input->by_count == 0 ? "all" : "");
+    for (uint32_t i = 0; i < input->by_count; i++)
+        text = tool_format(tool, "%s%s.%s", text, i == 0 ? "" : ",", input->by[i]);
+    return input->time == NULL ? text
+                               : tool_format(tool, "%s --time %s.%s%s", text, name, input->time,
+                                             time_units[input->time_exponent / 3 + 2]);
+}
+
+/* States and checkpoints store the checksum of this text, so its form must stay. */
+static void shape_make(struct tool *tool, struct pipe_options *options)
+{
+    const char *text = options->input;
+    for (uint32_t i = 0; i < options->input_count; i++)
+        text = tool_format(tool, "%s%s", text,
+                           input_shape(tool, &options->inputs[i], options->input_count > 1));
+    if (pipe_is_timed(options))
+        text = tool_format(tool, "%s --%s %s", text, options->window_ms > 0 ? "window" : "expire",
+                           option_duration_text(tool, options->window_ms + options->expire_ms));
+    if (options->hop_ms != options->window_ms)
+        text = tool_format(tool, "%s/%s", text, option_duration_text(tool, options->hop_ms));
+    if (options->tallies)
+        text = tool_format(tool, "%s --count", text);
+    for (uint32_t i = 0; i < options->tally.field_count * TALLY_KINDS; i++) {
+        const struct tally_field *field = &options->tally.fields[i / TALLY_KINDS];
+        if (field->names[i % TALLY_KINDS] != NULL)
+            text = tool_format(tool, "%s --%s .%s", text,
+                               option_rows[tally_options[i % TALLY_KINDS]].name, field->path);
+    }
+    options->shape_text = text;
+    options->shape = (uint32_t)crc32(0, (const Bytef *)text, (uInt)strlen(text));
+    options->shape += options->shape == 0;
+}
+
+void options_merged_read(struct command_line *line, struct pipe_options *options)
+{
+    inputs_read(line, options);
+    times_read(line, options);
+    tally_read(line, options);
+    if (options->tallies)
+        tally_target_read(line, options);
+    else if (line->program_count == 0)
+        line_fail(line, "%s", line->verb->missing);
+    if (options->state == NULL && options->final != NULL)
+        options->state = tool_format(&line->tool, "%s.open", options->final);
+    if (options->state == NULL && pipe_is_timed(options))
+        line_fail(line, "--%s needs --final for the results, or --state",
+                  options->window_ms > 0 ? "window" : "expire");
+    options->is_merged = options->input_count > 1 || options->tallies || pipe_is_timed(options) ||
+                         line_has(line, OPTION_BY) || line_has(line, OPTION_TIME);
+    if (!options->is_merged)
+        return;
+    if (options->each)
+        line_fail(line, "--each takes one input, and no --by, --time, window or count");
+    if (options->view == PIPE_VIEW_VALUES && line_has(line, OPTION_BY))
+        line_fail(line, "--by gives each line a key, which --view values lacks; use --view kv");
+    options->sets_keys = options->state != NULL || line_has(line, OPTION_BY);
+    if (options->state != NULL)
+        shape_make(&line->tool, options);
+}
