@@ -263,7 +263,7 @@ static void sync_group(struct client_member *member, const struct join_group_res
     body->generation_id = member->generation;
     body->member_id = member->member_id;
     body->protocol_type = slice_of("consumer");
-    body->protocol_name = slice_of(ASSIGNOR_NAME);
+    body->protocol_name = slice_of(member->protocol == NULL ? ASSIGNOR_NAME : member->protocol);
     request_send(&member->request, SYNC_WAIT_MS, synced);
 }
 
@@ -334,7 +334,7 @@ static void join(struct client_member *member)
         await_memory(member, request);
         return;
     }
-    protocol->name = slice_of(ASSIGNOR_NAME);
+    protocol->name = slice_of(member->protocol == NULL ? ASSIGNOR_NAME : member->protocol);
     body->group_id = member->group;
     body->session_timeout_ms = SESSION_TIMEOUT_MS;
     body->rebalance_timeout_ms = REBALANCE_TIMEOUT_MS;

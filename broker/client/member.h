@@ -38,6 +38,7 @@ struct client_member {
      * offsets in a topic to which no member subscribes. */
     struct slice *subscribed;
     uint32_t subscribed_count;
+    const char *protocol; /* Optional: another name for the assignor, which all members need. */
     /* These partitions are the member's until the next call. `continues`: it has missed no
      * assignment, also across client_member_resume, so no other member had those it keeps. */
     void (*assigned)(struct client_member *member, const int32_t *partitions, uint32_t count,

@@ -1,5 +1,6 @@
 foreach name : [
     'pipe_child_test',
+    'pipe_merge_test',
     'pipe_parts_test',
     'progress_test',
 ]

@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Three lines are a path, a key and a value. A look-up of that record in itself leaves a line of
- * JSON that reads back. The check for rounding takes the key for the output of the value. */
+ * JSON that reads back. The check for rounding takes the key for the output of the value. A
+ * stamp takes the field for the time, the key and the number, and its tally reads back. */
 #include "base/assertion.h"
+#include "base/memory.h"
 #include "commands/pipe/lookup.h"
 #include "commands/pipe/rounding.h"
+#include "commands/pipe/stamp.h"
 #include "schema/json_scan.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -46,6 +49,38 @@ static void lookup_try(const char *path, const struct record *record, bool is_pa
     text_done(&line);
 }
 
+static void tally_try(const struct tally_plan *plan, const void *numbers)
+{
+    struct tally *tally = memory_allocate(tally_size(plan));
+    struct text text = {0};
+    (void)tally_take(plan, tally, numbers);
+    if (tally_take(plan, tally, numbers) == NULL) {
+        tally_print(plan, tally, &text);
+        bool reads_back = tally_parse(plan, slice_from(text.bytes, text.size), tally);
+        ASSERT(reads_back && tally->count == 2);
+    }
+    text_done(&text);
+    memory_free(tally);
+}
+
+static void stamp_try(const char *path, const struct record *record, int variant)
+{
+    const struct pipe_options options = {
+        .inputs = {{"in", {path, "key"}, 2, variant == 0 ? path : NULL, 3}},
+        .tally = {variant == 1, {{path, {"sum", "min", "max", "mean"}}}},
+        .sets_keys = true};
+    struct inbox inbox = {0};
+    struct stamping stamping = {.inbox = &inbox};
+    pipe_lines_init(&stamping.lines, &options);
+    (void)inbox_add(&inbox, &(struct record_place){0}, record);
+    enum error error = stamps_make(&stamping);
+    ASSERT(error == ERROR_NONE && inbox_note(&inbox, 0).size > 0);
+    if (inbox_entry(&inbox, 0)->time != PIPE_NO_TIME)
+        tally_try(&options.tally, inbox_note(&inbox, 0).data);
+    stamping_done(&stamping);
+    inbox_done(&inbox);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct slice rest = slice_from(data, size);
@@ -63,6 +98,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                    is_parsed);
         (void)rounding_check(&watch, &(struct rounding_texts){{rest}, {key}}, cause, sizeof cause);
     }
+    for (int i = 0; i < 3 && path.size > 0 && strstr(path.bytes, "payload") == path.bytes; i++)
+        stamp_try(path.bytes, &(struct record){.key = key, .value = rest, .headers = SLICE_EMPTY},
+                  i);
     text_done(&path);
     return 0;
 }

@@ -35,6 +35,31 @@ a topic and one field|a b --table c=.customer -- cat
 a topic and one field|a b --table 'c=.payload.items[].id' -- cat
 has no fields|a b --view json --table c=.key --table d=.tables.c.id -- cat
 names c twice|a b --table c=.key --table c=.payload -- cat
+a further input are the same topic|a,a b -- cat
+at most 16 inputs|$(seq -s, 17) b -- cat
+takes a field such as .payload.shop|a b --by shop --count
+which is no input|a b --by c=.key --count
+given twice for a|a b --by .key --by .payload --count
+the same number of fields|a,b c --by a=all --count
+the unit of --time|a b --time .payload.at:h --count
+takes a duration|a b --window 0 --count
+takes a duration|a b --window 1m/0s --count
+takes a duration|a b --expire -1s --count
+needs a unit|a b --window 60000 --count
+takes at most 3660d|a b --window 9999999d --count
+more than 1000 windows|a b --window 1000s/1ms --count
+would leave records out|a b --window 1m/10m --count
+takes no --expire|a b --window 1m --expire 1m --count
+--idle needs --window or --expire|a b --idle 1m --count
+needs --final for the results|a b --window 1m -- cat
+take no program|a b --count -- cat
+--table needs a program|a b --count --table c=.key
+name a topic for the results|a --count
+name only one|a b --final c --window 1m --count
+the same name|a b --sum .payload.x.y --sum .payload.x_y
+--each takes one input|a,b c --each -- cat
+TOPIC/PARTITION@OFFSET|a,b c --skip 0@1 -- cat
+--table needs lines of JSON, which --each|a b --t c=.key --e --gr g --f end -- cat
 means success|a b --retry 0 -- cat
 means success|a b --ok 0,1 --retry 1 -- cat
 takes exit statuses|a b --retry x -- cat

@@ -24,6 +24,8 @@ check "a line without an id gets the output's schema" pipe avro proto "${decoded
 check_equal 'here Protobuf' '5 10000 7' "$(jq .payload.total "$MOUNT/proto/.decoded/0" | xargs)"
 pipe proto --state sums "${decoded[@]}" -- jq -sc --slurpfile old /dev/fd/3 '{key: "k", payload: ($old[0].payload + (map(.payload.total) | add))}'
 check_equal 'the state is plain JSON' k=10012 "$(totals sums)"
+pipe avro,proto equal "${decoded[@]}" --by avro=.payload.cents --by proto=.payload.total --count
+check_equal 'a merged pipe finds decoded fields' '10000={"count":2} 5={"count":2} 7={"count":2}' "$(totals equal)"
 check_error 'an output must fit its schema' 'does not fit schema' pipe avro misfit "${decoded[@]}" -- jq -c '.payload.cents = "x"'
 reshape='.payload = {total: .payload.cents}'
 check_error 'a new shape gets a hint' 'payload_schema_id' pipe avro proto --group shape "${decoded[@]}" -- jq -c "$reshape"

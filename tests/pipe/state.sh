@@ -28,7 +28,7 @@ send in consistent_random
 pipe in --state counts -- "${count[@]}"
 check_equal 'null has removed a key' 'k0=300 k1=100 k2=300' "$(totals counts)"
 
-check_error 'a foreign key is refused' 'make it the key' pipe in --state other -- jq -c '{key: "all", payload: 1}'
+check_error 'a foreign key is refused' 'choose that with --by' pipe in --state other -- jq -c '{key: "all", payload: 1}'
 check_error 'a new group would count twice' 'count twice' pipe in --state counts --group new -- "${count[@]}"
 check_error 'a lost state would count from zero' 'is empty' pipe in --state lost --group in:counts -- "${count[@]}"
 check_error 'the state must be compacted' cleanup.policy pipe in --state firsts -- "${count[@]}"

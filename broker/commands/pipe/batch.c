@@ -107,11 +107,13 @@ int64_t piece_watermark(const struct piece *piece)
 {
     const struct pipe_batch *batch = piece->batch;
     uint32_t end = piece->first + piece->count;
+    if (!pipe_is_timed(piece->windows.options))
+        return PIPE_NO_TIME;
     int64_t own = end == batch->inbox.count ? batch->watermark
                   : end == 0                ? PIPE_NO_TIME
                                             : inbox_entry(&batch->inbox, end - 1)->watermark;
     int64_t before = MAX(piece->watermark, batch->partition->committed.watermark);
-    return pipe_is_timed(piece->windows.options) ? MAX(own, before) : PIPE_NO_TIME;
+    return MAX(own, before);
 }
 
 static struct piece piece_of(struct pipe_batch *batch, uint32_t first, uint32_t count)

@@ -13,7 +13,7 @@ struct pipe_checkpoint {
     bool has_advanced; /* A pipe has committed an offset above 0. */
     bool was_reset;    /* It was fetched with an offset, but without the metadata of a pipe. */
     bool has_state;    /* The pipe has written to this partition of the state. */
-    bool has_shape;    /* A record was processed under the options' shape, which must stay now. */
+    bool has_shape;    /* A good record was read under the options' shape, which must stay now. */
     uint32_t dead_in_row;
     uint32_t ruled_out; /* See partitioners_ruled_out. */
     uint32_t program;   /* The worker's program_hash. 0: not known. */

@@ -212,9 +212,8 @@ static struct pipe_checkpoint checkpoint_after(const struct piece *piece)
     uint32_t failed = (uint32_t)(piece->dead.record_count - piece->late_count);
     next.dead_in_row = piece->has_run ? 0 : next.dead_in_row + failed;
     next.watermark = piece_watermark(piece);
-    /* Until then the user may still correct a mistyped field. */
-    next.has_shape |=
-        piece->count > 0 && inbox_entry(&batch->inbox, piece->first)->time != PIPE_NO_TIME;
+    /* Until the first good record, the user may still correct a mistyped field. */
+    next.has_shape |= batch->watermark != PIPE_NO_TIME;
     next.program = batch->partition->worker->program_hash;
     next.ruled_out |= piece->ruled_out;
     next.has_state |= piece->changelog.record_count > 0;

@@ -15,7 +15,8 @@
 
 enum {
     QUEUES_BYTES = 8 << 20,
-    FETCH_BYTES_MIN = 64 << 10,
+    FETCH_BYTES_MIN = 16 << 10,
+    ENTRY_BYTES = 128, /* With its note. */
     FETCH_BYTES_MAX = 1 << 20,
     EXPANSION = 4, /* A queue takes so much more than a Fetch, which may be compressed. */
     FETCHES_AT_ONCE = 16,
@@ -31,7 +32,7 @@ struct feed {
     const struct pipe_options *options;
     struct merge *merge;
     struct merge_order order;
-    bool is_bounded;  /* It reads only up to the ends that the worker found at its start. */
+    bool is_bounded;  /* It reads only up to the ends of its first survey. */
     uint32_t *hungry; /* The sources of the Fetches that are under way. */
     bool has_fetched; /* One of those has moved its reader. */
     bool has_news;    /* Something was fetched or merged since the last batch. */
@@ -44,11 +45,11 @@ struct feed {
 static enum error stamps_await(struct procedure *self, const struct feed *feed,
                                const struct pipe_topic *topic, struct inbox *queue)
 {
-    int64_t latest_ms =
-        executor_wall_clock_ms(self->executor) + feed->options->grace_ms + FUTURE_MS;
-    struct stamping stamping = {.inbox = queue,
-                                .input = (uint8_t)(topic - feed->worker->inputs),
-                                .latest_ms = MAX(latest_ms, feed->merge->watermark)};
+    /* A held record must stay good, also on a machine whose clock is behind. */
+    int64_t now_ms = executor_wall_clock_ms(self->executor);
+    int64_t latest_ms = MAX(now_ms + FUTURE_MS, feed->merge->watermark) + feed->options->grace_ms;
+    struct stamping stamping = {
+        .inbox = queue, .input = (uint8_t)(topic - feed->worker->inputs), .latest_ms = latest_ms};
     enum error error = ERROR_NONE;
     pipe_lines_init(&stamping.lines, feed->options);
     while (error == ERROR_NONE && stamping.stamped < queue->count) {
@@ -66,8 +67,9 @@ static enum error source_fetch_await(struct procedure *self, struct feed *feed, 
     struct pipe_reader *reader = &feed->partition->sources[index].reader;
     size_t share = MAX(QUEUES_BYTES / feed->merge->source_count, FETCH_BYTES_MIN);
     size_t bytes = MIN(share, FETCH_BYTES_MAX);
-    struct pipe_intake intake = {reader, &source->queue, PACE_RECORDS_MAX, EXPANSION * bytes,
-                                 feed->is_bounded ? source->end : INT64_MAX};
+    struct pipe_intake intake = {reader, &source->queue,
+                                 (uint32_t)(EXPANSION * bytes / ENTRY_BYTES), EXPANSION * bytes,
+                                 .end = feed->is_bounded ? source->end : INT64_MAX};
     enum error error = pipe_intake_await(self, &intake, (int32_t)bytes);
     feed->has_fetched |= reader->next != source->next;
     source->next = reader->next;
@@ -107,6 +109,8 @@ static enum error end_find_await(struct procedure *self, void *context, size_t i
     if (!feed->is_bounded) {
         source->ripe_end = MAX(source->end, source->next);
         source->end = own->latest;
+    } else if (feed->surveys == 0) {
+        source->ripe_end = source->end = MAX(own->latest, source->begun.seen);
     }
     if (own->latest != former || source->next < own->latest)
         feed->grown_ms = feed->quiet_since_ms = executor_monotonic_ms(self->executor);
@@ -304,6 +308,10 @@ static enum error finish_await(struct procedure *self, struct feed *feed)
         error = quiet_await(self, feed);
     if (error != ERROR_NONE)
         return error;
+    if (options->closes && survey_await(self, feed) == ERROR_NONE && has_later_records(feed))
+        pipe_say(feed->worker,
+                 "%s has grown meanwhile, and the closed windows lack the new records",
+                 options->input);
     feed->worker->has_caught_up = true;
     if (options->dry_run == 0) {
         rest_say(feed, "you add --close");
@@ -321,13 +329,8 @@ static enum error merge_make(struct feed *feed)
     if (sources == NULL)
         return ERROR_OUT_OF_MEMORY;
     for (uint32_t i = 0; i < partition->source_count; i++) {
-        const struct pipe_reader *reader = &partition->sources[i].reader;
-        struct merge_source *source = &sources[i];
-        source->begun = partition->sources[i].committed;
-        source->begun.offset = reader->next;
-        if (feed->is_bounded && (uint32_t)reader->partition < reader->topic->end_count)
-            source->end = reader->topic->ends[reader->partition];
-        source->ripe_end = source->end = MAX(source->end, source->begun.seen);
+        sources[i].begun = partition->sources[i].committed;
+        sources[i].begun.offset = partition->sources[i].reader.next;
     }
     *feed->merge =
         (struct merge){.sources = sources,

@@ -39,8 +39,7 @@ static const struct inbox_entry *head_find(struct merge_source *source)
 {
     for (; source->taken < source->queue.count; source->taken++) {
         const struct inbox_entry *entry = inbox_entry(&source->queue, source->taken);
-        if (entry->offset >= source->begun.seen || entry->time == PIPE_NO_TIME ||
-            sorts_behind(entry, &source->begun))
+        if (entry->offset >= source->begun.seen || sorts_behind(entry, &source->begun))
             return entry;
     }
     inbox_done(&source->queue);
@@ -68,8 +67,6 @@ int64_t merge_source_rest(const struct merge_source *source)
 
 /* ---- sorting ---- */
 
-/* A bad record leaves right behind the earlier ones of its source. So the committed offset alone
- * tells whether it is processed, even if the next worker finds it good. */
 static enum error hold(struct merge *merge, struct merge_source *source, struct inbox_entry entry,
                        const void *note)
 {
@@ -79,8 +76,8 @@ static enum error hold(struct merge *merge, struct merge_source *source, struct 
     held->entry = entry;
     memcpy(held->bytes, source->queue.bytes.bytes + entry.position, entry.size);
     memcpy(held->bytes + entry.size, note, entry.note_size);
-    int64_t time = entry.time == PIPE_NO_TIME ? source->highest : entry.time;
-    if (time_heap_push(&merge->held, (struct time_node){time, {.item = held}}) != ERROR_NONE) {
+    if (time_heap_push(&merge->held, (struct time_node){entry.time, {.item = held}}) !=
+        ERROR_NONE) {
         memory_free(held);
         return ERROR_OUT_OF_MEMORY;
     }
@@ -101,7 +98,8 @@ static enum error release(struct merge *merge, struct inbox *batch)
     return error;
 }
 
-/* Otherwise it moves the watermark. */
+/* Otherwise it moves the watermark. A bad record leaves at once. So if it stops the pipe, it lies
+ * behind `seen`, and the next worker may find it good. */
 static bool must_release(struct merge *merge, int64_t flushes_until)
 {
     if (!merge->sorts)
@@ -121,7 +119,6 @@ static enum error head_take(struct merge *merge, struct merge_source *source, st
     struct inbox_entry entry = *inbox_entry(&source->queue, source->taken);
     const void *note = inbox_note(&source->queue, source->taken++).data;
     entry.source = (uint16_t)(source - merge->sources);
-    source->highest = MAX(source->highest, entry.time);
     merge->bound = MAX(merge->bound, entry.time - merge->grace_ms);
     if (merge->sorts)
         return hold(merge, source, entry, note);
@@ -221,7 +218,6 @@ void merge_open(struct merge *merge)
     merge->held.is_before = held_is_before;
     for (uint32_t i = 0; i < merge->source_count; i++) {
         merge->sources[i].next = merge->sources[i].begun.offset;
-        merge->sources[i].highest = PIPE_NO_TIME;
         list_init(&merge->sources[i].held);
     }
 }

@@ -30,8 +30,7 @@ struct merge_source {
      * pass a source that is at its end. */
     int64_t ripe_end;
 
-    uint32_t taken;  /* From the queue. */
-    int64_t highest; /* The latest time that was taken. */
+    uint32_t taken; /* From the queue. */
     struct list held;
 };
 

@@ -262,6 +262,8 @@ static void shape_make(struct tool *tool, struct pipe_options *options)
                            option_duration_text(tool, options->window_ms + options->expire_ms));
     if (options->hop_ms != options->window_ms)
         text = tool_format(tool, "%s/%s", text, option_duration_text(tool, options->hop_ms));
+    if (options->expire_ms > 0 && options->view == PIPE_VIEW_DECODED) /* For the held records. */
+        text = tool_format(tool, "%s --view decoded", text);
     if (options->tallies)
         text = tool_format(tool, "%s --count", text);
     for (uint32_t i = 0; i < options->tally.field_count * TALLY_KINDS; i++) {

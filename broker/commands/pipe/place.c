@@ -163,8 +163,9 @@ static enum error record_take(void *context, const struct record_place *place,
 {
     struct pipe_intake *intake = context;
     struct inbox *inbox = intake->inbox;
-    if (inbox->count >= intake->records_max || inbox->bytes.size >= intake->bytes_max ||
-        record->offset >= intake->end)
+    intake->is_at_end |= !intake->is_full && record->offset >= intake->end;
+    intake->is_full = inbox->count >= intake->records_max || inbox->bytes.size >= intake->bytes_max;
+    if (intake->is_full || intake->is_at_end)
         return ERROR_PENDING;
     return is_skipped(intake->reader, record->offset) ? ERROR_NONE
                                                       : inbox_add(inbox, place, record);
@@ -173,5 +174,7 @@ static enum error record_take(void *context, const struct record_place *place,
 enum error pipe_intake_await(struct procedure *self, struct pipe_intake *intake, int32_t bytes)
 {
     enum error error = pipe_fetch_await(self, intake->reader, bytes, record_take, intake);
+    if (intake->is_at_end) /* Compaction may have removed the records just before the end. */
+        intake->reader->next = MAX(intake->reader->next, intake->end);
     return error == ERROR_OFFSET_OUT_OF_RANGE ? gap_cross_await(self, intake->reader) : error;
 }

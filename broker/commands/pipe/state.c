@@ -41,7 +41,8 @@ enum { PARTITIONERS = sizeof partitioners / sizeof partitioners[0] };
 uint32_t partitioners_ruled_out(uint32_t ruled_out, struct slice key,
                                 const struct pipe_partition *partition)
 {
-    uint32_t count = partition->worker->state.partition_count;
+    const struct pipe_worker *worker = partition->worker;
+    uint32_t count = worker->options->is_merged ? 1 : worker->inputs->end_count;
     for (uint32_t i = 0; i < PARTITIONERS && count > 1; i++) {
         if ((ruled_out & 1U << i) == 0 && partitioners[i](key, count) != partition->index)
             ruled_out |= 1U << i;
@@ -299,6 +300,11 @@ enum error pipe_state_load_await(struct procedure *self, struct pipe_partition *
             "twice: name a new state topic, or say with --from where to go on",
             options->state, options->group);
     /* Closed windows have left the state, but would be written again. */
+    if (!partition->committed.has_offset && pipe_is_timed(options) && end > 0 && !options->has_from)
+        return pipe_fail(worker,
+                         "the state %s has had windows, but the group %s has no offset, so results "
+                         "might come twice: name new topics, or say with --from where to go on",
+                         options->state, options->group);
     if (partition->committed.was_reset && options->is_merged && end > 0 && !options->accepts_reset)
         return pipe_fail(worker,
                          "an offset of the group %s was reset or deleted, but the state %s is in "

@@ -25,7 +25,7 @@ struct transform {
     struct lookup_run lookups;
     uint32_t shown;     /* The records in `input`, and the late ones between them. */
     uint8_t last_input; /* The last record that was tried is from this input. */
-    struct text input, state;
+    struct text input, state, headers;
     struct child_run run;
     size_t output_taken, state_taken;
     bool got_tombstone, made_tombstone;
@@ -48,6 +48,20 @@ static enum error key_show(struct transform *transform, const struct visit *visi
     return transform->state.failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
+/* A header may name the schema of the key that was replaced. */
+static void key_schema_drop(struct record *record, struct text *kept)
+{
+    struct slice rest = record->headers, name, value;
+    kept->size = 0;
+    for (const uint8_t *at = rest.data; record_header_next(&rest, &name, &value); at = rest.data) {
+        if (slice_equals_text(name, "__key_schema_id"))
+            record->header_count--;
+        else
+            text_add_bytes(kept, at, (size_t)(rest.data - at));
+    }
+    record->headers = kept->size == 0 ? SLICE_EMPTY : slice_from(kept->bytes, kept->size);
+}
+
 /* Only a record's first line can be refused, because the others differ only in their keys. */
 static enum error line_show(struct transform *transform, uint32_t index, const struct visit *visit)
 {
@@ -58,7 +72,9 @@ static enum error line_show(struct transform *transform, uint32_t index, const s
     struct slice old_key = record.key;
     if (options->sets_keys)
         record.key = window_key(&piece->windows, visit->key, visit->span);
-    if (piece->windows.key.failed)
+    if (options->sets_keys && options->view == PIPE_VIEW_DECODED)
+        key_schema_drop(&record, &transform->headers);
+    if (piece->windows.key.failed || transform->headers.failed)
         return ERROR_OUT_OF_MEMORY;
     bool has_state = options->state != NULL;
     const char *problem = has_state ? pipe_lines_key_problem(&transform->lines, &record) : NULL;
@@ -314,6 +330,7 @@ enum error pipe_transform_await(struct procedure *self, struct piece *piece)
     child_run_done(&transform.run);
     text_done(&transform.input);
     text_done(&transform.state);
+    text_done(&transform.headers);
     pipe_lines_done(&transform.lines);
     return error;
 }

@@ -62,8 +62,7 @@ static enum error ends_find_await(struct procedure *self, struct pipe_worker *wo
     if (input->ends == NULL)
         return pipe_fail(worker, "out of memory");
     pipe_topics_check(worker);
-    if (!options->until_end && options->from == PIPE_FROM_START &&
-        !(options->is_merged && options->dry_run > 0))
+    if (!options->until_end && options->from == PIPE_FROM_START)
         return ERROR_NONE;
     return each_await(self, input->end_count, PIPE_REQUESTS_AT_ONCE, end_find_await,
                       &(struct pipe_reader){.worker = worker, .topic = input});
@@ -127,6 +126,11 @@ static void member_failed(struct client_member *member, enum error error)
     struct pipe_worker *worker = container_of(member, struct pipe_worker, member);
     if (error == ERROR_GROUP_AUTHORIZATION_FAILED)
         (void)pipe_judge(worker, error, "read", worker->options->input, "READ");
+    else if (error == ERROR_INCONSISTENT_GROUP_PROTOCOL)
+        (void)pipe_fail(worker,
+                        "the group %s has a member that reads other inputs, or reads them in "
+                        "another way: stop it, or name another --group",
+                        worker->options->group);
     else
         (void)pipe_fail(worker, "cannot join the group %s: %s", worker->options->group,
                         error_text(error));
@@ -224,14 +228,18 @@ static void membership_await(struct procedure *self, struct pipe_worker *worker)
     struct slice topics[PIPE_INPUTS_MAX] = {0};
     for (uint32_t i = 0; i < worker->options->input_count; i++)
         topics[i] = slice_of(worker->inputs[i].name);
-    worker->member = (struct client_member){.broker = worker->broker,
-                                            .group = slice_of(worker->options->group),
-                                            .topic = topics[0],
-                                            .subscribed = topics,
-                                            .subscribed_count = worker->options->input_count,
-                                            .assigned = assigned,
-                                            .failed = member_failed,
-                                            .ended = member_ended};
+    /* The coordinator then refuses a mix of workers that would both read one partition. */
+    const char *protocol = tool_format(worker->options->tool, "merged:%s", worker->options->input);
+    worker->member =
+        (struct client_member){.broker = worker->broker,
+                               .group = slice_of(worker->options->group),
+                               .topic = topics[0],
+                               .protocol = worker->options->is_merged ? protocol : NULL,
+                               .subscribed = topics,
+                               .subscribed_count = worker->options->input_count,
+                               .assigned = assigned,
+                               .failed = member_failed,
+                               .ended = member_ended};
     pipe_tables_follow(worker);
     client_member_start(&worker->member);
     if (supervise_await(self, worker))
