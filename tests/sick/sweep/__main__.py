@@ -53,6 +53,8 @@ def run_plans(pool: futures.Executor, plans: list[Plan], seconds: int) -> list[R
     while pending:
         done, pending = futures.wait(pending, return_when=futures.FIRST_COMPLETED)
         for job in done:
+            if job.exception():  # Otherwise all other trials would run before the error shows.
+                pool.shutdown(cancel_futures=True)
             found, smaller = job.result()
             pending |= {pool.submit(run_plan, plan, seconds) for plan in smaller}
             for result in found:

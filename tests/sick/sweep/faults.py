@@ -8,6 +8,7 @@ import random
 import re
 import shutil
 import stat
+import tempfile
 from pathlib import Path
 
 from .batches import split
@@ -134,7 +135,20 @@ class Disk:
                 shutil.rmtree(entry, ignore_errors=True)
             entry.unlink(missing_ok=True)
         if fault == "older":
-            copy_tree(olders[1], directory)
+            self.put_back(olders[1], directory)
+
+    def put_back(self, older: Path, directory: Path) -> None:
+        """The node may be making the same files anew. A rename replaces them, where cp would fail."""
+        with tempfile.TemporaryDirectory(dir=self.data.parent) as scratch:
+            copy = Path(scratch, "copy")
+            copy_tree(older, copy)
+            while copy.exists():
+                shutil.rmtree(directory, ignore_errors=True)
+                try:
+                    copy.rename(directory)
+                except OSError as error:
+                    if error.errno != errno.ENOTEMPTY:
+                        raise
 
     def add_rule(self, file: Path, call: str, name: str) -> None:
         """A rule for writes also covers the next files of that kind, and their temporary names."""
