@@ -347,7 +347,7 @@ static const struct command_row commands[] = {
      "topicfs pipe orders paid -- jq -c 'select(.payload.paid)'\n"
      "Start the same command again to share the work. Counts and sums need no program:\n"
      "topicfs pipe orders per-minute --by .payload.shop --window 1m --count\n"
-     "See topicfs-pipe(1).",
+     "See topicfs-pipe(1) and topicfs-windows(7).",
      .run = pipe_command_run, .is_daemon = true, .takes_program = true, .refuses_empty = true,
      .refuses_repeats = true, .operands_min = 1, .operands_max = 2,
      .missing = "name the topics, and behind -- the program",

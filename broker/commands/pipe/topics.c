@@ -334,8 +334,9 @@ void pipe_topics_check(struct pipe_worker *worker)
         merged_counts_check(worker);
     else if (state->name != NULL && (state->partition_count != input->partition_count ||
                                      input->end_count != input->partition_count))
-        (void)pipe_fail(worker,
-                        "%s has %u partitions and its state %s has %u, but both must keep the same "
-                        "count: name a new state topic and a new group",
-                        input->name, input->partition_count, state->name, state->partition_count);
+        (void)pipe_fail(
+            worker,
+            "%s has %u partitions and its state %s has %u, but both must keep the same "
+            "count: name a new state topic and a new group. With --by .key the counts may differ",
+            input->name, input->partition_count, state->name, state->partition_count);
 }
