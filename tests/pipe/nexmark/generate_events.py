@@ -42,7 +42,7 @@ def events(count: int, seed: int, step: int, disorder: int) -> Iterator[tuple[st
             page = int(draw() * 1000)
             query = f'?channel_id={page}' if channel == 'partner' else ''
             yield 'bids', (f'{{"auction":{recent(auctions, 100)},"bidder":{recent(persons, 100)},"price":{10 ** (draw() * 6):.2f},'
-                           f'"channel":"{channel}","url":"https://a.example/{page % 7}/{page % 11}/{page % 13}/item{query}","time":{time}}}')
+                           f'"channel":"{channel}","url":"https://example.com/{page % 7}/{page % 11}/{page % 13}/item{query}","time":{time}}}')
 
 
 def main() -> None:
