@@ -31,7 +31,7 @@ from table import Bench, Result
 HERE = pathlib.Path(__file__).resolve().parent
 SHOPS = 1000
 ORDERS_A_MINUTE = 20_000
-MINUTES = 50
+MINUTES = 30
 DISORDER_MS = 5000
 FIRST_MINUTE = int(time.time()) // 60 - 3 * 24 * 60  # Streams stamps results with these times, and retention must keep them.
 JAVA = ("java", "-Xmx512m")
