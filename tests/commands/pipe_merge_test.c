@@ -194,18 +194,21 @@ static void the_deadlines_agree_with_an_array(void **state)
 static void sums_are_exact_or_refused(void **state)
 {
     /* The smaller term is first. */
-    static const char *const rows[][3] = {{"0.1", "0.2", "0.3"},
-                                          {"1", "9007199254740992", "9007199254740993"},
-                                          {"-1.50", "1.45", "-0.05"},
-                                          {"25e-3", "1E2", "100.025"},
-                                          {"-0.00", "3", "3.00"},
-                                          {"-" NINES, NINES, "0"},
-                                          {"-0." NINES, "0e99", "-0." NINES},
-                                          {"1", NINES, NULL},
-                                          {"9e37", NINES, NULL},
-                                          {"-1e30", "1e-30", NULL},
-                                          {"1e-30", "1e30", NULL}};
-    static const char *const refused[] = {"", "1,5", "NaN", "1e38", "1e-39", "1e99999999999999999"};
+    static const char *const rows[][3] = {
+        {"0.1", "0.2", "0.3"},
+        {"1", "9007199254740992", "9007199254740993"},
+        {"-1.50", "1.45", "-0.05"},
+        {"25e-3", "1E2", "100.025"},
+        {"-0.00", "3", "3.00"},
+        {"-" NINES, NINES, "0"},
+        {"-0." NINES, "0e99", "-0." NINES},
+        {"1", NINES, NULL},
+        {"9e37", NINES, NULL},
+        {"-" NINES, "-1", NULL},
+        {"5.551115123125783e-17", "1234567.5", "1234567.50000000000000005551115123125783"},
+        {"-" NINES, "1e-38", "-99999999999999999999999999999999999998." NINES},
+        {"1e-99999999999999999", "0." NINES "5", "1.00000000000000000000000000000000000000"}};
+    static const char *const refused[] = {"", "1,5", "NaN", "1e38", "1e99999999999999999"};
     struct decimal sum, term;
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {

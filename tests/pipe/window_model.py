@@ -56,11 +56,12 @@ def add_to_trail(value, record):
 def print_results(records, add, length, hop, grace):
     dead = [record["id"] for record in records if not record["key"]]
     state, closed = {}, []
+    margin = 0 if hop else 1  # A record at the end of a session still belongs to it.
     for record, watermark in turns([one for one in records if one["key"]], grace, not hop and grace):
-        closed += [state.pop(name) for name in list(state) if state[name][0] <= watermark]
+        closed += [state.pop(name) for name in list(state) if state[name][0] + margin <= watermark]
         at, key = record["at"], record["key"]
         starts = [start for start in range(at - length + 1, at + 1) if start % hop == 0] if hop else [at]
-        if starts[0] + length <= watermark:
+        if starts[0] + length + margin <= watermark:
             dead.append(record["id"])
             continue
         for start in starts:

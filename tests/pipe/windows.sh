@@ -34,7 +34,7 @@ in the future|{"shop":"x","at":"2926-09-01T00:00:00Z","total":1}
 another unit|{"shop":"x","at":1788256800,"total":1}
 another unit|{"shop":"x","at":1788256800000000,"total":1}
 is no time|{"shop":"x","at":"0001-01-01T00:00:00Z","total":1}
-more than 38 digits|{"shop":7,"at":"2026-09-01T10:01:01Z","total":1e-30}
+would exceed|{"shop":7,"at":"2026-09-01T10:01:01Z","total":99999999999999999999999999999999999999}
 ROWS
 check_equal 'none has closed a window' '9 ' "$(wc -l < "$MOUNT/bad/.all") $(counts minutes)"
 
@@ -82,6 +82,11 @@ echo -1 > "$MOUNT/pairs/.config/retention.ms"
 pipe eu pairs --by .key,.payload.id --window 1d --count --close
 check_equal 'a key may have two fields, and a day is that of UTC' '[["e","1"],"2026-09-01T00:00:00Z",1788307199999]' \
     "$(jq -c '[.payload.key, .payload.start, .ts]' "$MOUNT/pairs/.parsed/0")"
+topic sheet
+printf '{"Shop Name":"x","a b":%s,"at":1788256800.%s}\n' -1.5 25 5e-40 75 >> "$MOUNT/sheet/0"
+pipe sheet quoted --by '.payload["Shop Name"]' --mean '.payload."a b"' --time .payload.at:s --expire 500ms --close
+check_equal 'names may be quoted, and a record at its end extends a session' '["x","01.250Z",-0.75]' \
+    "$(jq -c '[.key, .end[17:], .mean]' "$MOUNT/quoted/0")"
 check_error 'a failure names its input' 'add --skip us/0@0' pipe eu,us ids --by .payload.id --count
 check 'and that option works' pipe eu,us ids --by .payload.id --count --skip us/0@0
 

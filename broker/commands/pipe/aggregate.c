@@ -28,8 +28,8 @@ static enum error window_tally(struct piece *piece, const struct visit *visit, c
     const char *path = tally_take(plan, change_tally(row), numbers);
     if (path == NULL)
         return ERROR_NONE;
-    (void)snprintf(piece->cause, sizeof piece->cause,
-                   "the sum of .%s would have more than %d digits", path, DECIMAL_DIGITS);
+    (void)snprintf(piece->cause, sizeof piece->cause, "the sum of .%s would exceed 10^%d", path,
+                   DECIMAL_DIGITS);
     piece->tries = 1;
     return ERROR_INVALID_RECORD;
 }

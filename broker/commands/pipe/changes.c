@@ -42,10 +42,11 @@ static struct stored change_of(struct piece *piece, struct key_row row)
 static enum error late_refuse(struct piece *piece, uint32_t index, const struct visit *visit)
 {
     char time[TIME_TEXT_BYTES], watermark[TIME_TEXT_BYTES];
-    (void)snprintf(piece->cause, sizeof piece->cause,
-                   "the record is late: its time is %s, but the windows up to %s are closed (a "
-                   "longer --grace keeps later windows open)",
-                   text_time(visit->time, time), text_time(visit->watermark, watermark));
+    (void)snprintf(
+        piece->cause, sizeof piece->cause,
+        "the record is late: its time is %s, but the windows up to %s are closed for good "
+        "(to count it, begin again with new topics and a longer --grace)",
+        text_time(visit->time, time), text_time(visit->watermark, watermark));
     if (options_of(piece)->dead == NULL)
         return ERROR_MALFORMED;
     piece->late_count++;

@@ -82,9 +82,13 @@ enum error pipe_dead_letter_await(struct procedure *self, struct piece *piece, c
                          failure, skip);
     if (in_row >= options->dead_limit)
         return pipe_fail(worker,
-                         "%s. It follows %u dead letters in a row, so check the program. If the "
+                         "%s. It follows %u dead letters in a row, so check the %s. If the "
                          "records are bad, add %s or raise --dead-limit",
-                         failure, in_row, skip);
+                         failure, in_row,
+                         options->tallies ? "fields, and begin again with a new topic for the "
+                                            "results, which lack those records"
+                                          : "program",
+                         skip);
     if (options->dry_run == 0 &&
         (pipe_letter_add(piece, piece->first, cause, tries) != ERROR_NONE ||
          outbox_finish(&piece->dead) != ERROR_NONE))

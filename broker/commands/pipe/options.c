@@ -62,7 +62,7 @@ int64_t option_duration_parse(const struct command_line *line, enum option_id id
         if (strcmp(unit, units[i].name) == 0)
             return count * units[i].ms;
     }
-    line_fail(line, "--%s takes a duration such as 500ms, 90s, 10m or 2h, not '%s'",
+    line_fail(line, "--%s takes a duration such as 500ms, 90s, 10m, 2h or 7d, not '%s'",
               option_rows[id].name, value);
 }
 

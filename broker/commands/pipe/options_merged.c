@@ -21,15 +21,43 @@ uint32_t option_input_find(const struct command_line *line, const struct pipe_op
     line_fail(line, "--%s names %.*s, which is no input", option_rows[id].name, SLICE_PRINT(topic));
 }
 
-static const char *path_parse(const struct command_line *line, enum option_id id, const char *path)
+/* Takes the quotes off names such as ."Shop Name" and ["Shop Name"]. `ret_form` has only letters
+ * there. Both have room for the path, and are zeroed. */
+static void quotes_remove(const char *path, char *ret_plain, char *ret_form)
 {
-    if (!option_is_path(path) || path[1] == 't' || !text_is_utf8(slice_of(path)))
+    while (*path != '\0') {
+        const char *end = path[1] != '"'   ? NULL
+                          : path[0] == '[' ? strstr(path + 2, "\"]")
+                          : path[0] == '.' ? strchr(path + 2, '"')
+                                           : NULL;
+        if (end == NULL) {
+            *ret_plain++ = *ret_form++ = *path++;
+            continue;
+        }
+        *ret_plain++ = *ret_form++ = '.';
+        for (const char *at = path + 2; at < end; at++) {
+            *ret_plain++ = *at;
+            *ret_form++ = 'x';
+        }
+        path = end + 1 + (path[0] == '[');
+    }
+}
+
+static const char *path_parse(struct command_line *line, enum option_id id, const char *path)
+{
+    char *plain = tool_allocate(&line->tool, strlen(path) + 1, 1);
+    char *form = tool_allocate(&line->tool, strlen(path) + 1, 1);
+    quotes_remove(path, plain, form);
+    if (option_is_path(form) && form[1] == 't')
+        line_fail(line, "--%s takes no field of a table; look that up in a first pipe",
+                  option_rows[id].name);
+    if (!option_is_path(form) || !text_is_utf8(slice_of(path)))
         line_fail(line, "--%s takes a field such as .payload.%s, not '%s'", option_rows[id].name,
                   id == OPTION_BY     ? "shop, or .key, or all"
                   : id == OPTION_TIME ? "at"
                                       : "total",
                   path);
-    return path + 1;
+    return plain + 1;
 }
 
 /* Returns a copy of the option's value for one input, or NULL. TOPIC=VALUE wins over VALUE. */

@@ -24,23 +24,22 @@ static double rate_sample(struct pipe_progress *progress, int64_t now_ms, int64_
 void pipe_progress_text(struct pipe_progress *progress, int64_t now_ms,
                         const struct pipe_counts *counts, char ret_line[PROGRESS_BYTES])
 {
-    char lag[AMOUNT_BYTES] = "unknown";
+    char lag[AMOUNT_BYTES] = "unknown", time[TIME_TEXT_BYTES];
     double rate = rate_sample(progress, now_ms, counts->read);
     if (counts->lag >= 0)
         (void)snprintf(lag, sizeof lag, "%" PRId64, counts->lag);
     if (counts->partitions == 0)
         (void)snprintf(ret_line, PROGRESS_BYTES, TOTALS ", waiting for partitions", counts->read,
                        counts->written, counts->dead);
+    else if (counts->open > 0 && rate < 10) /* A narrow terminal has no room for both. */
+        (void)snprintf(ret_line, PROGRESS_BYTES,
+                       TOTALS ", lag %s, %" PRId64 " open until a record of %s", counts->read,
+                       counts->written, counts->dead, lag, counts->open,
+                       text_time(counts->closing_ms, time));
     else
         (void)snprintf(ret_line, PROGRESS_BYTES, TOTALS ", %.*f records/s, lag %s, %u partition%s",
                        counts->read, counts->written, counts->dead, rate > 0 && rate < 10, rate,
                        lag, counts->partitions, plural(counts->partitions));
-    size_t size = strlen(ret_line);
-    char time[TIME_TEXT_BYTES];
-    if (counts->partitions > 0 && counts->open > 0)
-        (void)snprintf(ret_line + size, PROGRESS_BYTES - size,
-                       ", %" PRId64 " open until a record of %s", counts->open,
-                       text_time(counts->closing_ms, time));
 }
 
 /* A job in the background would write over the user's prompt. */

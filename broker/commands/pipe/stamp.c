@@ -79,17 +79,6 @@ static enum error field_refuse(struct stamping *stamping, const char *path, stru
 
 /* ---- the time ---- */
 
-/* A result that is out of range stays so. */
-static int64_t ms_of(struct decimal number, int exponent)
-{
-    __int128_t ms = number.units < 0 ? 0 : number.units;
-    for (exponent -= number.scale; exponent < 0; exponent++)
-        ms /= 10;
-    for (; exponent > 0 && ms < INT64_MAX; exponent--)
-        ms *= 10;
-    return ms < INT64_MAX ? (int64_t)ms : INT64_MAX;
-}
-
 static enum error field_time_find(struct stamping *stamping, const struct pipe_input *input,
                                   int64_t *ret_ms)
 {
@@ -100,7 +89,7 @@ static enum error field_time_find(struct stamping *stamping, const struct pipe_i
         return error;
     text = unquoted(stamping, text);
     if (decimal_parse(text, &number)) {
-        *ret_ms = ms_of(number, input->time_exponent);
+        *ret_ms = decimal_shift(number, input->time_exponent);
         if (*ret_ms < NUMBER_MS_MIN || *ret_ms >= 1000 * NUMBER_MS_MIN)
             return field_refuse(stamping, input->time, text,
                                 "which seems to be a time in another unit: end the field of --time "
@@ -144,7 +133,7 @@ static enum error number_add(struct stamping *stamping, const char *path)
         return error;
     text = unquoted(stamping, text);
     if (!decimal_parse(text, &number))
-        return field_refuse(stamping, path, text, "which is no number of at most 38 digits");
+        return field_refuse(stamping, path, text, "which is no number below 10^38");
     text_add_bytes(&stamping->inbox->notes, &number, sizeof number);
     return ERROR_NONE;
 }

@@ -58,10 +58,10 @@ static bool member_parse(struct slice json, const char *name, struct decimal *re
 bool tally_parse(const struct tally_plan *plan, struct slice json, struct tally *ret_tally)
 {
     struct decimal count;
-    if (!member_parse(json, "count", &count) || count.scale > 0 || count.units < 0 ||
-        count.units > INT64_MAX / 2)
+    if (!member_parse(json, "count", &count) || count.scale > 0 || count.whole < 0 ||
+        count.whole > INT64_MAX / 2)
         return false;
-    ret_tally->count = (int64_t)count.units;
+    ret_tally->count = (int64_t)count.whole;
     for (uint32_t i = 0; i < plan->field_count; i++) {
         for (int kind = 0; kind < TALLY_MEAN; kind++) {
             const char *name = plan->fields[i].names[kind];

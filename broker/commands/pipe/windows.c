@@ -21,10 +21,12 @@ static int64_t floor_to(int64_t value, int64_t unit)
     return value - rest - (rest < 0 ? unit : 0);
 }
 
+/* As in Flink and Kafka Streams, a record at exactly the printed end still extends a session. */
 struct span window_first(const struct pipe_options *options, int64_t time)
 {
     if (options->window_ms == 0)
-        return options->expire_ms == 0 ? SPAN_NONE : (struct span){time, time + options->expire_ms};
+        return options->expire_ms == 0 ? SPAN_NONE
+                                       : (struct span){time, time + options->expire_ms + 1};
     int64_t start = floor_to(time - options->window_ms, options->hop_ms) + options->hop_ms;
     return (struct span){start, start + options->window_ms};
 }
@@ -93,7 +95,7 @@ void window_close(struct windows *windows, const struct stored *closed)
     json_print_word(text, ",\"start\":\"");
     time_add(options, &windows->start, closed->span.start, text);
     json_print_word(text, "\",\"end\":\"");
-    time_add(options, &windows->end, closed->span.end, text);
+    time_add(options, &windows->end, closed->span.end - (options->expire_ms > 0), text);
     json_print_word(text, "\",");
     if (options->tallies && value.size > 0 && value.data[0] == '{') {
         text_add_bytes(text, value.data + 1, value.size - 1);

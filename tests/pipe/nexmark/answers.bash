@@ -26,7 +26,7 @@ events_generate() {
         CREATE MACRO window_start(ms, hop, hops_back := 0) AS epoch_ms((ms // hop - hops_back) * hop);
         CREATE MACRO bids_in_sessions(gap) AS TABLE
             SELECT *, sum(begins) OVER (PARTITION BY bidder ORDER BY time) AS session
-            FROM (SELECT bidder, price, time, (time - lag(time, 1, 0) OVER (PARTITION BY bidder ORDER BY time) >= gap)::INT AS begins FROM bids)"
+            FROM (SELECT bidder, price, time, (time - lag(time, 1, 0) OVER (PARTITION BY bidder ORDER BY time) > gap)::INT AS begins FROM bids)"
 }
 
 # events_send FILE...: each name begins with TOPIC.PARTITION.
