@@ -53,7 +53,8 @@ class Image:
 
 def settle(client: Client, subjects: list[Subject]) -> None:
     places = [(JOBS, 0), (LEDGER, 0), *(subject.place for subject in subjects)]
-    assert wait_until(60, lambda: all(map(client.offer_lead, places))), "node 1 of a sound cluster leads all partitions"
+    assert wait_until(60, lambda: all(map(client.offer_lead, places))), \
+        f"node 1 of a sound cluster does not lead {[(one, client.state_of(one)) for one in places if not client.offer_lead(one)]}"
 
 
 def learn_answers(client: Client, subject: Subject) -> None:
