@@ -103,6 +103,10 @@ static void opened(struct client_request *request)
         request->error != ERROR_NONE ? request->error : error_from_kafka(response->error_code);
     peer->lacks_delays = error == ERROR_NONE && !response->supports_delays;
     client_request_done(request);
+    /* After these two errors a member that ends opens a new session at once. A node that stops
+     * would give the same answer for ever. */
+    if (error == ERROR_INTERRUPTED || error == ERROR_SHARE_SESSION_NOT_FOUND)
+        error = ERROR_NOT_LEADER_OR_FOLLOWER;
     if (error == ERROR_NONE)
         peer->epoch = 1;
     else
