@@ -74,7 +74,8 @@ static void stop_steps(struct cluster_node *node)
     if (core_hand_over(core, HAND_OVER_MS, handed_over, &node->has_handed_over) &&
         !run_until(node, has_handed_over))
         return;
-    core->opened = false; /* The port closes. */
+    cluster_mount_close(node); /* It may have opened during the hand-over. */
+    core->opened = false;      /* The port closes. */
     node->state = NODE_STARTING;
     simulated_served_cancel(&node->served);
     core_stop_requests(core);

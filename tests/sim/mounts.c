@@ -179,7 +179,7 @@ static struct mount *mount_of(const struct cluster_node *node)
 void cluster_mount_close(struct cluster_node *node)
 {
     struct mount *mount = mount_of(node);
-    if (mount == NULL)
+    if (mount == NULL || mount->is_closing)
         return;
     mount->is_closing = true;
     mount_writes_close(mount);
