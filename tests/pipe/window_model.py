@@ -11,14 +11,17 @@ import decimal
 import json
 import random
 import sys
+from typing import Any, Callable, Iterator
 
 SOURCES = ["a/0", "a/1", "b/0"]
 BEGIN = 1790000000
+Record = dict[str, Any]
+Value = tuple[Any, ...] | None
 
 
-def merged_records(seed):
+def merged_records(seed: str) -> Iterator[Record]:
     chance = random.Random(seed)
-    queues = [[] for _ in SOURCES]
+    queues: list[list[Record]] = [[] for _ in SOURCES]
     now = BEGIN
     for number in range(300):
         now += chance.choices([0, 1, 30], [40, 40, 1])[0]
@@ -31,9 +34,10 @@ def merged_records(seed):
         yield min(filter(None, queues), key=lambda queue: queue[0]["at"] if queue[0]["key"] else 0).pop(0)
 
 
-def turns(records, grace, sorts):
+def turns(records: list[Record], grace: int, sorts: bool) -> Iterator[tuple[Record, int]]:
     """Yields each record with the watermark at its turn."""
-    watermark, held = 0, []
+    watermark = 0
+    held: list[Record] = []
     for record in records:
         bound = max(watermark, record["at"] - grace)
         held = sorted([*held, record], key=lambda one: (one["at"], one["source"], one["id"]))
@@ -44,20 +48,21 @@ def turns(records, grace, sorts):
     yield from ((record, record["at"]) for record in held)
 
 
-def add_to_sum(value, record):
+def add_to_sum(value: Value, record: Record) -> Value:
     count, total = value or (0, 0)
     return count + 1, total + decimal.Decimal(record["price"])
 
 
-def add_to_trail(value, record):
+def add_to_trail(value: Value, record: Record) -> Value:
     return None if record["id"] % 7 == 0 else (f"{value[0] if value else ''}+{record['id']}",)
 
 
-def print_results(records, add, length, hop, grace):
+def print_results(records: list[Record], add: Callable[[Value, Record], Value], length: int, hop: int, grace: int) -> None:
     dead = [record["id"] for record in records if not record["key"]]
-    state, closed = {}, []
+    state: dict[tuple[str, int | None], tuple[int, str, int, Any]] = {}
+    closed = []
     margin = 0 if hop else 1  # A record at the end of a session still belongs to it.
-    for record, watermark in turns([one for one in records if one["key"]], grace, not hop and grace):
+    for record, watermark in turns([one for one in records if one["key"]], grace, not hop and grace > 0):
         closed += [state.pop(name) for name in list(state) if state[name][0] + margin <= watermark]
         at, key = record["at"], record["key"]
         starts = [start for start in range(at - length + 1, at + 1) if start % hop == 0] if hop else [at]
@@ -73,7 +78,7 @@ def print_results(records, add, length, hop, grace):
     print(*sorted(dead))
 
 
-def main(seed, kind, *numbers):
+def main(seed: str, kind: str, *numbers: str) -> None:
     records = list(merged_records(seed))
     if kind == "input":
         for record in records:
