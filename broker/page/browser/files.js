@@ -24,12 +24,23 @@ export function addressOf(path) {
     return base + 'files/' + path.map(name => encodeURIComponent(name).replaceAll('%40', '@')).join('/');
 }
 
+const escapedByte = byte => '%' + byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0');
+
 export const topicFile = topic => topic.replace(/^\./, '%2E');
 
 // The file name of a group or user whose name has these bytes.
 export function fileName(bytes) {
-    return String.fromCharCode(...bytes).replace(/^\.|[^\w.+:@=-]/g,
-        byte => '%' + byte.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0')) || '%~empty';
+    return String.fromCharCode(...bytes).replace(/^\.|[^\w.+:@=-]/g, escapedByte) || '%~empty';
+}
+
+export const KEY_FILE_BYTES_MAX = 255;
+
+// The name in .keys of the key with these bytes. This follows key_name_write in fs/kinds/keys/key_name.c.
+export function keyFile(bytes) {
+    const text = new TextDecoder('utf-8', {ignoreBOM: true}).decode(bytes);
+    if (/[\x80-\x9f]/.test(text) || String(new TextEncoder().encode(text)) !== String(bytes))
+        return Array.from(bytes, byte => String.fromCharCode(byte)).join('').replace(/^\.|~$|[/%]|[^ -~]/g, escapedByte);
+    return text.replace(/^\.|~$|[/%\0-\x1f\x7f]/g, escapedByte) || '%~empty';
 }
 
 // Undoes the escapes of a file name, where that gives printable text.

@@ -1,20 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 // The latest value of a key, and its earlier ones.
-import {forEach, head, list, nullIfMissing, shownName} from './files.js';
+import {KEY_FILE_BYTES_MAX, forEach, head, keyFile, list, nullIfMissing, shownName} from './files.js';
 import {briefOf, recordOf, recordTable, rowOf} from './record.js';
 import {progressOf, search} from './search.js';
 import {counted, element, field, form, go, input, link, notice, submit, table} from './view.js';
 
-const NAME_BYTES_MAX = 255, SHOWN_MAX = 500;
+const SHOWN_MAX = 500;
 
 const bytesOf = text => new TextEncoder().encode(text);
-
-// This follows key_name_write in fs/kinds/keys/key_name.c.
-function fileOf(key) {
-    const special = /[\x80-\x9f]/.test(key) ? /^\.|~$|[/%]|[^ -~]/gu : /^\.|~$|[/%\0-\x1f\x7f]/g;
-    const hex = byte => '%' + byte.toString(16).toUpperCase().padStart(2, '0');
-    return key.replace(special, found => Array.from(bytesOf(found), hex).join('')) || '%~empty';
-}
 
 const latest = async (name, file, signal) => (await head([name, '.keys', '.decoded', file], signal).catch(nullIfMissing))?.[0];
 
@@ -64,8 +57,8 @@ export async function keys(main, {name, key, file}, signal) {
             form([element('button', 'List the keys')], () => listingOf(name, signal)));
         return;
     }
-    file ??= fileOf(key);
-    let found = key === undefined || bytesOf(file).length <= NAME_BYTES_MAX ? await lookUp(name, file, signal) : {};
+    file ??= keyFile(bytesOf(key));
+    let found = key === undefined || bytesOf(file).length <= KEY_FILE_BYTES_MAX ? await lookUp(name, file, signal) : {};
     if (!found.line && key !== undefined)
         found = await searchKey(main, name, key, signal);
     else if (!found.line)

@@ -11,6 +11,8 @@ browser_files = custom_target('browser_files', output: 'bytes.c', input: [
     'lockouts.js',
     'losses.js',
     'main.js',
+    'partitioners.js',
+    'placing.js',
     'record.js',
     'records.js',
     'resend.js',

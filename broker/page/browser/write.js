@@ -2,10 +2,12 @@
 // Writes one record, as a line of .decoded.
 import {change, nullIfMissing, read, readLines} from './files.js';
 import {oneLine} from './json.js';
+import {BLIND_PLACING, newKeyPlacer, placesOfKey, placesOfShownKey} from './placing.js';
 import {recordOf} from './record.js';
 import {partitionsOf} from './records.js';
 import {headerOf, resend} from './resend.js';
-import {element, field, form, input, link, notice, partitionField, select, submit} from './view.js';
+import {rightsOn} from './rights.js';
+import {confirmed, element, field, form, input, link, notice, partitionField, select, submit} from './view.js';
 
 const SAMPLE_RECORDS = 20, SAMPLE_MS = 10000;
 const SCHEMA = ['schema', 'JSON for the schema'], TEXT = ['text', 'Text'], TOMBSTONE = ['null', 'Null (a tombstone)'];
@@ -33,12 +35,51 @@ async function usualFormats(name) {
 
 const formatsWithSchema = usual => [...usual.error ? [['', 'Choose…']] : [], SCHEMA, TEXT];
 
-function memberOf(name, format, text) {
+function membersFor(name, format, text) {
     if (format === '')
         throw new Error(`Choose what the ${name === 'key' ? 'key' : 'value'} is.`);
     if (format === 'null')
-        return `"${name}":null`;
-    return format === 'schema' ? `"${name}":${oneLine(text)}` : `"${name}_schema_id":0,"${name}":${JSON.stringify(text)}`;
+        return {[name]: 'null'};
+    return format === 'schema' ? {[name]: oneLine(text)} : {[`${name}_schema_id`]: 0, [name]: JSON.stringify(text)};
+}
+
+const partitionsText = places => [...new Set(places.map(place => `partition ${place.partition}`))].join(' and ');
+
+// Returns the places to write to, and none if the user has cancelled.
+async function placesFor(name, partitionCount, {partition, key, keyFormat, valueFormat}, value, signal) {
+    const asked = {partition, key: membersFor('key', key === '' ? 'null' : keyFormat, key)}, members = {...asked.key, ...value};
+    const isTombstone = valueFormat === 'null', isChosen = partition !== 'all' || partitionCount === 1, isEncoded = keyFormat === 'schema';
+    const ifAgreed = async (loss, places) => await confirmed({title: 'Write the record anyway?', losses: [loss], action: 'Write'}) ? places : [];
+    if (key === '' || (isChosen && !isTombstone))
+        return [asked];
+    if (!(await rightsOn(['topic', name], signal)).allows('READ'))
+        return isChosen ? [asked] : ifAgreed(BLIND_PLACING, [asked]);
+    let found = isEncoded ? [] : await placesOfKey(name, members, signal);
+    if (found.length === 0 && (isEncoded || isTombstone))
+        found = await placesOfShownKey(name, key, signal);
+    if (found.length === 0) {
+        if (!isChosen && !isEncoded)
+            asked.partition = (await newKeyPlacer(name, partitionCount, signal))(members);
+        return isTombstone ? ifAgreed('No record with this key was found, so the tombstone may delete nothing.', [asked]) : [{...asked, isNew: true}];
+    }
+    if (!isTombstone)
+        return [found[0]];
+    const reached = found.filter(place => ['all', place.partition].includes(partition)), places = reached.length > 0 ? reached : [asked];
+    const missed = found.filter(place => place.hasValue && !reached.includes(place));
+    return missed.length === 0 ? places : ifAgreed(`The key keeps its value in ${partitionsText(missed)}. “By the key” deletes it everywhere.`, places);
+}
+
+async function store(name, places, members) {
+    for (const [done, {partition, key}] of places.entries()) {
+        const line = Object.entries({...key, ...members}).map(([member, json]) => `"${member}":${json}`).join(',');
+        await change('POST', [name, '.decoded', partition], `{${line}}\n`).catch(error => {
+            throw done === 0 ? error : new Error(`Only ${done} of ${places.length} tombstones are known to be stored: ${error.message}`);
+        });
+    }
+    const [{partition, isNew}] = places;
+    return notice('good', `The record is stored${partition === 'all' ? '' : ` in ${partitionsText(places)}`}. `,
+        isNew && 'No earlier record with this key was found. ',
+        link('Show the newest records', 'topics/records', {name, partition: places.length > 1 ? 'all' : partition}));
 }
 
 const headersOf = text => text.split('\n').filter(line => line.trim() !== '').flatMap(headerOf);
@@ -59,12 +100,11 @@ async function writeNew(main, {name}, signal) {
         field('Value', element('textarea', {name: 'value', rows: 8, spellcheck: false}), 'whole'),
         field('Headers, one a line', element('textarea', {name: 'headers', rows: 2, spellcheck: false, placeholder: 'name: value'}), 'whole'),
         submit('Write the record'),
-    ], async ({partition, key, keyFormat, value, valueFormat, headers}) => {
-        if (valueFormat === 'null' && value !== '')
+    ], async wish => {
+        if (wish.valueFormat === 'null' && wish.value !== '')
             throw new Error('A tombstone has no value: empty that field.');
-        const members = [memberOf('key', key === '' ? 'null' : keyFormat, key), memberOf('payload', valueFormat, value),
-            `"headers":${JSON.stringify(headersOf(headers))}`];
-        await change('POST', [name, '.decoded', partition], `{${members.join(',')}}\n`);
-        return notice('good', 'The record is stored. ', link('Show the newest records', 'topics/records', {name, partition}));
+        const members = {...membersFor('payload', wish.valueFormat, wish.value), headers: JSON.stringify(headersOf(wish.headers))};
+        const places = await placesFor(name, partitions.length, wish, members, signal);
+        return places.length > 0 ? store(name, places, members) : null;
     }));
 }

@@ -1,0 +1,99 @@
+// SPDX-License-Identifier: Apache-2.0
+// Finds the partitions of a key's records. Clients differ in their hashes, and compaction works within one partition.
+// `members` are those of a line of .json or .decoded, each as JSON text.
+import {KEY_FILE_BYTES_MAX, head, keyFile, list, nullIfMissing} from './files.js';
+import {membersOf} from './json.js';
+import {partitionerOf} from './partitioners.js';
+import {rightsOn} from './rights.js';
+import {search} from './search.js';
+
+const SAMPLE_RECORDS = 100, CONDITION_BYTES_MAX = 4096;
+
+const utf8 = text => new TextEncoder().encode(text);
+const hasKey = ({key = 'null', key_b64}) => key !== 'null' || key_b64 !== undefined;
+const hasValue = ({payload = 'null', payload_b64}) => payload !== 'null' || payload_b64 !== undefined;
+
+// Returns null for a key that the node has yet to encode by a schema.
+function bytesOf({key, key_b64, key_schema_id}) {
+    if (key_b64)
+        return Uint8Array.from(atob(JSON.parse(key_b64)), character => character.charCodeAt(0));
+    return key_schema_id > 0 || !key.startsWith('"') ? null : utf8(JSON.parse(key));
+}
+
+// A place stands for a key's last record in one partition. `key` has the members that write the same key again.
+const placeOf = (record, key) => ({partition: record.partition, ts: Number(record.ts), hasValue: hasValue(record), key});
+const storedKey = ({key, key_b64}) => key_b64 ? {key_b64} : {key_schema_id: 0, key};
+
+// The places with a value come first, the newest ahead. A deleted key keeps the place of its newest tombstone.
+function ranked(places) {
+    return [...places].sort((a, b) => b.hasValue - a.hasValue || b.ts - a.ts).filter((place, i) => i === 0 || place.hasValue);
+}
+
+async function searchPlaces(name, conditions, accepts, signal) {
+    const places = new Map();
+    for await (const {lines} of search([name, '.json', 'all'], conditions, signal)) {
+        for (const record of lines.map(membersOf).filter(hasKey).filter(accepts))
+            places.set(`${record.partition} ${bytesOf(record)}`, placeOf(record, storedKey(record)));
+    }
+    return ranked(places.values());
+}
+
+// Finds a key as its row shows it: under each version of its schema, or as a binary number.
+export const placesOfShownKey = (name, key, signal) => searchPlaces(name, {key}, () => true, signal);
+
+// A value needs only the latest record. The history costs more, because the node reads whole partitions for it.
+async function indexedPlaces(name, file, members, signal) {
+    const linesOf = view => head([name, '.keys', view, file], signal).catch(nullIfMissing);
+    const lines = hasValue(members) && await linesOf('.decoded') || await linesOf('.history') || [];
+    return ranked(new Map(lines.map(membersOf).map(record => [record.partition, placeOf(record, storedKey(members))])).values());
+}
+
+export async function placesOfKey(name, members, signal) {
+    const bytes = bytesOf(members);
+    if (!bytes)
+        return placesOfShownKey(name, members.key, signal);
+    const file = keyFile(bytes);
+    try {
+        if (utf8(file).length <= KEY_FILE_BYTES_MAX)
+            return await indexedPlaces(name, file, members, signal);
+    } catch (error) {
+        if (error.status !== 413 && error.status !== 507) // The history or the index is too large.
+            throw error;
+    }
+    const isCondition = !members.key_b64 && bytes.length > 0 && bytes.length < CONDITION_BYTES_MAX, wanted = String(bytes);
+    return searchPlaces(name, isCondition ? {key: JSON.parse(members.key)} : {}, record => String(bytesOf(record)) === wanted, signal);
+}
+
+// Returns a function that gives a new key the partition that the topic's producers would choose.
+export async function newKeyPlacer(name, partitionCount, signal) {
+    const records = (await head([name, '.json', `all@-${SAMPLE_RECORDS}`], signal, SAMPLE_RECORDS)).map(membersOf).filter(hasKey);
+    const place = partitionerOf(records.map(record => ({bytes: bytesOf(record), partition: record.partition})), partitionCount);
+    return members => bytesOf(members) ? place(bytesOf(members)) : 'all';
+}
+
+export const BLIND_PLACING = 'You may not read the topic, so keys are placed as by Java’s client. Their other records may be in other partitions.';
+
+// Returns a function from a record's members to partitions. A value belongs in the first one, and a tombstone in each.
+// If the function has `isBlind`, tell the user BLIND_PLACING before you write.
+export async function placer(name, signal) {
+    const [partitions, rights] = await Promise.all([list([name], signal), rightsOn(['topic', name], signal)]);
+    if (partitions.length === 1 || !rights.allows('READ'))
+        return Object.assign(async () => ['all'], {isBlind: partitions.length > 1});
+    const known = new Map();
+    let placeNew;
+    async function find(members) {
+        const places = await placesOfKey(name, members, signal);
+        if (places.length > 0)
+            return [...new Set(places.map(place => place.partition))];
+        placeNew ??= newKeyPlacer(name, partitions.length, signal);
+        return [(await placeNew)(members)];
+    }
+    return async members => {
+        if (!hasKey(members))
+            return ['all'];
+        const question = JSON.stringify([members.key, members.key_b64, members.key_schema_id, hasValue(members)]);
+        if (!known.has(question))
+            known.set(question, await find(members));
+        return known.get(question);
+    };
+}
