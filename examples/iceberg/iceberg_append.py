@@ -6,16 +6,14 @@ import pyarrow as arrow
 from pyiceberg.catalog import Catalog
 
 from iceberg_catalog import expire_snapshots, open_table, stored_progress
-from iceberg_columns import added_fields, convert, evolve, wanted_columns
 from iceberg_messages import Changed, Failure, Refusal, warn
+from iceberg_policy import Options, Policy
 from iceberg_progress import PROGRESS_KEY, Position
 from iceberg_resume import Resumption, span_of
 from iceberg_topic import Topic
 
 COMMIT_BYTES = 64 << 20
 ATTEMPTS_WITHOUT_PROGRESS = 10
-# The table has this property once it has plain JSON that no proposal of the same run has seen.
-UNPROPOSED_KEY = "topicfs.unproposed"
 
 
 def count_rows(count: int) -> str:
@@ -39,6 +37,8 @@ class Run:
     accepted: list[str]
     is_strict: bool
     proposes: bool
+    mode: str | None
+    rewrite_mib: int
     rows: int = 0
     errors: int = 0
     first_error: str = ""
@@ -59,6 +59,7 @@ class Run:
                 attempt = Attempt(self)
                 stored = attempt.stored
                 attempt.append_all()
+                attempt.policy.report_table()
                 return
             except Changed as change:
                 failures = failures + 1 if stored == last_stored else 1
@@ -89,6 +90,8 @@ class Attempt:
             self.topic.register_proposal()
         self.files = self.topic.files()
         self.progress, self.stored = Resumption(self.topic, topic_id, partitions, self.files, self.table, run.accepted).decide()
+        options = Options(run.mode, run.rewrite_mib, run.accepted, run.is_strict, run.proposes)
+        self.policy = Policy(self.table, self.topic.path, self.files, options)
         self.batches: list[arrow.RecordBatch] = []
         self.bytes = 0
 
@@ -102,7 +105,7 @@ class Attempt:
             position = self.progress.positions[partition]
             if end <= position.next < self.stable_ends[partition]:
                 self.progress.positions[partition] = Position(self.stable_ends[partition], position.mark)
-        if self.batches or self.progress.to_json() != self.stored:
+        if self.batches or self.progress.to_json() != self.stored or self.policy.needs_commit():
             self.commit()
 
     def add(self, partition: int, batch: arrow.RecordBatch) -> None:
@@ -126,26 +129,13 @@ class Attempt:
 
     def commit(self) -> None:
         self.check_topic()
-        stored, warnings = self.progress.to_json(), []
+        stored = self.progress.to_json()
         with self.table.transaction() as transaction:
-            if self.batches:
-                with transaction.update_schema() as update:
-                    warnings = evolve(update, self.table.schema().as_struct(), wanted_columns(self.batches))
-                struct = transaction.table_metadata.schema().as_struct()
-                if UNPROPOSED_KEY in self.table.properties and (added := added_fields(self.table.schema().as_struct(), struct)):
-                    warnings.append(f"new columns: {', '.join(added)}. Rows from runs without --propose may have these fields only "
-                                    "in _json.\nTo fill the columns in all rows, append the topic to a new table.")
-                if not self.run.proposes and any(batch["_json"].null_count < batch.num_rows for batch in self.batches):
-                    transaction.set_properties({UNPROPOSED_KEY: "true"})
-                rows = arrow.Table.from_batches(arrow.RecordBatch.from_struct_array(convert(batch.to_struct_array(), struct))
-                                                for batch in self.batches)
-            else:
-                rows = self.table.schema().as_arrow().empty_table()
+            rows = self.policy.prepare(transaction, self.batches, self.stored)
             # Offsets without rows get a snapshot too, because only snapshots make two commits conflict.
-            transaction.append(rows, {PROGRESS_KEY: stored})
+            transaction.append(rows, {PROGRESS_KEY: stored, **self.policy.summary})
             transaction.set_properties({PROGRESS_KEY: stored})
-        for warning in warnings:
-            warn(warning)
+        self.policy.report_commit()
         for batch in self.batches:
             self.run.count(batch)
         self.batches, self.bytes, self.stored = [], 0, stored

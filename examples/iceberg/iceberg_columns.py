@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Gives each field of a topic a column of the Iceberg table, and converts rows to those columns.
+"""Names and types the columns of a topic's fields, and adds columns to an append-only table.
 
-A column's comment names its field. So a field can have several columns, and users can rename them.
+A column's comment names its field. So users can rename columns, and in an append-only table a field can have several.
 """
 import itertools
 import re

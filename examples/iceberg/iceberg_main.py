@@ -26,7 +26,16 @@ def parse_arguments() -> argparse.Namespace:
                         help="go on after a refusal: %(choices)s")
     parser.add_argument("--propose", action="store_true", help="first register the schema that the topic proposes for its plain JSON")
     parser.add_argument("--strict", action="store_true", help="refuse rows that have an _error")
+    mode = parser.add_mutually_exclusive_group()
+    mode.add_argument("--append-only", dest="mode", action="store_const", const="append-only",
+                      help="from now on, never rewrite earlier rows; a changed type gets another column")
+    mode.add_argument("--mend", dest="mode", action="store_const", const="one-each",
+                      help="give each field of an append-only table one column with all values, from now on")
+    parser.add_argument("--rewrite-limit", metavar="MIB", type=int, default=1024,
+                        help="refuse to rewrite more data files than this when columns change; by default %(default)s")
     arguments = parser.parse_intermixed_args()
+    if arguments.rewrite_limit < 0:
+        parser.error("--rewrite-limit must not be negative")
     arguments.topic = Path(os.path.realpath(arguments.topic))
     if arguments.table is None:
         arguments.table = "topicfs." + re.sub(r"\W", "_", arguments.topic.name)
@@ -51,7 +60,8 @@ def main() -> int:
 
         topic = Topic(arguments.topic)
         catalog = open_catalog(arguments.catalog, arguments.warehouse, DATA_HOME / "warehouse")
-        Run(topic, catalog, arguments.table, arguments.accept, arguments.strict, arguments.propose).complete()
+        Run(topic, catalog, arguments.table, arguments.accept, arguments.strict, arguments.propose,
+            arguments.mode, arguments.rewrite_limit).complete()
         return 0
     except ImportError as error:
         explain_installation(error)

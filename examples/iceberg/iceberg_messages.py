@@ -9,6 +9,7 @@ REMEDIES = {
     "new-topic": "keep the table's rows and append this topic's records",
     "rollback": "append those rows again",
     "deleted-rows": "go on without those rows",
+    "misfit": "store such values rounded or as null, with an _error",
 }
 
 

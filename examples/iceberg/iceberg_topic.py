@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads a topic through its mount: the table files, the offsets, and single records."""
+import contextlib
 import errno
 import hashlib
 import json
@@ -30,18 +31,29 @@ class TableFile(NamedTuple):
     last: int
     path: Path
 
+    def schemas_hash(self) -> str:
+        return self.path.name.split("-")[3]
+
+    def schema(self) -> arrow.Schema:
+        with self.reader() as reader:
+            return reader.schema_arrow
+
     def batches(self, start: int, end: int) -> Iterator[arrow.RecordBatch]:
         """Yields the rows from `start` to before `end`. The node makes a file when it is opened, so others stay closed."""
         if max(start, self.first) >= min(end, self.last + 1):
             return
+        with self.reader() as reader:
+            for batch in reader.iter_batches(CELLS_IN_BATCH // reader.metadata.num_columns, use_threads=False):
+                offsets = batch["_offset"]
+                batch = batch.filter(compute.and_(compute.greater_equal(offsets, start), compute.less(offsets, end)))
+                if batch.num_rows > 0:
+                    yield batch
+
+    @contextlib.contextmanager
+    def reader(self) -> Iterator[parquet.ParquetFile]:
         try:
             with open(self.path, "rb") as file:
-                reader = parquet.ParquetFile(file, pre_buffer=False, page_checksum_verification=True)
-                for batch in reader.iter_batches(CELLS_IN_BATCH // reader.metadata.num_columns, use_threads=False):
-                    offsets = batch["_offset"]
-                    batch = batch.filter(compute.and_(compute.greater_equal(offsets, start), compute.less(offsets, end)))
-                    if batch.num_rows > 0:
-                        yield batch
+                yield parquet.ParquetFile(file, pre_buffer=False, page_checksum_verification=True)
         except OSError as error:
             if error.errno in (errno.ESTALE, errno.ENOENT):
                 raise Changed(f"{self.path} was replaced") from error

@@ -160,7 +160,7 @@ def test_rollback(pair: Pair) -> None:
 
 def test_opens_only_new_files(pair: Pair) -> None:
     pair.numbers(0)
-    pair.run()
+    pair.run("--propose")
     pair.numbers(1, day=1)
     pair.propose()
     with mock.patch("iceberg_topic.open", side_effect=open) as opened:
@@ -176,7 +176,7 @@ def test_nested_changes(pair: Pair) -> None:
         pair.register(record("Row", s=record("Inner", **fields), l={"type": "array", "items": "Inner"},
                              m={"type": "map", "values": "Inner"}, plain={"type": "array", "items": fields["b"]}))
         pair.write({"s": value, "l": [value], "m": {"k": value}, "plain": [value["b"]]}, file=".decoded/0")
-        return pair.run()
+        return pair.run("--append-only")
 
     append({"a": "int", "b": "long", "f": "float"}, {"a": 1, "b": 2**53 + 1, "f": 0.5})
     said = append({"a": "long", "b": "double", "f": "double", "c": "string"}, {"a": 2**40, "b": 2.5, "f": 0.1, "c": "new"})
@@ -193,7 +193,7 @@ def test_type_changes(pair: Pair) -> None:
     for kind, value, is_new in steps:
         pair.register({**typed(v=kind), "title": str(value)})
         pair.write({"v": value})
-        assert ("must now combine" in pair.run()) == is_new, kind
+        assert ("must now combine" in pair.run("--append-only")) == is_new, kind
     rows = pair.table().scan().to_arrow().sort_by("_offset").to_pylist()
     found = [(name, value) for row in rows for name, value in row.items() if name[0] == "v" and value is not None]
     assert found == [("v", 1), ("v_double", 2.5), ("v_decimal", Decimal("1.5")), ("v_decimal", Decimal("123456.5")),
@@ -255,7 +255,7 @@ def test_proposal_during_run(pair: Pair) -> None:
 
 
 def test_own_proposal(pair: Pair) -> None:
-    pair.run("--propose")
+    pair.run("--propose", "--append-only")
     pair.write({"a": 1, "b": None, "s": {"x": 1, "y": None, "z": []}})
     with before(Topic, "files", lambda: pair.write({"a": 2, "b": 3, "late": [4]})):
         pair.run("--propose")
@@ -268,7 +268,7 @@ def test_own_proposal(pair: Pair) -> None:
 
 def test_late_proposal(pair: Pair) -> None:
     pair.write({"a": 1, "s": {"x": 1}})
-    pair.run("--propose")
+    pair.run("--propose", "--append-only")
     pair.write({"a": 2, "early": 1})
     assert "new columns" not in pair.run("--propose")
     pair.write({"b": 5, "s": {"y": 1}})
@@ -410,9 +410,9 @@ def after_cut_compacted(pair: Pair) -> None:
     pair.expect(range(6))
 
 
-def main(prefix: str) -> int:
+def main(prefix: str, cases: dict[str, Any]) -> int:
     status = 0
-    for name, case in list(globals().items()):
+    for name, case in list(cases.items()):
         if name.startswith(prefix) and re.search(os.environ.get("CASES", ""), name):
             try:
                 case(Pair(name.removeprefix(prefix)))
@@ -423,4 +423,4 @@ def main(prefix: str) -> int:
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1]))
+    sys.exit(main(sys.argv[1], globals()))

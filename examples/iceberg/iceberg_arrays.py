@@ -1,0 +1,65 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Converts, searches and compares whole columns of Arrow."""
+import re
+
+import pyarrow as arrow
+import pyarrow.compute as compute
+from pyiceberg.types import IcebergType, ListType, MapType, NestedField, StructType
+
+from iceberg_columns import can_hold, iceberg_type
+from iceberg_layout import find_field
+
+
+class Inexact(Exception):
+    """A cast might change a value, or leave a required one null."""
+
+
+def carry(values: arrow.Array, column: NestedField, target: arrow.DataType) -> arrow.Array:
+    """Gives a field of the topic the names and types of its column. The values must not be a slice."""
+    kind, source = column.field_type, values.type
+    if column.required and values.null_count > 0:
+        raise Inexact
+    if arrow.types.is_null(source):
+        return arrow.nulls(len(values), target)
+    if isinstance(kind, StructType) and arrow.types.is_struct(source):
+        fields = dict(zip(source.names, values.flatten()))
+        sources = [arrow.nulls(len(values)) if (name := find_field(child, kind, fields)) is None else fields[name] for child in kind.fields]
+        children = [carry(array, child, field.type) for array, child, field in zip(sources, kind.fields, target)]
+        return arrow.StructArray.from_arrays(children, fields=list(target), mask=values.is_null())
+    if isinstance(kind, MapType) and arrow.types.is_map(source):
+        return arrow.MapArray.from_arrays(values.offsets, carry(values.keys, kind.key_field, target.key_type),
+                                          carry(values.items, kind.value_field, target.item_type), target, mask=values.is_null())
+    if isinstance(kind, ListType) and arrow.types.is_list(source):
+        elements = carry(values.values, kind.element_field, target.value_type)
+        return arrow.LargeListArray.from_arrays(values.offsets, elements, target, mask=values.is_null())
+    if not can_hold(kind, iceberg_type(source)) or (source, target) == (arrow.float64(), arrow.float32()):
+        raise Inexact
+    try:
+        return values.cast(target)
+    except arrow.ArrowInvalid as error:
+        raise Inexact from error
+
+
+def covers(source: arrow.DataType, kind: IcebergType) -> bool:
+    """False if a struct has a column that no field of the source fills."""
+    if isinstance(kind, StructType) and arrow.types.is_struct(source):
+        return all((name := find_field(child, kind, source.names)) is not None and covers(source.field(name).type, child.field_type)
+                   for child in kind.fields)
+    if isinstance(kind, MapType) and arrow.types.is_map(source):
+        return covers(source.item_type, kind.value_type)
+    return covers(source.value_type, kind.element_type) if isinstance(kind, ListType) and arrow.types.is_list(source) else True
+
+
+def mentions(texts: arrow.Array, field: str) -> arrow.Array:
+    """Marks at least the JSON texts that have a value for the field, however its name is spelled there."""
+    letters = re.findall("[A-Za-z0-9]", re.sub(r"_\d+$", "", field))
+    pattern = "[^a-z0-9]*".join([*letters, r'"\s*:\s*[^n\s]']) + r'|(?:\\[^"]|[^\x00-\x7f])[^"]*"\s*:'
+    return compute.match_substring_regex(texts, pattern, ignore_case=True).fill_null(False)
+
+
+def equal_or_null(one: arrow.Array, other: arrow.Array) -> arrow.Array:
+    return compute.coalesce(compute.equal(one, other.cast(one.type)), compute.and_(one.is_null(), other.is_null()))
+
+
+def are_equal(one: arrow.Array, other: arrow.Array) -> bool:
+    return one.equals(other) or repr(one.to_pylist()) == repr(other.to_pylist())  # NaN does not equal itself.
