@@ -99,7 +99,7 @@ def to_moment(value: Any, spelling: Spelling) -> datetime.datetime:
     count, is_ms = to_number(value, spelling), spelling.type == "timestamp_ms"
     # The node distrusts a proposed unit for milliseconds that could be seconds, and for seconds before 2001.
     is_doubtful = 0 < count < 4_102_444_800 if is_ms else count < 10**9
-    require(abs(count) < 10**15 and not (spelling.is_proposed and is_doubtful))
+    require(abs(count) < 10**15 and not (spelling.is_proposed and is_doubtful) and not (is_ms and count % 1))
     return EPOCH + datetime.timedelta(microseconds=math.floor(count * (1000 if is_ms else 10**6)))
 
 

@@ -4,20 +4,24 @@
 
   size      topics of 1 and 8 million records: the first run, a run with 10,000 new records, and one with none
   commits   a run with 100 new records, after more and more such runs
+  release   appends without a change of columns, beside the command of release 0.5.0; the best of the rounds
 
     TOPICFS_PYTHON=$(echo ~/.cache/topicfs-tests/iceberg-*/bin/python) tests/bench/iceberg.py --build build-release --rounds 1
 
-`tests/table/iceberg.sh` fetches pyiceberg. Each figure is from one run.
+`tests/table/iceberg.sh` fetches pyiceberg. Each other figure is from one run.
 """
 
 import os
 import pathlib
+import subprocess
 
 import table
 from schemas import Node
 from table import Bench
 
-COMMAND = pathlib.Path(__file__).resolve().parents[2] / "examples/iceberg/topicfs-iceberg"
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+COMMAND = "examples/iceberg/topicfs-iceberg"
+RELEASE = "c8bb96ed"
 
 
 def write(topic: pathlib.Path, count: int) -> None:
@@ -34,16 +38,22 @@ def node_seconds(node: Node) -> float:
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-def append(bench: Bench, node: Node, name: str, count: int) -> list[str]:
-    """Writes the records, and returns the figures of the run that appends them."""
-    write(node.mount / name, count)
-    before = node_seconds(node)
-    pid = os.posix_spawn(COMMAND, [COMMAND, node.mount / name, "--warehouse", bench.folder / "warehouse"], os.environ,
+def run_command(tree: pathlib.Path, topic: pathlib.Path, warehouse: pathlib.Path) -> tuple[float, int]:
+    """Returns the seconds of CPU and the peak memory in MiB."""
+    pid = os.posix_spawn(tree / COMMAND, [tree / COMMAND, topic, "--warehouse", warehouse], os.environ,
                          file_actions=[(os.POSIX_SPAWN_OPEN, 1, os.devnull, os.O_WRONLY, 0)])
     _, status, usage = os.wait4(pid, 0)
     if status != 0:
         raise RuntimeError("topicfs-iceberg failed")
-    return [f"{usage.ru_utime + usage.ru_stime:.1f} s", f"{usage.ru_maxrss >> 10} MiB", f"{node_seconds(node) - before:.2f} s"]
+    return usage.ru_utime + usage.ru_stime, usage.ru_maxrss >> 10
+
+
+def append(bench: Bench, node: Node, name: str, count: int) -> list[str]:
+    """Writes the records, and returns the figures of the run that appends them."""
+    write(node.mount / name, count)
+    before = node_seconds(node)
+    seconds, memory = run_command(ROOT, node.mount / name, bench.folder / "warehouse")
+    return [f"{seconds:.1f} s", f"{memory} MiB", f"{node_seconds(node) - before:.2f} s"]
 
 
 def measure_size(bench: Bench, node: Node) -> None:
@@ -59,7 +69,23 @@ def measure_commits(bench: Bench, node: Node) -> None:
             table.print_cells(f"100 new records, run {number}", *figures)
 
 
-WORKS = {"size": measure_size, "commits": measure_commits}
+def measure_release(bench: Bench, node: Node) -> None:
+    archive = subprocess.check_output(["git", "-C", ROOT, "archive", RELEASE, "examples/iceberg"])
+    subprocess.run(["tar", "-xC", bench.folder], input=archive, check=True)
+    topic, trees = node.mount / "release", {RELEASE: bench.folder, "this tree": ROOT}
+
+    def append_with_both(count: int) -> list[tuple[float, int]]:
+        write(topic, count)
+        return [run_command(tree, topic, bench.folder / f"warehouse{index}") for index, tree in enumerate(trees.values())]
+
+    append_with_both(1000)
+    for count in 100, int(300_000 * bench.scale):
+        best = [min(runs) for runs in zip(*(append_with_both(count) for _ in range(bench.arguments.rounds)))]
+        for name, (seconds, memory) in zip(trees, best):
+            table.print_cells(f"{count:,} new records, {name}", f"{seconds:.2f} s ({seconds / best[0][0]:.0%})", f"{memory} MiB", "")
+
+
+WORKS = {"size": measure_size, "commits": measure_commits, "release": measure_release}
 
 
 def measure_all(bench: Bench) -> None:

@@ -126,7 +126,8 @@ def test_key_gets_schema(pair: Pair) -> None:
 
 
 def test_only_changed_files(pair: Pair) -> None:
-    pair.write({"a": 0.5, "b": None}, {"a": float("nan")})
+    with open(pair.path / "0", "a") as file:
+        file.write('{"a":0.5,"b":null}\n{"a":NaN}\n')
     pair.run("--propose")
     first = data_files(pair)
     pair.write({"b": 1, "l": [{"x": 1}]})
