@@ -98,6 +98,29 @@ def test_values_after_retention(pair: Pair) -> None:
     run_and_compare(pair, purge=len(samples))
 
 
+def test_notations_after_retention(pair: Pair) -> None:
+    pair.register(typed(v="integer"))
+    pair.write({"v": "12.000", "at": "01.02.2025"}, {"v": "1.234.567", "at": "Jan 5, 2026 3:04 PM"}, {"at": "soon"})
+    pair.run()
+    pair.write({"v": 1})
+    pair.purge(3)
+    pair.register({"type": "object", "properties": {"v": {"x-topicfs-type": "integer", "x-topicfs-thousands": "."},
+                                                    "at": {"x-topicfs-type": "local_timestamp", "x-topicfs-date-order": "dmy"}}})
+    pair.run()
+    pair.expect_columns(v=[12000, 1234567, None, 1], at=[datetime.datetime(2025, 2, 1), datetime.datetime(2026, 1, 5, 15, 4), None, None])
+    assert pair.table().scan("_error is not null").to_arrow()["_offset"].to_pylist() == [2]
+
+
+def test_position_deletes(pair: Pair) -> None:
+    """pyiceberg cannot write the delete files that Spark and Trino write."""
+    pair.numbers(0, 1, 2)
+    pair.run()
+    with mock.patch("iceberg_earlier._read_all_delete_files", return_value={data_files(pair).pop(): [arrow.chunked_array([[1]])]}):
+        with mock.patch("iceberg_earlier.BATCH_BYTES", 1):
+            pair.run("--propose")
+    pair.expect_columns(n=[0, 2])
+
+
 def test_avro_after_retention(pair: Pair) -> None:
     for number, text, value in ("long", "string", 1), ("double", "bytes", 2.5):
         pair.run()
