@@ -1,27 +1,32 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Opens the catalog and the table, guards the table's commits, and expires old snapshots."""
+"""Opens the catalog and the table, and guards the table's commits."""
 import fcntl
 import os
 from pathlib import Path
 from typing import Any
 
+import pyarrow as arrow
 from pyiceberg.catalog import Catalog, load_catalog
 from pyiceberg.exceptions import CommitFailedException, NoSuchNamespaceError, NoSuchTableError
 from pyiceberg.io import FileIO, OutputFile
 from pyiceberg.io.pyarrow import PyArrowFileIO
 from pyiceberg.table import CommitTableResponse, Table
+from pyiceberg.table.metadata import TableMetadata
 from pyiceberg.table.snapshots import Snapshot
 from pyiceberg.table.update import AddSnapshotUpdate, TableRequirement, TableUpdate
+from pyiceberg.transforms import UnknownTransform
 from pyiceberg.utils.config import Config
 
 from iceberg_columns import FIRST_SCHEMA
-from iceberg_messages import Changed, Failure
+from iceberg_messages import Changed, Failure, Refusal
 from iceberg_progress import PROGRESS_KEY
 
 KEEP_KEY = "topicfs.snapshots.keep"
 # Without these, each commit would cost more than the one before.
 NEW_TABLE_PROPERTIES = {KEEP_KEY: "100", "commit.manifest-merge.enabled": "true", "commit.manifest.target-size-bytes": "1048576",
                         "write.metadata.delete-after-commit.enabled": "true"}
+# A changed key costs the rewrite of a file, and each run may keep a copy of the whole table.
+NEW_CURRENT_PROPERTIES = NEW_TABLE_PROPERTIES | {KEEP_KEY: "20", "write.target-file-size-bytes": str(64 << 20)}
 
 
 class SyncedFileIO(PyArrowFileIO):
@@ -85,6 +90,11 @@ def remove_files(snapshot: Snapshot, io: FileIO) -> None:
     io.delete(snapshot.manifest_list)
 
 
+def may_remove_files(metadata: TableMetadata) -> bool:
+    """An owner turns gc.enabled off when other tables share the files."""
+    return metadata.properties.get("gc.enabled", "true").lower() == "true"
+
+
 class CatalogWithoutRetries:
     """After a conflict pyiceberg would append the same rows on top of the other run's commit, which has them already.
 
@@ -96,6 +106,11 @@ class CatalogWithoutRetries:
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self.catalog, name)
+
+    def _delete_old_metadata(self, io: FileIO, base: TableMetadata, metadata: TableMetadata) -> None:
+        """pyiceberg calls this after each commit, and ignores gc.enabled."""
+        if may_remove_files(metadata):
+            self.catalog._delete_old_metadata(io, base, metadata)
 
     def commit_table(self, table: Table, requirements: tuple[TableRequirement, ...],
                      updates: tuple[TableUpdate, ...]) -> CommitTableResponse:
@@ -111,7 +126,26 @@ class CatalogWithoutRetries:
             raise Changed(f"the commit failed: {error}") from error
 
 
-def open_table(catalog: Catalog, name: str) -> Table:
+def check_writable(table: Table) -> None:
+    if table.format_version > 2:
+        raise Refusal(f"the table has Iceberg's format version {table.format_version}, and pyiceberg writes only 1 and 2. "
+                      "Name a new table, or create one with format-version=2.")
+    for field in table.spec().fields:
+        if isinstance(field.transform, UnknownTransform):
+            raise Refusal(f"pyiceberg cannot compute the table's partition field {field.name}. Change the table's partitioning.")
+
+
+def check_partition_columns(metadata: TableMetadata, rows: arrow.Table) -> None:
+    columns = rows[:0]
+    while any(map(arrow.types.is_struct, columns.schema.types)):
+        columns = columns.flatten()
+    for field in metadata.spec().fields:
+        if (name := metadata.schema().find_column_name(field.source_id)) not in columns.column_names:
+            raise Refusal(f"the table is partitioned by {name or field.name}, but the topic has no such column of that type.\n"
+                          "Register a schema with that field, add --propose for plain JSON, or change the table's partitioning.")
+
+
+def open_table(catalog: Catalog, name: str, is_current: bool = False) -> Table:
     try:
         table = catalog.load_table(name)
     except (NoSuchTableError, NoSuchNamespaceError):
@@ -122,30 +156,12 @@ def open_table(catalog: Catalog, name: str) -> Table:
             # The error for an existing namespace depends on the catalog, on the user's rights, and on a race with another run.
             if not catalog.namespace_exists(namespace):
                 raise
-        table = catalog.create_table_if_not_exists(name, FIRST_SCHEMA, properties=dict(NEW_TABLE_PROPERTIES))
+        properties = NEW_CURRENT_PROPERTIES if is_current else NEW_TABLE_PROPERTIES
+        table = catalog.create_table_if_not_exists(name, FIRST_SCHEMA, properties=dict(properties))
+    check_writable(table)
     table.catalog = CatalogWithoutRetries(catalog)
     return table
 
 
 def stored_progress(snapshot: Snapshot) -> str | None:
     return None if snapshot.summary is None else snapshot.summary.get(PROGRESS_KEY)
-
-
-def expire_snapshots(table: Table) -> None:
-    """Expires this program's oldest snapshots. It waits until there are a tenth too many, because that takes a commit."""
-    setting = table.properties.get(KEEP_KEY)
-    if setting is None:
-        return
-    if not setting.isdecimal() or (keep := int(setting)) == 0:
-        raise Failure(f"the table's property {KEEP_KEY} must be a positive number, but is {setting!r}")
-    own = sorted(filter(stored_progress, table.snapshots()), key=lambda snapshot: snapshot.timestamp_ms)
-    named = {reference.snapshot_id for reference in table.refs().values()}
-    old = [snapshot for snapshot in own[:-keep] if snapshot.snapshot_id not in named]
-    if len(old) <= keep // 10:
-        return
-    try:
-        table.maintenance.expire_snapshots().by_ids([snapshot.snapshot_id for snapshot in old]).commit()
-        for snapshot in old:
-            table.io.delete(snapshot.manifest_list)
-    except (ValueError, FileNotFoundError) as error:
-        raise Changed(f"another writer has expired the same snapshots: {error}") from error

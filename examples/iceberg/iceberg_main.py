@@ -22,6 +22,7 @@ def parse_arguments() -> argparse.Namespace:
     place.add_argument("--catalog", metavar="NAME", help="a catalog in ~/.pyiceberg.yaml; by default pyiceberg's default catalog")
     place.add_argument("--warehouse", metavar="DIRECTORY", type=Path,
                        help="a local SQLite catalog with its tables; without a default catalog, ~/.local/share/topicfs/warehouse")
+    parser.add_argument("--current", action="store_true", help="keep only each key's latest row, and no deleted keys")
     parser.add_argument("--accept", metavar="KIND", action="append", default=[], choices=REMEDIES,
                         help="go on after a refusal: %(choices)s")
     parser.add_argument("--propose", action="store_true", help="first register the schema that the topic proposes for its plain JSON")
@@ -34,6 +35,8 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--rewrite-limit", metavar="MIB", type=int, default=1024,
                         help="refuse to rewrite more data files than this when columns change; by default %(default)s")
     arguments = parser.parse_intermixed_args()
+    if arguments.current and arguments.mode == "append-only":
+        parser.error("--current replaces rows, so it excludes --append-only")
     if arguments.rewrite_limit < 0:
         parser.error("--rewrite-limit must not be negative")
     arguments.topic = Path(os.path.realpath(arguments.topic))
@@ -56,12 +59,14 @@ def main() -> int:
     try:
         from iceberg_append import Run
         from iceberg_catalog import open_catalog
+        from iceberg_current import CurrentRun
         from iceberg_topic import Topic
 
         topic = Topic(arguments.topic)
         catalog = open_catalog(arguments.catalog, arguments.warehouse, DATA_HOME / "warehouse")
-        Run(topic, catalog, arguments.table, arguments.accept, arguments.strict, arguments.propose,
-            arguments.mode, arguments.rewrite_limit).complete()
+        kind = CurrentRun if arguments.current else Run
+        kind(topic, catalog, arguments.table, arguments.accept, arguments.strict, arguments.propose,
+             arguments.mode, arguments.rewrite_limit).complete()
         return 0
     except ImportError as error:
         explain_installation(error)

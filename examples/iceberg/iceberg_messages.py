@@ -5,12 +5,17 @@ import sys
 # What --accept does about each kind of refusal.
 REMEDIES = {
     "retention": "go on without those records",
+    "tombstones": "append a tombstone for each of those keys",
+    "keyless": "leave out the records that have no key",
+    "similar": "append such records, which may repeat rows",
     "cut": "keep the table's rows and append the records that replaced them",
     "new-topic": "keep the table's rows and append this topic's records",
     "rollback": "append those rows again",
     "deleted-rows": "go on without those rows",
     "misfit": "store such values rounded or as null, with an _error",
 }
+CURRENT_STATE_REMEDIES = REMEDIES | dict.fromkeys(["cut", "new-topic", "rollback", "deleted-rows"],
+                                                  "replace the table's rows with the topic's state")
 
 
 class Failure(Exception):
@@ -30,9 +35,9 @@ def warn(text: str) -> None:
         print(f"topicfs-iceberg: {line}", file=sys.stderr)
 
 
-def refuse_unless_accepted(accepted: list[str], problems: list[str], *kinds: str) -> None:
+def refuse_unless_accepted(accepted: list[str], problems: list[str], *kinds: str, remedies: dict[str, str] = REMEDIES) -> None:
     """Any one of the kinds accepts the problems."""
     if problems and not set(kinds) & set(accepted):
-        raise Refusal("\n".join(problems + [f"To {REMEDIES[kind]}, add --accept {kind} for one run." for kind in kinds]))
+        raise Refusal("\n".join(problems + [f"To {remedies[kind]}, add --accept {kind} for one run." for kind in kinds]))
     for problem in problems:
         warn(f"accepted: {problem}")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Decides at which offsets a run goes on, and refuses if the topic no longer continues the table."""
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Iterator
 
 import pyarrow as arrow
@@ -10,12 +10,11 @@ from pyiceberg.table import Table
 from pyiceberg.table.snapshots import ancestors_of
 
 from iceberg_catalog import stored_progress
-from iceberg_columns import field_of
-from iceberg_messages import Refusal, refuse_unless_accepted, warn
+from iceberg_identity import Row, column_names, table_rows
+from iceberg_messages import CURRENT_STATE_REMEDIES, REMEDIES, Refusal, refuse_unless_accepted, warn
 from iceberg_progress import PROGRESS_KEY, Position, Progress, Span
+from iceberg_repeats import note_displaced
 from iceberg_topic import TableFile, Topic
-
-Row = dict[str, Any]
 
 
 def span_of(batch: arrow.RecordBatch) -> Span:
@@ -25,16 +24,12 @@ def span_of(batch: arrow.RecordBatch) -> Span:
 
 
 def rows_in(table: Table, span: Span) -> Iterator[Row]:
-    """Yields the table's rows with the names of the topic's fields, and without their nulls."""
-    fields = {column.name: field_of(column) for column in table.schema().fields}
-    names = {field: name for name, field in fields.items()}
+    names = column_names(table)
     terms = [EqualTo(names["_partition"], span.partition),
              GreaterThanOrEqual(names["_offset"], span.first), LessThanOrEqual(names["_offset"], span.last)]
     if span.earliest is not None:
         terms += [GreaterThanOrEqual(names["_timestamp"], span.earliest), LessThanOrEqual(names["_timestamp"], span.latest)]
-    for batch in table.scan(And(*terms)).to_arrow_batch_reader():
-        for row in batch.to_pylist():
-            yield {fields[name]: value for name, value in row.items() if value is not None}
+    return table_rows(table, And(*terms))
 
 
 def agree(one: Any, other: Any) -> bool:
@@ -63,6 +58,12 @@ class Resumption:
     files: dict[int, list[TableFile]]
     table: Table
     accepted: list[str]
+    is_current: bool
+    # A table of the current state drops each partition's rows from this offset on.
+    read_again: dict[int, int] = field(default_factory=dict)
+
+    def refuse(self, problems: list[str], *kinds: str) -> None:
+        refuse_unless_accepted(self.accepted, problems, *kinds, remedies=CURRENT_STATE_REMEDIES if self.is_current else REMEDIES)
 
     def decide(self) -> tuple[Progress, str | None]:
         """Returns where to go on, and the JSON that the table has stored."""
@@ -73,10 +74,16 @@ class Resumption:
         if stored is None:
             return self.begin(), None
         progress = Progress.from_json(stored)
+        if progress.is_current != self.is_current:
+            raise Refusal("the table has the topic's current state. Add --current, or name another table." if progress.is_current else
+                          "the table has every record of the topic. For --current, name another table.")
         if in_snapshot is None:
             self.check_rollback(progress)
         self.check_identity(progress)
         self.check_cuts(progress)
+        if in_snapshot is None and self.is_current:
+            # No missing row reveals the rollback of a deletion.
+            self.restart(progress)
         self.check_retention(progress)
         return progress, stored
 
@@ -87,7 +94,7 @@ class Resumption:
         for partition, position in positions.items():
             if position.next > 0:
                 warn(f"partition {partition}: the new table begins at offset {position.next}, where the log starts")
-        return Progress(self.topic.path.name, self.topic_id, positions)
+        return Progress(self.topic.path.name, self.topic_id, positions, is_current=self.is_current)
 
     def check_rollback(self, progress: Progress) -> None:
         """A rollback leaves the property as it is, but always removes the rows of the last commit."""
@@ -96,7 +103,7 @@ class Resumption:
             return
         problem = (f"the table lacks its last rows, offsets {span.first} to {span.last} of partition {span.partition}. "
                    "It was rolled back, or they were deleted.")
-        refuse_unless_accepted(self.accepted, [problem], "rollback", "deleted-rows")
+        self.refuse([problem], "rollback", "deleted-rows")
         progress.last_rows = None
         if "rollback" in self.accepted:
             self.rewind(progress, list(progress.positions))
@@ -105,7 +112,7 @@ class Resumption:
         if progress.topic_id != self.topic_id:
             problem = (f"{self.topic.path.name} was made anew, or is another topic: its id is {self.topic_id}, "
                        f"and the table is from {progress.topic} with the id {progress.topic_id}.")
-            refuse_unless_accepted(self.accepted, [problem], "new-topic")
+            self.refuse([problem], "new-topic")
             self.rewind(progress, list(progress.positions))
         progress.topic, progress.topic_id = self.topic.path.name, self.topic_id
 
@@ -113,7 +120,7 @@ class Resumption:
         cut = [partition for partition, position in progress.positions.items() if self.is_cut(partition, position)]
         problems = [f"partition {partition}: the log was cut below offset {progress.positions[partition].next}, "
                     "up to which the table has read it." for partition in cut]
-        refuse_unless_accepted(self.accepted, problems, "cut")
+        self.refuse(problems, "cut")
         self.rewind(progress, cut)
 
     def is_cut(self, partition: int, position: Position) -> bool:
@@ -148,15 +155,28 @@ class Resumption:
                 problems.append(f"partition {partition}: retention or a purge removed offsets {position.next} to {start - 1} "
                                 "before they were appended.")
                 progress.positions[partition] = Position(start)
-        refuse_unless_accepted(self.accepted, problems, "retention")
+        self.refuse(problems, "retention")
 
     def rewind(self, progress: Progress, partitions: list[int]) -> None:
         """Goes back to the last record that both the log and the table have. So a restored topic repeats no rows."""
+        if partitions and self.is_current:
+            self.restart(progress)
+            return
         for partition in partitions:
             end = progress.positions.pop(partition).next
             if partition in self.partitions:
                 progress.positions[partition] = self.after_common_records(partition, end)
                 warn(f"partition {partition} goes on at offset {progress.positions[partition].next}")
+            note_displaced(progress, self.table, partition, progress.positions.get(partition, Position(0)).next)
+
+    def restart(self, progress: Progress) -> None:
+        """A lost record may have replaced any earlier one, so the current state needs the whole topic again."""
+        for partition in list(progress.positions):
+            end = progress.positions.pop(partition).next
+            self.read_again[partition] = 0
+            if partition in self.partitions:
+                self.read_again[partition] = min(end, self.topic.offset(partition, "start"))
+                progress.positions[partition] = Position(self.read_again[partition])
 
     def after_common_records(self, partition: int, end: int) -> Position:
         for file in reversed(self.files[partition]):

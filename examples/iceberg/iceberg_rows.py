@@ -14,13 +14,14 @@ from pyiceberg.types import DoubleType, IcebergType, ListType, MapType, NestedFi
 import iceberg_values as values
 from iceberg_arrays import Inexact, carry, mentions
 from iceberg_columns import field_of
+from iceberg_identity import KEY_COLUMN
 from iceberg_layout import FIXED_FIELDS, Layout, find_field
 from iceberg_messages import Refusal, refuse_unless_accepted
 from iceberg_spelling import Spelling, read_spelling
 
 # No field of a record's value fills these columns.
 OWN_FIELDS = {*FIXED_FIELDS, "_tombstone", "_headers", "_type", "_messages", "_key_text", "_key_json", "_key_bytes", "_key_type",
-              "_key_schema_id", "_key_messages"}
+              "_key_schema_id", "_key_messages", KEY_COLUMN}
 MISFIT = "does not fit its column"
 Columns = dict[str, arrow.Array]
 

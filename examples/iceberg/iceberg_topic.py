@@ -85,6 +85,9 @@ class Topic:
     def is_compacted(self) -> bool:
         return "compact" in (self.path / ".config/cleanup.policy").read_text()
 
+    def delete_retention_ms(self) -> int:
+        return int((self.path / ".config/delete.retention.ms").read_text())
+
     def register_proposal(self) -> None:
         subject = self.path.parent / ".schemas" / f"{self.path.name}-value"
         try:

@@ -1,0 +1,72 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds the keys whose tombstones compaction has removed before a run could read them."""
+import time
+from typing import Iterator, NamedTuple
+
+import pyarrow as arrow
+from pyiceberg.expressions import And, EqualTo, GreaterThanOrEqual, LessThan
+from pyiceberg.table import Table
+
+from iceberg_identity import KEY_COLUMN, KEY_FIELDS, Row, column_names, key_of, keys_of, table_rows
+from iceberg_progress import Progress
+from iceberg_topic import TableFile, Topic
+
+
+class Missed(NamedTuple):
+    partition: int
+    gap: int  # The first unread offset that has no record.
+    last_rows: dict[str, Row]  # By key.
+
+    def problem(self) -> str:
+        example = next(iter(self.last_rows.values()))["_offset"]
+        return (f"partition {self.partition}: compaction removed the tombstones of {len(self.last_rows)} of the table's keys "
+                f"before they were appended. One is the key at offset {example}.")
+
+    def tombstones(self, schema: arrow.Schema) -> arrow.RecordBatch:
+        common = {"_partition": self.partition, "_offset": self.gap, "_tombstone": True,
+                  "_error": "compaction removed this tombstone, so its offset and time are estimates"}
+        return arrow.RecordBatch.from_pylist([row | common for row in self.last_rows.values()], schema)
+
+
+def first_gap(files: list[TableFile], start: int, end: int) -> int:
+    expected = start
+    for file in files:
+        for batch in file.batches(start, end):
+            for offset in batch["_offset"].to_pylist():
+                if offset != expected:
+                    return expected
+                expected += 1
+    return expected
+
+
+def living_keys(table: Table, partition: int, start: int, end: int) -> dict[str, Row]:
+    names = column_names(table)
+    condition = And(EqualTo(names["_partition"], partition), GreaterThanOrEqual(names["_offset"], start), LessThan(names["_offset"], end))
+    fields = [KEY_COLUMN] if KEY_COLUMN in names else [*KEY_FIELDS, "_timestamp", "_tombstone"]
+    latest: dict[str, Row] = {}
+    for row in table_rows(table, condition, [*fields, "_offset"]):
+        key = row.get(KEY_COLUMN) or key_of(row)
+        if key is not None and row["_offset"] >= latest.get(key, row)["_offset"]:
+            latest[key] = row
+    return {key: row for key, row in latest.items() if not row.get("_tombstone")}
+
+
+def missed_tombstones(topic: Topic, files: dict[int, list[TableFile]], table: Table, progress: Progress) -> Iterator[Missed]:
+    """Compaction keeps a record of each living key. Comparing all keys is slow, so only a late run that meets a gap does it."""
+    # The other half is a margin for clocks that differ, and for the time that this run takes.
+    if not topic.is_compacted() or 0 <= time.time() * 1000 - progress.caught_up_ms < topic.delete_retention_ms() / 2:
+        return
+    for partition, position in progress.positions.items():
+        start, end = topic.offset(partition, "start"), topic.offset(partition, "lso")
+        if position.next <= start or (gap := first_gap(files[partition], position.next, end)) >= end:
+            continue
+        rows = living_keys(table, partition, start, position.next)
+        # This listing is new, because a key's only record may be later than the attempt's files.
+        for file in topic.files()[partition]:
+            for batch in file.batches(0, file.last + 1):
+                for key in filter(None, keys_of(batch)):
+                    rows.pop(key, None)
+        # Retention deletes no key, and may have gone on meanwhile.
+        start = topic.offset(partition, "start")
+        if rows := {key: row for key, row in rows.items() if row["_offset"] >= start}:
+            yield Missed(partition, gap, rows)
