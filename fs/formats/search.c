@@ -6,18 +6,23 @@
 #include "base/base64.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "base/typed_text.h"
+#include "fs/formats/search_compare.h"
 #include "fs/formats/search_field.h"
 
 struct condition {
     enum search_kind kind;
     struct text given;
     struct slice name, value; /* They lie in `given`. A header's value may be null: any will do. */
-    struct phrase phrase;     /* Every match has it. */
+    struct phrase phrase;     /* Every equal value has it. */
+    struct comparison comparison; /* A field or a header has one. */
     bool may_be_base64;
 };
 
 struct search {
     uint32_t references, count;
+    bool reads_key, reads_value, has_times;
+    int64_t from_ms, to_ms;
     struct condition conditions[SEARCH_CONDITIONS_MAX];
 };
 
@@ -46,6 +51,7 @@ void search_unref(struct search *search)
     memory_free(search);
 }
 
+/* A header's name may have any sign but =, so it is read literally as well as in a comparison. */
 static void name_split(struct condition *condition)
 {
     struct slice whole = condition->value;
@@ -65,10 +71,11 @@ static const char *condition_problem(const struct condition *condition)
     if (condition->kind != SEARCH_FIELD)
         return NULL;
     if (condition->name.size == 0 || slice_is_null(condition->value))
-        return "search for a field as PATH=VALUE, such as customer.id=7";
-    if (memchr("!<>", condition->name.data[condition->name.size - 1], 3) != NULL ||
-        (condition->value.size > 0 && condition->value.data[0] == '='))
-        return "the only comparison is PATH=VALUE; put a value that begins with = in quotes";
+        return "search for a field as PATH=VALUE, such as customer.id=7, or with != < <= > >=";
+    const char *problem = comparison_problem(
+        &condition->comparison, slice_from(condition->given.bytes, condition->given.size));
+    if (problem != NULL)
+        return problem;
     for (size_t i = 0; i < condition->name.size; i++)
         names += condition->name.data[i] == '.' || condition->name.data[i] == '[';
     _Static_assert(FIELD_PATH_NAMES_MAX == 32, "the reason names it");
@@ -78,7 +85,8 @@ static const char *condition_problem(const struct condition *condition)
 /* Numbers have several spellings, so a field's value is certain only up to its first point. */
 static struct slice certain_words(const struct condition *condition)
 {
-    struct slice words = condition->value;
+    struct slice words =
+        condition->comparison.is_quoted ? condition->comparison.text : condition->value;
     for (size_t i = 0; condition->kind == SEARCH_FIELD && i < words.size; i++) {
         if (words.data[i] == '.' || byte_is_json_mark(words.data[i]))
             words.size = i;
@@ -112,12 +120,27 @@ enum error search_add(struct search *search, enum search_kind kind, struct slice
     added->value =
         condition.size == 0 ? SLICE_EMPTY : slice_from(added->given.bytes, condition.size);
     if (kind == SEARCH_HEADER || kind == SEARCH_FIELD)
+        added->comparison = comparison_parse(added->value);
+    if (kind == SEARCH_HEADER) {
         name_split(added);
+    } else if (kind == SEARCH_FIELD) {
+        added->name = added->comparison.name;
+        added->value = added->comparison.value;
+    }
+    search->reads_key |= kind == SEARCH_TEXT || kind == SEARCH_KEY;
+    search->reads_value |= kind == SEARCH_TEXT || kind == SEARCH_FIELD;
     added->may_be_base64 = may_be_base64(added->given.bytes, added->given.size);
     if (!phrase_init(&added->phrase, certain_words(added)))
         return ERROR_OUT_OF_MEMORY;
     *ret_reason = condition_problem(added);
     return *ret_reason == NULL ? ERROR_NONE : ERROR_MALFORMED;
+}
+
+void search_limit_times(struct search *search, int64_t from_ms, int64_t to_ms)
+{
+    search->has_times = true;
+    search->from_ms = from_ms;
+    search->to_ms = to_ms;
 }
 
 /* ---- the forms of bytes ---- */
@@ -176,9 +199,15 @@ static bool bytes_have(struct slice bytes, const struct condition *condition,
            base64_has(bytes, condition, &room->scratch);
 }
 
+/* A key or a value. */
+struct part {
+    struct slice bytes;
+    bool is_undecoded; /* It names a schema that is missing, forbidden or does not fit. */
+};
+
 /* Bytes that their schema does not decode are searched as they are. */
 static enum error part_decode(struct schema_cursor *schemas, const struct record *record,
-                              bool is_key, struct text *out, struct slice *bytes)
+                              bool is_key, struct text *out, struct part *part)
 {
     struct schema_tag tag;
     struct schema_datum datum;
@@ -187,12 +216,13 @@ static enum error part_decode(struct schema_cursor *schemas, const struct record
     if (!claim_read(record, is_key, &tag, &datum))
         return ERROR_NONE;
     out->size = 0;
+    part->is_undecoded = !claim_is_doubtful(&tag) || !is_number(part->bytes);
     enum error error = schema_set_find(schemas, &tag, is_key, record->offset, &found, &problem);
     if (error != ERROR_NONE || schemas->wanted_count > 0)
         return error == ERROR_OUT_OF_MEMORY ? error : ERROR_NONE;
     error = schema_decode(found.schema, datum, out, &problem);
     if (error == ERROR_NONE)
-        *bytes = slice_from(out->bytes, out->size);
+        *part = (struct part){.bytes = slice_from(out->bytes, out->size)};
     return error == ERROR_OUT_OF_MEMORY || out->failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
 }
 
@@ -219,16 +249,36 @@ static bool headers_have(struct slice headers, const struct condition *condition
     return false;
 }
 
-static bool header_is_there(struct slice headers, const struct condition *condition,
-                            struct text *scratch)
+static enum match header_compare(struct slice value, const struct comparison *comparison,
+                                 struct text *scratch)
 {
-    struct slice name, value;
+    if (!comparison_is_order(comparison))
+        return bytes_equal(value, comparison->text, scratch) ? MATCH_YES : MATCH_NO;
+    if (slice_is_null(value))
+        return MATCH_NO;
+    return comparison_order(comparison, is_number(value) ? number_of(value, scratch) : value, true);
+}
+
+static enum match headers_match(struct slice headers, const struct condition *condition,
+                                struct text *scratch)
+{
+    const struct comparison *comparison = &condition->comparison;
+    struct slice name, value, compared = typed_trim(comparison->name);
+    enum match best = MATCH_NO;
+    bool is_there = false;
     while (record_header_next(&headers, &name, &value)) {
         if (slice_equals(name, condition->name) &&
             (slice_is_null(condition->value) || bytes_equal(value, condition->value, scratch)))
-            return true;
+            return MATCH_YES;
+        if (comparison->relation == 0 || !slice_equals(name, compared))
+            continue;
+        enum match match = header_compare(value, comparison, scratch);
+        best = match > best ? match : best;
+        is_there = true;
     }
-    return false;
+    if (comparison->relation == RELATION_UNEQUAL)
+        return is_there && best == MATCH_NO ? MATCH_YES : MATCH_NO;
+    return best;
 }
 
 /* The plain keys 1.0 and 1 differ, so only objects, arrays and decoded keys count as JSON. */
@@ -242,51 +292,127 @@ static bool key_equals(struct slice stored, struct slice shown, struct slice wan
            field_has_value(shown, SLICE_EMPTY, wanted, scratch);
 }
 
-static bool is_met(const struct condition *condition, const struct record *record, struct slice key,
-                   struct slice value, struct search_room *room)
+struct field_trial {
+    const struct comparison *comparison;
+    bool is_unclear;
+};
+
+static bool is_equal(void *context, struct slice value, bool is_string)
+{
+    const struct field_trial *trial = context;
+    return comparison_equals(trial->comparison, value, is_string);
+}
+
+static bool is_in_order(void *context, struct slice value, bool is_string)
+{
+    struct field_trial *trial = context;
+    if (!is_string && (value.data[0] == '[' || slice_equals_text(value, "null")))
+        return false;
+    enum match match = comparison_order(trial->comparison, value, is_string);
+    trial->is_unclear |= match == MATCH_UNCLEAR;
+    return match == MATCH_YES;
+}
+
+static bool is_anything(void *context, struct slice value, bool is_string)
+{
+    (void)context;
+    (void)value;
+    (void)is_string;
+    return true;
+}
+
+static bool field_equals(struct slice json, const struct condition *condition,
+                         struct search_room *room)
+{
+    const struct comparison *comparison = &condition->comparison;
+    struct field_trial trial = {.comparison = comparison};
+    if (comparison->is_number ? !numeral_is_in(&comparison->number, json)
+                              : !phrase_is_in(&condition->phrase, json, &room->phrase))
+        return false;
+    return field_has_value(json, condition->name, condition->value, &room->scratch) ||
+           ((comparison->is_number || comparison->is_quoted) &&
+            field_passes(json, condition->name, is_equal, &trial, &room->scratch));
+}
+
+static enum match match_of(bool is_met, bool is_unclear)
+{
+    if (is_met)
+        return MATCH_YES;
+    return is_unclear ? MATCH_UNCLEAR : MATCH_NO;
+}
+
+static enum match field_match(struct slice json, const struct condition *condition,
+                              struct search_room *room)
+{
+    struct field_trial trial = {.comparison = &condition->comparison};
+    bool is_met;
+    if (condition->comparison.relation == RELATION_EQUAL)
+        is_met = field_equals(json, condition, room);
+    else if (condition->comparison.relation == RELATION_UNEQUAL)
+        is_met = !field_equals(json, condition, room) &&
+                 field_passes(json, condition->name, is_anything, NULL, &room->scratch);
+    else
+        is_met = field_passes(json, condition->name, is_in_order, &trial, &room->scratch);
+    return match_of(is_met, trial.is_unclear || (json.size > 0 && !field_may_be_in(json)));
+}
+
+static enum match condition_match(const struct condition *condition, const struct record *record,
+                                  const struct part *key, const struct part *value,
+                                  struct search_room *room)
 {
     switch (condition->kind) {
     case SEARCH_KEY:
-        return key_equals(record->key, key, condition->value, &room->scratch);
+        return match_of(key_equals(record->key, key->bytes, condition->value, &room->scratch),
+                        key->is_undecoded);
     case SEARCH_HEADER:
-        return record->header_count > 0 &&
-               header_is_there(record->headers, condition, &room->scratch);
+        return record->header_count == 0
+                   ? MATCH_NO
+                   : headers_match(record->headers, condition, &room->scratch);
     case SEARCH_FIELD:
-        return phrase_is_in(&condition->phrase, value, &room->phrase) &&
-               field_has_value(value, condition->name, condition->value, &room->scratch);
+        return field_match(value->bytes, condition, room);
     default:
-        return bytes_have(value, condition, room) || bytes_have(key, condition, room) ||
-               (record->header_count > 0 && headers_have(record->headers, condition, room));
+        return match_of(
+            bytes_have(value->bytes, condition, room) || bytes_have(key->bytes, condition, room) ||
+                (record->header_count > 0 && headers_have(record->headers, condition, room)),
+            key->is_undecoded || value->is_undecoded);
     }
 }
 
-static bool has_kind(const struct search *search, enum search_kind kind)
+static enum error conditions_judge(const struct search *search, const struct record *record,
+                                   const struct part *key, const struct part *value,
+                                   struct search_room *room)
 {
-    for (uint32_t i = 0; i < search->count; i++) {
-        if (search->conditions[i].kind == kind)
-            return true;
+    bool is_unclear = false;
+    for (uint32_t tried = 0; tried < search->count; tried++, room->first++) {
+        if (room->first >= search->count)
+            room->first = 0;
+        enum match match =
+            condition_match(&search->conditions[room->first], record, key, value, room);
+        if (match == MATCH_NO)
+            return ERROR_NOT_FOUND;
+        is_unclear |= match == MATCH_UNCLEAR;
     }
-    return false;
+    return is_unclear ? ERROR_INVALID_RECORD : ERROR_NONE;
 }
 
 enum error search_judge(const struct search *search, struct schema_cursor *schemas,
                         const struct record *record, struct search_room *room)
 {
     enum error error = ERROR_NONE;
-    struct slice key = record->key, value = record->value;
+    struct part key = {.bytes = record->key}, value = {.bytes = record->value};
+    if (search->has_times &&
+        (record->timestamp < search->from_ms || record->timestamp >= search->to_ms))
+        return ERROR_NOT_FOUND;
     if (schemas != NULL) {
-        bool has_text = has_kind(search, SEARCH_TEXT);
-        if (has_text || has_kind(search, SEARCH_KEY))
+        if (search->reads_key)
             error = part_decode(schemas, record, true, &room->decoded[true], &key);
-        if (error == ERROR_NONE && (has_text || has_kind(search, SEARCH_FIELD)))
+        if (error == ERROR_NONE && search->reads_value)
             error = part_decode(schemas, record, false, &room->decoded[false], &value);
         if (schemas->wanted_count > 0)
             return ERROR_PENDING;
     }
-    for (uint32_t i = 0; i < search->count && error == ERROR_NONE; i++) {
-        if (!is_met(&search->conditions[i], record, key, value, room))
-            error = ERROR_NOT_FOUND;
-    }
+    if (error == ERROR_NONE)
+        error = conditions_judge(search, record, &key, &value, room);
     bool has_failed = room->scratch.failed || room->phrase.folded.failed ||
                       room->phrase.unescaped[0].failed || room->phrase.unescaped[1].failed;
     return has_failed ? ERROR_OUT_OF_MEMORY : error;

@@ -92,6 +92,8 @@ struct walk {
     struct slice rest, wanted;
     struct text *scratch;
     bool takes_indexes;
+    field_test *test; /* NULL: the value must equal `wanted`. */
+    void *context;
 };
 
 static bool tokens_equal(struct slice token, struct slice wanted, struct text *scratch)
@@ -118,6 +120,16 @@ static bool value_equals(struct slice value, const struct walk *walk)
             return false;
     }
     return token_take(&wanted).size == 0;
+}
+
+static bool value_passes(struct slice value, const struct walk *walk)
+{
+    if (walk->test == NULL)
+        return value_equals(value, walk);
+    value = typed_trim(value);
+    struct slice string = string_of(value, walk->scratch);
+    bool is_string = !slice_is_null(string);
+    return value.size > 0 && walk->test(walk->context, is_string ? string : value, is_string);
 }
 
 /* Returns the path behind the name, or null. A name may have dots of its own. */
@@ -195,7 +207,7 @@ static bool value_walk(struct walk *walk, struct slice path)
 {
     size_t arrays = 0;
     struct slice ahead = walk->rest;
-    if (path.size == 0 && value_equals(value_take(&ahead), walk))
+    if (path.size == 0 && value_passes(value_take(&ahead), walk))
         return true;
     if (walk->takes_indexes) {
         int64_t index = INDEX_ANY;
@@ -213,7 +225,7 @@ static bool value_walk(struct walk *walk, struct slice path)
                 return true;
         } else if (!mark_take(&walk->rest, ',')) {
             struct slice element = value_take(&walk->rest);
-            if (path.size == 0 && value_equals(element, walk))
+            if (path.size == 0 && value_passes(element, walk))
                 return true;
         }
     } while (arrays > 0 && walk->rest.size > 0);
@@ -241,7 +253,7 @@ static bool text_walk(struct walk walk, struct slice path)
 {
     if (walk.rest.size == 0)
         return false;
-    return path.size == 0 ? value_equals(walk.rest, &walk) : value_walk(&walk, path);
+    return path.size == 0 ? value_passes(walk.rest, &walk) : value_walk(&walk, path);
 }
 
 static bool reading_matches(struct walk walk, struct slice path)
@@ -271,10 +283,10 @@ static bool root_take(struct slice *path, const char *name)
     return inner.size > 0;
 }
 
-bool field_has_value(struct slice json, struct slice path, struct slice wanted,
-                     struct text *scratch)
+static bool any_reading_matches(struct walk walk, struct slice path)
 {
-    if (reading_matches((struct walk){json, wanted, scratch, false}, path))
+    struct slice wanted = walk.wanted;
+    if (reading_matches(walk, path))
         return true;
     if (path.size == 0)
         return false;
@@ -282,10 +294,38 @@ bool field_has_value(struct slice json, struct slice path, struct slice wanted,
     struct slice bare = typed_trim(path);
     if (!root_take(&bare, "$"))
         (void)byte_take(&bare, '.');
-    struct walk walk = {json, typed_trim(wanted), scratch, may_have_index(bare)};
+    walk.wanted = typed_trim(wanted);
+    walk.takes_indexes = may_have_index(bare);
     bool differs = bare.size != path.size || walk.wanted.size != wanted.size || walk.takes_indexes;
     return (differs && reading_matches(walk, bare)) ||
            (root_take(&bare, "payload") && reading_matches(walk, bare));
+}
+
+bool field_has_value(struct slice json, struct slice path, struct slice wanted,
+                     struct text *scratch)
+{
+    return any_reading_matches((struct walk){.rest = json, .wanted = wanted, .scratch = scratch},
+                               path);
+}
+
+bool field_passes(struct slice json, struct slice path, field_test *test, void *context,
+                  struct text *scratch)
+{
+    return any_reading_matches((struct walk){json, SLICE_EMPTY, scratch, false, test, context},
+                               path);
+}
+
+bool field_may_be_in(struct slice json)
+{
+    if (json.size > 2 && memcmp(json.data, "{\"", 2) == 0 && json.data[json.size - 1] == '}')
+        return true; /* A search asks this of nearly every record. */
+    json = typed_trim(json);
+    if (mark_take(&json, '['))
+        return slice_ends_with(json, "]");
+    if (!mark_take(&json, '{') || !slice_ends_with(json, "}"))
+        return false;
+    json = typed_trim(json);
+    return json.size == 1 || json.data[0] == '"';
 }
 
 /* Moves `json` to the member that the path begins with. Returns the rest of the path, or null. */

@@ -14,6 +14,16 @@ enum { FIELD_PATH_NAMES_MAX = 32 };
 bool field_has_value(struct slice json, struct slice path, struct slice wanted,
                      struct text *scratch);
 
+/* It gets a string without its quotes, or else the JSON text of a value. */
+typedef bool field_test(void *context, struct slice value, bool is_string);
+
+/* Whether a value at such a path passes the test. An array is tested whole, and by its elements. */
+bool field_passes(struct slice json, struct slice path, field_test *test, void *context,
+                  struct text *scratch);
+
+/* Whether the text begins and ends as a JSON object or array does. */
+bool field_may_be_in(struct slice json);
+
 /* Returns the JSON text of the one value at a path such as `items[0].id`, or null. */
 struct slice field_find(struct slice json, struct slice path, struct text *scratch);
 

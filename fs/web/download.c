@@ -2,6 +2,7 @@
 /* Opens the file or the listing that a request names, and chooses the form of the answer. */
 #include "fs/web/download.h"
 
+#include "fs/web/parameters.h"
 #include "fs/web/syntax.h"
 
 #include <inttypes.h>
@@ -109,6 +110,22 @@ bool download_queue(struct transfer *transfer)
     return true;
 }
 
+/* False: the transfer has ended. */
+static bool spelling_check(struct transfer *transfer)
+{
+    const struct http_request *http = transfer->call->http;
+    for (size_t i = 0; i < http->parameter_count; i++) {
+        char reason[80];
+        const char *meant = parameter_meant(http->parameters[i].name);
+        if (meant == NULL)
+            continue;
+        (void)snprintf(reason, sizeof reason, "a parameter is unknown: did you mean %s?", meant);
+        transfer_fail(transfer, 400, reason);
+        return false;
+    }
+    return true;
+}
+
 static bool path_found(struct transfer *transfer)
 {
     const struct inode_class *class = transfer->session.found->class;
@@ -142,6 +159,8 @@ static bool path_found(struct transfer *transfer)
 void download_begin(struct transfer *transfer)
 {
     static const struct next_offsets as_named = {0};
+    if (!spelling_check(transfer))
+        return;
     transfer->session.offsets = &as_named; /* A plain follower must miss no record either. */
     transfer->found = path_found;
     struct slice stale = http_request_parameter(transfer->call->http, "stale");

@@ -4,11 +4,13 @@
 
 #include "fs/formats/decoded.h"
 #include "fs/formats/search.h"
+#include "fs/formats/selector.h"
 #include "fs/kinds/kinds.h"
 #include "fs/web/download.h"
 #include "fs/web/events.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 enum { LINES_APART_MS = 200, EVENTS_APART_MS = 1000, SILENCE_MS_MAX = 10000 };
 
@@ -38,11 +40,28 @@ static const char *request_problem(const struct transfer *transfer)
     return NULL;
 }
 
+static bool times_limit(struct transfer *transfer, struct slice between)
+{
+    char text[128];
+    struct selector from, to;
+    bool has_end = false;
+    int64_t now_ms = executor_wall_clock_ms(tree_executor(transfer->session.tree));
+    (void)snprintf(text, sizeof text, "%.*s", SLICE_PRINT(between));
+    if (strlen(text) != between.size || !selector_parse_range(text, now_ms, &from, &to, &has_end) ||
+        !has_end || from.kind != SELECTOR_TIME || to.kind != SELECTOR_TIME ||
+        to.value <= from.value)
+        return transfer_reject(transfer, 400,
+                               "between takes a time and a later one, such as -2h:-1h");
+    search_limit_times(transfer->session.search, from.value, to.value);
+    return true;
+}
+
 bool searching_prepare(struct transfer *transfer)
 {
     const struct http_request *http = transfer->call->http;
     transfer->searching.tells_progress = !slice_is_null(http_request_parameter(http, "progress"));
-    bool is_search = transfer->searching.tells_progress;
+    struct slice between = http_request_parameter(http, "between");
+    bool is_search = transfer->searching.tells_progress || !slice_is_null(between);
     for (size_t i = 0; i < http->parameter_count; i++)
         is_search = is_search || kind_of(http->parameters[i].name) != SEARCH_KINDS;
     if (!is_search)
@@ -59,7 +78,9 @@ bool searching_prepare(struct transfer *transfer)
     }
     if (error == ERROR_OUT_OF_MEMORY)
         return transfer_reject(transfer, 503, error_text(error));
-    return error == ERROR_NONE || transfer_reject(transfer, 400, reason);
+    if (error != ERROR_NONE)
+        return transfer_reject(transfer, 400, reason);
+    return slice_is_null(between) || times_limit(transfer, between);
 }
 
 static struct search_progress progress_of(const struct transfer *transfer)
@@ -110,10 +131,13 @@ static void line_write(const struct transfer *transfer, struct text *out)
 {
     struct search_progress progress = progress_of(transfer);
     text_add(out,
-             "{\"progress\":{\"records\":%" PRIu64 ",\"offsets\":%" PRIu64 ",\"earlier\":%" PRIu64
-             ",\"done\":%s}}\n",
-             progress.records, progress.offsets, progress.earlier_offsets,
-             progress.is_over ? "true" : "false");
+             "{\"progress\":{\"records\":%" PRIu64 ",\"offsets\":%" PRIu64 ",\"earlier\":%" PRIu64,
+             progress.records, progress.offsets, progress.earlier_offsets);
+    if (progress.hidden_offsets > 0)
+        text_add(out, ",\"hidden\":%" PRIu64, progress.hidden_offsets);
+    if (progress.unclear_records > 0)
+        text_add(out, ",\"unclear\":%" PRIu64, progress.unclear_records);
+    text_add(out, ",\"done\":%s}}\n", progress.is_over ? "true" : "false");
 }
 
 bool searching_tell(struct transfer *transfer, bool is_last)

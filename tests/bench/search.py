@@ -3,6 +3,7 @@
 """A search for one id among a million JSON records beside grep on the mount, and produce beside four searches.
 
     tests/bench/search.py --build build-release [--scale 0.1] [--partitions 6]
+    tests/bench/search.py --build build-release --only conditions --before PROGRAM    # also beside an older topicfs
 
 The page's time runs from the search until Chromium has drawn its result. grep reads the partitions' plain files.
 """
@@ -13,6 +14,7 @@ import pathlib
 import subprocess
 import sys
 import time
+import urllib.parse
 import urllib.request
 
 import contenders
@@ -29,7 +31,7 @@ WANTED = "order-0004217"
 def order(number: int) -> str:
     return (f'{{"id":"order-{number:07}","customer":{{"id":{number * 7919 % 100000},"city":"Lisbon"}},"status":"paid",'
             f'"items":[{{"sku":"lamp-{number % 977}","count":2,"cents":{number % 9000}}}],"created":"2026-08-23T10:00:00Z",'
-            f'"trace":"{number * 0x9E3779B97F4A7C15 % 2**64:016x}"}}\n')
+            f'"number":{number},"trace":"{number * 0x9E3779B97F4A7C15 % 2**64:016x}"}}\n')
 
 
 def timed(begun: float, output: bytes) -> Result:
@@ -65,6 +67,23 @@ def measure_request(bench: Bench, node: contenders.Topicfs) -> None:
         compare(f"`{kind}`, beside grep", [(by_request(node, kind + WANTED), by_grep(node)) for _ in range(bench.arguments.rounds)], "ms")
 
 
+def measure_conditions(bench: Bench, node: contenders.Topicfs) -> None:
+    def row(words: str, goal: float, *sides: tuple[contenders.Topicfs, str]) -> None:
+        rounds = [[by_request(each, urllib.parse.quote(query, "=&")) for each, query in sides] for _ in range(bench.arguments.rounds)]
+        table.print_row(words, [list(side) for side in zip(*rounds)], lambda run: run["ms"], table.MILLISECONDS, goal)
+
+    one = f"field=id={WANTED}"
+    # Nearly every record meets the first two conditions.
+    row("three conditions, beside one", 2, (node, f"field=status=paid&field=items.cents>100&{one}"), (node, one))
+    row("three comparisons, beside one", 2, (node, "field=status!=open&field=items.count>1&field=number<1"), (node, "field=number<1"))
+    if bench.arguments.before:
+        older = contenders.Topicfs(bench, "before", bench.arguments.before, node.port + 4)
+        with table.stopped_afterwards(older):
+            start_filled(bench, older)
+            for query in (f"text={WANTED}", "key=user-4217", one, "field=number=4217"):
+                row(f"`{query}`, beside the older program", 1.1, (node, query), (older, query))
+
+
 def measure_page(bench: Bench, node: contenders.Topicfs) -> None:
     page = RecordsPage(bench.folder, f"http://127.0.0.1:{node.port + 1}/")
     try:
@@ -91,18 +110,22 @@ def measure_produce(bench: Bench, node: contenders.Topicfs) -> None:
     compare("p99 of produce during four searches, beside a quiet node", [(load(SEARCHES), load(0)) for _ in range(bench.arguments.rounds)], "p99_ms")
 
 
-WORKS = {"request": measure_request, "produce": measure_produce, "page": measure_page}
+WORKS = {"request": measure_request, "conditions": measure_conditions, "produce": measure_produce, "page": measure_page}
+
+
+def start_filled(bench: Bench, node: contenders.Topicfs) -> None:
+    node.start("replicated", True, [f"topicfs.files.listener=127.0.0.1:{node.port + 1}", "topicfs.files.anonymous=true"])
+    (node.mount / "orders").mkdir()
+    (node.mount / "orders/.config/partitions").write_text(f"{bench.arguments.partitions}\n")
+    with open(node.mount / "orders/.kv/all", "a", buffering=1 << 18, encoding="ascii") as file:
+        file.writelines(f"user-{number}\t{order(number)}" for number in range(max(5000, int(RECORDS * bench.scale))))
 
 
 def measure_all(bench: Bench) -> None:
-    node, partitions = contenders.Topicfs(bench, port=bench.arguments.port), bench.arguments.partitions
+    node = contenders.Topicfs(bench, port=bench.arguments.port)
     table.print_head("work", "topicfs", "beside", "ratio", "goal")
     with table.stopped_afterwards(node):
-        node.start("replicated", True, [f"topicfs.files.listener=127.0.0.1:{node.port + 1}", "topicfs.files.anonymous=true"])
-        (node.mount / "orders").mkdir()
-        (node.mount / "orders/.config/partitions").write_text(f"{partitions}\n")
-        with open(node.mount / "orders/.kv/all", "a", buffering=1 << 18, encoding="ascii") as file:
-            file.writelines(f"user-{number}\t{order(number)}" for number in range(max(5000, int(RECORDS * bench.scale))))
+        start_filled(bench, node)
         for name in bench.arguments.names:
             with bench.attempt(name):
                 WORKS[name](bench, node)
@@ -110,6 +133,7 @@ def measure_all(bench: Bench) -> None:
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--partitions", type=int, default=6, help="the partitions of the topic")
+    parser.add_argument("--before", metavar="PROGRAM", help="an older topicfs to compare with")
 
 
 if __name__ == "__main__":

@@ -3,6 +3,7 @@
 #include "fs/formats/search.h"
 
 #include <cmocka.h>
+#include <stdio.h>
 
 #define BYTES(text) slice_from(text, sizeof(text) - 1)
 
@@ -110,6 +111,75 @@ static void a_field_is_found_by_its_path(void **state)
     check(SEARCH_FIELD, "id=", SLICE_NULL, false);
 }
 
+static enum error judge_field(const char *condition, const char *json)
+{
+    return judge(SEARCH_FIELD, condition, (struct record){.value = slice_of(json)});
+}
+
+static void numbers_compare_by_their_value(void **state)
+{
+    static const char *const ascending[][3] = {
+        {"-120", "-1.2e2", "-120.0"},
+        {"-7", "-7.0", "-70E-1"},
+        {"0", "-0.0", "0E-8"},
+        {"0.00001", "1e-05", "1.0E-5"},
+        {"19.9", "19.90", "1.99e+1"},
+        {"101", "10.1e1", "101.0"},
+        {"25000000", "2.5E7", "25e6"},
+        {"9007199254740992", "9007199254740992.0", "9.007199254740992e15"},
+        {"9007199254740993", "9007199254740993.0", "9.007199254740993e15"}};
+    static const char *const signs[] = {"=", "!=", "<", "<=", ">", " >= "};
+    const size_t count = 3 * (sizeof ascending / sizeof ascending[0]);
+    char json[128], condition[64];
+    (void)state;
+    for (size_t i = 0; i < count * count; i++) {
+        size_t a = i / count / 3, b = i % count / 3;
+        const bool is_met[] = {a == b, a != b, (a < b), a <= b, (a > b), a >= b};
+        /* The blanks move an equal number through all positions of the quick scan. */
+        for (int blanks = 0; blanks < (a == b ? 400 : 1); blanks++) {
+            (void)snprintf(json, sizeof json, "{\"n\":%*s%s%*s}", blanks / 20, "",
+                           ascending[a][i / count % 3], blanks % 20, "");
+            for (size_t k = 0; k < (blanks == 0 ? sizeof is_met : 1); k++) {
+                (void)snprintf(condition, sizeof condition, "n%s%s", signs[k], ascending[b][i % 3]);
+                check(SEARCH_FIELD, condition, slice_of(json), is_met[k]);
+            }
+        }
+    }
+}
+
+static void a_comparison_is_met_unmet_unclear_or_refused(void **state)
+{
+    static const char json[] =
+        "{\"total\":\"19.90\",\"zip\":\"007\",\"hex\":\"1e3\",\"day\":\"2026-08-23\","
+        "\"n\":[1,5],\"no\":null,\"q\":\"a=1 and b=2\",\"a->b\":\"Tom and Jerry\"}";
+    static const struct {
+        enum error error;
+        const char *conditions[16];
+    } rows[] = {
+        {ERROR_NONE,
+         {"total=19.9", "total>3", "total<'3'", "zip=007", "zip='007'", "zip = “007”",
+          "day>=2026-08", "n>4", "n!=2", "no!=1", "q=\"a=1 and b=2\"", "a->b=Tom and Jerry"}},
+        {ERROR_NOT_FOUND,
+         {"total=\"19.9\"", "zip=7", "hex=1000", "day<2026-08-23", "n>5", "n[0]>4", "n!=5", "no>1",
+          "no!=null", "absent!=1", "absent<1", "q=/a?b=1&c=2"}},
+        {ERROR_INVALID_RECORD, {"day>5", "n>2026-08-23", "total>19,5", "n>'1'"}},
+        {ERROR_MALFORMED,
+         {"n=1 AND zip=007", "n>1 or zip='7'", "q='a' && zip='7'", "n==1", "n<>1", "1<n<5", "n>",
+          ">1"}},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        for (const char *const *each = rows[i].conditions; *each != NULL; each++) {
+            if (judge_field(*each, json) != rows[i].error)
+                fail_msg("%s should give: %s", *each, error_text(rows[i].error));
+        }
+    }
+    assert_int_equal(judge_field("n=1", "{'n': 1}"), ERROR_INVALID_RECORD);
+    assert_int_equal(judge_field("n=1", "{\"m\":1,"), ERROR_INVALID_RECORD);
+    assert_int_equal(judge_field("n=1", "{\"n\":1,"), ERROR_NONE);
+    assert_int_equal(judge_field("n=1", " { }\n"), ERROR_NOT_FOUND);
+}
+
 static void any_header_of_a_name_counts(void **state)
 {
     uint8_t bytes[64];
@@ -119,6 +189,10 @@ static void any_header_of_a_name_counts(void **state)
     (void)state;
     assert_int_equal(judge(SEARCH_HEADER, "try", record), ERROR_NONE);
     assert_int_equal(judge(SEARCH_HEADER, "try=3", record), ERROR_NONE);
+    assert_int_equal(judge(SEARCH_HEADER, "try >= 3", record), ERROR_NONE);
+    assert_int_equal(judge(SEARCH_HEADER, "try!=4", record), ERROR_NONE);
+    assert_int_equal(judge(SEARCH_HEADER, "try!=3", record), ERROR_NOT_FOUND);
+    assert_int_equal(judge(SEARCH_HEADER, "try>10", record), ERROR_NOT_FOUND);
     assert_int_equal(judge(SEARCH_TEXT, "Try: 3", record), ERROR_NONE);
     assert_int_equal(judge(SEARCH_HEADER, "try=", record), ERROR_NOT_FOUND);
     assert_int_equal(judge(SEARCH_HEADER, "tr", record), ERROR_NOT_FOUND);
@@ -127,7 +201,7 @@ static void any_header_of_a_name_counts(void **state)
 /* Quadratic work would outlast the test's limit, and deep recursion its stack. */
 static void repetition_takes_linear_time(void **state)
 {
-    static const char *const pieces[] = {"a", "[", "{\"a\":", "\\", " ", "1,", "\""};
+    static const char *const pieces[] = {"a", "[", "{\"a\":", "\\", " ", "1,", "20", "\""};
     char wanted[SEARCH_CONDITION_BYTES_MAX] = "";
     (void)state;
     memset(wanted, 'a', sizeof wanted - 1);
@@ -137,6 +211,8 @@ static void repetition_takes_linear_time(void **state)
         text_add(&value, "{\"a\":[");
         while (value.size < 1 << 20)
             text_add_bytes(&value, pieces[i], strlen(pieces[i]));
+        text_add(&value, "]}");
+        check(SEARCH_FIELD, "a=2", slice_from(value.bytes, value.size), false);
         check(SEARCH_TEXT, wanted, slice_from(value.bytes, value.size), false);
         check(SEARCH_FIELD, "a=[2]", slice_from(value.bytes, value.size), false);
         check(SEARCH_FIELD, "a.a.a=[2]", slice_from(value.bytes, value.size), false);
@@ -151,6 +227,8 @@ int main(void)
         cmocka_unit_test(text_is_found_at_every_position),
         cmocka_unit_test(a_key_is_compared_whole),
         cmocka_unit_test(a_field_is_found_by_its_path),
+        cmocka_unit_test(numbers_compare_by_their_value),
+        cmocka_unit_test(a_comparison_is_met_unmet_unclear_or_refused),
         cmocka_unit_test(any_header_of_a_name_counts),
         cmocka_unit_test(repetition_takes_linear_time),
     };

@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         ASSERT(search != NULL);
         if (search_add(search, kind, condition, &reason) == ERROR_NONE) {
             enum error error = search_judge(search, NULL, &record, &room);
-            ASSERT(error == ERROR_NONE ||
+            ASSERT(error == ERROR_NONE || (error == ERROR_INVALID_RECORD && kind == SEARCH_FIELD) ||
                    (error == ERROR_NOT_FOUND && !is_plainly_there(kind, condition, bytes)));
         }
         search_room_done(&room);

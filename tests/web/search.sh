@@ -7,6 +7,7 @@
 start_http_node num.partitions=3 authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 cd "$TEST_DIR" || exit 1
 mkdir "$MOUNT"/{t,paths,avro,live,hidden}
+echo -1 > "$MOUNT/paths/.config/retention.ms"
 echo secret > "$MOUNT/.users/ann/password"
 printf 'TOPIC LITERAL %s ALLOW READ * User:ann\n' t paths avro live > "$MOUNT/.acls"
 curl_options=(-u ann:secret)
@@ -42,15 +43,30 @@ check_fields '[1,2]' 'a[]=x' '$.a[*]=x'
 check_fields '[3]' 'id = z' {.,'$.',payload.}id=z 'a[0]=z' 'a[]=z' a.0=z
 check_fields '[]' 'a[2]=x' 'id[0]=x' 'id=" x"' payloadid=x
 check_status 'too many indexes' '400 at most 32' get "paths/0?field=a$(printf '%%5B%s%%5D' {1..32})=x"
-check_equal 'an unknown parameter is ignored' 3 "$(get 'paths/0?_=123' | wc -l)"
+check_fields '[2,3]' 'n>1' '.n >= 2' 'n!=1'
+check_equal 'unknown parameters are ignored' 3 "$(get 'paths/0?_=123&t=1&test=1&state=x&Key-Pair-Id=7' | wc -l)"
+for pair in {feild,fields,Field,field%5B0%5D,'amp;field'}:field txt:text kye:key headers:header line:lines afer:after; do
+    check_status "${pair%:*} is a near miss" "400 did you mean ${pair#*:}?" get "paths/0?${pair%:*}=1"
+done
+
+printf '{"ts":"2026-08-23T%s:00Z","payload":"at %s"}\n' 10:00{,} 11:00{,} 09:59{,} 10:30{,} >> "$MOUNT/paths/.json/1"
+check_equal 'between goes by the time of each record' 'at 10:00 at 10:30' "$(get 'paths/1?between=2026-08-23T10:00:00Z:2026-08-23T11:00:00Z' | xargs)"
+for times in '' -1h -1h:-2h 1:2; do
+    check_status "between=$times" '400 a later one' get "paths/1?between=$times"
+done
+progress() { get "$1&progress" | tail -n 1 | jq ".progress.$2"; }
+check_equal 'values that are no JSON are counted' 4 "$(progress 'paths/.json/all?field=n=9' unclear)"
+check_equal 'unless another condition rules them out' 1 "$(progress 'paths/.json/all?field=n=9&text=11:00' unclear)"
+echo '{"payload_b64":"AAAAMDkCAgICAgI="}' >> "$MOUNT/paths/.json/2"
+check_equal 'so is a value whose schema is missing' 1 "$(progress 'paths/.json/all?text=absent' unclear)"
 
 for file in t/ t/.raw/0 t/.config/partitions t/.keys/k1; do
     check_status "$file refuses a search" '400 cannot be searched' get "$file?text=a"
 done
 check_status 'an empty text' '400 empty' get 't/0?text=+'
 check_status 'a field without a value' '400 PATH=VALUE' get 't/0?field=id'
-for sign in == %20==%20 '!=' %3E= %3C=; do
-    check_status "the comparison $sign" '400 only comparison' get "t/0?field=id${sign}77"
+for sign in == %20==%20 %3C%3E; do
+    check_status "the comparison $sign" '400 has one of' get "t/0?field=id${sign}77"
 done
 check_status 'too many conditions' '400 at most 8' get "t/0?$(printf 'text=%s&' {1..9})"
 check_status 'progress in a plain file' '400 JSON' get 't/0?progress'

@@ -47,3 +47,17 @@ export function oneLine(text) {
     JSON.parse(text);
     return text.replace(/[\r\n]/g, ' ');
 }
+
+// Gives the text of each element of an array.
+export function elementsOf(text) {
+    const elements = [];
+    let depth = 0, start = text.indexOf('[') + 1;
+    for (const {0: token, index} of text.matchAll(TOKEN)) {
+        if (depth === 1 && (token === ',' || token === ']')) {
+            elements.push(text.slice(start, index));
+            start = index + 1;
+        }
+        depth += opens(token) - closes(token);
+    }
+    return elements;
+}

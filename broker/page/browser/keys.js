@@ -2,7 +2,7 @@
 // The latest value of a key, and its earlier ones.
 import {KEY_FILE_BYTES_MAX, forEach, head, keyFile, list, nullIfMissing, shownName} from './files.js';
 import {briefOf, recordOf, recordTable, rowOf} from './record.js';
-import {progressOf, search} from './search.js';
+import {gapsOf, progressOf, search} from './search.js';
 import {counted, element, field, form, go, input, link, notice, submit, table} from './view.js';
 
 const SHOWN_MAX = 500;
@@ -19,15 +19,17 @@ async function lookUp(name, file, signal) {
 // The index knows a key only by its bytes. A search also finds it as its row shows it, and under each of its schemas.
 async function searchKey(main, name, key, signal) {
     const status = main.appendChild(element('p.dim', {role: 'status'}));
-    let found = [];
+    let found = [], gaps = [];
     try {
         for await (const {lines, progress} of search([name, '.decoded', 'all'], {key}, signal)) {
             found = found.concat(lines).slice(-SHOWN_MAX - 1);
             status.replaceChildren(...progressOf(progress));
+            gaps = gapsOf(progress ?? {});
         }
     } finally {
         status.remove();
     }
+    main.append(...gaps.map(gap => notice('warn', gap)));
     const last = found.at(-1);
     return {line: last && recordOf(last).value.mark !== 'null' ? last : null, history: () => found};
 }

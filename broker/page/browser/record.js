@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A line of .decoded, and its row on the page.
+import {valuesAt} from './columns.js';
 import {topicFile} from './files.js';
 import {indented, membersOf} from './json.js';
 import {badge, button, element, link, number, time} from './view.js';
@@ -78,13 +79,20 @@ function detailOf(name, {text, mark, schema, stored}) {
 
 export const briefOf = part => [part.mark && badge(part.mark), part.text.slice(0, SUMMARY_LENGTH)];
 
-export function rowOf(line, isOpen = false) {
+// Returns null for a value that has none of the fields, so that its row shows the value itself.
+function cellsOf(value, columns) {
+    const found = columns.map(path => valuesAt(value.text, path).map(json => json.startsWith('"') ? JSON.parse(json) : json));
+    return found.every(texts => texts.length === 0) ? null
+        : element('span.columns', found.map((texts, i) => element('span', {title: columns[i]}, texts.join(', ').slice(0, SUMMARY_LENGTH))));
+}
+
+export function rowOf(line, isOpen = false, columns = []) {
     const {topic, partition, offset, ts, key, value, headers, problem} = recordOf(line);
     const isExplained = [key, value].some(part => part.isBytes) && [key, value].every(part => part.mark !== 'base64');
     const place = `${partition}@${offset}`;
     const row = element('details', {open: isOpen}, element('summary',
         element('span.dim', time(ts)), element('span.place', {title: place}, place), element('code.key', briefOf(key)),
-        element('code.value', problem && !isExplained && badge('problem', 'warn'), briefOf(value))));
+        element('code.value', problem && !isExplained && badge('problem', 'warn'), cellsOf(value, columns) ?? briefOf(value))));
     row.addEventListener('toggle', () => row.append(element('dl',
         problem && detailOf('Problem', {text: problem}), detailOf('Key', key), detailOf('Value', value),
         headers.length > 0 && detailOf('Headers', {text: headers.map(header => header.text).join('\n')}),
@@ -93,7 +101,8 @@ export function rowOf(line, isOpen = false) {
 }
 
 // `rows` is the element that holds the rows.
-export function recordTable(rows) {
-    const headings = ['Time (UTC)', 'Partition@offset', 'Key', 'Value'];
+export function recordTable(rows, columns = []) {
+    const headings = ['Time (UTC)', 'Partition@offset', 'Key',
+        columns.length === 0 ? 'Value' : element('span.columns', columns.map(path => element('span', path)))];
     return element('div.card', element('div.heads', headings.map(text => element('span', text))), rows);
 }

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 // A topic's records: the newest, those from a place on, or live.
+import {columnsOf} from './columns.js';
+import {conditionFields, conditionsOf, hintsOn} from './conditions.js';
 import {addressOf, follow, list} from './files.js';
 import {recordOf, recordTable, rowOf} from './record.js';
-import {conditionsOf, progressOf, search, searchFields} from './search.js';
-import {badge, button, counted, element, form, go, input, notice, partitionField, placeFields, submit,
+import {Resending} from './resend_all.js';
+import {gapsOf, progressOf, search} from './search.js';
+import {badge, button, counted, element, field, form, go, input, notice, partitionField, placeFields, submit,
     timeSelector} from './view.js';
 
 const STEP = 50, LIVE_ROWS = 500, LIVE_CHARACTERS = 64 << 20, DRAW_MS = 100;
@@ -17,13 +20,32 @@ function selectorOf(query) {
     return {start: 'start', offset: query.offset}[query.place] ?? `-${STEP}`;
 }
 
+// A range in the file's name would end at the first later record. But dead letters often keep their first time, and are out of order.
+function timesOf({place, time, until}) {
+    if (place !== 'time' || !until)
+        return [];
+    if (timeSelector(until) <= timeSelector(time))
+        throw new Error('“Until” must be later than “Time”.');
+    return [['between', `${timeSelector(time)}:${timeSelector(until)}`]];
+}
+
+function rangeFields(query) {
+    const fields = placeFields('From', [['newest', 'The newest'], ['start', 'The start']], query), place = fields[0].lastChild;
+    const until = field('Until (UTC, optional)', input('until', query.until, {type: 'datetime-local', step: 1}));
+    const update = () => until.hidden = until.lastChild.disabled = place.value !== 'time';
+    place.addEventListener('change', update);
+    update();
+    return [...fields, until];
+}
+
 class Records {
     rows = element('div');
     status = element('span', {role: 'status'});
-    failure = element('div');
+    notes = element('div.notes');
     stop = button('Stop', () => this.reading.abort());
     more = button('Show more', () => this.load());
     save = element('a', 'Save as JSON lines');
+    sendAll = Object.assign(button('Send all matches again…', () => this.offerResending()), {hidden: true});
     wanted = 0;
     progress = null;
     drawn = new Map(); // It has the row of each line, so that an opened row stays open.
@@ -35,8 +57,10 @@ class Records {
         this.partition = query.partition ?? 'all';
         this.selector = selectorOf(query);
         this.isNewest = this.selector.startsWith('-');
-        this.conditions = conditionsOf(query);
-        this.isSearch = Object.keys(this.conditions).length > 0;
+        this.conditions = [...conditionsOf(query), ...timesOf(query)];
+        this.isSearch = this.conditions.length > 0;
+        this.columns = columnsOf(query.columns);
+        this.resending = new Resending(query.name, signal);
         signal.addEventListener('abort', () => this.reading?.abort());
     }
 
@@ -46,6 +70,29 @@ class Records {
 
     searchPath(selector, isLive) {
         return [...this.path(selector, isLive), new URLSearchParams(this.conditions)];
+    }
+
+    rowOf(line) {
+        this.sendAll.hidden = !this.isSearch || Boolean(this.query.live);
+        return rowOf(line, false, this.columns);
+    }
+
+    offerResending() {
+        return this.resending.offer([this.query.name, '.json', `${this.partition}@${this.isNewest ? 'start' : this.selector}`], this.conditions);
+    }
+
+    // The matches are those of the last search, and not of what the form says now.
+    outdate() {
+        Object.assign(this.sendAll, {disabled: true, title: 'Press Show first.'});
+        this.resending.withdrawOffer();
+    }
+
+    async explain(signal) {
+        this.notes.append(...gapsOf(this.progress ?? {}).map(gap => notice('warn', gap)));
+        if (this.rows.childElementCount > 0 || this.progress.records === 0)
+            return;
+        for (const condition of conditionsOf(this.query))
+            this.notes.append(...(await hintsOn(condition, this.path(`-${FIRST_DEPTH}`), signal)).map(hint => element('p.dim', hint)));
     }
 
     say(...words) {
@@ -59,7 +106,7 @@ class Records {
         this.more.hidden = this.wanted === 0;
         this.stop.hidden = false;
         this.wanted += STEP;
-        this.failure.replaceChildren();
+        this.notes.replaceChildren();
         this.say('Reading…');
         this.progress = null;
         try {
@@ -69,11 +116,12 @@ class Records {
                 await this.readLive(signal);
             const isWhole = await (this.isNewest ? this.readNewest(signal) : this.readForward(signal));
             this.more.hidden = isWhole;
+            await this.explain(signal);
             this.say(this.outcome(isWhole));
         } catch (error) {
             this.say('Stopped before the end.', this.progress ? ` The search had read ${counted(this.progress.records, 'record')}.` : '');
             if (!signal.aborted)
-                this.failure.append(notice('bad', error.message));
+                this.notes.append(notice('bad', error.message));
         }
         this.stop.hidden = true;
         this.reading = null;
@@ -88,6 +136,8 @@ class Records {
                 return `These are the first ${matches}. The search has not reached the end.`;
             return `These are the newest ${matches}. ${earlier > 0 ? 'The search has not reached the start.' : 'There are more.'}`;
         }
+        if (gapsOf(this.progress ?? {}).length > 0)
+            return `${counted(count, this.isSearch ? 'matching record' : 'record')}, but there may be more.${rest}`;
         if (count > 0 || !this.isSearch)
             return `${counted(count, this.isSearch ? 'matching record' : 'record')}.${isWhole ? ' There are no more.' : ''}${rest}`;
         return `No match in ${counted(records, 'record')}${this.partition === 'all' ? '' : ` of partition ${this.partition}`}.${rest}`;
@@ -103,7 +153,7 @@ class Records {
 
     drawNewest(lines) {
         const shown = lines.slice(-this.wanted).reverse();
-        this.drawn = new Map(shown.map(line => [line, this.drawn.get(line) ?? rowOf(line)]));
+        this.drawn = new Map(shown.map(line => [line, this.drawn.get(line) ?? this.rowOf(line)]));
         this.rows.replaceChildren(...this.drawn.values());
     }
 
@@ -139,7 +189,7 @@ class Records {
                 if (offset <= (this.lastShown.get(partition) ?? -1n))
                     continue;
                 this.lastShown.set(partition, offset);
-                this.rows.append(rowOf(line));
+                this.rows.append(this.rowOf(line));
                 if (this.rows.childElementCount >= this.wanted)
                     return false;
             }
@@ -151,7 +201,7 @@ class Records {
     async readLive(signal) {
         let kept = [], fresh = 0, timer = null;
         const draw = () => {
-            this.rows.prepend(...kept.slice(0, fresh).map(line => rowOf(line)));
+            this.rows.prepend(...kept.slice(0, fresh).map(line => this.rowOf(line)));
             while (this.rows.childElementCount > kept.length)
                 this.rows.lastChild.remove();
             fresh = 0;
@@ -176,23 +226,27 @@ class Records {
 export async function records(main, query, signal) {
     const {name} = query, listing = partitionsOf(name, signal), shown = new Records(query, listing, signal);
     shown.load();
+    shown.resending.showReport();
     const partitions = await listing;
     const live = input('live', 'on', {type: 'checkbox', checked: Boolean(query.live), onchange: () => live.form.requestSubmit()});
-    main.append(
-        form([
-            partitionField(partitions, 'All', query.partition),
-            placeFields('From', [['newest', 'The newest'], ['start', 'The start']], query),
-            searchFields(query),
-            element('label.check', live, 'Live'), submit('Show'),
-        ], values => {
-            if (values.place === 'offset' && values.partition === 'all') {
-                if (partitions.length > 1)
-                    throw new Error('Choose a partition, because each one counts its own offsets.');
-                values.partition = '0';
-            }
-            go('topics/records', {name, ...values});
-        }),
-        element('div.status', shown.status, shown.stop, shown.save,
+    const choices = form([
+        conditionFields(query), partitionField(partitions, 'All', query.partition), rangeFields(query),
+        field('Fields as columns', input('columns', query.columns, {placeholder: 'customer.id, total'}), 'grow'),
+        element('label.check', live, 'Live'), submit('Show'),
+    ], values => {
+        if (values.place === 'offset' && values.partition === 'all') {
+            if (partitions.length > 1)
+                throw new Error('Choose a partition, because each one counts its own offsets.');
+            values.partition = '0';
+        }
+        // These throw here, while the user still has the form.
+        timesOf(values);
+        columnsOf(values.columns);
+        go('topics/records', {name, ...values});
+    });
+    choices.oninput = () => shown.outdate();
+    main.append(choices,
+        element('div.status', shown.status, shown.stop, shown.sendAll, shown.save,
             !shown.isSearch && element('a', {href: addressOf(shown.path(shown.selector, query.live))}, 'As a file')),
-        shown.failure, recordTable(shown.rows), element('p', shown.more));
+        shown.notes, shown.resending.panel, recordTable(shown.rows, shown.columns), element('p', shown.more));
 }

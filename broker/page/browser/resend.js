@@ -2,8 +2,9 @@
 // Sends a stored record again. Each part that the user leaves alone keeps its bytes.
 import {change, head, list, shownName, topicFile} from './files.js';
 import {indented, membersOf, oneLine} from './json.js';
+import {BLIND_PLACING, placer} from './placing.js';
 import {recordOf} from './record.js';
-import {element, field, form, input, link, notice, submit} from './view.js';
+import {confirmed, element, field, form, input, link, notice, submit} from './view.js';
 
 // Queues, Kafka Connect, Kafka Streams and Spring name a dead letter's topic in these headers.
 const ORIGIN_HEADERS = ['__dlq.errors.topic', '__connect.errors.topic', '__streams.errors.topic', 'kafka_dlt-original-topic'];
@@ -79,11 +80,25 @@ async function lineAt(name, view, place, signal) {
 }
 
 // A queue's dead letter may have neither key nor value. Its copy would be an empty job.
+export const isEmptyLetter = record => record.value.mark === 'null' &&
+    record.headers.some(({pair}) => pair[0] === '__dlq.errors.topic' && typeof pair[1] === 'string');
+
+export const originOf = record => record.headers.findLast(
+    ({pair: [name, topic]}) => ORIGIN_HEADERS.includes(name) && typeof topic === 'string' && topic !== '')?.pair[1];
+
 function originalNotice(record) {
     const [topic, partition, offset] = ['topic', 'partition', 'offset'].map(
         part => record.headers.findLast(({pair}) => pair[0] === `__dlq.errors.${part}`)?.pair[1]);
-    return typeof topic === 'string' && record.value.mark === 'null' && notice('warn', 'This dead letter has no value. ',
+    return typeof topic === 'string' && isEmptyLetter(record) && notice('warn', 'This dead letter has no value. ',
         link('Send the original record again', 'topics/write', {name: topicFile(topic), from: `${partition}@${offset}`}));
+}
+
+// Returns none if the user cancels.
+async function partitionsFor(name, members, signal) {
+    const partitionsOfKey = await placer(name, signal);
+    if (partitionsOfKey.isBlind && members.key !== 'null' && !await confirmed({title: 'Send the record?', losses: [BLIND_PLACING], action: 'Send it'}))
+        return [];
+    return (await partitionsOfKey(members)).slice(0, members.payload === 'null' ? Infinity : 1);
 }
 
 export async function resend(main, {name, from}, signal) {
@@ -92,28 +107,29 @@ export async function resend(main, {name, from}, signal) {
     const record = recordOf(line), decoded = membersOf(line), stored = membersOf(storedLine);
     const editors = [partEditor('Key', 'key', record.key, decoded, stored), partEditor('Value', 'payload', record.value, decoded, stored),
         headersEditor(record.headers)];
-    const origin = record.headers.findLast(({pair}) => ORIGIN_HEADERS.includes(pair[0]) && typeof pair[1] === 'string')?.pair[1];
+    const origin = originOf(record);
     const target = input('topic', origin ?? record.topic, {required: true});
     const partition = input('partition', '', {pattern: '\\d+', inputMode: 'numeric', placeholder: 'By the key', size: 10});
     target.setAttribute('list', 'topic-names');
-    // The first writer may have had another partitioner, and a key's records belong together.
-    const isHome = () => target.value.trim() === record.topic && !editors[0].isEdited();
-    main.oninput = () => partition.placeholder = isHome() ? record.partition : 'By the key';
-    main.oninput();
     main.append(element('h2', `Send ${from} again`),
         element('p.dim', 'The copy gets a new offset and time. Whatever you do not edit is sent byte for byte.',
             origin && ` The record's headers say that it came from ${origin}.`),
         originalNotice(record) || '',
         element('datalist', {id: 'topic-names'}, topics.map(each => element('option', {value: shownName(each)}))),
         form([field('To the topic', target, 'grow'), field('Partition', partition), editors.map(editor => editor.field), submit('Send the record')], async () => {
-            const members = Object.entries(Object.assign({}, ...editors.map(editor => editor.members())));
-            const body = members.filter(([, json]) => json !== undefined).map(([member, json]) => `"${member}":${json}`).join(',');
-            const topic = target.value.trim(), to = {name: topicFile(topic), partition: partition.value || (isHome() ? record.partition : 'all')};
+            const members = Object.assign({}, ...editors.map(editor => editor.members()));
+            const body = Object.entries(members).filter(([, json]) => json !== undefined).map(([member, json]) => `"${member}":${json}`).join(',');
+            const topic = target.value.trim(), file = topicFile(topic);
+            const named = partition.value || (topic === record.topic && members.key === 'null' && record.partition);
             // Writing to the next partition's file would create that partition.
-            if (!['all', ...await list([to.name], signal)].includes(to.partition))
-                throw new Error(`${topic} has no partition ${to.partition}.`);
-            await change('POST', [to.name, '.decoded', to.partition], `{${body}}\n`);
+            if (named && !(await list([file], signal)).includes(named))
+                throw new Error(`${topic} has no partition ${named}.`);
+            const partitions = named ? [named] : await partitionsFor(file, members, signal);
+            if (partitions.length === 0)
+                return null;
+            for (const each of partitions)
+                await change('POST', [file, '.decoded', each], `{${body}}\n`);
             return notice('good', `${editors.some(editor => editor.isEdited()) ? 'An edited' : 'An exact'} copy is stored in ${topic}. `,
-                link('Show the newest records', 'topics/records', to));
+                link('Show the newest records', 'topics/records', {name: file, partition: partitions[0]}));
         }));
 }

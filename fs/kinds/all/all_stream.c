@@ -50,7 +50,8 @@ struct stream_consumer {
     struct schema_cursor schemas; /* These two are for `.decoded` and for a search. */
     struct schema_fetch fetch;
     struct search_room room;
-    uint64_t searched_bytes; /* The owner has not been told of them. */
+    uint64_t searched_bytes, unclear_records; /* The owner has not been told of them. */
+    int64_t counted_to; /* A record below this offset is being fetched a second time. */
 };
 
 static struct stream_consumer *own_of(struct client_consumer *consumer)
@@ -201,7 +202,13 @@ static enum error record_search(struct client_consumer *consumer, const struct r
     if (error != ERROR_PENDING)
         own->searched_bytes +=
             RECORD_FRAME_BYTES + record->key.size + record->value.size + record->headers.size;
-    return error;
+    if (error != ERROR_INVALID_RECORD)
+        return error;
+    if (record->offset >= own->counted_to) {
+        own->unclear_records++;
+        own->counted_to = record->offset + 1;
+    }
+    return ERROR_NOT_FOUND;
 }
 
 static void schemas_fetched(struct schema_fetch *fetch, enum error error, const char *reason)
@@ -232,7 +239,8 @@ static void consumer_arrived(struct client_consumer *consumer)
         stream->owner->budget->bytes += consumer->fetched_bytes;
     consumer->fetched_bytes = 0;
     stream->owner->progress.bytes += own_of(consumer)->searched_bytes;
-    own_of(consumer)->searched_bytes = 0;
+    stream->owner->progress.unclear_records += own_of(consumer)->unclear_records;
+    own_of(consumer)->searched_bytes = own_of(consumer)->unclear_records = 0;
     search_room_done(&own_of(consumer)->room);
     if (client_error_is_damage(consumer->error))
         stream->owner->reason = reason_of_damage(stream->tree, &consumer->topic_id,

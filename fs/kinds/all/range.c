@@ -185,7 +185,11 @@ struct search_progress range_measure(struct node_op *op, const struct range *ran
 {
     struct search_progress progress = {.earlier_offsets = range->skip};
     for (uint32_t i = 0; i < range->count; i++) {
-        int64_t start = leader_stats_of(op)->each[i].answer->log_start_offset;
+        const struct text_stat_response_partition_answer *log = leader_stats_of(op)->each[i].answer;
+        int64_t start = log->log_start_offset;
+        int64_t end = tree_end_offset(op->op.tree, log->high_watermark, log->last_stable_offset);
+        if (range->each[i].to >= end && log->high_watermark > end)
+            progress.hidden_offsets += (uint64_t)(log->high_watermark - end);
         progress.offsets += (uint64_t)(range->each[i].to - range->each[i].from);
         if (range->each[i].from > start)
             progress.earlier_offsets += (uint64_t)(range->each[i].from - start);

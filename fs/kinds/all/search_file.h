@@ -13,6 +13,8 @@ struct search_progress {
     uint64_t records, bytes;  /* These were searched. */
     uint64_t offsets;         /* The file had so many when it was opened, */
     uint64_t earlier_offsets; /* and its partitions had so many before them. */
+    uint64_t hidden_offsets;  /* Open transactions kept these out of the file. */
+    uint64_t unclear_records; /* A condition could not be applied to them. */
     bool is_over;
 };
 
