@@ -51,6 +51,7 @@ fs_sources = files(
     'kinds/all/all_stream.c',
     'kinds/all/blob_file.c',
     'kinds/all/merge.c',
+    'kinds/all/passed.c',
     'kinds/all/range.c',
     'kinds/derived/cache.c',
     'kinds/derived/cache_directory.c',

@@ -158,19 +158,24 @@ static void socket_written(struct bufferevent *socket, void *argument)
         http_stream_sent(connection);
 }
 
-/* A client that has only shut down its sending side, as nc does, still gets its answer. But an
- * application with streams must take that for leaving. The next read finds the end again. */
+/* A client that has only shut down its sending side, as nc does, still gets its answer. A client
+ * that has left looks the same until a write fails. The next read finds the end again. */
 static void socket_changed(struct bufferevent *socket, short events, void *argument)
 {
     struct http_connection *connection = argument;
     const struct http_server *server = connection->server;
+    const struct http_application *application = &server->options.application;
     enum http_phase phase = connection->phase;
-    bool is_owed = phase == HTTP_SENDING || phase == HTTP_DELAYING ||
-                   (phase == HTTP_ANSWERING && server->options.application.left == NULL);
+    bool is_told = phase == HTTP_ANSWERING && application->input_ended != NULL;
+    bool is_owed = phase == HTTP_SENDING || phase == HTTP_DELAYING || is_told ||
+                   (phase == HTTP_ANSWERING && application->left == NULL);
     bool is_half_closed = events == (BEV_EVENT_READING | BEV_EVENT_EOF) && !has_tls(server);
     (void)socket;
+    connection->has_input_ended |= is_half_closed;
     if (!(events & BEV_EVENT_CONNECTED) && !(is_half_closed && is_owed))
         http_connection_close(connection);
+    else if (is_half_closed && is_told)
+        application->input_ended(application->context, &connection->call->response);
 }
 
 static void deadline_passed(evutil_socket_t unused, short events, void *argument)

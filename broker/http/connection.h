@@ -33,6 +33,7 @@ struct http_connection {
     bool has_unread;  /* The client may still be sending a request. */
     bool closes;      /* This response is the last one. */
     bool is_aborted;  /* The client must see this response fail. */
+    bool has_input_ended;
     size_t dropped_bytes;
     struct http_call *call; /* It begins with the first byte of a request. */
     char client[HTTP_CLIENT_BYTES];

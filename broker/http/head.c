@@ -5,6 +5,7 @@
 #include "http/reader.h"
 
 #include <ctype.h>
+#include <fnmatch.h>
 #include <strings.h>
 
 enum { HEADERS_MAX = 256 };
@@ -165,6 +166,26 @@ static bool framing_read(struct http_reader *reader)
     return *rest == '\0' || http_reader_refuse(reader, 400, "Content-Length is no number");
 }
 
+/* Some programs put their charset or their type into Content-Encoding. Such a body needs no
+ * decoding. UTF-16 is left out, because it cannot be cut into lines. */
+static bool is_no_coding(const char *name)
+{
+    static const char *const patterns[] = {
+        "@(identity|none|null|binary|raw|plain|text|json|[78]bit)",
+        "@(text/*|application/*json?(;*))",
+        "?(charset=)?(\")?(x-)@(utf?([-_ ])8|?(us?([-_]))ascii|ansi|iso|8859|latin|win|mac|koi8|"
+        "euc|gb|big5|s?(hift?([-_]))jis|ks_c|tis|@(cp|ms|ibm)?(-)[0-9])*",
+    };
+    enum { NAME_BYTES_MAX = 100 };
+    if (strlen(name) > NAME_BYTES_MAX || strchr(name, ',') != NULL)
+        return false;
+    for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++) {
+        if (fnmatch(patterns[i], name, FNM_CASEFOLD | FNM_EXTMATCH) == 0)
+            return true;
+    }
+    return false;
+}
+
 static bool content_read(struct http_reader *reader)
 {
     const char *coding = value_of(reader, "Content-Encoding");
@@ -173,9 +194,8 @@ static bool content_read(struct http_reader *reader)
     reader->is_packed = list_has("gzip, x-gzip, deflate", coding);
     if (*expected != '\0' && !reader->expects_continue)
         return http_reader_refuse(reader, 417, "Expect must be 100-continue");
-    /* Some Java programs name their charset here, and the registry has always served them. */
     if (reader->part != HTTP_AT_END && *coding != '\0' && !reader->is_packed &&
-        !list_has("identity, utf-8", coding))
+        !is_no_coding(coding))
         return http_reader_refuse(reader, 415, "Content-Encoding must be gzip or deflate");
     return true;
 }

@@ -57,6 +57,9 @@ struct http_application {
      * room again. They may come just after http_server_answer; response->owner is still there. */
     void (*left)(void *context, struct http_response *response);
     void (*drained)(void *context, struct http_response *response);
+    /* The client sends no more. It has left, or it has shut down only its sending side and waits.
+     * This may come repeatedly, and as late as `left`. NULL: with `left`, the connection closes. */
+    void (*input_ended)(void *context, struct http_response *response);
     int response_seconds;       /* 0: HTTP_RESPONSE_SECONDS. It does not limit a stream. */
     const char *const *headers; /* Names and values for every response, then NULL. May be NULL. */
 };

@@ -159,7 +159,9 @@ void http_stream_finish(struct http_connection *connection)
         return;
     connection->is_aborted =
         stream->is_aborted || (!call->request.is_head && stream->taken_bytes < stream->length);
-    connection->server->counts->figures[HTTP_FAILED_STREAMS] += connection->is_aborted;
+    /* A follower that leaves is no failure. */
+    connection->server->counts->figures[HTTP_FAILED_STREAMS] +=
+        connection->is_aborted && !connection->has_input_ended;
     if (connection->is_aborted || !stream->is_chunked || send_chunk(connection, &(struct text){0}))
         http_connection_finish(connection);
     else

@@ -13,14 +13,19 @@
 
 enum { WEB_BODY_BYTES_MAX = 16 << 20 };
 
+#define WEB_INPUT_ENDED_REASON                                                                     \
+    "this request may wait, so keep both sides of the connection open until it is answered"
+
 struct web_call {
     const struct http_request *http;
     /* It begins as 200 and plain text. It gets nosniff, no-store and a sandbox policy. */
     struct http_response *response;
     struct requester requester; /* It has no connection_id. */
+    bool has_input_ended;       /* The client has left, or has shut down only its sending side. */
 
     /* The service sets the rest. Each callback may be NULL, and may end the call. */
     void *context;
+    bool needs_client; /* The end of the input cuts the call, with the status 400. */
     /* The client has left, its login has ended, or the node stops. It comes at most once. Nothing
      * more reaches the client, but the service must still end the call. */
     void (*cut)(struct web_call *call);

@@ -66,7 +66,8 @@ static void call_end(struct open_call *open, bool is_whole)
     struct http_response *response = open->call.response;
     bool aborts = open->is_streaming && (!is_whole || open->cut_reason != NULL);
     if (!open->is_streaming && open->cut_reason != NULL) {
-        http_response_refuse(response, 503, open->cut_reason);
+        bool is_by_client = open->call.needs_client && open->call.has_input_ended;
+        http_response_refuse(response, is_by_client ? 400 : 503, open->cut_reason);
         if (open->call.http->method != HTTP_METHOD_GET)
             text_add(&response->body, "the change may have been made all the same\n");
     }
@@ -141,6 +142,19 @@ static void left(void *context, struct http_response *response)
     struct open_call *open = response->owner;
     if (open != NULL && open->cut_reason == NULL)
         cut(open, "the connection is closed");
+    monitor_leave(web->options.listener.monitor);
+}
+
+static void input_ended(void *context, struct http_response *response)
+{
+    struct web *web = context;
+    monitor_enter(web->options.listener.monitor);
+    struct open_call *open = response->owner;
+    if (open != NULL && open->cut_reason == NULL) {
+        open->call.has_input_ended = true;
+        if (open->call.needs_client)
+            cut(open, WEB_INPUT_ENDED_REASON);
+    }
     monitor_leave(web->options.listener.monitor);
 }
 
@@ -352,6 +366,7 @@ enum error web_open(const struct web_options *options, struct web **ret_web)
                         .context = web,
                         .left = left,
                         .drained = drained,
+                        .input_ended = input_ended,
                         .response_seconds = RESPONSE_SECONDS,
                         .headers = headers},
         .limits = {WEB_BODY_BYTES_MAX, BODIES_BYTES_MAX, UNSENT_BYTES_MAX, connections,

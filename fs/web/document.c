@@ -49,7 +49,13 @@ static struct place place_of(const char *path)
 
 /* ---- the type ---- */
 
-enum declared { DECLARED_LINES, DECLARED_BYTES, DECLARED_JSON, DECLARED_DOCUMENT };
+enum declared {
+    DECLARED_NOTHING,
+    DECLARED_LINES,
+    DECLARED_BYTES,
+    DECLARED_JSON,
+    DECLARED_DOCUMENT
+};
 
 static const char *type_of(const struct http_request *http)
 {
@@ -64,7 +70,7 @@ static enum declared declared_by(const struct http_request *http)
         const char *pattern;
         enum declared declared;
     } rows[] = {
-        {"application/x-www-form-urlencoded", DECLARED_LINES}, /* This is curl's default. */
+        {"application/x-www-form-urlencoded", DECLARED_NOTHING}, /* This is curl's default. */
         {"*[/+-]@(ndjson|ldjson|jsonl|jsonlines|json-lines|json-seq)", DECLARED_LINES},
         {"application/@(csv|text|logplex-1)", DECLARED_LINES},
         {"*[/+-]json", DECLARED_JSON},
@@ -81,7 +87,7 @@ static enum declared declared_by(const struct http_request *http)
         if (fnmatch(rows[i].pattern, name, FNM_CASEFOLD | FNM_EXTMATCH) == 0)
             return rows[i].declared;
     }
-    return DECLARED_LINES;
+    return DECLARED_NOTHING;
 }
 
 /* In these charsets the byte of a newline is only a part of a character. */
@@ -168,6 +174,52 @@ static size_t first_line_without_json(struct slice rest)
     return 0;
 }
 
+/* ---- indented JSON without a type ---- */
+
+static bool begins_with_bracket(struct slice body)
+{
+    body = typed_trim(typed_without_mark(body));
+    return body.size > 0 && (body.data[0] == '{' || body.data[0] == '[');
+}
+
+/* Takes the lines of one document off a trimmed text. Within a document, an opening bracket never
+ * follows a closing one. */
+static struct slice document_take(struct slice *rest)
+{
+    const uint8_t *first = rest->data, *end = first + rest->size;
+    for (const uint8_t *newline; (newline = memchr(rest->data, '\n', rest->size)) != NULL;) {
+        struct slice document = typed_trim(slice_from(first, (size_t)(newline - first)));
+        *rest = typed_trim(slice_from(newline + 1, (size_t)(end - newline - 1)));
+        if ((slice_ends_with(document, "}") || slice_ends_with(document, "]")) &&
+            begins_with_bracket(*rest))
+            return document;
+    }
+    *rest = SLICE_EMPTY;
+    return slice_from(first, (size_t)(end - first));
+}
+
+/* Gives a line for each document, if the body has only JSON objects and arrays, and one of them
+ * spans several lines. Otherwise `lines` stays empty. */
+static enum error indented_join(struct slice body, struct text *lines)
+{
+    struct schema_problem problem;
+    bool is_indented = false;
+    if (!begins_with_bracket(body))
+        return ERROR_NONE;
+    body = typed_trim(typed_without_mark(body));
+    for (struct slice rest = body; rest.size > 0 && !is_indented;)
+        is_indented = !is_one_line(document_take(&rest));
+    while (is_indented && body.size > 0) {
+        enum error error = json_compact(document_take(&body), lines, &problem);
+        if (error != ERROR_NONE) {
+            text_done(lines);
+            return error;
+        }
+        json_print_word(lines, "\n");
+    }
+    return lines->failed ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+}
+
 /* ---- converting ---- */
 
 static int refuse(char ret_reason[DOCUMENT_REASON_BYTES], int status, const char *reason)
@@ -233,7 +285,7 @@ static const char *undeclared_format(const struct http_request *http, const char
     struct place place = place_of(path);
     enum declared declared = declared_by(http);
     if (place.kind == PLACE_VALUES)
-        return declared == DECLARED_LINES || declared == DECLARED_JSON ? reason : NULL;
+        return declared == DECLARED_BYTES || declared == DECLARED_DOCUMENT ? NULL : reason;
     return place.kind != PLACE_OTHER ? reason : NULL;
 }
 
@@ -247,7 +299,9 @@ bool document_is_possible(const struct http_request *http, const char *path)
         return false;
     if (body.size <= SHORT_BYTES && is_one_line(body) && is_text(body))
         return has_wide_charset(http);
-    return has_wide_charset(http) || declared_by(http) != DECLARED_LINES;
+    enum declared declared = declared_by(http);
+    return has_wide_charset(http) ||
+           (declared == DECLARED_NOTHING ? begins_with_bracket(body) : declared != DECLARED_LINES);
 }
 
 int document_convert(const struct http_request *http, char path[FILES_PATH_BYTES_MAX + 1],
@@ -266,6 +320,12 @@ int document_convert(const struct http_request *http, char path[FILES_PATH_BYTES
                       "this charset cannot be cut into lines: send UTF-8, or add ?record");
     if (declared == DECLARED_JSON)
         return is_one_line(body) ? 0 : json_convert(body, &place, line, ret_reason);
+    if (place.kind == PLACE_VALUES &&
+        (declared == DECLARED_NOTHING || declared == DECLARED_BYTES) &&
+        indented_join(body, line) == ERROR_OUT_OF_MEMORY)
+        return refuse(ret_reason, 503, "the node is out of memory");
+    if (line->size > 0 || declared == DECLARED_NOTHING)
+        return 0;
     bool is_lines =
         declared == DECLARED_BYTES
             ? place.kind != PLACE_VALUES || is_text(body) || is_delimited_text(body)

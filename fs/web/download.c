@@ -90,10 +90,19 @@ static bool limits_read(struct transfer *transfer, int64_t default_lines)
     return transfer_reject(transfer, 400, "lines is a whole number above 0");
 }
 
+/* A read that may wait for long, or that takes records, must end when its client may have left.
+ * False: the transfer has ended. */
+static bool client_demand(struct transfer *transfer)
+{
+    transfer->call->needs_client = true;
+    return !transfer->call->has_input_ended ||
+           transfer_reject(transfer, 400, WEB_INPUT_ENDED_REASON);
+}
+
 bool download_queue(struct transfer *transfer)
 {
     struct slice name = slice_of(transfer->session.name);
-    if (!searching_prepare(transfer))
+    if (!client_demand(transfer) || !searching_prepare(transfer))
         return false;
     if (batch_is_asked(transfer))
         return batch_prepare(transfer);
@@ -134,6 +143,8 @@ static bool path_found(struct transfer *transfer)
     if (id.size == 0)
         id = http_request_parameter(transfer->call->http, "after");
     if (!limits_read(transfer, -1) || !searching_prepare(transfer))
+        return false;
+    if ((class->follows || transfer->session.search != NULL) && !client_demand(transfer))
         return false;
     if (class->follows && batch_is_asked(transfer))
         return transfer_reject(transfer, 400, BATCH_FILES_REASON);

@@ -2,6 +2,7 @@
 /* Reads the file of a download. The next read begins only when the stream has room, which bounds
  * the memory of a slow reader. */
 #include "fs/door/current.h"
+#include "fs/kinds/all/passed.h"
 #include "fs/web/download.h"
 #include "fs/web/events.h"
 #include "handle/broker.h"
@@ -26,7 +27,18 @@ static bool rights_check(struct transfer *transfer)
 }
 
 /* Proxies close a silent stream. The comment has no empty line, which some clients take for an
- * event. */
+ * event. The id moves past offsets without a record, or their removal by retention would look like
+ * a gap. False: the transfer has ended. */
+static bool heartbeat_send(struct transfer *transfer)
+{
+    struct text news = {0};
+    struct next_offsets passed;
+    text_add(&news, ":\n");
+    if (!transfer->session.is_stopped && follower_passed(transfer->session.file, &passed))
+        events_write_progress(transfer->events, &passed, &news);
+    return download_send_text(transfer, &news);
+}
+
 static void heartbeat_due(struct timer *timer)
 {
     struct transfer *transfer = container_of(timer, struct transfer, heartbeat);
@@ -43,8 +55,9 @@ static void heartbeat_due(struct timer *timer)
         transfer_fail(transfer, 504, "no record has come: with max and wait that is no failure");
         return;
     }
-    if (download->shows == SHOW_EVENTS && download->is_streaming && !download->is_full)
-        download_send(transfer, slice_of(":\n"));
+    if (download->shows == SHOW_EVENTS && download->is_streaming && !download->is_full &&
+        !heartbeat_send(transfer))
+        return;
     executor_timer_start(tree_executor(transfer->session.tree), timer, HEARTBEAT_MS);
 }
 

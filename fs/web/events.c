@@ -55,6 +55,23 @@ void events_write_mark(const struct events *events, const char *name, struct tex
     event_write(events, slice_of("{}"), out);
 }
 
+void events_write_progress(struct events *events, const struct next_offsets *reached,
+                           struct text *out)
+{
+    struct next_offsets *sent = &events->offsets;
+    bool has_moved = false;
+    for (uint32_t i = 0; i < reached->count; i++) {
+        if (i == sent->count)
+            sent->next[sent->count++] = 0;
+        if (sent->next[i] < reached->next[i]) {
+            sent->next[i] = reached->next[i];
+            has_moved = true;
+        }
+    }
+    if (has_moved)
+        events_write_mark(events, "progress", out);
+}
+
 void events_write_failure(struct text *out, int status, const char *reason)
 {
     text_add(out, "event: failure\ndata: {\"status\":%d,\"reason\":", status);

@@ -108,23 +108,13 @@ bool searching_goes_on(const struct transfer *transfer)
 /* Without it, a client would resume at its last match, which retention may have removed. */
 static void event_write(struct transfer *transfer, struct text *out)
 {
-    struct next_offsets reached, *sent = &transfer->events->offsets;
+    struct next_offsets reached;
     struct open_file *file = transfer->session.file;
     /* With `lines`, the file may be ahead of the last event. */
     if (!transfer->download.is_streaming || transfer->download.lines_left == 0 ||
         file->ops->first_offsets(file, &reached) != ERROR_NONE)
         return;
-    bool has_moved = false;
-    for (uint32_t i = 0; i < reached.count; i++) {
-        if (i == sent->count)
-            sent->next[sent->count++] = 0;
-        if (sent->next[i] < reached.next[i]) {
-            sent->next[i] = reached.next[i];
-            has_moved = true;
-        }
-    }
-    if (has_moved)
-        events_write_mark(transfer->events, "progress", out);
+    events_write_progress(transfer->events, &reached, out);
 }
 
 static void line_write(const struct transfer *transfer, struct text *out)

@@ -21,6 +21,7 @@ static void body_written(struct transfer *transfer)
 static void body_write(struct transfer *transfer)
 {
     struct session *session = &transfer->session;
+    transfer->call->needs_client = false;
     session->is_whole = session->file->ops->takes_whole;
     transfer_charge(transfer, session->input.size); /* The batches are a copy. */
     transfer_act(transfer, FILES_WRITE, body_written);
@@ -33,7 +34,8 @@ static void file_opened(struct transfer *transfer)
     struct web_call *call = transfer->call;
     struct quotas *quotas = transfer->session.tree->broker->quotas;
     int64_t owed_ms = quotas_charge_bytes(quotas, &call->requester, QUOTA_PRODUCER_BYTES, 0);
-    if (owed_ms > QUOTA_WAIT_MS_MAX) {
+    call->needs_client = owed_ms > 0;
+    if (owed_ms > (call->has_input_ended ? 0 : QUOTA_WAIT_MS_MAX)) {
         char seconds[24];
         (void)snprintf(seconds, sizeof seconds, "%lld", (long long)owed_ms / 1000);
         http_response_header(call->response, "Retry-After", seconds);

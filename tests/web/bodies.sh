@@ -27,6 +27,13 @@ for type in application/json 'Application/CloudEvents+JSON; charset=utf-8'; do
         check_stored "indented $type is one record in $file" '["[1.10,2]"]' send "$type" $file '[\r\n  1.10,\r\n  2\r\n]\r\n'
     done
 done
+for type in '' application/{x-www-form-urlencoded,octet-stream}; do
+    check_stored "indented JSON is recognised as '$type'" '["[[1],{}]"]' send "$type" t/0 '\xef\xbb\xbf [\r\n [1]\r\n ,\n {}\n]\n\n'
+done
+check_stored 'so are several documents' '["{}","[1]","[2]"]' post t/.all '{}\n[\n 1\n]\n\n[\n 2\n]'
+check_stored 'JSON lines keep their blanks' '["[1, 2]",""," {}"]' post t/0 '[1, 2]\n\n {}\n'
+check_stored 'a log with brackets stays lines' '["[","1]","[info] a"]' post t/0 '[\n1]\n[info] a\n'
+check_stored 'and so does declared text' '["[","1]"]' send text/plain t/0 '[\n1]\n'
 check_stored 'also in a view' '["a"]' send application/json t/.json/all '{\n "payload": "a"\n}'
 check_stored 'one line keeps its blanks' '["[1, 2]"]' send application/json t/0 '[1, 2]\n'
 for type in application/{json,x-ndjson,xml,octet-stream} text/plain; do
@@ -61,6 +68,9 @@ check_stored 'record keeps gzip packed' "[\"$(base64 -w0 two.gz)\"]" get 't/0?re
 for type in application/{gzip,octet-stream}; do
     check_stored "so does $type" "[\"$(base64 -w0 two.gz)\"]" get t/0 --data-binary @two.gz -H "Content-Type: $type"
 done
+for name in utf8 ISO-8859-1 US-ASCII windows-1252 Cp1252 Shift_JIS charset=UTF-8 none 'application/json; charset=utf-8'; do
+    check_stored "$name is no coding" '["a"]' post t/0 a -H "Content-Encoding: $name"
+done
 
 # ---- refusals ----
 before=$(count)
@@ -82,7 +92,7 @@ check_status 'bytes behind gzip' '400 damaged' packed - < <(cat two.gz && echo m
 check_status 'a gzip bomb' '413 unpacked body is above the limit of 16 MiB' packed - < <(head -c 40M /dev/zero | gzip -1)
 check_status 'two codings' '415 Content-Encoding' packed two.gz -H 'Content-Encoding: gzip'
 for row in '412 If-Match: "a"' '400 If-None-Match: *' '400 If-Unmodified-Since: Sat, 01 Jan 2000 00:00:00 GMT' \
-    '400 Content-Range: bytes 0-0/2' '400 X-HTTP-Method-Override: DELETE' '415 Content-Encoding: br' '417 Expect: more'; do
+    '400 Content-Range: bytes 0-0/2' '400 X-HTTP-Method-Override: DELETE' '415 Content-Encoding: '{br,UTF-16,'utf8, br'} '417 Expect: more'; do
     check_status "${row:4}" "${row%%:*}" post t/0 a -H "${row:4}"
 done
 check_status 'a deletion with a condition' 412 get t -X DELETE -H 'If-Match: "a"'
@@ -97,6 +107,13 @@ check_equal 'a client that sends all before it reads is told the limit' \
 check_equal 'uploads without a login are refused, and block nobody' '204 401' "$(upload stall nobody:wrong)"
 check_equal 'with a login the longest stalled one gives way' '204 503' "$(upload stall ann:secret)"
 
+# ---- clients that shut down their sending side ----
+mkdir "$MOUNT/half"
+for lines in 1 50000; do check_equal "a half-closed POST of $lines lines is answered" '204 0' "$(upload half POST half/0 $lines)"; done
+check_equal 'so is a long read' '200 50001' "$(upload half GET half/0 0)"
+check_equal 'and a mistake' '404 1' "$(upload half GET missing/0 0)"
+check 'a follower is ended, because it may have left' grep -Eqx '400 1|200 cut' <(upload half GET half/.follow/0 0)
+
 post old/0 a && get old -X DELETE
 check 'the trash names the user' grep -q 'HTTP at 127.0.0.1 as User:ann' "$MOUNT/.trash/.list"
 check 'refusals are counted' grep -Fxq 'topicfs_http_requests_total{api="files",code="417"} 1' "$MOUNT/.metrics"
@@ -105,6 +122,7 @@ check 'refusals are counted' grep -Fxq 'topicfs_http_requests_total{api="files",
 URL=http://127.0.0.1:$(sed -n 's/.*event=registry_started.* port=\([0-9]*\).*/\1/p' "$NODE_LOG")
 register() { http /subjects/a/versions -H 'Content-Type: application/json' --data-binary @- "$@"; }
 check_status 'the registry takes gzip' '200 "id":1' register -H 'Content-Encoding: gzip' < <(gzip <<< '{"schema":"\"long\""}')
+check_status 'and a charset in its place' '200 "id":1' register -H 'Content-Encoding: utf8' <<< '{"schema":"\"long\""}'
 check_status 'names its limit in JSON' '413 "message":"the body is above the limit of 12 MiB' register < <(head -c 13M /dev/zero)
 check_status 'ignores no condition' 412 http /subjects/a -X DELETE -H 'If-Match: "a"'
 check_status 'and names the methods of a path' '405 Allow: GET, HEAD' http /subjects -X PUT -i

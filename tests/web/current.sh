@@ -15,6 +15,15 @@ make_placed cut 1,2,3
 at 1 put keyed/.config/cleanup.policy compact
 check_empty 'no read misses the write before it' python3 "$source_root/tests/web/read_after_write.py" "$cluster_net" "$TEST_DIR"
 
+make_placed marked 1
+at 3 events 'marked/.follow/.json/0@start?lines=2' > marked.out &
+marked=$!
+wait_for 30 grep -qs '^id' marked.out
+at 1 post .tx '{"topic":"marked","payload":"first"}\ncommit\n'
+check "a node without a replica moves an event's id past a marker" wait_for 30 grep -q '^id: .*\.2$' marked.out
+at 1 post marked/0 second
+check 'and goes on' wait $marked
+
 files() { timeout $((60 * ${PATIENCE:-1})) "$TOPICFS" files -b "$(address_of 3)" "$@"; }
 declare -A readers
 begin() { "${@:2}" > "$1.out" 2>&1 & readers[$1]=$!; }

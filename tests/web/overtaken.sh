@@ -44,11 +44,22 @@ for name in 0 all; do
     followers[$name]=$!
     wait_for 20 grep -qs first "marked.$name"
 done
+# The aborted record and its marker come while the followers wait.
+exec {transaction}> "$MOUNT/.tx"
+echo '{"topic":"marked","payload":"aborted"}' >&$transaction
+check 'a transaction is open' wait_for 20 grep -Eq '^0\s.*\s3(\s|$)' "$MOUNT/marked/.info"
+echo abort >&$transaction
+exec {transaction}>&-
+for name in 0 all; do check "the id of $name moves past markers and aborted records" wait_for 30 grep -q '^id: .*\.4$' "marked.$name"; done
 put marked/.config/retention.ms 0
 wait_for 20 is_empty marked
 put marked/.config/retention.ms -1
 post marked/0 second
 for name in 0 all; do check "a removed transaction marker is no gap in $name" wait "${followers[$name]}"; done
+for name in 0 all; do
+    check_equal "nor for a resumed stream of $name" second \
+        "$(events "marked/.follow/.json/$name?lines=1" -H "Last-Event-ID: $(ids < "marked.$name" | grep '\.4$')" | payloads)"
+done
 
 fill keyed
 for name in 0 .all; do hold "keyed$name" get keyed/$name; done

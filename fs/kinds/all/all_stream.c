@@ -364,6 +364,21 @@ struct range *all_stream_rest(const struct all_stream *stream, size_t *ret_given
     return rest;
 }
 
+bool all_stream_passed(const struct all_stream *stream, struct next_offsets *ret_offsets)
+{
+    const struct merge *merge = &stream->merge;
+    if (stream->merging || !stream->reading || stream->got > 0 || stream->error != ERROR_NONE ||
+        !merge->as_they_come || merge->job != NULL || merge->count > NEXT_OFFSETS_MAX)
+        return false;
+    ret_offsets->count = merge->count;
+    for (uint32_t i = 0; i < merge->count; i++) {
+        const struct client_consumer *consumer = stream->consumers[i];
+        bool has_records = merge->sources[i].is_known || !list_empty(&consumer->records);
+        ret_offsets->next[i] = has_records ? merge->sources[i].next : consumer->next;
+    }
+    return true;
+}
+
 bool all_stream_save_places(const struct all_stream *stream)
 {
     if (stream->owner->places == NULL)

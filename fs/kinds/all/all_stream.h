@@ -53,6 +53,10 @@ void all_stream_read(struct all_stream *stream, uint8_t *out, size_t size);
  * The caller frees it. NULL: lines are being copied, or out of memory. */
 struct range *all_stream_rest(const struct all_stream *stream, size_t *ret_given);
 
+/* While a read waits with no bytes: for each partition, the offset before which no record is left
+ * to give. False: that is not known now. */
+bool all_stream_passed(const struct all_stream *stream, struct next_offsets *ret_offsets);
+
 /* Replaces the owner's places, if it has any, by those that the consumers have reached. False: out
  * of memory. */
 bool all_stream_save_places(const struct all_stream *stream);
