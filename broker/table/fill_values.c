@@ -331,10 +331,19 @@ static void add_word(struct filling *filling, const struct shape *shape, struct 
 static void add_quoted_number(struct filling *filling, const struct shape *shape, struct slice text)
 {
     struct number number;
+    char digits[QUOTED_NUMBER_BYTES];
+    if (shape->notation.thousands == '.') {
+        struct slice plain = notation_read_decimal_comma(text, digits);
+        if (slice_is_null(plain)) {
+            add_word(filling, shape, text);
+            return;
+        }
+        fill_partly(filling);
+        text = plain;
+    }
     if (!number_parse(text, &number)) {
-        char digits[QUOTED_NUMBER_BYTES];
         struct slice plain =
-            shape->has_thousands ? quoted_without_thousands(text, digits) : SLICE_NULL;
+            shape->notation.thousands == ',' ? quoted_without_thousands(text, digits) : SLICE_NULL;
         if (slice_is_null(plain))
             add_word(filling, shape, text);
         else
@@ -354,6 +363,10 @@ static void add_quoted_number(struct filling *filling, const struct shape *shape
 static void add_quoted_time(struct filling *filling, const struct shape *shape, struct slice text)
 {
     struct moment moment = moment_of_text(text);
+    if (moment.kind == COLUMN_NULL && shape->notation.order != ORDER_ISO) {
+        moment = notation_read_date(text, shape->notation.order);
+        fill_partly(filling);
+    }
     if (moment.kind == COLUMN_NULL)
         add_word(filling, shape, text);
     else

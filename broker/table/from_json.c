@@ -214,8 +214,8 @@ static bool describe_logical(const struct jvalue *root, struct shape *shape,
         const struct jvalue *choice = jvalue_get(node->json, LOGICAL_KEYWORD);
         shape->is_chosen = logical_of_keyword(jvalue_string(choice), shape);
         shape->has_wrong_choice |= choice != NULL && !shape->is_chosen;
-        shape->has_thousands =
-            shape->is_chosen && jvalue_is_text(jvalue_get(node->json, THOUSANDS_KEYWORD), ",");
+        if (shape->is_chosen)
+            shape->notation = notation_of_keywords(node->json);
         shape->is_inferred = logical_is_inferred(root, node->json);
         if (shape->is_inferred && shape->type.kind == COLUMN_DOUBLE && (types & TYPE_STRING) &&
             typed_count > 0)

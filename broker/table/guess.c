@@ -153,7 +153,7 @@ enum guess guess_first(const struct tally *tally)
     if (time != GUESS_NULL)
         return time;
     if (is_majority(tally, readable_numbers(tally)))
-        return has_codes(tally, false) ? GUESS_TEXT : number_guess(tally);
+        return has_codes(tally, false) || tally->is_in_doubt ? GUESS_TEXT : number_guess(tally);
     /* "true" and "false" beside other words are two choices among several. */
     if (tally->types == TYPE_STRING ? votes[GUESS_BOOLEAN] == tally->count
                                     : is_nine_tenths(tally, votes[GUESS_BOOLEAN]))
@@ -201,7 +201,10 @@ static enum guess number_again(const struct tally *tally, const struct shape *sh
     if (has_codes(tally, true) || is_mostly_text(tally, tally->number_count))
         return GUESS_TEXT;
     enum guess wider = wider_number(tally, type);
-    if (wider != GUESS_NULL || shape->has_thousands || !guess_thousands(tally))
+    bool is_same_notation = tally->notation.thousands == shape->notation.thousands;
+    if (tally->is_in_doubt) /* The values that the column cannot hold keep their `_error`. */
+        return GUESS_NULL;
+    if (wider != GUESS_NULL || is_same_notation)
         return wider;
     /* The type stays, but is printed again with the keyword for thousands. */
     return type.kind == COLUMN_INT64    ? GUESS_INTEGER
@@ -209,7 +212,8 @@ static enum guess number_again(const struct tally *tally, const struct shape *sh
                                         : GUESS_DECIMAL;
 }
 
-static enum guess time_again(const struct tally *tally, enum guess before)
+static enum guess time_again(const struct tally *tally, const struct shape *shape,
+                             enum guess before)
 {
     const uint64_t *votes = tally->votes;
     if (is_mostly_text(tally,
@@ -220,7 +224,7 @@ static enum guess time_again(const struct tally *tally, enum guess before)
         if (votes[wider] > votes[best])
             best = wider;
     }
-    return best == before ? GUESS_NULL : best;
+    return best == before && tally->notation.order == shape->notation.order ? GUESS_NULL : best;
 }
 
 enum guess guess_again(const struct tally *tally, const struct shape *shape)
@@ -235,13 +239,13 @@ enum guess guess_again(const struct tally *tally, const struct shape *shape)
     case COLUMN_DOUBLE:
         return number_again(tally, shape);
     case COLUMN_DATE:
-        return time_again(tally, GUESS_DATE);
+        return time_again(tally, shape, GUESS_DATE);
     case COLUMN_LOCAL_TIMESTAMP:
-        return time_again(tally, GUESS_LOCAL_TIMESTAMP);
+        return time_again(tally, shape, GUESS_LOCAL_TIMESTAMP);
     case COLUMN_TIMESTAMP:
-        return time_again(tally, GUESS_TIMESTAMP);
+        return time_again(tally, shape, GUESS_TIMESTAMP);
     case COLUMN_TIME:
-        return time_again(tally, GUESS_TIME);
+        return time_again(tally, shape, GUESS_TIME);
     case COLUMN_BOOLEAN:
         return is_mostly_text(tally, tally->votes[GUESS_BOOLEAN]) ? GUESS_TEXT : GUESS_NULL;
     case COLUMN_STRING: /* The keyword lets it take other values as their JSON text. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Picks a field's type from its tally. Pure. */
+/* Picks a field's type from its tally, after proof_apply. Pure. */
 #ifndef BROKER_TABLE_GUESS_H
 #define BROKER_TABLE_GUESS_H
 

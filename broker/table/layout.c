@@ -13,7 +13,7 @@
 
 /* Raise it with any change to the bytes of a file. The release is in the fingerprint too, because
  * files hold the decoders' JSON and their reasons. */
-enum { WRITER_VERSION = 5 };
+enum { WRITER_VERSION = 6 };
 
 enum { SUFFIX_BYTES_MAX = 8 };
 
@@ -212,7 +212,7 @@ static bool merge_type(struct layout_column *whole, const struct shape *shape, e
         *type = (struct column_type){0};
         whole->is_chosen = shape->is_chosen;
         whole->is_inferred = shape->is_inferred;
-        whole->has_thousands = shape->has_thousands;
+        whole->notation = shape->notation;
         whole->is_refined = false;
     }
     *type = column_type_widen(*type, shape->type);
@@ -373,7 +373,7 @@ static void plain_describe(struct table_layout *layout, const struct column *col
     shape->spelling = whole->json_spelling;
     shape->is_chosen = whole->is_chosen;
     shape->is_inferred = whole->is_inferred;
-    shape->has_thousands = whole->has_thousands;
+    shape->notation = whole->notation;
     shape->has_wrong_choice = whole->has_wrong_choice;
     if (count == 0)
         return;
@@ -512,7 +512,7 @@ static void bind_shape(const struct table_layout *layout, const struct column *c
     if (is_json && whole_of(column)->is_chosen) {
         shape->is_chosen = true;
         shape->is_inferred = whole_of(column)->is_inferred;
-        shape->has_thousands = whole_of(column)->has_thousands;
+        shape->notation = whole_of(column)->notation;
         shape->has_wrong_choice = whole_of(column)->has_wrong_choice;
         if (shape->spelling == SPELLED_PLAINLY &&
             whole_of(column)->json_spelling != SPELLED_AMBIGUOUSLY && shape->count == 0 &&

@@ -24,10 +24,11 @@ struct layout_side {
 struct layout_column {
     struct column column;
     struct column_type first_time; /* The type in the first version where it is a time. */
-    bool is_chosen, is_inferred, has_thousands; /* As in a shape. */
-    bool is_declared; /* A schema that is no proposal gives the field a type. */
-    bool is_refined;  /* A proposal says more about the values than their type in JSON. */
-    bool is_late;     /* A later proposal has added it, so it takes no name from an older column. */
+    struct notation notation;
+    bool is_chosen, is_inferred; /* As in a shape. */
+    bool is_declared;            /* A schema that is no proposal gives the field a type. */
+    bool is_refined; /* A proposal says more about the values than their type in JSON. */
+    bool is_late;    /* A later proposal has added it, so it takes no name from an older column. */
     bool has_wrong_choice;        /* The latest JSON Schema has one. */
     uint32_t json_count;          /* So many JSON Schemas have the field, */
     uint32_t required_count;      /* and so many demand it. */

@@ -10,8 +10,11 @@
 #define LOGICAL_KEYWORD "x-topicfs-type"
 /* A proposal repeats its type under this keyword. So a type that differs is the user's choice. */
 #define INFERRED_KEYWORD "x-topicfs-inferred"
-/* Beside LOGICAL_KEYWORD, the value "," says that "1,234" is 1234. */
+/* Beside LOGICAL_KEYWORD, the value "," says that "1,234" is 1234, and "." that "1.234,5" is
+ * 1234.5. */
 #define THOUSANDS_KEYWORD "x-topicfs-thousands"
+/* Beside LOGICAL_KEYWORD, it has one of date_order_names. */
+#define DATE_ORDER_KEYWORD "x-topicfs-date-order"
 
 /* Each of the first two sets the shape's type and spelling, or returns false and changes nothing.
  */

@@ -12,6 +12,7 @@
 #include "table/layout.h"
 #include "table/logical.h"
 #include "table/loose_json.h"
+#include "table/proof.h"
 
 /* It has no counts or times, so that two runs at once propose the same text. */
 static const char comment[] =
@@ -185,9 +186,12 @@ static void print_column(struct object *object, struct field field, enum guess g
             text_add(out, "\"%s\"", guesses[guess].column);
     }
     bool is_number = guess == GUESS_INTEGER || guess == GUESS_DOUBLE || guess == GUESS_DECIMAL;
-    if (is_number &&
-        (guess_thousands(field.tally) || (field.shape != NULL && field.shape->has_thousands)))
-        text_add(keyword_begin(object, THOUSANDS_KEYWORD), "\",\"");
+    struct notation notation = field.tally->notation;
+    if (is_number && notation.thousands != 0)
+        text_add(keyword_begin(object, THOUSANDS_KEYWORD), "\"%c\"", notation.thousands);
+    if (guess <= GUESS_TIMESTAMP && notation.order != ORDER_ISO)
+        text_add(keyword_begin(object, DATE_ORDER_KEYWORD), "\"%s\"",
+                 date_order_names[notation.order]);
 }
 
 /* ---- the children of a field ---- */
@@ -317,7 +321,8 @@ static bool is_replaced(const struct object *object, struct slice keyword, enum 
                 logical_is_old_proposal(object->pass->earlier));
     return guess != GUESS_NULL && (slice_equals_text(keyword, LOGICAL_KEYWORD) ||
                                    slice_equals_text(keyword, INFERRED_KEYWORD) ||
-                                   slice_equals_text(keyword, THOUSANDS_KEYWORD));
+                                   slice_equals_text(keyword, THOUSANDS_KEYWORD) ||
+                                   slice_equals_text(keyword, DATE_ORDER_KEYWORD));
 }
 
 static void print_earlier(struct object *object, struct field field)
@@ -367,7 +372,8 @@ static void print_guess(struct object *object, struct field field, enum guess gu
     unsigned types = types_seen(field.tally, guess);
     bool is_first = kind_of(field) == COLUMN_NULL; /* Only the keyword replaces an older type. */
     print_types(object, types);
-    if (is_first && guesses[guess].format != NULL && types == TYPE_STRING)
+    if (is_first && guesses[guess].format != NULL && types == TYPE_STRING &&
+        field.tally->notation.order == ORDER_ISO)
         text_add(keyword_begin(object, "format"), "\"%s\"", guesses[guess].format);
     else if (!is_first || types != guesses[guess].types)
         print_column(object, field, guess);
@@ -395,6 +401,11 @@ static void print_subschema(struct object *outer, struct slice name, struct fiel
     if (field.earlier != NULL && !jvalue_is(field.earlier, JVALUE_OBJECT)) {
         jvalue_print(outer->out, field.earlier, JVALUE_JAVA_DECIMAL, false);
         return;
+    }
+    struct tally proven;
+    if (field.tally != NULL) {
+        proven = proof_apply(field.tally, field.shape);
+        field.tally = &proven;
     }
     struct object object = object_begin(outer, false);
     if (field.earlier == NULL || (field.shape != NULL && kind_of(field) == COLUMN_NULL &&

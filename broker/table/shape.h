@@ -7,6 +7,7 @@
 
 #include "base/arena.h"
 #include "schema/schema.h"
+#include "table/notation.h"
 #include "table/parquet/column.h"
 
 enum { SHAPES_MAX = 4000, SHAPE_DEPTH_MAX = 16, SHAPE_ROOTS_MAX = 1000 };
@@ -33,10 +34,10 @@ struct shape {
     struct slice name; /* Null for the elements of a list, and the keys and values of a map. */
     struct column_type type; /* A decimal has its precision and scale as they are declared. */
     enum spelling spelling;
+    struct notation notation;
     bool is_chosen; /* "x-topicfs-type" gives the type, which replaces that of earlier versions. */
     bool is_inferred;      /* A proposal has set that keyword, and not the user. */
     bool has_wrong_choice; /* That keyword names no type. */
-    bool has_thousands;    /* Commas in a quoted number separate its thousands. */
     bool is_required;      /* A JSON Schema demands the field. */
     const void *source;    /* The format's own description. */
     struct shape *parent;

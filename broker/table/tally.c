@@ -18,6 +18,7 @@
 enum { TOP_FIELDS_MAX = 2000, FIELDS_MAX = 500, NESTED_MAX = 10000 };
 
 #define FIRST_LIKELY_DATE (-5364662400) /* The year 1800, in seconds since 1970. */
+#define OPEN_END_DATE 253370764800      /* Databases write the year 9999 for a missing end. */
 
 void tallies_init(struct tallies *tallies)
 {
@@ -72,6 +73,7 @@ static struct tally *child_new(struct tallies *tallies, struct tally *parent, st
         return NULL;
     const char *copy = memcpy(child + 1, name.data, name.size);
     child->name = slice_from(copy, name.size);
+    child->parent = parent;
     child->is_version =
         strcasestr(copy, "version") != NULL && strcasestr(copy, "conversion") == NULL;
     return child;
@@ -99,12 +101,12 @@ static struct tally *element_of(struct tallies *tallies, struct tally *list, int
 
 /* ---- votes ---- */
 
-static void vote_time(struct tally *tally, enum column_kind kind)
+static void vote_time(uint64_t votes[GUESS_TIME + 1], enum column_kind kind)
 {
-    tally->votes[GUESS_DATE] += kind == COLUMN_DATE;
-    tally->votes[GUESS_LOCAL_TIMESTAMP] += kind == COLUMN_DATE || kind == COLUMN_LOCAL_TIMESTAMP;
-    tally->votes[GUESS_TIMESTAMP] += column_is_time(kind) && kind != COLUMN_TIME;
-    tally->votes[GUESS_TIME] += kind == COLUMN_TIME;
+    votes[GUESS_DATE] += kind == COLUMN_DATE;
+    votes[GUESS_LOCAL_TIMESTAMP] += kind == COLUMN_DATE || kind == COLUMN_LOCAL_TIMESTAMP;
+    votes[GUESS_TIMESTAMP] += column_is_time(kind) && kind != COLUMN_TIME;
+    votes[GUESS_TIME] += kind == COLUMN_TIME;
 }
 
 static void vote_decimal(struct tally *tally, int64_t whole_digits, int64_t scale,
@@ -124,7 +126,6 @@ static void vote_decimal(struct tally *tally, int64_t whole_digits, int64_t scal
 /* `number` is the parsed text, which may have stood in quotes. */
 static void vote_numeral(struct tally *tally, struct slice text, const struct number *number)
 {
-    enum { SURE_INTEGER_DIGITS = 18 };
     __int128_t integer;
     double real;
     int64_t whole_digits = (int64_t)number->count + number->exponent;
@@ -204,6 +205,67 @@ static bool vote_grouped_number(struct tally *tally, struct slice text)
     return true;
 }
 
+/* `is_number`: the string is a number if a point stands before its decimals. */
+static void vote_decimal_comma(struct tally *tally, struct slice text, bool is_number)
+{
+    struct comma_tally *comma = &tally->comma;
+    char digits[QUOTED_NUMBER_BYTES];
+    struct number number;
+    size_t points = 0, commas = 0;
+    if (tally->is_version || text.size >= sizeof digits || isalpha(text.data[0]))
+        return;
+    for (size_t i = 0; i < text.size; i++) {
+        points += text.data[i] == '.';
+        commas += text.data[i] == ',';
+    }
+    comma->has_list |= commas > 1;
+    if (points + commas == 0 && !(is_number && memchr(text.data + 1, '-', text.size - 1) != NULL))
+        return; /* Only a negative exponent could give it decimals. */
+    if (!number_parse(notation_read_decimal_comma(text, digits), &number)) {
+        comma->point_count += is_number;
+        return;
+    }
+    int64_t whole_digits = (int64_t)number.count + number.exponent;
+    if (whole_digits > DECIMAL_DIGITS_MAX || number.scale > 2 * DECIMAL_DIGITS_MAX ||
+        (!is_number && quoted_has_code_prefix(slice_of(digits))))
+        return;
+    comma->count += !is_number;
+    comma->fraction_count += !is_number && commas > 0;
+    comma->dotted_count += is_number && points > 0;
+    /* With three points it may be an IP address. */
+    comma->has_sure_group |= points == 2 || (points > 0 && commas > 0);
+    if (whole_digits > comma->whole_digits)
+        comma->whole_digits = (int32_t)whole_digits;
+    if (number.scale > comma->scale)
+        comma->scale = (int32_t)number.scale;
+}
+
+/* With an unlikely year, such as in "4711-1-2", the string is rather a code. */
+static enum column_kind likely_date_kind(struct slice text, enum date_order order)
+{
+    struct moment moment = notation_read_date(text, order);
+    int64_t seconds = moment.time.seconds;
+    return seconds >= FIRST_LIKELY_DATE && (seconds < MOMENT_2100 || seconds >= OPEN_END_DATE)
+               ? moment.kind
+               : COLUMN_NULL;
+}
+
+static void vote_local_date(struct tally *tally, struct slice text)
+{
+    if (tally->is_version)
+        return;
+    enum column_kind day_first = likely_date_kind(text, ORDER_DMY);
+    if (day_first == COLUMN_NULL && !isdigit(text.data[0]))
+        return;
+    enum column_kind month_first = likely_date_kind(text, ORDER_MDY);
+    vote_time(tally->date_votes[ORDER_DMY], day_first);
+    vote_time(tally->date_votes[ORDER_MDY], month_first);
+    tally->needs_day_first |= day_first != COLUMN_NULL && month_first == COLUMN_NULL;
+    tally->needs_month_first |= day_first == COLUMN_NULL && month_first != COLUMN_NULL;
+    if (day_first != COLUMN_NULL && month_first != COLUMN_NULL)
+        vote_time(tally->date_votes[ORDER_YMD], likely_date_kind(text, ORDER_YMD));
+}
+
 static void vote_other_string(struct tally *tally, struct slice text)
 {
     bool has_digit = false, is_code = true;
@@ -237,13 +299,16 @@ static void count_string(struct tally *tally, struct slice text)
     }
     tally->types |= TYPE_STRING;
     tally->votes[GUESS_BOOLEAN] += word == QUOTED_TRUE || word == QUOTED_FALSE;
+    vote_decimal_comma(tally, text, is_number);
     if (is_number)
         return;
     enum column_kind kind = moment_of_text(text).kind;
-    vote_time(tally, kind);
+    vote_time(tally->votes, kind);
     tally->is_time_of_day |= kind == COLUMN_TIME && text.size > strlen("10:30");
-    if (kind == COLUMN_NULL)
-        vote_other_string(tally, text);
+    if (kind != COLUMN_NULL)
+        return;
+    vote_local_date(tally, text);
+    vote_other_string(tally, text);
 }
 
 static void vote_array(struct tally *tally, const struct jvalue *array)
@@ -252,8 +317,8 @@ static void vote_array(struct tally *tally, const struct jvalue *array)
     tally->types |= TYPE_ARRAY;
     tally->votes[GUESS_LIST]++;
     if (date.time.seconds >= FIRST_LIKELY_DATE)
-        vote_time(tally, date.kind);
-    vote_time(tally, time.kind);
+        vote_time(tally->votes, date.kind);
+    vote_time(tally->votes, time.kind);
     tally->is_time_of_day |= time.time.nanoseconds >= 1000000;
 }
 
@@ -287,7 +352,7 @@ static void count_value(struct tallies *tallies, struct tally *tally, const stru
 
 static void vote_logical(struct tally *tally, const struct shape *shape)
 {
-    vote_time(tally, shape->type.kind);
+    vote_time(tally->votes, shape->type.kind);
     if (shape->type.kind != COLUMN_DECIMAL) {
         tally->types |= shape->type.plain == COLUMN_STRING ? TYPE_STRING : TYPE_INTEGER;
         return;

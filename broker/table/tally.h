@@ -6,6 +6,9 @@
 
 #include "base/table.h"
 #include "schema/jvalue.h"
+#include "table/notation.h"
+
+enum { SURE_INTEGER_DIGITS = 18 };
 
 /* Among the times, the earlier one wins a tie. */
 enum guess {
@@ -24,6 +27,17 @@ enum guess {
     GUESS_ANY,
     GUESS_NULL,
     GUESSES
+};
+
+/* The strings of a field, read with a decimal comma and with points between thousands. */
+struct comma_tally {
+    uint64_t count;          /* They are numbers only in this notation. */
+    uint64_t fraction_count; /* The part of `count` that has a comma, such as "1,5". */
+    uint64_t dotted_count;   /* Such as "1.234", which is a number in both notations. */
+    uint64_t point_count;    /* Such as "1.5", which is no number in this one. */
+    int32_t whole_digits, scale;
+    bool has_sure_group; /* Such as "1.234.567" or "1.234,5". */
+    bool has_list;       /* Such as "1,2,3". */
 };
 
 struct tally {
@@ -51,6 +65,13 @@ struct tally {
     bool has_sure_group;        /* Such as "1,234,567" or "1,234.5". */
     bool has_zero_group;        /* Such as "5,000". */
 
+    /* Local notations. proof.c weighs these. */
+    struct comma_tally comma;
+    uint64_t date_votes[DATE_ORDERS][GUESS_TIME + 1];
+    bool needs_day_first, needs_month_first;
+    struct notation notation; /* Only proof_apply sets this and the next. */
+    bool is_in_doubt;         /* The object's fields differ in their notation of numbers. */
+
     /* Strings. */
     uint64_t code_count; /* Such as "02134" and "C5363". */
     uint64_t word_count; /* Those without a digit. */
@@ -62,6 +83,7 @@ struct tally {
     bool has_too_many;    /* Some fields were not counted. */
     struct tally *fields; /* In the order in which they were first seen. */
     struct tally *element;
+    const struct tally *parent;
     UT_hash_handle hh;
 };
 

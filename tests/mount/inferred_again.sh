@@ -77,6 +77,16 @@ printf '{"budget":"%s"}\n' 9 >> log/0 && propose log
 printf '{"budget":"%s"}\n' 993,000 -1,000 244,068,898 >> log/0 && propose log
 check_equal 'commas between thousands are read' 245060907,244068898 "$(query log 'sum(budget), max(budget)')"
 
+# ---- local numbers and dates ----
+mkdir towns
+town() { printf '{"people":"%s","share":"%s","de":"%s","us":"%s"}\n' "$@" >> towns/0 && propose towns; }
+town 987 1,5 31.12.2025 '12/31/2025 12:05 AM'
+town 1.234 -2,25 1.2.2026 '1/2/2026 3:04:05 pm' 12.000 1.000 '5 Jan 2026' 2026/01/01
+check_equal 'the notation that the data proves is read' '14221,999.25,2026-02-01,2025-12-31 00:05:00,2026-01-02 15:04:05,0' \
+    "$(query towns 'sum(people), sum(share), max(de), min(us), max(us), count(_error)')"
+town 1 2.5 - - 1 - 12.31.2026 -
+check_equal 'a value in another notation has a reason' 999.25,2026-02-01,2 "$(query towns 'sum(share), max(de), count(_error)')"
+
 # ---- a producer's own schema ----
 own='{"type":"object","required":["id"],"properties":{"id":{"type":"string"}}}'
 echo 3 > used/.config/partitions

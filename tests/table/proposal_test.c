@@ -43,6 +43,22 @@ static const char *const typed_fields[][3] = {
     {"kg", "'2','1,125'", as_text},
     {"kg", TEN("'1,125',") "'2','1,5'", as_text},
     {"ids", "'100,200,300','7,8'", as_text},
+    {"n", "'1,5','-2,25','1.234'", "'decimal(22,2)', 'x-topicfs-thousands': '.'"},
+    {"n", "'1.234.567','1.234','7'", "'integer', 'x-topicfs-thousands': '.'"},
+    {"n", "'1.234','987'", "'decimal(23,3)'}"},
+    {"n", "'1,5','1.5'", as_text},
+    {"choices", TEN("'1,2',") "'1,2,3'", as_text},
+    {"host", "'192.168.100.200'", as_text},
+    {"d", "'31.12.2025','1.2.2026','31.12.9999'", "'date', 'x-topicfs-date-order': 'dmy'"},
+    {"d", "'12/31/2025 3:04 PM','1/2/2026'", "'local_timestamp', 'x-topicfs-date-order': 'mdy'"},
+    {"d", "'2026/1/2','Jan 5, 2026','05-SEP-2026'", "'date', 'x-topicfs-date-order': 'ymd'"},
+    {"d", "'1/2/2026','3/4/2026'", as_text},
+    {"d", TEN("'13/1/2026',") "'1/13/2026'", as_text},
+    {"d", "'31.12.25'", as_text},
+    {"d", "'30.02.2026'", as_text},
+    {"d", "'31.12.2025 and later'", as_text},
+    {"part", "'4711-1-2'", as_text},
+    {"version", "'2026.1.2'", as_text},
     {"n", "'07','120'", "'x-topicfs-type': 'integer'"},
     {"n", "'0.30000000000000004','1e-30','Inf'", "'x-topicfs-type': 'double'"},
     {"n", "'','NA'", "{'type': 'null'}"},
@@ -90,6 +106,15 @@ static void each_field_gets_the_most_useful_type(void **state)
         assert_proposes(line.bytes, typed_fields[i][2]);
         text_done(&line);
     }
+}
+
+static void an_ambiguous_number_follows_the_other_fields(void **state)
+{
+    (void)state;
+    assert_proposes("{'n':'1.234','share':'1,5'}", "'integer', 'x-topicfs-thousands': '.'");
+    assert_proposes("{'n':'1,234','share':'1,5'}", "'decimal(23,3)', 'x-topicfs-thousands': '.'");
+    assert_proposes("{'n':'1.234','share':'1,5','x':'0.5'}", "'n': {'type': ['string','null']}");
+    assert_proposes("{'n':'0.234','share':'1,5'}", "'decimal(23,3)'}");
 }
 
 static const char envelope[] =
@@ -156,6 +181,12 @@ static void a_column_changes_only_for_values_that_it_cannot_hold(void **state)
         {"'0.5'", "'1,234.5'", COLUMN_DECIMAL, true},
         {"'1,234,567'", "'1,234.5'", COLUMN_DECIMAL, true},
         {"1", "'1,125'", COLUMN_INT64, false},
+        {"'987'", "'1.234,5'", COLUMN_DECIMAL, true},
+        {"'1.234'", "'1,5'", COLUMN_DECIMAL, false},
+        {"'1,5'", "'1.2345'", COLUMN_DECIMAL, false},
+        {"'2026-08-23'", "'31.12.2025'", COLUMN_DATE, true},
+        {"'13/1/2026'", "'1/13/2026'", COLUMN_DATE, false},
+        {"'1/2/2026'", "'1/13/2026'", COLUMN_STRING, false},
         {"1", "Infinity", COLUMN_DOUBLE, true},
         {"1", "18446744073709551615", COLUMN_DECIMAL, true},
         {"1", "'2',3.0,'',NaN", COLUMN_INT64, false},
@@ -386,6 +417,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_field_gets_the_most_useful_type),
+        cmocka_unit_test(an_ambiguous_number_follows_the_other_fields),
         cmocka_unit_test(the_schema_in_an_envelope_of_connect_gives_the_types),
         cmocka_unit_test(a_later_proposal_adds_fields_at_any_depth),
         cmocka_unit_test(a_new_field_takes_no_name_from_a_column),
