@@ -85,6 +85,7 @@ def late_columns(table: Table) -> list[int]:
 
 def warn_of_short_columns(table: Table) -> None:
     schema = table.schema()
-    if names := list(filter(None, map(schema.find_column_name, sorted({*split_columns(schema), *late_columns(table)})))):
+    names: list[str] = list(filter(None, map(schema.find_column_name, sorted({*split_columns(schema), *late_columns(table)}))))
+    if names:
         warn(f"these columns lack some values of their fields: {', '.join(names)}\n"
              "To give each field one column with all values, run once with --mend. The table is then no longer append-only.")

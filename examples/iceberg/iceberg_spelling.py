@@ -27,7 +27,7 @@ class Spelling:
     def __init__(self, versions: list[Part]) -> None:
         """The oldest version comes first."""
         self.parts = [found for part, root in versions for found in alternatives(part, root, set())]
-        choice = next((part for part, _ in reversed(self.parts) if "x-topicfs-type" in part), {})
+        choice: dict[str, Any] = next((part for part, _ in reversed(self.parts) if "x-topicfs-type" in part), {})
         self.type, self.thousands, self.date_order = (choice.get(f"x-topicfs-{word}") for word in ("type", "thousands", "date-order"))
         self.is_proposed = self.type is not None and self.type == choice.get("x-topicfs-inferred")
         self.properties: dict[str, list[Part]] = {}

@@ -40,7 +40,7 @@ def node_seconds(node: Node) -> float:
 
 def run_command(tree: pathlib.Path, topic: pathlib.Path, warehouse: pathlib.Path) -> tuple[float, int]:
     """Returns the seconds of CPU and the peak memory in MiB."""
-    pid = os.posix_spawn(tree / COMMAND, [tree / COMMAND, topic, "--warehouse", warehouse], os.environ,
+    pid = os.posix_spawn(tree / COMMAND, (tree / COMMAND, topic, "--warehouse", warehouse), os.environ,
                          file_actions=[(os.POSIX_SPAWN_OPEN, 1, os.devnull, os.O_WRONLY, 0)])
     _, status, usage = os.wait4(pid, 0)
     if status != 0:

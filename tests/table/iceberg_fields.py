@@ -223,9 +223,9 @@ def test_owners_table(pair: Pair) -> None:
              "clock": "10:30:00", "s": {"aB": 1}, "m": {"k": 1}, "more": 1}
     wanted = {"id": 1, "item_count": 3, "amount": Decimal("19.99"), "weight": 2, "zip": "1.50", "at": datetime.datetime(2026, 1, 2),
               "uuid": uuid.UUID(int=1), "clock": datetime.time(10, 30), "s": {"ab": 1}, "m": [("k", 1)]}
-    for count, options in enumerate([[], ["--propose"]], 1):
+    for count, options in enumerate([["--strict"], ["--strict", "--propose"]], 1):
         pair.write(value)
-        pair.run("--strict", *options)
+        pair.run(*options)
         pair.expect_columns(**{name: [cell] * count for name, cell in wanted.items()})
     pair.write({"ID": 2, "itemCount": 2**31, "amount": 0.125})
     refuse(pair, "offset 2: 2147483648 does not fit the column item_count")
