@@ -96,7 +96,7 @@ def learn_what_was_not_searched(page: RecordsPage) -> None:
     producer.produce("orders", "pending", partition=0)
     producer.flush()
     append(MOUNT / "orders/.kv/0", "late\tpaid")
-    for view, query in (("keys", {"key": "late"}), ("records", {}), ("records", {"filter": "paid"})):
+    for view, query in (("keys", {"key": "late"}), ("records", {"filter": ""}), ("records", {"filter": "paid"})):
         page.view(f"topics/{view}", name="orders", **query)
         page.shows("An open transaction hides up to 2 later records")
     expect("no claim that nothing matches", ["0 matching records, but there may be more."], page.texts(".status [role=status]"))
