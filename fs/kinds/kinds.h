@@ -7,6 +7,7 @@
 #ifndef FS_KINDS_H
 #define FS_KINDS_H
 
+#include "fs/kinds/all/passed.h"
 #include "fs/kinds/all/search_file.h"
 #include "fs/kinds/derived/cache.h"
 #include "fs/kinds/work/queue_access.h"

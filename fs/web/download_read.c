@@ -2,7 +2,7 @@
 /* Reads the file of a download. The next read begins only when the stream has room, which bounds
  * the memory of a slow reader. */
 #include "fs/door/current.h"
-#include "fs/kinds/all/passed.h"
+#include "fs/kinds/kinds.h"
 #include "fs/web/download.h"
 #include "fs/web/events.h"
 #include "handle/broker.h"
