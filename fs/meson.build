@@ -138,6 +138,7 @@ fs_sources = files(
     'kinds/status/info.c',
     'kinds/status/metrics.c',
     'kinds/status/status.c',
+    'kinds/status/topic_control.c',
     'kinds/tables/census.c',
     'kinds/tables/directory.c',
     'kinds/tables/edition.c',

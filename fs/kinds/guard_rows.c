@@ -36,6 +36,7 @@ const struct guard_row guard_rows[] = {
     {"info",
      {ON(TOPIC, DESCRIBE), ON(TOPIC, DESCRIBE), ON(TOPIC, DESCRIBE), ON(TOPIC, ALTER),
       ON(TOPIC, ALTER)}},
+    {"topic-control", {ON(TOPIC, DESCRIBE), FREE, ON(TOPIC, DELETE), ON(TOPIC, DELETE), FREE}},
     {"topic-configs",
      {ON(TOPIC, DESCRIBE), ON(TOPIC, DESCRIBE), ON(TOPIC, DESCRIBE_CONFIGS),
       ON(TOPIC, ALTER_CONFIGS), ON(TOPIC, ALTER_CONFIGS)}},

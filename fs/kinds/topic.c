@@ -28,6 +28,12 @@ static const struct fixed_entry entries[] = {
         {NULL, NULL, false},
 };
 
+/* A topic in the trash takes no orders. */
+static const struct fixed_entry living_entries[] = {
+    {".ctl", &topic_control_class, true},
+    {NULL, NULL, false},
+};
+
 static bool topic_alive(struct tree *tree, const struct inode *inode)
 {
     return inode_topic(tree, inode) != NULL;
@@ -57,6 +63,8 @@ static void deleted_name_explain(struct node_op *op)
 static void topic_lookup(struct node_op *op)
 {
     deleted_name_explain(op);
+    if (op->op.inode->class == &topic_class && fixed_lookup(op, living_entries))
+        return;
     if (!fixed_lookup(op, entries) && !all_lookup(op, ".all", &all_class, &all_selection_class))
         partition_lookup(op, &partition_class, &view_class);
 }

@@ -25,6 +25,7 @@ static const char *const node_entries[] = {"  mv .trash",
                                            "  cat .metrics",
                                            "  cat .brokers",
                                            "  echo drain",
+                                           "  echo delete-before",
                                            "  cat .cluster",
                                            "  echo 3 > orders/.config/replication.factor",
                                            NULL};

@@ -71,6 +71,7 @@ compare key rm OWN/.keys/k
 compare table cat "t/.parquet/$(ls "$MOUNT/t/.parquet")"
 compare tx append .tx $'{"topic":"OWN","payload":"whole"}\ncommit'
 compare value write OWN/.config/retention.ms 86400000
+compare value write OWN/.ctl 'delete-before 0:0'
 compare value write .groups/OWN/t/0 1
 for path in OWN/.config/retention.ms .acls; do compare value cat $path; done
 for path in t/.info .cluster/token .schemas/other-value/1; do compare report cat $path; done

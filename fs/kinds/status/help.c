@@ -36,6 +36,7 @@ static const char topics_part[] =
 static const char others_part[] =
     "  cat orders/.info                    leader, replicas, in-sync replicas, offsets and\n"
     "                                      size of each partition, and the lag of each replica\n"
+    "  echo delete-before 0:100 > orders/.ctl    delete partition 0's records before offset 100\n"
     "  echo 3 > orders/.config/replication.factor    set the number of replicas\n"
     "  cat orders/.config/retention.ms     a topic's configuration; echo VALUE > sets it,\n"
     "                                      echo default > puts the default back\n"

@@ -15,6 +15,7 @@ extern const struct inode_class health_class;       /* status.c, as the next thr
 extern const struct inode_class errors_class;
 extern const struct inode_class own_errors_class;
 extern const struct inode_class brokers_class;
+extern const struct inode_class topic_control_class; /* topic_control.c: TOPIC/.ctl */
 
 /* .health of a mount without a node: ok, or a line for each broker that is not reached. */
 void foreign_health_await(struct node_op *op);
