@@ -12,7 +12,7 @@ mount=/mnt/kafka
 stop=umount
 broker=127.0.0.1:9092
 page=127.0.0.1:8082
-options=(--override "topicfs.files.listener=$page" --override topicfs.files.anonymous=true)
+options=(--override "topicfs.files.listener=$page" --override topicfs.files.anonymous=true --override topicfs.trash.anonymous=true)
 program=build/broker/daemon/topicfs
 scratch=$(mktemp -d)
 follower=

@@ -27,6 +27,11 @@ stop_and_wait() {
 examples/quickstart.sh > "$2/first" 2>&1; echo $? > "$2/first.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.first"
 examples/quickstart.sh > "$2/second" 2>&1; echo $? > "$2/second.status"
+mkdir /mnt/kafka/mistake && echo precious >> /mnt/kafka/mistake/0 && rmdir /mnt/kafka/mistake
+python3 -c 'import http.client, sys
+page = http.client.HTTPConnection("127.0.0.1", 8082)
+page.request("POST", f"/files/.trash/{sys.argv[1]}?move-to=mistake")
+print(page.getresponse().status)' "$(basename /mnt/kafka/.trash/mistake@*)" > "$2/undelete.status"
 stop_and_wait; echo $? > "$2/stop.status"
 # In this run another program has the port of the page.
 python3 -c 'import socket, subprocess, sys
@@ -54,6 +59,7 @@ check_equal 'the way to stop it that it says stops it' 0 "$(cat "$TEST_DIR/stop.
 check 'the second run used the node that ran' grep -q 'runs at /mnt/kafka already' "$TEST_DIR/second"
 check_equal 'each run names the page, unless its port is taken' 'first second fourth' \
     "$(cd "$TEST_DIR" && grep -l '^In a browser: http://127.0.0.1:8082/' first second third fourth | xargs)"
+check_equal 'the console may undelete a topic' 204 "$(cat "$TEST_DIR/undelete.status")"
 check_equal 'the first run left three greetings' 3 "$(wc -l < "$TEST_DIR/greetings.first")"
 check_equal 'what was there before the stop is there after it' "$(cat "$TEST_DIR/greetings.first")" \
     "$(head -n 3 "$TEST_DIR/greetings.third")"
