@@ -3,6 +3,7 @@
  * which is taken only when they may have changed, and less often the larger it is. */
 #include "page/sampler.h"
 
+#include "base/disk_reserve.h"
 #include "base/memory.h"
 #include "base/monitor.h"
 #include "base/thread.h"
@@ -99,6 +100,19 @@ static void put_latencies(struct sampler *sampler)
     history_put(sampler->history, HISTORY_FILE_WRITE_99, quantile_seconds(files, 0.99));
 }
 
+/* As in df(1), the filesystem's reserve counts neither as used nor as free. */
+static void put_disk(struct sampler *sampler)
+{
+    struct storage_space space;
+    if (storage_space(sampler->broker->storage, &space) != ERROR_NONE || space.total_bytes == 0)
+        return;
+    double available = (double)space.free_bytes;
+    double used = (double)space.total_bytes - available -
+                  (double)storage_reserved_bytes(sampler->broker->storage);
+    history_put(sampler->history, HISTORY_DISK_PERCENT,
+                used > 0 ? 100 * used / (used + available) : 0);
+}
+
 static void count_up(void *count, const struct catalog_node *node)
 {
     *(uint32_t *)count += !node->fenced;
@@ -107,7 +121,6 @@ static void count_up(void *count, const struct catalog_node *node)
 /* Inside the monitor. */
 static void put_counters(struct sampler *sampler)
 {
-    struct storage_space space;
     uint32_t up = 0;
     catalog_node_each(sampler->broker->catalog, count_up, &up);
     history_put(sampler->history, HISTORY_NODES_UP, up);
@@ -118,9 +131,7 @@ static void put_counters(struct sampler *sampler)
                 (double)sampler->traffic.records / sampler->seconds);
     history_put(sampler->history, HISTORY_BYTES, (double)sampler->traffic.bytes / sampler->seconds);
     put_latencies(sampler);
-    if (storage_space(sampler->broker->storage, &space) == ERROR_NONE && space.total_bytes > 0)
-        history_put(sampler->history, HISTORY_DISK_PERCENT,
-                    100 - 100 * (double)space.free_bytes / (double)space.total_bytes);
+    put_disk(sampler);
 }
 
 /* ---- pictures ---- */

@@ -122,8 +122,8 @@ static void bytes_are_readable(void **state)
     (void)state;
     char text[16];
     assert_string_equal(cluster_bytes_text(999, text), "999 bytes");
-    assert_string_equal(cluster_bytes_text(1500, text), "1.5 KB");
-    assert_string_equal(cluster_bytes_text(UINT64_MAX, text), "18446.7 PB");
+    assert_string_equal(cluster_bytes_text(1500, text), "1.5 KiB");
+    assert_string_equal(cluster_bytes_text(UINT64_MAX, text), "16384.0 PiB");
 }
 
 int main(void)

@@ -252,11 +252,11 @@ static void a_disk_that_fills_up_is_told(void **state)
         report.disk_free_bytes = free_bytes[i];
         cluster_view_report(f->view, 2, &report);
     }
-    assert_string_equal(f->text,
-                        "node 2 (node2:9092): its disk is almost full, 3.1 GB of 100.0 GB are free;"
-                        "node 2 (node2:9092): its disk is full, 1.0 MB of 100.0 GB are free;"
-                        "node 2 (node2:9092): its disk has room again, 60.0 GB of 100.0 GB are "
-                        "free;");
+    assert_string_equal(
+        f->text, "node 2 (node2:9092): its disk is almost full, 2.9 GiB of 93.1 GiB are free;"
+                 "node 2 (node2:9092): its disk is full, 976.6 KiB of 93.1 GiB are free;"
+                 "node 2 (node2:9092): its disk has room again, 55.9 GiB of 93.1 GiB are "
+                 "free;");
     assert_int_equal(f->last.kind, CLUSTER_DISK);
     assert_true(cluster_view_node(f->view, 2, &node));
     assert_int_equal(node.disk, DISK_HAS_ROOM);

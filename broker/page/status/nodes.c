@@ -30,6 +30,7 @@ static void add_address(struct view *view, const struct picture_node *node)
     view_add(view, ":%d", node->port);
 }
 
+/* Nodes do not report the reserve of their filesystem, so a share here would contradict df(1). */
 static void add_disk(struct view *view, const struct picture_node *node)
 {
     int64_t total, free;
@@ -41,11 +42,12 @@ static void add_disk(struct view *view, const struct picture_node *node)
     view_add(view, " free<span class=\"wide dim\"> of ");
     view_bytes(view, total, false);
     view_add(view, "</span>");
-    view_bar(view,
-             node->view.disk == DISK_HAS_ROOM ? TONE_PLAIN
-             : node->view.disk == DISK_FULL   ? TONE_BAD
-                                              : TONE_WARN,
-             1 - (double)free / (double)total);
+    if (node->view.disk == DISK_HAS_ROOM)
+        return;
+    bool is_full = node->view.disk == DISK_FULL;
+    view_add(view, "<small>");
+    view_badge(view, is_full ? TONE_BAD : TONE_WARN, is_full ? "full" : "almost full");
+    view_add(view, "</small>");
 }
 
 void nodes_table(struct view *view)

@@ -3,14 +3,28 @@
 #include "page/status/pages.h"
 #include "page/status/plot.h"
 
+/* The list of topics and ls(1) leave the internal ones out. */
+static void add_count(struct view *view, const char *label, uint32_t all, uint32_t internal)
+{
+    view_figure(view, label);
+    view_number(view, all - internal, false);
+    if (internal > 0)
+        view_add(view, "<small> and %u internal</small>", internal);
+}
+
 static void add_figures(struct view *view)
 {
     const struct picture *picture = &view->picture;
     uint32_t up = 0, unknown_sizes = 0, unknown_lags = picture->groups_missing;
+    uint32_t internal_topics = 0, internal_partitions = 0;
     int64_t bytes = 0, lag = 0;
     for (uint32_t i = 0; i < picture->node_count; i++)
         up += picture->nodes[i].view.state != CLUSTER_NODE_FENCED;
     for (uint32_t i = 0; i < picture->topic_count; i++) {
+        if (picture->topics[i].is_internal) {
+            internal_topics++;
+            internal_partitions += picture->topics[i].partition_count;
+        }
         bytes += picture->topics[i].bytes;
         unknown_sizes += picture->topics[i].unknown_sizes;
     }
@@ -21,10 +35,8 @@ static void add_figures(struct view *view)
     view_figures_begin(view, "Nodes up");
     view_number(view, picture->controller_id < 0 ? -1 : (int64_t)up, false);
     view_add(view, " of %u", picture->node_count);
-    view_figure(view, "Topics");
-    view_number(view, picture->topic_count, false);
-    view_figure(view, "Partitions");
-    view_number(view, picture->partition_count, false);
+    add_count(view, "Topics", picture->topic_count, internal_topics);
+    add_count(view, "Partitions", picture->partition_count, internal_partitions);
     view_figure(view, "Size");
     view_bytes(view, bytes, unknown_sizes > 0);
     view_figure(view, "Groups");

@@ -58,6 +58,8 @@ static double axis_top(double most, enum unit unit)
         return 100;
     most = most > 0 ? most : unit == UNIT_SECONDS ? 0.01 : 10;
     double scale = unit == UNIT_SECONDS ? 1e-6 : unit == UNIT_COUNT ? 1 : 0.1;
+    while (unit == UNIT_BYTE_RATE && most > 8000 * scale)
+        scale *= 1024; /* The next round number above 800 KiB is 1 MiB. */
     for (;;) {
         for (size_t i = 0; i < sizeof rounds / sizeof *rounds; i++) {
             if (rounds[i] * scale >= most)

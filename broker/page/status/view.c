@@ -3,6 +3,7 @@
 #include "page/status/view.h"
 
 #include "base/advice.h"
+#include "handle/cluster/cluster_cause.h"
 #include "page/names.h"
 
 enum { NAME_SHOWN_BYTES = 256, NAME_LINKED_BYTES = 1024 };
@@ -130,14 +131,20 @@ void view_number(struct view *view, int64_t count, bool is_partial)
 void view_bytes(struct view *view, int64_t bytes, bool is_partial)
 {
     view_add(view, "%s", is_partial && bytes > 0 ? "≥ " : "");
-    view_amount(view, is_partial && bytes == 0 ? -1 : (double)bytes, UNIT_BYTES);
+    char text[16];
+    if (bytes < 0 || (is_partial && bytes == 0))
+        view_add(view, dash);
+    else if (bytes < 1024)
+        view_add(view, "%d B", (int)bytes);
+    else
+        view_add(view, "%s", cluster_bytes_text((uint64_t)bytes, text));
 }
 
 void view_amount(struct view *view, double amount, enum unit unit)
 {
     enum { SCALES = 7 };
     static const char *const counts[SCALES] = {"", "k", "M", "G", "T", "P", "E"};
-    static const char *const bytes[SCALES] = {" B", " KB", " MB", " GB", " TB", " PB", " EB"};
+    static const char *const bytes[SCALES] = {" B", " KiB", " MiB", " GiB", " TiB", " PiB", " EiB"};
     static const char *const times[] = {" µs", " ms", " s"};
     size_t scale = 0, scales = unit == UNIT_SECONDS ? sizeof times / sizeof *times : SCALES;
     if (amount < 0) {
@@ -146,13 +153,13 @@ void view_amount(struct view *view, double amount, enum unit unit)
     }
     amount *= unit == UNIT_SECONDS ? 1e6 : 1;
     for (; amount >= 999.5 && scale + 1 < scales; scale++)
-        amount /= 1000;
+        amount /= unit == UNIT_BYTE_RATE ? 1024 : 1000;
     view_add(view, amount > 0 && amount < 1 ? "%.2g" : "%.3g", amount);
     view_add(view, "%s%s",
-             unit == UNIT_PERCENT                           ? "%"
-             : unit == UNIT_SECONDS                         ? times[scale]
-             : unit == UNIT_BYTES || unit == UNIT_BYTE_RATE ? bytes[scale]
-                                                            : counts[scale],
+             unit == UNIT_PERCENT     ? "%"
+             : unit == UNIT_SECONDS   ? times[scale]
+             : unit == UNIT_BYTE_RATE ? bytes[scale]
+                                      : counts[scale],
              unit == UNIT_RATE || unit == UNIT_BYTE_RATE ? "/s" : "");
 }
 

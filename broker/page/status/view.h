@@ -57,9 +57,9 @@ void group_address_add(struct text *text, struct slice name);
 void view_number(struct view *view, int64_t count, bool is_partial);
 void view_bytes(struct view *view, int64_t bytes, bool is_partial);
 
-enum unit { UNIT_COUNT, UNIT_RATE, UNIT_BYTES, UNIT_BYTE_RATE, UNIT_SECONDS, UNIT_PERCENT };
+enum unit { UNIT_COUNT, UNIT_RATE, UNIT_BYTE_RATE, UNIT_SECONDS, UNIT_PERCENT };
 
-/* With three digits: "12.3k/s", "4.5 MB", "250 µs". */
+/* With three digits: "12.3k/s", "4.5 MiB/s", "250 µs". */
 void view_amount(struct view *view, double amount, enum unit unit);
 void view_duration(struct view *view, int64_t seconds);
 
