@@ -155,6 +155,15 @@ static enum error verdict_write(const struct broker *broker, const struct questi
     return ERROR_NONE;
 }
 
+/* No topic is named "*". A user with CREATE on a prefix could not find that right by any name. */
+static void creation_write(struct node_op *op, const struct question *question)
+{
+    const struct request asking = {.broker = op->op.tree->broker, .requester = question->user};
+    if (question->resource == ACL_TOPIC && slice_equals_text(question->name, "*") &&
+        access_allows_some(&asking, ACL_CREATE, ACL_TOPIC))
+        text_add(&op->text, "# CREATE is allowed for some names.\n");
+}
+
 /* A user who may see neither the resource nor the rules does not learn whether a rule names it. */
 static void verdicts_render(struct node_op *op)
 {
@@ -172,6 +181,8 @@ static void verdicts_render(struct node_op *op)
     for (int i = ACL_READ; error == ERROR_NONE && i <= ACL_TWO_PHASE_COMMIT; i++)
         if (acl_operation_is_asked(question.resource, (enum acl_operation)i))
             error = verdict_write(broker, &question, (enum acl_operation)i, &op->text);
+    if (error == ERROR_NONE)
+        creation_write(op, &question);
     buffer_unref(question.groups);
     node_op_done(op, error);
 }

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The page of records in Chromium."""
 
+import base64
 import json
 import os
 import pathlib
@@ -74,10 +75,16 @@ def expect(words: str, wanted: object, found: object) -> None:
     assert wanted == found, f"{words}: wanted {wanted!r}, found {found!r}"
 
 
+def log_in(page: RecordsPage, user: str, password: str = "secret") -> None:
+    page.call("Network.setExtraHTTPHeaders", headers={"Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()})
+
+
 def look(page: RecordsPage, name: str) -> None:
     for width in (PHONE, DESKTOP):
         page.resize(width, dark=width == PHONE)
         expect(f"{name} fits into {width} pixels", True, page.value("document.documentElement.scrollWidth") <= width)
+        expect(f"tables of {name} that scroll sideways at {width} pixels", [], page.value(
+            "[...document.querySelectorAll('table')].filter(t => t.parentNode.scrollWidth > t.parentNode.clientWidth).map(t => t.innerText)"))
         if "SCREENSHOTS" in os.environ:
             page.screenshot(pathlib.Path(os.environ["SCREENSHOTS"], f"{name}-{width}.png"))
 

@@ -1,23 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
 """The browser's part of tests/web/page_admin.sh: visit_admin.py FOLDER MOUNT URL. SCREENSHOTS names a folder for pictures."""
 
-import base64
 import json
 import os
 import pathlib
 import sys
 import urllib.parse
 
-from records_page import IS_SETTLED, RecordsPage, append, expect, look, numbers
+from records_page import IS_SETTLED, RecordsPage, append, expect, log_in, look, numbers
 
 FOLDER, MOUNT, URL = pathlib.Path(sys.argv[1]), pathlib.Path(sys.argv[2]), sys.argv[3]
 ODD = "<img src=x> #ü+&/\\x41"
 ODD_FILE = urllib.parse.quote(ODD, safe="=+")
 CONFIG = MOUNT / "orders/.config"
-
-
-def log_in(page: RecordsPage, user: str, password: str = "secret") -> None:
-    page.call("Network.setExtraHTTPHeaders", headers={"Authorization": "Basic " + base64.b64encode(f"{user}:{password}".encode()).decode()})
 
 
 def press(page: RecordsPage, label: str) -> None:

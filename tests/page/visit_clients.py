@@ -9,7 +9,7 @@ import subprocess
 import sys
 import time
 
-from browser import DESKTOP, PHONE
+import records_page
 from records_page import RecordsPage, expect
 
 FOLDER, MOUNT, URL, PORT = pathlib.Path(sys.argv[1]), pathlib.Path(sys.argv[2]), sys.argv[3], int(sys.argv[4])
@@ -44,10 +44,7 @@ def crowd(count: int) -> None:
 
 
 def look(page: RecordsPage, name: str) -> None:
-    for width in (PHONE, DESKTOP):
-        page.resize(width)
-        page.screenshot(FOLDER / f"{name}-{width}.png")
-        expect(f"{name} fits a width of {width}", True, page.value(f"document.documentElement.scrollWidth <= {width}"))
+    records_page.look(page, name)
     expect("a client id stays text", [], page.texts("main b"))
 
 
@@ -57,6 +54,7 @@ def limit_and_lift(page: RecordsPage) -> None:
     page.send("Limit the client", producer_byte_rate="20")
     page.send("Limit")
     page.shows("The limit is set")
+    expect("the badge appears at once", True, "limited" in page.texts("main .badge"))
     expect("the quota keeps its other keys", "producer_byte_rate=20480,controller_mutation_rate=5\n", QUOTA.read_text())
     expect("the client is slowed after ten seconds' worth", True, produce(NOISY, 280) > 3)
     produce("shop", 280)
@@ -67,6 +65,7 @@ def limit_and_lift(page: RecordsPage) -> None:
     look(page, "client")
     page.send("Lift the limit")
     page.shows("The limit is lifted")
+    expect("the badge is gone at once", False, "limited" in page.texts("main .badge"))
     before = throttle_of(NOISY)
     produce(NOISY, 2000)
     expect("the client is not throttled again", before, throttle_of(NOISY))

@@ -184,6 +184,16 @@ def rewind(page: RecordsPage) -> None:
     page.shows("<b>me")
     page.send("Preview", topic="counts")
     page.shows("The group has 1 member.")
+    page.send("Delete the group")
+    page.shows("Stop its consumers first")
+
+
+def see_trash_without_login(page: RecordsPage) -> None:
+    (MOUNT / "plain").rmdir()
+    for view in ("topics/trash", "topics/deleted"):
+        page.view(view, name=next((MOUNT / ".trash").iterdir()).name)
+        page.shows("you need a login")
+        expect("a caller who may not undelete cannot delete for good", [], page.texts("main button, main a"))
 
 
 def check_own_conduct(page: RecordsPage) -> None:
@@ -221,7 +231,7 @@ def main() -> None:
     fill()
     page = RecordsPage(FOLDER, URL)
     try:
-        for step in (read_records, use_keyboard, write_records, use_plain_json, read_odd_records, rewind,
+        for step in (read_records, use_keyboard, write_records, use_plain_json, read_odd_records, rewind, see_trash_without_login,
                      check_own_conduct, come_from_other_sites):
             step(page)
     finally:

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 // The banner above every view, while the cluster needs attention or the node does not answer.
 import {head, repeat} from './files.js';
-import {rightsOn} from './rights.js';
+import {WITHOUT_WAITING, rightsOn} from './rights.js';
 import {button, element} from './view.js';
 
 const LINES_SHOWN = 3, ANSWER_MS = 15000;
-const WITHOUT_WAITING = new URLSearchParams({stale: true}); // The banner matters most on a node that is cut off.
 
 // The rights are asked first, because each refused read would be a line in the audit.
 async function healthLines() {

@@ -1,9 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The cluster's clients, one client with its limits, and the writers, readers and groups of a topic.
 import {change, fileName, forEach, head, list, read, readTable, shownName, topicFile} from './files.js';
+import {redraw, renewing} from './live.js';
+import {lacking, rightsOn} from './rights.js';
 import {badge, button, confirmed, counted, element, field, form, go, input, link, notice, size, submit, sum, table} from './view.js';
 
-const ROWS_SHOWN = 50, TOPICS_SHOWN = 3, FILE_NAME_MAX = 200, RECENT_MS = 60000, KIB = 1024;
+const ROWS_SHOWN = 50, TOPICS_SHOWN = 3, OTHER_GROUPS_MAX = 50, FILE_NAME_MAX = 200, RECENT_MS = 60000, KIB = 1024;
 const IDENTITY = ['user', 'address', 'client_id', 'via', 'software', 'version'];
 const WAYS = {kafka: 'Kafka', mount: 'a mount', files: 'topicfs files', http: 'HTTP'};
 const RATES = {producer_byte_rate: 'Writing', consumer_byte_rate: 'Reading'};
@@ -112,7 +114,7 @@ export async function clients(main, query, signal) {
 }
 
 // A quota file is one line of KEY=NUMBER with commas. A write replaces all keys, so the other keys are written again.
-async function limitForm(path, whom, action, signal) {
+async function limitForm(path, whom, action, signal, onChanged) {
     const quotaOf = async () => Object.fromEntries((await read(path, signal)).trim().split(',').filter(Boolean).map(pair => pair.split('=')));
     const quota = await quotaOf(), keys = Object.keys(RATES);
     const inputs = keys.map(key => input(key, quota[key] && quota[key] / KIB, {type: 'number', min: 1 / KIB, step: 'any', placeholder: 'No limit'}));
@@ -132,13 +134,18 @@ async function limitForm(path, whom, action, signal) {
         const others = Object.entries(await quotaOf()).filter(([key]) => !keys.includes(key));
         await change('PUT', path, [...others, ...limits].map(pair => pair.join('=')).join(',') + '\n');
         lift.hidden = limits.length === 0;
+        await onChanged();
         return notice('good', lift.hidden ? 'The limit is lifted.' : 'The limit is set. The client may first take ten seconds’ worth at once.');
     });
 }
 
-async function limitsAdd(main, client, signal) {
+async function limitsAdd(main, client, signal, onChanged) {
     if (client.via === 'mount' || client.user === '') {
         main.append(element('p.dim', client.user ? 'A node’s own mount has no quotas.' : 'A quota applies only after the login.'));
+        return;
+    }
+    if (!['ALTER', 'ALTER_CONFIGS'].every((await rightsOn(['cluster'], signal)).allows)) {
+        main.append(lacking('limit a client', 'ALTER and ALTER_CONFIGS on the cluster'));
         return;
     }
     const home = ['.users', fileOf(userOf(client))], id = fileOf(client.client_id);
@@ -148,13 +155,13 @@ async function limitsAdd(main, client, signal) {
         main.append(element('p.dim', 'This client has no id that a quota file can name, so it can be limited only with its user.'));
     } else {
         main.append(element('h2', 'Limit this client'), element('p.dim', `This limit is shared by ${everyone} that have this id.`),
-            await limitForm([...home, 'client-quotas', id], whom, 'Limit the client', signal));
+            await limitForm([...home, 'client-quotas', id], whom, 'Limit the client', signal, onChanged));
     }
     main.append(element('h2', `Limit ${everyone}`), element('p.dim', 'They share this limit, unless their id has its own.'),
-        await limitForm([...home, 'quota'], everyone, 'Limit them all', signal));
+        await limitForm([...home, 'quota'], everyone, 'Limit them all', signal, onChanged));
 }
 
-export async function client(main, query, signal) {
+async function clientAdd(main, query, signal) {
     const found = (await readClients(main, signal)).find(each => IDENTITY.every(key => each[key] === query[key]));
     if (!found)
         throw new Error('This client is no longer in the list.');
@@ -171,30 +178,52 @@ export async function client(main, query, signal) {
         if (Object.keys(uses).length > 0)
             main.append(element('h2', title), sortable([['Topic', topicLink, topic => topic], ...useColumns(topic => uses[topic])], Object.keys(uses)));
     }
-    await limitsAdd(main, found, signal);
+    return found;
+}
+
+export async function client(main, query, signal) {
+    const shown = main.appendChild(element('div'));
+    await limitsAdd(main, await clientAdd(shown, query, signal), signal, async () => {
+        const fresh = element('div'); // A failure here must not hide the outcome of the change.
+        await clientAdd(fresh, query, signal).catch(error => fresh.append(notice('warn', error.message)));
+        shown.replaceChildren(fresh);
+    });
 }
 
 // Only a group knows its topics, so each is asked. The table grows meanwhile.
+// A renewal asks the topic's groups, and a few of the others in turn, the new ones first.
 async function groupsAdd(main, topic, signal) {
-    const rows = [], failures = [], shown = element('div', {id: 'groups'});
-    const draw = () => shown.replaceChildren(table(['Group', '#Lag', '#Members'],
-        rows.sort().map(([name, ...rest]) => [groupLink(name), ...rest]), 'No group was found.'));
-    main.append(element('h2', 'Groups'), shown);
-    await forEach(await list(['.groups'], signal), async name => {
+    const rows = new Map(), askedAt = new Map(), failures = new Map(), shown = element('div', {id: 'groups'});
+    const draw = () => redraw(shown,
+        table(['Group', '#Lag', '#Members'], [...rows].sort().map(([name, cells]) => [groupLink(name), ...cells]), 'No group was found.'),
+        failures.size === 0 ? '' : notice('warn', `${counted(failures.size, 'group')} could not be read, such as ${[...failures.values()][0]}`));
+    async function ask(name) {
+        askedAt.set(name, performance.now());
+        failures.delete(name);
         const all = await readTable(['.groups', name, '.lag'], signal).catch(error => {
             signal.throwIfAborted();
-            failures.push(`${shownName(name)}: ${error.message}`);
+            failures.set(name, `${shownName(name)}: ${error.message}`);
             return [];
         });
         const lags = all.filter(row => row.topic === topic);
-        if (lags.length === 0)
+        if (lags.length === 0) {
+            rows.delete(name);
             return;
-        rows.push([name, sum(lags.map(row => row.lag)), new Set(lags.map(row => row.member).filter(member => member !== '-')).size]);
+        }
+        rows.set(name, [sum(lags.map(row => row.lag)), new Set(lags.map(row => row.member).filter(member => member !== '-')).size]);
         draw();
-    });
-    draw();
-    if (failures.length > 0)
-        main.append(notice('warn', `${counted(failures.length, 'group')} could not be read, such as ${failures[0]}`));
+    }
+    async function renew(othersMax) {
+        const names = new Set(await list(['.groups'], signal));
+        for (const known of [rows, askedAt, failures])
+            known.forEach((value, name) => names.has(name) || known.delete(name));
+        const others = [...names].filter(name => !rows.has(name)).sort((a, b) => (askedAt.get(a) ?? 0) - (askedAt.get(b) ?? 0));
+        await forEach([...rows.keys(), ...others.slice(0, othersMax)], ask);
+        draw();
+    }
+    main.append(element('h2', 'Groups'), shown);
+    await renew(Infinity);
+    shown.before(renewing(() => renew(OTHER_GROUPS_MAX), signal));
 }
 
 export async function topicClients(main, {name}, signal) {
@@ -207,7 +236,8 @@ export async function topicClients(main, {name}, signal) {
                 sortable([CLIENT_COLUMN, ...useColumns(each => each[key][topic]), SOFTWARE_COLUMN], rows, 'None was seen in the last ten minutes.')));
         }
     } catch (error) { // A user who may not describe the cluster still sees the groups.
-        main.append(element('h2', 'Writers and readers'), notice('warn', error.message));
+        main.append(element('h2', 'Writers and readers'),
+            error.status === 403 ? lacking('see them', 'DESCRIBE on the cluster') : notice('warn', error.message));
     }
     await groupsAdd(main, topic, signal);
 }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Health, nodes and plots. The node writes them with the code of the open status page.
-import {Refusal, base, connectionFailure, fileName, repeat} from './files.js';
+import {Refusal, base, connectionFailure, fileName} from './files.js';
+import {redraw, renewing} from './live.js';
 import {rightsOn} from './rights.js';
 import {element, hashOf, notice} from './view.js';
 
@@ -52,25 +53,9 @@ function readPart(part, search, signal) {
     });
 }
 
-// The element renews itself, and keeps the focus on its link. It waits while some of its text is selected.
 async function livePart(part, search, signal) {
-    const report = element('div.report', await readPart(part, search, signal)), trouble = element('div');
-    const refused = new AbortController();
-    repeat(async () => {
-        try {
-            const children = await readPart(part, search, signal);
-            const links = () => [...report.querySelectorAll('a')], focused = links().indexOf(document.activeElement);
-            if (getSelection().isCollapsed || !report.contains(getSelection().anchorNode))
-                report.replaceChildren(...children);
-            links()[focused]?.focus({preventScroll: true});
-            trouble.replaceChildren();
-        } catch (error) {
-            trouble.replaceChildren(notice('warn', 'These figures are out of date. ', error.message));
-            if (error.status === 401 || error.status === 403)
-                refused.abort();
-        }
-    }, signal, refused.signal);
-    return element('div', trouble, report);
+    const report = element('div.report', await readPart(part, search, signal));
+    return element('div', renewing(async () => redraw(report, ...await readPart(part, search, signal)), signal), report);
 }
 
 export const statusView = part => async (main, query, signal) => {

@@ -2,9 +2,11 @@
 // The groups, their members and their offsets. New offsets are shown first, and exactly those are written.
 import {plotsOf} from './cluster.js';
 import {change, forEach, head, list, read, readTable, shownName, topicFile} from './files.js';
+import {redraw, renewing} from './live.js';
 import {recordOf} from './record.js';
-import {badge, counted, directory, element, field, form, input, isNumber, link, notice, number, placeFields, select, submit, sum,
-    table, timeSelector} from './view.js';
+import {lacking, rightsOn} from './rights.js';
+import {badge, confirmed, counted, directory, element, field, form, go, input, isNumber, link, notice, number, placeFields, select,
+    submit, sum, table, timeSelector} from './view.js';
 
 const tableOf = (name, file, signal) => readTable(['.groups', name, file], signal);
 const stateBadge = state => badge(state, {Stable: 'good', Empty: 'plain'}[state] ?? 'warn');
@@ -14,8 +16,9 @@ export async function groups(main, query, signal) {
         const [{state, members}] = await tableOf(name, '.state', signal), lags = await tableOf(name, '.lag', signal);
         return [stateBadge(state), number(members), lags.length === 0 ? '-' : number(sum(lags.map(row => row.lag)))];
     };
-    main.append(directory(await list(['.groups'], signal), ['Group', 'State', '#Members', '#Lag'],
-        name => link(shownName(name), 'groups/group', {name}), describe));
+    const shown = directory(await list(['.groups'], signal), ['Group', 'State', '#Members', '#Lag'],
+        name => link(shownName(name), 'groups/group', {name}), describe);
+    main.append(renewing(async () => shown.renew(await list(['.groups'], signal)), signal), shown);
 }
 
 async function committedOf(name, topic, signal) {
@@ -87,23 +90,47 @@ function offsetTable(lags, counts) {
         row.partition, row.lag, ...countsOf(row), row.committed, row.end, row.member]), 'The group has committed no offset.');
 }
 
+function deletion(name, signal) {
+    return form([element('button.danger', 'Delete the group')], async () => {
+        const [state] = await tableOf(name, '.state', signal);
+        if (state.members !== '0')
+            throw new Error(`The group has ${counted(state.members, 'member')}. Stop its consumers first.`);
+        const losses = ['Its offsets in all topics are lost, and there is no trash for them. The records stay.',
+            'A consumer that comes back begins anew, so it reads records again or skips some.',
+            state['protocol-type'] === 'share' && 'The queue also forgets its acknowledgements, and the dead letters that it has yet to write.'];
+        if (!await confirmed({title: `Delete ${shownName(name)}?`, losses, action: 'Delete', typed: shownName(name).trim()}))
+            return;
+        await change('DELETE', ['.groups', name]);
+        go('groups', {}, `The group ${shownName(name)} is deleted.`);
+    });
+}
+
+function rewinding(name, topics, signal, onChanged) {
+    return form([
+        field('Topic', Object.assign(select('topic', [...new Set(topics)].map(topic => [topic, shownName(topic)])), {required: true})),
+        field('Partition', input('partition', '', {placeholder: 'All', pattern: '\\d+', inputMode: 'numeric', size: 6})),
+        placeFields('To', [['start', 'The start'], ['end', 'The end']], {}), submit('Preview'),
+    ], wish => preview(name, wish, signal, onChanged));
+}
+
 export async function group(main, {name}, signal) {
-    const [[{state}], members, lags, type, topics] = await Promise.all([
-        ...['.state', '.members', '.lag'].map(file => tableOf(name, file, signal)), read(['.groups', name, '.type'], signal), list([], signal)]);
-    const readCounts = () => type.trim() === 'share' ? tableOf(name, '.queue', signal) : null;
-    const offsets = element('div', {id: 'offsets'}, offsetTable(lags, await readCounts()));
-    const refresh = async () => offsets.replaceChildren(offsetTable(await tableOf(name, '.lag', signal), await readCounts()));
-    const choices = [...new Set([...lags.map(row => topicFile(row.topic)), ...topics])].map(topic => [topic, shownName(topic)]);
+    const badges = element('p'), memberList = element('div'), offsets = element('div', {id: 'offsets'});
+    async function refresh() {
+        const [[{state}], members, lags, type] = await Promise.all([
+            ...['.state', '.members', '.lag'].map(file => tableOf(name, file, signal)), read(['.groups', name, '.type'], signal)]);
+        redraw(offsets, offsetTable(lags, type.trim() === 'share' ? await tableOf(name, '.queue', signal) : null));
+        redraw(badges, stateBadge(state), badge(type.trim()));
+        redraw(memberList, table(['Member', 'Client', 'Host', 'Instance'],
+            members.map(row => [row.member, row.client, row.host.replace(/^\//, ''), row.instance]), 'The group has no members.'));
+        return lags.map(row => topicFile(row.topic));
+    }
+    // .access has no file for an empty or shortened name, so only the node can refuse a change of such a group.
+    const [ownTopics, topics, rights] = await Promise.all(
+        [refresh(), list([], signal), name.includes('%~') ? {allows: () => true} : rightsOn(['group', name], signal)]);
     main.append(
-        element('p', stateBadge(state), badge(type.trim())), plotsOf('group', name, signal),
-        element('h2', 'Members'),
-        table(['Member', 'Client', 'Host', 'Instance'], members.map(row => [row.member, row.client, row.host.replace(/^\//, ''), row.instance]),
-            'The group has no members.'),
-        element('h2', 'Offsets'), offsets,
+        badges, plotsOf('group', name, signal), element('h2', 'Members'), memberList,
+        element('h2', 'Offsets'), renewing(refresh, signal), offsets,
         element('h2', 'Rewind or skip'),
-        form([
-            field('Topic', Object.assign(select('topic', choices), {required: true})),
-            field('Partition', input('partition', '', {placeholder: 'All', pattern: '\\d+', inputMode: 'numeric', size: 6})),
-            placeFields('To', [['start', 'The start'], ['end', 'The end']], {}), submit('Preview'),
-        ], wish => preview(name, wish, signal, refresh)));
+        rights.allows('READ') ? rewinding(name, [...ownTopics, ...topics], signal, refresh) : lacking('set offsets', 'READ on the group'),
+        element('h2', 'Deleting'), rights.allows('DELETE') ? deletion(name, signal) : lacking('delete the group', 'DELETE on it'));
 }

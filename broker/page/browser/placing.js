@@ -29,6 +29,10 @@ function ranked(places) {
     return [...places].sort((a, b) => b.hasValue - a.hasValue || b.ts - a.ts).filter((place, i) => i === 0 || place.hasValue);
 }
 
+async function sampleOf(name, view, signal) {
+    return (await head([name, view, `all@-${SAMPLE_RECORDS}`], signal, SAMPLE_RECORDS)).map(membersOf).filter(hasKey);
+}
+
 async function searchPlaces(name, conditions, accepts, signal) {
     const places = new Map();
     for await (const {lines} of search([name, '.json', 'all'], conditions, signal)) {
@@ -38,8 +42,21 @@ async function searchPlaces(name, conditions, accepts, signal) {
     return ranked(places.values());
 }
 
+const hasFields = json => /^\s*\{\s*"/.test(json);
+
+// The search compares JSON word by word, but a schema encodes the fields alike in whatever order they are typed.
+function orderedLike(json, model) {
+    if (!hasFields(json) || !hasFields(model))
+        return json;
+    const own = membersOf(json), known = membersOf(model), names = Object.keys({...known, ...own}).filter(each => Object.hasOwn(own, each));
+    return `{${names.map(each => `${JSON.stringify(each)}:${orderedLike(own[each], known[each])}`).join(',')}}`;
+}
+
 // Finds a key as its row shows it: under each version of its schema, or as a binary number.
-export const placesOfShownKey = (name, key, signal) => searchPlaces(name, {key}, () => true, signal);
+export async function placesOfShownKey(name, key, signal) {
+    const model = hasFields(key) && (await sampleOf(name, '.decoded', signal)).findLast(record => hasFields(record.key))?.key;
+    return searchPlaces(name, {key: orderedLike(key, model)}, () => true, signal);
+}
 
 // A value needs only the latest record. The history costs more, because the node reads whole partitions for it.
 async function indexedPlaces(name, file, members, signal) {
@@ -66,7 +83,7 @@ export async function placesOfKey(name, members, signal) {
 
 // Returns a function that gives a new key the partition that the topic's producers would choose.
 export async function newKeyPlacer(name, partitionCount, signal) {
-    const records = (await head([name, '.json', `all@-${SAMPLE_RECORDS}`], signal, SAMPLE_RECORDS)).map(membersOf).filter(hasKey);
+    const records = await sampleOf(name, '.json', signal);
     const place = partitionerOf(records.map(record => ({bytes: bytesOf(record), partition: record.partition})), partitionCount);
     return members => bytesOf(members) ? place(bytesOf(members)) : 'all';
 }

@@ -21,11 +21,14 @@ export async function rightsOn(question, signal) {
         user, host, verdicts,
         groups: lines.filter(line => line.startsWith('# Group:')).map(line => line.slice(2)),
         hasMoreGroups: lines.some(line => line.startsWith('# Not all groups')),
+        mayCreateSome: lines.some(line => line.startsWith('# CREATE is allowed')),
         hasRules: verdicts[0].reason !== 'the node has no authorizer',
         isSuperUser: verdicts[0].reason === 'the user is in super.users',
         allows: operation => verdicts.some(each => each.operation === operation && each.isAllowed),
     };
 }
+
+export const WITHOUT_WAITING = new URLSearchParams({stale: true}); // A node that is cut off answers such a question too.
 
 export const lacking = (deed, right) => element('p.dim', `To ${deed} you need ${right}.`);
 

@@ -1,8 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 // The subjects of the schema registry, and their versions.
-import {forEach, list, nullIfMissing, read, readTable, shownName} from './files.js';
+import {change, forEach, list, nullIfMissing, read, readTable, shownName} from './files.js';
 import {indented} from './json.js';
-import {directory, element, link, table} from './view.js';
+import {lacking, rightsOn} from './rights.js';
+import {directory, element, field, form, go, link, notice, select, submit, table} from './view.js';
+
+const TYPES = [['AVRO', 'Avro'], ['JSON', 'JSON Schema'], ['PROTOBUF', 'Protobuf']];
 
 const subjectsOf = topic => [`${topic}-key`, `${topic}-value`];
 const versionsOf = (name, signal) => readTable(['.schemas', name, '.versions'], signal);
@@ -32,22 +35,52 @@ export async function schemas(main, query, signal) {
     main.append(subjectTable(names.sort(), signal));
 }
 
+// A right on a topic also holds for its two subjects, in every context.
+async function mayRegister(name, signal) {
+    const topic = /^(?::[^:]*:)?(.+)-(?:key|value)$/.exec(name)?.[1];
+    return (await rightsOn(['cluster'], signal)).allows('ALTER') || Boolean(topic) && (await rightsOn(['topic', topic], signal)).allows('WRITE');
+}
+
 export async function topicSchemas(main, {name}, signal) {
+    const additions = [];
     for (const each of subjectsOf(name)) {
         const text = await read(['.schemas', each, 'latest'], signal).catch(nullIfMissing);
         if (text !== null)
             main.append(element('h2', link(shownName(each), 'schemas/subject', {name: each})), element('pre.card', indented(text)));
+        additions.push(link(`Add a ${text === null ? 'schema' : 'version'} for the ${each.split('-').at(-1)}s`, 'schemas/subject', {name: each}));
     }
     if (main.childElementCount === 0)
         main.append(element('p.card.dim', 'No subject that you may read is named after this topic.'));
+    if (await mayRegister(subjectsOf(name)[0], signal))
+        main.append(element('p.links', additions));
+}
+
+// The form begins with the version that is shown. `row` is its row of .versions.
+function versionForm(name, row, text, signal) {
+    const area = (areaName, value, rows) => element('textarea', {name: areaName, value, rows, required: true, spellcheck: false});
+    return form([
+        field('Schema', area('schema', text, 12), 'whole'),
+        row && row.references !== '[]' && field('Refers to', area('references', row.references, 3), 'whole'),
+        field('Type', select('schemaType', TYPES, row?.type)), submit('Add the version'),
+    ], async ({schema, schemaType, references = '[]'}) => {
+        const newest = async () => (await versionsOf(name, signal)).at(-1)?.version, before = await newest();
+        await change('PUT', ['.schemas', name, 'new'], JSON.stringify({schema, schemaType, references: JSON.parse(references)}) + '\n');
+        if (await newest() === before)
+            return notice('warn', 'The subject has this schema already, so no version was added.');
+        go('schemas/subject', {name}, 'The version is added.');
+    });
 }
 
 export async function subject(main, {name, version}, signal) {
     const versions = (await versionsOf(name, signal)).reverse();
-    version ??= versions[0]?.version ?? 'latest';
+    version ??= versions[0]?.version;
+    const text = version ? indented(await read(['.schemas', name, version], signal)) : '';
     const rows = versions.map(row => [link(row.version, 'schemas/subject', {name, version: row.version}), row.id, row.type,
         JSON.parse(row.references).map(reference => `${reference.subject}, version ${reference.version}`).join('; ')]);
-    main.append(element('h2', `Version ${version}`), element('pre.card', indented(await read(['.schemas', name, version], signal))),
-        element('h2', 'Versions'), table(['Version', 'Id', 'Type', 'Refers to'], rows));
-    main.append(element('p.dim', 'Compatibility: ', await read(['.schemas', name, 'compatibility'], signal)));
+    if (version)
+        main.append(element('h2', `Version ${version}`), element('pre.card', text));
+    main.append(element('h2', 'Versions'), table(['Version', 'Id', 'Type', 'Refers to'], rows, 'The subject has no version.'),
+        element('h2', 'A new version'), element('p.dim', 'Compatibility: ', await read(['.schemas', name, 'compatibility'], signal)),
+        await mayRegister(name, signal) ? versionForm(name, versions.find(row => row.version === version) ?? versions[0], text, signal) :
+            lacking('add a version', 'WRITE on the subject’s topic, or ALTER on the cluster'));
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // A topic's settings. Each change writes one file, so that it cannot undo another person's change of another key.
+import {emptying} from './emptying.js';
 import {change, forEach, list, read, readTopicKeys} from './files.js';
 import {RELATED_KEYS, lossesOf, meaningOf} from './losses.js';
 import {lacking, rightsOn} from './rights.js';
@@ -59,7 +60,7 @@ function valueCell(name, {key, choices}, value, mayChange, signal) {
     function edit() {
         const control = input('value', value);
         control.addEventListener('keydown', event => event.key === 'Escape' && close());
-        const examples = choices?.replaceAll(',', ', ') || {ms: 'A time such as 7d', bytes: 'A size such as 10MB'}[key.split('.').at(-1)];
+        const examples = choices?.replaceAll(',', ', ') || {ms: 'A time such as 7d', bytes: 'A size such as 10MiB'}[key.split('.').at(-1)];
         const label = COUNTS.some(each => each.key === key) ? 'A number' : `${examples ?? 'A value'}, or default`;
         below.replaceChildren(form([field(label, control, 'whole'), submit('Save'), button('Cancel', () => close())], save));
         opener.hidden = true;
@@ -89,6 +90,6 @@ export async function settings(main, {name}, signal) {
         main.append(await tableOf(COMMON_KEYS), rights.allows('ALTER_CONFIGS') ? '' : lacking('change settings', 'ALTER_CONFIGS on the topic'), others);
     else
         main.append(lacking('see the settings', 'DESCRIBE_CONFIGS on the topic'));
-    main.append(element('h2', 'Deleting'),
+    main.append(element('h2', 'Deleting'), rights.allows('DELETE') ? emptying(name, rights, signal) : '',
         rights.allows('DELETE') || cluster.allows('DELETE') ? deletion(name, signal) : lacking('delete the topic', 'DELETE on it'));
 }

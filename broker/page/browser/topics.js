@@ -23,14 +23,14 @@ async function create({topic, partitions}) {
 }
 
 export async function topics(main, query, signal) {
-    const [names, cluster] = await Promise.all([list([], signal), rightsOn(['cluster'], signal)]);
+    const [names, cluster, anyTopic] = await Promise.all([list([], signal), rightsOn(['cluster'], signal), rightsOn(['topic', '*'], signal)]);
     const describe = async name => {
         const rows = await readTable([name, '.info'], signal), {offsets, bytes} = totalsOf(rows);
         return [number(rows.length), number(offsets), size(bytes)];
     };
     names.sort((a, b) => a.startsWith('_') - b.startsWith('_'));
     main.append(
-        element('p.links', link('New topic', 'topics/new'),
+        element('p.links', (cluster.allows('CREATE') || anyTopic.allows('CREATE') || anyTopic.mayCreateSome) && link('New topic', 'topics/new'),
             cluster.allows('DESCRIBE') && [link('By size or lag', 'cluster/topics', {sort: 'size'}), link('Trash', 'topics/trash')]),
         directory(names, ['Topic', '#Partitions', '#Offsets', '#Size'], name => link(shownName(name), 'topics/records', {name}), describe));
 }

@@ -15,15 +15,24 @@ export async function contentsOf(path, signal) {
     return offsets === 0n ? {isEmpty: true, text: 'The topic holds no record now.'} : {text};
 }
 
+// This follows lacks_login in fs/tree/guard.c.
+const needsLogin = (cluster, node) => !cluster.hasRules && cluster.user === 'User:ANONYMOUS' && node['topicfs.trash.anonymous'] !== 'true';
+
+// Returns what the caller lacks to undelete a topic, or false.
+async function lackOf(signal) {
+    const [node, cluster] = await Promise.all([nodeSettings(signal), rightsOn(['cluster'], signal)]);
+    const lack = needsLogin(cluster, node) ? 'a login, or a node with topicfs.trash.anonymous=true' : !cluster.allows('ALTER') && 'ALTER on the cluster';
+    return lack && lacking('bring a topic back', lack);
+}
+
 async function wayBack(name, signal) {
     const [node, cluster] = await Promise.all([nodeSettings(signal), rightsOn(['cluster'], signal)]), kept = node['topicfs.trash.retention.ms'];
     if (kept === '0')
         return ['The trash is switched off, so the topic is deleted for good.'];
-    const needsLogin = !cluster.hasRules && cluster.user === 'User:ANONYMOUS' && node['topicfs.trash.anonymous'] !== 'true';
     return [
         (kept ? `It stays in the trash for ${duration(kept)}` : 'If the trash is on, it stays there for a while') +
             `, unless it ${name.startsWith('_') ? 'is internal or ' : ''}was never written to. It leaves early if the trash or a disk gets full.`,
-        needsLogin && 'You cannot bring it back here without a login.',
+        needsLogin(cluster, node) && 'You cannot bring it back here without a login.',
         !cluster.allows('ALTER') && 'You cannot bring it back yourself, because that needs ALTER on the cluster.',
     ];
 }
@@ -40,9 +49,9 @@ export function deletion(name, signal) {
 }
 
 export async function trash(main, query, signal) {
-    if (!(await rightsOn(['cluster'], signal)).allows('ALTER')) {
-        main.append(table(['Topic'], (await list(['.trash'], signal)).map(name => [shownName(name)]), 'There are none.'),
-            lacking('bring a topic back', 'ALTER on the cluster'));
+    const lack = await lackOf(signal);
+    if (lack) {
+        main.append(table(['Topic'], (await list(['.trash'], signal)).map(name => [shownName(name)]), 'There are none.'), lack);
         return;
     }
     const rows = new Map((await readTable(['.trash', '.list'], signal)).reverse().map(row => [row.topic, row]));
@@ -54,6 +63,11 @@ export async function trash(main, query, signal) {
 export async function deleted(main, {name}, signal) {
     const path = ['.trash', name];
     await list(path, signal);
+    const lack = await lackOf(signal);
+    if (lack) { // Deleting for good must never be the only choice.
+        main.append(element('p', 'This topic is in the trash.'), lack);
+        return;
+    }
     const {text} = await contentsOf(path, signal).catch(error => ({text: `Its size is not known: ${error.message}`}));
     main.append(
         element('p', 'This topic is in the trash. ', text),

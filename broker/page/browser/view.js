@@ -2,7 +2,7 @@
 // The parts of a view. Strings become text nodes, and nothing is ever parsed as HTML.
 import {forEach, shownName} from './files.js';
 
-const NAMES_SHOWN = 50;
+const NAMES_SHOWN = 50, PHONE_COLUMNS_MAX = 3;
 
 // `kind` is a tag with its classes, such as 'p.notice.bad'. Null and false children are left out.
 export function element(kind, ...children) {
@@ -122,36 +122,53 @@ export function confirmed({title, losses, action, typed}) {
     });
 }
 
-// A heading that begins with # is that of a column of numbers.
+// A heading that begins with # is that of a column of numbers. On a phone, a row of many columns wraps, and each cell shows its heading.
 export function table(headings, rows, textIfEmpty) {
     if (rows.length === 0)
         return element('p.card.dim', textIfEmpty);
     const cell = (tag, value, i) => headings[i].startsWith('#') ? element(`${tag}.n`, number(value)) : element(tag, value);
-    return element('div.card', element('table',
+    const labelled = (value, i) => {
+        const made = cell('td', value, i);
+        made.dataset.heading = headings[i].replace('#', '');
+        return made;
+    };
+    return element('div.card', element(headings.length > PHONE_COLUMNS_MAX ? 'table.wraps' : 'table.fits',
         element('thead', element('tr', headings.map((text, i) => cell('th', text.replace('#', ''), i)))),
-        element('tbody', rows.map(row => element('tr', row.map((value, i) => cell('td', value, i)))))));
+        element('tbody', rows.map(row => element('tr', row.map(labelled))))));
 }
 
 // A table of names with a search. `describe` reads the other columns, only for the names that are shown.
+// The result's `renew` takes the present names, and reads the columns again.
 export function directory(names, headings, linkTo, describe) {
     const search = input('search', '', {type: 'search'}), shown = element('div'), known = new Map();
     const more = button('Show more', () => draw(count + NAMES_SHOWN));
-    let count;
+    const searchField = field('', search);
+    const unreadable = error => [element('span.badge.warn', {title: error.message}, 'not readable')];
+    let count, rows;
+    const fill = () => forEach(rows, async ({name, cells}) => {
+        if (!shown.contains(cells[0]))
+            return;
+        if (!known.has(name))
+            known.set(name, describe(name).catch(unreadable));
+        const values = await known.get(name);
+        cells.forEach((cell, i) => cell.replaceChildren(values[i] ?? ''));
+    });
     function draw(wanted) {
         const found = names.filter(name => shownName(name).toLowerCase().includes(search.value.toLowerCase()));
-        const rows = found.slice(0, wanted).map(name => ({name, cells: headings.slice(1).map(() => element('span'))}));
+        rows = found.slice(0, wanted).map(name => ({name, cells: headings.slice(1).map(() => element('span'))}));
         count = wanted;
         more.hidden = found.length <= count;
+        searchField.firstChild.textContent = `Search ${counted(names.length, 'name')}`;
         shown.replaceChildren(table(headings, rows.map(row => [linkTo(row.name), ...row.cells]), 'There are none.'));
-        forEach(rows, async ({name, cells}) => {
-            if (!shown.contains(cells[0]))
-                return;
-            if (!known.has(name))
-                known.set(name, describe(name).catch(error => [element('span.badge.warn', {title: error.message}, 'not readable')]));
-            (await known.get(name)).forEach((value, i) => cells[i].append(value));
-        });
+        return fill();
+    }
+    function renew(present) {
+        const isSame = present.join('/') === names.join('/');
+        names = present;
+        known.clear();
+        return isSame ? fill() : draw(count);
     }
     search.oninput = () => draw(NAMES_SHOWN);
     draw(NAMES_SHOWN);
-    return element('div', element('p', field(`Search ${counted(names.length, 'name')}`, search)), shown, element('p', more));
+    return element('div', {renew}, element('p', searchField), shown, element('p', more));
 }
