@@ -4,7 +4,6 @@
 #include "base/assertion.h"
 #include "base/descriptor_write.h"
 #include "base/directory_entry.h"
-#include "base/disk_reserve.h"
 #include "base/disk_signs.h"
 #include "base/disk_wait.h"
 #include "base/list.h"
@@ -517,16 +516,6 @@ static enum error directory_space(struct storage *storage, struct storage_space 
     ret_space->free_bytes =
         bytes < ret_space->total_bytes || status.f_blocks == 0 ? bytes : ret_space->total_bytes;
     return ERROR_NONE;
-}
-
-uint64_t storage_reserved_bytes(struct storage *storage)
-{
-    struct statvfs status;
-    if (storage->ops->space != directory_space ||
-        fstatvfs(container_of(storage, struct storage_directory, base)->root, &status) != 0 ||
-        status.f_bfree < status.f_bavail)
-        return 0;
-    return (uint64_t)(status.f_bfree - status.f_bavail) * status.f_frsize;
 }
 
 static const struct storage_ops directory_ops = {

@@ -3,7 +3,6 @@
  * which is taken only when they may have changed, and less often the larger it is. */
 #include "page/sampler.h"
 
-#include "base/disk_reserve.h"
 #include "base/memory.h"
 #include "base/monitor.h"
 #include "base/thread.h"
@@ -12,6 +11,7 @@
 #include "page/copies.h"
 
 #include <pthread.h>
+#include <sys/statvfs.h>
 #include <time.h>
 
 enum {
@@ -100,15 +100,25 @@ static void put_latencies(struct sampler *sampler)
     history_put(sampler->history, HISTORY_FILE_WRITE_99, quantile_seconds(files, 0.99));
 }
 
+/* The bytes that the filesystem keeps back, such as those for root. 0: none, or not known.
+ * Call it outside the monitor, because the look-up of the path may wait for the disk. */
+static uint64_t disk_reserve(const struct broker *broker)
+{
+    struct statvfs disk;
+    if (broker->data_directory == NULL || statvfs(broker->data_directory, &disk) != 0 ||
+        disk.f_bfree < disk.f_bavail)
+        return 0;
+    return (uint64_t)(disk.f_bfree - disk.f_bavail) * disk.f_frsize;
+}
+
 /* As in df(1), the filesystem's reserve counts neither as used nor as free. */
-static void put_disk(struct sampler *sampler)
+static void put_disk(struct sampler *sampler, uint64_t reserved_bytes)
 {
     struct storage_space space;
     if (storage_space(sampler->broker->storage, &space) != ERROR_NONE || space.total_bytes == 0)
         return;
     double available = (double)space.free_bytes;
-    double used = (double)space.total_bytes - available -
-                  (double)storage_reserved_bytes(sampler->broker->storage);
+    double used = (double)space.total_bytes - available - (double)reserved_bytes;
     history_put(sampler->history, HISTORY_DISK_PERCENT,
                 used > 0 ? 100 * used / (used + available) : 0);
 }
@@ -131,7 +141,6 @@ static void put_counters(struct sampler *sampler)
                 (double)sampler->traffic.records / sampler->seconds);
     history_put(sampler->history, HISTORY_BYTES, (double)sampler->traffic.bytes / sampler->seconds);
     put_latencies(sampler);
-    put_disk(sampler);
 }
 
 /* ---- pictures ---- */
@@ -230,11 +239,14 @@ void sampler_step(struct sampler *sampler)
     sampler->seconds = (double)(passed_ms < WAIT_MS_MIN ? WAIT_MS_MIN : passed_ms) / 1000;
     sampler->sampled_ms = now_ms;
     sampler->picture_age++;
+    uint64_t reserved_bytes = disk_reserve(sampler->broker);
     if (sampler->monitor != NULL)
         monitor_enter(sampler->monitor);
     bool is_running = !sampler->broker->stopping;
-    if (is_running)
+    if (is_running) {
         put_counters(sampler);
+        put_disk(sampler, reserved_bytes);
+    }
     bool is_due = is_running && is_picture_due(sampler);
     if (sampler->monitor != NULL)
         monitor_leave(sampler->monitor);

@@ -108,6 +108,7 @@ static void every_row_is_of_a_file(void **state)
     static const char *const paths[] = {"",
                                         "orders",
                                         "orders/.info",
+                                        "orders/.ctl",
                                         "orders/.config",
                                         "orders/.config/partitions",
                                         "orders/.config/replication.factor",
