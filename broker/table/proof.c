@@ -32,12 +32,18 @@ static bool proves_decimal_comma(const struct tally *tally)
 static void neighbours_ask(struct tally *tally)
 {
     bool has_comma = false, has_point = tally->notation.thousands == ',';
-    for (const struct tally *field = tally->parent->fields; field != NULL; field = field->hh.next) {
-        has_comma |= field->comma.fraction_count > 0 && proves_decimal_comma(field);
+    bool has_many_commas = false; /* A stray "1,2" among integers must not scale another field. */
+    const struct tally *object = tally->parent;
+    while (object->fields == NULL && object->parent != NULL) /* It is a list. */
+        object = object->parent;
+    for (const struct tally *field = object->fields; field != NULL; field = field->hh.next) {
+        bool proves = field->comma.fraction_count > 0 && proves_decimal_comma(field);
+        has_comma |= proves;
+        has_many_commas |= proves && 10 * field->comma.fraction_count > field->number_count;
         has_point |= is_numeric(field) && (field->comma.point_count > 0 || field->has_sure_group);
     }
-    tally->is_in_doubt = has_comma && has_point;
-    if (has_comma && !has_point)
+    tally->is_in_doubt = has_comma && (has_point || !has_many_commas);
+    if (has_comma && !tally->is_in_doubt)
         tally->notation.thousands = '.';
 }
 

@@ -68,6 +68,10 @@ static const char *condition_problem(const struct condition *condition)
         return "the text to search for is empty or blank";
     if (condition->kind == SEARCH_HEADER && condition->given.size == 0)
         return "search for a header as NAME or NAME=VALUE";
+    if (condition->kind == SEARCH_HEADER && condition->comparison.relation != 0 &&
+        condition->comparison.relation != RELATION_EQUAL && condition->comparison.text.size > 0)
+        return comparison_problem(&condition->comparison,
+                                  slice_from(condition->given.bytes, condition->given.size));
     if (condition->kind != SEARCH_FIELD)
         return NULL;
     if (condition->name.size == 0 || slice_is_null(condition->value))

@@ -91,7 +91,9 @@ const char *comparison_problem(const struct comparison *comparison, struct slice
         return "give each condition by itself, and a record must meet them all; if this is one "
                "value, put it in quotes";
     bool is_bare_order = comparison_is_order(comparison) && !comparison->is_quoted;
-    if ((value.size > 0 && value.data[0] == '=') ||
+    /* Otherwise `a!=1, b>2` would match nearly every record. */
+    bool is_bare_unequal = comparison->relation == RELATION_UNEQUAL && !comparison->is_quoted;
+    if ((value.size > 0 && value.data[0] == '=') || (is_bare_unequal && has_any(text, "=<>")) ||
         (is_bare_order && (text.size == 0 || has_any(text, "=<>"))))
         return "a condition has one of = != < <= > >= and then a value; put a value with such a "
                "sign in quotes";

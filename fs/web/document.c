@@ -320,8 +320,7 @@ int document_convert(const struct http_request *http, char path[FILES_PATH_BYTES
                       "this charset cannot be cut into lines: send UTF-8, or add ?record");
     if (declared == DECLARED_JSON)
         return is_one_line(body) ? 0 : json_convert(body, &place, line, ret_reason);
-    if (place.kind == PLACE_VALUES &&
-        (declared == DECLARED_NOTHING || declared == DECLARED_BYTES) &&
+    if (place.kind == PLACE_VALUES && declared == DECLARED_NOTHING &&
         indented_join(body, line) == ERROR_OUT_OF_MEMORY)
         return refuse(ret_reason, 503, "the node is out of memory");
     if (line->size > 0 || declared == DECLARED_NOTHING)

@@ -164,8 +164,8 @@ static void a_comparison_is_met_unmet_unclear_or_refused(void **state)
           "no!=null", "absent!=1", "absent<1", "q=/a?b=1&c=2"}},
         {ERROR_INVALID_RECORD, {"day>5", "n>2026-08-23", "total>19,5", "n>'1'"}},
         {ERROR_MALFORMED,
-         {"n=1 AND zip=007", "n>1 or zip='7'", "q='a' && zip='7'", "n==1", "n<>1", "1<n<5", "n>",
-          ">1"}},
+         {"n=1 AND zip=007", "n>1 or zip='7'", "q='a' && zip='7'", "n!=1, zip>5", "n==1", "n<>1",
+          "1<n<5", "n>", ">1"}},
     };
     (void)state;
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {

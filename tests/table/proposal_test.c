@@ -111,6 +111,7 @@ static void each_field_gets_the_most_useful_type(void **state)
 static void an_ambiguous_number_follows_the_other_fields(void **state)
 {
     (void)state;
+    assert_proposes("{'n':['1.234'],'share':'1,5'}", "'integer', 'x-topicfs-thousands': '.'");
     assert_proposes("{'n':'1.234','share':'1,5'}", "'integer', 'x-topicfs-thousands': '.'");
     assert_proposes("{'n':'1,234','share':'1,5'}", "'decimal(23,3)', 'x-topicfs-thousands': '.'");
     assert_proposes("{'n':'1.234','share':'1,5','x':'0.5'}", "'n': {'type': ['string','null']}");

@@ -27,7 +27,7 @@ for type in application/json 'Application/CloudEvents+JSON; charset=utf-8'; do
         check_stored "indented $type is one record in $file" '["[1.10,2]"]' send "$type" $file '[\r\n  1.10,\r\n  2\r\n]\r\n'
     done
 done
-for type in '' application/{x-www-form-urlencoded,octet-stream}; do
+for type in '' application/x-www-form-urlencoded; do
     check_stored "indented JSON is recognised as '$type'" '["[[1],{}]"]' send "$type" t/0 '\xef\xbb\xbf [\r\n [1]\r\n ,\n {}\n]\n\n'
 done
 check_stored 'so are several documents' '["{}","[1]","[2]"]' post t/.all '{}\n[\n 1\n]\n\n[\n 2\n]'
