@@ -31,7 +31,7 @@ def stored(topic: str) -> list[dict[str, typing.Any]]:
 
 
 def fill() -> None:
-    for name in ("orders", "orders-dead", "orders-many", "orders-copy", "archive"):
+    for name in ("orders", "orders-dead", "orders-many", "orders-copy", "orders-new", "archive"):
         (MOUNT / name).mkdir()
     producer = confluent_kafka.Producer({"bootstrap.servers": BOOTSTRAP})
     for minute in MINUTES:
@@ -63,6 +63,16 @@ def find_and_repair(page: RecordsPage) -> None:
     look(page, "repair-sent")
     expect("each copy lies once with its key", sorted((homes[f"order-{minute}"], order(minute), list(ORIGIN)) for minute in WANTED),
            sorted((each["partition"], each["payload"], each["headers"]) for each in stored("orders") if each["payload"] != "new"))
+    page.send("Send all matches again…")
+    page.shows("Close this report before you send again.")
+    page.send("Show", filter2="total>=19")
+    page.shows("The search was: ")
+    page.send("Send all matches again…")
+    page.send("Count the matches", topic="orders-new")
+    page.shows("does not show how its producers choose partitions")
+    page.send("Send 12 records")
+    page.shows("Sent 12 of 12 records to orders-new.")
+    expect("an empty topic gets the hash of the source", [True] * 12, [homes[each["key"]] == each["partition"] for each in stored("orders-new")])
     page.send("Close the report")
     for offset in range(4):
         page.view("topics/write", name="orders-dead", **{"from": f"0@{offset}"})

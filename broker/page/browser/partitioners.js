@@ -27,10 +27,12 @@ function crc32(bytes) {
 // Sarama uses this one.
 const fnv1a = bytes => Math.abs(bytes.reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193), 0x811c9dc5 | 0));
 
-// Returns the partitioner that explains most of the samples, and Java's in case of doubt. A sample has `bytes` and `partition`.
-export function partitionerOf(samples, partitionCount) {
-    const candidates = [murmur2, crc32, fnv1a].map(hash => bytes => String(hash(bytes) % partitionCount));
-    const hits = candidates.map(place => samples.filter(({bytes, partition}) => place(bytes) === partition).length);
+// Returns the hash that alone explains most of the samples, or null. A sample has `bytes` and `partition`.
+export function hashOf(samples, partitionCount) {
+    const candidates = [murmur2, crc32, fnv1a];
+    const hits = candidates.map(hash => samples.filter(({bytes, partition}) => String(hash(bytes) % partitionCount) === partition).length);
     const most = Math.max(...hits);
-    return candidates[2 * most > samples.length ? hits.indexOf(most) : 0];
+    return 2 * most > samples.length && hits.indexOf(most) === hits.lastIndexOf(most) ? candidates[hits.indexOf(most)] : null;
 }
+
+export const javaHash = murmur2;

@@ -3,7 +3,7 @@
 // `members` are those of a line of .json or .decoded, each as JSON text.
 import {KEY_FILE_BYTES_MAX, head, keyFile, list, nullIfMissing} from './files.js';
 import {membersOf} from './json.js';
-import {partitionerOf} from './partitioners.js';
+import {hashOf, javaHash} from './partitioners.js';
 import {rightsOn} from './rights.js';
 import {search} from './search.js';
 
@@ -81,18 +81,24 @@ export async function placesOfKey(name, members, signal) {
     return searchPlaces(name, isCondition ? {key: JSON.parse(members.key)} : {}, record => String(bytesOf(record)) === wanted, signal);
 }
 
-// Returns a function that gives a new key the partition that the topic's producers would choose.
-export async function newKeyPlacer(name, partitionCount, signal) {
-    const records = await sampleOf(name, '.json', signal);
-    const place = partitionerOf(records.map(record => ({bytes: bytesOf(record), partition: record.partition})), partitionCount);
-    return members => bytesOf(members) ? place(bytesOf(members)) : 'all';
+async function hashOfTopic(name, signal) {
+    const [records, partitions] = await Promise.all([sampleOf(name, '.json', signal), list([name], signal)]);
+    return hashOf(records.map(record => ({bytes: bytesOf(record), partition: record.partition})), partitions.length);
 }
 
+// Returns a function that gives a new key the partition that the topic's producers would choose.
+// If the topic does not show their hash, the function has `isGuess`, and follows the topic that the records come from.
+export async function newKeyPlacer(name, partitionCount, signal, source) {
+    const own = await hashOfTopic(name, signal), hash = own || source && await hashOfTopic(source, signal) || javaHash;
+    return Object.assign(members => bytesOf(members) ? String(hash(bytesOf(members)) % partitionCount) : 'all', {isGuess: !own});
+}
+
+export const GUESSED_PLACING = 'The topic does not show how its producers choose partitions. New keys follow the hash of this topic, or else that of Java’s client.';
 export const BLIND_PLACING = 'You may not read the topic, so keys are placed as by Java’s client. Their other records may be in other partitions.';
 
 // Returns a function from a record's members to partitions. A value belongs in the first one, and a tombstone in each.
-// If the function has `isBlind`, tell the user BLIND_PLACING before you write.
-export async function placer(name, signal) {
+// If the function has `isBlind`, tell the user BLIND_PLACING before you write. The same holds for `hasGuessed` and GUESSED_PLACING.
+export async function placer(name, signal, source) {
     const [partitions, rights] = await Promise.all([list([name], signal), rightsOn(['topic', name], signal)]);
     if (partitions.length === 1 || !rights.allows('READ'))
         return Object.assign(async () => ['all'], {isBlind: partitions.length > 1});
@@ -102,15 +108,17 @@ export async function placer(name, signal) {
         const places = await placesOfKey(name, members, signal);
         if (places.length > 0)
             return [...new Set(places.map(place => place.partition))];
-        placeNew ??= newKeyPlacer(name, partitions.length, signal);
+        placeNew ??= newKeyPlacer(name, partitions.length, signal, source);
+        place.hasGuessed = (await placeNew).isGuess;
         return [(await placeNew)(members)];
     }
-    return async members => {
+    async function place(members) {
         if (!hasKey(members))
             return ['all'];
         const question = JSON.stringify([members.key, members.key_b64, members.key_schema_id, hasValue(members)]);
         if (!known.has(question))
             known.set(question, await find(members));
         return known.get(question);
-    };
+    }
+    return place;
 }

@@ -28,7 +28,7 @@ function rangesOf(places) {
 export class Resending {
     panel = element('div.resending');
     status = element('span');
-    stop = button('Stop sending', () => this.work.abort());
+    stop = button('Stop', () => this.work.abort());
     bar = element('div.status', {hidden: true}, this.status, this.stop);
     say = (...words) => this.status.replaceChildren(...words);
 
@@ -55,8 +55,11 @@ export class Resending {
         if (this.work)
             return;
         await this.showReport();
-        if (this.load()) {
-            this.panel.append(notice('warn', 'Close this report before you send again.'));
+        const last = this.load();
+        if (last && last.doubtful.length + last.unsent.length === 0 && JSON.stringify([last.order.path, last.order.conditions]) !== JSON.stringify([path, conditions])) {
+            sessionStorage.removeItem(this.storageKey); // It is complete, and of another search.
+        } else if (last) {
+            this.panel.prepend(notice('warn', 'Close this report before you send again.'));
             return;
         }
         const target = input('topic', '', {placeholder: 'Empty: back to each one’s origin'});
@@ -133,6 +136,7 @@ export class Resending {
         });
         this.panel.replaceChildren(element('div.report',
             notice(open > 0 ? 'warn' : 'good', `Sent ${number(sent.length)} of ${counted(sent.length + open, 'record')} to ${topics.join(', ')}. `, reason),
+            element('p', `The search was: ${[...new URLSearchParams(order.conditions)].map(pair => pair.join(' ')).join(', ') || 'all records'}. The offsets are those of the originals.`),
             element('dl.card', Object.entries(FATES).filter(([fate]) => report[fate].length > 0).flatMap(
                 ([fate, words]) => [element('dt', `${words}: ${number(report[fate].length)}`), element('dd', element('pre', rangesOf(report[fate])))])),
             doubtful.length > 0 && element('p', 'The node did not confirm the records under “Perhaps sent”. Look for them in their new topic: they are not sent a second time.')),

@@ -2,7 +2,7 @@
 // Decides where each match of a search goes. All matches are read first, so that the user agrees to exactly these records.
 import {forEach, list, nullIfMissing, topicFile} from './files.js';
 import {membersOf} from './json.js';
-import {BLIND_PLACING, placer} from './placing.js';
+import {BLIND_PLACING, GUESSED_PLACING, placer} from './placing.js';
 import {recordOf} from './record.js';
 import {isEmptyLetter, originOf} from './resend.js';
 import {gapsOf, progressOf, search} from './search.js';
@@ -43,18 +43,20 @@ function grouped(items, keyOf) {
 }
 
 // Sets the `partitions` of each copy, and returns warnings.
-async function place(topic, copies, say, signal) {
+async function place(source, topic, copies, say, signal) {
     if (topic === undefined)
         throw new Error(`Name a topic, because no header says where ${copies[0].place} came from.`);
     if (!await list([topicFile(topic)], signal).catch(nullIfMissing))
         throw new Error(`There is no topic ${topic} that you may see.`);
-    const partitionsOfKey = await placer(topicFile(topic), signal);
+    const partitionsOfKey = await placer(topicFile(topic), signal, source);
     let count = 0;
     await forEach(copies, async copy => {
         signal.throwIfAborted();
         copy.partitions = (await partitionsOfKey(copy.members)).slice(0, copy.isTombstone ? Infinity : 1);
         say(`Finding partitions in ${topic}… ${number(++count)} of ${number(copies.length)}.`);
     });
+    if (partitionsOfKey.hasGuessed)
+        return [`${topic}: ${GUESSED_PLACING}`];
     return partitionsOfKey.isBlind ? [`${topic}: ${BLIND_PLACING}`] : [];
 }
 
@@ -86,6 +88,6 @@ export async function planOf(order, only, say, signal) {
     if (copies.length === 0)
         throw new Error(['There is nothing to send.', ...warnings].join(' '));
     for (const [topic, each] of topics)
-        warnings.push(...await place(topic, each, say, signal));
+        warnings.push(...await place(order.path[0], topic, each, say, signal));
     return {batches: batchesOf(copies), warnings, counts: [...topics].map(([topic, each]) => [topic, each.length])};
 }
