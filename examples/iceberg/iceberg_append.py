@@ -132,12 +132,16 @@ class Attempt:
         return bool(self.batches) or self.stored is None or self.progress != Progress.from_json(self.stored)
 
     def add_missed(self, missed: list[Missed]) -> None:
+        if self.policy.is_of_earlier_release() and "tombstones" not in self.run.accepted:
+            for of_partition in missed:
+                warn(f"{of_partition.problem()} The table does not show that they were deleted.")
+            return
         refuse_unless_accepted(self.run.accepted, [of_partition.problem() for of_partition in missed], "tombstones")
         if missed:
             if self.policy.sample is None:
                 raise Refusal("the topic has no record that shows its columns. Run the command again when it has one.")
             schema = self.policy.sample.schema()
-            self.batches += [of_partition.tombstones(schema) for of_partition in missed]
+            self.batches += filter(len, (of_partition.tombstones(schema) for of_partition in missed))
 
     def add(self, partition: int, batch: arrow.RecordBatch) -> None:
         if self.run.is_strict and count_errors(batch) > 0:

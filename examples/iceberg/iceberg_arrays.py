@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Converts, searches and compares whole columns of Arrow."""
 import re
+from typing import Iterator
 
 import pyarrow as arrow
 import pyarrow.compute as compute
@@ -40,14 +41,16 @@ def carry(values: arrow.Array, column: NestedField, target: arrow.DataType) -> a
         raise Inexact from error
 
 
-def covers(source: arrow.DataType, kind: IcebergType) -> bool:
-    """False if a struct has a column that no field of the source fills."""
+def unserved(source: arrow.DataType, kind: IcebergType) -> Iterator[NestedField]:
+    """Yields the members of structs that no field of the source fills."""
     if isinstance(kind, StructType) and arrow.types.is_struct(source):
-        return all((name := find_field(child, kind, source.names)) is not None and covers(source.field(name).type, child.field_type)
-                   for child in kind.fields)
-    if isinstance(kind, MapType) and arrow.types.is_map(source):
-        return covers(source.item_type, kind.value_type)
-    return covers(source.value_type, kind.element_type) if isinstance(kind, ListType) and arrow.types.is_list(source) else True
+        for child in kind.fields:
+            name = find_field(child, kind, source.names)
+            yield from [child] if name is None else unserved(source.field(name).type, child.field_type)
+    elif isinstance(kind, MapType) and arrow.types.is_map(source):
+        yield from unserved(source.item_type, kind.value_type)
+    elif isinstance(kind, ListType) and arrow.types.is_list(source):
+        yield from unserved(source.value_type, kind.element_type)
 
 
 def mentions(texts: arrow.Array, field: str) -> arrow.Array:

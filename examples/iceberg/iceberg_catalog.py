@@ -12,7 +12,7 @@ from pyiceberg.io import FileIO, OutputFile
 from pyiceberg.io.pyarrow import PyArrowFileIO
 from pyiceberg.table import CommitTableResponse, Table
 from pyiceberg.table.metadata import TableMetadata
-from pyiceberg.table.snapshots import Snapshot
+from pyiceberg.table.snapshots import Snapshot, ancestors_of
 from pyiceberg.table.update import AddSnapshotUpdate, TableRequirement, TableUpdate
 from pyiceberg.transforms import UnknownTransform
 from pyiceberg.utils.config import Config
@@ -165,3 +165,7 @@ def open_table(catalog: Catalog, name: str, is_current: bool = False) -> Table:
 
 def stored_progress(snapshot: Snapshot) -> str | None:
     return None if snapshot.summary is None else snapshot.summary.get(PROGRESS_KEY)
+
+
+def last_own_snapshot(table: Table) -> Snapshot | None:
+    return next(filter(stored_progress, ancestors_of(table.current_snapshot(), table.metadata)), None)

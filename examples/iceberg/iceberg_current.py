@@ -3,15 +3,17 @@
 
 A run is one commit. Otherwise a key's old value in one partition could follow its tombstone from another.
 """
+from functools import cached_property
+
 import pyarrow as arrow
 import pyarrow.compute as compute
-from pyiceberg.expressions import AlwaysTrue
+from pyiceberg.expressions import AlwaysTrue, NotStartsWith, StartsWith
 from pyiceberg.io.pyarrow import ArrowScan, _dataframe_to_data_files
 from pyiceberg.table import DataScan, Transaction
 
 from iceberg_append import Attempt, Run, count_rows
 from iceberg_debezium import TRUNCATE, operations_of
-from iceberg_identity import KEY_COLUMN, Row, column_names, keys_of
+from iceberg_identity import BINARY, KEY_COLUMN, Row, column_names, former_keys, has_decoded_keys, keys_of, table_rows, undecoded_ids
 from iceberg_messages import Changed, Refusal, refuse_unless_accepted
 from iceberg_progress import PROGRESS_KEY
 from iceberg_repeats import microseconds
@@ -72,7 +74,31 @@ class CurrentAttempt(Attempt):
     def add_missed(self, missed: list[Missed]) -> None:
         self.changed_keys += [arrow.array(list(of_partition.last_rows)) for of_partition in missed]
 
+    @cached_property
+    def has_binary_keys(self) -> bool:
+        name = column_names(self.table).get(KEY_COLUMN)
+        return name is not None and any(table_rows(self.table, StartsWith(name, BINARY), [KEY_COLUMN]))
+
+    @cached_property
+    def decoded_ids(self) -> set[int | None]:
+        names = column_names(self.table)
+        if not {KEY_COLUMN, "_key_schema_id"} <= names.keys():
+            return set()
+        return {row.get("_key_schema_id") for row in table_rows(self.table, NotStartsWith(names[KEY_COLUMN], BINARY), ["_key_schema_id"])}
+
+    def match_other_forms(self, batch: arrow.RecordBatch) -> None:
+        """A key is bytes while its schema is unknown, and a decoded value otherwise."""
+        if has_decoded_keys(batch) and self.has_binary_keys:
+            self.changed_keys.append(arrow.array(former_keys(self.topic, batch), arrow.string()))
+        for schema_id in undecoded_ids(batch):
+            if schema_id in self.decoded_ids:
+                problem = (f"partition {batch['_partition'][0]}: a key with the schema id {schema_id} cannot be decoded, "
+                           "so its row cannot be found. Check that the schema exists, and that you may read it.")
+                refuse_unless_accepted(self.run.accepted, [problem], "undecoded-keys")
+                self.decoded_ids.remove(schema_id)
+
     def collect(self, batch: arrow.RecordBatch) -> None:
+        self.match_other_forms(batch)
         keys, operations = arrow.array(keys_of(batch), arrow.string()), operations_of(batch)
         batch = batch.append_column(KEY_COLUMN, keys).append_column(OPERATION, operations)
         if self.batches and batch.schema != self.batches[0].schema:

@@ -13,10 +13,12 @@ from pyiceberg.table.metadata import TableMetadata
 from pyiceberg.types import IcebergType, ListType, MapType, StructType
 
 from iceberg_columns import field_of
+from iceberg_topic import Topic
 
 Row = dict[str, Any]
 # A table of the current state stores each row's key_of() in this column.
 KEY_COLUMN = "_topicfs_key"
+BINARY = "bytes:"
 KEY_FIELDS = ("_key", "_key_text", "_key_json", "_key_bytes", "_key_messages", "_key_type")
 PLAIN_FIELDS = ("_timestamp", "_headers", "_tombstone", "_json", "_text", "_bytes")
 # A record that is written again may differ in these.
@@ -67,7 +69,7 @@ def key_of(row: Row) -> str | None:
         if (value := row.get(field)) is not None:
             form = canonical(value)
             if isinstance(value, bytes):
-                return f"bytes:{form}"
+                return BINARY + form
             return f"text:{form}" if isinstance(form, str) else f"fields:{json.dumps(form)}"
     return None
 
@@ -75,6 +77,23 @@ def key_of(row: Row) -> str | None:
 def keys_of(batch: arrow.RecordBatch) -> list[str | None]:
     fields = [field for field in KEY_FIELDS if field in batch.schema.names and batch[field].null_count < batch.num_rows]
     return [key_of(row) for row in batch.select(fields or ["_key"]).to_pylist()]
+
+
+def has_decoded_keys(batch: arrow.RecordBatch) -> bool:
+    return "_key_schema_id" in batch.schema.names and batch["_key_schema_id"].null_count < batch.num_rows
+
+
+def former_keys(topic: Topic, batch: arrow.RecordBatch) -> list[str]:
+    """Returns what key_of() gave for the batch's keys before their schema was known."""
+    return [BINARY + key.hex() for key in topic.raw_keys(batch)]
+
+
+def undecoded_ids(batch: arrow.RecordBatch) -> set[int]:
+    """Returns the schema ids at the start of the keys that the node shows only as bytes."""
+    if batch["_key_bytes"].null_count == batch.num_rows:
+        return set()
+    return {int.from_bytes(raw[1:5], "big") for raw, key in zip(batch["_key_bytes"].to_pylist(), keys_of(batch))
+            if raw and len(raw) >= 5 and raw[0] == 0 and key == BINARY + raw.hex()}
 
 
 def digest_of(row: Row) -> bytes:

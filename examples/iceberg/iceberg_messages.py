@@ -7,11 +7,13 @@ REMEDIES = {
     "retention": "go on without those records",
     "tombstones": "append a tombstone for each of those keys",
     "keyless": "leave out the records that have no key",
+    "undecoded-keys": "compare such keys by their bytes, which may give a key two rows",
     "similar": "append such records, which may repeat rows",
     "cut": "keep the table's rows and append the records that replaced them",
     "new-topic": "keep the table's rows and append this topic's records",
     "rollback": "append those rows again",
     "deleted-rows": "go on without those rows",
+    "lost-values": "go on without those values",
     "misfit": "store such values rounded or as null, with an _error",
 }
 CURRENT_STATE_REMEDIES = REMEDIES | dict.fromkeys(["cut", "new-topic", "rollback", "deleted-rows"],

@@ -5,10 +5,9 @@ from pathlib import Path
 
 import pyarrow as arrow
 from pyiceberg.table import Table, Transaction
-from pyiceberg.table.snapshots import ancestors_of
 from pyiceberg.table.update import AddSchemaUpdate, AssertCurrentSchemaId, SetCurrentSchemaUpdate
 
-from iceberg_catalog import stored_progress
+from iceberg_catalog import last_own_snapshot
 from iceberg_columns import added_fields, convert, evolve, iceberg_type, wanted_columns
 from iceberg_layout import Layout, find_field
 from iceberg_messages import Failure, Refusal, warn
@@ -53,12 +52,15 @@ class Policy:
             raise Failure(f"the table's property {MODE_KEY} must be {ONE_EACH} or {APPEND_ONLY}, but is {mode!r}")
         return mode
 
+    def is_of_earlier_release(self) -> bool:
+        return self.mode == self.stored_mode() == APPEND_ONLY and MODE_KEY not in self.table.properties
+
     def stamp(self, schema_id: int) -> str:
         assert self.sample is not None
         return f"{self.sample.schemas_hash()} {schema_id}"
 
     def is_filled(self, schema_id: int) -> bool:
-        last = next(filter(stored_progress, ancestors_of(self.table.current_snapshot(), self.table.metadata)), None)
+        last = last_own_snapshot(self.table)
         return last is not None and last.summary.get(FILLED_KEY) == self.stamp(schema_id)
 
     def needs_commit(self) -> bool:

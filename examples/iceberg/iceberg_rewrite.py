@@ -3,6 +3,7 @@
 
 The table's rows decide which rows there are. The node converts a record that the topic still has, and this program any other.
 """
+import uuid
 from typing import Any, Iterator
 
 import pyarrow as arrow
@@ -13,12 +14,15 @@ from pyiceberg.schema import Schema, index_by_id
 from pyiceberg.table import FileScanTask, Table, Transaction
 from pyiceberg.types import IcebergType, ListType, MapType, NestedField, StringType, StructType
 
-from iceberg_arrays import are_equal, covers, mentions
+from iceberg_arrays import are_equal, mentions, unserved
+from iceberg_catalog import last_own_snapshot
 from iceberg_columns import columns_by_field, field_of
 from iceberg_earlier import Records, project, read_file, same_records
-from iceberg_layout import find_field
+from iceberg_layout import find_field, names_its_field
+from iceberg_messages import refuse_unless_accepted
 from iceberg_rows import OWN_FIELDS, Fitter, Job
 from iceberg_topic import TableFile
+from iceberg_values import is_placeholder
 
 FILE_BYTES = 64 << 20
 
@@ -40,6 +44,15 @@ class Rewrite:
         kept = {column.field_id: [column] for column in self.old.fields}
         self.sources = {column.name: kept.get(column.field_id, []) + dropped.get(find_field(column, fitter.struct, dropped) or "", [])
                         for column in self.new.fields}
+        self.last_own = last_own_snapshot(table)
+        filled = table.schemas().get(self.last_own.schema_id, self.old) if self.last_own else self.old
+        fitter.untried_ids = self.new_ids.keys() - index_by_id(filled).keys()
+        # If another writer commits after a rollback, the snapshot's schema lacks the replaced columns too.
+        old_ids = index_by_id(self.old)
+        comments = {column.doc for column in old_ids.values() if names_its_field(column)}
+        self.hidden = {number: schema.find_column_name(number) for schema in ([filled] if self.last_own else table.schemas().values())
+                       for column in index_by_id(schema).values() if column.field_id not in old_ids and column.doc in comments
+                       for number in index_by_id(StructType(column))}
 
     def changed_files(self) -> Iterator[FileScanTask]:
         tasks = filter(self.may_change, self.table.scan().plan_files())
@@ -53,7 +66,8 @@ class Rewrite:
         """False if the file's statistics show that neither the topic nor its own rows have any further value."""
         file = task.file
         texts = [column.field_id for field in ("_json", "_text", "_key_json", "_key_text") for column in self.old_columns.get(field, [])]
-        return (bool(self.dropped_ids) or bound(file.upper_bounds, self.old_columns["_offset"][0], self.log_start) >= self.log_start
+        return (bool(self.dropped_ids or self.hidden)
+                or bound(file.upper_bounds, self.old_columns["_offset"][0], self.log_start) >= self.log_start
                 or any((file.null_value_counts or {}).get(text) != file.record_count for text in texts))
 
     def refill_file(self, task: FileScanTask) -> Iterator[tuple[arrow.RecordBatch, arrow.RecordBatch]]:
@@ -63,11 +77,37 @@ class Rewrite:
             lost = set(range(len(batch)))
             for indices, records in self.records.find(fields["_partition"], fields["_offset"]):
                 same = same_records({field: column.take(indices) for field, column in fields.items()}, records)
+                if records["_error"].null_count < len(records):
+                    same = compute.and_not(same, self.would_lose(batch.take(indices), records))
                 if len(indices := indices.filter(same)) > 0:
                     lost.difference_update(indices.to_pylist())
                     yield self.refill(batch.take(indices), records.filter(same))
             if lost:
-                yield self.refill(batch.take(sorted(lost)), None)
+                rows = batch.take(sorted(lost))
+                self.check_hidden(task.file, rows)
+                yield self.refill(rows, None)
+
+    def would_lose(self, rows: arrow.RecordBatch, records: arrow.RecordBatch) -> arrow.Array:
+        """Marks the rows with a value for which the node now has only null and an _error."""
+        has_error, marks = records["_error"].is_valid(), []
+        pairs = [(source, field) for column in self.new.fields for source in self.sources[column.name]
+                 if (field := find_field(column, self.fitter.struct, records.schema.names)) and field not in OWN_FIELDS]
+        for row, record in zip(rows.filter(has_error).to_pylist(), records.filter(has_error).to_pylist(maps_as_pydicts="strict")):
+            marks.append(any(lacks(record[field], self.by_field(row[source.name], source.field_type)) for source, field in pairs
+                             if field != "_key" or record.get("_key_text") is None))
+        return compute.replace_with_mask(has_error, has_error, arrow.array(marks))
+
+    def check_hidden(self, file: DataFile, rows: arrow.RecordBatch) -> None:
+        """A row whose record is lost can get a hidden column's value only from its _json."""
+        counts, nulls = file.value_counts or {}, file.null_value_counts or {}
+        names = [name for number, name in self.hidden.items() if self.last_own or counts.get(number, 0) > nulls.get(number, 0)]
+        if names and all(rows[text.name].null_count > 0 for text in self.old_columns.get("_json", [])):
+            problem = (f"the table was rolled back past a change of the column {names[0]}, and another writer has committed since. "
+                       "So rows lack values that the topic no longer has.")
+            if self.last_own:
+                problem += f" The snapshot {self.last_own.snapshot_id} has them, and a run right after a rollback to it keeps them."
+            refuse_unless_accepted(self.fitter.accepted, [problem], "lost-values")
+            self.hidden = {}
 
     def refill(self, rows: arrow.RecordBatch, records: arrow.RecordBatch | None) -> tuple[arrow.RecordBatch, arrow.RecordBatch]:
         before = project(rows, self.old, self.new)
@@ -76,7 +116,8 @@ class Rewrite:
         if records is not None:
             fields = dict(zip(records.schema.names, records.schema.types))
             served = [rest.pop(column.name) for column in self.new.fields
-                      if (field := find_field(column, self.fitter.struct, fields)) and covers(fields[field], column.field_type)]
+                      if (field := find_field(column, self.fitter.struct, fields))
+                      and not any(unserved(fields[field], column.field_type))]
             taken, jobs = self.fitter.take_fields(records, served)
             columns.update(taken)
         elif (key_text := self.fitter.names.get("_key_text")) and "_key_text" not in self.old_columns:
@@ -84,7 +125,32 @@ class Rewrite:
                 if isinstance(key.field_type, StringType):
                     columns[key_text] = rows[key.name]
         jobs += filter(None, (self.job_for(column, rows, before) for column in rest.values()))
-        return before, self.fitter.complete(columns, jobs, before[self.fitter.names["_error"]])
+        after = self.fitter.complete(columns, jobs, before[self.fitter.names["_error"]])
+        kept = list(map(self.keep_owned, self.new.fields, before.columns, after.columns))
+        return before, arrow.RecordBatch.from_arrays(kept, schema=after.schema)
+
+    def keep_owned(self, column: NestedField, old: arrow.Array, new: arrow.Array) -> arrow.Array:
+        """An owner may have filled a column before the topic had its field. So no null replaces a value there."""
+        if field_of(column) in OWN_FIELDS or old.null_count == len(old) or old.equals(new):
+            return new
+        structs = (part.field_type for part in index_by_id(StructType(column)).values() if isinstance(part.field_type, StructType))
+        if not any(map(self.fitter.layout.is_owned, [column, *(member for struct in structs for member in struct.fields)])):
+            return new
+        return arrow.array([self.merge(column, column.field_type, *pair) for pair in zip(old.to_pylist(), new.to_pylist())], new.type)
+
+    def merge(self, column: NestedField, kind: IcebergType, old: Any, new: Any) -> Any:
+        if new is None and self.fitter.layout.is_owned(column):
+            new = old
+        if isinstance(kind, StructType) and (old or new):
+            members = {child.name: self.merge(child, child.field_type, (old or {}).get(child.name), (new or {}).get(child.name))
+                       for child in kind.fields}
+            return members if new or any(member is not None for member in members.values()) else None
+        if isinstance(kind, ListType) and new:
+            return [self.merge(column, kind.element_type, *pair) for pair in zip(old if len(old or []) == len(new) else new, new)]
+        if isinstance(kind, MapType) and new:
+            items = dict(old or [])
+            return [(key, self.merge(column, kind.value_type, items.get(key), item)) for key, item in new]
+        return new.bytes if isinstance(new, uuid.UUID) else new
 
     def job_for(self, column: NestedField, rows: arrow.RecordBatch, before: arrow.RecordBatch) -> Job | None:
         sources, field = self.sources[column.name], field_of(column)
@@ -146,6 +212,15 @@ class Rewrite:
                 overwrite.delete_data_file(task.file)
             for file in written:
                 overwrite.append_data_file(file)
+
+
+def lacks(new: Any, old: Any) -> bool:
+    """True if the new value has a null, at any depth, where the old one has a value."""
+    if isinstance(new, dict) and isinstance(old, dict):
+        return any(lacks(member, old.get(name)) for name, member in new.items())
+    if isinstance(new, list) and isinstance(old, list):
+        return any(map(lacks, new, old))
+    return new is None and old not in (None, [], {}) and not is_placeholder(old)
 
 
 def first_value(one: Any, other: Any) -> Any:

@@ -12,7 +12,7 @@ import pyarrow.compute as compute
 from pyiceberg.types import DoubleType, IcebergType, ListType, MapType, NestedField, StringType, StructType
 
 import iceberg_values as values
-from iceberg_arrays import Inexact, carry, mentions
+from iceberg_arrays import Inexact, carry, mentions, unserved
 from iceberg_columns import field_of
 from iceberg_identity import KEY_COLUMN
 from iceberg_layout import FIXED_FIELDS, Layout, find_field
@@ -42,6 +42,8 @@ class Fitter:
         self.names = {field_of(column): column.name for column in self.struct.fields}
         self.spelling = functools.cache(lambda side: read_spelling(topic, side))
         self.first_misfits: dict[str, str] = {}
+        # In a rewrite: the columns that no earlier run has tried to fill, so that no stored _error is about them.
+        self.untried_ids: set[int] = set()
         # The row that is being read.
         self.place, self.had_error, self.was_misfit, self.still_fails = "", False, False, False
         self.reasons: list[str] = []
@@ -64,6 +66,11 @@ class Fitter:
                 continue
             if field is None and self.layout.is_owned(column):
                 jobs.append(Job(column, [None] * len(batch), mentions(batch["_json"], field_of(column)).to_pylist()))
+            elif members := list(filter(self.layout.is_owned, unserved(source.type, column.field_type))):
+                mask = source.is_valid() if field == "_key" else functools.reduce(
+                    compute.or_, (mentions(batch["_json"], field_of(member)) for member in members))
+                if mask.true_count > 0:
+                    jobs.append(Job(column, source.to_pylist(maps_as_pydicts="strict"), mask.to_pylist(), keeps_known=True))
         return columns, jobs
 
     def complete(self, columns: Columns, jobs: list[Job], old_errors: arrow.Array | None = None) -> arrow.RecordBatch:
@@ -143,12 +150,14 @@ class Fitter:
         return [self.read(job, column, kind.element_field, *pair, spelling.entries()) for pair in itertools.zip_longest(old, new)]
 
     def note_misfit(self, column: NestedField, known: Any, written: Any) -> None:
-        if known is None and self.had_error:
+        was_tried = column.field_id not in self.untried_ids
+        # The node names only a record's first misfit, and knows nothing of an owner's types.
+        if known is None and self.had_error and was_tried and not self.layout.is_owned(column):
             self.still_fails = True
             return
         name = self.layout.schema.find_column_name(column.field_id)
         self.reasons.append(f"value: {name} {MISFIT}")
-        if self.was_misfit and self.layout.is_owned(column):
+        if self.was_misfit and was_tried and self.layout.is_owned(column):
             return  # An earlier run has accepted it.
         shown = values.to_json(known if written is None else written)[:80]
         problem = f"{self.place}: {shown} does not fit the column {name}, which has the type {column.field_type}."

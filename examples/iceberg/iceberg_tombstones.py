@@ -7,7 +7,9 @@ import pyarrow as arrow
 from pyiceberg.expressions import And, EqualTo, GreaterThanOrEqual, LessThan
 from pyiceberg.table import Table
 
-from iceberg_identity import KEY_COLUMN, KEY_FIELDS, Row, column_names, key_of, keys_of, table_rows
+from iceberg_identity import (BINARY, KEY_COLUMN, KEY_FIELDS, Row, column_names, former_keys, has_decoded_keys, key_of, keys_of,
+                              table_rows, undecoded_ids)
+from iceberg_messages import warn
 from iceberg_progress import Progress
 from iceberg_topic import TableFile, Topic
 
@@ -25,7 +27,24 @@ class Missed(NamedTuple):
     def tombstones(self, schema: arrow.Schema) -> arrow.RecordBatch:
         common = {"_partition": self.partition, "_offset": self.gap, "_tombstone": True,
                   "_error": "compaction removed this tombstone, so its offset and time are estimates"}
-        return arrow.RecordBatch.from_pylist([row | common for row in self.last_rows.values()], schema)
+        key_type = arrow.struct([field for field in schema if field.name in KEY_FIELDS])
+        rows = [fitted | common for row in self.last_rows.values() if (fitted := fit_key(row, key_type))]
+        if count := len(self.last_rows) - len(rows):
+            warn(f"partition {self.partition}: {count} of those keys get no tombstone, because the topic's keys now have another type")
+        return arrow.RecordBatch.from_pylist(rows, schema)
+
+
+def fit_key(row: Row, key_type: arrow.StructType) -> Row | None:
+    """Moves a key of text to the column that now has such keys. Returns None if the topic's columns cannot hold the key."""
+    text = row.get("_key_text", row.get("_key"))
+    moved = row | {"_key": None, "_key_text" if "_key_text" in key_type.names else "_key": text}
+    for candidate in row, moved:
+        try:
+            if key_of(arrow.scalar(candidate, key_type).as_py()) == key_of(row):
+                return candidate
+        except (arrow.ArrowException, TypeError, OverflowError):
+            continue
+    return None
 
 
 def first_gap(files: list[TableFile], start: int, end: int) -> int:
@@ -44,11 +63,28 @@ def living_keys(table: Table, partition: int, start: int, end: int) -> dict[str,
     condition = And(EqualTo(names["_partition"], partition), GreaterThanOrEqual(names["_offset"], start), LessThan(names["_offset"], end))
     fields = [KEY_COLUMN] if KEY_COLUMN in names else [*KEY_FIELDS, "_timestamp", "_tombstone"]
     latest: dict[str, Row] = {}
-    for row in table_rows(table, condition, [*fields, "_offset"]):
+    for row in table_rows(table, condition, [*fields, "_offset", "_key_schema_id"]):
         key = row.get(KEY_COLUMN) or key_of(row)
         if key is not None and row["_offset"] >= latest.get(key, row)["_offset"]:
             latest[key] = row
     return {key: row for key, row in latest.items() if not row.get("_tombstone")}
+
+
+def absent_keys(topic: Topic, files: list[TableFile], rows: dict[str, Row]) -> dict[str, Row]:
+    """Returns the rows whose keys the files surely lack. It uses up `rows`."""
+    has_binary_keys, undecoded = any(key.startswith(BINARY) for key in rows), set[int]()
+    for file in files:
+        for batch in file.batches(0, file.last + 1):
+            former = former_keys(topic, batch) if has_binary_keys and has_decoded_keys(batch) else []
+            for key in filter(None, [*keys_of(batch), *former]):
+                rows.pop(key, None)
+            if not rows:
+                return {}
+            undecoded |= undecoded_ids(batch)
+    absent = {key: row for key, row in rows.items() if key.startswith(BINARY) or row.get("_key_schema_id") not in undecoded}
+    if count := len(rows) - len(absent):
+        warn(f"cannot tell whether {count} of the table's keys were deleted, because some of the topic's keys cannot be decoded")
+    return absent
 
 
 def missed_tombstones(topic: Topic, files: dict[int, list[TableFile]], table: Table, progress: Progress) -> Iterator[Missed]:
@@ -60,12 +96,19 @@ def missed_tombstones(topic: Topic, files: dict[int, list[TableFile]], table: Ta
         start, end = topic.offset(partition, "start"), topic.offset(partition, "lso")
         if position.next <= start or (gap := first_gap(files[partition], position.next, end)) >= end:
             continue
-        rows = living_keys(table, partition, start, position.next)
+        try:
+            rows = living_keys(table, partition, start, position.next)
+        except (ValueError, NotImplementedError) as error:
+            # pyiceberg appends to a table with equality deletes, but cannot read it.
+            if progress.is_current:
+                raise
+            warn(f"partition {partition}: cannot search the table for keys whose tombstones were missed: {error}")
+            continue
         # This listing is new, because a key's only record may be later than the attempt's files.
-        for file in topic.files()[partition]:
-            for batch in file.batches(0, file.last + 1):
-                for key in filter(None, keys_of(batch)):
-                    rows.pop(key, None)
+        listing = topic.files()
+        # A displaced row's record may now be in any partition.
+        others = [file for other in listing if other != partition for file in listing[other]] if progress.displaced else []
+        rows = absent_keys(topic, listing[partition] + others, rows)
         # Retention deletes no key, and may have gone on meanwhile.
         start = topic.offset(partition, "start")
         if rows := {key: row for key, row in rows.items() if row["_offset"] >= start}:

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Reads a topic through its mount: the table files, the offsets, and single records."""
+import base64
 import contextlib
 import errno
 import hashlib
@@ -106,6 +107,20 @@ class Topic:
         for of_partition in files.values():
             of_partition.sort()
         return files
+
+    def raw_keys(self, batch: arrow.RecordBatch) -> Iterator[bytes]:
+        """Yields the keys of the batch's records as they were written. A table file has only the decoded form."""
+        offsets = batch["_offset"].to_pylist()
+        unread = set(offsets)
+        with open(self.path / ".json" / f"{batch['_partition'][0]}@{offsets[0]}:{offsets[-1] + 1}", "rb") as file:
+            for record in map(json.loads, file):
+                unread.discard(record["offset"])
+                if record.get("key_b64") is not None:
+                    yield base64.b64decode(record["key_b64"])
+                elif record.get("key") is not None:
+                    yield record["key"].encode()
+        if unread:
+            raise Changed(f"the record at offset {min(unread)} was removed")
 
     def first_mark(self, partition: int, start: int, end: int) -> Mark | None:
         return self._mark(f"{partition}@{start}:{end}") if start < end else None

@@ -240,6 +240,77 @@ def test_owners_table(pair: Pair) -> None:
     assert "itemCount" not in pair.table().schema().column_names
 
 
+def test_field_for_filled_column(pair: Pair) -> None:
+    pair.write({"s": {"x": 1}, "l": [{"x": 1}]})
+    pair.run("--propose")
+    table = pair.table()
+    with table.update_schema() as update:
+        for path in ("review_status",), ("s", "mine"), ("l", "mine"):
+            update.add_column(path, LongType())
+    rows, old, new = table.scan().to_arrow(), {"x": 1, "mine": 8}, {"x": 2, "mine": 3}
+    table.overwrite(arrow.Table.from_pylist([rows.to_pylist()[0] | {"review_status": 7, "s": old, "l": [old]}], rows.schema))
+    pair.write({"reviewStatus": 1, "s": new, "l": [new]})
+    pair.run("--propose")
+    pair.expect_columns(review_status=[7, 1], s=[old, new], l=[[old], [new]])
+
+
+def test_node_loses_value(pair: Pair) -> None:
+    pair.register(typed(v="text"))
+    pair.write({"v": "many"}, {"v": "2"})
+    pair.run()
+    pair.register(typed(v="integer"))
+    refuse(pair, '"many" does not fit the column v', "--strict")
+    assert "does not fit" in pair.run()
+    pair.expect_columns(v=[None, 2])
+
+
+def test_member_only_in_json(pair: Pair) -> None:
+    member = arrow.struct({"x": arrow.int64(), "y": arrow.int64()})
+    create(pair, {"s": member, "l": arrow.list_(member)})
+    pair.write({"s": {"x": 1}, "l": [{"x": 1}]})
+    pair.propose()
+    pair.write({"s": {"x": 2, "y": 3}, "l": [{"x": 2, "y": 3}]})
+    pair.run()
+    wanted = [{"x": 1, "y": None}, {"x": 2, "y": 3}]
+    pair.expect_columns(s=wanted, l=[[value] for value in wanted])
+
+
+def test_misfit_beside_error(pair: Pair) -> None:
+    create(pair, {"mine": arrow.int64()})
+    pair.register(typed(v="integer"))
+    pair.write({"v": "many", "mine": "few", "later": "some"})
+    pair.accept("misfit", "does not fit the column mine")
+    pair.table().update_schema().add_column("later", LongType()).commit()
+    pair.accept("misfit", "does not fit the column later")
+
+
+def test_commit_after_rollback(pair: Pair) -> None:
+    def roll_back(has_other_writer: bool) -> None:
+        table = pair.table()
+        table.manage_snapshots().rollback_to_snapshot(snapshots[0]).commit()
+        if has_other_writer:
+            table.append(table.schema().as_arrow().empty_table())
+
+    snapshots = []
+    for kind, value in ("long", 1), ("double", 2.5):
+        pair.register(record("Row", v=kind))
+        pair.write({"v": value}, file=".decoded/0")
+        pair.run()
+        snapshots.append(pair.table().current_snapshot().snapshot_id)
+    pair.purge(1)
+    roll_back(True)
+    refuse(pair, f"The snapshot {snapshots[0]} has them")
+    roll_back(False)
+    pair.run()
+    pair.expect_columns(v=[1, 2.5])
+    roll_back(True)
+    pair.expire()
+    options = "--accept", "rollback", "--accept", "retention"
+    refuse(pair, "--accept lost-values", *options)
+    pair.run(*options, "--accept", "lost-values")
+    pair.expect_columns(v=[None, 2.5])
+
+
 def test_earlier_release(pair: Pair) -> None:
     pair.run()
     pair.table().transaction().remove_properties("topicfs.columns", "topicfs.last-owned-column").commit_transaction()

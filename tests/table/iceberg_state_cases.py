@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The cases of iceberg_state.sh. The rest of a case's name is its topic."""
+import base64
 import itertools
 import json
 import random
@@ -9,6 +10,7 @@ from typing import Any
 from unittest import mock
 
 from pyiceberg.catalog.sql import SqlCatalog
+from pyiceberg.table import DataScan
 from pyiceberg.transforms import BucketTransform
 from pyiceberg.types import StringType
 
@@ -197,6 +199,79 @@ def test_missed_tombstone(pair: Pair) -> None:
     rows = pair.table().scan("_key != 'last'").to_arrow().sort_by("_offset").to_pydict()
     assert rows["_key"] == ["gone", "stays", "changes", "gone", "changes", "changes"], rows
     assert rows["_tombstone"] == [False, False, False, True, False, False], rows
+
+
+def make_late(pair: Pair) -> None:
+    """The aborted transaction leaves a gap, so the next run compares all keys."""
+    pair.transact(-1, "abort")
+    (pair.path / ".config/delete.retention.ms").write_text("0\n")
+    (pair.path / ".config/cleanup.policy").write_text("compact\n")
+
+
+def test_key_schema_comes_late(pair: Pair) -> None:
+    def write(number: int, datum: bytes) -> None:
+        pair.numbers(number, key_b64=base64.b64encode(next_id.to_bytes(5, "big") + datum).decode())
+
+    probe = Pair("probe")
+    probe.register(record("Probe", n="int"))
+    probe.numbers(0, file=".decoded/0")
+    next_id = int.from_bytes((probe.path / "0").read_bytes()[:5], "big") + 1
+    for number, datum in enumerate([b"\x02", b"\x80\x01", b"\x04"]):
+        write(number, datum)
+    pair.run("--current")
+    (MOUNT / f".schemas/{pair.name}-key/new").write_text(json.dumps(record("LateKey", id="int")) + "\n")
+    write(3, b"\x02")
+    write(4, b"\x80\x01")
+    pair.run("--current")
+    pair.expect_columns(_key=[{"id": 2}, {"id": 1}, {"id": 64}])
+    make_late(pair)
+    pair.run("--current")
+    pair.expect([2, 3, 4])
+    write(5, b"\x80")
+    assert "--accept undecoded-keys" in pair.run("--current", status=3)
+    pair.run("--current", "--accept", "undecoded-keys")
+    pair.expect([2, 3, 4, 5])
+
+
+def test_key_in_other_partition(pair: Pair) -> None:
+    put(pair, moves=0, stays=1)
+    pair.run()
+    pair.make_anew()
+    put(pair, stays=1)
+    (pair.path / "1").touch()
+    pair.numbers(0, key="moves", file=".parsed/1")
+    pair.run("--accept", "new-topic")
+    put(pair, changes=2)
+    put(pair, changes=3)
+    (pair.path / ".config/delete.retention.ms").write_text("0\n")
+    pair.compact(4, 3)
+    pair.run()
+    pair.expect([0, 1, 3, 4])
+
+
+def test_tombstones_of_earlier_release(pair: Pair) -> None:
+    pair.run()
+    pair.table().transaction().remove_properties("topicfs.columns", "topicfs.last-owned-column").commit_transaction()
+    lose_tombstone(pair)
+    first = pair.table().current_snapshot().snapshot_id
+    assert "--accept tombstones" in pair.run("--mend", status=3)
+    assert "tombstones of 1 of the table's keys" in pair.run()
+    assert len(pair.table().scan("_key = 'gone'").to_arrow()) == 1
+    pair.table().manage_snapshots().rollback_to_snapshot(first).commit()
+    (MOUNT / f".schemas/{pair.name}-key/new").write_text(json.dumps(record("Key", id="int")) + "\n")
+    pair.run("--accept", "tombstones")
+    assert pair.table().scan("_key_text = 'gone'").to_arrow()["_tombstone"].to_pylist() == [True]
+
+
+def test_equality_deletes(pair: Pair) -> None:
+    """pyiceberg cannot write such deletes either."""
+    put(pair, a=0)
+    pair.run("--append-only")
+    make_late(pair)
+    put(pair, b=1)
+    with mock.patch.object(DataScan, "plan_files", side_effect=ValueError("equality deletes")):
+        assert "cannot search the table" in pair.run()
+    pair.expect([0, 1])
 
 
 def test_put_back(pair: Pair) -> None:
