@@ -37,7 +37,7 @@ static void a_pipe_shows_the_rate_of_the_last_seconds(void **state)
     counts = (struct pipe_counts){.read = 1, .lag = -1, .partitions = 1};
     pipe_progress_text(&progress, 3000, &counts, line);
     assert_string_equal(line, "1 in, 0 out, 0 dead, 0.5 records/s, lag unknown, 1 partition");
-    counts = (struct pipe_counts){1500, 20, 1, 80, 6};
+    counts = (struct pipe_counts){1500, 20, 1, 80, .partitions = 6};
     pipe_progress_text(&progress, 6000, &counts, line);
     assert_string_equal(line, "1500 in, 20 out, 1 dead, 300 records/s, lag 80, 6 partitions");
     for (int64_t i = 1; i < PIPE_PROGRESS_SAMPLES; i++)
