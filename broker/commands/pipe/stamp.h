@@ -22,9 +22,9 @@ struct stamping {
     struct text line, scratch;
 };
 
-/* For work_result_await. PENDING: the lines want schemas, and a further call goes on.
+/* Takes a struct stamping. PENDING: the lines want schemas, and a further call goes on.
  * OUT_OF_MEMORY. */
-enum error stamps_make(void *stamping);
+enum error stamps_make(void *context);
 void stamping_done(struct stamping *stamping);
 
 /* For a good record of a pipe whose options have `sets_keys`. */
