@@ -173,8 +173,8 @@ static bool is_no_coding(const char *name)
     static const char *const patterns[] = {
         "@(identity|none|null|binary|raw|plain|text|json|[78]bit)",
         "@(text/*|application/*json?(;*))",
-        "?(charset=)?(\")?(x-)@(utf?([-_ ])8|?(us?([-_]))ascii|ansi|iso|8859|latin|win|mac|koi8|"
-        "euc|gb|big5|s?(hift?([-_]))jis|ks_c|tis|@(cp|ms|ibm)?(-)[0-9])*",
+        ("?(charset=)?(\")?(x-)@(utf?([-_ ])8|?(us?([-_]))ascii|ansi|iso|8859|latin|win|mac|koi8|"
+         "euc|gb|big5|s?(hift?([-_]))jis|ks_c|tis|@(cp|ms|ibm)?(-)[0-9])*"),
     };
     enum { NAME_BYTES_MAX = 100 };
     if (strlen(name) > NAME_BYTES_MAX || strchr(name, ',') != NULL)
