@@ -29,6 +29,7 @@ handle_library = static_library('handle', files(
     'cluster/feature_table.c',
     'cluster/files_request.c',
     'cluster/list_partition_reassignments.c',
+    'cluster/guesses.c',
     'cluster/node_address.c',
     'cluster/raft_voters.c',
     'cluster/reassignment.c',

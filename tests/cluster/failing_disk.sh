@@ -23,6 +23,16 @@ check 'its metadata log has caught up' test -d "$(mount_of "$sick")/meanwhile"
 # This controller cannot store its successor's term, so its metadata stays stale.
 first=$sick sick=$(settled controller)
 [ "$sick" != "$first" ] || sick=$((first % 3 + 1))
+third=$((6 - first - sick))
+make_placed moved "$first"
+groups=$(mount_of "$sick")/.groups
+# Enough groups that this node coordinates one.
+mkdir -p "$groups"/g{1..12}/orders
+commit_all() {
+    local group
+    for group in "$groups"/g{1..12}; do echo "$1" > "$group/orders/0" || return; done
+}
+check 'groups commit' commit_all 1
 echo 'write 5 *' > "$TEST_DIR/$sick/rules"
 check 'a topic can be made beside failed writes' mkdir "$(mount_of "$first")/trigger"
 check_steps_back "$sick" disk_fails 'disk fails' 'Input/output error'
@@ -30,13 +40,20 @@ rounds=$((rounds + 1))
 for partition in 0 1 2; do
     check 'its own mount reaches the new leader' append_line "$(mount_of "$sick")/orders/$partition" $rounds
 done
+check 'and the new coordinators' commit_all 2
+has_moved() { [ "$(leader_of moved 0)" = "$third" ]; }
+placing "$first" move moved "0=$third"
+check 'a partition moves meanwhile' wait_for 20 has_moved
+check 'its own mount finds that leader too' append_line "$(mount_of "$sick")/moved/0" found
+check_equal 'which has the record once' found "$(consume moved 0)"
+rmdir "$(mount_of "$first")/moved"
 said=$(timeout 3 cat "$(mount_of "$sick")/orders/0") || said=failed
 [ "$said" = failed ] || check_equal 'and a read that succeeds there has all records' "$(seq $rounds)" "$said"
 BOOTSTRAP=$(address_of "$sick") check_records
 rm "$TEST_DIR/$sick/rules"
 check_returns "$sick"
 
-sick=$((6 - first - sick))
+sick=$third
 mkdir "$TEST_DIR/$sick/data/lost+found"
 touch "$TEST_DIR/$sick/data/lost+found/"{1..1000} 2> /dev/null
 check_steps_back "$sick" no_inodes 'disk full' 'no free inodes'

@@ -9,7 +9,7 @@ pipes_begin
 topic a 2
 topic b
 model() { python3 "$source_root/tests/pipe/window_model.py" "$TEST_SEED" "$@"; }
-model input > input
+model input > ./input
 
 # The value is the list of ids, so it shows their order. Every seventh id removes it.
 # A run of more than MOST records fails, and is halved. The run with the id FATAL kills the worker, once.
@@ -43,7 +43,7 @@ jobs_run() {
         pids+=($!)
     done
     for pid in "${pids[@]}"; do wait "$pid" || status=1; done
-    return $status
+    return "$status"
 }
 
 jobs=({sum,trail}-{10-10-3,9-4-$(random_below 6),5-0-0,4-0-$((1 + $(random_below 9)))})

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/backoff.h"
 #include "handle/ask/backend.h"
+#include "handle/cluster/guesses.h"
 #include "handle/security/user_origin.h"
 
 enum {
@@ -206,8 +207,10 @@ static void attempt_end(struct client_request *request, enum error error)
         return;
     }
     request->maybe_applied = request->maybe_applied || is_unsure;
-    if (!request->attempt.is_abandoned && error_is_retriable(error))
+    if (!request->attempt.is_abandoned && error_is_retriable(error)) {
         client_target_doubt(request->broker, &request->target, error);
+        guesses_note_failure(request->broker, &request->target, request->route.node_id, error);
+    }
     if (!retry(request, error))
         finish(request);
 }

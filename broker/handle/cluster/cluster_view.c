@@ -8,6 +8,7 @@
 
 #include "base/assertion.h"
 #include "handle/cluster/cluster_view_state.h"
+#include "handle/cluster/guesses.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -231,6 +232,7 @@ static void nodes_changed(struct catalog_watcher *watcher)
 static void applied(struct catalog_watcher *watcher, int64_t index)
 {
     struct cluster_view *view = container_of(watcher, struct cluster_view, watcher);
+    guesses_drop(view);
     (void)index;
     if (view->nodes_changed)
         view_nodes_compare(view);
@@ -387,6 +389,7 @@ void cluster_view_free(struct cluster_view *view)
         return;
     catalog_unwatch(view->catalog, &view->watcher);
     view_nodes_free(view);
+    guesses_drop(view);
     struct known_topic *topic;
     struct known_topic *next_topic;
     HASH_ITER(hh, view->topics, topic, next_topic) topic_forget(view, topic);

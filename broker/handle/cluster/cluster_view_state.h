@@ -48,8 +48,9 @@ struct cluster_view {
     struct cluster_events events;
     struct known_node *nodes;
     struct known_topic *topics;
-    uint32_t unwell; /* Known partitions that are not PARTITION_WELL. */
-    bool trouble;    /* An event told of some: another tells when it is over. */
+    struct guess *guesses; /* See guesses.h. They hold until the catalog changes. */
+    uint32_t unwell;       /* Known partitions that are not PARTITION_WELL. */
+    bool trouble;          /* An event told of some: another tells when it is over. */
     /* See verdict.h. */
     int64_t verdict_lifetime_ms;
     int64_t clock_ahead_ms;
