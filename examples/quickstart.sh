@@ -3,6 +3,7 @@
 # From a fresh clone to a running node: installs, builds, starts topicfs at /mnt/kafka (~/kafka without root or sudo),
 # feeds it this machine's own logs and shows the same bytes in the mount and at the port. Harmless to run twice:
 # a node that runs is used as it is, and a log that is there already is fed only what it has gained.
+# It puts topicfs and topicfs-iceberg on the PATH (examples/add_to_path.sh).
 # On a system other than Debian 12 or 13 it compiles in a container and runs the archive (examples/archive.sh).
 #   MESON_OPTIONS=OPTIONS  in place of the default ones of the build
 set -euo pipefail
@@ -14,6 +15,7 @@ broker=127.0.0.1:9092
 page=127.0.0.1:8082
 options=(--override "topicfs.files.listener=$page" --override topicfs.files.anonymous=true --override topicfs.trash.anonymous=true)
 program=build/broker/daemon/topicfs
+tools=(examples/iceberg/topicfs-iceberg)
 scratch=$(mktemp -d)
 follower=
 trap '[ -z "$follower" ] || kill "$follower" 2> /dev/null; rm -rf "$scratch"' EXIT
@@ -184,13 +186,15 @@ else
     examples/install_packages.sh engine
     say "build"
     build_archive
-    kcat -V > /dev/null 2>&1 || kcat() { build-archive/topicfs/bin/kcat "$@"; }
+    if ! kcat -V > /dev/null 2>&1; then
+        tools+=(build-archive/topicfs/bin/kcat)
+        kcat() { build-archive/topicfs/bin/kcat "$@"; }
+    fi
 fi
 echo "$program $("$program" --version)"
 say "start"
 [ "$(id -u)" -eq 0 ] || choose_mount_of_user
 start_node
-mkdir -p "$mount/topic" # The first lines of the README use it.
 say "the same bytes by every way (SHA-256)"
 gather_input
 for input in "$scratch"/input/*; do feed "$input"; done
@@ -199,10 +203,9 @@ follow
 
 say "the node goes on running"
 echo "Look around:  ls $mount; tail -n 3 $mount/*/0; cat $mount/.help; kcat -L -b $broker"
-[ "$mount" = /mnt/kafka ] || echo "In the manual, read $mount for /mnt/kafka."
+[ "$mount" = /mnt/kafka ] || echo "In the README and the manual, read $mount for /mnt/kafka."
 [ ${#options[@]} -eq 0 ] || echo "In a browser: http://$page/"
 echo "Refused?      tail -n 1 $mount/.errors says why"
 echo "Stop it:      $stop $mount"
 echo "Start again:  $program $mount ${options[*]}   # after a crash too: programs that have its files open go on"
-command -v topicfs > /dev/null ||
-    printf 'Not in PATH:  export PATH=%q:"$PATH"    # or install the package of examples/package.sh\n' "$PWD/${program%/*}"
+examples/add_to_path.sh "$program" "${tools[@]}"

@@ -45,9 +45,12 @@ quick_start() {
     PATH=$TEST_DIR/bin:$PATH unshare --mount bash -ec '
         mount --bind "$1" /etc/os-release
         mount --bind /dev/null "$(command -v kcat)"
-        mount -t tmpfs data /var/lib/topicfs && mount -t tmpfs mount /mnt
+        mount -t tmpfs data /var/lib/topicfs && mount -t tmpfs mount /mnt && mount -t tmpfs commands /usr/local/bin
         trap "umount /mnt/kafka" EXIT
+        PATH=$PATH:/usr/local/bin
         examples/quickstart.sh
+        topicfs --version
+        kcat -V
         grep -q build-archive/topicfs/lib/libc.so "/proc/$(cat /var/lib/topicfs/topicfs.pid)/maps"' - "$TEST_DIR/os-release"
 }
 

@@ -68,11 +68,11 @@ far_join() {
     ip netns exec "$cluster_name-$far" nft flush table inet faults
 }
 
-# The README's tour but for its trash, on the second host. A broker is killed in the middle.
+# The manual's tour but for its trash, on the second host. A broker is killed in the middle.
 far_tour() {
     local command number=0 directory=$TEST_DIR/tour
     mkdir -p "$directory/home"
-    tour_commands README.md | sed '/^rmdir .*errands/,$d' > "$directory/commands"
+    tour_commands examples/manual/start/tour.md | sed '/^rmdir .*errands/,$d' > "$directory/commands"
     far_restore || finish
     while IFS= read -r command; do
         number=$((number + 1))

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A second host mounts Apache Kafka over a slow link. The README's tour and the test of all kinds of file pass there
+# A second host mounts Apache Kafka over a slow link. The manual's tour and the test of all kinds of file pass there
 # while brokers are killed. The scripts in apache/ run against it too. BROKERS=3 starts three brokers instead of one.
 # shellcheck disable=SC2034 source-path=SCRIPTDIR/../clients # far.bash reads the variables.
 limit_seconds=900

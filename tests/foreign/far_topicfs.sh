@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A second host mounts a cluster of three nodes with TLS, a password and access rules, over a slow link. The README's
+# A second host mounts a cluster of three nodes with TLS, a password and access rules, over a slow link. The manual's
 # tour and the test of all kinds of file pass there while nodes are killed.
 # shellcheck disable=SC2034 # far.bash reads the variables.
 limit_seconds=600

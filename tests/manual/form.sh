@@ -26,5 +26,5 @@ check_empty 'a test types every page that has console blocks' untested
 check_empty 'every guide says what to do if it goes wrong' grep -Lx '## If it goes wrong' guides/*.md
 check_empty 'every concept has a picture' grep -L '^!\[' concepts/*.md
 words=$(wc -w < ../../README.md)
-check "the README has at most 1,081 words: $words" test "$words" -le 1081
+check "the README has at most 600 words: $words" test "$words" -le 600
 finish

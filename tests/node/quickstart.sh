@@ -11,6 +11,7 @@ needs unshare ip
 mkdir "$TEST_DIR/checkout"
 cp -r "$source_root"/{meson.build,broker,fs,replicate,examples} "$TEST_DIR/checkout"
 [ -z "${PACKAGE_FLAGS:-}" ] || export CFLAGS=$PACKAGE_FLAGS MESON_OPTIONS=--buildtype=plain CCACHE_BASEDIR=$TEST_DIR/checkout
+sed '/^## /,$d' "$source_root/README.md" > "$TEST_DIR/README.md"
 
 # A machine of its own: no network but the loopback, and nothing where the quick start leaves its things.
 cat > "$TEST_DIR/machine.sh" <<'INSIDE'
@@ -19,12 +20,15 @@ ip link set lo up
 mkdir -p /var/lib/topicfs
 mount -t tmpfs data /var/lib/topicfs
 mount -t tmpfs mount /mnt
+mount -t tmpfs commands /usr/local/bin || exit 1
+PATH=$PATH:/usr/local/bin
 cd "$1" || exit 1
 stop_and_wait() {
     local pid
     pid=$(cat /var/lib/topicfs/topicfs.pid) && umount /mnt/kafka && timeout 60 tail --pid="$pid" -f /dev/null
 }
 examples/quickstart.sh > "$2/first" 2>&1; echo $? > "$2/first.status"
+(cd / && python3 -B "$3/tests/manual/transcript.py" "$2/README.md"); echo $? > "$2/readme.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.first"
 examples/quickstart.sh > "$2/second" 2>&1; echo $? > "$2/second.status"
 mkdir /mnt/kafka/mistake && echo precious >> /mnt/kafka/mistake/0 && rmdir /mnt/kafka/mistake
@@ -44,7 +48,7 @@ cat /mnt/kafka/greetings/0 > "$2/greetings.fourth"
 stop_and_wait
 INSIDE
 unshare --mount --net --pid --fork --kill-child --mount-proc \
-    bash "$TEST_DIR/machine.sh" "$TEST_DIR/checkout" "$TEST_DIR" < /dev/null
+    bash "$TEST_DIR/machine.sh" "$TEST_DIR/checkout" "$TEST_DIR" "$source_root" < /dev/null
 for run in first second third fourth; do
     check_equal "the $run run" 0 "$(cat "$TEST_DIR/$run.status")"
     [ "$(cat "$TEST_DIR/$run.status")" = 0 ] || tail -n 15 "$TEST_DIR/$run"
@@ -53,8 +57,7 @@ for run in first second third fourth; do
     check "the $run run says how to start again" grep -q '^Start again:  [^ ]*topicfs /mnt/kafka ' "$TEST_DIR/$run"
     check "the $run run followed three lines" [ "$(grep -c '^hello from kcat' "$TEST_DIR/$run")" -eq 3 ]
 done
-check 'topicfs is in the PATH, or it says how to put it there' \
-    bash -c 'eval "$(sed -n "s/^Not in PATH://p" "$1")" && cd / && topicfs --version' - "$TEST_DIR/first"
+check_equal "the README's first lines then work as typed" 0 "$(cat "$TEST_DIR/readme.status")"
 check_equal 'the way to stop it that it says stops it' 0 "$(cat "$TEST_DIR/stop.status")"
 check 'the second run used the node that ran' grep -q 'runs at /mnt/kafka already' "$TEST_DIR/second"
 check_equal 'each run names the page, unless its port is taken' 'first second fourth' \

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The Debian package builds, installs, runs as its service does, is upgraded under load and removed; records outlive
-# all of it but a purge that is told to take them. The README's tour and the demos work on the service.
+# all of it but a purge that is told to take them. The manual's tour and the demos work on the service.
 limit_seconds=2400
 . "$(dirname "$0")/../harness.sh"
 
@@ -21,7 +21,7 @@ sed -i 's/^Version: .*/Version: 0.0.9/' "$TEST_DIR/before/DEBIAN/control"
 dpkg-deb -Zgzip -z1 -b "$TEST_DIR/before" "$TEST_DIR/before.deb" > /dev/null
 check_equal 'it has the manual' '1/topicfs-iceberg.1 1/topicfs-mount.1 1/topicfs-pipe.1 1/topicfs.1 5/topicfs.conf.5 7/topicfs-backup.7 7/topicfs-cluster.7 7/topicfs-files.7 7/topicfs-groups.7 7/topicfs-http.7 7/topicfs-kafka.7 7/topicfs-mirror.7 7/topicfs-reports.7 7/topicfs-schemas.7 7/topicfs-tables.7 7/topicfs-windows.7 8/mount.topicfs.8' \
     "$(dpkg-deb -c "$package" | sed -n 's|.*/man/man\([^ ]*\)\.gz.*|\1|p' | sort | xargs)"
-check_equal "it recommends the authorities for S3, and the programs of the README's tour" 'ca-certificates, jq, kcat' "$(dpkg-deb -f "$package" Recommends)"
+check_equal "it recommends the authorities for S3, and the programs of the manual's tour" 'ca-certificates, jq, kcat' "$(dpkg-deb -f "$package" Recommends)"
 check 'its symbols are kept' dpkg-deb -x "${package%/*}"/topicfs-dbgsym_*.deb "$TEST_DIR/symbols"
 id=$(readelf -n "$TEST_DIR/before/usr/bin/topicfs" | sed -n 's/.*Build ID: //p')
 symbols=$TEST_DIR/symbols/usr/lib/debug/.build-id/${id:0:2}/${id:2}.debug
@@ -52,7 +52,7 @@ cp "$directory/before.deb" "$directory/inside.sh" "$directory/layer/root/"
 cd "$directory/layer/root"
 install -m 755 "$directory/duckdb" usr/bin/duckdb
 mkdir checkout
-cp -r "$source/README.md" "$source/examples" "$source/tests/package/inside/as_user.sh" checkout/
+cp -r "$source/examples" "$source/tests/package/inside/as_user.sh" checkout/
 chmod -R a+rX checkout
 mount -t proc proc proc
 mount --rbind /dev dev

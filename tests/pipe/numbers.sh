@@ -21,7 +21,7 @@ check_error 'such a record is no dead letter' rounded pipe in spared --dead dead
 check_equal 'a sink only gets a warning' '1 0' "$(pipe in --group sink -- "${rounding[@]}" 2>&1 | grep -c rounded | tr '\n' ' '; echo "${PIPESTATUS[0]}")"
 check 'rounding can be allowed' pipe in allowed --allow-rounding -- "${rounding[@]}"
 pipe in paid -- jq -c 'select(.payload.paid)'
-check "after the README's line, the message's filter goes on" pipe in paid --view json -- jq -c 'select(.payload | fromjson | .paid)'
+check "after the tour's line, the message's filter goes on" pipe in paid --view json -- jq -c 'select(.payload | fromjson | .paid)'
 check_same 'and no id has changed' "$MOUNT"/{in,paid}/0
 check 'a program may drop an id' pipe in dropped -- jq -c 'del(.payload.id)'
 finish

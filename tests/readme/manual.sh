@@ -53,9 +53,9 @@ check_equal 'the last two records' $'second\nthird' "$(output_of files 'cat /mnt
 check_equal 'a range' $'second\nthird' "$(output_of files 'cat /mnt/kafka/orders/0@1:3')"
 check 'the reason of a refusal' grep -q EINVAL <(output_of files 'tail -n 1 /mnt/kafka/.errors')
 
-# The examples of topicfs(1) are those of the other pages and of the README.
+# The examples of topicfs(1) are those of the other pages and of the tour.
 while IFS= read -r command; do
-    check "topicfs(1): $command" grep -qF -- "$command" "$TEST_DIR/files/commands" "$source_root/README.md"
+    check "topicfs(1): $command" grep -qF -- "$command" "$TEST_DIR/files/commands" "$source_root/examples/manual/start/tour.md"
 done < <(sed -n '/^# EXAMPLES/,/^# /s/^    //p' "$source_root/examples/manual/topicfs.1.md")
 
 unexplained=

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# After an ordinary user's quickstart the README's first lines work as they stand. Without sudo the tour still does.
+# After an ordinary user's quickstart the README's first lines work as they stand. Without sudo they and the tour work at ~/kafka.
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/tour.bash"
 
@@ -11,11 +11,13 @@ unshare --mount --net true 2> /dev/null || skip_all "$TEST_NAME: no namespaces h
 # A checkout that is built already: node/quickstart.sh tests the build.
 home=$TEST_DIR/home
 mkdir -p "$home"/{bin,examples,build/broker/daemon}
-cp "$source_root"/examples/{quickstart,install_packages}.sh "$home/examples"
+cp -r "$source_root"/examples/{{quickstart,install_packages,add_to_path}.sh,iceberg} "$home/examples"
+cp "$source_root/tests/manual/transcript.py" "$home"
+sed '/^## /,$d' "$source_root/README.md" > "$home/README.md"
 cp "$TOPICFS" "$TOPICFS-mount" "$home/build/broker/daemon"
 cp "$(command -v duckdb)" "$home/bin"
 echo 'build broker/daemon/topicfs broker/daemon/topicfs-mount: phony' > "$home/build/build.ninja"
-# This sudo has no rights, so the mode of /mnt decides whether it succeeds.
+# This sudo has no rights, so the modes of /mnt and /usr/local/bin decide whether it succeeds.
 ln -s /usr/bin/env "$home/bin/sudo"
 
 # Only udev opens /dev/fuse to all users, so the machine has a device file of its own.
@@ -24,21 +26,38 @@ ip link set lo up
 mount -t tmpfs home /srv && cp -r "$1" /srv/home && chown -R nobody /srv/home
 mknod -m 666 /srv/fuse c 10 229 && mount --bind /srv/fuse /dev/fuse
 mount -t tmpfs -o "mode=$2" mounts /mnt
+mount -t tmpfs -o "mode=$2" commands /usr/local/bin
+# This machine may have the package.
+mkdir /srv/bin && ln -s /usr/bin/* /srv/bin && rm -f /srv/bin/topicfs*
 cd /srv/home
-setpriv --reuid=nobody --regid=nogroup --clear-groups env -i HOME=/srv/home PATH=/srv/home/bin:/usr/bin \
-    bash -ec 'examples/quickstart.sh >&2; . ./typed'
+setpriv --reuid=nobody --regid=nogroup --clear-groups env -i HOME=/srv/home PATH=/srv/home/bin:/usr/local/bin:/srv/bin \
+    PATIENCE="${PATIENCE:-1}" bash -ec 'examples/quickstart.sh > said; cat said >&2; . ./typed'
 INSIDE
 after_quickstart() {
     unshare --mount --net --pid --fork --kill-child --mount-proc bash -e "$TEST_DIR/machine.sh" "$home" "$1" \
-        < /dev/null > "$TEST_DIR/printed" 2> "$TEST_DIR/said" || { tail "$TEST_DIR/said"; return 1; }
+        < /dev/null > "$TEST_DIR/printed" 2> "$TEST_DIR/said" || { tail "$TEST_DIR"/{said,printed}; return 1; }
 }
 
-# The two readers never end. stdbuf makes them print at once, as to a terminal.
-sed -n '1,/^## /s/^    //p' "$source_root/README.md" | sed '2,$s/.*/head -n 1 <(stdbuf -oL &\n)/' > "$home/typed"
-check 'the first lines work' after_quickstart 777
-check_equal 'both readers see the record' $'record\nrecord' "$(cat "$TEST_DIR/printed")"
+# With -S Python finds no pyiceberg, whatever this machine has.
+printf '#!/bin/sh\nexec python3 -S "$@"\n' | install /dev/stdin "$home/bin/bare-python"
+cat > "$home/typed" << 'TYPED'
+cd /
+python3 ~/transcript.py ~/README.md
+TOPICFS_PYTHON=bare-python topicfs-iceberg /mnt/kafka/loud --warehouse ~/warehouse 2>&1 | grep 'pip install'
+TYPED
+check 'the first lines print what the README shows' after_quickstart 777
+check 'one of them is a pipe' grep -q '^ok - .*topicfs pipe' "$TEST_DIR/printed"
+requirements=$(sed -n 's/.*pip install -r //p' "$source_root/examples/manual/guides/iceberg.md")
+check "the guide on Iceberg names a file of the checkout" test -f "$home/$requirements"
+check_equal 'topicfs-iceberg is a command, and names the same file' "/srv/home/$requirements" "$(sed -n 's/.*pip install -r //p' "$TEST_DIR/printed")"
 
-{ tour_commands README.md; echo 'fusermount3 -u ~/kafka'; } > "$home/typed"
-check 'without sudo the tour can be pasted, and the node can then be stopped' after_quickstart 755
+sed -i 's|/mnt/kafka|~/kafka|g' "$home/README.md"
+cat > "$home/typed" << TYPED
+. <(sed -n 's/^Type first://p' said)
+python3 transcript.py README.md
+$(tour_commands examples/manual/start/tour.md)
+fusermount3 -u ~/kafka
+TYPED
+check 'without sudo the first lines and the tour work at ~/kafka, and the node can then be stopped' after_quickstart 755
 check 'the quickstart names the other mount point' grep -q 'read /srv/home/kafka for /mnt/kafka' "$TEST_DIR/said"
 finish

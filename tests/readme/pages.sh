@@ -16,7 +16,7 @@ check 'every heading that a message or a page names is in the manual' python3 -B
 printf '%s\n' '"see FILES in topicfs(1), and NO SUCH "' '"PART in topicfs(1)"' > "$TEST_DIR/pages/message.c"
 check_equal 'a missing heading is found' 'message.c: topicfs(1) lacks NO SUCH PART' "$(python3 -B "$headings" "$TEST_DIR/pages")"
 
-sed -n '/^## The map$/,/^## /p' "$source_root/README.md" > "$TEST_DIR/map"
+sed -n '/^## The map$/,/^## /p' "$source_root/broker/design.md" > "$TEST_DIR/map"
 unnamed=
 for build in "$source_root"/broker/*/meson.build; do
     module=broker/$(basename "$(dirname "$build")")
@@ -27,7 +27,7 @@ check_empty 'the map names every module' printf %s "$unnamed"
 absent=
 while read -r path; do
     compgen -G "$source_root/$path" > /dev/null || absent+="$path "
-done < <(grep -ohP '(?<![\w/.])(broker|fs|replicate)/[a-z0-9_/*.]*[a-z0-9/]' "$TEST_DIR/map" "$source_root"/{tests/README.md,broker/design.md})
+done < <(grep -ohP '(?<![\w/.])(broker|fs|replicate)/[a-z0-9_/*.]*[a-z0-9/]' "$source_root"/{tests/README.md,broker/design.md})
 check_empty 'the paths in the map, the design and the guide exist' printf %s "$absent"
 
 check 'apis.md is what the handler table gives' python3 -B "$source_root/broker/handle/compatibility_page.py" --check

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The README's five minutes: the commands, and what they must print. Source it after harness.sh.
+# The manual's tour: the commands, and what they must print. Source it after harness.sh.
 # shellcheck shell=bash disable=SC2154 # The harness sets the variables.
 # shellcheck source=tests/table/queries.bash
 . "$source_root/tests/table/queries.bash"
@@ -9,7 +9,7 @@ tour_commands() {
     awk '/^```sh$/ { inside = 1; next } /^```$/ { inside = 0 } inside' "$source_root/$1"
 }
 
-# output_of COMMAND [NTH]: what the README's line COMMAND printed, the NTH time it is there.
+# output_of COMMAND [NTH]: what the tour's line COMMAND printed, the NTH time it is there.
 output_of() {
     cat "$tour_directory/$(grep -nxF -- "$1" "$tour_directory/commands" | sed -n "${2:-1}s/:.*//p").out"
 }

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Runs the README's tour and every demo against the installed service, as an ordinary user. package.sh starts it as
-# root in a system of its own, with README.md and examples/ in /checkout. It prints a line for each check.
+# Runs the manual's tour and every demo against the installed service, as an ordinary user. package.sh starts it as
+# root in a system of its own, with examples/ in /checkout. It prints a line for each check.
 set -u
 export TOPICFS=/usr/bin/topicfs LINES_WRITTEN=200 HOST=127.0.0.1 LC_ALL=C.UTF-8 HOME=/root
 cd /checkout || exit 1
@@ -10,7 +10,7 @@ useradd --create-home tourist
 as_user() { HOME=/home/tourist setpriv --reuid=tourist --regid=tourist --init-groups "$@"; }
 
 # All lines run in one shell, which the first failure ends.
-awk '/^```sh$/ { inside = 1; next } /^```$/ { inside = 0 } inside' README.md > /tmp/tour
+awk '/^```sh$/ { inside = 1; next } /^```$/ { inside = 0 } inside' examples/manual/start/tour.md > /tmp/tour
 # shellcheck disable=SC2016 # The user's shell expands it.
 as_user timeout 90 bash -c 'while IFS= read -r command <&9; do
     eval "$command" > ~/output 2>&1 < /dev/null || { echo "not ok - tour: $command"; head ~/output; exit; }
