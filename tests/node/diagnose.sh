@@ -52,6 +52,16 @@ stop_node
 check 'so has one that does not run' diagnose
 check 'it is said' grep -q 'does not run' "$TEST_DIR/said"
 check_equal 'and its versions are there' "$("$TOPICFS" --version)" "$(member versions | head -n 1)"
+check_error 'a wrong data directory is a failure' "found no node in $TEST_DIR/typo" diagnose --override "log.dirs=$TEST_DIR/typo"
+check 'but the archive is whole' grep -q typo <(member configuration)
+mkdir "$TEST_DIR/empty"
+check_error 'so is one that no node has used' "the node's -c and --override" diagnose --override "log.dirs=$TEST_DIR/empty"
+unprivileged=()
+[ "$(id -u)" -ne 0 ] || unprivileged=(setpriv '--bounding-set=-dac_override,-dac_read_search' --inh-caps=-all)
+chmod 0 "$TEST_DIR/data"
+check_error 'and one that this user cannot read' "as root or as the node's user" \
+    "${unprivileged[@]}" "$TOPICFS" --override "log.dirs=$TEST_DIR/data" --diagnose "$TEST_DIR/closed.tar"
+chmod 700 "$TEST_DIR/data"
 
 # The mount is found however it was typed. A node in the background has left its first directory.
 MOUNT="$TEST_DIR/my mount"

@@ -8,6 +8,7 @@
 #include "commands/diagnose/archive.h"
 #include "daemon/crash_file.h"
 #include "fs/kernel/mount_point.h"
+#include "log/properties.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -161,6 +162,20 @@ static pid_t node_find(const struct settings *settings)
     return strncmp(name, "topicfs", 7) == 0 ? (pid_t)pid : 0;
 }
 
+/* Returns 0 if a node has left a file that this user can read, else an errno. A node whose first
+ * start has failed may have only a report. */
+static int remains_find(const struct settings *settings)
+{
+    static const char *const names[] = {PROPERTIES_NAME, CRASH_FILE, CRASH_FILE_NEW};
+    int refused = access(settings->report_file, R_OK) == 0 ? 0 : errno;
+    for (size_t i = 0; refused == ENOENT && i < sizeof names / sizeof *names; i++) {
+        char path[PATH_BYTES];
+        (void)snprintf(path, sizeof path, "%s/%s", settings->data_directory, names[i]);
+        refused = access(path, R_OK) == 0 ? 0 : errno;
+    }
+    return refused;
+}
+
 /* Where each thread is in the kernel: one that is stuck shows the disk or the lock it waits for.
  * Only root sees the stack. The node is not stopped for it. */
 static void keep_threads(struct diagnosis *diagnosis)
@@ -292,7 +307,8 @@ static bool keep_errors(struct diagnosis *diagnosis, const char *mount)
     return answers;
 }
 
-static void keep_mount(struct diagnosis *diagnosis)
+/* False: no mount was found. */
+static bool keep_mount(struct diagnosis *diagnosis)
 {
     static const struct {
         const char *name, *path;
@@ -305,7 +321,7 @@ static void keep_mount(struct diagnosis *diagnosis)
     if (!mount_find(diagnosis, mount)) {
         printf(
             "  no mount of this node was found: name it to have its health, events and metrics\n");
-        return;
+        return false;
     }
     bool answers = true;
     for (size_t i = 0; i < sizeof files / sizeof *files && answers; i++) {
@@ -317,6 +333,7 @@ static void keep_mount(struct diagnosis *diagnosis)
         (void)add_output(&mirrors, mirrors_send, mount);
     if (mirrors.size > 0)
         keep(diagnosis, "mirrors", &mirrors);
+    return true;
 }
 
 /* ---- versions and configuration ---- */
@@ -402,15 +419,28 @@ enum error diagnose(const struct options *options, const struct settings *settin
     (void)keep_file(&diagnosis, "report", settings->report_file);
     keep_crash(&diagnosis);
     keep_journal(&diagnosis, options->config_file);
+    int refused = diagnosis.node > 0 ? 0 : remains_find(settings);
     if (diagnosis.node > 0)
         keep_process(&diagnosis);
-    else
+    else if (refused == 0)
         printf("  the node of %s does not run%s\n", settings->data_directory,
                geteuid() == 0 ? "" : "; for the service, run this as root");
-    keep_mount(&diagnosis);
+    bool has_mount = keep_mount(&diagnosis);
     archive_finish(diagnosis.file);
     bool failed = ferror(diagnosis.file) != 0;
     if (fclose(diagnosis.file) != 0 || failed)
         return failure_because(failure, ERROR_STORAGE, "%s: it could not be written whole", file);
-    return ERROR_NONE;
+    if (refused == 0 || has_mount)
+        return ERROR_NONE;
+    (void)fflush(stdout); /* The verdict comes last, also in a pipe. */
+    if (refused != ENOENT)
+        return failure_because(failure, ERROR_NOT_PERMITTED,
+                               "cannot read the node's files in %.100s (%s): remove the archive, "
+                               "and repeat this as root or as the node's user",
+                               settings->data_directory, strerror(refused));
+    return failure_because(failure, ERROR_NOT_FOUND,
+                           "found no node in %.100s: remove the archive, and repeat this with the "
+                           "node's -c and --override options%s",
+                           settings->data_directory,
+                           geteuid() == 0 ? "" : ", or as root for the service");
 }

@@ -6,7 +6,8 @@
 
 #include "config/node/settings.h"
 
-/* Writes FILE, which must not exist, and prints what is in it. */
+/* Writes FILE, which must not exist, and prints what is in it. It fails if it finds neither a
+ * node nor its files. FILE stays then, because the journal may tell why a service never started. */
 enum error diagnose(const struct options *options, const struct settings *settings,
                     struct failure *failure);
 
