@@ -35,6 +35,7 @@ fs_sources = files(
     'kernel/mistakes.c',
     'kernel/mount.c',
     'kernel/mount_point.c',
+    'kernel/mount_refusal.c',
     'kernel/mounter.c',
     'kernel/ops.c',
     'kernel/ops_attributes.c',

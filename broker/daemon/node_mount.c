@@ -5,10 +5,12 @@
 #include "base/report.h"
 #include "daemon/mount_point.h"
 #include "daemon/notify.h"
+#include "fs/kernel/mount_refusal.h"
 #include "fs/process/capabilities.h"
 #include "fs/process/inspector.h"
 
 #include <stdio.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
@@ -80,6 +82,8 @@ static bool failure_report(struct node *node, enum error error, const struct fai
 {
     const char *path = node->settings->mount_point;
     char remedy[REPORT_LINE_BYTES];
+    struct failure cause = *failure;
+    const char *known_remedy = mount_refusal_take_remedy(&cause);
     bool retries = true;
     if (error == ERROR_NOT_EMPTY) {
         (void)snprintf(remedy, sizeof remedy,
@@ -87,16 +91,19 @@ static bool failure_report(struct node *node, enum error error, const struct fai
                        "nonempty mounts over it",
                        path, path, path);
     } else if (node->settings->container) {
-        (void)snprintf(remedy, sizeof remedy, "%s, after install -d -o %u DIR/kafka on the host",
+        (void)snprintf(remedy, sizeof remedy,
+                       "%s%s%s, after install -d -o %u DIR/kafka on the host",
+                       known_remedy == NULL ? "" : known_remedy, known_remedy == NULL ? "" : "; ",
                        container_flags, (unsigned)geteuid());
         retries = false;
     } else {
         retries = mounter_device_refusal() != 0;
-        (void)snprintf(remedy, sizeof remedy, "%s",
-                       retries ? "modprobe fuse && chmod 666 /dev/fuse; it is mounted then"
-                               : "let the service mount FUSE filesystems, and restart it");
+        (void)snprintf(remedy, sizeof remedy, "%s; %s",
+                       known_remedy == NULL ? "let the service mount FUSE filesystems"
+                                            : known_remedy,
+                       retries ? "it is mounted once /dev/fuse opens" : "then restart the service");
     }
-    absence_report(node, failure->where, remedy);
+    absence_report(node, cause.where, remedy);
     return retries;
 }
 
@@ -160,6 +167,10 @@ enum error node_mount(struct node *node)
         return ERROR_NONE;
     if (!serves_despite(node, error)) {
         node->failure = failure;
+        size_t size = strlen(failure.where);
+        if (node->settings->backup_files == NULL && mount_refusal_take_remedy(&failure) != NULL)
+            (void)snprintf(node->failure.where + size, sizeof failure.where - size,
+                           MOUNT_REFUSAL_ALTERNATIVE);
         return error;
     }
     if (!failure_report(node, error, &failure))

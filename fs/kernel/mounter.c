@@ -7,7 +7,7 @@
 #include "fs/kernel/fuse.h"
 #include "fs/kernel/keeper.h"
 #include "fs/kernel/mount_point.h"
-#include "fs/process/capabilities.h"
+#include "fs/kernel/mount_refusal.h"
 #include "fs/process/companion.h"
 #include "fs/process/parcel.h"
 
@@ -55,21 +55,6 @@ static void log_drop(enum fuse_log_level level, const char *format, va_list argu
     (void)arguments;
 }
 
-static enum error mount_refused(const char *path, bool allow_other, struct failure *failure)
-{
-    int refusal = mounter_device_refusal();
-    const char *cause = "the system forbids it: see dmesg for AppArmor or SELinux";
-    if (refusal == ENOENT || refusal == ENODEV)
-        cause = "/dev/fuse is missing, or the fuse module is not loaded";
-    else if (refusal != 0)
-        cause = "/dev/fuse cannot be opened by this user";
-    else if (!capabilities_have(CAPABILITY(CAP_SYS_ADMIN)))
-        cause = allow_other ? "it needs CAP_SYS_ADMIN, or fusermount3 and user_allow_other in "
-                              "/etc/fuse.conf"
-                            : "it needs CAP_SYS_ADMIN, or fusermount3 and the right to write there";
-    return failure_because(failure, ERROR_NOT_PERMITTED, "cannot mount %s: %s", path, cause);
-}
-
 /* NULL: out of memory. The caller frees it with free(3). */
 static char *options_of(const struct message *message)
 {
@@ -103,7 +88,9 @@ static enum error mount_at(const char *path, const struct message *message, int 
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "make a FUSE session");
     enum error error = ERROR_NONE;
     if (fuse_session_mount(session, path) != 0) {
-        error = mount_refused(path, message->mount.allow_other, failure);
+        bool admits_others =
+            message->mount.allow_other || strstr(message->fuse_options, ",allow_root") != NULL;
+        error = mount_refusal_explain(path, admits_others, failure);
     } else {
         *ret_device = dup(fuse_session_fd(session));
         if (*ret_device < 0)
