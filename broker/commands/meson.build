@@ -1,5 +1,8 @@
 # broker/daemon/meson.build links the programs, because scripts expect them in that folder of the build.
 commands_sources = files(
+    'backup/check.c',
+    'backup/check_objects.c',
+    'backup/check_steps.c',
     'backup/cluster.c',
     'backup/command.c',
     'backup/copy.c',

@@ -213,6 +213,16 @@ static int unlink_object(int root, int folder, const char *key)
     return refused;
 }
 
+int directory_remove_empty(const char *path)
+{
+    int root = open(path, FOLDER_FLAGS);
+    if (root < 0)
+        return errno;
+    int refused = unlinkat(root, incoming, AT_REMOVEDIR) == 0 || errno == ENOENT ? 0 : errno;
+    (void)close(root);
+    return refused != 0 || rmdir(path) == 0 ? refused : errno;
+}
+
 /* ---- the store ---- */
 
 static int in_folder(int root, struct job *job)

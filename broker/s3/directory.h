@@ -12,4 +12,7 @@ enum error directory_store_new(const char *path, struct store **ret_store);
  * an errno. */
 int directory_list(int folder, struct job *job);
 
+/* Removes the directory of a bucket that has no objects. Returns 0 or an errno. */
+int directory_remove_empty(const char *path);
+
 #endif

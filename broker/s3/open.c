@@ -63,6 +63,12 @@ enum error bucket_open(const struct config_set *config, struct monitor *monitor,
     return error;
 }
 
+struct bucket_habits bucket_habits(struct bucket *bucket)
+{
+    const struct store *store = workers_store(bucket);
+    return (struct bucket_habits){store->expires_objects, store->keeps_versions};
+}
+
 void bucket_close(struct bucket *bucket)
 {
     if (bucket != NULL)

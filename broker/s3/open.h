@@ -20,6 +20,14 @@ const char *bucket_directory(const struct config_set *config);
 enum error bucket_open(const struct config_set *config, struct monitor *monitor,
                        struct bucket **ret_bucket, struct failure *failure);
 
+/* A server tells these in its answers to uploads, so they need no right to read its settings. */
+struct bucket_habits {
+    bool expires_objects, keeps_versions;
+};
+
+/* Covers the uploads since bucket_open. */
+struct bucket_habits bucket_habits(struct bucket *bucket);
+
 /* Outside the monitor, after the last `done` and before monitor_free. Accepts NULL. */
 void bucket_close(struct bucket *bucket);
 

@@ -213,6 +213,20 @@ static enum error page_take(struct call *call, const struct exchange *exchange)
     return error;
 }
 
+static enum error receipt_take(struct call *call)
+{
+    /* Many web servers answer 200 to anything, and store nothing. */
+    if (channel_header(&call->channel.http, "etag") == NULL)
+        return not_s3(call, ERROR_NOT_PERMITTED, "no ETag");
+    const char *expiry = channel_header(&call->channel.http, "x-amz-expiration");
+    if (expiry != NULL && strstr(expiry, "expiry-date") != NULL)
+        call->server->store.expires_objects = true;
+    const char *version = channel_header(&call->channel.http, "x-amz-version-id");
+    if (version != NULL && version[0] != '\0' && strcmp(version, "null") != 0)
+        call->server->store.keeps_versions = true;
+    return ERROR_NONE;
+}
+
 static enum error answer_take(struct call *call, struct exchange *exchange)
 {
     struct bucket_request *request = call->request;
@@ -229,10 +243,7 @@ static enum error answer_take(struct call *call, struct exchange *exchange)
         return page_take(call, exchange);
     if (request->verb == BUCKET_GET)
         return object_take(call, exchange);
-    /* Many web servers answer 200 to anything, and store nothing. */
-    if (request->verb == BUCKET_PUT && channel_header(&call->channel.http, "etag") == NULL)
-        return not_s3(call, ERROR_NOT_PERMITTED, "no ETag");
-    return ERROR_NONE;
+    return request->verb == BUCKET_PUT ? receipt_take(call) : ERROR_NONE;
 }
 
 /* ---- attempts ---- */
@@ -407,7 +418,8 @@ enum error server_store_new(const struct config_set *config, struct store **ret_
     struct server *server = memory_allocate(sizeof *server);
     if (server == NULL)
         return ERROR_OUT_OF_MEMORY;
-    server->store = (struct store){server_perform, server_session_free, server_free};
+    server->store = (struct store){
+        .perform = server_perform, .session_free = server_session_free, .free = server_free};
     (void)pthread_mutex_init(&server->credentials.mutex, NULL);
     enum error error = s3_settings_read(config, &server->settings, failure);
     if (error == ERROR_NONE && server->settings.customer_key_file != NULL)

@@ -344,6 +344,11 @@ enum error workers_new(struct store *store, struct monitor *monitor, const char 
     return ERROR_NONE;
 }
 
+const struct store *workers_store(struct bucket *bucket)
+{
+    return container_of(bucket, struct workers, bucket)->store;
+}
+
 void workers_free(struct bucket *bucket)
 {
     struct workers *workers = container_of(bucket, struct workers, bucket);

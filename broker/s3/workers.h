@@ -22,11 +22,13 @@ struct store {
     enum error (*perform)(struct store *store, void **session, struct job *job);
     void (*session_free)(struct store *store, void *session); /* Only if it is not NULL. */
     void (*free)(struct store *store);
+    _Atomic bool expires_objects, keeps_versions; /* See bucket_habits. */
 };
 
 /* Takes the store, also after an error. */
 enum error workers_new(struct store *store, struct monitor *monitor, const char *url,
                        struct bucket **ret_bucket);
+const struct store *workers_store(struct bucket *bucket);
 void workers_free(struct bucket *bucket);
 
 /* The request has ended, so the store may stop. */

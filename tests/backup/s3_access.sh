@@ -43,16 +43,6 @@ write_credentials() {
     mv "$credentials.new" "$credentials"
 }
 
-# Sets key, secret and token to temporary credentials that may do these actions.
-assume_role() {
-    local answer policy='{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":['$1'],"Resource":["arn:aws:s3:::*"]}]}'
-    answer=$(curl -sS --noproxy '*' --aws-sigv4 "aws:amz:$S3_REGION:sts" -u "$S3_KEY:$S3_SECRET" \
-        -d 'Action=AssumeRole&Version=2011-06-15' --data-urlencode "Policy=$policy" "$S3_ENDPOINT/")
-    key=$(grep -oP '(?<=<AccessKeyId>)[^<]*' <<< "$answer")
-    secret=$(grep -oP '(?<=<SecretAccessKey>)[^<]*' <<< "$answer")
-    token=$(grep -oP '(?<=<SessionToken>)[^<]*' <<< "$answer")
-}
-
 is_refused() {
     check_error "$1" "$2" "$TOPICFS" -f --override "log.dirs=$TEST_DIR/data" --override "topicfs.backup.url=$3" "$MOUNT"
 }
@@ -107,7 +97,7 @@ write_credentials "$key" wrong-secret
 begin "topicfs.backup.s3.credentials.file=$credentials" topicfs.backup.s3.profile=work
 names 'a wrong secret is named' 'the secret key is wrong'
 check '.health names it too' grep -q 'the secret key is wrong' "$MOUNT/.health"
-[ "$S3_KIND" != minio ] || assume_role '"s3:*"'
+[ "$S3_KIND" != minio ] || s3_assume_role '"s3:*"'
 write_credentials "$key" "$secret" "$token"
 check 'with a new file the backup begins' saves
 echo 'half a file' > "$credentials"
@@ -143,7 +133,7 @@ grep -raF -e "$secret" -e "$S3_SECRET" -e wrong-secret -e "${token:-$secret}" "$
 check_equal 'no log, setting or diagnosis shows a secret' 1 $?
 
 if [ "$S3_KIND" = minio ]; then
-    assume_role '"s3:GetObject","s3:PutObject","s3:ListBucket"'
+    s3_assume_role '"s3:GetObject","s3:PutObject","s3:ListBucket"'
     AWS_ACCESS_KEY_ID=$key AWS_SECRET_ACCESS_KEY=$secret AWS_SESSION_TOKEN=$token begin
     names 'a missing right is named' 'check the right s3:DeleteObject'
 fi

@@ -6,6 +6,7 @@
 #                        topicfs.backup.url=s3://$S3_BUCKET/PREFIX. Exports the AWS_* variables, for commands.
 #   kill_s3              kill -9. It also runs when the test ends
 #   s3_curl PATH [OPTION...]   a signed request: s3_curl "$S3_BUCKET/key" -T FILE
+#   s3_assume_role ACTIONS     MinIO only: sets $key, $secret and $token to credentials for '"s3:GetObject",...'
 #   start_s3_proxy       starts s3_proxy.py before a server without TLS, and sets $S3_PROXY, an endpoint
 #   s3_proxy COMMAND     tells the proxy what to do: see s3_proxy.py
 #
@@ -58,6 +59,16 @@ s3_curl() {
     [[ $S3_ENDPOINT != https:* ]] || trust=(--cacert "$S3_DIR/tls/public.crt")
     curl -sS --fail-with-body --noproxy '*' "${trust[@]}" --aws-sigv4 "aws:amz:$S3_REGION:s3" -u "$S3_KEY:$S3_SECRET" \
         -H 'x-amz-content-sha256: UNSIGNED-PAYLOAD' "$@" "$S3_ENDPOINT/$path"
+}
+
+# shellcheck disable=SC2034 # The caller reads them.
+s3_assume_role() {
+    local answer policy='{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Action":['$1'],"Resource":["arn:aws:s3:::*"]}]}'
+    answer=$(curl -sS --noproxy '*' --aws-sigv4 "aws:amz:$S3_REGION:sts" -u "$S3_KEY:$S3_SECRET" \
+        -d 'Action=AssumeRole&Version=2011-06-15' --data-urlencode "Policy=$policy" "$S3_ENDPOINT/")
+    key=$(grep -oP '(?<=<AccessKeyId>)[^<]*' <<< "$answer")
+    secret=$(grep -oP '(?<=<SecretAccessKey>)[^<]*' <<< "$answer")
+    token=$(grep -oP '(?<=<SessionToken>)[^<]*' <<< "$answer")
 }
 
 s3_has_bucket() {

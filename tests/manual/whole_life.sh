@@ -106,7 +106,7 @@ grow() {
     write_file clicks/.config/segment.bytes 1048576
     append clicks 101 4000
     tier_clicks
-    type_block guides/backup.md 2
+    type_block guides/backup.md 4
     orders_go_on
     check_healthy
     check_equal 'old and new topics need two replicas for a write' '2 2' "$(cat "$files"/{orders,returns}/.config/min.insync.replicas | xargs)"
@@ -308,7 +308,7 @@ put_back() {
     stop_applications shop
     compare_standby 'on the standby again'
     stop_applications billing
-    type_block guides/backup.md 2
+    type_block guides/backup.md 4
     compare 'in the end'
 }
 

@@ -49,6 +49,7 @@ rows=(
     'status --command-config=cl^|<status><--command-config=client.properties>'
     'fi^-b host:9092 app^|<files><-b><host:9092><append>'
     'ba^pr^--be^|<backup><prune><--before>'
+    'backup ch^--ov^|<backup><check-bucket><--override>'
     'backup verify --accept ^|<backup><verify><--accept><records>'
     'backup verify --accept=^|<backup><verify><--accept=records>'
     'mirror sw^old --with^|<mirror><switch><old><--without-source>'

@@ -197,44 +197,6 @@ static void listings_are_in_byte_order(void **state)
     bucket_request_done(&request);
 }
 
-static void assert_pages(const char *folder, bool folders, size_t count)
-{
-    char after[BUCKET_KEY_BYTES] = "";
-    size_t seen = 0;
-    for (bool has_more = true; has_more;) {
-        struct bucket_request request;
-        bucket_request_init(&request, bucket, BUCKET_LIST, folder);
-        memcpy(request.after, after, sizeof after);
-        request.lists_folders = folders;
-        expect(&request, ERROR_NONE);
-        assert_in_range(request.entry_count, 1, BUCKET_ENTRIES_MAX);
-        for (uint32_t i = 0; i < request.entry_count; i++, seen++) {
-            assert_true(strcmp(after, request.entries[i].key) < 0);
-            memcpy(after, request.entries[i].key, sizeof after);
-        }
-        has_more = request.is_truncated;
-        bucket_request_done(&request);
-    }
-    assert_int_equal(seen, count);
-}
-
-static void slow_long_listing_comes_in_pages(void **state)
-{
-    (void)state;
-    enum { COUNT = BUCKET_ENTRIES_MAX + 3 };
-    static struct bucket_request requests[COUNT];
-    for (size_t i = 0; i < COUNT; i++) {
-        char key[32];
-        (void)snprintf(key, sizeof key, "pages/%04zu/object", i);
-        put_init(&requests[i], key, 1);
-    }
-    run_all(requests, COUNT);
-    for (size_t i = 0; i < COUNT; i++)
-        assert_body(&requests[i], 0, 1);
-    assert_pages("pages/", false, COUNT);
-    assert_pages("pages/", true, COUNT);
-}
-
 static void refuse_outside(struct bucket_request *request)
 {
     bool is_right = !monitor_is_inside(monitor) && request->body->size == 9;
@@ -424,6 +386,26 @@ static void foreign_files_and_empty_folders_are_left_out(void **state)
     simple(BUCKET_GET, "mixed/z/object", ERROR_NONE);
 }
 
+static void assert_pages(const char *folder, size_t count)
+{
+    char after[BUCKET_KEY_BYTES] = "";
+    size_t seen = 0;
+    for (bool has_more = true; has_more;) {
+        struct bucket_request request;
+        bucket_request_init(&request, bucket, BUCKET_LIST, folder);
+        memcpy(request.after, after, sizeof after);
+        expect(&request, ERROR_NONE);
+        assert_in_range(request.entry_count, 1, BUCKET_ENTRIES_MAX);
+        for (uint32_t i = 0; i < request.entry_count; i++, seen++) {
+            assert_true(strcmp(after, request.entries[i].key) < 0);
+            memcpy(after, request.entries[i].key, sizeof after);
+        }
+        has_more = request.is_truncated;
+        bucket_request_done(&request);
+    }
+    assert_int_equal(seen, count);
+}
+
 static void a_large_folder_is_listed_whole(void **state)
 {
     (void)state;
@@ -437,7 +419,7 @@ static void a_large_folder_is_listed_whole(void **state)
         else
             assert_int_equal(mkdir(path_of(name), 0700), 0);
     }
-    assert_pages("large/", false, COUNT);
+    assert_pages("large/", COUNT);
 }
 
 static void a_missing_root_is_not_an_empty_bucket(void **state)
@@ -523,7 +505,6 @@ int main(int argc, char **argv)
         cmocka_unit_test(objects_come_back_until_they_are_removed),
         cmocka_unit_test(ranges_and_limits_are_exact),
         cmocka_unit_test(listings_are_in_byte_order),
-        cmocka_unit_test(slow_long_listing_comes_in_pages),
         cmocka_unit_test(arrived_runs_outside_the_monitor_and_may_refuse),
         cmocka_unit_test(cancelled_requests_end_once),
         cmocka_unit_test(slow_refused_allocations_are_errors),

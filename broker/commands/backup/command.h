@@ -44,6 +44,7 @@ int backup_now_run(struct backup_command *command);
 int backup_repair_run(struct backup_command *command);
 int backup_prune_run(struct backup_command *command);
 int backup_restore_run(struct backup_command *command);
+int backup_check_bucket_run(struct backup_command *command);
 int backup_list_run(struct backup_command *command);
 int backup_verify_run(struct backup_command *command);
 int backup_copy_run(struct backup_command *command);

@@ -93,8 +93,8 @@ struct checkpoint *offline_checkpoint_load(struct offline *offline,
     return load.checkpoint;
 }
 
-enum error offline_survey(struct offline *offline, const struct config_set *config,
-                          struct failure *failure)
+static enum error bucket_enter(struct offline *offline, const struct config_set *config,
+                               struct failure *failure)
 {
     offline->wake = eventfd(0, EFD_CLOEXEC);
     if (offline->wake < 0)
@@ -110,8 +110,16 @@ enum error offline_survey(struct offline *offline, const struct config_set *conf
     }
     monitor_enter(offline->monitor);
     offline->survey = (struct backup_survey){.bucket = offline->bucket, .is_hurried = true};
-    (void)offline_survey_take(offline, &offline->survey);
     return ERROR_NONE;
+}
+
+enum error offline_survey(struct offline *offline, const struct config_set *config,
+                          struct failure *failure)
+{
+    enum error error = bucket_enter(offline, config, failure);
+    if (error == ERROR_NONE)
+        (void)offline_survey_take(offline, &offline->survey);
+    return error;
 }
 
 static enum error bucket_reach(struct offline *offline, struct backup_command *command, bool writes,
@@ -131,10 +139,10 @@ static enum error bucket_reach(struct offline *offline, struct backup_command *c
         tool_fail(offline->tool,
                   "name the backup: s3://BUCKET/PREFIX, a directory, or -c and a node's file "
                   "that sets topicfs.backup.url");
-    return offline_survey(offline, offline->config, failure);
+    return bucket_enter(offline, offline->config, failure);
 }
 
-void offline_open(struct offline *offline, struct backup_command *command, bool writes)
+void offline_connect(struct offline *offline, struct backup_command *command, bool writes)
 {
     struct failure failure = {0};
     *offline = (struct offline){.tool = &command->tool};
@@ -142,7 +150,12 @@ void offline_open(struct offline *offline, struct backup_command *command, bool 
     if (error != ERROR_NONE)
         tool_fail(offline->tool, "%s",
                   failure.code == ERROR_NONE ? error_text(error) : failure.where);
-    if (offline->failure.code != ERROR_NONE)
+}
+
+void offline_open(struct offline *offline, struct backup_command *command, bool writes)
+{
+    offline_connect(offline, command, writes);
+    if (offline_survey_take(offline, &offline->survey) != ERROR_NONE)
         tool_fail(offline->tool, "cannot read %s: %s", offline->bucket->url,
                   offline->failure.where);
     if (offline->survey.generation_count == 0)

@@ -25,7 +25,9 @@ struct offline {
     struct failure failure; /* The code is NONE unless the last job has failed. */
 };
 
-/* Opens the bucket and surveys it. The bucket is read-only unless `writes`. */
+/* Opens the bucket, and sends no request. The bucket is read-only unless `writes`. */
+void offline_connect(struct offline *offline, struct backup_command *command, bool writes);
+/* Opens the bucket and surveys it. It must hold a backup. */
 void offline_open(struct offline *offline, struct backup_command *command, bool writes);
 /* The same for a zeroed one, without ending the process. `config` has a URL. After an error nothing
  * is open. An error of the survey is left in offline->failure. */

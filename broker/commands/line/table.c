@@ -257,6 +257,13 @@ static const struct command_row backup_verbs[] = {
      .work.backup = backup_repair_run, .options = {OPTION_GIVE_UP, CLUSTER}},
     {"prune", "", "Makes room in a bucket that is full", "The newest checkpoint always stays.",
      .work.backup = backup_prune_run, .options = {OPTION_BEFORE, CLUSTER}},
+    {"check-bucket", "[URL]", "Tries a bucket's rights and features, without a node",
+     "It writes about 1,000 small objects and a large one to a new folder below URL, and removes "
+     "them. A cluster may use the bucket meanwhile. URL is s3://BUCKET/PREFIX or a directory. The "
+     "default is topicfs.backup.url.\nExit status 3: the bucket lacks a right or a feature. Exit "
+     "status 1: the check could not be finished.",
+     .work.backup = backup_check_bucket_run, .operands_max = 1, .offer = OFFER_DIRECTORIES,
+     .options = {BUCKET}},
     {"list", "[URL]", "Lists generations, checkpoints and topics, without a node", URL_HELP,
      .work.backup = backup_list_run, .operands_max = 1, .offer = OFFER_DIRECTORIES,
      .options = {OPTION_CHECKPOINT, OPTION_GENERATION, OPTION_ALL_CHECKPOINTS, OPTION_JSON,
