@@ -3,12 +3,16 @@
 #include "health/hanging.h"
 
 #include "handle/broker.h"
+#include "partition/producer_expiry.h"
 
 void hanging_find(struct hanging *hanging, struct partition *partition)
 {
     struct log_producer producer;
-    if (!partition_oldest_transaction(partition, &producer) ||
-        producer.last_timestamp >= hanging->before_ms)
+    if (!partition_oldest_transaction(partition, &producer))
+        return;
+    /* The records' timestamps cannot tell: those of a job that works off a backlog are old. */
+    int64_t since_ms = partition_producer_idle_since_ms(partition, producer.producer_id);
+    if (since_ms == 0 || since_ms >= hanging->before_ms)
         return;
     uint32_t at = 0;
     while (at < hanging->count && hanging->producers[at].id != producer.producer_id)
@@ -19,7 +23,7 @@ void hanging_find(struct hanging *hanging, struct partition *partition)
     if (at == hanging->count) {
         hanging->count++;
         noted->id = producer.producer_id;
-        noted->since_ms = producer.last_timestamp;
+        noted->since_ms = since_ms;
         text_add(&noted->remedy,
                  "end it with kafka-transactions.sh "
                  "--bootstrap-server HOST:PORT abort --topic %s --partition %d --start-offset "

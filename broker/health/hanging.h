@@ -18,7 +18,7 @@ struct hanging_producer {
 };
 
 struct hanging {
-    int64_t before_ms; /* A transaction hangs if its last record is older. */
+    int64_t before_ms; /* A transaction hangs if its producer was idle by then. */
     struct hanging_producer producers[HANGING_PRODUCERS_MAX];
     uint32_t count;
 };

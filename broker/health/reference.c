@@ -140,8 +140,8 @@ static const struct entry health_lines[] = {
      "in the line. Use the command that the line shows, or each node's configuration file. If such "
      "a topic is deleted again later, the line returns."},
     {"transaction hangs",
-     "A partition that this node leads has an open transaction whose producer's last timestamp is "
-     "older than transaction.max.timeout.ms. Readers of committed records wait. End the "
+     "A partition that this node leads has an open transaction whose producer has sent nothing for "
+     "longer than transaction.max.timeout.ms. Readers of committed records wait. End the "
      "transaction with kafka-transactions.sh abort."},
     {"under-replicated",
      "A replica lags or is down. Do nothing unless the line stays; then check its node."},

@@ -78,6 +78,12 @@ bool log_oldest_transaction(const struct log *log, struct log_producer *ret_prod
     return false;
 }
 
+int64_t log_producer_idle_since_ms(const struct log *log, int64_t producer_id)
+{
+    const struct producer *producer = producer_state_find(&log->producers, producer_id);
+    return producer == NULL ? 0 : producer->idle_since_ms;
+}
+
 void log_producer_expire(struct log *log, int64_t wall_clock_ms)
 {
     bool has_many = log->producers.count >= PRODUCER_SHARE_MIN;

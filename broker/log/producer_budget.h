@@ -50,6 +50,8 @@ int64_t producer_newest_offset(const struct producer *producer);
 /* ---- a log ---- */
 
 uint32_t log_producer_count(const struct log *log);
+/* The time of the first check of expiry after the producer's last batch. 0: none so far. */
+int64_t log_producer_idle_since_ms(const struct log *log, int64_t producer_id);
 int64_t log_expired_offset(const struct log *log);
 /* Raises the expired offset, at most to the log's end. */
 void log_producers_expire_below(struct log *log, int64_t offset);

@@ -78,6 +78,11 @@ uint32_t partition_producer_count(const struct partition *partition)
     return partition->log == NULL ? 0 : log_producer_count(partition->log);
 }
 
+int64_t partition_producer_idle_since_ms(const struct partition *partition, int64_t producer_id)
+{
+    return partition->log == NULL ? 0 : log_producer_idle_since_ms(partition->log, producer_id);
+}
+
 int32_t partition_node_without_room(const struct partition *partition)
 {
     const struct followers *followers = partition->followers;

@@ -28,6 +28,8 @@ uint32_t partition_producers_max(void);
 /* Tells the leader that figure of a follower. */
 void partition_follower_producers_max(struct partition *partition, int32_t node_id, uint32_t most);
 uint32_t partition_producer_count(const struct partition *partition);
+/* By this node's clock, the producer has sent nothing since then. 0: it may be active. */
+int64_t partition_producer_idle_since_ms(const struct partition *partition, int64_t producer_id);
 /* Returns this node or a follower in sync if it has no room for a new producer, or else -1. */
 int32_t partition_node_without_room(const struct partition *partition);
 bool producer_lacks_room(const struct partition *partition, const struct partition_append *append);

@@ -11,6 +11,8 @@
 #include <cmocka.h>
 #include <stdio.h>
 
+enum { TIMEOUT_MAX_MS = 900000, RETENTION_CHECK_MS = 300000 };
+
 /* Straight into the log: no coordinator knows of it. */
 static void transaction_begin(struct broker_fixture *f, int32_t partition, int64_t producer_id)
 {
@@ -42,11 +44,15 @@ static void a_hanging_transaction_is_named(void **state)
 {
     struct broker_fixture *f = *state;
     (void)fixture_topic(f, "orders", 4);
+    /* The batches have a fixed timestamp, so they are as old as those of a backlog. */
+    simulated_executor_run_for(f->executor, TIMEOUT_MAX_MS + 1);
     transaction_begin(f, 0, 7);
     transaction_begin(f, 2, 7);
     transaction_begin(f, 3, 9);
-    expect(f, "ok\n"); /* It may take as long as transaction.max.timeout.ms. */
-    simulated_executor_run_for(f->executor, 900001);
+    expect(f, "ok\n");
+    simulated_executor_run_for(f->executor, TIMEOUT_MAX_MS);
+    expect(f, "ok\n");
+    simulated_executor_run_for(f->executor, RETENTION_CHECK_MS + 1000);
     struct text text = {0};
     health_write(&text, &f->broker, HEALTH_PARTITIONS_MAX);
     const char *first = strstr(text.bytes, "transaction hangs: producer 7 since 20");
