@@ -31,6 +31,7 @@ EXPECTED = {
     r"the share coordinator stores.*(read|write)_share.*ErrorCode: 3 instead of 42": "missing_partition",
     r"under read_committed.* \.(13 .*(FirstOffset: 3 instead of 2|Records: \['3 )|15 .*Lag: 1 instead of 2)":
         "abort_marker",
+    r"a share fetch may ask for one byte.* \.07 share_fetch 2\.Responses: .* instead of \[\]": "no_bytes",
     r"start offsets of a share.* \.07 .*Topics\[0\]\.Partitions: ": "whole_topic",
     r"a task has one active.*EndpointInformationEpoch": "endpoints",
     r"a task has one active.* \.03 .*PartitionsByUserEndpoint: .* instead of None": "endpoints",

@@ -255,6 +255,14 @@ def share_limits(one: GroupBroker) -> None:
     a.fetch((0, 0, [ACCEPT]))
 
 
+def share_no_bytes(one: GroupBroker) -> None:
+    """a share fetch may ask for one byte, or for none"""
+    begin(one, 4, 4)
+    a = Session(one, "a")
+    a.fetch(MaxBytes=1)
+    a.look(MaxBytes=0)
+
+
 def share_delivery_limit(one: GroupBroker) -> None:
     """records come in smaller numbers as their count rises, and are archived at the limit"""
     begin(one, 8, delivery_count_limit="4")
@@ -382,4 +390,4 @@ def share_state(one: GroupBroker) -> None:
 
 STORIES = [share_members, share_bad_joins, share_acknowledgements, share_bad_acknowledgements, share_sessions,
            share_bad_fetches, share_limits, share_delivery_limit, share_locks, share_committed, share_trimmed,
-           share_offsets, share_state]
+           share_no_bytes, share_offsets, share_state]
