@@ -145,6 +145,7 @@ HOSTS_ALLOWED = re.compile(r"(^|\.)(example\.\w+|localhost|127(\.\d+){3}|opengro
                            r"|kernel\.org|cwiki\.apache\.org|kafka\.apache\.org|amazonaws\.com"
                            r"|www\.w3\.org"  # The name space of SVG.
                            r"|monitoring\.coreos\.com)$", re.IGNORECASE)  # The last is the API group of a PodMonitor.
+GO_PACKAGE = re.compile(r"(?<!/)github\.com/twmb/franz-go/pkg/")  # The guide for Go imports it.
 ORIGIN = re.compile(r"\b(l[l]m|chat[g]pt|co[-]authored|language mo[d]el|a[i] (tool|agent|model)"
                     r"|(your|the|this) pro[m]pt|sub-?a[g]ents?)\b", re.IGNORECASE)
 
@@ -417,7 +418,7 @@ def check_words(tidy, path, lines):
             tidy.say(path, number, f"unfinished: {line.strip()}")
         if ORIGIN.search(line):
             tidy.say(path, number, f"not about the product: {line.strip()}")
-        for host in HOST.findall(line):
+        for host in HOST.findall(GO_PACKAGE.sub("", line)):
             # Go modules and XML name spaces are called after hosts; nothing is fetched from the name.
             if path.name not in ("go.mod", "go.sum", "pom.xml") and path.suffix not in (".go", ".svg") and \
                     not HOSTS_ALLOWED.search(host):

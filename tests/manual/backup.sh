@@ -11,6 +11,14 @@ has_shed() {
     [ "$(awk 'NR == 2 { print $NF }' "$one/clicks/.info")" -gt 0 ]
 }
 
+# Prints the kinds of encryption that the bucket's objects have.
+encryptions() {
+    local key
+    s3_curl "$S3_BUCKET" | grep -oP '<Key>\K[^<]+' | while read -r key; do
+        s3_curl "$S3_BUCKET/$key" -I | grep -ioP '^x-amz-server-side-encryption: \K\w+' || echo none
+    done | sort -u | xargs
+}
+
 machines_open 3
 echo "$cluster_net.254 minio" >> /run/hosts
 # shellcheck disable=SC2034 # start_s3 reads them.
@@ -28,6 +36,14 @@ rmdir "$one/orders" && rmdir "$one"/.trash/orders@*
 type_guide guides/restore_topic.md
 check_equal 'the group has its offset' 1480 "$(cat "$one/.groups/billing/orders/0")"
 check_equal 'the copy has the records' "$(seq 1500)" "$(cat "$one/orders-copy/0")"
+
+if [ "$S3_KIND" = minio ]; then
+    check_equal 'no object is encrypted by default' none "$(encryptions)"
+    type_guide guides/encryption.md
+    check_equal 'new objects are encrypted, and old ones stay' 'AES256 none' "$(encryptions)"
+else
+    skip "server-side encryption: $S3_KIND has none"
+fi
 
 mkdir "$one/clicks"
 type_block guides/tiered_storage.md 1 s/10GB/1MB/

@@ -5,6 +5,6 @@ limit_seconds=600
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/manual/guides.bash"
 
-needs kcat jq curl setpriv
-run_scenes user housekeeping node http two_clusters
+needs kcat jq curl setpriv /usr/sbin/logtail2
+run_scenes user housekeeping node audited http two_clusters
 finish

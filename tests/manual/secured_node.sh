@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The guides to logins, rules, quotas and certificates work on the node that the package starts.
 . "$(dirname "$0")/../harness.sh"
+needs jq
 . "$source_root/tests/manual/machines.bash"
 
 served_certificate() {
@@ -23,4 +24,21 @@ before=$(served_certificate)
 type_guide guides/renew_certificate.md
 check 'the certificate is another one' [ "$before" != "$(served_certificate)" ]
 check 'and the client trusts it' on 2 kcat -F client.properties -L
+
+one=$(mount_of 1)
+echo producer_byte_rate=1048576 > "$one/.users/billing/quota"
+rules=$(sed 's/User:billing$/&-2/' "$one/.acls" | sort)
+type_guide guides/rotate_password.md
+check_equal 'the rules have passed to the new user' "$rules" "$(sort "$one/.acls")"
+check_equal 'and the quota' producer_byte_rate=1048576 "$(cat "$one/.users/billing-2/quota")"
+check_error 'the old login is refused' 'uthentication' on 2 topicfs files -F old.properties ls
+
+groups_seen_by_ads() {
+    on 2 "$TOPICFS-tools" kafka-consumer-groups --bootstrap-server node1:9093 --command-config ads.properties --list | xargs
+}
+type_guide guides/two_teams.md
+check_error "a team cannot delete the other's topic" 'DELETE' on 2 topicfs files -F ads.properties rmdir shop.orders
+check_equal 'it lists only its own groups' ads.stats "$(groups_seen_by_ads)"
+echo 'CLUSTER LITERAL kafka-cluster ALLOW DESCRIBE * User:ads' > "$one/.acls"
+check_equal 'but all with DESCRIBE on the cluster' 'ads.stats billing' "$(groups_seen_by_ads)"
 finish

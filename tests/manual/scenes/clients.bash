@@ -28,3 +28,15 @@ scene_iceberg() {
     scene_node && ln -s "$source_root/examples/iceberg/topicfs-iceberg" /srv/bin/ &&
         mkdir -p ~/.local/share/topicfs && ln -s "$ICEBERG_ENVIRONMENT" ~/.local/share/topicfs/venv
 }
+
+# The node also has the listener and the user of guides/remote_client.md.
+scene_login() {
+    local key=(-nodes -newkey ec -pkeyopt ec_paramgen_curve:P-256)
+    cd "$TEST_DIR" && echo '127.0.0.1 localhost node1' > hosts && mount --bind hosts /etc/hosts &&
+        openssl req -x509 "${key[@]}" -subj /CN=authority -keyout authority.key -out authority.pem 2> openssl.log &&
+        openssl req "${key[@]}" -subj /CN=topicfs -CA authority.pem -CAkey authority.key -keyout node.pem -out node.pem \
+            -addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:node1 2> openssl.log &&
+        scene_node --override listeners=PLAINTEXT://127.0.0.1:9092,SASL_SSL://node1:9093 --override authorizer.class.name= \
+            --override "ssl.keystore.location=$TEST_DIR/node.pem" &&
+        cp "$TEST_DIR/authority.pem" ~ && echo YOUR_PASSWORD > /mnt/kafka/.users/billing/password
+}

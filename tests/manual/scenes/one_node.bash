@@ -29,6 +29,10 @@ scene_housekeeping() {
     scene_user --override log.retention.check.interval.ms=500 --override log.cleaner.backoff.ms=500
 }
 
+scene_audited() {
+    scene_node --override topicfs.audit=true
+}
+
 scene_http() {
     scene_node --override topicfs.files.listener=127.0.0.1:8082
 }
