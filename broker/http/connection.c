@@ -158,6 +158,25 @@ static void socket_written(struct bufferevent *socket, void *argument)
         http_stream_sent(connection);
 }
 
+/* With TLS, libevent reports the end before the last bytes that it has read, and stops writing too.
+ * So the first report only leads to a second one, after which the socket is like a plain one.
+ * False: this report does not count. */
+static bool tls_end_take(struct http_connection *connection)
+{
+    struct bufferevent *socket = connection->socket;
+    bool is_first = !connection->has_input_ended;
+    connection->has_input_ended = true;
+    /* After a close_notify without a FIN, the socket would never be readable again. */
+    (void)shutdown(bufferevent_getfd(socket), SHUT_RD);
+    if (!SSL_is_init_finished(bufferevent_openssl_get_ssl(socket)) ||
+        bufferevent_disable(socket, EV_READ) != 0 ||
+        bufferevent_enable(socket, is_first ? EV_READ | EV_WRITE : EV_WRITE) != 0) {
+        http_connection_close(connection);
+        return false;
+    }
+    return !is_first;
+}
+
 /* A client that has only shut down its sending side, as nc does, still gets its answer. A client
  * that has left looks the same until a write fails. The next read finds the end again. */
 static void socket_changed(struct bufferevent *socket, short events, void *argument)
@@ -169,8 +188,10 @@ static void socket_changed(struct bufferevent *socket, short events, void *argum
     bool is_told = phase == HTTP_ANSWERING && application->input_ended != NULL;
     bool is_owed = phase == HTTP_SENDING || phase == HTTP_DELAYING || is_told ||
                    (phase == HTTP_ANSWERING && application->left == NULL);
-    bool is_half_closed = events == (BEV_EVENT_READING | BEV_EVENT_EOF) && !has_tls(server);
+    bool is_half_closed = events == (BEV_EVENT_READING | BEV_EVENT_EOF);
     (void)socket;
+    if (is_half_closed && has_tls(server) && !tls_end_take(connection))
+        return;
     connection->has_input_ended |= is_half_closed;
     if (!(events & BEV_EVENT_CONNECTED) && !(is_half_closed && is_owed))
         http_connection_close(connection);

@@ -4,6 +4,7 @@
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/web/requests.bash"
 . "$source_root/tests/http_logins.sh"
+needs python3
 cd "$TEST_DIR" || exit 1
 
 start_with() {
@@ -39,6 +40,16 @@ check_status 'a stranger is refused' 401 http /user -u nobody:secret-of-ann
 check 'and reported' wait_for 20 grep -q 'files_login_refused.*from=127.0.0.1' "$NODE_LOG"
 check 'and audited' wait_for 20 grep -rqs 'FilesLogin.*nobody' "$MOUNT/__audit"
 check 'HTTP/1.0 ends well over TLS' get orders/.json/0 -u ann:secret-of-ann --http1.0 -o /dev/null
+
+half_closed() { python3 "$source_root/tests/web/half_closed_tls.py" "${URL##*:}" "$@"; }
+for ending in fin notify; do
+    mkdir "$MOUNT/$ending"
+    for lines in 1 1000 50000; do
+        check_equal "a POST of $lines lines is answered after a $ending" '204 0' "$(half_closed $ending POST $ending/0 $lines)"
+    done
+    check_equal 'so is a long read' '200 51001' "$(half_closed $ending GET $ending/.json/0 0)"
+    check 'a follower is ended, because it may have left' grep -Eqx '400 1|200 cut' <(half_closed $ending GET $ending/.follow/0 0)
+done
 
 follow ann -u ann:secret-of-ann
 follow bob -u bob:secret-of-bob --http1.0
