@@ -68,10 +68,6 @@ static const char *condition_problem(const struct condition *condition)
         return "the text to search for is empty or blank";
     if (condition->kind == SEARCH_HEADER && condition->given.size == 0)
         return "search for a header as NAME or NAME=VALUE";
-    if (condition->kind == SEARCH_HEADER && condition->comparison.relation != 0 &&
-        condition->comparison.relation != RELATION_EQUAL && condition->comparison.text.size > 0)
-        return comparison_problem(&condition->comparison,
-                                  slice_from(condition->given.bytes, condition->given.size));
     if (condition->kind != SEARCH_FIELD)
         return NULL;
     if (condition->name.size == 0 || slice_is_null(condition->value))
@@ -126,6 +122,10 @@ enum error search_add(struct search *search, enum search_kind kind, struct slice
     if (kind == SEARCH_HEADER || kind == SEARCH_FIELD)
         added->comparison = comparison_parse(added->value);
     if (kind == SEARCH_HEADER) {
+        /* A name such as List<String> is no comparison, and is read only literally. */
+        if (added->comparison.relation != 0 && added->comparison.text.size > 0 &&
+            comparison_problem(&added->comparison, added->value) != NULL)
+            added->comparison.relation = 0;
         name_split(added);
     } else if (kind == SEARCH_FIELD) {
         added->name = added->comparison.name;

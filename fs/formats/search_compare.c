@@ -21,6 +21,11 @@ static bool has_any(struct slice text, const char *bytes)
     return index_of_any(text, bytes) < text.size;
 }
 
+static bool is_sign(uint8_t byte)
+{
+    return byte == '=' || byte == '<' || byte == '>';
+}
+
 /* A phone's keyboard types curly quotes. */
 static bool quotes_take(struct slice *text)
 {
@@ -66,11 +71,15 @@ struct comparison comparison_parse(struct slice typed)
     return made;
 }
 
-/* Whether a word such as AND stands between two signs. "Tom and Jerry" is an ordinary value. */
+/* Whether a word such as AND stands between the first two signs. "Tom and Jerry" and
+ * "where a=1 and b=2" are ordinary values. */
 static bool joins_conditions(struct slice text)
 {
     static const char *const joints[] = {" and ", " or ", "&&", "||"};
-    for (size_t at = index_of_any(text, "=<>"); at < text.size; at++) {
+    size_t at = index_of_any(text, "=<>");
+    while (at < text.size && is_sign(text.data[at]))
+        at++;
+    for (; at < text.size && !is_sign(text.data[at]); at++) {
         struct slice rest = slice_from(text.data + at, text.size - at);
         for (size_t i = 0; i < sizeof joints / sizeof joints[0]; i++) {
             size_t size = strlen(joints[i]);

@@ -158,7 +158,8 @@ static void a_comparison_is_met_unmet_unclear_or_refused(void **state)
     } rows[] = {
         {ERROR_NONE,
          {"total=19.9", "total>3", "total<'3'", "zip=007", "zip='007'", "zip = “007”",
-          "day>=2026-08", "n>4", "n!=2", "no!=1", "q=\"a=1 and b=2\"", "a->b=Tom and Jerry"}},
+          "day>=2026-08", "n>4", "n!=2", "no!=1", "q=\"a=1 and b=2\"", "a->b=Tom and Jerry",
+          "q=a=1 and b=2"}},
         {ERROR_NOT_FOUND,
          {"total=\"19.9\"", "zip=7", "hex=1000", "day<2026-08-23", "n>5", "n[0]>4", "n!=5", "no>1",
           "no!=null", "absent!=1", "absent<1", "q=/a?b=1&c=2"}},
@@ -174,6 +175,8 @@ static void a_comparison_is_met_unmet_unclear_or_refused(void **state)
                 fail_msg("%s should give: %s", *each, error_text(rows[i].error));
         }
     }
+    assert_int_equal(judge_field("n=>20", "{\"n\":\">20\"}"), ERROR_NONE);
+    assert_int_equal(judge_field("n=>20", "{\"n\":21}"), ERROR_NOT_FOUND);
     assert_int_equal(judge_field("n=1", "{'n': 1}"), ERROR_INVALID_RECORD);
     assert_int_equal(judge_field("n=1", "{\"m\":1,"), ERROR_INVALID_RECORD);
     assert_int_equal(judge_field("n=1", "{\"n\":1,"), ERROR_NONE);
@@ -185,8 +188,12 @@ static void any_header_of_a_name_counts(void **state)
     uint8_t bytes[64];
     size_t size = record_header_write(bytes, BYTES("try"), SLICE_NULL);
     size += record_header_write(bytes + size, BYTES("try"), BYTES("\0\0\0\3"));
-    const struct record record = {.headers = slice_from(bytes, size), .header_count = 2};
+    size += record_header_write(bytes + size, BYTES("List<T>"), BYTES("a=b"));
+    const struct record record = {.headers = slice_from(bytes, size), .header_count = 3};
     (void)state;
+    assert_int_equal(judge(SEARCH_HEADER, "List<T>", record), ERROR_NONE);
+    assert_int_equal(judge(SEARCH_HEADER, "List<T>=a=b", record), ERROR_NONE);
+    assert_int_equal(judge(SEARCH_HEADER, "try!=4, n>1", record), ERROR_NOT_FOUND);
     assert_int_equal(judge(SEARCH_HEADER, "try", record), ERROR_NONE);
     assert_int_equal(judge(SEARCH_HEADER, "try=3", record), ERROR_NONE);
     assert_int_equal(judge(SEARCH_HEADER, "try >= 3", record), ERROR_NONE);
