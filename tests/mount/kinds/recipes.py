@@ -6,7 +6,7 @@ import os
 
 from .node import Node
 from .samples import (Reader, Sample, Steps, Writer, are_queues, counts, counts_in_queue, holds, holds_in_any_order,
-                      logs_in, matches, shows_last)
+                      logs_in, matches, shows_last, starts_at_last)
 
 # ---- the exceptions, in the words of examples/manual/topicfs-files.7.md ----
 
@@ -182,6 +182,8 @@ RECIPES: dict[str, list[Sample]] = {
                needs_leader=False),
         of_node(Writer(".mirrors/$P/.ctl", ("write pau", "write se\n"), APPEND, ("mkdir .mirrors/$P",), True,
                        truth=shows_last(".mirrors/$P/state", "paused\n"), needs_leader=False)),
+        of_node(Writer("$P/.ctl", replace("delete-before 0:", "$N\n"), prepare=("fill $P/0",), truth=starts_at_last)),
+        of_node(Writer("$P/.ctl", ("write delete-before 0:$N\n",), APPEND, ("fill $P/0",), truth=starts_at_last)),
         Writer(".brokers/1/.ctl", replace("undrain\n"), needs_rules=True,
                truth=shows_last(".brokers/1/state", "online\n"), needs_leader=False),
         text("$P/.config/cleanup.policy"), text(OFFSET, GROUP), text(".groups/$P/.config/share.isolation.level", GROUP),
@@ -204,8 +206,8 @@ RECIPES: dict[str, list[Sample]] = {
     ],
 }
 
-# List here the kinds and directories that the last release lacks, because the test of the upgrade begins with it.
-UNRELEASED: set[str] = set()
+# List here the kinds, directories and paths that the last release lacks, because the test of the upgrade begins with it.
+UNRELEASED: set[str] = {"$P/.ctl"}
 
 # Directories have no table of operations, but their changes are writes too.
 NAMES: list[Sample] = [
@@ -232,4 +234,4 @@ def every_sample() -> list[tuple[str, Sample]]:
 def all_samples(node: Node) -> list[tuple[str, Sample]]:
     return [(kind, sample) for kind, sample in every_sample()
             if (node.has_rules or not sample.needs_rules) and not (node.way == "far" and sample.needs_node)
-            and not (node.way == "upgrade" and UNRELEASED & {kind, *sample.path.split("/")})]
+            and not (node.way == "upgrade" and UNRELEASED & {kind, sample.path, *sample.path.split("/")})]

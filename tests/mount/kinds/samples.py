@@ -62,6 +62,12 @@ def counts_in_queue(path: str) -> Truth:
     return truth
 
 
+def starts_at_last(node: Node, place: str, done: list[int]) -> tuple[object, object]:
+    """The last item is the first offset of partition 0."""
+    names, row = (line.split("\t") for line in contents(node, "$P/.info", place).decode().splitlines()[:2])
+    return max(done, default=0), int(row[names.index("start")])
+
+
 def matches(path: str, pattern: str, has_items: bool = True) -> Truth:
     """The lines of the file, or the names in the directory, that match are the items; or none match."""
     def truth(node: Node, place: str, done: list[int]) -> tuple[object, object]:
