@@ -86,6 +86,7 @@ def look(page: RecordsPage, name: str) -> None:
         expect(f"tables of {name} that scroll sideways at {width} pixels", [], page.value(
             "[...document.querySelectorAll('table')].filter(t => t.parentNode.scrollWidth > t.parentNode.clientWidth).map(t => t.innerText)"))
         if "SCREENSHOTS" in os.environ:
+            page.value("document.querySelectorAll('details').forEach(row => row.style.contentVisibility = 'visible')")  # Or they are blank.
             page.screenshot(pathlib.Path(os.environ["SCREENSHOTS"], f"{name}-{width}.png"))
 
 

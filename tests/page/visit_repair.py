@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """The browser's part of tests/web/page_repair.sh: visit_repair.py FOLDER MOUNT URL BOOTSTRAP. SCREENSHOTS names a folder for pictures."""
 
+import contextlib
 import json
 import pathlib
 import sys
 import time
 import typing
+from collections.abc import Iterator
 
 import confluent_kafka
 from records_page import IS_SETTLED, RecordsPage, append, expect, look, numbers
@@ -51,7 +53,6 @@ def find_and_repair(page: RecordsPage) -> None:
     page.shows("12 matching records. There are no more.")
     expect("fields as columns", sorted(f"Müller{minute}.90lamp, deskdesk{2**53 + 1}" for minute in WANTED), sorted(page.values()))
     page.send("Send all matches again…")
-    page.value("document.querySelectorAll('details').forEach(row => row.style.contentVisibility = 'visible')")  # For the pictures.
     look(page, "repair-found")
     page.send("Count the matches")
     expect("how many and where to", ["orders", "12"], page.texts("dialog td"))
@@ -92,10 +93,36 @@ def use_eight_conditions(page: RecordsPage) -> None:
     expect("a condition is removed", [order(0), order(1), order(2)], sorted(page.values()))
 
 
+def write_hidden_key(page: RecordsPage) -> None:
+    """The key lies behind an open transaction in partition 0, and its hash names another partition."""
+    def expect_question(words: str) -> None:
+        expect(f"{words} asks first", True, "An open transaction hides records in partition 0." in "".join(page.texts("dialog")))
+        page.send("Cancel")
+
+    page.view("topics/write", name="orders")
+    page.send("Write the record", key="later", value="sent")
+    expect_question("a value")
+    page.send("Write the record", key=next(each["key"] for each in stored("orders") if each["partition"] == 1))
+    page.shows("The record is stored in partition 1.")
+    page.send("Write the record", value="", valueFormat="null")
+    expect_question("a tombstone")
+    append(MOUNT / "orders-many/.kv/1", "later\tfailed")
+    page.view("topics/write", name="orders-many", **{"from": "1@0"})
+    page.send("Send the record", topic="orders")
+    expect_question("a copy")
+    page.view("topics/records", name="orders-many", by="key", filter="later")
+    page.send("Send all matches again…")
+    page.send("Count the matches", topic="orders")
+    expect_question("sending all matches")
+
+
 def learn_what_was_not_searched(page: RecordsPage) -> None:
     for by, text, words in (("field", "customer.id=7 AND total>5", "each condition by itself"), ("field", "customer.id=7, total=5.9", "read as one condition"),
                             ("field", "custmer.id=7", "no field “custmer.id”"), ("field", "items.sku=LAMP", 'has items.sku="lamp"'),
                             ("text", "customer.id=7", "read as text"), ("header", "a: b", "no header “a: b”"), ("feild", "a=1", "no search by feild"),
+                            ("field", "total=>20", "mean “total>=20”"), ("field", "total =< 20", "mean “total <= 20”"),
+                            ("header", "tries==3", "mean “tries=3”"), ("header", "tries<>3", "mean “tries!=3”"),
+                            ("field", "total==20", "has one of = !="), ("field", "total<>20", "has one of = !="),
                             ("field", "customer.name>5", "0 matching records, but there may be more")):
         page.view("topics/records", name="orders-dead", by=by, filter=text)
         page.shows(words)
@@ -105,12 +132,13 @@ def learn_what_was_not_searched(page: RecordsPage) -> None:
     producer.begin_transaction()
     producer.produce("orders", "pending", partition=0)
     producer.flush()
-    append(MOUNT / "orders/.kv/0", "late\tpaid")
-    for view, query in (("keys", {"key": "late"}), ("records", {"filter": ""}), ("records", {"filter": "paid"})):
+    append(MOUNT / "orders/.kv/0", "later\tpaid")
+    for view, query in (("keys", {"key": "later"}), ("records", {"filter": ""}), ("records", {"filter": "paid"})):
         page.view(f"topics/{view}", name="orders", **query)
         page.shows("An open transaction hides up to 2 later records")
     expect("no claim that nothing matches", ["0 matching records, but there may be more."], page.texts(".status [role=status]"))
     look(page, "repair-hidden")
+    write_hidden_key(page)
     producer.commit_transaction()
 
 
@@ -121,6 +149,22 @@ def after_next_write(page: RecordsPage, script: str) -> None:
         if (options?.method == 'POST') {{ window.fetch = real; {script}; }}
         return answer;
     }} }}""")
+
+
+@contextlib.contextmanager
+def duplicated_tab(page: RecordsPage) -> Iterator[None]:
+    """A tab that the page opens gets a copy of its sessionStorage, as a duplicate does."""
+    first, address = page.session, page.value("location.hash")
+    page.call("Runtime.evaluate", expression="void open()", userGesture=True)
+    target = next(each["targetId"] for each in page.call("Target.getTargets")["targetInfos"] if "openerId" in each)
+    page.session = {}
+    page.session = {"sessionId": page.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]}
+    page.call("Page.enable")
+    page.open(f"{URL}/{address}")
+    page.until(IS_SETTLED)
+    yield
+    page.session = first
+    page.call("Page.bringToFront")
 
 
 def interrupt(page: RecordsPage) -> None:
@@ -155,8 +199,15 @@ def interrupt(page: RecordsPage) -> None:
     expect_report("a reload", "Sent: 100 at 0–99 Perhaps sent: 200 at 100–299 Not sent: 150 at 300–449", 300)
     look(page, "repair-interrupted")
     page.send("Send the rest")
+    with duplicated_tab(page):
+        page.send("Send the rest")
+        page.send("Send 150 records")
+        expect_report("the rest", "Sent: 250 at 0–99, 300–449 Perhaps sent: 200 at 100–299", 450)
     page.send("Send 150 records")
-    expect_report("the rest", "Sent: 250 at 0–99, 300–449 Perhaps sent: 200 at 100–299", 450)
+    expect("the first tab sends nothing a second time", 450, len(stored("orders-copy")))
+    page.shows("Another tab has gone on")
+    expect("nor does it offer that", ["Close the report"], page.texts(".resending form button"))
+    page.send("Close the report")
 
 
 def main() -> None:

@@ -82,10 +82,31 @@ def delete_encoded_key(page: RecordsPage) -> None:
     expect("each gets a tombstone", dict.fromkeys(places), latest("encoded"))
 
 
+def delete_shown_keys(page: RecordsPage) -> None:
+    keys = [*KEYS[3:], "200", '{"id": 1}']
+    append(MOUNT / "customers/.json/1", json.dumps({"key_b64": base64.b64encode((200).to_bytes(8, "big")).decode(), "payload": "back"}))
+    for partition in (0, 2):
+        append(MOUNT / f"customers/.json/{partition}", *(json.dumps({"key": key, "payload": "back"}) for key in keys if key != "200"))
+    append(MOUNT / "encoded/.decoded/0", '{"key": {"id": 8, "shop": "a"}, "payload": "data"}')
+    for topic, shown in (("customers", keys), ("encoded", ['{"id":8,"shop":"a"}'])):
+        before = latest(topic)
+        page.view("topics/keys", name=topic, key=shown[0])
+        look(page, "key")
+        page.send("Delete the key")
+        page.send("Cancel")
+        expect("a cancelled deletion", before, latest(topic))
+        for key in shown:
+            page.send("Look up", key=key)
+            page.send("Delete the key")
+            page.send("Delete")
+            page.shows("This key has no value.")
+        expect(f"Keys deletes each value in {topic}", dict.fromkeys(before), latest(topic))
+
+
 def watch_lag(page: RecordsPage) -> None:
     for name in ("orders", ".groups/billing/orders"):
         (MOUNT / name).mkdir(parents=True)
-    append(MOUNT / "orders/1", *numbers(5))
+    append(MOUNT / "orders/.kv/1", *(f"k\t{number}" for number in range(5)))
     (MOUNT / ".groups/billing/orders/all").write_text("0:0 1:5 2:0\n")
     for lag, (view, name, cell) in enumerate((("groups", "", "td:last-child"), ("groups/group", "billing", "#offsets td:nth-child(3)"),
                                              ("topics/clients", "orders", "#groups td:nth-child(2)"))):
@@ -124,6 +145,7 @@ def add_versions(page: RecordsPage) -> None:
         page.send("Add the version", schema=schema)
         said = page.texts("[role=alert]")[0]
         expect(f"{said} names {reason}", True, reason in said)
+    page.shows("The version was not added: consumers with this schema could not read earlier records: currency")
     look(page, "schema-refused")
     page.send("Add the version", schema=avro({"name": "currency", "type": "string", "default": "EUR"}))
     expect("the second version", True, "EUR" in (subject / "2").read_text())
@@ -156,6 +178,8 @@ def have_few_rights(page: RecordsPage) -> None:
         page.view(view, name=name)
         expect(f"{view} offers no change", [], page.texts("main button, [role=alert]"))
     look(page, "few-rights")
+    page.view("topics/keys", name="orders", key="k")
+    expect("a reader sees a key, and no button to delete it", (["4"], []), (page.values(), page.texts("button.danger")))
     expect("WRITE deletes no records", 403, page.value("fetch('files/customers/.ctl', {method: 'PUT', body: 'delete-before 0:1'}).then(r => r.status)"))
     append(MOUNT / ".acls", *(f"{rule} * User:bob" for rule in (
         "TOPIC PREFIXED team- ALLOW CREATE", "TOPIC LITERAL orders ALLOW DELETE", "GROUP LITERAL billing ALLOW DELETE")))
@@ -175,7 +199,10 @@ def empty_topic(page: RecordsPage) -> None:
     page.shows("up to 8 records for good")
     look(page, "empty")
     append(MOUNT / "orders/0", "later")
-    page.send("Empty", typed="orders")
+    for letters, is_open in (("order", True), ("s", False)):
+        page.call("Input.insertText", text=letters)
+        page.press("Enter")
+        expect("Enter agrees only after the whole name", is_open, bool(page.texts("dialog[open]")))
     page.shows("The records are deleted")
     expect("only the counted records are gone", "later\n", (MOUNT / "orders/.all").read_text())
 
@@ -191,8 +218,8 @@ def delete_group(page: RecordsPage) -> None:
 def main() -> None:
     page = RecordsPage(FOLDER, URL)
     try:
-        for step in (delete_keys, write_new_keys, delete_encoded_key, watch_lag, add_versions, compare_figures, have_few_rights,
-                     empty_topic, delete_group):
+        for step in (delete_keys, write_new_keys, delete_encoded_key, delete_shown_keys, watch_lag, add_versions, compare_figures,
+                     have_few_rights, empty_topic, delete_group):
             step(page)
         expect("uncaught errors", [], page.seen("Runtime.exceptionThrown"))
     finally:

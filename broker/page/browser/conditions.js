@@ -10,6 +10,7 @@ const KINDS = [
     ['header', 'Header', 'name, name=value or tries>3'], ['field', 'Field', 'customer.id=7 or total>=20'],
 ];
 const SUFFIXES = ['', 2, 3, 4, 5, 6, 7, 8], EXAMPLE_LENGTH = 80;
+const MEANT_SIGNS = {'=>': '>=', '=<': '<=', '==': '=', '===': '=', '<>': '!=', '=!': '!=', '!==': '!='};
 
 // Returns pairs of a kind and a text. A link with an unknown kind must not match every record.
 export function conditionsOf(query) {
@@ -62,6 +63,10 @@ export async function hintsOn([kind, text], path, signal) {
         hints.push('A * stands only for itself.');
     if (!name || (kind !== 'field' && kind !== 'header'))
         return hints;
+    // The node cannot refuse all of these, because a value may begin with a sign.
+    const [signs = ''] = /[!=<>][!=<> ]*/.exec(text) ?? [], meant = MEANT_SIGNS[signs.replaceAll(' ', '')];
+    if (meant)
+        return [...hints, `“${signs.trim()}” is no comparison. Did you mean “${text.replace(signs.trim(), meant)}”?`];
     // Any field differs from this value, which nobody stores.
     const [line] = await head([...path, new URLSearchParams({[kind]: kind === 'field' ? `${name}!=\uffff` : name, lines: 1})], signal);
     if (!line)

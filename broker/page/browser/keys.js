@@ -2,8 +2,10 @@
 // The latest value of a key, and its earlier ones.
 import {KEY_FILE_BYTES_MAX, forEach, head, keyFile, list, nullIfMissing, shownName} from './files.js';
 import {briefOf, recordOf, recordTable, rowOf} from './record.js';
+import {rightsOn} from './rights.js';
 import {gapsOf, progressOf, search} from './search.js';
 import {counted, element, field, form, go, input, link, notice, submit, table} from './view.js';
+import {deleteKey} from './write.js';
 
 const SHOWN_MAX = 500;
 
@@ -52,14 +54,23 @@ async function listingOf(name, signal) {
         files.map(file => [link(decoded.get(file) ?? shownName(file), 'topics/keys', {name, file})]), 'No key has a value.');
 }
 
-export async function keys(main, {name, key, file}, signal) {
+function deletion(query, line, signal) {
+    return form([element('button.danger', 'Delete the key')], async () => {
+        const done = await deleteKey(query.name, line, signal);
+        if (done && !signal.aborted)
+            go('topics/keys', query, done);
+    });
+}
+
+export async function keys(main, query, signal) {
+    const {name, key} = query;
     main.append(form([field('Key', input('key', key), 'grow'), submit('Look up')], values => go('topics/keys', {name, ...values})));
-    if (key === undefined && file === undefined) {
+    if (key === undefined && query.file === undefined) {
         main.append(element('p.dim', 'Type a key as its row shows it. The first look-up reads the whole topic.'),
             form([element('button', 'List the keys')], () => listingOf(name, signal)));
         return;
     }
-    file ??= keyFile(bytesOf(key));
+    const file = query.file ?? keyFile(bytesOf(key));
     let found = key === undefined || bytesOf(file).length <= KEY_FILE_BYTES_MAX ? await lookUp(name, file, signal) : {};
     if (!found.line && key !== undefined)
         found = await searchKey(main, name, key, signal);
@@ -67,4 +78,6 @@ export async function keys(main, {name, key, file}, signal) {
         await list([name], signal); // A missing topic gives the same status as a missing key.
     main.append(found.line ? recordTable(element('div', rowOf(found.line, true))) : notice('warn', 'This key has no value.'),
         form([element('button', 'Show its history')], async () => historyOf(await found.history())));
+    if (found.line && (await rightsOn(['topic', name], signal)).allows('WRITE'))
+        main.append(deletion(query, found.line, signal));
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // Finds the partitions of a key's records. Clients differ in their hashes, and compaction works within one partition.
 // `members` are those of a line of .json or .decoded, each as JSON text.
-import {KEY_FILE_BYTES_MAX, head, keyFile, list, nullIfMissing} from './files.js';
+import {KEY_FILE_BYTES_MAX, head, keyFile, list, nullIfMissing, readTable} from './files.js';
 import {membersOf} from './json.js';
 import {hashOf, javaHash} from './partitioners.js';
 import {rightsOn} from './rights.js';
@@ -96,21 +96,40 @@ export async function newKeyPlacer(name, partitionCount, signal, source) {
 export const GUESSED_PLACING = 'The topic does not show how its producers choose partitions. New keys follow the hash of this topic, or else that of Java’s client.';
 export const BLIND_PLACING = 'You may not read the topic, so keys are placed as by Java’s client. Their other records may be in other partitions.';
 
+// Returns the partitions in which an open transaction hides records. Ask before a look-up, because it may end during that.
+export async function hidingPartitions(name, signal) {
+    return (await readTable([name, '.info'], signal)).filter(row => row.lso !== row.hwm).map(row => row.partition);
+}
+
+// A value follows any record of its key, but a tombstone must reach them all. Hidden records in the chosen partitions do no harm.
+export function doubtfulPartitions(hiding, members, found, chosen) {
+    return found.length > 0 && hasValue(members) ? [] : hiding.filter(partition => !chosen.includes(partition));
+}
+
+export function hiddenPlacing(doubtful) {
+    return doubtful.length > 0 && `An open transaction hides records in partition${doubtful.length > 1 ? 's' : ''} ${doubtful.join(', ')}. ` +
+        'A key may have a value there, which this would neither replace nor delete. To be sure, try again when the transaction has ended.';
+}
+
 // Returns a function from a record's members to partitions. A value belongs in the first one, and a tombstone in each.
-// If the function has `isBlind`, tell the user BLIND_PLACING before you write. The same holds for `hasGuessed` and GUESSED_PLACING.
+// If the function has `isBlind`, tell the user BLIND_PLACING before you write. The same holds for `hasGuessed` and GUESSED_PLACING,
+// and for the set `doubtful` and hiddenPlacing.
 export async function placer(name, signal, source) {
     const [partitions, rights] = await Promise.all([list([name], signal), rightsOn(['topic', name], signal)]);
     if (partitions.length === 1 || !rights.allows('READ'))
-        return Object.assign(async () => ['all'], {isBlind: partitions.length > 1});
-    const known = new Map();
+        return Object.assign(async () => ['all'], {isBlind: partitions.length > 1, doubtful: new Set()});
+    const known = new Map(), doubtful = new Set(), hiding = await hidingPartitions(name, signal);
     let placeNew;
-    async function find(members) {
-        const places = await placesOfKey(name, members, signal);
-        if (places.length > 0)
-            return [...new Set(places.map(place => place.partition))];
+    async function byHash(members) {
         placeNew ??= newKeyPlacer(name, partitions.length, signal, source);
         place.hasGuessed = (await placeNew).isGuess;
         return [(await placeNew)(members)];
+    }
+    async function find(members) {
+        const found = await placesOfKey(name, members, signal);
+        const chosen = found.length > 0 ? [...new Set(found.map(each => each.partition))] : await byHash(members);
+        doubtfulPartitions(hiding, members, found, chosen).forEach(partition => doubtful.add(partition));
+        return chosen;
     }
     async function place(members) {
         if (!hasKey(members))
@@ -120,5 +139,5 @@ export async function placer(name, signal, source) {
             known.set(question, await find(members));
         return known.get(question);
     }
-    return place;
+    return Object.assign(place, {doubtful});
 }

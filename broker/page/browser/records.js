@@ -51,8 +51,7 @@ class Records {
     drawn = new Map(); // It has the row of each line, so that an opened row stays open.
     lastShown = new Map(); // It has an offset for each partition.
 
-    constructor(query, partitions, signal) {
-        this.partitions = partitions;
+    constructor(query, signal) {
         this.query = query;
         this.partition = query.partition ?? 'all';
         this.selector = selectorOf(query);
@@ -60,6 +59,7 @@ class Records {
         this.conditions = [...conditionsOf(query), ...timesOf(query)];
         this.isSearch = this.conditions.length > 0;
         this.columns = columnsOf(query.columns);
+        this.partitions = partitionsOf(query.name, signal); // A wrong query has thrown by now, and leaves no request behind.
         this.resending = new Resending(query.name, signal);
         signal.addEventListener('abort', () => this.reading?.abort());
     }
@@ -68,8 +68,9 @@ class Records {
         return [this.query.name, ...isLive ? ['.follow'] : [], '.decoded', `${this.partition}@${selector}`];
     }
 
+    // With progress, the id of a live stream moves past transaction markers.
     searchPath(selector, isLive) {
-        return [...this.path(selector, isLive), new URLSearchParams(this.conditions)];
+        return [...this.path(selector, isLive), new URLSearchParams([...this.conditions, ...isLive ? [['progress', '']] : []])];
     }
 
     rowOf(line) {
@@ -224,10 +225,10 @@ class Records {
 }
 
 export async function records(main, query, signal) {
-    const {name} = query, listing = partitionsOf(name, signal), shown = new Records(query, listing, signal);
+    const {name} = query, shown = new Records(query, signal);
     shown.load();
     shown.resending.showReport();
-    const partitions = await listing;
+    const partitions = await shown.partitions;
     const live = input('live', 'on', {type: 'checkbox', checked: Boolean(query.live), onchange: () => live.form.requestSubmit()});
     const choices = form([
         conditionFields(query), partitionField(partitions, 'All', query.partition), rangeFields(query),

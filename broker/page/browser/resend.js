@@ -2,7 +2,7 @@
 // Sends a stored record again. Each part that the user leaves alone keeps its bytes.
 import {change, head, list, shownName, topicFile} from './files.js';
 import {indented, membersOf, oneLine} from './json.js';
-import {BLIND_PLACING, placer} from './placing.js';
+import {BLIND_PLACING, hiddenPlacing, placer} from './placing.js';
 import {recordOf} from './record.js';
 import {confirmed, element, field, form, input, link, notice, submit} from './view.js';
 
@@ -95,10 +95,11 @@ function originalNotice(record) {
 
 // Returns none if the user cancels.
 async function partitionsFor(name, members, signal) {
-    const partitionsOfKey = await placer(name, signal);
-    if (partitionsOfKey.isBlind && members.key !== 'null' && !await confirmed({title: 'Send the record?', losses: [BLIND_PLACING], action: 'Send it'}))
+    const partitionsOfKey = await placer(name, signal), partitions = await partitionsOfKey(members);
+    const doubt = partitionsOfKey.isBlind && members.key !== 'null' ? BLIND_PLACING : hiddenPlacing([...partitionsOfKey.doubtful]);
+    if (doubt && !await confirmed({title: 'Send the record?', losses: [doubt], action: 'Send it'}))
         return [];
-    return (await partitionsOfKey(members)).slice(0, members.payload === 'null' ? Infinity : 1);
+    return partitions.slice(0, members.payload === 'null' ? Infinity : 1);
 }
 
 export async function resend(main, {name, from}, signal) {

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Sends all matches of a search again. A report in the tab's storage is written before and after each request, so it survives a reload.
 // It lists places as `sent`, `doubtful` or `unsent`.
+// A duplicated tab has a copy of the report. So the right to send the rest is a ticket in the storage that all tabs share,
+// and each change of the report replaces that ticket.
 import {change, topicFile} from './files.js';
 import {planOf} from './resend_plan.js';
 import {button, confirmed, counted, element, field, form, input, notice, number, submit, table} from './view.js';
@@ -8,6 +10,8 @@ import {button, confirmed, counted, element, field, form, input, notice, number,
 const FATES = {sent: 'Sent', doubtful: 'Perhaps sent', unsent: 'Not sent'};
 
 let running = null; // A request goes on when the user leaves its view.
+
+const isOutdated = report => Boolean(report?.ticket) && localStorage.getItem(report.ticket) === null;
 
 // The words are those of fate_describe in fs/kinds/records/append_send.c.
 const storedNothing = ({status, message}) => !/(are|may be) stored/.test(message) && (status < 500 || message.includes('nothing is stored'));
@@ -46,8 +50,17 @@ export class Resending {
         }
     }
 
+    // Returns false if another tab has taken the rest over.
     save(report) {
-        sessionStorage.setItem(this.storageKey, JSON.stringify(report));
+        const last = this.load(), ticket = report.unsent.length > 0 && `resending ${crypto.getRandomValues(new Uint32Array(4))}`;
+        if (isOutdated(last))
+            return false;
+        if (ticket)
+            localStorage.setItem(ticket, '');
+        sessionStorage.setItem(this.storageKey, JSON.stringify({...report, ticket}));
+        if (last?.ticket)
+            localStorage.removeItem(last.ticket);
+        return true;
     }
 
     // An open report comes first, because a new run would send its records a second time.
@@ -74,6 +87,8 @@ export class Resending {
     }
 
     async run(order, earlier) {
+        if (isOutdated(earlier))
+            return this.showReport();
         const {signal} = this.work = new AbortController(), warn = event => event.preventDefault();
         this.say('Reading…');
         this.bar.hidden = false;
@@ -109,7 +124,8 @@ export class Resending {
             const taken = new Set(places), unsent = report.unsent.filter(place => !taken.has(place));
             const movedTo = fate => ({...report, unsent, [fate]: report[fate].concat(places), reason: ''});
             this.say(element('progress', {max: total, value: report.sent.length}), ` Sent ${number(report.sent.length)} of ${counted(total, 'record')}…`);
-            this.save(movedTo('doubtful'));
+            if (!this.save(movedTo('doubtful')))
+                return;
             for (const partition of partitions) {
                 try {
                     await change('POST', [topicFile(topic), '.json', partition], body);
@@ -135,11 +151,12 @@ export class Resending {
             this.panel.replaceChildren();
         });
         this.panel.replaceChildren(element('div.report',
+            isOutdated(report) && notice('bad', 'Another tab has gone on with these records, so this report is out of date. That tab says what was sent.'),
             notice(open > 0 ? 'warn' : 'good', `Sent ${number(sent.length)} of ${counted(sent.length + open, 'record')} to ${topics.join(', ')}. `, reason),
             element('p', `The search was: ${[...new URLSearchParams(order.conditions)].map(pair => pair.join(' ')).join(', ') || 'all records'}. The offsets are those of the originals.`),
             element('dl.card', Object.entries(FATES).filter(([fate]) => report[fate].length > 0).flatMap(
                 ([fate, words]) => [element('dt', `${words}: ${number(report[fate].length)}`), element('dd', element('pre', rangesOf(report[fate])))])),
             doubtful.length > 0 && element('p', 'The node did not confirm the records under “Perhaps sent”. Look for them in their new topic: they are not sent a second time.')),
-        form([unsent.length > 0 && submit('Send the rest'), close], () => this.run(order, this.load())), this.bar);
+        form([unsent.length > 0 && !isOutdated(report) && submit('Send the rest'), close], () => this.run(order, this.load())), this.bar);
     }
 }

@@ -2,7 +2,7 @@
 // Decides where each match of a search goes. All matches are read first, so that the user agrees to exactly these records.
 import {forEach, list, nullIfMissing, topicFile} from './files.js';
 import {membersOf} from './json.js';
-import {BLIND_PLACING, GUESSED_PLACING, placer} from './placing.js';
+import {BLIND_PLACING, GUESSED_PLACING, hiddenPlacing, placer} from './placing.js';
 import {recordOf} from './record.js';
 import {isEmptyLetter, originOf} from './resend.js';
 import {gapsOf, progressOf, search} from './search.js';
@@ -55,9 +55,8 @@ async function place(source, topic, copies, say, signal) {
         copy.partitions = (await partitionsOfKey(copy.members)).slice(0, copy.isTombstone ? Infinity : 1);
         say(`Finding partitions in ${topic}… ${number(++count)} of ${number(copies.length)}.`);
     });
-    if (partitionsOfKey.hasGuessed)
-        return [`${topic}: ${GUESSED_PLACING}`];
-    return partitionsOfKey.isBlind ? [`${topic}: ${BLIND_PLACING}`] : [];
+    const {isBlind, hasGuessed, doubtful} = partitionsOfKey;
+    return [isBlind && BLIND_PLACING, hasGuessed && GUESSED_PLACING, hiddenPlacing([...doubtful])].filter(Boolean).map(text => `${topic}: ${text}`);
 }
 
 // A key's records have the same first partition, so they keep their order.

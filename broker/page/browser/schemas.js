@@ -55,6 +55,16 @@ export async function topicSchemas(main, {name}, signal) {
         main.append(element('p.links', additions));
 }
 
+// The node words a refusal as the failure of a write to a file.
+function refused(error) {
+    if (error.status !== 400)
+        throw error;
+    const reason = error.message.replace(/^Invalid argument: /, '')
+        .replace(/^it cannot read what was written before/, 'consumers with this schema could not read earlier records')
+        .replace(/^what it writes cannot be read by programs that have the last one/, 'consumers with the latest version could not read the new records');
+    throw new Error(`The version was not added: ${reason}.`);
+}
+
 // The form begins with the version that is shown. `row` is its row of .versions.
 function versionForm(name, row, text, signal) {
     const area = (areaName, value, rows) => element('textarea', {name: areaName, value, rows, required: true, spellcheck: false});
@@ -64,7 +74,7 @@ function versionForm(name, row, text, signal) {
         field('Type', select('schemaType', TYPES, row?.type)), submit('Add the version'),
     ], async ({schema, schemaType, references = '[]'}) => {
         const newest = async () => (await versionsOf(name, signal)).at(-1)?.version, before = await newest();
-        await change('PUT', ['.schemas', name, 'new'], JSON.stringify({schema, schemaType, references: JSON.parse(references)}) + '\n');
+        await change('PUT', ['.schemas', name, 'new'], JSON.stringify({schema, schemaType, references: JSON.parse(references)}) + '\n').catch(refused);
         if (await newest() === before)
             return notice('warn', 'The subject has this schema already, so no version was added.');
         go('schemas/subject', {name}, 'The version is added.');

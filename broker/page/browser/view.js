@@ -110,7 +110,13 @@ export function form(fields, act) {
 // With `typed`, the user must type that name first. The dialog belongs to the view, and goes away with it.
 export function confirmed({title, losses, action, typed}) {
     const agree = Object.assign(button(action, () => dialog.close('agreed')), {className: 'danger', disabled: Boolean(typed)});
-    const proof = typed && input('typed', '', {oninput: () => agree.disabled = proof.value.trim() !== typed});
+    function onkeydown(event) {
+        if (event.key !== 'Enter' || event.isComposing)
+            return;
+        event.preventDefault(); // The key would also press the button that gets the focus back.
+        agree.click();
+    }
+    const proof = typed && input('typed', '', {onkeydown, oninput: () => agree.disabled = proof.value.trim() !== typed});
     const dialog = element('dialog', {ariaLabel: title}, element('h2', title),
         losses.filter(Boolean).map(loss => loss instanceof Node ? loss : element('p', loss)),
         proof && field(`Type “${typed}” to go on`, proof), element('p.actions', button('Cancel', () => dialog.close()), agree));

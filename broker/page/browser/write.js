@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 // Writes one record, as a line of .decoded.
 import {change, nullIfMissing, read, readLines} from './files.js';
-import {oneLine} from './json.js';
-import {BLIND_PLACING, newKeyPlacer, placesOfKey, placesOfShownKey} from './placing.js';
+import {membersOf, oneLine} from './json.js';
+import {BLIND_PLACING, doubtfulPartitions, hiddenPlacing, hidingPartitions, newKeyPlacer, placesOfKey, placesOfShownKey} from './placing.js';
 import {recordOf} from './record.js';
 import {partitionsOf} from './records.js';
 import {headerOf, resend} from './resend.js';
@@ -45,28 +45,34 @@ function membersFor(name, format, text) {
 
 const partitionsText = places => [...new Set(places.map(place => `partition ${place.partition}`))].join(' and ');
 
+async function ifAgreed(places, ...losses) {
+    return !losses.some(Boolean) || await confirmed({title: 'Write the record anyway?', losses, action: 'Write'}) ? places : [];
+}
+
 // Returns the places to write to, and none if the user has cancelled.
 async function placesFor(name, partitionCount, {partition, key, keyFormat, valueFormat}, value, signal) {
     const asked = {partition, key: membersFor('key', key === '' ? 'null' : keyFormat, key)}, members = {...asked.key, ...value};
     const isTombstone = valueFormat === 'null', isChosen = partition !== 'all' || partitionCount === 1, isEncoded = keyFormat === 'schema';
-    const ifAgreed = async (loss, places) => await confirmed({title: 'Write the record anyway?', losses: [loss], action: 'Write'}) ? places : [];
     if (key === '' || (isChosen && !isTombstone))
         return [asked];
     if (!(await rightsOn(['topic', name], signal)).allows('READ'))
-        return isChosen ? [asked] : ifAgreed(BLIND_PLACING, [asked]);
+        return isChosen ? [asked] : ifAgreed([asked], BLIND_PLACING);
+    const hiding = partitionCount > 1 ? await hidingPartitions(name, signal) : [];
     let found = isEncoded ? [] : await placesOfKey(name, members, signal);
     if (found.length === 0 && (isEncoded || isTombstone))
         found = await placesOfShownKey(name, key, signal);
+    const doubtOn = places => hiddenPlacing(doubtfulPartitions(hiding, members, found, places.map(place => place.partition)));
     if (found.length === 0) {
         if (!isChosen && !isEncoded)
             asked.partition = (await newKeyPlacer(name, partitionCount, signal))(members);
-        return isTombstone ? ifAgreed('No record with this key was found, so the tombstone may delete nothing.', [asked]) : [{...asked, isNew: true}];
+        return ifAgreed([{...asked, isNew: !isTombstone}],
+            isTombstone && 'No record with this key was found, so the tombstone may delete nothing.', doubtOn([asked]));
     }
     if (!isTombstone)
         return [found[0]];
     const reached = found.filter(place => ['all', place.partition].includes(partition)), places = reached.length > 0 ? reached : [asked];
     const missed = found.filter(place => place.hasValue && !reached.includes(place));
-    return missed.length === 0 ? places : ifAgreed(`The key keeps its value in ${partitionsText(missed)}. “By the key” deletes it everywhere.`, places);
+    return ifAgreed(places, missed.length > 0 && `The key keeps its value in ${partitionsText(missed)}. “By the key” deletes it everywhere.`, doubtOn(places));
 }
 
 async function store(name, places, members) {
@@ -80,6 +86,20 @@ async function store(name, places, members) {
     return notice('good', `The record is stored${partition === 'all' ? '' : ` in ${partitionsText(places)}`}. `,
         isNew && 'No earlier record with this key was found. ',
         link('Show the newest records', 'topics/records', {name, partition: places.length > 1 ? 'all' : partition}));
+}
+
+// Deletes the key of a line of .decoded. Returns what was done, or null if the user has cancelled.
+export async function deleteKey(name, line, signal) {
+    const {key, key_b64, key_schema_id} = membersOf(line), tombstone = {key, key_b64, key_schema_id};
+    const hiding = await hidingPartitions(name, signal), places = await placesOfKey(name, tombstone, signal);
+    if (places.length === 0)
+        throw new Error('No record with this key was found, so nothing was written.');
+    if (!await confirmed({title: 'Delete this key?', action: 'Delete', losses: [
+        `This writes a tombstone to ${partitionsText(places)}. The key’s earlier records stay until compaction or retention removes them.`,
+        hiddenPlacing(doubtfulPartitions(hiding, tombstone, places, places.map(place => place.partition)))]}))
+        return null;
+    await store(name, places, {payload: 'null'});
+    return `A tombstone is stored in ${partitionsText(places)}.`;
 }
 
 const headersOf = text => text.split('\n').filter(line => line.trim() !== '').flatMap(headerOf);
