@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # A cluster of an older release is upgraded node by node while producers and groups work: no record and no committed
 # offset is lost, the metadata level rises with the last node, and clients are told by listener from then on.
+# Before and after that load, nodes go back in place where the guide says so.
 # Usage: upgrade.sh RELEASE
 limit_seconds=500
 . "$(dirname "$0")/../harness.sh"
@@ -9,10 +10,30 @@ limit_seconds=500
 . "$(dirname "$0")/clients.sh"
 
 release=${1:-} . "$(dirname "$0")/../released.sh"
+. "$source_root/tests/manual/way_back.bash"
 new=$TOPICFS
 clients_build
 cluster_open 3
 TOPICFS=$TOPICFS_OLD cluster_start
+
+steps=0
+has_all_steps() {
+    [ "$(timeout 30 cat "$(mount_of "$1")/steps/0")" = "$(seq "$steps")" ]
+}
+# replace_program NUMBER PROGRAM WHEN: each program on the way adds a record.
+replace_program() {
+    member_stop "$1"
+    TOPICFS=$2 member_start "$1" || finish
+    check "node $1 is in sync $3" wait_for 30 all_in_sync steps 1 3
+    check "it takes a record $3" append_line "$(mount_of "$1")/steps/0" $((++steps))
+    check "and shows all records $3" wait_for 20 has_all_steps "$1"
+}
+make_topic steps 1
+if goes_back_while_mixed; then
+    replace_program 2 "$new" 'on trial'
+    replace_program 2 "$TOPICFS_OLD" 'after the trial'
+fi
+
 plain_kind=unordered # journal.h: the leaders that stop are of the old release, which does not prepare a move
 clients_begin
 # The first release kept groups with a negative hash in another partition than Apache Kafka: these two, not `readers`.
@@ -102,5 +123,10 @@ for number in "${NODES[@]}"; do
     offsets_stand "after another restart of node $number"
 done
 clients_end
+if goes_back_afterwards; then
+    for number in "${NODES[@]}"; do replace_program "$number" "$TOPICFS_OLD" 'back on the old release'; done
+    offsets_stand 'back on the old release'
+    check 'the old release reads the transactions of the new one' wait_for 20 committed_are "$committed"
+fi
 for number in "${NODES[@]}"; do member_stop "$number"; done
 finish

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
 # The data directory of one node of an older release opens whole, after a clean stop and after kill -9: upgrade.sh RELEASE
-# Each release after the first also hands its mount over, with open files.
+# Each release after the first also hands its mount over, with open files. The node goes back in place where the guide says so.
 limit_seconds=300
 . "$(dirname "$0")/../harness.sh"
 needs kcat
 release=${1:-} . "$(dirname "$0")/../released.sh"
+. "$source_root/tests/manual/way_back.bash"
 
 seq -f 'line %06g of a log that fills several segments' 100000 > "$TEST_DIR/lines"
 is_first_release() {
@@ -73,6 +74,24 @@ hand_over() {
     stop_node
 }
 
+level() {
+    awk '$1 == "topicfs.version" { print $2 }' "$MOUNT/.cluster/features"
+}
+
+# The old program adds segments, which the new program's list of segments does not name.
+go_back_and_forth() {
+    { cat "$TEST_DIR/lines"; echo new; } > "$TEST_DIR/expected"
+    TOPICFS=$TOPICFS_OLD start_node log.segment.bytes=1048576
+    check_same 'going back keeps the records of both releases' "$TEST_DIR/expected" "$MOUNT/orders/0"
+    check_equal 'and the group offset' 42 "$(cat "$MOUNT/.groups/billing/orders/0")"
+    check_newer_data 'gone back'
+    cat "$TEST_DIR/lines" >> "$MOUNT/orders/0"
+    stop_node
+    start_node
+    check_same 'a second upgrade has all records' <(cat "$TEST_DIR"/{expected,lines}) "$MOUNT/orders/0"
+    stop_node
+}
+
 endings=(stop_node kill_node)
 if ! is_first_release; then
     endings+=(hand_over)
@@ -88,6 +107,7 @@ for ending in "${endings[@]}"; do
     kcat -P -b "$BOOTSTRAP" -t orders -p 1 -z zstd -X enable.idempotence=true < "$TEST_DIR/lines"
     echo 42 > "$MOUNT/.groups/billing/orders/0"
     is_first_release || write_newer_data
+    old_level=$(level)
     $ending
     for start in first second; do
         when="$ending, $start start"
@@ -106,8 +126,15 @@ for ending in "${endings[@]}"; do
             check "$when: the directory keeps its mark" test -e "$TEST_DIR/data/topicfs.origin"
         fi
         [ $start = first ] || check "$when: a record is appended" append_line "$MOUNT/orders/0" new
+        new_level=$(level)
         stop_node
     done
+    if goes_back_afterwards; then
+        check_equal "$ending: the old release supports the level" "$old_level" "$new_level"
+        [ "$ending" != stop_node ] || go_back_and_forth
+    else
+        check "$ending: the level has risen, which bars the way back" test "${old_level:-0}" -lt "$new_level"
+    fi
     rm -rf "$TEST_DIR/data"
 done
 finish
