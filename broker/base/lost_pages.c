@@ -5,14 +5,15 @@
 #include "base/lost_pages.h"
 
 #include "base/memory.h"
+#include "base/page_size.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
-/* The kernel drops only whole folios. With pages of 4 KiB none is larger than this. */
-enum { PIECE_BYTES = 2 << 20 };
+enum { COMPARED_BYTES = 2 << 20 }; /* At a time. */
 
 /* A filesystem that has turned read-only refuses this. Mounting it again drops the pages. */
 void lost_pages_mark(int directory)
@@ -51,25 +52,34 @@ static enum error piece_evict(struct storage_file *file, const char *path, uint6
     /* The kernel keeps a dirty folio, and a part of that may be from the failed sync. */
     enum error error = storage_write_back(file, true);
     if (error == ERROR_NONE &&
-        posix_fadvise(descriptor, (off_t)begin, PIECE_BYTES, POSIX_FADV_DONTNEED) != 0)
+        posix_fadvise(descriptor, (off_t)begin, (off_t)huge_page_bytes(), POSIX_FADV_DONTNEED) != 0)
         error = ERROR_STORAGE;
     storage_descriptor_release(file);
     return error;
 }
 
+static bool is_stored(struct storage_file *file, uint64_t at, const uint8_t *cached, size_t size,
+                      uint8_t *scratch)
+{
+    for (size_t done = 0, got = 0; done < size; done += got) {
+        size_t wanted = MIN(size - done, COMPARED_BYTES);
+        if (storage_read(file, at + done, scratch, wanted, &got) != ERROR_NONE || got != wanted ||
+            memcmp(cached + done, scratch, got) != 0)
+            return false;
+    }
+    return true;
+}
+
 static enum error piece_rewrite(struct storage_file *file, const char *path, uint64_t at,
                                 size_t size)
 {
-    uint8_t *cached = memory_allocate_raw(2 * size);
+    uint8_t *cached = memory_allocate_raw(size + MIN(size, COMPARED_BYTES));
     if (cached == NULL)
         return ERROR_OUT_OF_MEMORY;
-    uint8_t *stored = cached + size;
-    size_t stored_size = 0;
     enum error error = storage_read(file, at, cached, size, &size);
     if (error == ERROR_NONE)
-        error = piece_evict(file, path, at - at % PIECE_BYTES);
-    if (error == ERROR_NONE && (storage_read(file, at, stored, size, &stored_size) != ERROR_NONE ||
-                                stored_size != size || memcmp(cached, stored, size) != 0)) {
+        error = piece_evict(file, path, at - at % huge_page_bytes());
+    if (error == ERROR_NONE && !is_stored(file, at, cached, size, cached + size)) {
         error = storage_write(file, at, cached, size);
         if (error == ERROR_NONE)
             error = storage_sync(file);
@@ -85,7 +95,8 @@ enum error lost_pages_rewrite(struct storage_file *file, const char *path, uint6
     if (!may_have_lost_pages(file))
         return ERROR_NONE;
     while (error == ERROR_NONE && at < end) {
-        uint64_t next = at - at % PIECE_BYTES + PIECE_BYTES;
+        /* The kernel drops only whole folios, so a piece must have all bytes of one. */
+        uint64_t next = at - at % huge_page_bytes() + huge_page_bytes();
         error = piece_rewrite(file, path, at, (size_t)((next < end ? next : end) - at));
         at = next;
     }

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/memory.h"
+#include "base/page_size.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -32,14 +33,6 @@ struct held_file {
     uint64_t size;
     int64_t deadline_ms;
 };
-
-/* A cut inside a folio of the page cache zeroes the rest of it, which sendfile(2) may have left in
- * a socket. No folio crosses a multiple of the huge page size: 2 MiB with pages of 4 KiB. */
-static uint64_t step_bytes(void)
-{
-    uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
-    return page * (page / sizeof(void *));
-}
 
 static bool may_hold(struct reclaimer *reclaimer, int descriptor)
 {
@@ -74,7 +67,7 @@ static struct held_file *file_hold(struct reclaimer *reclaimer, int parent, cons
     struct stat status;
     if (reclaimer->held_count >= HELD_FILES_MAX || !may_hold(reclaimer, parent) ||
         fstatat(parent, path, &status, AT_SYMLINK_NOFOLLOW) != 0 || !S_ISREG(status.st_mode) ||
-        status.st_nlink != 1 || (uint64_t)status.st_size <= 2 * step_bytes())
+        status.st_nlink != 1 || (uint64_t)status.st_size <= 2 * huge_page_bytes())
         return NULL;
     struct held_file *file = memory_allocate(sizeof *file);
     if (file == NULL)
@@ -104,7 +97,9 @@ static void file_shorten(struct thread_pool *pool, struct list *job, void **sess
     (void)session;
     struct reclaimer *reclaimer = container_of(pool, struct reclaimer, pool);
     struct held_file *file = container_of(job, struct held_file, link);
-    uint64_t step = step_bytes();
+    /* A cut inside a folio of the page cache zeroes the rest of it, which sendfile(2) may have left
+     * in a socket. */
+    uint64_t step = huge_page_bytes();
     while (file->size > 0 && clock_now_ms() < file->deadline_ms &&
            may_hold(reclaimer, file->descriptor)) {
         (void)poll(NULL, 0, PAUSE_MS);

@@ -3,6 +3,7 @@
 #include "log/log_state.h"
 
 #include "base/assertion.h"
+#include "base/page_size.h"
 #include "log/journal/journal.h"
 #include "log/log_resume.h"
 
@@ -11,7 +12,6 @@
 enum {
     SYNC_SEGMENTS_MAX = 8,
     OPEN_TRIES = 3,
-    PAGE_BYTES = 4096,
 };
 
 bool log_needs_sync(const struct log *log)
@@ -95,8 +95,8 @@ bool log_sync_begin_range(struct log *log, uint64_t bytes, struct log_sync *sync
     if (log->failed || oldest == NULL)
         return false;
     uint64_t size = unwritten_of(oldest) < bytes ? unwritten_of(oldest) : bytes;
-    if (size > PAGE_BYTES) /* The next append would make the last page dirty again. */
-        size -= (oldest->sync_bytes + size) % PAGE_BYTES;
+    if (size > page_bytes()) /* The next append would make the last page dirty again. */
+        size -= (oldest->sync_bytes + size) % page_bytes();
     *sync = (struct log_sync){.log = log,
                               .end_offset = -1,
                               .segments = {segment_ref(oldest)},

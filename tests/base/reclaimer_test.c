@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Removed files are freed in steps, and whoever can still read them sees every byte. */
+#include "base/page_size.h"
 #include "base/reclaimer.h"
 #include "base/tree_removal.h"
 
@@ -14,10 +15,13 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
-enum { STEP = 2 << 20, SIZE = 4 * STEP + 5000, SAMPLE = 16384 };
+/* The file has data around the end of its first step, and holes elsewhere. */
+enum { DATA = 4 << 20, SAMPLE = 16384 };
+#define STEP ((off_t)huge_page_bytes())
+#define SIZE (4 * STEP + 5000)
 
 static char path[] = "/var/tmp/topicfs-reclaimer-XXXXXX";
-static char contents[SIZE], got[SIZE];
+static char contents[DATA], got[DATA];
 static int root, watcher;
 static struct storage storage;
 static struct reclaimer reclaimer;
@@ -30,8 +34,9 @@ static int set_up(void **state)
     root = open(path, O_RDONLY);
     assert_int_equal(mkdirat(root, "log", 0700), 0);
     int file = openat(root, "log/a", O_WRONLY | O_CREAT, 0600);
-    memset(contents, 'x', SIZE);
-    assert_int_equal(write(file, contents, SIZE), SIZE);
+    memset(contents, 'x', DATA);
+    assert_int_equal(pwrite(file, contents, DATA, STEP - DATA / 2), DATA);
+    assert_int_equal(ftruncate(file, SIZE), 0);
     assert_int_equal(close(file), 0);
     watcher = openat(root, "log/a", O_PATH); /* It shows the size, and is no reader. */
     storage.full_count = 0;
@@ -52,7 +57,7 @@ static off_t size_after_removing(const char *name)
     struct statfs disk;
     assert_int_equal(fstatfs(root, &disk), 0);
     if ((disk.f_type != EXT4_SUPER_MAGIC && disk.f_type != XFS_SUPER_MAGIC) ||
-        (uint64_t)disk.f_bavail * (uint64_t)disk.f_frsize < 2ULL << 30 || getpagesize() != 4096)
+        (uint64_t)disk.f_bavail * (uint64_t)disk.f_frsize < (2ULL << 30) + SIZE)
         skip();
     assert_int_equal(tree_remove_paced(root, name, &reclaimer), ERROR_NONE);
     assert_int_equal(faccessat(root, name, F_OK, 0), -1);
@@ -76,8 +81,8 @@ static void a_reader_keeps_all_bytes(void **state)
     (void)state;
     int reader = openat(root, "log/a", O_RDONLY);
     assert_int_equal(size_after_removing("log/a"), SIZE);
-    assert_int_equal(read(reader, got, SIZE), SIZE);
-    assert_memory_equal(got, contents, SIZE);
+    assert_int_equal(pread(reader, got, DATA, STEP - DATA / 2), DATA);
+    assert_memory_equal(got, contents, DATA);
     assert_int_equal(close(reader), 0);
 }
 

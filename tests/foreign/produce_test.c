@@ -120,13 +120,23 @@ static void writers_learn_of_new_partitions(void **state)
     }
 }
 
-/* The kernel answers such a write(2) with the size of its first piece, and no error. */
-static void the_rest_of_a_large_write_is_not_stored_again(void **state)
+static int page = 4096;
+
+int fake_page_size(void) __asm__("getpagesize");
+
+int fake_page_size(void)
+{
+    return page;
+}
+
+/* The first piece is shortest where the writer's buffer begins with the last byte of a page. */
+static void fail_after_first_piece(void **state)
 {
     struct text piece = {0};
     for (int i = 0; i < 16; i++)
-        text_add(&piece, "{\"topic\":\"orders\",\"payload\":\"%65504d\"}\n", i);
-    assert_int_equal(piece.size, 1 << 20);
+        text_add(&piece, "{\"topic\":\"orders\",\"payload\":\"%*d\"}\n",
+                 65504 - page / 16 + (i == 0), i);
+    assert_int_equal(piece.size, (1 << 20) - page + 1);
     for (int kind = 0; kind < 2; kind++) {
         const char *rest = kind == 0 ? "a\n" : RECORD "commit\n";
         struct scene *s = scene_begin(state, KAFKA_2_8, kind == 0 ? "orders/0" : ".tx");
@@ -144,6 +154,15 @@ static void the_rest_of_a_large_write_is_not_stored_again(void **state)
         scene_end(s);
     }
     text_done(&piece);
+}
+
+/* The kernel answers such a write(2) with the size of its first piece, and no error. */
+static void the_rest_of_a_large_write_is_not_stored_again(void **state)
+{
+    for (int kib = 64; kib >= 4; kib /= 4) {
+        page = kib << 10;
+        fail_after_first_piece(state);
+    }
 }
 
 static void kafka_0_10_refuses_with_a_reason(void **state)

@@ -28,6 +28,7 @@ foreach name : [
     'journal_search_test',
     'journal_test',
     'key_map_test',
+    'page_sizes_test',
     'log_append_run_test',
     'log_committed_test',
     'log_append_test',

@@ -10,6 +10,7 @@
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/crc32c.h"
+#include "base/page_size.h"
 #include "base/report.h"
 #include "base/table.h"
 #include "log/checkpoint_table.h"
@@ -27,8 +28,7 @@ enum {
     COMPARED_BYTES = 16 << 10, /* At a time. */
     /* With fewer free bytes than so many times the journal's, the replay spares space. */
     FREE_SPACE_FACTOR = 8,
-    PAGE_BYTES = 4096,
-    TAILS_MAX = 4096, /* Only so many targets hold back a page, which bounds the memory. */
+    TAILS_BYTES_MAX = 16 << 20, /* For the pages that all targets hold back. */
 };
 
 /* A segment that entries name. */
@@ -138,8 +138,8 @@ static enum error target_get(struct replay *replay, const uint8_t *entry, const 
     *ret_target = target;
     if (target != NULL)
         return ERROR_NONE;
-    bool holds_tail = HASH_COUNT(replay->targets) < TAILS_MAX;
-    target = memory_allocate(sizeof *target + (holds_tail ? PAGE_BYTES : 0));
+    bool holds_tail = HASH_COUNT(replay->targets) < TAILS_BYTES_MAX / page_bytes();
+    target = memory_allocate(sizeof *target + (holds_tail ? page_bytes() : 0));
     if (target == NULL)
         return ERROR_OUT_OF_MEMORY;
     target->holds_tail = holds_tail;
@@ -213,15 +213,15 @@ static enum error pages_write(struct replay *replay, struct target *target, uint
     bool follows = position == target->tail_position + target->tail_size;
     enum error error = follows ? ERROR_NONE : tail_write(replay, target);
     for (size_t at = 0, size; error == ERROR_NONE && at < bytes.size; at += size) {
-        size_t left = bytes.size - at, room = PAGE_BYTES - (position + at) % PAGE_BYTES;
-        if (room == PAGE_BYTES && left >= PAGE_BYTES) {
-            size = left - left % PAGE_BYTES;
+        size_t left = bytes.size - at, room = page_bytes() - (position + at) % page_bytes();
+        if (room == page_bytes() && left >= page_bytes()) {
+            size = left - left % page_bytes();
             error =
                 target_restore(replay, target, position + at, slice_from(bytes.data + at, size));
             continue;
         }
         size = left < room ? left : room;
-        ASSERT(target->tail_size + size <= PAGE_BYTES);
+        ASSERT(target->tail_size + size <= page_bytes());
         memcpy(target->tail + target->tail_size, bytes.data + at, size);
         target->tail_position = position + at - target->tail_size;
         target->tail_size += size;

@@ -4,6 +4,7 @@
 #ifndef FS_APPEND_H
 #define FS_APPEND_H
 
+#include "base/page_size.h"
 #include "fs/kinds/records/appender.h"
 #include "fs/process/writer.h"
 
@@ -15,11 +16,11 @@ void append_write(struct tree *tree, struct fuse_req *fuse, struct open_file *fi
 /* For file_ops.write_refused. */
 void append_write_refused(struct tree *tree, struct open_file *file, struct slice bytes);
 
-/* Whether a request of that size may be a piece of a larger write(2), which the kernel cut at 256
- * pages, the first of which need not be whole. */
+/* Whether a request of that size may be a piece of a larger write(2), which the kernel cut after
+ * 1 MiB of pages. The first page need not be whole. */
 static inline bool append_may_be_cut(size_t size)
 {
-    return size > (size_t)255 * 4096;
+    return size > (1 << 20) - page_bytes();
 }
 
 /* fsync(2): the tail becomes a record. Then everything in the file's partition, or in the
