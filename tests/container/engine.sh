@@ -39,6 +39,7 @@ needs podman runc ip iptables nsenter /usr/lib/podman/netavark /usr/lib/podman/a
     skip_all "$TEST_NAME: no container can run here, because /sys/fs/cgroup has no control groups"
 
 IMAGE=localhost/topicfs
+ENGINE=podman # docker.bash has another one, for the functions that start, stop and inspect a container.
 ENGINE_API_PID=
 
 outside() {
@@ -94,8 +95,8 @@ engine_start() {
         engine_configure
 }
 
-engine_build_image() {
-    local context=$TEST_DIR/engine/context build=$TEST_DIR/engine/build program
+engine_make_context() {
+    local context=$1 build=$TEST_DIR/engine/build program
     rm -rf "$context" "$build"
     mkdir -p "$context" "$build/broker/daemon"
     for program in "${TOPICFS%/*}"/topicfs-*; do
@@ -103,7 +104,12 @@ engine_build_image() {
     done
     ln -s "$(realpath "$TOPICFS")" "$build/broker/daemon/topicfs"
     sed '/^FROM scratch/,$!d' "$source_root/examples/container/Containerfile" > "$context/Containerfile"
-    if ! "$source_root/examples/container/root.sh" "$build" "$context/image" ||
+    "$source_root/examples/container/root.sh" "$build" "$context/image"
+}
+
+engine_build_image() {
+    local context=$TEST_DIR/engine/context
+    if ! engine_make_context "$context" ||
         ! podman build -q --layers=false --build-context "root=$context" -t "$IMAGE" "$context" > /dev/null; then
         fail 'the image is made'
         finish
@@ -122,13 +128,13 @@ make_image() {
 }
 
 start_container() {
-    podman run -d --name "$@" > /dev/null && return
+    "$ENGINE" run -d --name "$@" > /dev/null && return
     fail "the container $1 starts"
     finish
 }
 
 container_runs() {
-    [ "$(podman container inspect -f '{{.State.Running}}' "$1")" = true ]
+    [ "$("$ENGINE" container inspect -f '{{.State.Running}}' "$1")" = true ]
 }
 
 container_ended() {
@@ -136,15 +142,15 @@ container_ended() {
 }
 
 container_status() {
-    podman container inspect -f '{{.State.ExitCode}}' "$1"
+    "$ENGINE" container inspect -f '{{.State.ExitCode}}' "$1"
 }
 
 container_address() {
-    podman container inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' "$1"
+    "$ENGINE" container inspect -f '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}' "$1"
 }
 
 container_log() {
-    podman logs "$1" 2>&1
+    "$ENGINE" logs "$1" 2>&1
 }
 
 log_has() {
@@ -153,7 +159,7 @@ log_has() {
 
 stop_container() {
     local status
-    podman stop -t $((20 * ${PATIENCE:-1})) "$1" > /dev/null
+    "$ENGINE" stop -t $((20 * ${PATIENCE:-1})) "$1" > /dev/null
     status=$(container_status "$1")
     [ "$status" = 0 ] || fail "the container $1 stopped cleanly (status $status)"
 }
