@@ -193,8 +193,7 @@ static void assert_reported(const struct fault *fault, const char *place)
     assert_null(strstr(filed, "SSSS"));
     if (fault->run != fill_standard_error && fault->run != assert_with_full_pipe)
         assert_has(said, filed);
-    const char *to_names =
-        "echo \"$0\" | sed -n 's/^  victim+//p' | addr2line -fie /proc/$PPID/exe";
+    const char *to_names = "echo \"$0\" | sed -n 's/^  victim+//p' | addr2line -fie \"$VICTIM\"";
     assert_int_equal(program_run("/bin/sh", "-c", to_names, filed), 0);
     assert_has(said, fault->name);
 }
@@ -211,6 +210,9 @@ static void threads_that_crash_together_write_one_report(void **state)
     for (int round = 0; round < 20; round++) {
         assert_int_equal(WTERMSIG(victim_run(&faults[0], "rivals")), SIGSEGV);
         assert_has(filed, "backtrace:\n  victim+0x");
+        char *emulator = strstr(said, "qemu: uncaught");
+        if (emulator != NULL)
+            *emulator = '\0';
         assert_string_equal(said, filed);
     }
 }
@@ -238,6 +240,7 @@ int main(int argc, char **argv)
     };
     if (argc == 4)
         return victim_main(argv[1], argv[2], argv[3]);
+    ASSERT(setenv("VICTIM", argv[0], 1) == 0); /* Under qemu, /proc shows others the emulator. */
     if (sanitizer_trace != NULL)
         return cmocka_run_group_tests(sanitized, NULL, NULL);
     return cmocka_run_group_tests(tests, NULL, NULL);
