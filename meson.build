@@ -16,11 +16,17 @@ if (get_option('optimization') != '0' and get_option('b_sanitize') == 'none'
     add_project_arguments('-U_FORTIFY_SOURCE', '-D_FORTIFY_SOURCE=3', language: 'c')
 endif
 
+# A fused multiplication and addition rounds differently, and a pipe's average must not depend on the processor.
+if host_machine.cpu_family() != 'x86_64'
+    add_project_arguments('-ffp-contract=off', language: 'c')
+endif
+
 # Before every file: calls no one should make become compile errors that say what to use instead.
 add_project_arguments('-include', meson.project_source_root() / 'broker/base/banned.h', language: 'c')
 
 # Fuzz targets see which branches an input takes in every room, not only in their own file.
-if meson.get_compiler('c').get_id() == 'clang' and get_option('b_sanitize').contains('address')
+guides_fuzzer = meson.get_compiler('c').get_id() == 'clang' and get_option('b_sanitize').contains('address')
+if guides_fuzzer
     add_project_arguments('-fsanitize=fuzzer-no-link', language: 'c')
 endif
 
@@ -44,14 +50,16 @@ rdkafka = dependency('rdkafka', include_type: 'system')
 cmocka = dependency('cmocka', required: false)
 if cmocka.found()
     # cmocka.h wants these four before it, which sorted includes cannot promise.
-    # With a sanitizer, optimising the tests' own code takes longer than running it.
+    # Optimising the tests' own code takes longer than running it.
     cmocka = declare_dependency(dependencies: cmocka, compile_args: ['-include', 'stdarg.h',
-        '-include', 'stddef.h', '-include', 'stdint.h', '-include', 'setjmp.h']
-        + (get_option('b_sanitize') == 'none' ? [] : ['-O0']))
+        '-include', 'stddef.h', '-include', 'stdint.h', '-include', 'setjmp.h', '-O0', '-U_FORTIFY_SOURCE']
+        + (guides_fuzzer ? ['-fno-sanitize=fuzzer-no-link'] : []))
 endif
 
 # Each room is a static library that may use only the rooms named in its dependencies; its unit tests
-# link just those, so an upward call does not link.
+# link just those, so an upward call does not link. With a sanitizer the rooms are also shared libraries, because
+# hundreds of tests would each hold a copy of ten times the usual size.
+room_type = get_option('b_sanitize') == 'none' ? 'static_library' : 'both_libraries'
 rooms = ['base', 'record', 'schema', 'table', 'wire', 'log', 'partition', 'config', 'catalog', 'group', 'transaction', 'share', 'secure', 'handle', 'client', 'foreign', 'backup', 'http', 'health', 'page', 'web', 's3', 'login', 'net', 'transport', 'registry', 'mirror', 'aside', 'tools', 'commands']
 foreach room : rooms
     if import('fs').exists('broker' / room / 'meson.build')

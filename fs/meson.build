@@ -244,7 +244,8 @@ fs_sources = files(
     'web/transfer.c',
     'web/upload.c',
 )
-fs_library = static_library('topicfs-fs', fs_sources,
-    include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, table_dep, web_dep, jansson, seccomp, threads])
+fs_library = build_target('topicfs-fs', fs_sources,
+    include_directories: root_include, dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, table_dep, web_dep, jansson, seccomp, threads],
+    target_type: room_type)
 fs_dep = declare_dependency(link_with: fs_library, include_directories: root_include,
     dependencies: [fuse, handle_dep, page_dep, registry_dep, schema_dep, table_dep, web_dep, jansson, seccomp, threads])

@@ -6,7 +6,7 @@ if raft.version() not in raft_checked
         raft.version(), ' or '.join(raft_checked)))
 endif
 
-engine_library = static_library('engine', files(
+engine_library = build_target('engine', files(
     'engine/command_entry.c',
     'engine/commit_tell.c',
     'engine/configuration.c',
@@ -35,11 +35,11 @@ engine_library = static_library('engine', files(
     'engine/version1.c',
     'engine/version1_segment.c',
     'engine/votes.c',
-), dependencies: [catalog_dep, secure_dep, raft, uv])
+), dependencies: [catalog_dep, secure_dep, raft, uv], target_type: room_type)
 engine_dep = declare_dependency(link_with: engine_library, dependencies: [catalog_dep, secure_dep, raft, uv])
 
 # What decides, without sockets and without libraft: it runs in the simulator too.
-replication_library = static_library('replication', files(
+replication_library = build_target('replication', files(
     'core/balance.c',
     'core/balance_leaders.c',
     'core/bootstrap.c',
@@ -77,26 +77,28 @@ replication_library = static_library('replication', files(
     'core/voters.c',
     'core/witnesses.c',
 ),
-    include_directories: root_include, dependencies: [wire_dep, catalog_dep, partition_dep, handle_dep])
+    include_directories: root_include, dependencies: [wire_dep, catalog_dep, partition_dep, handle_dep],
+    target_type: room_type)
 replication_dep = declare_dependency(link_with: replication_library, include_directories: root_include,
     dependencies: [wire_dep, catalog_dep, partition_dep, handle_dep])
 
 # After the loss of a majority. It runs in the simulator too.
-recovery_library = static_library('recovery', files(
+recovery_library = build_target('recovery', files(
     'recovery/changeover.c',
     'recovery/description.c',
     'recovery/recovery.c',
     'recovery/survey.c',
 ),
-    include_directories: root_include, dependencies: [replication_dep, engine_dep])
+    include_directories: root_include, dependencies: [replication_dep, engine_dep], target_type: room_type)
 recovery_dep = declare_dependency(link_with: recovery_library, dependencies: [replication_dep, engine_dep])
 
 # What nodes add to broker/transport.
-peer_library = static_library('peer', files('peer/hello.c', 'peer/lane_threads.c', 'peer/proof.c'), dependencies: [transport_dep, handle_dep])
+peer_library = build_target('peer', files('peer/hello.c', 'peer/lane_threads.c', 'peer/proof.c'), dependencies: [transport_dep, handle_dep],
+    target_type: room_type)
 peer_dep = declare_dependency(link_with: peer_library, dependencies: [transport_dep, handle_dep])
 
 # Raft's messages over the transport's sockets.
-raft_transport_library = static_library('raft_transport', files('engine/receiver.c', 'engine/sender.c', 'engine/transport.c'),
-    include_directories: root_include, dependencies: [peer_dep, engine_dep, raft, uv, threads])
+raft_transport_library = build_target('raft_transport', files('engine/receiver.c', 'engine/sender.c', 'engine/transport.c'),
+    include_directories: root_include, dependencies: [peer_dep, engine_dep, raft, uv, threads], target_type: room_type)
 raft_transport_dep = declare_dependency(link_with: raft_transport_library, include_directories: root_include,
     dependencies: [peer_dep, engine_dep, raft, uv, threads])

@@ -22,7 +22,7 @@ configure() {
         # Without the optimiser the checks double the size and the time of hundreds of programs. Inlining only costs
         # compile time. A program at a fixed address needs no relocation for each check.
         options=(-Doptimization=1 -Dc_args='-g1 -fno-inline -fno-optimize-sibling-calls -fno-sanitize-recover=all'
-            -Dc_link_args=-no-pie -Db_lundef=false "-Db_sanitize=address,undefined")
+            -Dc_link_args='-no-pie -Wno-unused-command-line-argument' -Db_lundef=false "-Db_sanitize=address,undefined")
         ;;
     build-tsan) options=(-Doptimization=0 -Dc_args=-g1 -Db_lundef=false -Db_sanitize=thread) ;;
     esac

@@ -1,4 +1,4 @@
-aside_library = static_library('aside', files(
+aside_library = build_target('aside', files(
     'cursor.c',
     'cuts.c',
     'entries.c',
@@ -15,6 +15,6 @@ aside_library = static_library('aside', files(
     'table.c',
     'versions.c',
 ),
-    include_directories: root_include, dependencies: [client_dep, registry_dep])
+    include_directories: root_include, dependencies: [client_dep, registry_dep], target_type: room_type)
 aside_dep = declare_dependency(link_with: aside_library, include_directories: root_include,
     dependencies: [client_dep, registry_dep])

@@ -70,7 +70,7 @@ backup_sources = files(
     'tiers/tiers.c',
 )
 backup_needs = [client_dep, zstd]
-backup_library = static_library('backup', backup_sources, include_directories: root_include,
-    dependencies: backup_needs)
+backup_library = build_target('backup', backup_sources, include_directories: root_include,
+    dependencies: backup_needs, target_type: room_type)
 backup_dep = declare_dependency(link_with: backup_library, include_directories: root_include,
     dependencies: backup_needs)

@@ -60,7 +60,7 @@ base_sources = files(
     'watched_file.c',
     'base64.c',
 )
-base_library = static_library('base', base_sources,
-    include_directories: root_include, dependencies: [isal, jansson, pcre2, threads])
+base_library = build_target('base', base_sources,
+    include_directories: root_include, dependencies: [isal, jansson, pcre2, threads], target_type: room_type)
 base_dep = declare_dependency(link_with: base_library, include_directories: root_include,
     dependencies: [isal, jansson, pcre2, threads])

@@ -39,5 +39,5 @@ catalog_sources = files(
     'survivors.c',
     'unclean.c',
 )
-catalog_library = static_library('catalog', catalog_sources, dependencies: config_dep)
+catalog_library = build_target('catalog', catalog_sources, dependencies: config_dep, target_type: room_type)
 catalog_dep = declare_dependency(link_with: catalog_library, dependencies: config_dep)

@@ -1,4 +1,4 @@
-client_library = static_library('client', files(
+client_library = build_target('client', files(
     'aborted.c',
     'assignor.c',
     'audit_log.c',
@@ -30,6 +30,6 @@ client_library = static_library('client', files(
     'transaction.c',
     'transaction_adds.c',
 ),
-    include_directories: root_include, dependencies: handle_dep)
+    include_directories: root_include, dependencies: handle_dep, target_type: room_type)
 client_dep = declare_dependency(link_with: client_library, include_directories: root_include,
     dependencies: handle_dep)

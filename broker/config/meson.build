@@ -1,4 +1,4 @@
-config_library = static_library('config', files(
+config_library = build_target('config', files(
     'config.c',
     'config_check.c',
     'config_foreign.c',
@@ -8,5 +8,5 @@ config_library = static_library('config', files(
     'config_properties.c',
     'config_rows.c',
     'config_set.c',
-), dependencies: base_dep)
+), dependencies: base_dep, target_type: room_type)
 config_dep = declare_dependency(link_with: config_library, dependencies: base_dep)

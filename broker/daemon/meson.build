@@ -1,8 +1,9 @@
-core_library = static_library('core', files('core.c', 'core_conflict.c', 'core_disk.c', 'core_leftovers.c', 'core_reading.c', 'core_start.c',
+core_library = build_target('core', files('core.c', 'core_conflict.c', 'core_disk.c', 'core_leftovers.c', 'core_reading.c', 'core_start.c',
     'core_verdict.c', 'diagnosis.c', 'disk_probe.c',
     'quorum_description.c', 'takeover/defaults.c', 'takeover/kraft_image.c', 'takeover/kraft_log.c', 'takeover/plan.c', 'takeover/rights.c',
     'takeover/run.c', 'takeover/settings.c', 'takeover/topics.c'), include_directories: root_include,
-    dependencies: [aside_dep, backup_dep, client_dep, mirror_dep, registry_dep, replication_dep, engine_dep])
+    dependencies: [aside_dep, backup_dep, client_dep, mirror_dep, registry_dep, replication_dep, engine_dep],
+    target_type: room_type)
 core_dep = declare_dependency(link_with: core_library, include_directories: root_include,
     dependencies: [aside_dep, backup_dep, client_dep, mirror_dep, registry_dep, replication_dep, engine_dep])
 daemon_sources = files(
@@ -46,17 +47,32 @@ daemon_sources = files(
     'web_port.c',
     'zookeeper.c',
 )
-daemon_library = static_library('daemon', daemon_sources,
-    include_directories: root_include, dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, login_dep, remote_registry_dep, settings_dep, seccomp, uv, threads])
+daemon_library = build_target('daemon', daemon_sources,
+    include_directories: root_include, dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, login_dep, remote_registry_dep, settings_dep, seccomp, uv, threads],
+    target_type: room_type)
 daemon_dep = declare_dependency(link_with: daemon_library, include_directories: root_include,
     dependencies: [core_dep, replication_dep, net_dep, handle_dep, page_dep, rest_dep, fs_dep, s3_dep, login_dep, remote_registry_dep, settings_dep, seccomp, uv, threads])
 commands_needs = [daemon_dep, admin_dep, foreign_dep, login_dep, peer_dep, recovery_dep, remote_registry_dep]
-commands_library = static_library('commands', commands_sources, dependencies: commands_needs)
+commands_library = build_target('commands', commands_sources, dependencies: commands_needs, target_type: room_type)
 commands_dep = declare_dependency(link_with: commands_library, dependencies: commands_needs)
+
+# As a program's first dependency, this links the rooms statically in every build. Tests copy topicfs to other places,
+# and the linker's --wrap does not reach into a shared library. Each room must stand behind those that it uses.
+static_rooms = []
+foreach room : room_type == 'static_library' ? [] : [
+    'base', 'record', 'schema', 'table', 'wire', 'log', 'partition', 'config', 'catalog', 'group', 'transaction',
+    'share', 'secure', 'handle', 'client', 'foreign', 'backup', 'http', 'http_client', 'health', 'page', 'web', 's3',
+    'login', 'net', 'transport', 'registry', 'rest', 'remote_registry', 'mirror', 'aside', 'admin', 'engine',
+    'replication', 'recovery', 'peer', 'raft_transport', 'fs', 'settings', 'core', 'daemon', 'commands',
+]
+    static_rooms += get_variable(room + '_library').get_static_lib()
+endforeach
+static_rooms_dep = declare_dependency(link_with: static_rooms)
+
 if is_variable('engine_dep')
     topicfs = executable('topicfs', '../commands/main.c', install: true, pie: true,
         link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
-        dependencies: [protobuf_static, commands_dep, daemon_dep, engine_dep, recovery_dep, raft_transport_dep, peer_dep])
+        dependencies: [static_rooms_dep, protobuf_static, commands_dep, daemon_dep, engine_dep, recovery_dep, raft_transport_dep, peer_dep])
 endif
 
 executable('topicfs-mount', '../commands/mount/main.c', include_directories: root_include, install: true, pie: true,
@@ -64,7 +80,7 @@ executable('topicfs-mount', '../commands/mount/main.c', include_directories: roo
 
 # Only this name is installed. The names of Kafka's commands are links that the container's image adds.
 executable('topicfs-tools', tools_sources, install: true, pie: true, link_args: ['-Wl,-z,relro', '-Wl,-z,now'],
-    dependencies: [admin_dep, rdkafka])
+    dependencies: [static_rooms_dep, admin_dep, rdkafka])
 
 # Only for the archive (examples/container/pack.sh). Static, because the host's C library may be too old.
 executable('launcher', '../commands/launcher.c', build_by_default: false, link_args: '-static')

@@ -1,4 +1,4 @@
-foreign_library = static_library('foreign', files(
+foreign_library = build_target('foreign', files(
     'admin.c',
     'brokers.c',
     'cluster.c',
@@ -21,6 +21,6 @@ foreign_library = static_library('foreign', files(
     'versions.c',
     'watch.c',
 ),
-    include_directories: root_include, dependencies: client_dep)
+    include_directories: root_include, dependencies: client_dep, target_type: room_type)
 foreign_dep = declare_dependency(link_with: foreign_library, include_directories: root_include,
     dependencies: client_dep)

@@ -56,5 +56,6 @@ group_sources = files(
     'streams/tasks.c',
     'streams/topology.c',
 )
-group_library = static_library('group', group_sources, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep, catalog_dep])
+group_library = build_target('group', group_sources, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep, catalog_dep],
+    target_type: room_type)
 group_dep = declare_dependency(link_with: group_library, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep, catalog_dep])

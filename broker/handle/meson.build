@@ -1,4 +1,4 @@
-handle_library = static_library('handle', files(
+handle_library = build_target('handle', files(
     'api_versions.c',
     'ask/backend.c',
     'ask/batcher.c',
@@ -146,6 +146,7 @@ handle_library = static_library('handle', files(
     'transactions/marker_write.c',
     'transactions/write_txn_markers.c',
 ),
-    include_directories: root_include, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep, group_dep, transaction_dep, share_dep, catalog_dep, secure_dep])
+    include_directories: root_include, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep, group_dep, transaction_dep, share_dep, catalog_dep, secure_dep],
+    target_type: room_type)
 handle_dep = declare_dependency(link_with: handle_library, include_directories: root_include,
     dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep, group_dep, transaction_dep, share_dep, catalog_dep, secure_dep])

@@ -1,4 +1,4 @@
-health_library = static_library('health', files(
+health_library = build_target('health', files(
     'aftermath.c',
     'backup_state.c',
     'clocks.c',
@@ -14,5 +14,5 @@ health_library = static_library('health', files(
     'sickness.c',
     'standing.c',
     'token_change.c',
-), dependencies: handle_dep)
+), dependencies: handle_dep, target_type: room_type)
 health_dep = declare_dependency(link_with: health_library, dependencies: handle_dep)

@@ -1,7 +1,7 @@
 http_libraries = [base_dep, libevent, dependency('libevent_openssl', include_type: 'system'), openssl, threads, zlib]
-http_library = static_library('http', files('connection.c', 'counts.c', 'head.c', 'reader.c', 'receive.c', 'respond.c',
+http_library = build_target('http', files('connection.c', 'counts.c', 'head.c', 'reader.c', 'receive.c', 'respond.c',
         'route.c', 'server.c', 'stream.c', 'worker.c'),
-    include_directories: root_include, dependencies: http_libraries)
+    include_directories: root_include, dependencies: http_libraries, target_type: room_type)
 http_dep = declare_dependency(link_with: http_library, include_directories: root_include,
     dependencies: http_libraries)
 
@@ -10,6 +10,6 @@ http_client_needs = [base_dep, threads]
 foreach name : ['libcurl', 'expat']
     http_client_needs += dependency(name, include_type: 'system').partial_dependency(compile_args: true, includes: true)
 endforeach
-http_client_library = static_library('http_client', files('client/address.c', 'client/exchange.c', 'client/libraries.c', 'client/shunned.c'),
-    dependencies: http_client_needs)
+http_client_library = build_target('http_client', files('client/address.c', 'client/exchange.c', 'client/libraries.c', 'client/shunned.c'),
+    dependencies: http_client_needs, target_type: room_type)
 http_client_dep = declare_dependency(link_with: http_client_library, dependencies: http_client_needs)

@@ -76,7 +76,7 @@ log_sources = files(
     'tier_retention.c',
     'transaction_index.c',
 )
-log_library = static_library('log', log_sources,
-    include_directories: root_include, dependencies: [base_dep, record_dep])
+log_library = build_target('log', log_sources,
+    include_directories: root_include, dependencies: [base_dep, record_dep], target_type: room_type)
 log_dep = declare_dependency(link_with: log_library, include_directories: root_include,
     dependencies: [base_dep, record_dep])

@@ -1,5 +1,5 @@
 login_needs = [secure_dep, wire_dep, http_client_dep, jansson, pcre2]
-login_library = static_library('login', files(
+login_library = build_target('login', files(
     'command.c',
     'conversation.c',
     'jaas_login.c',
@@ -15,5 +15,5 @@ login_library = static_library('login', files(
     'token.c',
     'token_endpoint.c',
 ),
-    include_directories: root_include, dependencies: login_needs)
+    include_directories: root_include, dependencies: login_needs, target_type: room_type)
 login_dep = declare_dependency(link_with: login_library, include_directories: root_include, dependencies: login_needs)

@@ -66,7 +66,7 @@ mirror_sources = files(
     'state/store.c',
 )
 mirror_needs = [foreign_dep, registry_dep]
-mirror_library = static_library('mirror', mirror_sources, include_directories: root_include,
-    dependencies: mirror_needs)
+mirror_library = build_target('mirror', mirror_sources, include_directories: root_include,
+    dependencies: mirror_needs, target_type: room_type)
 mirror_dep = declare_dependency(link_with: mirror_library, include_directories: root_include,
     dependencies: mirror_needs)

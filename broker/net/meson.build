@@ -1,4 +1,4 @@
-net_library = static_library('net', files(
+net_library = build_target('net', files(
     'accept.c',
     'address.c',
     'budget.c',
@@ -17,6 +17,7 @@ net_library = static_library('net', files(
     'starting.c',
     'stream.c',
 ),
-    include_directories: root_include, dependencies: [base_dep, wire_dep, secure_dep, handle_dep, uv, threads])
+    include_directories: root_include, dependencies: [base_dep, wire_dep, secure_dep, handle_dep, uv, threads],
+    target_type: room_type)
 net_dep = declare_dependency(link_with: net_library, include_directories: root_include,
     dependencies: [base_dep, wire_dep, secure_dep, handle_dep, uv, threads])

@@ -1,5 +1,5 @@
 subdir('browser')
-page_library = static_library('page', browser_files, files(
+page_library = build_target('page', browser_files, files(
     'browser/embedded.c',
     'copies.c',
     'history.c',
@@ -30,6 +30,6 @@ page_library = static_library('page', browser_files, files(
     'stay.c',
     'trends.c',
 ),
-    include_directories: root_include, dependencies: [client_dep, health_dep, http_dep, threads])
+    include_directories: root_include, dependencies: [client_dep, health_dep, http_dep, threads], target_type: room_type)
 page_dep = declare_dependency(link_with: page_library, include_directories: root_include,
     dependencies: [client_dep, health_dep, http_dep, threads])

@@ -59,5 +59,6 @@ partition_sources = files(
     'producer_expiry.c',
     'queue.c',
 )
-partition_library = static_library('partition', partition_sources, dependencies: [base_dep, record_dep, log_dep])
+partition_library = build_target('partition', partition_sources, dependencies: [base_dep, record_dep, log_dep],
+    target_type: room_type)
 partition_dep = declare_dependency(link_with: partition_library, dependencies: [base_dep, record_dep, log_dep])

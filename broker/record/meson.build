@@ -13,6 +13,6 @@ record_sources = files(
     'validate.c',
     'walk.c',
 )
-record_library = static_library('record', record_sources,
-    include_directories: root_include, dependencies: [base_dep, zlib, zstd, lz4, snappy])
+record_library = build_target('record', record_sources,
+    include_directories: root_include, dependencies: [base_dep, zlib, zstd, lz4, snappy], target_type: room_type)
 record_dep = declare_dependency(link_with: record_library, dependencies: [base_dep, zlib, zstd, lz4, snappy])

@@ -23,8 +23,8 @@ registry_sources = files(
     'writer.c',
 )
 registry_needs = [client_dep, schema_dep, openssl]
-registry_library = static_library('registry', registry_sources, include_directories: root_include,
-    dependencies: registry_needs)
+registry_library = build_target('registry', registry_sources, include_directories: root_include,
+    dependencies: registry_needs, target_type: room_type)
 registry_dep = declare_dependency(link_with: registry_library, include_directories: root_include,
     dependencies: registry_needs)
 subdir('rest')

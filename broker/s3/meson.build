@@ -14,5 +14,5 @@ s3_sources = files(
     'xml.c',
 )
 s3_needs = [catalog_dep, http_client_dep, jansson, openssl, threads]
-s3_library = static_library('s3', s3_sources, include_directories: root_include, dependencies: s3_needs)
+s3_library = build_target('s3', s3_sources, include_directories: root_include, dependencies: s3_needs, target_type: room_type)
 s3_dep = declare_dependency(link_with: s3_library, include_directories: root_include, dependencies: s3_needs)

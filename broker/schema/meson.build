@@ -50,7 +50,7 @@ protobuf_shim = custom_target('protobuf_shim', input: 'protobuf/shim.cc', output
     command: [compiler.cmd_array(), shim_args, '-MD', '-MF', '@DEPFILE@', '-c', '@INPUT@', '-o', '@OUTPUT@'])
 
 schema_needs = [base_dep, record_dep, compiler.find_library('m'), protobuf, compiler.find_library('stdc++')]
-schema_library = static_library('schema', schema_sources, protobuf_shim, dependencies: schema_needs)
+schema_library = build_target('schema', schema_sources, protobuf_shim, dependencies: schema_needs, target_type: room_type)
 schema_dep = declare_dependency(link_with: schema_library, dependencies: schema_needs)
 
 # For installed programs, in front of their other dependencies. The shared library costs an idle node more memory.

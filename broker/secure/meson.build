@@ -1,4 +1,4 @@
-secure_library = static_library('secure', files(
+secure_library = build_target('secure', files(
     'acl.c',
     'acl_line.c',
     'address_range.c',
@@ -40,6 +40,6 @@ secure_library = static_library('secure', files(
     'tls_store.c',
     'user_groups.c',
 ),
-    include_directories: root_include, dependencies: [base_dep, catalog_dep, openssl, threads])
+    include_directories: root_include, dependencies: [base_dep, catalog_dep, openssl, threads], target_type: room_type)
 secure_dep = declare_dependency(link_with: secure_library, include_directories: root_include,
     dependencies: [base_dep, catalog_dep, openssl, threads])

@@ -15,5 +15,6 @@ share_sources = files(
     'window.c',
     'window_acquire.c',
 )
-share_library = static_library('share', share_sources, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep, catalog_dep])
+share_library = build_target('share', share_sources, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep, catalog_dep],
+    target_type: room_type)
 share_dep = declare_dependency(link_with: share_library, dependencies: [base_dep, record_dep, wire_dep, log_dep, partition_dep, catalog_dep])

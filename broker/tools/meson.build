@@ -1,7 +1,7 @@
 # `topicfs backup` talks to a cluster through these too.
 admin_needs = [login_dep, transport_dep]
-admin_library = static_library('admin', files('admin.c', 'properties.c', 'tool.c'),
-    include_directories: root_include, dependencies: admin_needs)
+admin_library = build_target('admin', files('admin.c', 'properties.c', 'tool.c'),
+    include_directories: root_include, dependencies: admin_needs, target_type: room_type)
 admin_dep = declare_dependency(link_with: admin_library, include_directories: root_include, dependencies: admin_needs)
 
 # broker/daemon links the program, so that it lies beside the others.

@@ -1,4 +1,4 @@
-transport_library = static_library('transport', files(
+transport_library = build_target('transport', files(
     'client.c',
     'dial.c',
     'greeter.c',
@@ -8,6 +8,6 @@ transport_library = static_library('transport', files(
     'peers.c',
     'stream.c',
 ),
-    include_directories: root_include, dependencies: [wire_dep, secure_dep, uv, threads])
+    include_directories: root_include, dependencies: [wire_dep, secure_dep, uv, threads], target_type: room_type)
 transport_dep = declare_dependency(link_with: transport_library, include_directories: root_include,
     dependencies: [wire_dep, secure_dep, uv, threads])

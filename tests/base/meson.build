@@ -38,12 +38,12 @@ foreach name : [
 ]
     test(name, executable(name, name + '.c', dependencies: [simulation_dep, threads]), suite: 'unit')
 endforeach
-test('crash_report_test', executable('crash_report_test', 'crash_report_test.c', dependencies: [base_dep, cmocka]), suite: 'unit', timeout: 120)
-test('thread_test', executable('thread_test', 'thread_test.c', dependencies: [simulation_dep, threads],
+test('crash_report_test', executable('crash_report_test', 'crash_report_test.c', dependencies: [static_rooms_dep, base_dep, cmocka]), suite: 'unit', timeout: 120)
+test('thread_test', executable('thread_test', 'thread_test.c', dependencies: [static_rooms_dep, simulation_dep, threads],
     link_args: '-Wl,--wrap=pthread_create'), suite: 'unit')
-test('storage_errors_test', executable('storage_errors_test', 'storage_errors_test.c', dependencies: [base_dep, cmocka],
+test('storage_errors_test', executable('storage_errors_test', 'storage_errors_test.c', dependencies: [static_rooms_dep, base_dep, cmocka],
     link_args: '-Wl,--wrap=sync_file_range,--wrap=fdatasync'), suite: 'unit')
-test('tree_move_test', executable('tree_move_test', 'tree_move_test.c', dependencies: [simulation_dep, threads],
+test('tree_move_test', executable('tree_move_test', 'tree_move_test.c', dependencies: [static_rooms_dep, simulation_dep, threads],
     link_args: '-Wl,--wrap=renameat,--wrap=mkdirat,--wrap=linkat,--wrap=unlinkat,--wrap=fsync'), suite: 'unit')
 
 # base/banned.h keeps what it bans from compiling, and nothing else.

@@ -1,9 +1,12 @@
 # The simulated seams. Tests use them as "sim/....h" through simulation_dep.
 simulation_include = include_directories('..')
+# Unlike the other tests, this folder's code runs long enough to repay the optimiser.
+optimised = get_option('optimization') == '0' ? [] : ['-O1']
+simulator_args = get_option('b_sanitize') == 'none' ? optimised : []
 simulation_library = static_library('simulation',
     ['settled.c', 'simulated_bucket.c', 'simulated_disk.c',
     'simulated_executor.c', 'simulated_file.c', 'simulated_storage.c', 'simulated_tree.c', 'sweep.c'],
-    include_directories: [root_include, simulation_include], dependencies: [base_dep, cmocka])
+    include_directories: [root_include, simulation_include], c_args: optimised, dependencies: [base_dep, cmocka])
 simulation_dep = declare_dependency(link_with: simulation_library, include_directories: simulation_include,
     dependencies: [base_dep, cmocka])
 
@@ -23,7 +26,7 @@ foreach name : [
 ]
     wrapped += '-Wl,--wrap=memory_' + name
 endforeach
-node_dependencies = [simulation_dep, handle_dep, engine_dep, core_dep]
+node_dependencies = [static_rooms_dep, simulation_dep, handle_dep, engine_dep, core_dep]
 node_library = static_library('simulated_node', [
     'node.c',
     'process_memory.c',
@@ -31,7 +34,7 @@ node_library = static_library('simulated_node', [
     'simulated_network.c',
     'simulated_raft_io.c',
 ],
-    include_directories: [root_include, simulation_include], dependencies: node_dependencies)
+    include_directories: [root_include, simulation_include], c_args: optimised, dependencies: node_dependencies)
 node_dep = declare_dependency(link_with: node_library, link_args: wrapped, dependencies: node_dependencies)
 
 # Pointers that a procedure must not hold across an await (borrowed.h).
@@ -80,8 +83,8 @@ foreach name : [
     wrapped += '-Wl,--wrap=' + name
 endforeach
 borrowed_library = static_library('borrowed', 'borrowed.c', 'borrowed_catalog.c', 'borrowed_log.c',
-    dependencies: [simulation_dep, handle_dep])
-borrowed_dep = declare_dependency(link_whole: borrowed_library, link_args: wrapped)
+    c_args: optimised, dependencies: [static_rooms_dep, simulation_dep, handle_dep])
+borrowed_dep = declare_dependency(link_whole: borrowed_library, link_with: static_rooms, link_args: wrapped)
 
 simulate = executable('simulate', [
     'admin.c',
@@ -93,9 +96,9 @@ simulate = executable('simulate', [
     'producers.c',
     'readers.c',
     'simulate.c',
-], dependencies: node_dep)
+], c_args: simulator_args, dependencies: node_dep)
 
-simulate_quorum = executable('simulate_quorum', ['quorum.c', 'quorum_checks.c', 'quorum_figure8.c', 'quorum_old_disk.c', 'quorum_nodes.c'], dependencies: node_dep)
+simulate_quorum = executable('simulate_quorum', ['quorum.c', 'quorum_checks.c', 'quorum_figure8.c', 'quorum_old_disk.c', 'quorum_nodes.c'], c_args: simulator_args, dependencies: node_dep)
 simulate_cluster = executable('simulate_cluster', [
     'backups.c',
     'backups_again.c',
@@ -160,7 +163,7 @@ simulate_cluster = executable('simulate_cluster', [
     'mounts_reads.c',
     'mounts_writes.c',
     'simulated_caller.c',
-], dependencies: [borrowed_dep, node_dep, page_dep, recovery_dep])
+], c_args: simulator_args, dependencies: [borrowed_dep, node_dep, page_dep, recovery_dep])
 
 # A slice of each scenario in scenarios.txt: its program, first seed and count, and how many seeds run twice for the same trace.
 foreach name, slice : {

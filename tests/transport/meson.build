@@ -11,4 +11,4 @@ foreach name : [
 endforeach
 test('client_test', executable('client_test', 'client_test.c', 'client_fixture.c', dependencies: peer_fixture_dep), suite: 'unit', timeout: 120)
 test('addresses_test', executable('addresses_test', 'addresses_test.c', link_args: '-Wl,--wrap=getaddrinfo',
-    dependencies: peer_fixture_dep), suite: 'unit', timeout: 120)
+    dependencies: [static_rooms_dep, peer_fixture_dep]), suite: 'unit', timeout: 120)

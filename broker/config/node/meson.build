@@ -1,5 +1,5 @@
 settings_needs = [net_dep, fs_dep, replication_dep]
-settings_library = static_library('settings', files(
+settings_library = build_target('settings', files(
     'access_settings.c',
     'budgets.c',
     'cluster_settings.c',
@@ -16,5 +16,5 @@ settings_library = static_library('settings', files(
     'settings_listeners.c',
     'settings_quorum.c',
     'unknown_keys.c',
-), dependencies: settings_needs)
+), dependencies: settings_needs, target_type: room_type)
 settings_dep = declare_dependency(link_with: settings_library, dependencies: settings_needs)
