@@ -13,6 +13,7 @@ It also prints "release COMMIT" for each release that these tests start, and "li
 """
 
 import dataclasses
+import functools
 import hashlib
 import os
 import pathlib
@@ -77,6 +78,12 @@ def releases(from_format: int = 1) -> list[str]:
     return [row[0] for row in read_table(TESTS / "releases.txt") if int(row[2]) >= from_format]
 
 
+@functools.cache
+def script_text(name: str) -> str:
+    script = TESTS / (name + ".sh")
+    return script.read_text() if script.exists() else ""
+
+
 def script_tests(name: str) -> list[Test]:
     """A script that takes an argument is one test for each: NAME@ARGUMENT."""
     if name in UPGRADES:
@@ -88,6 +95,8 @@ def script_tests(name: str) -> list[Test]:
         return [Test(f"{name}@{row[0]}") for row in read_table(TESTS / "sim/scenarios.txt")]
     if name == "sim/planted":
         return [Test(f"{name}@{folder.name.removeprefix('planted_')}") for folder in sorted(TESTS.glob("sim/planted_*/"))]
+    if older := re.search(r"^older_release=(\w+)", script_text(name), re.MULTILINE):
+        return [Test(name), Test(f"{name}@{older[1]}")]
     return [Test(name)]
 
 
@@ -151,15 +160,29 @@ def files_to_lint() -> list[str]:
 
 def releases_started_by(test: Test) -> set[str]:
     name, _, argument = test.name.partition("@")
-    script = TESTS / (name + ".sh")
-    text = script.read_text() if script.exists() else ""
+    text = script_text(name)
+    if argument and "older_release.sh" in text:
+        return {argument}
     if "released.sh" not in text and "upgrade" not in name:
         return set()
     return {one for one in releases() if one == argument or f"release={one}" in text} or {releases()[-1]}
 
 
+def without_parts(tests: list[Test]) -> list[Test]:
+    """NAME@COMMIT includes NAME (older_release.sh)."""
+    parts = {test.name.partition("@")[0] for test in tests if "@" in test.name}
+    return [test for test in tests if test.name not in parts]
+
+
+def without_older_builds(tests: list[Test]) -> list[Test]:
+    """A release takes minutes to build. This keeps the tests of the last one, and of those that are built already."""
+    cache = pathlib.Path(os.environ.get("TEST_HISTORY", "")).parent
+    at_hand = {releases()[-1], *(one for one in releases() if (cache / f"topicfs-{one}").exists())}
+    return without_parts([test for test in tests if releases_started_by(test) <= at_hand])
+
+
 def choose_for_ci(tests: list[Test]) -> list[Test]:
-    tests = [test for test in tests if "all" not in test.marks]
+    tests = without_older_builds([test for test in tests if "all" not in test.marks])
     chosen = [test for test in tests if test.turn() == "light" or test.marks & {"quick", "ci", "power"}]
     last_pass = {name: index for index, (name, _) in enumerate(passes())}
     # A machine without a history must not choose the same tests for every commit.
@@ -187,7 +210,7 @@ def choose_shard(tests: list[Test], shard: str) -> list[Test]:
 
 
 def choose_for_all(tests: list[Test], options: list[str]) -> list[Test]:
-    tests = [test for test in tests if test.name != "tidy/changes"]  # tidy/lint includes it.
+    tests = [test for test in without_parts(tests) if test.name != "tidy/changes"]  # tidy/lint includes it.
     if shard := " ".join(option for option in options if option != "--resume"):
         tests = choose_shard(tests, shard)
     if "--resume" not in options:
@@ -254,7 +277,7 @@ def main(arguments: list[str]) -> None:
     elif arguments == ["ci"]:
         chosen = choose_for_ci(tests)
     else:
-        chosen = list({test.name: test for name in arguments for test in choose_named(tests, name)}.values())
+        chosen = without_parts(list({test.name: test for name in arguments for test in choose_named(tests, name)}.values()))
     # Begun last, a long test would run alone at the end.
     for test in sorted(chosen, key=lambda test: "long" not in test.marks):
         print(test.turn(), test.name)

@@ -6,8 +6,7 @@ limit_seconds=600
 . "$source_root/tests/cluster/cluster.sh"
 . "$source_root/tests/web/requests.bash"
 . "$source_root/tests/http_logins.sh"
-release=11230b2b
-. "$source_root/tests/released.sh"
+older_release=11230b2b . "$source_root/tests/older_release.sh"
 cd "$TEST_DIR" || exit 1
 
 # listed CONDITION [FILE]: exactly one line meets jq's condition.
@@ -43,7 +42,7 @@ make_placed orders 1 2 3
 for topic in hidden keyed; do make_placed $topic 1; done
 for node in 1 2; do upgrade $node; done
 echo one | kcat -b "$BOOTSTRAP" -P -t hidden -X client.id=shop
-check_incomplete 'runs an older release'
+! has_older_release || check_incomplete 'runs an older release'
 upgrade 3
 wait_for 60 first_replicas_lead orders
 

@@ -7,8 +7,8 @@ limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/cluster/cluster.sh
 . "$(dirname "$0")/cluster.sh"
-# shellcheck source=tests/released.sh
-release=922f401 . "$source_root/tests/released.sh"
+# shellcheck source=tests/older_release.sh
+older_release=922f401 . "$source_root/tests/older_release.sh"
 needs openssl
 cd "$TEST_DIR" || exit 1
 
@@ -34,7 +34,7 @@ TOPICFS=$TOPICFS_OLD launch 3 node "ssl.keystore.location=$PWD/node.pem"
 for number in "${NODES[@]}"; do member_await "$number" || finish; done
 check 'a topic is made' wait_for 20 mkdir "$(mount_of 1)/orders"
 check 'and written' wait_for 20 append_line "$(mount_of 1)/orders/0" first
-check 'the old node has the record' wait_for 20 grep -qs first "$(mount_of 3)/orders/0"
+check 'node 3 has the record' wait_for 20 grep -qs first "$(mount_of 3)/orders/0"
 
 member_open 4
 launch 4 stranger

@@ -6,7 +6,7 @@
 limit_seconds=$((200 + REGISTRATIONS / 10))
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
-release=922f401 . "$(dirname "$0")/../released.sh"
+older_release=922f401 . "$source_root/tests/older_release.sh"
 
 # Registers $3 schemas through node $1, and notes each acknowledged one. With $4 it notes the id too.
 register_through() {
@@ -63,19 +63,21 @@ member_launch 2 "$cluster_list"
 member_launch 3 "$cluster_list"
 TOPICFS=$TOPICFS_OLD member_launch 1 "$cluster_list"
 for node in 1 2 3; do member_await "$node" || finish; done
-old_level=$(level 1)
+if has_older_release; then
+    old_level=$(level 1)
 
-race_start mixed 8
-race_end 'beside release 922f401'
-wait_for 20 has_stored read_committed mixed 24 # A commit is answered before its marker is written.
-check_equal 'each of them has an id of its own' '24 24' \
-    "$(stored read_committed mixed | wc -l) $(stored read_committed mixed | cut -d ' ' -f 2 | sort -u | wc -l)"
-check_equal 'release 922f401 shows them all' 24 "$(cat "$(mount_of 1)"/.schemas/*/1 | sort -u | wc -l)"
-check_equal 'the new nodes leave no aborted schema' "$(stored read_committed 'mixed_[23]')" "$(stored read_uncommitted 'mixed_[23]')"
+    race_start mixed 8
+    race_end 'beside release 922f401'
+    wait_for 20 has_stored read_committed mixed 24 # A commit is answered before its marker is written.
+    check_equal 'each of them has an id of its own' '24 24' \
+        "$(stored read_committed mixed | wc -l) $(stored read_committed mixed | cut -d ' ' -f 2 | sort -u | wc -l)"
+    check_equal 'release 922f401 shows them all' 24 "$(cat "$(mount_of 1)"/.schemas/*/1 | sort -u | wc -l)"
+    check_equal 'the new nodes leave no aborted schema' "$(stored read_committed 'mixed_[23]')" "$(stored read_uncommitted 'mixed_[23]')"
 
-member_stop 1
-member_start 1
-check 'the metadata level rises' wait_for 30 is_upgraded
+    member_stop 1
+    member_start 1
+    check 'the metadata level rises' wait_for 30 is_upgraded
+fi
 race_start new $((REGISTRATIONS / 3)) with-id
 kills=$((1 + REGISTRATIONS / 1000))
 for ((kill = 1; kill <= kills; kill++)); do

@@ -7,8 +7,8 @@ limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=tests/cluster/cluster.sh
 . "$(dirname "$0")/cluster.sh"
-# shellcheck source=tests/released.sh
-release=922f401 . "$(dirname "$0")/../released.sh"
+# shellcheck source=tests/older_release.sh
+older_release=922f401 . "$source_root/tests/older_release.sh"
 
 # Restarts node $1 with the token file $2 and, if given, the retiring token $3.
 restart_with() {
@@ -40,8 +40,8 @@ for number in "${NODES[@]}"; do member_await "$number" || finish; done
 check 'a topic is made' wait_for 20 mkdir "$(mount_of 1)/orders"
 
 restart_with 1 new token
-check 'a node with two tokens works with release 922f401' wait_for 30 writes_everywhere
-check 'which the change has to wait for' has 1 .cluster/token $'^3\tunknown'
+check 'a node with two tokens works with the others' wait_for 30 writes_everywhere
+! has_older_release || check 'which the change has to wait for' has 1 .cluster/token $'^3\tunknown'
 
 member_stop 3
 member_start 3

@@ -7,7 +7,7 @@ limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/refusal.sh"
 causes damage 'it damages the journal and cuts a segment'
 # The last release without a journal.
-release=922f401 . "$(dirname "$0")/../released.sh"
+older_release=922f401 . "$source_root/tests/older_release.sh"
 
 data=$TEST_DIR/data
 segment=$data/orders-0/00000000000000000000.log
@@ -46,7 +46,9 @@ crash_into other
 crash_into killed
 
 restore
-TOPICFS=$TOPICFS_OLD check 'the older program refuses a directory that needs its journal' refuses_to_start meta.properties
+if has_older_release; then
+    TOPICFS=$TOPICFS_OLD check 'the older program refuses a directory that needs its journal' refuses_to_start meta.properties
+fi
 start_node
 check_same 'the replay restores the records' "$TEST_DIR/sent" "$MOUNT/orders/0"
 check 'and says so' grep -q 'event=journal_replayed entries=[1-9]' "$NODE_LOG"
@@ -54,9 +56,11 @@ check 'the node makes a new journal' wait_for 20 has_journal
 append
 stop_node
 check_not 'a clean stop removes it' compgen -G "$data/topicfs.journal.*"
-TOPICFS=$TOPICFS_OLD start_node
-check_same 'and the older program has all records' "$TEST_DIR/sent" "$MOUNT/orders/0"
-stop_node
+if has_older_release; then
+    TOPICFS=$TOPICFS_OLD start_node
+    check_same 'and the older program has all records' "$TEST_DIR/sent" "$MOUNT/orders/0"
+    stop_node
+fi
 
 restore
 rm "$data/topicfs.journal.0"

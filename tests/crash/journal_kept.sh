@@ -6,7 +6,7 @@ limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/disk.sh"
 causes damage "it damages the journal's files"
 # The last release that made a new journal at each start.
-release=11230b2b . "$(dirname "$0")/../released.sh"
+older_release=11230b2b . "$source_root/tests/older_release.sh"
 
 cd "$TEST_DIR" || exit 1
 segment=data/orders-0/00000000000000000000.log
@@ -64,7 +64,7 @@ stop_node
 cp -a data sent first/ && mv first copy && mkdir first
 echo crashed | tee data/topicfs.crash > data/topicfs.crash.new # The release does not know these reports.
 TOPICFS=$TOPICFS_OLD check_start 'the release starts beside a kept journal'
-check_not 'and frees its space' test -e data/topicfs.journal.5
+! has_older_release || check_not 'and frees its space' test -e data/topicfs.journal.5
 crash
 check_start 'the next upgrade has all records'
 stop_node

@@ -6,7 +6,7 @@ limit_seconds=600 # The release may have to be built.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=/dev/null
-release=922f401 . "$(dirname "$0")/../released.sh"
+older_release=922f401 . "$source_root/tests/older_release.sh"
 needs kcat iconv
 
 authorizer=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
@@ -28,28 +28,34 @@ check_error 'without an authorizer a rule fails' 'not supported' rule 'TOPIC LIT
 stop_node
 
 # ---- rules that release 922f401 stored ----
-TOPICFS=$TOPICFS_OLD start_node "$authorizer"
-check_error 'topicfs files says that this release is too old' 'an older topicfs' "$TOPICFS" files -b "$BOOTSTRAP" ls
-check 'release 922f401 takes rules' wait_for 30 has_rule 'TOPIC PREFIXED pay ALLOW READ * User:*'
-for dead in 'User:eve\r' 'User:eve  # since May' 'user:eve' 'User: eve'; do
-    rule "TOPIC LITERAL old DENY READ * $dead"
-done
-rule 'TOPIC PREFIXED orders-* DENY READ * User:eve'
-check_equal 'also dead ones' 6 "$(wc -l < "$acls")"
-stop_node
+if has_older_release; then
+    TOPICFS=$TOPICFS_OLD start_node "$authorizer"
+    check_error 'topicfs files says that this release is too old' 'an older topicfs' "$TOPICFS" files -b "$BOOTSTRAP" ls
+    check 'release 922f401 takes rules' wait_for 30 has_rule 'TOPIC PREFIXED pay ALLOW READ * User:*'
+    for dead in 'User:eve\r' 'User:eve  # since May' 'user:eve' 'User: eve'; do
+        rule "TOPIC LITERAL old DENY READ * $dead"
+    done
+    rule 'TOPIC PREFIXED orders-* DENY READ * User:eve'
+    check_equal 'also dead ones' 6 "$(wc -l < "$acls")"
+    stop_node
+fi
 
 listeners=PLAINTEXT://127.0.0.1:$PORT
 if grep -qs '^0*1 ' /proc/net/if_inet6; then
     listeners+=",SIX://[::1]:$PORT"
 fi
 start_node "$authorizer" "listeners=$listeners" listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SIX:PLAINTEXT
-check 'each dead rule is reported' wait_for 10 dead_are 5
-check 'with its text' grep -qF 'rule="TOPIC LITERAL old DENY READ * User:eve\x0d"' "$NODE_LOG"
-cat "$acls" > "$saved"
-check 'the listing can be written back with them' cp "$saved" "$acls"
-check_same 'and changes nothing' "$saved" "$acls"
-check 'they are removed as they are shown' remove_all <(grep DENY "$saved")
-check_equal 'and the good rule stays' $'TOPIC PREFIXED pay\tALLOW READ * User:*' "$(cat "$acls")"
+if has_older_release; then
+    check 'each dead rule is reported' wait_for 10 dead_are 5
+    check 'with its text' grep -qF 'rule="TOPIC LITERAL old DENY READ * User:eve\x0d"' "$NODE_LOG"
+    cat "$acls" > "$saved"
+    check 'the listing can be written back with them' cp "$saved" "$acls"
+    check_same 'and changes nothing' "$saved" "$acls"
+    check 'they are removed as they are shown' remove_all <(grep DENY "$saved")
+    check_equal 'and the good rule stays' $'TOPIC PREFIXED pay\tALLOW READ * User:*' "$(cat "$acls")"
+else
+    check 'a rule is taken' wait_for 30 has_rule 'TOPIC PREFIXED pay ALLOW READ * User:*'
+fi
 
 # ---- taken: it denies ----
 number=0
@@ -115,6 +121,6 @@ check 'both rules of a write are audited' wait_for 20 grep -q 'ordered.*ALLOW' "
 check_equal 'a DENY is stored before the ALLOW that it limits' DENY "$(grep -m 1 ordered "$MOUNT/__audit/0" | grep -ow 'ALLOW\|DENY')"
 rule 'remove TOPIC LITERAL ordered DENY READ * User:tom\nTOPIC LITERAL ordered DENY READ * User:tom'
 check 'the last line still decides' grep -q 'ordered.DENY' "$acls"
-check 'no good rule was reported' dead_are 5
+! has_older_release || check 'no good rule was reported' dead_are 5
 stop_node
 finish

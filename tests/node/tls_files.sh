@@ -5,8 +5,8 @@
 limit_seconds=600 # The release may have to be built.
 # shellcheck source=tests/harness.sh
 . "$(dirname "$0")/../harness.sh"
-# shellcheck source=tests/released.sh
-release=922f401 . "$source_root/tests/released.sh"
+# shellcheck source=tests/older_release.sh
+older_release=922f401 . "$source_root/tests/older_release.sh"
 needs openssl kcat keytool
 cd "$TEST_DIR" || exit 1
 
@@ -116,6 +116,7 @@ start_node "${with_sasl[@]}" listener.name.users.ssl.client.auth=required
 check 'with the prefix it does' refuses certificate USERS "${login[@]}"
 stop_node
 
+has_older_release || finish
 rm -r "$TEST_DIR/data"
 TOPICFS=$TOPICFS_OLD start_node "${with_sasl[@]}"
 echo secret > "$MOUNT/.users/ann/password"

@@ -6,8 +6,8 @@ limit_seconds=400
 # shellcheck source=../harness.sh
 . "$(dirname "$0")/../harness.sh"
 needs kcat
-# shellcheck source=../released.sh
-release=922f401 . "$(dirname "$0")/../released.sh"
+# shellcheck source=../older_release.sh
+older_release=922f401 . "$source_root/tests/older_release.sh"
 mount=no
 choose_port
 every_address=0.0.0.0
@@ -90,6 +90,7 @@ check_equal 'a cluster keeps the id that it was given' shop "$(cluster_id)"
 stop_node
 refused 'belongs to cluster shop, but cluster.id is other' cluster.id=other
 
+has_older_release || finish
 rm -r "$TEST_DIR/data"
 wrong=(process.roles=broker "advertised.listeners=PLAINTEXT://$every_address:$PORT" principal.builder.class=org.example.Names
     'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,PLAINTEXT:SSL' security.inter.broker.protocol=SSL

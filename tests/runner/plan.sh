@@ -48,7 +48,11 @@ check_not 'but no second build' grep -E '^(asan|tsan|fuzz|tidy)|upgrade@' "$quic
 check_empty 'ci has the first depth' lacking "$quick" . < <(chosen ci)
 tests/run.sh --list all | awk '$1 == "light" && $2 != "tidy/lint" { print $2 }' | sort > "$TEST_DIR/light"
 check 'most tests are light' test "$(wc -l < "$TEST_DIR/light")" -gt $(($(wc -l < "$all") / 2))
-check_empty 'ci has every light test' lacking "$TEST_DIR/light" . < <(chosen ci)
+check_equal 'ci builds only the last release' "release $release" "$(tests/run.sh --list ci | grep ^release)"
+check_equal 'and runs the part of a script that needs no older one' crash/journal "$(chosen ci | grep -w crash/journal)"
+awk -v cache="${history%/*}" '!/^#/ { print cache "/topicfs-" $1 }' tests/releases.txt | xargs -d '\n' touch
+check_equal 'or all of it, once that release is built' crash/journal@922f401 "$(chosen ci | grep -w crash/journal)"
+check_empty 'ci then has every light test' lacking "$TEST_DIR/light" . < <(chosen ci)
 check_empty 'and the sanitizers, the package and the last release' lacking "$all" "^(asan|tsan|fuzz|package)|upgrade@$release" < <(chosen ci)
 check_equal 'the releases of a run are named' "release 922f401" "$(tests/run.sh --list crash/journal mount/read | grep ^release)"
 
@@ -117,7 +121,7 @@ without_history() (
     # shellcheck source=../outcomes.sh
     . tests/outcomes.sh
     run_test mount/keys echo 'ok - one'
-    run_test crash/journal tests/crash/journal.sh
+    run_test crash/journal tests/crash/journal.sh 922f401
     conclude
 ) > "$TEST_DIR/printed"
 check 'a test that needs a release does not fail CI' without_history
