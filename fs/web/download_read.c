@@ -27,17 +27,15 @@ static bool rights_check(struct transfer *transfer)
 }
 
 /* Proxies close a silent stream. The comment has no empty line, which some clients take for an
- * event. A search's id moves past offsets without a record, or their removal by retention would
- * look like a gap. The client of a plain stream expects no such event. False: the transfer has
- * ended. */
+ * event. The id moves past offsets without a record, or their removal by retention would look like
+ * a gap. False: the transfer has ended. */
 static bool heartbeat_send(struct transfer *transfer)
 {
     struct text news = {0};
     struct next_offsets passed;
     text_add(&news, ":\n");
-    if (transfer->session.search != NULL && !transfer->session.is_stopped &&
-        follower_passed(transfer->session.file, &passed))
-        events_write_progress(transfer->events, &passed, &news);
+    if (!transfer->session.is_stopped && follower_passed(transfer->session.file, &passed))
+        events_write_progress(transfer->events, &passed, transfer->session.search != NULL, &news);
     return download_send_text(transfer, &news);
 }
 

@@ -44,8 +44,10 @@ static void event_write(const struct events *events, struct slice data, struct t
         json_print_word(out, ".");
         text_add_number(out, events->offsets.next[i]);
     }
-    json_print_word(out, "\ndata: ");
-    text_add_bytes(out, data.data, data.size);
+    if (!slice_is_null(data)) {
+        json_print_word(out, "\ndata: ");
+        text_add_bytes(out, data.data, data.size);
+    }
     json_print_word(out, "\n\n");
 }
 
@@ -55,7 +57,7 @@ void events_write_mark(const struct events *events, const char *name, struct tex
     event_write(events, slice_of("{}"), out);
 }
 
-void events_write_progress(struct events *events, const struct next_offsets *reached,
+void events_write_progress(struct events *events, const struct next_offsets *reached, bool has_data,
                            struct text *out)
 {
     struct next_offsets *sent = &events->offsets;
@@ -68,8 +70,10 @@ void events_write_progress(struct events *events, const struct next_offsets *rea
             has_moved = true;
         }
     }
-    if (has_moved)
-        events_write_mark(events, "progress", out);
+    if (!has_moved)
+        return;
+    json_print_word(out, "event: progress\n");
+    event_write(events, has_data ? slice_of("{}") : SLICE_NULL, out);
 }
 
 void events_write_failure(struct text *out, int status, const char *reason)

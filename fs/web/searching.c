@@ -114,7 +114,7 @@ static void event_write(struct transfer *transfer, struct text *out)
     if (!transfer->download.is_streaming || transfer->download.lines_left == 0 ||
         file->ops->first_offsets(file, &reached) != ERROR_NONE)
         return;
-    events_write_progress(transfer->events, &reached, out);
+    events_write_progress(transfer->events, &reached, true, out);
 }
 
 static void line_write(const struct transfer *transfer, struct text *out)

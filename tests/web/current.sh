@@ -16,7 +16,7 @@ at 1 put keyed/.config/cleanup.policy compact
 check_empty 'no read misses the write before it' python3 "$source_root/tests/web/read_after_write.py" "$cluster_net" "$TEST_DIR"
 
 make_placed marked 1
-at 3 events 'marked/.follow/.json/0@start?lines=2&progress' > marked.out &
+at 3 events 'marked/.follow/.json/0@start?lines=2' > marked.out &
 marked=$!
 wait_for 30 grep -qs '^id' marked.out
 at 1 post .tx '{"topic":"marked","payload":"first"}\ncommit\n'

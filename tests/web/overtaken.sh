@@ -40,10 +40,7 @@ for name in 0 0@0 0@0:9999 .all .follow/0@0; do check_equal "$name begins at the
 declare -A followers
 post .tx '{"topic":"marked","payload":"first"}\ncommit\n'
 for name in 0 all; do
-    events "marked/.follow/.json/$name@start?lines=2" > "plain.$name" &
-    followers[plain.$name]=$!
-    wait_for 20 grep -qs first "plain.$name"
-    events "marked/.follow/.json/$name@start?lines=2&progress" > "marked.$name" &
+    events "marked/.follow/.json/$name@start?lines=2" > "marked.$name" &
     followers[$name]=$!
     wait_for 20 grep -qs first "marked.$name"
 done
@@ -54,16 +51,15 @@ check 'a transaction is open' wait_for 20 grep -Eq '^0\s.*\s3(\s|$)' "$MOUNT/mar
 echo abort >&$transaction
 exec {transaction}>&-
 for name in 0 all; do check "the id of $name moves past markers and aborted records" wait_for 30 grep -q '^id: .*\.4$' "marked.$name"; done
-for name in 0 all; do check "the plain stream of $name has had a heartbeat" wait_for 30 grep -qx : "plain.$name"; done
 put marked/.config/retention.ms 0
 wait_for 20 is_empty marked
 put marked/.config/retention.ms -1
 post marked/0 second
-for name in "${!followers[@]}"; do check "a removed transaction marker is no gap in $name" wait "${followers[$name]}"; done
+for name in 0 all; do check "a removed transaction marker is no gap in $name" wait "${followers[$name]}"; done
 for name in 0 all; do
     check_equal "nor for a resumed stream of $name" second \
         "$(events "marked/.follow/.json/$name?lines=1" -H "Last-Event-ID: $(ids < "marked.$name" | grep '\.4$')" | payloads)"
-    check_equal 'a plain stream gets no progress' 'start end' "$(sed -n 's/^event: //p' "plain.$name" | xargs)"
+    check_equal 'only the start, the records and the end have data' 4 "$(grep -c ^data "marked.$name")"
 done
 
 fill keyed

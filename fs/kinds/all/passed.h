@@ -5,7 +5,7 @@
 
 #include "fs/tree/file_ops.h"
 
-/* The file is a search. Each record before these offsets was given by a read
+/* The file is a partition, `all` or a search. Each record before these offsets was given by a read
  * that another read has followed. False: they are not known now. Inside the monitor. */
 bool follower_passed(const struct open_file *file, struct next_offsets *ret_offsets);
 

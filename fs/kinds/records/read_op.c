@@ -19,7 +19,7 @@
 
 #include <errno.h>
 
-enum { FOLLOW_POLL_MS = 50 };
+enum { FOLLOW_POLL_MS = 50, POLLS_PER_REFRESH = 40, REFRESH_MS = 1000 };
 
 struct read_op {
     struct op op;
@@ -39,6 +39,8 @@ struct read_op {
     bool has_asked; /* The reader should get past source.at. */
     struct source_wait wait;
     int32_t wait_epoch; /* A later leader may not reach wait.end_offset yet. */
+    uint32_t poll_count;
+    struct source_find refresh;
     struct schema_fetch fetch;
 };
 
@@ -190,6 +192,26 @@ static void read_ask(struct read_op *read)
 
 /* ---- followers ---- */
 
+/* If the leader has not answered, the read meets that failure too. */
+static void extent_refreshed(struct source_find *find)
+{
+    read_ask(container_of(find, struct read_op, refresh));
+}
+
+/* A leader's answer to a read does not say where its log ends, and passed.h needs that. */
+static void leader_poll(struct read_op *read)
+{
+    if (!partition_file_of(read->file)->must_miss_nothing ||
+        ++read->poll_count % POLLS_PER_REFRESH != 0) {
+        read_ask(read);
+        return;
+    }
+    read->refresh = (struct source_find){.source = source_of(read->op.tree, read->op.inode),
+                                         .timeout_ms = REFRESH_MS,
+                                         .done = extent_refreshed};
+    source_find_start(&read->refresh);
+}
+
 static void follower_woken(struct source_wait *wait)
 {
     struct read_op *read = container_of(wait, struct read_op, wait);
@@ -197,7 +219,7 @@ static void follower_woken(struct source_wait *wait)
     if (source_reads_direct(source_of(read->op.tree, read->op.inode)))
         read_walk(read);
     else
-        read_ask(read);
+        leader_poll(read);
 }
 
 static void read_wait(struct read_op *read)
@@ -292,6 +314,8 @@ static void read_go_on(struct read_op *read)
     bool is_at_end = more && !feed->starved && !feed->text.paused;
     if (is_at_end && tree_can(read->op.tree)->has_watches)
         end_note(read);
+    else if (is_at_end && read->used == 0 && open_file_follows(read->file))
+        partition_file_of(read->file)->read_to_offset = feed->text.end_offset; /* See passed.h. */
     read_memory_count(read->op.tree, read->file, is_at_end);
     if (client_error_is_damage(read->error))
         source_read_blame(&read->source, feed->text.failed_offset);
@@ -351,6 +375,7 @@ static void read_cancel(struct op *op)
 {
     struct read_op *read = read_of(op);
     source_wait_stop(&read->wait);
+    source_find_stop(&read->refresh);
     source_read_end(&read->source);
     schema_fetch_stop(&read->fetch);
     op_complete(op, ERROR_INTERRUPTED, NULL);
