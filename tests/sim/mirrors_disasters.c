@@ -60,7 +60,10 @@ void ending_source_loses(struct mirroring *all)
     struct simulated_storage *disks[SIDE_NODES];
     int64_t ends[MIRRORING_LOGS];
     int32_t sequences[MIRRORING_LOGS];
-    bool repeats_epochs = one_in(all, 2);
+    /* Compaction hides a fork only if all of the choices below agree. Chance alone would take
+     * hundreds of seeds for that. */
+    bool hides_fork = source->cluster->seed / 10 % 2 == 1;
+    bool repeats_epochs = hides_fork || one_in(all, 2);
     script_catch_up(all);
     for (int i = 0; i < SIDE_NODES; i++)
         disks[i] = cluster_disk_copy(&source->cluster->nodes[i]);
@@ -70,24 +73,26 @@ void ending_source_loses(struct mirroring *all)
     {
         ends[log->index] = log->end;
         sequences[log->index] = log->sequence;
-        writes_make(log, random_below(&all->random, 4));
+        writes_make(log, hides_fork ? 2 : random_below(&all->random, 4));
     }
     script_catch_up(all);
     cluster_lose(source->cluster);
     source->cluster->old_disk.may_fork = true;
     for (int i = 0; i < SIDE_NODES; i++)
         cluster_disk_put_back(&source->cluster->nodes[i], disks[i]);
-    if (one_in(all, 2))
+    if (hides_fork || one_in(all, 2))
         links_cut(all->links);
-    all->writes_one_key = one_in(all, 2); /* Then no newer record replaces a lost one. */
+    /* With one key, no newer record replaces a lost one. */
+    all->writes_one_key = hides_fork || one_in(all, 2);
     logs_for_each(log, source)
     {
         ledger_forget(log, ends[log->index]);
         log->sequence = sequences[log->index];
-        writes_make(log, random_below(&all->random, log->index == TABLE ? 24 : 6));
+        uint64_t most = log->index == TABLE ? 24 : 6;
+        writes_make(log, hides_fork ? most : random_below(&all->random, most));
     }
     all->writes_one_key = false;
-    if (one_in(all, 2)) /* Compaction removes evidence. */
+    if (hides_fork || one_in(all, 2)) /* Compaction removes evidence. */
         mirroring_pass(all, COMPACTION_MS);
     mirroring_calm(all);
     switch_rewind(all, 0);
