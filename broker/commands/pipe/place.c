@@ -70,7 +70,7 @@ static enum error checkpoints_take_await(struct procedure *self, struct pipe_par
     if (error == ERROR_NONE)
         error = each_await(self, partition->source_count, PIPE_REQUESTS_AT_ONCE,
                            checkpoint_take_await, partition);
-    /* The sources got their offsets in one commit, so somebody has deleted a missing one. */
+    /* One commit stores the offsets of all sources, so a missing offset was deleted later. */
     for (uint32_t i = 0; committed->has_offset && i < partition->source_count; i++) {
         const struct pipe_source *source = &partition->sources[i];
         committed->was_reset |=
