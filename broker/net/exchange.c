@@ -257,7 +257,7 @@ void exchange_prepare(struct exchange *exchange, struct codec_context *codecs, s
             !exchange->loop->net->handler.prepare(&exchange->request, codecs, effort_left);
 }
 
-void exchange_start(struct exchange *exchange)
+void exchange_dispatch(struct exchange *exchange)
 {
     ASSERT(exchange->state == EXCHANGE_WAITING);
     exchange->state = EXCHANGE_STARTED;

@@ -57,7 +57,7 @@ void exchange_admit(struct exchange *exchange);
 void exchange_prepare(struct exchange *exchange, struct codec_context *codecs, size_t *effort_left);
 
 /* Inside the monitor. */
-void exchange_start(struct exchange *exchange);
+void exchange_dispatch(struct exchange *exchange);
 
 /* True: its answer is huge. A pool thread encodes it, and the exchange is then done again. */
 bool exchange_encode_on_pool(struct exchange *exchange);

@@ -51,7 +51,7 @@ static void start_or_defer(struct exchange *exchange)
         defer(exchange);
         return;
     }
-    exchange_start(exchange);
+    exchange_dispatch(exchange);
     size_t spent = EFFORT_OF_A_REQUEST + exchange->request.arena.used_bytes;
     if (connection_peer(exchange->connection) == PEER_CLIENT)
         *left -= spent < *left ? spent : *left;
