@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Appends a topic's new rows in commits of bounded size. Each commit has the rows, their columns and the offsets."""
+import contextlib
 import time
 from dataclasses import dataclass
 from typing import ClassVar
@@ -11,6 +12,7 @@ from pyiceberg.table import Transaction
 from iceberg_catalog import check_partition_columns, open_table, stored_progress
 from iceberg_expiry import expire_snapshots
 from iceberg_messages import Changed, Failure, Refusal, refuse_unless_accepted, warn
+from iceberg_nulls import keeping_nulls
 from iceberg_policy import Options, Policy
 from iceberg_progress import PROGRESS_KEY, Position, Progress
 from iceberg_repeats import Repeats
@@ -183,7 +185,8 @@ class Attempt:
     def commit(self) -> None:
         self.check_topic()
         stored = self.progress.to_json()
-        with self.table.transaction() as transaction:
+        nulls = contextlib.nullcontext() if self.policy.is_of_earlier_release() else keeping_nulls()
+        with nulls, self.table.transaction() as transaction:
             rows = self.policy.prepare(transaction, self.batches, self.stored)
             if self.table.spec().fields:
                 check_partition_columns(transaction.table_metadata, rows)

@@ -8,7 +8,7 @@ import pyarrow.compute as compute
 from pyiceberg.types import IcebergType, ListType, MapType, NestedField, StructType
 
 from iceberg_columns import can_hold, iceberg_type
-from iceberg_layout import find_field
+from iceberg_layout import find_field, loose_name, names_its_field, other_fields
 
 
 class Inexact(Exception):
@@ -24,6 +24,8 @@ def carry(values: arrow.Array, column: NestedField, target: arrow.DataType) -> a
         return arrow.nulls(len(values), target)
     if isinstance(kind, StructType) and arrow.types.is_struct(source):
         fields = dict(zip(source.names, values.flatten()))
+        if any(fields[other].null_count < len(values) for child in kind.fields for other in other_fields(child, kind, fields)):
+            raise Inexact
         sources = [arrow.nulls(len(values)) if (name := find_field(child, kind, fields)) is None else fields[name] for child in kind.fields]
         children = [carry(array, child, field.type) for array, child, field in zip(sources, kind.fields, target)]
         return arrow.StructArray.from_arrays(children, fields=list(target), mask=values.is_null())
@@ -58,6 +60,31 @@ def mentions(texts: arrow.Array, field: str) -> arrow.Array:
     letters = re.findall("[A-Za-z0-9]", re.sub(r"_\d+$", "", field))
     pattern = "[^a-z0-9]*".join([*letters, r'"\s*:\s*[^n\s]']) + r'|(?:\\[^"]|[^\x00-\x7f])[^"]*"\s*:'
     return compute.match_substring_regex(texts, pattern, ignore_case=True).fill_null(False)
+
+
+def fields_with_nulls(values: arrow.Array, column: NestedField, field: str | None) -> Iterator[str]:
+    """Yields the fields that leave a null in an owner's column, at any depth. The entries of a list or map have no field."""
+    kind = column.field_type
+    if field and values.null_count > 0 and not names_its_field(column):
+        yield field
+    if isinstance(kind, StructType) and arrow.types.is_struct(values.type):
+        fields = dict(zip(values.type.names, values.flatten()))
+        for child in kind.fields:
+            if (name := find_field(child, kind, fields)) is not None:
+                yield from fields_with_nulls(fields[name], child, name)
+    elif isinstance(kind, MapType) and arrow.types.is_map(values.type):
+        yield from fields_with_nulls(values.items, kind.value_field, None)
+    elif isinstance(kind, ListType) and arrow.types.is_list(values.type):
+        yield from fields_with_nulls(values.values, kind.element_field, None)
+
+
+def respells(texts: arrow.Array, field: str) -> arrow.Array:
+    """Marks at least the JSON texts that have the field's name in another spelling."""
+    if not field.isascii():
+        return mentions(texts, field)
+    loose = "".join(re.escape(letter) + "[_ .-]*" for letter in loose_name(field))
+    counts = (compute.count_substring_regex(texts, rf'"{name}"\s*:') for name in (f"(?i:{loose})", re.escape(field)))
+    return compute.greater(*counts).fill_null(False)
 
 
 def equal_or_null(one: arrow.Array, other: arrow.Array) -> arrow.Array:

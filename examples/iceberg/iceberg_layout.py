@@ -10,10 +10,14 @@ from pyiceberg.table import Table
 from pyiceberg.types import IcebergType, ListType, MapType, NestedField, StructType
 
 from iceberg_columns import COMMENT, PARTITION, RESERVED, can_hold, columns_by_field, field_of, stored_name, take_name, widens
+from iceberg_identity import KEY_COLUMN
 from iceberg_messages import Refusal
 
 # A later run finds and reads earlier rows by these fields, so an owner cannot choose their types.
 FIXED_FIELDS = ("_partition", "_offset", "_timestamp", "_schema_id", "_json", "_text", "_bytes", "_error")
+# No field of a record's value fills these columns.
+OWN_FIELDS = {*FIXED_FIELDS, "_tombstone", "_headers", "_type", "_messages", "_key_text", "_key_json", "_key_bytes", "_key_type",
+              "_key_schema_id", "_key_messages", KEY_COLUMN}
 
 
 def names_its_field(column: NestedField) -> bool:
@@ -35,6 +39,24 @@ def find_field(column: NestedField, struct: StructType, fields: Collection[str])
         return None
     return next((field for field in fields
                  if loose_name(field) == loose_name(name) and field not in map(field_of, struct.fields)), None)
+
+
+def other_fields(column: NestedField, struct: StructType, fields: Collection[str], declared: Collection[str] = ()) -> list[str]:
+    """Returns the further spellings of an owner's column, which fill it where its field is null.
+
+    The node gives `ID` beside `id` the name `ID_2`. A name among the declared ones has no such suffix.
+    """
+    def matches(field: str) -> bool:
+        stem, _, suffix = field.rpartition("_")
+        return loose_name(field) == wanted or (suffix.isdigit() and loose_name(stem) == wanted and field not in declared
+                                               and stem not in fields and stem.lower() in map(str.lower, fields))
+
+    if names_its_field(column) or field_of(column) in OWN_FIELDS:
+        return []
+    wanted, first = loose_name(column.name), find_field(column, struct, fields)
+    return [field for field in fields if field != first and matches(field)
+            and not any(field_of(rival) == field and (rival.field_id < column.field_id or not names_its_field(rival))
+                        for rival in struct.fields)]
 
 
 class Layout:

@@ -15,6 +15,7 @@ REMEDIES = {
     "deleted-rows": "go on without those rows",
     "lost-values": "go on without those values",
     "misfit": "store such values rounded or as null, with an _error",
+    "spelling": "store such values in a spelling that may differ from their records'",
 }
 CURRENT_STATE_REMEDIES = REMEDIES | dict.fromkeys(["cut", "new-topic", "rollback", "deleted-rows"],
                                                   "replace the table's rows with the topic's state")

@@ -9,6 +9,7 @@ from pyiceberg.table.update import AddSchemaUpdate, AssertCurrentSchemaId, SetCu
 
 from iceberg_catalog import last_own_snapshot
 from iceberg_columns import added_fields, convert, evolve, iceberg_type, wanted_columns
+from iceberg_forms import FORMS_KEY, Forms
 from iceberg_layout import Layout, find_field
 from iceberg_messages import Failure, Refusal, warn
 from iceberg_progress import PROGRESS_KEY
@@ -83,9 +84,19 @@ class Policy:
             raise Refusal("the topic has no record that shows its columns. Run --mend when it has one.")
         return self.table.schema().as_arrow().empty_table()
 
+    def follow_forms(self, transaction: Transaction, fields: arrow.Schema) -> Forms:
+        assert self.sample is not None
+        forms, schema = Forms(self.table), transaction.table_metadata.schema()
+        forms.follow(self.sample, fields, schema, self.stamp(schema.schema_id), self.mode == APPEND_ONLY)
+        self.summary[FORMS_KEY] = forms.to_json()
+        if self.table.properties.get(FORMS_KEY) != self.summary[FORMS_KEY]:
+            transaction.set_properties({FORMS_KEY: self.summary[FORMS_KEY]})
+        return forms
+
     def add_columns(self, transaction: Transaction, batches: list[arrow.RecordBatch]) -> arrow.Table:
         with transaction.update_schema() as update:
             self.warnings += evolve(update, self.table.schema().as_struct(), wanted_columns(batches))
+        self.follow_forms(transaction, batches[0].schema)
         struct = transaction.table_metadata.schema().as_struct()
         if UNPROPOSED_KEY in self.table.properties and (added := added_fields(self.table.schema().as_struct(), struct)):
             self.warnings.append(f"new columns: {', '.join(added)}. Rows from runs without --propose may have these fields only in _json.")
@@ -102,9 +113,9 @@ class Policy:
             transaction._apply((AddSchemaUpdate(schema=layout.schema), SetCurrentSchemaUpdate(schema_id=-1)),
                                (AssertCurrentSchemaId(current_schema_id=schema_id),))
             schema_id = layout.schema.schema_id
-        fitter = Fitter(layout, self.topic, self.options.accepted, self.options.is_strict)
+        fitter = Fitter(layout, self.follow_forms(transaction, fields), self.topic, self.options.accepted, self.options.is_strict)
         rows = arrow.Table.from_batches(map(fitter.from_topic, batches), fitter.arrow_schema)
-        self.summary = {FILLED_KEY: self.stamp(schema_id)}
+        self.summary[FILLED_KEY] = self.stamp(schema_id)
         if stored is not None and self.table.current_snapshot() is not None and not self.is_filled(schema_id):
             self.rewrite(transaction, fitter, stored)
         self.warnings += [f"{problem} Such rows have an _error." for problem in fitter.first_misfits.values()]

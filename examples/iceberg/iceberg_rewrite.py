@@ -18,11 +18,11 @@ from iceberg_arrays import are_equal, mentions, unserved
 from iceberg_catalog import last_own_snapshot
 from iceberg_columns import columns_by_field, field_of
 from iceberg_earlier import Records, project, read_file, same_records
-from iceberg_layout import find_field, names_its_field
+from iceberg_layout import OWN_FIELDS, find_field, names_its_field
 from iceberg_messages import refuse_unless_accepted
-from iceberg_rows import OWN_FIELDS, Fitter, Job
+from iceberg_rows import Fitter, Job
 from iceberg_topic import TableFile
-from iceberg_values import is_placeholder
+from iceberg_values import TEXT, is_placeholder, with_form
 
 FILE_BYTES = 64 << 20
 
@@ -40,6 +40,7 @@ class Rewrite:
         self.old: Schema = table.schemas().get(table.current_snapshot().schema_id, table.schema())
         self.old_columns = columns_by_field(self.old.as_struct())
         self.dropped_ids = index_by_id(self.old).keys() - self.new_ids.keys()
+        self.changed_ids = self.dropped_ids | (fitter.forms.changed_ids() & index_by_id(self.old).keys())
         dropped = columns_by_field(StructType(*(column for column in self.old.fields if column.field_id in self.dropped_ids)))
         kept = {column.field_id: [column] for column in self.old.fields}
         self.sources = {column.name: kept.get(column.field_id, []) + dropped.get(find_field(column, fitter.struct, dropped) or "", [])
@@ -57,16 +58,14 @@ class Rewrite:
     def changed_files(self) -> Iterator[FileScanTask]:
         tasks = filter(self.may_change, self.table.scan().plan_files())
         for task in sorted(tasks, key=lambda task: bound(task.file.lower_bounds, self.old_columns["_offset"][0], 0)):
-            # pyiceberg writes a null list of structs as an empty one. The projection does that to both sides.
-            if not all(before.equals(after) or all(map(are_equal, *(project(rows, self.new, self.new).columns for rows in (before, after))))
-                       for before, after in self.refill_file(task)):
+            if not all(all(map(are_equal, before.columns, after.columns)) for before, after in self.refill_file(task)):
                 yield task
 
     def may_change(self, task: FileScanTask) -> bool:
         """False if the file's statistics show that neither the topic nor its own rows have any further value."""
         file = task.file
         texts = [column.field_id for field in ("_json", "_text", "_key_json", "_key_text") for column in self.old_columns.get(field, [])]
-        return (bool(self.dropped_ids or self.hidden)
+        return (bool(self.changed_ids or self.hidden)
                 or bound(file.upper_bounds, self.old_columns["_offset"][0], self.log_start) >= self.log_start
                 or any((file.null_value_counts or {}).get(text) != file.record_count for text in texts))
 
@@ -93,7 +92,7 @@ class Rewrite:
         pairs = [(source, field) for column in self.new.fields for source in self.sources[column.name]
                  if (field := find_field(column, self.fitter.struct, records.schema.names)) and field not in OWN_FIELDS]
         for row, record in zip(rows.filter(has_error).to_pylist(), records.filter(has_error).to_pylist(maps_as_pydicts="strict")):
-            marks.append(any(lacks(record[field], self.by_field(row[source.name], source.field_type)) for source, field in pairs
+            marks.append(any(lacks(record[field], self.by_field(row[source.name], source)) for source, field in pairs
                              if field != "_key" or record.get("_key_text") is None))
         return compute.replace_with_mask(has_error, has_error, arrow.array(marks))
 
@@ -154,7 +153,7 @@ class Rewrite:
 
     def job_for(self, column: NestedField, rows: arrow.RecordBatch, before: arrow.RecordBatch) -> Job | None:
         sources, field = self.sources[column.name], field_of(column)
-        is_replaced = not self.dropped_ids.isdisjoint(index_by_id(StructType(*sources)))
+        is_replaced = not self.changed_ids.isdisjoint(index_by_id(StructType(*sources)))
         if is_replaced or field == "_value" or (field == "_key" and "_key_text" in self.fitter.names):
             mask = arrow.repeat(True, len(rows))
         elif field in OWN_FIELDS or field == "_key":
@@ -168,22 +167,25 @@ class Rewrite:
             return None
         known = [None] * len(rows)
         for source in sources:
-            known = [first_value(earlier, self.by_field(value, source.field_type))
+            known = [first_value(earlier, self.by_field(value, source))
                      for earlier, value in zip(known, rows[source.name].to_pylist())]
-        return Job(column, known, mask.to_pylist(), keeps_known=not is_replaced)
+        return Job(column, known, mask.to_pylist(), keeps_known=not is_replaced, is_from_table=True)
 
-    def by_field(self, value: Any, kind: IcebergType) -> Any:
+    def by_field(self, value: Any, part: NestedField) -> Any:
         """Gives a value of the old schema the names of its fields, and joins the columns of each field."""
+        kind = part.field_type
+        if isinstance(value, str):
+            return with_form(value, self.fitter.forms.old.get(part.field_id, TEXT))
         if value is None or kind.is_primitive:
             return value
         if isinstance(kind, ListType):
-            return [self.by_field(element, kind.element_type) for element in value]
+            return [self.by_field(element, kind.element_field) for element in value]
         if isinstance(kind, MapType):
-            return {key: self.by_field(item, kind.value_type) for key, item in value}
+            return {key: self.by_field(item, kind.value_field) for key, item in value}
         members: dict[str, Any] = {}
         for column in (column for column in kind.fields if value[column.name] is not None):
             field = field_of(self.new_ids.get(column.field_id, column))
-            members[field] = first_value(members.get(field), self.by_field(value[column.name], column.field_type))
+            members[field] = first_value(members.get(field), self.by_field(value[column.name], column))
         return members
 
     def refilled_tables(self, tasks: list[FileScanTask]) -> Iterator[arrow.Table]:
@@ -224,5 +226,5 @@ def lacks(new: Any, old: Any) -> bool:
 
 
 def first_value(one: Any, other: Any) -> Any:
-    """An empty list or map may be a null that pyiceberg has written."""
+    """An empty list or map may be a null that release 0.5.0 has written."""
     return other if other is not None and one in (None, [], {}) else one

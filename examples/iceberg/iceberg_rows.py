@@ -4,24 +4,23 @@ import functools
 import itertools
 import re
 from dataclasses import dataclass
+from decimal import Decimal
 from pathlib import Path
-from typing import Any
+from typing import Any, Iterable
 
 import pyarrow as arrow
 import pyarrow.compute as compute
 from pyiceberg.types import DoubleType, IcebergType, ListType, MapType, NestedField, StringType, StructType
 
 import iceberg_values as values
-from iceberg_arrays import Inexact, carry, mentions, unserved
+from iceberg_arrays import Inexact, carry, fields_with_nulls, mentions, respells, unserved
 from iceberg_columns import field_of
-from iceberg_identity import KEY_COLUMN
-from iceberg_layout import FIXED_FIELDS, Layout, find_field
+from iceberg_forms import Forms
+from iceberg_layout import OWN_FIELDS, Layout, find_field, other_fields
 from iceberg_messages import Refusal, refuse_unless_accepted
 from iceberg_spelling import Spelling, read_spelling
+from iceberg_values import TEXT, parse
 
-# No field of a record's value fills these columns.
-OWN_FIELDS = {*FIXED_FIELDS, "_tombstone", "_headers", "_type", "_messages", "_key_text", "_key_json", "_key_bytes", "_key_type",
-              "_key_schema_id", "_key_messages", KEY_COLUMN}
 MISFIT = "does not fit its column"
 Columns = dict[str, arrow.Array]
 
@@ -33,15 +32,17 @@ class Job:
     known: list[Any]
     mask: list[bool]
     keeps_known: bool = False
+    is_from_table: bool = False
 
 
 class Fitter:
-    def __init__(self, layout: Layout, topic: Path, accepted: list[str], is_strict: bool) -> None:
-        self.layout, self.accepted, self.is_strict = layout, accepted, is_strict
+    def __init__(self, layout: Layout, forms: Forms, topic: Path, accepted: list[str], is_strict: bool) -> None:
+        self.layout, self.forms, self.accepted, self.is_strict = layout, forms, accepted, is_strict
         self.struct, self.arrow_schema = layout.schema.as_struct(), layout.schema.as_arrow()
         self.names = {field_of(column): column.name for column in self.struct.fields}
         self.spelling = functools.cache(lambda side: read_spelling(topic, side))
         self.first_misfits: dict[str, str] = {}
+        self.respelled_ids: set[int] = set()
         # In a rewrite: the columns that no earlier run has tried to fill, so that no stored _error is about them.
         self.untried_ids: set[int] = set()
         # The row that is being read.
@@ -59,6 +60,11 @@ class Fitter:
         for column in wanted:
             field = find_field(column, self.struct, fields)
             source = arrow.nulls(len(batch)) if field is None else batch[field]
+            if any(batch[other].null_count < len(batch) for other in other_fields(column, self.struct, fields)):
+                others = other_fields(column, self.struct, fields, self.spelling("value").properties)
+                lists = (array.to_pylist(maps_as_pydicts="strict") for array in (source, *batch.select(others).columns))
+                jobs.append(Job(column, list(map(first_known, zip(*lists))), [True] * len(batch)))
+                continue
             try:
                 columns[column.name] = carry(source, column, self.type_of(column))
             except Inexact:
@@ -66,10 +72,12 @@ class Fitter:
                 continue
             if field is None and self.layout.is_owned(column):
                 jobs.append(Job(column, [None] * len(batch), mentions(batch["_json"], field_of(column)).to_pylist()))
-            elif members := list(filter(self.layout.is_owned, unserved(source.type, column.field_type))):
-                mask = source.is_valid() if field == "_key" else functools.reduce(
-                    compute.or_, (mentions(batch["_json"], field_of(member)) for member in members))
-                if mask.true_count > 0:
+            elif field not in OWN_FIELDS:
+                masks = [source.is_valid() if field == "_key" else mentions(batch["_json"], field_of(member))
+                         for member in unserved(source.type, column.field_type) if self.layout.is_owned(member)]
+                if (texts := "_key_json" if field == "_key" else "_json") in fields:
+                    masks += [respells(batch[texts], name) for name in fields_with_nulls(source, column, field)]
+                if masks and (mask := functools.reduce(compute.or_, masks)).true_count > 0:
                     jobs.append(Job(column, source.to_pylist(maps_as_pydicts="strict"), mask.to_pylist(), keeps_known=True))
         return columns, jobs
 
@@ -122,34 +130,69 @@ class Fitter:
     def read(self, job: Job, column: NestedField, part: NestedField, known: Any, written: Any, spelling: Spelling) -> Any:
         """`written` is the value in the record's JSON, if the row has that. The part is the column itself, or an entry of it."""
         try:
-            value = None if known is None and written is None else self.read_value(job, column, part.field_type, known, written, spelling)
+            value = None if known is None and written is None else self.read_value(job, column, part, known, written, spelling)
         except values.MISFITS as error:
-            self.note_misfit(column, known, written)
             value = error.args[0] if isinstance(error, values.Rounded) else None
+            # A proposal would have made room for a number, if the topic still had its record.
+            is_unseen = spelling.is_proposed and part.field_id in self.untried_ids and values.NUMBER.fullmatch(values.to_text(written))
+            self.note_misfit(column, known, written, job.is_from_table and (bool(is_unseen) if known is None else value != known))
         if value is None and part.required:
             raise Refusal(f"{self.place} has no value for the required column {self.layout.schema.find_column_name(part.field_id)}.\n"
                           "Make the column optional.")
         return value
 
-    def read_value(self, job: Job, column: NestedField, kind: IcebergType, known: Any, written: Any, spelling: Spelling) -> Any:
+    def read_leaf(self, job: Job, column: NestedField, part: NestedField, known: Any, written: Any, spelling: Spelling) -> Any:
+        kind, form = part.field_type, self.forms.new.get(part.field_id, TEXT)
+        if job.keeps_known and known is not None and spelling.thousands != "." and not spelling.date_order:
+            written = None
+        if written is None and isinstance(kind, StringType):
+            if isinstance(known, str) and getattr(known, "form", TEXT if job.is_from_table else form) == form:
+                return known
+            if not job.is_from_table:
+                known = values.as_written(known, spelling)
+            elif form in (TEXT, "json") and not values.shows_spelling(known):
+                self.note_spelling(part, known)
+        value = read_primitive(kind, form, known, written, spelling)
+        if isinstance(value, float) and part.field_id in self.untried_ids and not self.layout.is_owned(column):
+            is_whole = spelling.is_proposed and re.fullmatch(r"-?[0-9]+", values.to_text(written))
+            exact = known if isinstance(known, (int, Decimal)) else Decimal(written) if is_whole else None
+            if exact is not None and float(exact) == value and exact not in (Decimal(value), Decimal(repr(value))):
+                raise values.Rounded(value)
+        return value
+
+    def read_map(self, job: Job, column: NestedField, kind: MapType, old: Any, new: Any, spelling: Spelling) -> list[tuple[Any, Any]]:
+        names = old or new
+        if spelling.properties and not job.is_from_table:
+            old = values.as_written(old, spelling)
+            names = new or old
+        return [(values.convert(name, kind.key_type, spelling),
+                 self.read(job, column, kind.value_field, old.get(name), new.get(name),
+                           spelling.member(name)[1] if name in spelling.properties else spelling.entries())) for name in names]
+
+    def read_value(self, job: Job, column: NestedField, part: NestedField, known: Any, written: Any, spelling: Spelling) -> Any:
+        kind = part.field_type
         if kind.is_primitive:
-            if job.keeps_known and known is not None and spelling.thousands != "." and not spelling.date_order:
-                written = None
-            return read_primitive(kind, known, written, spelling)
+            return self.read_leaf(job, column, part, known, written, spelling)
         shape = list if isinstance(kind, ListType) else dict
         known = parse(known) if isinstance(known, str) else known
         values.require(isinstance(known, shape) or isinstance(written, shape))
         old: Any = known if isinstance(known, shape) else shape()
         new: Any = written if isinstance(written, shape) else shape()
         if isinstance(kind, StructType):
-            return {child.name: self.read(job, child, child, old.get(find_field(child, kind, old)), *member_of(new, child, kind, spelling))
+            return {child.name: self.read(job, child, child, known_member(old, child, kind, spelling), *member_of(new, child, kind, spelling))
                     for child in kind.fields}
         if isinstance(kind, MapType):
-            return [(values.convert(name, kind.key_type, spelling),
-                     self.read(job, column, kind.value_field, old.get(name), new.get(name), spelling.entries())) for name in old or new]
+            return self.read_map(job, column, kind, old, new, spelling)
         return [self.read(job, column, kind.element_field, *pair, spelling.entries()) for pair in itertools.zip_longest(old, new)]
 
-    def note_misfit(self, column: NestedField, known: Any, written: Any) -> None:
+    def note_spelling(self, part: NestedField, known: Any) -> None:
+        if part.field_id not in self.respelled_ids:
+            problem = (f"{self.place}: the column {self.layout.schema.find_column_name(part.field_id)} now holds text or JSON, "
+                       f"and the table does not show how the record spelled {values.to_json(known)[:80]}.")
+            refuse_unless_accepted(self.accepted, [problem], "spelling")
+            self.respelled_ids.add(part.field_id)
+
+    def note_misfit(self, column: NestedField, known: Any, written: Any, is_loss: bool) -> None:
         was_tried = column.field_id not in self.untried_ids
         # The node names only a record's first misfit, and knows nothing of an owner's types.
         if known is None and self.had_error and was_tried and not self.layout.is_owned(column):
@@ -161,17 +204,20 @@ class Fitter:
             return  # An earlier run has accepted it.
         shown = values.to_json(known if written is None else written)[:80]
         problem = f"{self.place}: {shown} does not fit the column {name}, which has the type {column.field_type}."
-        if (self.is_strict or self.layout.is_owned(column) or written is None) and "misfit" not in self.accepted:
+        if (self.is_strict or self.layout.is_owned(column) or written is None or is_loss) and "misfit" not in self.accepted:
+            if written is not None and not self.layout.is_owned(column):
+                problem += "\nTo keep the value, register a schema whose x-topicfs-type holds it: see topicfs-tables(7)."
             refuse_unless_accepted(self.accepted, [problem], "misfit")
         self.first_misfits.setdefault(name, problem)
 
 
-def parse(text: str | None) -> Any:
-    """Returns None for a text that is not JSON."""
-    try:
-        return None if text is None else values.JSON.decode(text)
-    except (*values.MISFITS, RecursionError):
-        return None
+def first_known(candidates: Iterable[Any]) -> Any:
+    return next((value for value in candidates if value is not None), None)
+
+
+def known_member(known: Any, column: NestedField, struct: StructType, spelling: Spelling) -> Any:
+    value = known.get(find_field(column, struct, known))
+    return first_known(map(known.get, other_fields(column, struct, known, spelling.properties))) if value is None else value
 
 
 def is_about(error: str, field: str) -> bool:
@@ -183,20 +229,24 @@ def is_about(error: str, field: str) -> bool:
 def member_of(record: Any, column: NestedField, struct: StructType, spelling: Spelling) -> tuple[Any, Spelling]:
     members = record if isinstance(record, dict) else {}
     name, inner = spelling.member(find_field(column, struct, members) or field_of(column))
+    if members.get(name) is None:
+        for other in other_fields(column, struct, members, members):
+            if members[other] is not None:
+                return members[other], spelling.member(other)[1]
     return members.get(name), inner
 
 
-def read_primitive(kind: IcebergType, known: Any, written: Any, spelling: Spelling) -> Any:
+def read_primitive(kind: IcebergType, form: str, known: Any, written: Any, spelling: Spelling) -> Any:
     """The record's JSON comes first, because it has the leading zeros and all digits. But only the node knows every encoding."""
     if written is None:
-        return values.convert(known, kind, spelling)
-    if isinstance(kind, StringType):
-        return values.to_json(written) if spelling.type == "json" else values.to_text(written)
+        return values.convert(known, kind, spelling, form)
+    if isinstance(kind, StringType) and form in (TEXT, "json"):
+        return values.convert(written, kind, spelling, form)
     if values.is_placeholder(written) and not (isinstance(kind, DoubleType) and "nan" in written.lower() and not spelling.is_proposed):
         return None
     try:
-        return values.convert(written, kind, spelling)
+        return values.convert(written, kind, spelling, form)
     except values.MISFITS as error:
         if known is None or isinstance(error, values.Rounded):
             raise
-    return values.convert(known, kind, spelling)
+    return values.convert(known, kind, spelling, form)

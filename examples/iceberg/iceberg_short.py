@@ -13,9 +13,10 @@ from pyiceberg.types import IcebergType, ListType, MapType, NestedField, StringT
 
 from iceberg_columns import columns_by_field, field_of
 from iceberg_earlier import read_file
+from iceberg_forms import Forms
 from iceberg_layout import loose_name, names_its_field
 from iceberg_messages import warn
-from iceberg_values import PLACEHOLDERS
+from iceberg_values import MIXED, PLACEHOLDERS
 
 # The highest id of a column that was checked, and the ids of the columns that came too late for some rows.
 LATE_KEY = "topicfs.late-columns"
@@ -86,6 +87,10 @@ def late_columns(table: Table) -> list[int]:
 def warn_of_short_columns(table: Table) -> None:
     schema = table.schema()
     names: list[str] = list(filter(None, map(schema.find_column_name, sorted({*split_columns(schema), *late_columns(table)}))))
+    mixed = [name for number, form in Forms(table).old.items() if form == MIXED and (name := schema.find_column_name(number))]
     if names:
-        warn(f"these columns lack some values of their fields: {', '.join(names)}\n"
-             "To give each field one column with all values, run once with --mend. The table is then no longer append-only.")
+        warn(f"these columns lack some values of their fields: {', '.join(names)}")
+    if mixed:
+        warn(f"these columns spell earlier and later values differently, such as text and JSON: {', '.join(mixed)}")
+    if names or mixed:
+        warn("To give each field one column with all values, run once with --mend. The table is then no longer append-only.")

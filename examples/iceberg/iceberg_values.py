@@ -26,6 +26,23 @@ EPOCH = datetime.datetime(1970, 1, 1)
 DIGITS = decimal.Context(prec=80, rounding=decimal.ROUND_HALF_UP)
 JSON = json.JSONDecoder(parse_float=Decimal, parse_int=Decimal)
 MISFITS = (ValueError, ArithmeticError)
+# Forms of a string column, beside json, uuid and time3 to time9. An append-only column is mixed once its form has changed.
+TEXT, MIXED = "text", "mixed"
+# Follows a form if the column has rows of release 0.5.0, which stored no forms.
+UNSURE = "?"
+
+
+class Formed(str):
+    """A string that is not known to be plain text."""
+    form: str
+
+
+def with_form(text: str, form: str) -> str:
+    if form.startswith(TEXT):
+        return text
+    formed = Formed(text)
+    formed.form = form
+    return formed
 
 
 class Rounded(ValueError):
@@ -37,6 +54,41 @@ def require(condition: object) -> None:
         raise ValueError
 
 
+def parse(text: str | None) -> Any:
+    """Returns None for a text that is not JSON."""
+    try:
+        return None if text is None else JSON.decode(text)
+    except (*MISFITS, RecursionError):
+        return None
+
+
+def is_json(value: Any) -> bool:
+    return isinstance(value, Formed) and value.form.startswith(("json", MIXED)) and (value == "null" or parse(value) is not None)
+
+
+def shows_spelling(value: Any) -> bool:
+    """True if a column's value tells how its record wrote it. A time or a decimal may have gained zeros, and a struct nulls."""
+    if isinstance(value, Formed):
+        if value.form == "json" + UNSURE:
+            return not isinstance(parse(value), (Decimal, bool))
+        if value.form == MIXED:
+            return not is_json(value) and not re.fullmatch(r"[\d:]{8}\.\d+", value)
+        return not value.form.startswith("time")
+    if isinstance(value, list):
+        return all(map(shows_spelling, value))
+    return value is None or type(value) in (str, bool, int, datetime.date)
+
+
+def as_written(value: Any, spelling: Spelling) -> Any:
+    """A struct of the node has the members of all records, under the names of columns. Returns the record's own object."""
+    if isinstance(value, dict) and spelling.properties:
+        members = ((*spelling.member(field), member) for field, member in value.items() if member is not None)
+        return {name: as_written(member, inner) for name, inner, member in members}
+    if isinstance(value, list):
+        return [as_written(element, spelling.entries()) for element in value]
+    return with_form(value, "json") if isinstance(value, str) and spelling.type == "json" else value
+
+
 def is_placeholder(value: Any) -> bool:
     return isinstance(value, str) and (value.strip().lower() in PLACEHOLDERS or value.strip() in ("None", "NaT"))
 
@@ -46,7 +98,7 @@ def to_json(value: Any) -> str:
         return "{" + ",".join(f"{to_json(to_text(name))}:{to_json(member)}" for name, member in value.items()) + "}"
     if isinstance(value, list):
         return "[" + ",".join(map(to_json, value)) + "]"
-    return str(value) if isinstance(value, Decimal) else json.dumps(value, ensure_ascii=False, default=to_text)
+    return str(value) if isinstance(value, Decimal) or is_json(value) else json.dumps(value, ensure_ascii=False, default=to_text)
 
 
 def to_text(value: Any) -> str:
@@ -119,8 +171,25 @@ def convert_number(number: Decimal, kind: types.IcebergType) -> int | float | De
     return real
 
 
-def convert(value: Any, kind: types.IcebergType, spelling: Spelling) -> Any:
+def to_time_text(value: Any, digits: int) -> str:
+    if isinstance(value, list):
+        require(2 <= len(value) <= 4 and all(isinstance(part, (int, Decimal)) for part in value))
+        value = "{:02}:{:02}:{:02}.{:09}".format(*value, 0, 0)
+    text = to_text(value)
+    fraction = "".join(re.findall(r"[.,](\d+)", text))
+    return f"{parse_moment(f'1970-01-01 {text}', None):%H:%M:%S}.{fraction[:digits].ljust(digits, '0')}"
+
+
+def convert(value: Any, kind: types.IcebergType, spelling: Spelling, form: str = TEXT) -> Any:
     """Raises one of MISFITS if the column does not hold the value. The value is not None."""
+    if form == "json":
+        return to_json(value)
+    if is_json(value) and (value.startswith('"') or not isinstance(kind, types.StringType)):
+        value = parse(value)
+    if form == "uuid":
+        return str(uuid.UUID(to_text(value)))
+    if form.startswith("time"):
+        return to_time_text(value, int(form[4]))
     if isinstance(kind, types.StringType):
         return to_text(value)
     if isinstance(kind, (types.BinaryType, types.FixedType)):

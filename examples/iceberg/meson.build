@@ -5,5 +5,5 @@ install_data('iceberg_append.py', 'iceberg_catalog.py', 'iceberg_columns.py', 'i
     'iceberg_arrays.py', 'iceberg_earlier.py', 'iceberg_layout.py', 'iceberg_policy.py', 'iceberg_rewrite.py', 'iceberg_rows.py',
     'iceberg_short.py', 'iceberg_spelling.py', 'iceberg_values.py',
     'iceberg_current.py', 'iceberg_debezium.py', 'iceberg_expiry.py', 'iceberg_identity.py', 'iceberg_repeats.py',
-    'iceberg_tombstones.py',
+    'iceberg_tombstones.py', 'iceberg_forms.py', 'iceberg_nulls.py',
     install_dir: get_option('bindir') / '../share/topicfs/iceberg')

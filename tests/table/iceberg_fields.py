@@ -259,8 +259,8 @@ def test_node_loses_value(pair: Pair) -> None:
     pair.write({"v": "many"}, {"v": "2"})
     pair.run()
     pair.register(typed(v="integer"))
-    refuse(pair, '"many" does not fit the column v', "--strict")
-    assert "does not fit" in pair.run()
+    refuse(pair, '"many" does not fit the column v')
+    assert "does not fit" in pair.run("--accept", "misfit")
     pair.expect_columns(v=[None, 2])
 
 
@@ -333,6 +333,114 @@ def test_mend_owners_table(pair: Pair) -> None:
     pair.run("--mend")
     pair.expect_columns(itemcount=[1, 2])
     assert "itemCount_2" not in pair.table().schema().column_names
+
+
+def test_owners_map(pair: Pair) -> None:
+    kind = arrow.map_(arrow.string(), arrow.string())
+    create(pair, {"tags": kind, "l": arrow.list_(kind)})
+    maps: list[dict[str, Any]] = [{"a": "x"}, {"b": "y", "app.io": "z", "A": "w"}, {"a": None}, {}]
+    pair.write(*({"tags": tags, "l": [tags]} for tags in maps))
+    pair.run()
+    pair.propose()
+    pair.write({"tags": maps[1], "l": [maps[1]]}, file=".decoded/0")
+    pair.run()
+    wanted = [list(tags.items()) for tags in maps]
+    rows = pair.table().scan().to_arrow().sort_by("_offset").to_pydict()
+    assert rows["tags"][:4] == wanted and dict(rows["tags"][4]) == maps[1], rows["tags"]
+    assert rows["l"] == [[tags] for tags in rows["tags"]]
+
+
+def test_two_spellings(pair: Pair) -> None:
+    create(pair, {"item_count": arrow.int64(), "s": arrow.struct({"item_count": arrow.int64()})})
+    steps = [("itemCount", True), ("item_count", False), ("itemCount", True), ("itemcount", True), ("item-count", False)]
+    for number, (name, proposes) in enumerate(steps):
+        pair.write({name: number, "s": {name: number}})
+        pair.run(*["--propose"] * proposes)
+        rows = pair.table().scan().to_arrow().sort_by("_offset").flatten().to_pydict()
+        assert rows["item_count"] == rows["s.item_count"] == list(range(number + 1)), rows
+
+
+def test_two_spellings_in_avro(pair: Pair) -> None:
+    create(pair, {"user_id": arrow.int64()})
+    for number, name in enumerate(["userId", "user_id", "userID"]):
+        pair.register(record("Row", **{name: "long"}))
+        pair.write({name: number}, file=".decoded/0")
+    pair.run()
+    pair.expect_columns(user_id=[0, 1, 2])
+
+
+def write_texts(pair: Pair, kind: Any, *texts: str) -> None:
+    pair.register(record("Row", v=kind, after=record("Inner", m={"type": "map", "values": kind}, same="string")))
+    for text in texts:
+        pair.write({"v": text, "after": {"m": {"k": text}, "same": text}}, file=".decoded/0", key=text)
+
+
+def test_json_after_retention(pair: Pair) -> None:
+    write_texts(pair, "string", "paid", "12", '"é"')
+    pair.run()
+    first = pair.table().current_snapshot().snapshot_id
+    write_texts(pair, ["string", "int"], "new")
+    run_and_compare(pair, purge=3)
+    pair.table().manage_snapshots().rollback_to_snapshot(first).commit()
+    pair.run()
+    write_texts(pair, "boolean")
+    pair.run()
+    pair.expect_columns(v=['"paid"', '"12"', r'"\"é\""', '"new"'])
+
+
+def test_json_in_current_state(pair: Pair) -> None:
+    write_texts(pair, "string", "12")
+    pair.run("--current")
+    write_texts(pair, ["string", "int"], "new")
+    pair.purge(1)
+    pair.run("--current")
+    pair.expect_columns(after=[{"m": [("k", f'"{text}"')], "same": text} for text in ("12", "new")])
+
+
+def test_json_in_append_only(pair: Pair) -> None:
+    write_texts(pair, "string", "paid", "12")
+    assert "differently" not in pair.run("--append-only")
+    write_texts(pair, ["string", "int"], "new")
+    pair.purge(2)
+    for _ in range(2):
+        assert "JSON: v, after.m.value\n" in pair.run()
+    refuse(pair, "--accept spelling", "--mend")
+    pair.run("--mend", "--accept", "spelling")
+    pair.expect_columns(v=['"paid"', "12", '"new"'])
+
+
+def test_forms_after_retention(pair: Pair) -> None:
+    pair.register(typed(a="time", b="text", c="json", d="text"))
+    pair.write(dict.fromkeys("abcde", "10:30:00"))
+    pair.run()
+    pair.register(typed(a="text", b="time", c="text", d="json", e="time"))
+    pair.write(dict.fromkeys("abcde", "10:30:00"))
+    run_and_compare(pair, purge=1)
+
+
+def test_proposal_misses_rows(pair: Pair) -> None:
+    numbers = [0.25, 2**53 + 1]
+    for topic, (old, new) in (pair, numbers), (Pair("opposite_order"), numbers[::-1]):
+        topic.write({"x": old})
+        topic.run("--propose")
+        topic.purge(1)
+        topic.write({"x": new})
+        refuse(topic, f"{old} does not fit the column x", "--propose")
+        topic.register(typed(x="decimal(22,2)"))
+        topic.run("--propose")
+        topic.expect_columns(x=[old, new], _error=[None, None])
+
+
+def test_null_lists(pair: Pair) -> None:
+    """pyiceberg's scan would show them as empty."""
+    for count, kind in enumerate(["long", "double"], 1):
+        pair.register(record("Row", l=["null", {"type": "array", "items": record("Inner", v=kind)}],
+                             m=["null", {"type": "map", "values": "Inner"}]))
+        pair.write({"l": None, "m": None}, {"l": [], "m": {}}, {"l": [{"v": 1}], "m": {"k": {"v": 1}}}, file=".decoded/0")
+        pair.run()
+        rows = parquet.read_table([path.removeprefix("file://") for path in data_files(pair)]).sort_by("_offset").to_pydict()
+        assert (rows["l"], rows["m"]) == ([None, [], [{"v": 1}]] * count, [None, [], [("k", {"v": 1})]] * count), rows
+        pair.purge(3)
 
 
 if __name__ == "__main__":
