@@ -3,6 +3,8 @@
 # Builds the Debian package of this tree, for the Debian it runs on (12 or 13): package.sh [DIRECTORY]
 # The package is put into DIRECTORY (build-package when not said), whose path is the last line printed.
 # topicfs-dbgsym beside it has the symbols for crash reports.
+#   PACKAGE_VERSION=VERSION   in place of the one that release/version.sh prints
+#   WORK_DIRECTORY=PATH       a new directory to build in. It stays, with meson's build in topicfs/obj
 set -euo pipefail
 cd "$(dirname "$0")/.."
 output=$(realpath -m "${1:-build-package}")
@@ -13,20 +15,18 @@ refuse() {
 }
 
 examples/install_packages.sh package
-version=$(sed -n "s/^    version: '\(.*\)',$/\1/p" meson.build)
-[ -n "$version" ] || refuse "meson.build names no version"
-# Sorts after the release before and before the next one; a tree without git is the release itself.
-if commits=$(git rev-list --count HEAD 2> /dev/null); then
-    version=$version+git$commits
-    date=$(git log -1 --format=%cD)
-else
-    date=$(date -R)
-fi
+version=${PACKAGE_VERSION:-$(examples/release/version.sh)}
+date=$(git log -1 --format=%cD 2> /dev/null || date -R -r meson.build)
 codename=$(. /etc/os-release && echo "$VERSION_CODENAME")
 
 # debhelper wants its folder at the top of the tree, so it works in a copy.
-scratch=$(mktemp -d)
-trap 'rm -rf "$scratch"' EXIT
+if [ -n "${WORK_DIRECTORY:-}" ]; then
+    mkdir "$WORK_DIRECTORY"
+    scratch=$(realpath "$WORK_DIRECTORY")
+else
+    scratch=$(mktemp -d)
+    trap 'rm -rf "$scratch"' EXIT
+fi
 tree=$scratch/topicfs
 mkdir -p "$tree" "$output"
 if git rev-parse --git-dir > /dev/null 2>&1; then

@@ -28,4 +28,7 @@ for program in libexec/*; do
 done
 rm launcher
 mv bin/curl lib/
+install -m 755 "$here/../iceberg/topicfs-iceberg" bin/
+install -D -m 644 -t share/topicfs/iceberg "$here"/../iceberg/{*.py,requirements.txt}
+"$here/../release/install_pages.py" share/doc/topicfs
 tar -C "$scratch" --sort=name --owner=0 --group=0 --numeric-owner -cz topicfs

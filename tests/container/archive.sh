@@ -12,6 +12,7 @@ limit_seconds=240
 . "$(dirname "$0")/../harness.sh"
 [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root for a root directory of its own"
 needs chroot dnsmasq openssl pgrep ${processor:+"qemu-$processor"}
+. "$source_root/tests/package/pages.bash"
 
 root=$TEST_DIR/root
 top='/opt/with space/topicfs'
@@ -119,6 +120,8 @@ umount "$root/other"
 stop_node
 
 check_same "it has the licence's text" /usr/share/common-licenses/Apache-2.0 "$root$top/share/doc/topicfs/LICENSE"
+check_installed_pages "$root$top/share/doc/topicfs"
+check 'topicfs-iceberg finds its modules' grep -q -e --accept <("$root$top/bin/topicfs-iceberg" --help)
 start_from_archive && kill -ABRT "$NODE_PID" && wait "$NODE_PID" 2> /dev/null
 program=$root$top/libexec/topicfs report=$root/data/topicfs.crash.new
 check_equal "a crash report has the program's build id" "$(readelf -n "$program" | sed -n 's/.*Build ID: //p')" \

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# The README's two commands and the package work in a fresh, minimal root of one Debian release: fresh.sh CODENAME
+# The README's two commands work in a fresh, minimal root of one Debian release: fresh.sh CODENAME
 # The root takes over only this machine's ways to its package registries.
 limit_seconds=7200
 # shellcheck source=../harness.sh
@@ -52,5 +52,4 @@ step 'a fresh root is made' make_root
 step 'the packages of the build are installed' inside 'examples/install_packages.sh && apt-get install -y iproute2'
 step 'the quickstart works' inside "unshare --net sh -ec 'ip link set lo up; examples/quickstart.sh; umount /mnt/kafka'"
 step 'the tests pass, without a warning of the compiler' inside 'tests/run.sh; ! ls build-*/warned'
-step 'the package builds and installs' inside 'examples/package.sh; apt-get install -y ./build-package/topicfs_*.deb; topicfs --version'
 finish

@@ -9,6 +9,7 @@ needs unshare setpriv kcat systemd-analyze lintian bc bwrap inotifywait jq lsof 
 [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root for a system of its own"
 # shellcheck source=tests/table/queries.bash
 . "$source_root/tests/table/queries.bash"
+. "$source_root/tests/package/pages.bash"
 ln -s "$(command -v duckdb)" "$TEST_DIR/duckdb" # For the tour.
 
 check 'the package builds' "$source_root/examples/package.sh" "$TEST_DIR/package"
@@ -32,7 +33,7 @@ for library in libraft uthash $(objdump -p "$TEST_DIR"/before/usr/bin/topicfs* 2
     grep -qw "$library" "$TEST_DIR/before/usr/share/doc/topicfs/copyright" || unnamed+="$library "
 done
 check_empty 'its copyright names every library' printf %s "$unnamed"
-check 'it has the guides' diff -r "$source_root/examples/manual" "$TEST_DIR/before/usr/share/doc/topicfs/manual"
+check_installed_pages "$TEST_DIR/before/usr/share/doc/topicfs"
 check 'topicfs-iceberg finds its modules' grep -q -e --accept <("$TEST_DIR/before/usr/bin/topicfs-iceberg" --help)
 page=$(LC_ALL=C.UTF-8 MANWIDTH=80 man -l "$TEST_DIR/before/usr/share/man/man1/topicfs.1.gz" 2> /dev/null)
 check "a row of the manual's access table is one row" grep -q '│read records.*│ READ ' <<< "$page"

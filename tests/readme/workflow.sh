@@ -13,6 +13,7 @@ prepare "$actionlint" fetch_actionlint
 
 check 'the workflows pass actionlint' "$actionlint/environment/bin/actionlint" "$source_root"/.github/workflows/*.yml
 check 'one runs .ci/run' grep -qx ' *- run: \.ci/run' "$source_root/.github/workflows/ci.yml"
+check 'one makes the release of a tag' grep -qF 'examples/release.sh --tag' "$source_root/.github/workflows/release.yml"
 check "GitHub's page for contributors points to ours" grep -qF '(../tests/README.md)' "$source_root/.github/CONTRIBUTING.md"
 check 'the README names the licence' grep -qF 'Apache License 2.0' "$source_root/README.md"
 finish
