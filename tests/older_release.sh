@@ -7,7 +7,7 @@ TOPICFS_OLD=$TOPICFS
 if [ $# -gt 0 ]; then
     [ "$1" = "${older_release:?}" ] || { fail "the argument is $older_release"; finish; }
     # shellcheck source=released.sh
-    release=$1 . "$source_root/tests/released.sh"
+    release=$1 . "${source_root:?}/tests/released.sh"
 fi
 
 has_older_release() {

@@ -6,7 +6,7 @@ limit_seconds=600 # The release may have to be built.
 # shellcheck source=/dev/null
 . "$(dirname "$0")/../harness.sh"
 # shellcheck source=/dev/null
-older_release=922f401 . "$source_root/tests/older_release.sh"
+older_release=922f401 . "$(dirname "$0")/../older_release.sh"
 needs kcat iconv
 
 authorizer=authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
