@@ -95,8 +95,8 @@ def script_tests(name: str) -> list[Test]:
         return [Test(f"{name}@{row[0]}") for row in read_table(TESTS / "sim/scenarios.txt")]
     if name == "sim/planted":
         return [Test(f"{name}@{folder.name.removeprefix('planted_')}") for folder in sorted(TESTS.glob("sim/planted_*/"))]
-    if older := re.search(r"^older_release=(\w+)", script_text(name), re.MULTILINE):
-        return [Test(name), Test(f"{name}@{older[1]}")]
+    if named := re.search(r"^older_release=(\w+)", script_text(name), re.MULTILINE):
+        return [Test(name), Test(f"{name}@{named[1]}")]
     return [Test(name)]
 
 
