@@ -44,6 +44,10 @@ static void result_fill(const char *host, uint16_t port, int family, int flags,
     struct addrinfo *found = NULL;
     *result = (struct lookup_result){0};
     int refused = getaddrinfo(host, service, &hints, &found);
+    /* A minimal system may lack /etc/hosts. Without a host, the answer is the loopback addresses.
+     */
+    if (refused != 0 && !(flags & AI_NUMERICHOST) && strcmp(host, "localhost") == 0)
+        refused = getaddrinfo(NULL, service, &hints, &found);
     if (refused != 0) {
         (void)snprintf(result->reason, sizeof result->reason, "its name is not found: %s",
                        gai_strerror(refused));
