@@ -39,7 +39,8 @@ void handle_backup(struct request *request)
                               "the node is stopping, or its cluster has no majority");
     } else if (broker->backup == NULL) {
         backup_request_refuse(request, ERROR_INVALID_CONFIG,
-                              "the node has no backup: set topicfs.backup.url on every node");
+                              "the node has no backup: set topicfs.backup.url on every node, "
+                              "in the file that its option -c names");
     } else {
         broker->backup->command(broker->backup, request);
     }
