@@ -53,6 +53,19 @@ start_test() {
     running+=($!)
 }
 
+# As run_test, with only the idle work beside it. It is a job too, so that a ^C ends it.
+run_alone() {
+    wait_for_running_tests
+    start_test 2 "$@"
+    wait_for_running_tests
+}
+
+wait_for_running_tests() {
+    forget_ended_tests
+    [ ${#running[@]} -eq 0 ] || wait "${running[@]}"
+    running=()
+}
+
 # Gives nice value $1 and scheduling policy $2 to process $3 and its descendants.
 set_priority() {
     local child
@@ -71,12 +84,10 @@ start_idle_work() {
 # Waits for the tests and the idle work. A job that was killed has noted no outcome, so it fails here.
 wait_for_tests() {
     local file
-    forget_ended_tests
-    [ ${#running[@]} -eq 0 ] || wait "${running[@]}"
+    wait_for_running_tests
     # On a busy machine the idle work would never end otherwise.
     [ ! -e "$unfinished/idle_work" ] || set_priority 0 --other "$idle_work" 2> /dev/null
     wait
-    running=()
     for file in "$unfinished"/*; do
         [ -e "$file" ] || continue
         note failed "$(< "$file")" 'was ended before it noted its outcomes'

@@ -6,6 +6,7 @@ Prints "TURN NAME" a line, in the order in which the tests should begin. TURN is
 
     light   a step, or a script that mostly waits
     heavy   a script that needs a processor for itself
+    alone   a script that needs all processors, so no other script runs beside it
     idle    a test that only computes, so it gets the processor time that the others leave
 
 It also prints "release COMMIT" for each release that these tests start, and "lint FILE" for each file of tidy/changes.
@@ -24,7 +25,7 @@ import sys
 
 ROOT = pathlib.Path(__file__).resolve().parent.parent
 TESTS = ROOT / "tests"
-MARKS = {"quick", "ci", "all", "long", "heavy", "idle", "power"}
+MARKS = {"quick", "ci", "all", "long", "heavy", "alone", "idle", "power"}
 # Each run of CI has this many turns for heavy tests. A long test uses several.
 TURNS = 6
 TURNS_OF_LONG = 3
@@ -53,7 +54,7 @@ class Test:
         return any(path.is_relative_to(one) for one in self.paths)
 
     def turn(self) -> str:
-        return next((turn for turn in ("idle", "heavy") if turn in self.marks), "light")
+        return next((turn for turn in ("idle", "alone", "heavy") if turn in self.marks), "light")
 
 
 def is_script(path: pathlib.Path) -> bool:

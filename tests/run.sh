@@ -31,7 +31,7 @@ esac
 
 # True where the plan has test $1, or a part of it.
 is_planned() {
-    grep -qE "^(light|heavy|idle) $1(/|$)" <<< "$plan"
+    grep -qE "^(light|heavy|alone|idle) $1(/|$)" <<< "$plan"
 }
 
 # Prints the names of turn $1 that match the regular expression $2.
@@ -217,13 +217,17 @@ configure build-gcc || build build-gcc
 read_unit_tests < <(planned_unit_tests)
 unit_names=("${names[@]}") unit_targets=("${targets[@]}")
 ! is_planned unit || [ ${#unit_names[@]} -gt 0 ] || { note failed unit "the build has no such unit test"; conclude; }
-if [ -n "$(planned_scripts 'light|heavy|idle')" ] || is_planned '(sim/slice|tidy/lint|tidy/changes)'; then
+if [ -n "$(planned_scripts 'light|heavy|alone|idle')" ] || is_planned '(sim/slice|tidy/lint|tidy/changes)'; then
     # shellcheck disable=SC2046 # A word each target.
     build build-gcc $(script_targets)
 fi
 build_releases
 wait_for_tests
 start_idle_work run_idle_work
+for name in $(planned_scripts alone); do
+    script_command "$name"
+    run_alone "$name" "${command[@]}"
+done
 start_scripts light 10
 start_scripts heavy 3 # A heavy script may begin with a download, and look idle.
 wait_for_tests

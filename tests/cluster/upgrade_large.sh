@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # A cluster of release 0.3.0 with 20,000 partitions is upgraded by the manual's steps while producers and a group work.
 # That release alone does not get so many replicas of a restarted node back in sync.
+# Its nodes also fall behind the metadata log for good if they lack processor time, so this test runs alone.
 limit_seconds=900
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"

@@ -32,6 +32,11 @@ check_equal 'a test that was killed fails' 'sample/bad 1 passed, 1 failed, 0 ski
 check_equal 'so does idle work' 'idle_work 1 passed, 1 failed, 0 skipped' "$(summary 'start_idle_work killed')"
 check_equal 'also if it exits with status 0' 'idle_work 1 passed, 1 failed, 0 skipped' "$(summary 'start_idle_work exit 0')"
 check_equal 'and so does a test of the idle work' 'sample/idle 1 passed, 1 failed, 0 skipped' "$(summary 'start_idle_work idle_tests killed')"
+# shellcheck disable=SC2016 # The inner shell expands it.
+check_equal 'a test that runs alone has no other beside it' '3 passed, 0 failed, 0 skipped' "$(summary '
+    is_only() { [ "$(ls "$unfinished")" = "$1" ] && echo "ok - alone"; }
+    run_alone sample/alone is_only sample-alone
+    start_test 2 sample/next is_only sample-next')"
 
 own_ids=(unshare --map-root-user --pid --fork --mount-proc)
 "${own_ids[@]}" sh -c 'echo 100 > /proc/sys/kernel/ns_last_pid' 2> /dev/null || skip_all "$TEST_NAME: cannot choose the next process id"
