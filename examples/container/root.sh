@@ -22,6 +22,9 @@ for applet in $(busybox --list); do
     [ -e "usr/bin/$applet" ] || ln -s busybox "usr/bin/$applet"
 done
 
+# The packages of one source have the same long licence.
+hardlink --quiet --content usr/share/doc
+
 mv usr/share/ca-certificates.crt etc/ssl/certs/
 ln -s /etc/ssl/certs/ca-certificates.crt usr/lib/ssl/cert.pem
 
