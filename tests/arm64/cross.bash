@@ -44,6 +44,7 @@ INI
 }
 
 cross_step() {
+    unset CC_LD # tests/run.sh names mold there, and a cross compiler then looks for it under another name.
     LD_LIBRARY_PATH=$SYSROOT/usr/lib/x86_64-linux-gnu PATH=$PATH:$SYSROOT/usr/bin \
         CCACHE_DEPEND=1 CCACHE_BASEDIR=$source_root CCACHE_NOHASHDIR=1 "$@" >> "$TEST_DIR/build.log" 2>&1 && return
     tail -n 30 "$TEST_DIR/build.log"
