@@ -122,12 +122,16 @@ stop_node
 check_same "it has the licence's text" /usr/share/common-licenses/Apache-2.0 "$root$top/share/doc/topicfs/LICENSE"
 check_installed_pages "$root$top/share/doc/topicfs"
 check 'topicfs-iceberg finds its modules' grep -q -e --accept <("$root$top/bin/topicfs-iceberg" --help)
-start_from_archive && kill -ABRT "$NODE_PID" && wait "$NODE_PID" 2> /dev/null
+# Under qemu, kill(2) may reach any thread, even one that has not yet entered our code.
+abort_main_thread() {
+    python3 -c 'import ctypes, signal, sys; pid = int(sys.argv[1]); sys.exit(ctypes.CDLL(None).tgkill(pid, pid, signal.SIGABRT))' "$1"
+}
+start_from_archive && abort_main_thread "$NODE_PID" && wait "$NODE_PID" 2> /dev/null
 program=$root$top/libexec/topicfs report=$root/data/topicfs.crash.new
 check_equal "a crash report has the program's build id" "$(readelf -n "$program" | sed -n 's/.*Build ID: //p')" \
     "$(sed -n 's/^build id: //p' "$report")"
-# Under qemu any thread may get the signal.
-check 'and the program names the functions of its backtrace' grep -qxE 'main|thread_main' \
+# The thread may be on a coroutine's stack.
+check 'and the program names the functions of its backtrace' grep -qxE 'main|stack_main' \
     <(grep -oP 'topicfs\+\K0x\w+' "$report" | addr2line -fi -e "$program")
 
 cp "$root$top/bin/topicfs" "$root/opt/topicfs"
