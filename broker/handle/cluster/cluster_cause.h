@@ -51,7 +51,7 @@ enum write_obstacle cluster_own_obstacle(const struct broker *broker);
 bool cluster_cause_replicas(const struct broker *broker, const struct catalog_partition *partition,
                             char out[CLUSTER_CAUSE_BYTES]);
 
-/* Bytes as people read them: "3.1 GB". Returns `out`. */
+/* Bytes as people read them: "3.1 GiB". Returns `out`. */
 const char *cluster_bytes_text(uint64_t bytes, char out[16]);
 
 #endif
