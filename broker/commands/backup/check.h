@@ -59,7 +59,7 @@ struct check {
 
 struct check_step {
     const char *name;
-    const char *consequence; /* What the backup cannot do if this step fails. */
+    const char *consequence; /* Tells the user how a failure affects the backup. */
     offline_job *try_await;  /* The context is the struct check. */
     unsigned needs;          /* It is tried only if these steps have passed. */
 };
