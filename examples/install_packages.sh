@@ -32,14 +32,18 @@ refuse() {
     exit 1
 }
 
-version_installed() {
-    dpkg-query -W -f '${db:Status-Status} ${Version}' "$1" 2> /dev/null | sed -n 's/^installed //p'
+# Fills $installed with the version of each NAME and NAME:ARCHITECTURE. Every query reads dpkg's whole database.
+read_installed() {
+    local status name architecture version
+    declare -gA installed=()
+    while read -r status name architecture version; do
+        [ "$status" != installed ] || installed+=(["$name"]=$version ["$name:$architecture"]=$version)
+    done <<< "$(dpkg-query -W -f '${db:Status-Status} ${Package} ${Architecture} ${Version}\n')"
 }
 
 # True where package $1 is installed, at version $2 or newer when that is given.
 is_installed() {
-    local version
-    version=$(version_installed "$1")
+    local version=${installed[$1]:-}
     [ -n "$version" ] || return 1
     [ -z "${2:-}" ] || dpkg --compare-versions "$version" ge "$2"
 }
@@ -65,6 +69,7 @@ has_go() {
 # Prints what is missing, a package a line. Packages that only some releases or processors have are asked of apt.
 missing_packages() {
     local package wanted=("${build_packages[@]}") clang_version
+    read_installed
     case $purpose in
     image) wanted+=("${image_packages[@]}") ;;
     package) wanted+=("${package_packages[@]}") ;;
