@@ -77,7 +77,8 @@ mkdir "$one/orders"
 # Without its pieces the restore stays unfinished for as long as the test wants.
 pieces=$(echo "$bucket"/*/pieces)
 mv "$pieces" "$TEST_DIR/pieces"
-check_error 'a missing object is named' /pieces/ backup restore --accept records
+# The result on standard output names it. A warning comes first only if other partitions are still being copied.
+check_error 'a missing object is named' /pieces/ eval 'backup restore --accept records >&2'
 check 'and reported' wait_for 5 is_stuck
 check_not 'the mount shows no short log' timeout 0.5 cat "$one/orders/0"
 check_not 'nor does a client see one' timeout 0.7 kcat -C -q -e -X fetch.wait.max.ms=10 -b "$BOOTSTRAP" -t orders -o beginning
