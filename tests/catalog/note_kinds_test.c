@@ -96,7 +96,7 @@ static const struct sample {
            .deleted_end = 4, .compacted_ms = 5, .compacted_offset = 6, .is_avoidable = true),
     /* c8bb96ed */
     SAMPLE("fork", "2 30 4", fork_note, .turn = 2, .offset = 30, .adopted_ms = 4),
-    /* After c8bb96ed */
+    /* d7456f18 */
     SAMPLE("drill", "5", drill_note, .switched_ms = 5),
     SAMPLE("emptied", "3", text_note, .text = TEXT("3")),
     SAMPLE("skipped", "AAAAAAAAAAAAAAAAAAAAAKsAAAAAAAAAAAAAAAAAAAEAAA"
