@@ -43,6 +43,15 @@ int64_t partition_cleaned_offset(const struct partition *partition)
                                         partition->topic->directory, partition->index);
 }
 
+int64_t partition_compacted_to(const struct partition *partition)
+{
+    int64_t cleaned = partition_is_being_cleaned(partition) ? log_end_offset(partition->log)
+                                                            : partition_cleaned_offset(partition);
+    if (cleaned > log_start_offset(partition->log))
+        return cleaned;
+    return partition->topic->config.compacted ? 0 : -1;
+}
+
 bool partition_is_being_cleaned(const struct partition *partition)
 {
     return partition->table->cleaner.partition == partition;

@@ -18,6 +18,9 @@ void partition_table_gate_cleaner(struct partition_table *table, struct cleaner_
 
 /* How far this replica has compacted its log. -1: not at all. After a crash it may be too low. */
 int64_t partition_cleaned_offset(const struct partition *partition);
+/* Compaction may have moved the text of the records before this offset. -1: the topic is not
+ * compacted, and no record is left from a time when it was. The log must be open. */
+int64_t partition_compacted_to(const struct partition *partition);
 bool partition_is_being_cleaned(const struct partition *partition);
 /* If the partition is being compacted, that compaction stops pausing for producers. Call it when
  * other work, such as an upload, has to wait for the compaction. */

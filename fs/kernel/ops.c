@@ -4,6 +4,7 @@
 
 #include "base/assertion.h"
 #include "fs/kernel/mistakes.h"
+#include "fs/kernel/receivers.h"
 #include "fs/kernel/request_buffers.h"
 #include "fs/process/writer.h"
 #include "fs/tree/activity.h"
@@ -163,7 +164,10 @@ static void ops_lookup(fuse_req_t request, fuse_ino_t parent, const char *name)
     if (op == NULL)
         return;
     op->creation = restore_creation(op->op.inode, fuse_req_ctx(request)->pid);
-    ops_await_closes(op->op.tree, op->op.inode);
+    if (op->op.inode->held_files > 0) /* A process that has just closed its file is no holder. */
+        receivers_await_releases(op->op.tree->receivers);
+    else
+        ops_await_closes(op->op.tree, op->op.inode);
     node_op_run(op, NEED_SEE, op->op.inode->class->lookup);
 }
 

@@ -4,6 +4,7 @@
 #include "fs/kernel/ops.h"
 
 #include "fs/process/size_need.h"
+#include "fs/tree/held_inode.h"
 #include "handle/broker.h"
 
 enum { PERMISSION_BITS = 07777 };
@@ -82,10 +83,9 @@ static struct node_op *stat_op_new(fuse_req_t request, struct inode *inode,
     return op;
 }
 
-static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
+static void attributes_tell(fuse_req_t request, struct inode *inode, struct fuse_file_info *info)
 {
     struct tree *tree = tree_of(request);
-    struct inode *inode = inode_of(tree, number);
     const struct inode_ops *ops = inode_ops_of(inode);
     struct stat stat;
     if (inode_is_sized_by_text(inode) &&
@@ -120,6 +120,23 @@ static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_
         note_end_told(info == NULL ? NULL : file_of(tree, info), &stat);
         (void)fuse_reply_attr(request, &stat, attribute_seconds(tree, &stat));
     }
+}
+
+static void ops_getattr(fuse_req_t request, fuse_ino_t number, struct fuse_file_info *info)
+{
+    struct tree *tree = tree_of(request);
+    struct inode *inode = inode_of(tree, number);
+    if (inode->holder == 0) {
+        attributes_tell(request, inode, info);
+        return;
+    }
+    monitor_enter(tree->monitor);
+    struct inode *shown = inode_ref(held_inode_shown(tree, inode));
+    monitor_leave(tree->monitor);
+    attributes_tell(request, shown, info);
+    monitor_enter(tree->monitor);
+    inode_unref(&tree->inodes, shown, 1);
+    monitor_leave(tree->monitor);
 }
 
 static bool is_writer(const struct inode *inode, pid_t thread)

@@ -121,6 +121,9 @@ static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
     op->flags = info->flags;
     op->uid = caller->uid;
     op->thread = caller->pid;
+    if (inode->class->file != NULL && inode->class->file->has_layouts &&
+        (info->flags & O_ACCMODE) != O_WRONLY)
+        op->process = process_of(caller->pid);
     restore_note_open(inode);
     ops_await_closes(tree, inode);
     node_op_run(op, NEED_SEE, call_open);
@@ -313,6 +316,8 @@ static void ops_release(fuse_req_t request, fuse_ino_t number, struct fuse_file_
      * the kernel repeats an unanswered release, and the next program would close that new file. */
     open_file_hold(file);
     monitor_enter(tree->monitor);
+    if (file->inode->class->is_selection) /* It may have been open when its turn came. */
+        prune_later(tree, file->inode);
     open_file_free(tree, file);
     monitor_leave(tree->monitor);
     (void)fuse_reply_err(request, 0);

@@ -5,6 +5,7 @@
 #include "base/report.h"
 #include "fs/process/inspector.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -85,6 +86,17 @@ bool writer_is_well(pid_t thread)
 bool writer_is_killed(pid_t thread)
 {
     return life_of(thread) == LIFE_KILLED;
+}
+
+/* Signal 0 is never sent. The kernel looks for the thread before it checks the right to signal. */
+bool process_has_thread(pid_t process, pid_t thread)
+{
+    return thread != 0 && (tgkill(process, thread, 0) == 0 || errno != ESRCH);
+}
+
+pid_t process_of(pid_t thread)
+{
+    return thread == 0 || process_has_thread(thread, thread) ? thread : writer_process(thread);
 }
 
 pid_t writer_parent(pid_t thread)

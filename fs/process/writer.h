@@ -19,6 +19,11 @@ bool writer_is_killed(pid_t thread);
 /* The thread's process; 0: the thread is gone, or may not be looked at. */
 pid_t writer_process(pid_t thread);
 
+/* As writer_process, but a main thread needs no look at /proc. */
+pid_t process_of(pid_t thread);
+/* It does not read /proc, so it may be called inside the monitor. False for thread 0. */
+bool process_has_thread(pid_t process, pid_t thread);
+
 /* The process that started the thread's; 0: it is gone, or may not be looked at. */
 pid_t writer_parent(pid_t thread);
 

@@ -28,6 +28,7 @@ struct fetch {
     struct slice records; /* In the request's frame. The last batch may be cut short. */
     uint64_t first_text;  /* The text position of the first batch. */
     uint64_t text_start;  /* The log's start; set if the point lies before it. */
+    bool is_below_start;  /* The anchor's record is gone, wherever its text position lies. */
     bool has_anchor_text;
     uint64_t anchor_text; /* Where the leader has found the anchor's record. */
     int64_t shifted_ns;   /* For source_batches. */

@@ -36,6 +36,8 @@ int64_t leader_figure(const struct source *source, enum source_figure figure)
     if (known == NULL || figure == FIGURE_END_OFFSET || figure == FIGURE_DISK_START_OFFSET ||
         figure == FIGURE_CLEANED_OFFSET)
         return -1;
+    if (figure == FIGURE_COMPACTED_TO)
+        return known->compacted_to;
     return figure == FIGURE_DISK_BYTES ? known->log_size_bytes : known->max_timestamp;
 }
 

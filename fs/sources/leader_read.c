@@ -243,6 +243,13 @@ static void ahead_start(const struct source_read *read, int64_t offset)
     request_send(ahead, NULL);
 }
 
+static int64_t first_offset_of(const struct fetch *fetch)
+{
+    if (fetch->records.size < BATCH_HEADER_BYTES)
+        return -1;
+    return (int64_t)load_be64(fetch->records.data + BATCH_BASE_OFFSET_AT);
+}
+
 /* A reader of text positions knows no offset until it has passed a record. -1: not known. */
 static int64_t asked_offset(const struct source_read *read, const struct fetch *fetch)
 {
@@ -252,9 +259,7 @@ static int64_t asked_offset(const struct source_read *read, const struct fetch *
         return read->at.anchor.offset;
     if (!text_is_before(fetch->known.text_start, read->at.text))
         return fetch->known.log_start_offset;
-    if (fetch->records.size < BATCH_HEADER_BYTES)
-        return -1;
-    return (int64_t)load_be64(fetch->records.data + BATCH_BASE_OFFSET_AT);
+    return first_offset_of(fetch);
 }
 
 static enum error batches_take(struct source_read *read, struct fetch *fetch,
@@ -264,11 +269,13 @@ static enum error batches_take(struct source_read *read, struct fetch *fetch,
     uint64_t text =
         fetch->has_anchor_text ? fetch->anchor_text + read->at.anchor.line_bytes : read->at.text;
     read->has_skipped = text_is_before(text, fetch->text_start);
-    if (read->has_skipped)
+    if (read->has_skipped || fetch->is_below_start)
         text = fetch->text_start;
     *batches = (struct source_batches){
+        .first_offset = first_offset_of(fetch),
         .first_text = fetch->first_text,
         .text = text,
+        .start_text = fetch->text_start,
         .below_start = text == fetch->text_start && read->at.text != text,
         .moves = UINT32_MAX,
         .shifted_ns = fetch->shifted_ns,

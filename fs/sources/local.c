@@ -36,7 +36,6 @@ static struct source_extent local_extent(const struct source *source)
         partition_text_end(replica, tree_view(source->tree)) - (uint64_t)source->shift;
     extent.end_offset = tree_end_offset(source->tree, extent.offsets.high_watermark,
                                         extent.offsets.last_stable_offset);
-    extent.is_compacted = partition_config(replica)->compacted;
     extent.is_tiered = partition_config(replica)->log.remote_enabled;
     extent.may_lag = !partition_is_settled(replica);
     return extent;
@@ -55,6 +54,8 @@ static int64_t local_figure(const struct source *source, enum source_figure figu
         return log_local_bytes(log);
     if (figure == FIGURE_DISK_START_OFFSET)
         return log_local_start(log);
+    if (figure == FIGURE_COMPACTED_TO)
+        return partition_compacted_to(source->replica);
     if (figure == FIGURE_CLEANED_OFFSET) {
         int64_t cleaned = partition_cleaned_offset(source->replica);
         return cleaned > 0 ? cleaned : 0;
@@ -238,10 +239,13 @@ static enum error batches_locate(struct source_cursor *cursor, const struct sour
         error = log_view_extend(log, tree_view(tree), SIZE_MAX, &location);
     if (error != ERROR_NONE)
         return error;
+    int64_t first_offset = location.slice.base_offset;
     *ret_batches = (struct source_batches){
         .window = batch_window_of_log(&location),
+        .first_offset = first_offset,
         .first_text = location.text_position - shift,
         .text = wanted - shift,
+        .start_text = start - shift,
         .below_start = wanted == start && at->text + shift != start,
         .moves = moves_of(log),
         .shifted_ns = partition_text_shifted_ns(cursor->source->replica, tree_view(tree), asked,
@@ -249,6 +253,7 @@ static enum error batches_locate(struct source_cursor *cursor, const struct sour
         .end_offset = tree_end_offset(tree, log_visible_offset(log), log_stable_offset(log)),
         .end_text = log_view_end(log, tree_view(tree)) - shift,
     };
+    source_anchor_set(cursor->source, ret_batches->end_offset, ret_batches->end_text);
     source_cursor_rely(cursor, ret_batches->end_offset, log_epoch_latest(log));
     return ERROR_NONE;
 }

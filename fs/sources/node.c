@@ -22,6 +22,20 @@ static enum error node_fill(struct fetch *fetch)
     return ERROR_NONE;
 }
 
+/* A follower may never ask for the extent, and retention would remove the anchor behind it. */
+static void anchor_advance(const struct fetch *fetch)
+{
+    const struct source *source = fetch->source;
+    struct remote_partition *known = remote_find(source->tree, &source->topic_id, source->index);
+    if (known == NULL || known->epoch != fetch->known.epoch ||
+        known->anchor_offset >= fetch->at.anchor.offset)
+        return;
+    known->anchor_offset = fetch->at.anchor.offset;
+    known->anchor_text = fetch->anchor_text;
+    if (text_is_before(known->text_end, known->anchor_text))
+        known->text_end = known->anchor_text;
+}
+
 static enum error node_error_of(struct client_request *request)
 {
     struct fetch *fetch = fetch_of(request);
@@ -45,6 +59,9 @@ static enum error node_error_of(struct client_request *request)
         fetch->shifted_ns = executor_monotonic_ns(tree_executor(tree)) - response->shift_age_ns;
     fetch->has_anchor_text = response->position >= 0;
     fetch->anchor_text = (uint64_t)response->position - shift;
+    fetch->is_below_start = response->is_below_start;
+    if (fetch->has_anchor_text && fetch->records.size > 0)
+        anchor_advance(fetch);
     return ERROR_NONE;
 }
 

@@ -163,6 +163,7 @@ struct remote_partition *remote_seed(struct tree *tree, const struct uuid *topic
         .high_watermark = anchor_offset,
         .last_stable_offset = anchor_offset,
         .max_timestamp = -1,
+        .compacted_to = -1,
     };
     return found;
 }
@@ -231,6 +232,7 @@ static bool partition_heard(const struct remote_call *call, struct remote_partit
     known->log_end_offset = answer->log_end_offset;
     known->log_size_bytes = answer->log_size_bytes;
     known->max_timestamp = answer->max_timestamp;
+    known->compacted_to = answer->compacted_to;
     return true;
 }
 

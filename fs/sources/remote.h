@@ -42,6 +42,7 @@ struct remote_partition {
     int64_t log_end_offset;
     int64_t log_size_bytes; /* -1: not known. */
     int64_t max_timestamp;  /* -1: no record. */
+    int64_t compacted_to;   /* See partition_compacted_to. */
     /* A replica that came to this node, counted, and its text positions less ours. They are
      * measured once: retention may remove the anchor afterwards. */
     struct partition *replica;

@@ -213,15 +213,14 @@ void source_close(struct source *source)
     source_replica_drop(source);
 }
 
-bool source_anchor_note(struct source *source, const struct source_extent *extent)
+/* A replica that is behind gets the anchor's record from another one. */
+static bool has_other_replicas(struct tree *tree, const struct uuid *topic_id, int32_t index)
 {
-    if (!source->ops->has_live_extent ||
-        (source->has_anchor && extent->end_offset == source->anchor_offset))
-        return false;
-    source->has_anchor = true;
-    source->anchor_offset = extent->end_offset;
-    source->anchor_text = extent->text_end;
-    return true;
+    struct catalog_partition partition;
+    const struct catalog *catalog = tree->broker->catalog;
+    const struct catalog_topic *topic = catalog_held_find_id(catalog, topic_id);
+    return topic != NULL && catalog_partition_find(catalog, topic, index, &partition) &&
+           partition.replica_count > 1;
 }
 
 void sources_anchor_resume(struct tree *tree, const struct uuid *topic_id, int32_t index,
@@ -230,7 +229,7 @@ void sources_anchor_resume(struct tree *tree, const struct uuid *topic_id, int32
     struct log *log;
     tree_block_for_log(tree, topic_id, index);
     struct partition *replica = partition_table_find_id(tree->broker->partitions, topic_id, index);
-    if (replica == NULL ||
+    if (replica == NULL || has_other_replicas(tree, topic_id, index) ||
         (partition_log(replica, &log) == ERROR_NONE && log_end_offset(log) >= offset))
         (void)remote_seed(tree, topic_id, index, offset, text);
 }

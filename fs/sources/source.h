@@ -60,8 +60,8 @@ struct source_extent {
     uint64_t text_start, text_end;
     int64_t end_offset; /* Behind the last record that the mount shows. */
     struct partition_offsets offsets;
-    bool may_lag; /* The replica has not heard yet which of its records are committed. */
-    bool is_compacted, is_tiered; /* False where the source does not know. */
+    bool may_lag;   /* The replica has not heard yet which of its records are committed. */
+    bool is_tiered; /* False where the source does not know. */
 };
 
 /* Numbers that cost more than the extent, or that a source may lack. */
@@ -74,6 +74,7 @@ enum source_figure {
     FIGURE_LARGEST_TIME,
     FIGURE_NEWEST_TIME,
     FIGURE_CLEANED_OFFSET, /* Compaction has removed no record from this offset on. */
+    FIGURE_COMPACTED_TO,   /* See partition_compacted_to. */
 };
 
 /* Brings the extent up to date, and finds offsets and times. The disk is waited for without a
@@ -133,13 +134,15 @@ struct source_point {
 struct source_batches {
     /* Owned. The first batch may begin before the point. Empty: the point is the end. */
     struct batch_window window;
-    uint64_t first_text; /* The text position of the first batch. */
-    uint64_t text;       /* That of the point by now, or of the log's start if that is later. */
-    bool below_start;    /* The point has moved to the log's start. */
-    uint32_t moves;      /* For text_anchor.moves. */
-    int64_t shifted_ns;  /* See partition_text_shifted_ns. By this node's clock. */
-    int64_t end_offset;  /* The partition's end, as it was known before. */
-    uint64_t end_text;   /* The same as a text position, from a live extent. */
+    int64_t first_offset; /* That of the first batch. */
+    uint64_t first_text;  /* The text position of the first batch. */
+    uint64_t text;        /* That of the point by now, or of the log's start if that is later. */
+    uint64_t start_text;  /* That of the log's start, if the leaders know text positions. */
+    bool below_start;     /* The point has moved to the log's start. */
+    uint32_t moves;       /* For text_anchor.moves. */
+    int64_t shifted_ns;   /* See partition_text_shifted_ns. By this node's clock. */
+    int64_t end_offset;   /* The partition's end, as it was known before. */
+    uint64_t end_text;    /* The same as a text position, from a live extent. */
 };
 
 /* Zero-initialised. It can be started again after `done`. */
@@ -274,8 +277,12 @@ static inline struct log *source_log(const struct source *source)
     return source->ops->log == NULL ? NULL : source->ops->log(source);
 }
 
-/* Makes the end of a live extent the anchor. True: the anchor has changed. */
-bool source_anchor_note(struct source *source, const struct source_extent *extent);
+static inline void source_anchor_set(struct source *source, int64_t offset, uint64_t text)
+{
+    source->has_anchor = true;
+    source->anchor_offset = offset;
+    source->anchor_text = text;
+}
 
 /* The partition's last setback (catalog/setback.h). 0: none, or its topic is deleted. */
 int32_t source_setback_epoch(const struct source *source);

@@ -68,6 +68,7 @@ struct file_ops {
     bool changes_by_reading;
     /* An inode's bytes never change, so the kernel may cache and map them. */
     bool is_immutable;
+    bool has_layouts; /* See held_inode.h. */
     bool takes_whole; /* See file_io.is_whole. */
 
     /* Inside the monitor. */

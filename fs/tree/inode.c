@@ -144,13 +144,13 @@ static bool inode_is(const struct inode *inode, const struct inode_key *key,
 /* Of several the last one made: when the kernel forgot the one that names led to, it takes its
  * place again. */
 static struct inode *inode_find(struct inode_table *table, const struct inode_key *key,
-                                const struct uuid *topic_id, uint64_t identity)
+                                const struct uuid *topic_id, uint64_t identity, pid_t holder)
 {
     struct inode *found = NULL;
     list_for_each(link, &table->buckets[identity & (table->bucket_count - 1)])
     {
         struct inode *inode = container_of(link, struct inode, bucket);
-        if (!inode_is(inode, key, topic_id, identity))
+        if (inode->holder != holder || !inode_is(inode, key, topic_id, identity))
             continue;
         if (!inode->replaced)
             return inode;
@@ -209,21 +209,44 @@ struct inode *inode_get(struct inode_table *table, const struct inode_key *key)
     if (topic_id == NULL)
         topic_id = key->parent == NULL ? &none : &key->parent->topic_id;
     uint64_t identity = key->parent == NULL ? INODE_ROOT_NUMBER : hash_identity(key, topic_id);
-    struct inode *inode = inode_find(table, key, topic_id, identity);
+    struct inode *inode = inode_find(table, key, topic_id, identity, 0);
     return inode != NULL ? inode_ref(inode) : inode_new(table, key, topic_id, identity);
 }
 
-struct inode *inode_renew(struct inode_table *table, struct inode *inode)
+static struct inode_key key_of(const struct inode *inode)
 {
-    struct inode_key key = {inode->class, inode->parent,     NULL,
-                            inode->index, inode_name(inode), inode->file_name};
+    return (struct inode_key){inode->class, inode->parent,     NULL,
+                              inode->index, inode_name(inode), inode->file_name};
+}
+
+static struct inode *sibling_new(struct inode_table *table, struct inode *inode, pid_t holder)
+{
+    struct inode_key key = key_of(inode);
     struct inode *fresh = inode_new(table, &key, &inode->topic_id, inode->identity);
     if (fresh == NULL)
         return NULL;
     fresh->number = inode->number;
+    fresh->holder = holder;
     fresh->first = inode_ref(inode->first != NULL ? inode->first : inode);
-    inode->replaced = true;
     return fresh;
+}
+
+struct inode *inode_renew(struct inode_table *table, struct inode *inode)
+{
+    struct inode *fresh = sibling_new(table, inode, inode->holder);
+    if (fresh != NULL)
+        inode->replaced = true;
+    return fresh;
+}
+
+struct inode *inode_of_holder(struct inode_table *table, struct inode *inode, pid_t holder)
+{
+    ASSERT(holder != 0);
+    struct inode_key key = key_of(inode);
+    struct inode *own = inode_find(table, &key, &inode->topic_id, inode->identity, holder);
+    own = own != NULL ? inode_ref(own) : sibling_new(table, inode, holder);
+    inode_unref(table, inode, 1);
+    return own;
 }
 
 struct inode *inode_shared(const struct inode *inode)

@@ -112,7 +112,9 @@ struct inode {
     size_t name_size;
     char *file_name; /* As its directory lists it. */
     uint32_t open_files;
-    pid_t reserved_by;         /* The thread of the last look-up: see fs/tree/own_inode.h. */
+    pid_t holder; /* Only this process finds the inode (held_inode.h); 0: the others do. */
+    atomic_uint held_files; /* The open files in a directory that have a `process`. Any thread. */
+    pid_t reserved_by;      /* The thread of the last look-up: see fs/tree/own_inode.h. */
     int64_t reserved_until_ms; /* Monotonic. */
     void *state;               /* Private to class->attributes. */
     char *error; /* The last failed operation on it, for user.kafka.error; may be NULL. */
@@ -154,6 +156,10 @@ struct inode *inode_ref(struct inode *inode);
 /* Another inode for the same thing, with the same number, which is found from now on; one reference
  * for the caller. NULL when out of memory: then all is as before. */
 struct inode *inode_renew(struct inode_table *table, struct inode *inode);
+
+/* Finds or makes the inode of the same file that belongs to a process. It takes the caller's
+ * reference on `inode`, and returns one. NULL when out of memory. */
+struct inode *inode_of_holder(struct inode_table *table, struct inode *inode, pid_t holder);
 
 /* The inode that holds what all inodes of a name share: `writer` and `error`. It is another one
  * only for kinds with file_ops.has_own_inodes. Any thread. */

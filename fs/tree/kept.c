@@ -155,6 +155,7 @@ static void inode_put(struct tree *tree, struct inode *inode)
         .parent = inode->parent->kernel_number,
         .number = inode->number,
         .index = inode->index,
+        .holder = inode->holder,
     };
     memcpy(value.topic_id, inode->topic_id.bytes, sizeof value.topic_id);
     (void)strncpy(value.class_name, class->name, sizeof value.class_name - 1);
@@ -189,6 +190,7 @@ void kept_inode_gone(struct kept *kept, const struct inode *inode)
     kept_drop(kept, KEPT_INODE, inode->kernel_number);
     kept_drop(kept, KEPT_SCHEMAS, inode->kernel_number);
     kept_drop(kept, KEPT_ANCHOR, inode->kernel_number);
+    kept_drop(kept, KEPT_COUNT, inode->kernel_number);
     kept_drop(kept, KEPT_USER, inode->kernel_number);
     former_forget(&kept->inodes, inode->kernel_number);
 }
@@ -209,6 +211,7 @@ void kept_open(struct tree *tree, struct open_file *file)
         .uid = file->owner->uid,
         .inode = inode->parent == NULL ? INODE_ROOT_NUMBER : inode->kernel_number,
         .opener = file->opener,
+        .process = file->process,
         .is_writable = file->is_writable,
         .keeps_positions = file->keeps_positions,
         .is_rendered = file->is_rendered,

@@ -403,6 +403,8 @@ void node_op_found_end(struct node_op *op)
 {
     op->op.sized = op->found;
     kept_found(op->op.tree, op->found);
+    if (op->found->class->is_selection && op->found->look_ups == 0)
+        prune_later(op->op.tree, op->found);
     if (op->opens != NULL)
         op->opens(op, op->found);
     else

@@ -118,6 +118,7 @@ struct node_op {
     int flags;                       /* open(2)'s. */
     uid_t uid;                       /* Who opens. */
     pid_t thread;                    /* Who makes a directory, or opens. */
+    pid_t process;                   /* For open_file.process. */
     const struct inode_class *makes; /* See partition_make. */
     bool by_maker;                   /* See restore_is_by_maker. */
     bool by_notifier;                /* A look-up of a replaced inode by its unlisted name. */

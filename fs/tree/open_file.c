@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "fs/tree/activity.h"
 #include "fs/tree/flock.h"
+#include "fs/tree/held_inode.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/open_as.h"
 #include "fs/tree/tree.h"
@@ -117,6 +118,7 @@ struct open_file *open_file_begin_as(struct node_op *op, struct inode *inode,
     file->is_writable = access != O_RDONLY;
     file->keeps_positions = access != O_WRONLY || !(op->flags & O_APPEND);
     file->opener = op->thread;
+    held_file_begin(file, op->process);
     file->caller = op->op.caller;
     if (op->op.tree->guard.visitors != NULL)
         file->roster_id = op->op.roster_id;
@@ -182,6 +184,7 @@ void open_file_free(struct tree *tree, struct open_file *file)
     if (file->ops->close != NULL)
         file->ops->close(tree, file);
     activity_close(tree, file);
+    held_file_end(file);
     owner_give(tree, file->owner);
     file->inode->open_files--;
     open_file_release(tree, file);

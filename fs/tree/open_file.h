@@ -31,6 +31,7 @@ struct open_file {
     bool keeps_positions;      /* It is read, or written where its user says. */
     bool is_rendered;          /* `text` is what reading gives. */
     pid_t opener;              /* The thread whose open(2) it was. */
+    pid_t process;             /* The opener's, if it holds a layout (held_inode.h); else 0. */
     bool is_looked_up_again;   /* By the opener: see is_by_appender. */
     bool is_relisted;          /* A directory whose names this program has not listed yet. */
     bool is_kept;              /* See fs/tree/kept.h. */

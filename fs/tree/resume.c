@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "fs/tree/flock.h"
 #include "fs/tree/former.h"
+#include "fs/tree/held_inode.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/tree.h"
 #include "fs/tree/values.h"
@@ -116,7 +117,10 @@ static void inode_resume(struct tree *tree, struct inode *inode, const struct pa
 {
     const struct kept_inode *was = &past->was;
     monitor_enter(tree->monitor);
-    if (inode->is_former) { /* Somebody reads positions that nobody is given any more. */
+    if (was->holder != 0)
+        inode = inode_of_holder(&tree->inodes, inode, (pid_t)was->holder);
+    if (inode != NULL &&
+        inode->is_former) { /* Somebody reads positions that nobody is given any more. */
         struct inode *fresh = inode_renew(&tree->inodes, inode);
         inode_unref(&tree->inodes, inode, 1);
         inode = fresh;
@@ -127,9 +131,9 @@ static void inode_resume(struct tree *tree, struct inode *inode, const struct pa
         inode->generation = was->generation;
         inode->number = was->number;
         former_set(kept_inodes(tree->kept), past->kernel_number, inode);
-        kept_directory(tree, inode);
         if (inode_ops_of(inode)->resume != NULL)
             inode_ops_of(inode)->resume(tree, inode, was);
+        kept_directory(tree, inode); /* With the state that it has just got back. */
     }
     monitor_leave(tree->monitor);
 }
@@ -187,6 +191,7 @@ static void file_resume(struct past *past, uint64_t id, const struct kept_file *
     file->is_writable = was->is_writable;
     open_file_set_unended(tree, file, was->is_writable); /* Its next write tells. */
     file->keeps_positions = was->keeps_positions;
+    held_file_begin(file, was->process != 0 ? (pid_t)was->process : process_of(was->opener));
     file->is_rendered = was->is_rendered;
     file->caller = principals_resume(tree->guard.principals, caller, was->uid);
     atomic_store(&file->end_told, was->end_told);

@@ -10,6 +10,7 @@
 #include "fs/tree/op.h"
 #include "fs/tree/options.h"
 #include "fs/tree/pool.h"
+#include "fs/tree/prune.h"
 
 #include "base/monitor.h"
 #include "fs/tree/kernel_ops.h"
@@ -54,6 +55,7 @@ struct tree {
     struct mount_options options;
     const char *source; /* The brokers that a mount without a node was given. */
     struct inode_table inodes;
+    struct prune_ring prune_ring;
     struct inode *root;
     atomic_uint replies_deferred; /* Not sent yet: they need the session and their open files. */
     struct list parked;           /* struct op. */

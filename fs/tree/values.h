@@ -28,7 +28,7 @@ enum kept_kind {
     KEPT_RANGE,    /* For `all`: struct range (fs/kinds/all/range.h). */
     KEPT_WORK,     /* struct kept_work, the member's id behind it. */
     KEPT_TX,       /* struct kept_tx, the names of its group and topic behind it. */
-    KEPT_MARK,     /* struct mark: where a reader of a format is. */
+    KEPT_MARK,     /* struct mark: the place of a format's reader, for releases up to 0.6.0. */
     KEPT_OFFSETS,  /* For a queue file: struct kept_offset, several. */
     KEPT_CURSOR,   /* For `all`: struct kept_cursor, a struct range behind it or nothing. */
     KEPT_LOCK,     /* One byte: LOCK_SH or LOCK_EX. */
@@ -38,6 +38,8 @@ enum kept_kind {
     KEPT_PIECE,    /* struct kept_value: a newer head for KEPT_VALUE, whose text has only grown. */
     KEPT_KEY_FILE, /* struct kept_key_file, the key behind it. KEPT_TEXT has the value. */
     KEPT_HEADERS,  /* The encoded headers of a key's record. */
+    KEPT_PLACE,    /* These two: struct kept_place, and the file's bytes before that place. */
+    KEPT_OTHER_PLACE,
     KEPT_FILE_KINDS_END,
     /* By that of a request: */
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */
@@ -53,6 +55,7 @@ enum kept_kind {
     /* By the number of an inode: */
     KEPT_USER,    /* The name of the user for whom it was looked up, if each user has another. */
     KEPT_SCHEMAS, /* For `.decoded`: see schema_set_save. */
+    KEPT_COUNT,   /* struct kept_count. */
 };
 
 struct kept_inode {
@@ -63,7 +66,7 @@ struct kept_inode {
     uint8_t topic_id[16];
     uint64_t text_base;
     uint8_t is_based;
-    uint8_t keeps_number;
+    uint8_t keeps_number; /* Up to 0.6.0: the number is that of an earlier layout. */
     uint8_t is_partition; /* The next one and the anchor mean something. */
     int32_t index;
     char class_name[24];
@@ -71,6 +74,30 @@ struct kept_inode {
     uint64_t decoded_edition; /* Of the lines that positions in `.decoded` were counted by. */
     uint64_t key_size;        /* These two are the attributes of a file in `.keys`. */
     int64_t key_time_ms;
+    int64_t holder; /* See held_inode.h. */
+};
+
+/* The last mark of a counted file, and its size. */
+struct kept_count {
+    uint32_t size;
+    uint32_t unused;
+    uint64_t text_base;
+    uint64_t position;
+    uint64_t text;
+    int64_t offset;
+    uint64_t reach;
+};
+
+/* The start of the first record that a reader has not begun: see fs/kinds/records/kept_place.h. */
+struct kept_place {
+    uint32_t size;
+    uint32_t has_own_positions; /* Other readers of the inode count differently. */
+    uint64_t sequence;          /* The later of a file's two places has the higher one. */
+    uint64_t position;
+    uint64_t text;
+    int64_t offset;
+    uint64_t read_from; /* Where the last read began, */
+    uint64_t read_to;   /* and how far the reader has come. */
 };
 
 struct kept_anchor {
@@ -95,6 +122,7 @@ struct kept_file {
     uint64_t end_told;
     uint64_t rewrites;    /* A truncation was refused, so writes are too. */
     uint64_t skips_flush; /* A close stores nothing, so it need not wait for a node. */
+    int64_t process;      /* See open_file.process. */
 };
 
 struct kept_write {

@@ -47,24 +47,21 @@ static void a_large_file_has_them_further_apart(void **state)
     marks_free(marks);
 }
 
-static void positions_may_begin_anew_at_a_mark(void **state)
+static void a_copy_has_few_marks_or_many(void **state)
 {
     (void)state;
     struct marks *marks = marks_new();
-    struct mark found = {0};
-    for (int64_t i = 1; i < 10; i++) {
-        struct mark mark = {(uint64_t)i * MARKS_APART_MIN, 0, i};
-        marks_add(marks, 0, -1, &mark);
+    for (int64_t count = 1; count < 2 * (int64_t)MARKS_FEW; count++) {
+        struct marks *copy = marks_new();
+        marks_add(marks, 0, -1, &(struct mark){(uint64_t)count * MARKS_APART_MIN, 0, count});
+        marks_copy(copy, marks);
+        for (int64_t i = 1; i <= count; i++) {
+            struct mark found = {0};
+            marks_find(copy, 0, (uint64_t)i * MARKS_APART_MIN, &found);
+            assert_int_equal(found.offset, i);
+        }
+        marks_free(copy);
     }
-    marks_restart(marks, 0, &(struct mark){5 * MARKS_APART_MIN, 0, 100});
-    marks_find(marks, 0, UINT64_MAX, &found);
-    assert_int_equal(found.offset, 100);
-    marks_find(marks, 0, 5 * MARKS_APART_MIN - 1, &found);
-    assert_int_equal(found.offset, 4);
-    marks_restart(marks, 7, &(struct mark){3, 0, 200});
-    marks_find(marks, 7, 3, &found);
-    assert_int_equal(found.offset, 200);
-    marks_restart(NULL, 7, &found);
     marks_free(marks);
 }
 
@@ -93,7 +90,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(marks_go_with_their_file),
         cmocka_unit_test(records_keep_their_positions_when_older_ones_go),
-        cmocka_unit_test(positions_may_begin_anew_at_a_mark),
+        cmocka_unit_test(a_copy_has_few_marks_or_many),
         cmocka_unit_test(a_large_file_has_them_further_apart),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

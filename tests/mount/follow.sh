@@ -78,7 +78,8 @@ head_removed() { [ "$(awk -F'\t' '$1 == 0 { print $5 }' web/.info)" -gt 0 ]; }
 check 'retention removes the head' wait_for 20 head_removed
 check_equal 'the size does not shrink for who has it open' "$size_after" "$(stat -L -c %s /dev/fd/6)"
 check_equal 'and is what is left for others' "$(cat web/0 | wc -c)" "$(stat -c %s web/0)"
-check_equal 'nor does the number change' "$number" "$(stat -c %i web/0)"
+check_equal 'the open file keeps its number' "$number" "$(stat -L -c %i /dev/fd/6)"
+check 'and others get a new one' test "$number" != "$(stat -c %i web/0)"
 start=$(awk -F'\t' '$1 == 0 { print $5 }' web/.info)
 cat web/0 > "$TEST_DIR/rest"
 check_same 'cat reads what is left, from the first record that is' \

@@ -140,8 +140,8 @@ for value in 1 2 3; do printf 'a\t%s\nb\t%s\n' $value $value >> state/.kv/0; don
 is_compacted() { printf 'c\tnew\n' >> state/.kv/0 && [ "$(grep -c '^[ab]' state/.kv/0)" = 2 ]; }
 check 'older records of their keys go' wait_for 30 is_compacted
 check_equal 'the newest stay' $'a\t3 b\t3' "$(grep '^[ab]' state/.kv/0 | xargs -d '\n')"
-# cp gives up if the inode number changes between its stat and its open. It changes with each compaction, and when the
-# node hears of the last close. One record of the key c stays in the active segment, and one before it.
+# cp gives up if the inode number changes between its stat and its open. It changes with each compaction.
+# One record of the key c stays in the active segment, and one before it.
 is_settled() { [ "$(grep -c '^c' state/.kv/0)" -le 2 ]; }
 has_new_number() { [ "$(stat -c %i state/.kv/0)" != "$first_number" ]; }
 wait_for 30 is_settled

@@ -42,7 +42,7 @@ class Topic:
     def trim(self) -> None:
         """Removes the oldest record, and more."""
         oldest = self.left()[0]
-        size = (self.path / '0').stat().st_size
+        size = len((self.path / '0').read_bytes())  # stat(2) tells a reader the size of its open file.
         key, value = ('cleanup.policy', 'compact') if self.compacts else \
             ('retention.bytes', str(self.chance.choice([1, size // 3, size * 2 // 3])))
         self.set(key, value)

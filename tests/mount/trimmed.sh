@@ -20,7 +20,6 @@ trims() {
 }
 size_is_right() { [ "$(stat -c %s orders/0)" = "$(cat orders/0 | wc -c)" ]; }
 number() { stat -c %i orders/0; }
-# A file keeps its inode number while a reader has it open. The kernel sends the release after close(2) has returned.
 is_not() { [ "$(number)" != "$1" ]; }
 
 append_line orders/0 'the oldest, and a long one'
@@ -30,7 +29,7 @@ check_equal 'what is left is what is read' second "$(cat orders/0)"
 check 'the size is what is read' size_is_right
 check 'tar saves it' tar cf "$TEST_DIR/saved.tar" orders
 check_equal 'as it is' second "$(tar xOf "$TEST_DIR/saved.tar" orders/0)"
-check 'nobody had it open: its inode number is new' wait_for 10 is_not "$first"
+check 'nobody had it open: its inode number is new' is_not "$first"
 second=$(number)
 check_equal 'and stays while positions do' "$second" "$(number)"
 
@@ -44,7 +43,7 @@ for record in third fourth fifth; do
     check 'the follower sees it' wait_for 5 follows $record
     check 'the size is what is read' size_is_right
     check_equal 'a listing says the same' "$(stat -c %s orders/0)" "$(find orders -name 0 -printf %s)"
-    check_equal 'the number stays while somebody reads' "$second" "$(number)"
+    check 'other processes get a new number' is_not "$second"
 done
 looked_again() { [ "$(grep -c "^openat.*orders/0" "$TEST_DIR/calls" 2> /dev/null || true)" -ge 2 ] 2> /dev/null; }
 if command -v strace > /dev/null; then
@@ -56,8 +55,6 @@ fi
 check_equal 'the follower saw each record once, and no other file' $'second\nthird\nfourth\nfifth' "$(cat "$TEST_DIR/followed")"
 kill $follower
 wait $follower 2> /dev/null
-check 'once nobody reads it the number is new' wait_for 10 is_not "$second"
-fifth=$(number)
 
 python3 - << 'PYTHON'
 import os
@@ -74,7 +71,6 @@ check 'and .errors explains that' grep -q 'orders.*it can still be read.*Inotify
 
 # Positions that a program remembers over a restart of the node.
 check 'retention removes what they asked for' wait_for 5 trims sixth
-wait_for 10 is_not "$fifth"
 before=$(number)
 ship() { python3 "$source_root/tests/programs/ship.py" orders/0 "$TEST_DIR/registry" 2>&1; }
 check_equal 'a log shipper gets the record' sixth "$(ship)"
@@ -85,7 +81,7 @@ cd "$MOUNT" || exit 1
 check_equal 'after a restart the number is the same when positions are' "$before" "$(number)"
 check_empty 'the shipper sends nothing twice' ship
 check 'another record goes' turn seventh
-check 'the number is new when positions are' wait_for 10 is_not "$before"
+check 'the number is new when positions are' is_not "$before"
 check_equal 'the shipper gets the new record whole' seventh "$(ship)"
 check_equal 'nothing was lost' seventh "$(cat orders/0)"
 cd / || exit 1

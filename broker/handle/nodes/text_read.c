@@ -112,6 +112,9 @@ static enum error text_read(struct request *request, struct partition *partition
         return error;
     uint64_t start = log_view_start(log, view_of(body));
     uint64_t position = (uint64_t)(response->position >= 0 ? response->position : body->position);
+    response->is_below_start = body->offset >= 0 && body->offset < log_start_offset(log);
+    if (response->is_below_start && position > start)
+        position = start;
     size_t size_max =
         body->max_bytes < TEXT_READ_BYTES_MAX ? (size_t)body->max_bytes : TEXT_READ_BYTES_MAX;
     error =

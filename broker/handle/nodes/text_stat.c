@@ -5,6 +5,7 @@
 #include "handle/clients/roster.h"
 #include "handle/handlers.h"
 #include "handle/nodes/text_partition.h"
+#include "partition/cleaner.h"
 #include "partition/found.h"
 #include "partition/tiering.h"
 #include "wire/api_text_stat.h"
@@ -115,6 +116,7 @@ static enum error stat_fill(struct partition *partition, enum log_view view,
     answer->log_start_offset = offsets.log_start_offset;
     if (log_local_start(log) > offsets.log_start_offset)
         answer->local_start_offset = log_local_start(log);
+    answer->compacted_to = partition_compacted_to(partition);
     answer->high_watermark = offsets.high_watermark;
     answer->last_stable_offset = offsets.last_stable_offset;
     answer->log_end_offset = offsets.log_end_offset;

@@ -3,6 +3,7 @@
 #include "fs/kinds/all/all_file.h"
 
 #include "base/memory.h"
+#include "fs/kinds/all/all_names.h"
 #include "fs/kinds/all/all_reader.h"
 #include "fs/kinds/all/all_reader_state.h"
 #include "fs/kinds/records/append.h"
@@ -14,7 +15,6 @@
 #include "fs/process/size_need.h"
 #include "fs/sources/lost_log.h"
 #include "fs/tree/open_as.h"
-#include "fs/tree/user_inode.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -35,26 +35,10 @@ static struct all_inode *all_inode_of(const struct inode *inode)
 
 /* ---- names ---- */
 
-/* Another thread may be about to open it: see records/pinned_file.h. */
-static bool is_reserved(const struct node_op *op, const struct inode *inode)
-{
-    pid_t before = records_of(inode)->looked_up_by;
-    return tree_pins_files(op->op.tree) && before != 0 && op->op.fuse != NULL &&
-           before != request_thread(op->op.tree, op->op.fuse);
-}
-
 static void all_name_checked(struct node_op *op)
 {
-    struct tree *tree = op->op.tree;
-    struct inode_key key = {
-        .class = op->makes, .parent = op->op.inode, .index = -1, .name = slice_of(op->name)};
-    struct inode *inode = user_inode_get(op, key);
-    /* The size must not shrink for a reader, so others get a new inode with the present size. */
-    if (inode != NULL && (partition_file_is_read(tree, inode) || is_reserved(op, inode))) {
-        struct inode *fresh = inode_renew(&tree->inodes, inode);
-        inode_unref(&tree->inodes, inode, 1);
-        inode = fresh;
-    } else if (inode != NULL) {
+    struct inode *inode = all_inode_choose(op);
+    if (inode != NULL) {
         memory_free(all_inode_of(inode)->counted_range);
         all_inode_of(inode)->counted_range = NULL;
         records_of(inode)->counted_size = 0;
@@ -459,6 +443,7 @@ const struct file_ops all_file_ops = {
     .name = "all",
     .state_size = sizeof(struct all_file),
     .has_own_inodes = true,
+    .has_layouts = true,
     .takes_whole = true,
     .init = appender_init,
     .open = all_open,

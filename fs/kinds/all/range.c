@@ -4,6 +4,7 @@
 
 #include "base/memory.h"
 #include "fs/formats/selector.h"
+#include "fs/kinds/all/all_names.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/reason.h"
 #include "handle/broker.h"
@@ -161,6 +162,7 @@ struct range *range_new(struct node_op *op, struct inode *inode, enum error *ret
     uint64_t found = range->skips_offsets ? offsets : records;
     if (from.kind == SELECTOR_BACKWARD && found > (uint64_t)from.value)
         range->skip = found - (uint64_t)from.value;
+    all_inode_renumber(op, inode);
     return range;
 }
 

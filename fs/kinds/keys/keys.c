@@ -33,17 +33,6 @@ static void attributes_set(struct tree *tree, struct inode *inode, struct key_in
         kept_directory(tree, inode);
 }
 
-/* The kernel keeps inodes until the machine is short of memory, and a topic may have millions. */
-static void old_inodes_prune(struct tree *tree, const struct inode *found)
-{
-    struct kinds_state *state = tree->kinds;
-    uint64_t *oldest = &state->found_keys[state->found_keys_next];
-    if (state->found_keys_next % PRUNE_INODES == 0 && *oldest != 0 && tree->kernel->prune != NULL)
-        tree->kernel->prune(tree->session, oldest);
-    *oldest = found->kernel_number;
-    state->found_keys_next = (state->found_keys_next + 1) % FOUND_KEYS_MAX;
-}
-
 /* op->number and op->value are the size and the time. */
 static void key_found(struct node_op *op)
 {
@@ -51,7 +40,7 @@ static void key_found(struct node_op *op)
     attributes_set(
         tree, op->found,
         (struct key_inode){op->number, op->value, executor_monotonic_ms(tree_executor(tree))});
-    old_inodes_prune(tree, op->found);
+    prune_later(tree, op->found);
     guard_stat(tree, op->op.caller, op->found, &op->found_stat);
     node_op_found_end(op);
 }

@@ -31,4 +31,10 @@ static inline bool tree_pins_files(const struct tree *tree)
     return !tree_can(tree)->has_fast_link;
 }
 
+/* Whether a reader has the inode to itself. A selector is resolved once for each open file. */
+static inline bool inode_is_pinned_by_readers(const struct tree *tree, const struct inode *inode)
+{
+    return !inode->class->follows && (inode->class->is_selection || tree_pins_files(tree));
+}
+
 #endif

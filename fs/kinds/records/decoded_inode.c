@@ -29,14 +29,13 @@ static bool is_registered(void *context, const struct schema_tag *tag)
             schema_is_shown(tree, user, topic, tag, true));
 }
 
-/* The number stays while the file is being read, as in partition_file_renew. */
 static enum error renew(struct tree *tree, struct inode **inode)
 {
     struct inode *old = *inode;
     struct inode *fresh = inode_renew(&tree->inodes, old);
     if (fresh == NULL)
         return ERROR_OUT_OF_MEMORY;
-    topic_state_of(topic_around(old))->renewals += !partition_file_is_read(tree, old);
+    topic_state_of(topic_around(old))->renewals += old->holder == 0;
     notifier_wake(tree->kinds->notifier);
     inode_unref(&tree->inodes, old, 1);
     *inode = fresh;

@@ -29,13 +29,18 @@ struct inode_records {
     /* The text position that is position 0 of the file. It is fixed when the inode becomes known,
      * so that sizes never shrink. */
     uint64_t text_base;
-    bool based;                 /* text_base is set. */
-    bool has_base_offset;       /* An older program did not hand it over. */
-    bool keeps_number;          /* Its positions have moved, but the file is being read. */
-    int64_t base_offset;        /* The log start that text_base stands for. */
-    int32_t setback_epoch;      /* The partition's, at that time. */
+    bool based;            /* text_base is set. */
+    bool has_base_offset;  /* An older program did not hand it over. */
+    bool has_old_number;   /* An older program has left it the number of an earlier layout. */
+    pid_t number_told_to;  /* This thread's stat(2) has asked no leader: see layout_number_set. */
+    int64_t base_offset;   /* The log start that text_base stands for. */
+    int32_t setback_epoch; /* The partition's, at that time. */
     struct view_edge view_from; /* Selections: as node_op_look found them last. */
     struct view_edge view_to;
+    /* A reader of values has got so many bytes more than the layout has, as from a new leader that
+     * has compacted less. The size includes them. Any thread. */
+    _Atomic uint64_t surplus;
+    int64_t kept_anchor_offset; /* The anchor in the hand-over store. */
     uint64_t text_end_seen;
     int64_t modified_ms; /* When the text was seen to grow; 0: not looked at yet. */
 
@@ -45,7 +50,7 @@ struct inode_records {
     bool size_is_wanted; /* A reader may rely on the size that the kernel holds. */
     struct marks *marks; /* NULL: none, or no memory for them. */
     /* See pinned_file.h. */
-    uint32_t pins;      /* The readers that have it open. */
+    uint32_t pins;      /* The readers that have it open, also those of a selection on a node. */
     pid_t looked_up_by; /* The thread of the last look-up, until its stat(2) or open(2). */
     int64_t counted_ms; /* Monotonic: when stat(2) counted all of the file; 0: it has not. */
     struct size_asks asks;
@@ -65,6 +70,13 @@ static inline struct inode_records *records_of(const struct inode *inode)
 {
     ASSERT(inode->state != NULL && !S_ISDIR(inode->class->mode));
     return inode->state;
+}
+
+/* The text position of byte 0. */
+static inline uint64_t inode_text_base(const struct inode *inode)
+{
+    const struct inode_records *records = records_of(inode);
+    return inode->class->is_selection ? records->view_from.text : records->text_base;
 }
 
 extern const struct inode_ops partition_attributes; /* partition_stat.c */

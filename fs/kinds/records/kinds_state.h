@@ -9,8 +9,6 @@
 #include "fs/sources/appending.h"
 #include "fs/tree/tree.h"
 
-enum { FOUND_KEYS_MAX = 16 * PRUNE_INODES };
-
 struct kinds_state {
     struct appending appending;
     struct read_memory read_memory;
@@ -24,10 +22,8 @@ struct kinds_state {
     struct list transactions;    /* struct tx: open files, and aborts under way. */
     struct list queues;          /* See fs/kinds/work/worker_queue.c. */
     struct list made_groups;     /* See fs/kinds/groups/group_made.c. */
-    struct list key_indexes;     /* These four are private to fs/kinds/keys/. */
+    struct list key_indexes;     /* These two are private to fs/kinds/keys/. */
     struct list key_drafts;
-    uint64_t found_keys[FOUND_KEYS_MAX];
-    uint32_t found_keys_next;
     bool reads_metrics;      /* See fs/kinds/status/metrics.c. */
     char schema_reason[400]; /* See schema_fetch.done. */
 };

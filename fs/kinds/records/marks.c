@@ -14,6 +14,7 @@ struct marks *marks_new(void)
     if (marks == NULL)
         return NULL;
     (void)pthread_mutex_init(&marks->lock, NULL); /* Cannot fail with default attributes. */
+    marks->each = marks->few;
     marks->start_offset = -1;
     marks->apart = MARKS_APART_MIN;
     return marks;
@@ -24,7 +25,22 @@ void marks_free(struct marks *marks)
     if (marks == NULL)
         return;
     (void)pthread_mutex_destroy(&marks->lock);
+    if (marks->each != marks->few)
+        memory_free(marks->each);
     memory_free(marks);
+}
+
+/* False: they would be too many, or there is no memory. */
+static bool room_make(struct marks *marks, uint32_t count)
+{
+    if (count <= MARKS_FEW || marks->each != marks->few)
+        return count <= MARKS_MAX;
+    struct mark *many = memory_allocate_array(MARKS_MAX, sizeof *many);
+    if (many == NULL)
+        return false;
+    memcpy(many, marks->few, sizeof marks->few);
+    marks->each = many;
+    return true;
 }
 
 /* Every second one goes. */
@@ -65,7 +81,7 @@ void marks_clear(struct marks *marks)
 
 static void put_last(struct marks *marks, const struct mark *mark)
 {
-    if (marks->count == MARKS_MAX)
+    if (!room_make(marks, marks->count + 1))
         thin_out(marks);
     marks->each[marks->count++] = *mark;
     marks->last_is_near = false;
@@ -138,26 +154,13 @@ void marks_start(struct marks *marks, uint64_t base, const struct mark *mark)
         return;
     (void)pthread_mutex_lock(&marks->lock);
     begin_at(marks, base);
-    if (marks->count == MARKS_MAX)
+    if (!room_make(marks, marks->count + 1))
         thin_out(marks);
     uint32_t gone = count_before(marks, mark->offset + 1), left = marks->count - gone;
     memmove(marks->each + 1, marks->each + gone, left * sizeof *mark);
     marks->each[0] = *mark;
     marks->count = left + 1;
     marks->last_is_near = marks->last_is_near && left > 0;
-    (void)pthread_mutex_unlock(&marks->lock);
-}
-
-void marks_restart(struct marks *marks, uint64_t base, const struct mark *mark)
-{
-    if (marks == NULL)
-        return;
-    (void)pthread_mutex_lock(&marks->lock);
-    begin_at(marks, base);
-    marks->origin = 0;
-    while (marks->count > 0 && marks->each[marks->count - 1].position >= mark->position)
-        marks->count--;
-    put_last(marks, mark);
     (void)pthread_mutex_unlock(&marks->lock);
 }
 
@@ -221,8 +224,13 @@ void marks_copy(struct marks *marks, struct marks *from)
     (void)pthread_mutex_lock(marks < from ? &marks->lock : &from->lock);
     (void)pthread_mutex_lock(marks < from ? &from->lock : &marks->lock);
     size_t begin = offsetof(struct marks, base);
-    size_t end = offsetof(struct marks, each) + from->count * sizeof(struct mark);
-    memcpy((char *)marks + begin, (const char *)from + begin, end - begin);
+    size_t end = offsetof(struct marks, each);
+    if (room_make(marks, from->count)) {
+        memcpy((char *)marks + begin, (const char *)from + begin, end - begin);
+        memcpy(marks->each, from->each, from->count * sizeof *from->each);
+    } else {
+        clear(marks);
+    }
     (void)pthread_mutex_unlock(&from->lock);
     (void)pthread_mutex_unlock(&marks->lock);
 }
@@ -268,7 +276,8 @@ void marks_load_end(struct marks *marks, uint64_t base, uint64_t origin, const s
     ASSERT(count > 0 && count <= MARKS_MAX);
     const struct mark *last = &saved[count - 1];
     (void)pthread_mutex_lock(&marks->lock);
-    if (marks->base == base && marks->origin == origin && last->position > last_position(marks)) {
+    if (marks->base == base && marks->origin == origin && last->position > last_position(marks) &&
+        room_make(marks, count)) {
         memcpy(marks->each, saved, count * sizeof *saved);
         marks->count = count;
         marks->last_is_near = true;

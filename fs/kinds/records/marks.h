@@ -22,7 +22,7 @@ struct mark {
     int64_t offset; /* -1: not known. */
 };
 
-enum { MARKS_MAX = 1024, MARKS_APART_MIN = 1 << 20 };
+enum { MARKS_FEW = 4, MARKS_MAX = 1024, MARKS_APART_MIN = 1 << 20 };
 
 enum marks_end_state {
     MARKS_END_UNKNOWN,
@@ -49,7 +49,8 @@ struct marks {
     enum marks_end_state end_state;
     uint64_t end_text;
     uint32_t count;
-    struct mark each[MARKS_MAX]; /* By position. */
+    struct mark *each; /* By position. They lie in `few`, until there are more. */
+    struct mark few[MARKS_FEW];
 };
 
 /* NULL when out of memory: then everything is read from the beginning. */
@@ -73,9 +74,6 @@ struct mark marks_first_left(struct marks *marks, uint64_t base, const struct ma
 
 /* The log starts at this mark, which replaces all of earlier records. */
 void marks_start(struct marks *marks, uint64_t base, const struct mark *mark);
-
-/* From this one on positions are others than before: those behind it go. */
-void marks_restart(struct marks *marks, uint64_t base, const struct mark *mark);
 
 /* The last one not behind `position`; *ret_mark stays as it is when there is none. */
 void marks_find(struct marks *marks, uint64_t base, uint64_t position, struct mark *ret_mark);

@@ -12,61 +12,77 @@
 #include "fs/tree/kept.h"
 #include "handle/broker.h"
 
-/* The number of a file whose position 0 is there. It is the same after a restart as long as all
- * positions are. Compaction moves them behind the first record too, and nobody knows that after a
- * restart: then each start of the node has its own. */
-static uint64_t number_of(struct tree *tree, const struct inode *inode,
-                          const struct source_extent *extent)
+/* Compaction moves positions behind the first record too, and nobody knows that after a restart.
+ * So a compacted log has other layouts in each start of the node. */
+uint64_t layout_code(struct tree *tree, const struct inode *inode, const struct layout *layout)
 {
-    uint64_t life = (uint64_t)extent->offsets.log_start_offset;
-    if (extent->is_compacted)
-        life = ((uint64_t)tree->started_ms << 20) + extent->text_start;
-    if (format_is_decoded(inode->class->format))
-        life ^= (uint64_t)topic_state_of(topic_around(inode))->renewals << 48;
+    uint64_t code = (uint64_t)layout->log_start_offset;
+    if (layout->is_compacted)
+        code = ((uint64_t)tree->started_ms << 20) + layout->text_start;
+    else if (layout->first_offset > layout->log_start_offset)
+        code = 0;
     const char *emptied = catalog_note_find(
-        tree->broker->catalog, (struct catalog_note){NOTE_EMPTIED, inode->topic_id, inode->index});
+        tree->broker->catalog, (struct catalog_note){NOTE_EMPTIED, inode->topic_id, layout->index});
     if (emptied != NULL)
-        life ^= (uint64_t)crc32c(0, emptied, strlen(emptied)) << 32;
-    return inode_number_in(inode, life);
+        code ^= (uint64_t)crc32c(0, emptied, strlen(emptied)) << 32;
+    return code;
 }
 
-/* Whether somebody has the file open to read it; with `here`, through this very inode. */
-static bool is_read(struct tree *tree, const struct inode *inode, bool here)
+void layout_number_set(struct inode *inode, uint64_t code)
 {
+    if (format_is_decoded(inode->class->format))
+        code ^= (uint64_t)topic_state_of(topic_around(inode))->renewals << 48;
+    if (inode->holder == 0 && !inode->class->follows && records_of(inode)->number_told_to == 0)
+        inode->number = inode_number_in(inode, code);
+}
+
+void partition_file_renumber(struct tree *tree, struct inode *inode)
+{
+    struct inode_records *records = records_of(inode);
+    const struct source_extent extent = inode_extent(tree, inode);
+    const struct layout layout = {
+        .index = inode->index,
+        .first_offset = records->view_from.offset,
+        .log_start_offset = extent.offsets.log_start_offset,
+        .text_start = extent.text_start,
+        .is_compacted = source_figure(&records->source, FIGURE_COMPACTED_TO) >= 0,
+    };
+    layout_number_set(inode, layout_code(tree, inode, &layout));
+}
+
+bool partition_file_is_read(struct tree *tree, const struct inode *inode)
+{
+    if (inode->open_files == 0)
+        return false;
     list_for_each(link, &tree->open_files)
     {
         const struct open_file *file = container_of(link, struct open_file, link);
-        if (file->keeps_positions && file->inode->class == inode->class &&
-            (file->inode == inode || (!here && file->inode->identity == inode->identity &&
-                                      uuid_equals(&file->inode->topic_id, &inode->topic_id))))
+        if (file->inode == inode && file->keeps_positions)
             return true;
     }
     return false;
 }
 
-bool partition_file_is_read(struct tree *tree, const struct inode *inode)
-{
-    return is_read(tree, inode, true);
-}
-
 static void fix_positions(struct tree *tree, struct inode *inode,
                           const struct source_extent *extent)
 {
-    records_of(inode)->keeps_number = records_of(inode)->based && is_read(tree, inode, false);
-    records_of(inode)->based = true;
-    records_of(inode)->text_base = extent->text_start;
-    records_of(inode)->has_base_offset = true;
-    records_of(inode)->base_offset = extent->offsets.log_start_offset;
-    records_of(inode)->setback_epoch = source_setback_epoch(source_of(tree, inode));
-    /* cp compares the numbers before and after open(2), and a hidden size is stated unasked. */
-    if (!records_of(inode)->keeps_number && !inode_hides_size(tree, inode))
-        inode->number = number_of(tree, inode, extent);
+    struct inode_records *records = records_of(inode);
+    marks_clear(records->marks);
+    records->counted_size = 0;
+    records->surplus = 0;
+    records->has_old_number = false;
+    records->based = true;
+    records->text_base = extent->text_start;
+    records->has_base_offset = true;
+    records->base_offset = extent->offsets.log_start_offset;
+    records->setback_epoch = source_setback_epoch(source_of(tree, inode));
+    partition_file_renumber(tree, inode);
 }
 
 /* Where retention removed the anchor, a new source of the text may start at the old position. */
 static bool start_has_moved(const struct inode *inode, const struct source_extent *extent)
 {
-    return extent->text_start != records_of(inode)->text_base ||
+    return extent->text_start != records_of(inode)->text_base || records_of(inode)->surplus > 0 ||
            (records_of(inode)->has_base_offset &&
             extent->offsets.log_start_offset != records_of(inode)->base_offset);
 }
@@ -74,12 +90,12 @@ static bool start_has_moved(const struct inode *inode, const struct source_exten
 void partition_file_rebase(struct tree *tree, struct inode *inode)
 {
     struct source_extent extent = inode_extent(tree, inode);
-    if (extent.state != EXTENT_KNOWN ||
-        (records_of(inode)->based && !start_has_moved(inode, &extent)))
+    if (extent.state != EXTENT_KNOWN)
         return;
-    marks_clear(records_of(inode)->marks);
-    records_of(inode)->counted_size = 0;
-    fix_positions(tree, inode, &extent);
+    if (records_of(inode)->based && !start_has_moved(inode, &extent))
+        partition_file_renumber(tree, inode);
+    else
+        fix_positions(tree, inode, &extent);
 }
 
 struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
@@ -89,38 +105,34 @@ struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
         return inode;
     /* After a setback the marks and the size may be of lost records. */
     bool has_moved =
-        start_has_moved(inode, &extent) ||
+        start_has_moved(inode, &extent) || records_of(inode)->has_old_number ||
         source_setback_epoch(source_of(tree, inode)) > records_of(inode)->setback_epoch;
     if (!has_moved && !records_of(inode)->has_base_offset) {
         records_of(inode)->base_offset = extent.offsets.log_start_offset;
         records_of(inode)->has_base_offset = true;
     }
-    if (!has_moved && !records_of(inode)->keeps_number)
+    if (!has_moved)
         return inode;
-    if (has_moved && is_read(tree, inode, true)) {
+    if (partition_file_is_read(tree, inode)) {
         struct inode *fresh = inode_renew(&tree->inodes, inode);
         if (fresh == NULL)
             return inode; /* Its size counts what is gone, until there is memory. */
-        records_of(fresh)->based = true;
         notifier_wake(tree->kinds->notifier);
         inode_unref(&tree->inodes, inode, 1);
         inode = fresh;
-    } else if (has_moved) {
-        marks_clear(records_of(inode)->marks);
-        records_of(inode)->counted_size = 0;
     }
     fix_positions(tree, inode, &extent);
     return inode;
 }
 
 /* Positions are compared by their distance: with a shift they may lie below 0. */
-static uint64_t view_size(const struct inode *inode, uint64_t text_end)
+static uint64_t size_of(const struct inode *inode, uint64_t text_end)
 {
-    int64_t size = (int64_t)(text_end - records_of(inode)->view_from.text);
-    int64_t most = (int64_t)(records_of(inode)->view_to.text - records_of(inode)->view_from.text);
-    if (records_of(inode)->view_to.offset != VIEW_OPEN.offset && most < size)
-        size = most;
-    return size > 0 ? (uint64_t)size : 0;
+    const struct inode_records *records = records_of(inode);
+    if (inode->class->is_selection && records->view_to.offset != VIEW_OPEN.offset &&
+        text_is_before(records->view_to.text, text_end))
+        text_end = records->view_to.text;
+    return text_between(inode_text_base(inode) - records->surplus, text_end);
 }
 
 /* When the text last grew: what the newest record says at first, then what was seen. */
@@ -143,16 +155,12 @@ enum error partition_file_extent(struct tree *tree, struct inode *inode, uint64_
     if (extent.state == EXTENT_UNKNOWN || extent.state == EXTENT_UNUSED)
         return extent.error;
     growth_note(tree, records, extent.text_end);
-    if (inode->class->is_selection) {
-        (void)source_anchor_note(&records->source, &extent);
-        *ret_size = view_size(inode, extent.text_end);
-        return ERROR_NONE;
-    }
-    if (source_anchor_note(&records->source, &extent))
+    source_anchor_set(&records->source, extent.end_offset, extent.text_end);
+    if (records->kept_anchor_offset != extent.end_offset)
         kept_anchor(tree->kept, inode);
-    if (!records->based)
+    if (!records->based && !inode->class->is_selection)
         fix_positions(tree, inode, &extent);
-    *ret_size = text_between(records->text_base, extent.text_end);
+    *ret_size = size_of(inode, extent.text_end);
     return ERROR_NONE;
 }
 
@@ -188,10 +196,13 @@ enum error partition_file_open(struct tree *tree, struct open_file *file)
     if (error != ERROR_NONE)
         return error;
     partition_file_of(file)->opened_ns = executor_monotonic_ns(tree_executor(tree));
-    partition_file_of(file)->text_base = records_of(inode)->text_base;
+    partition_file_of(file)->text_base = inode_text_base(inode);
+    partition_file_of(file)->log_start_text =
+        inode->class->is_selection ? extent.text_start : records_of(inode)->text_base;
+    partition_file_of(file)->is_compacted =
+        source_figure(&records_of(inode)->source, FIGURE_COMPACTED_TO) >= 0;
     marks_file_open(tree, inode);
     if (inode->class->is_selection) {
-        partition_file_of(file)->text_base = records_of(inode)->view_from.text;
         partition_file_of(file)->first_offset = records_of(inode)->view_from.offset;
         partition_file_of(file)->limit_offset = records_of(inode)->view_to.offset;
         source_cursor_rely(&partition_file_of(file)->cursor, records_of(inode)->view_from.offset,

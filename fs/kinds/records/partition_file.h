@@ -5,6 +5,7 @@
 
 #include "fs/kinds/records/appender.h"
 #include "fs/kinds/records/inode_records.h"
+#include "fs/kinds/records/kept_place.h"
 #include "fs/kinds/records/text_cache.h"
 #include "fs/kinds/records/text_reader.h"
 
@@ -22,6 +23,7 @@ struct partition_file {
     struct polled *polled; /* See poll.h. NULL: it was not polled. */
     struct source_cursor cursor;
     struct holder holder;
+    bool has_program;       /* It is open for a program, and not for a count. */
     bool must_miss_nothing; /* See reader_must_miss_nothing. */
     bool has_met_end;       /* Noted only where followers wait through watches. */
     int64_t read_to_offset; /* With has_met_end: no record before it is left to read. */
@@ -32,10 +34,15 @@ struct partition_file {
     struct text_reader reader;
     struct text_cache cache;
     struct codec_context decoders;
-    int64_t opened_ns;    /* Monotonic. Its byte positions are those of that time. */
-    uint64_t text_base;   /* The text position of position 0. */
-    int64_t first_offset; /* The start of a view, else -1, */
-    int64_t limit_offset; /* and where it ends; INT64_MAX: with the partition. */
+    struct kept_places places;
+    bool has_begun;                      /* It was read, or comes from the previous program. */
+    _Atomic uint64_t read_from, read_to; /* The bytes of the last read(2) that got any. */
+    uint64_t log_start_text;             /* Where the log began when the layout was fixed. */
+    bool is_compacted;                   /* The log was when the file was opened. */
+    int64_t opened_ns;                   /* Monotonic. Its byte positions are those of that time. */
+    uint64_t text_base;                  /* The text position of position 0. */
+    int64_t first_offset;                /* The start of a view, else -1, */
+    int64_t limit_offset;                /* and where it ends; INT64_MAX: with the partition. */
 };
 
 static inline struct partition_file *partition_file_of(const struct open_file *file)
@@ -58,9 +65,7 @@ bool reader_accepts_stale(const struct node_op *op);
 /* Opens a new file's cursor. Inside the monitor. */
 void partition_file_connect(struct tree *tree, struct open_file *file);
 
-/* Puts the position of a format's reader into the hand-over store. */
-void kept_mark(struct tree *tree, struct open_file *file);
-/* The same for the inode's anchor, which is known anew. Inside the monitor. */
+/* Puts the inode's anchor into the hand-over store. Inside the monitor. */
 void kept_anchor(struct kept *kept, const struct inode *inode);
 /* Takes the anchors of the previous program, before its inodes. Inside the monitor. */
 void partition_anchors_resume(struct tree *tree);
@@ -101,10 +106,27 @@ bool view_name_valid(struct tree *tree, const char *selector);
 
 /* The inode that a fresh look-up of a partition file's name gives, in place of `inode`, whose
  * reference is taken over. When the log's start has moved since the positions were fixed, they are
- * fixed anew, so that the size is what can be read; whoever reads the file keeps `inode` and with
- * it his positions. The number is then another one, unless somebody reads the file: `tail -F` would
- * begin again. Inside the monitor. */
+ * fixed anew under another number, so that the size is what can be read. Readers keep `inode`, and
+ * with it their positions. Inside the monitor. */
 struct inode *partition_file_renew(struct tree *tree, struct inode *inode);
+
+/* The facts of a partition that decide at which bytes its records lie in a file. */
+struct layout {
+    int32_t index;
+    int64_t first_offset; /* Where a selection begins, or 0. */
+    int64_t log_start_offset;
+    uint64_t text_start;
+    bool is_compacted;
+};
+
+/* Different layouts have different codes. 0: no record was removed. These three run inside the
+ * monitor. */
+uint64_t layout_code(struct tree *tree, const struct inode *inode, const struct layout *layout);
+/* Gives the inode the number for this code. A holder's inode keeps its number. So does one whose
+ * number a thread was just told, because cp compares the numbers before and after open(2). */
+void layout_number_set(struct inode *inode, uint64_t code);
+/* Does both for the present layout of one partition. */
+void partition_file_renumber(struct tree *tree, struct inode *inode);
 
 /* Makes position 0 the start of now. No reader may have begun. Inside the monitor. */
 void partition_file_rebase(struct tree *tree, struct inode *inode);

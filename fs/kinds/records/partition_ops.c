@@ -3,6 +3,7 @@
 #include "client/produce.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/counted.h"
+#include "fs/kinds/records/file_end.h"
 #include "fs/kinds/records/growth.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/op_look.h"
@@ -137,8 +138,11 @@ static void open_looked(struct node_op *op)
         growth_watch(tree, inode); /* sendfile(2) asks nothing about an empty file. */
     if (error == ERROR_NONE)
         pinned_file_pin(tree, file);
+    if (error == ERROR_NONE && !inode_is_counted(tree, inode))
+        file_end_opened(tree, file, end);
     if (inode_is_counted(tree, inode) && end > 0)
         end = UINT64_MAX; /* The size has not been counted. */
+    partition_file_of(file)->has_program = error == ERROR_NONE;
     atomic_store(&file->end_told, end);
     atomic_store(&appender_of(file)->written_to, end);
     if (error != ERROR_NONE && op_look_of(op)->find.miss.code != ERROR_NONE)
@@ -209,37 +213,15 @@ static void file_write(struct tree *tree, struct fuse_req *request, struct open_
 
 /* ---- the hand-over, and closing ---- */
 
-/* A mark in the middle of a record is none: the one before it stays. */
-void kept_mark(struct tree *tree, struct open_file *file)
+/* Older programs shared an inode among selections that begin at different places. Its size has to
+ * cover the longest of them. */
+static void selection_resume(struct inode *inode, const struct kept_file *saved)
 {
-    struct mark mark;
-    struct partition_file *state = partition_file_of(file);
-    if (tree->kept == NULL || file->inode->class->format == NULL)
+    struct inode_records *records = records_of(inode);
+    if (records->pins > 0 && records->view_from.offset <= saved->first_offset)
         return;
-    if (pthread_mutex_trylock(&state->reading) != 0)
-        return; /* Another read is further. */
-    bool is_mark = text_reader_mark(&state->reader, &mark) &&
-                   mark.position <= state->reader.next_position && mark.offset >= 0;
-    (void)pthread_mutex_unlock(&state->reading);
-    if (is_mark)
-        kept_put(tree->kept, KEPT_MARK, file->kernel_number, &mark, sizeof mark);
-}
-
-static void mark_resume(struct tree *tree, struct open_file *file)
-{
-    struct mark mark;
-    struct partition_file *state = partition_file_of(file);
-    struct inode_records *records = records_of(file->inode);
-    struct slice value = kept_left(tree->kept, KEPT_MARK, file->kernel_number);
-    if (records->marks == NULL)
-        records->marks = marks_new();
-    if (value.size != sizeof mark)
-        return;
-    memcpy(&mark, value.data, sizeof mark);
-    marks_restart(records->marks, state->text_base, &mark);
-    text_reader_resume(&state->reader, &mark);
-    (void)marks_reach(records->marks, state->text_base, mark.position);
-    kept_put(tree->kept, KEPT_MARK, file->kernel_number, &mark, sizeof mark);
+    records->view_from = (struct view_edge){saved->text_base, saved->first_offset};
+    records->view_to = (struct view_edge){saved->text_base + saved->end_told, saved->limit_offset};
 }
 
 static void file_save(struct tree *tree, struct open_file *file, struct kept_file *saved)
@@ -264,10 +246,14 @@ static enum error file_resume(struct tree *tree, struct open_file *file,
     state->first_offset = saved->first_offset;
     state->limit_offset = saved->limit_offset;
     state->rewrites = saved->rewrites;
-    if (file->inode->class->format != NULL)
-        mark_resume(tree, file);
+    state->has_program = state->has_begun = true;
+    state->log_start_text = saved->text_base;
+    state->is_compacted = source_figure(state->cursor.source, FIGURE_COMPACTED_TO) >= 0;
+    if (file->inode->class->is_selection)
+        selection_resume(file->inode, saved);
+    pinned_file_pin(tree, file);
     appender_resume(tree, file);
-    return ERROR_NONE;
+    return kept_place_resume(tree, file);
 }
 
 static void file_close(struct tree *tree, struct open_file *file)
@@ -282,6 +268,7 @@ static void file_close(struct tree *tree, struct open_file *file)
 static void file_done(struct tree *tree, struct open_file *file)
 {
     struct partition_file *state = partition_file_of(file);
+    kept_place_done(tree, file);
     text_reader_done(&state->reader, &tree->blocks);
     text_cache_done(&state->cache, &tree->blocks);
     codec_context_done(&state->decoders);
@@ -304,6 +291,7 @@ static enum error file_first_offsets(struct open_file *file, struct next_offsets
 const struct file_ops partition_file_ops = {
     .name = "partition",
     .state_size = sizeof(struct partition_file),
+    .has_layouts = true,
     .takes_whole = true,
     .init = file_init,
     .open = file_open,

@@ -59,8 +59,34 @@ static bool seeks_in_shifted_text(const struct feed *feed)
     return feed->wanted.anchor.offset < 0 && !(is_at_base && feed->batches.below_start);
 }
 
+#define REMOVED_REASON                                                                             \
+    "the program has gone back to a position whose records were removed or moved since the file "  \
+    "was opened: open it again"
+
+/* Whether the program goes back to bytes that compaction has moved, or in a log that is empty now.
+ */
+static bool seeks_in_removed_text(const struct feed *feed)
+{
+    const struct partition_file *state = partition_file_of(feed->file);
+    const struct source_batches *batches = &feed->batches;
+    if (feed->text.seek == TEXT_SEEKS_FORWARD || !state->reader.is_seeking)
+        return false;
+    if (batches->window.slice.size == 0)
+        return batches->below_start && feed->text.seek == TEXT_SEEKS_BACK;
+    if (batches->start_text == state->log_start_text)
+        return false;
+    monitor_enter(feed->tree->monitor);
+    const struct source *source = source_of(feed->tree, feed->file->inode);
+    int64_t compacted_to = source_figure(source, FIGURE_COMPACTED_TO);
+    bool is_outdated = source_extent(source).text_start != batches->start_text;
+    monitor_leave(feed->tree->monitor);
+    return compacted_to >= 0 && (is_outdated || batches->first_offset < compacted_to);
+}
+
 static const char *stale_reason(const struct feed *feed)
 {
+    if (seeks_in_removed_text(feed))
+        return REMOVED_REASON;
     if (seeks_in_shifted_text(feed))
         return "damage, its repair or an accepted loss has changed the byte positions since the "
                "file was opened: open it again";
@@ -103,6 +129,8 @@ void feed_init(struct feed *feed, struct tree *tree, struct open_file *file)
                  .first_offset = partition_file_of(file)->first_offset,
                  .limit_offset = partition_file_of(file)->limit_offset,
                  .start_offset = records_of(file->inode)->base_offset,
+                 .surplus = records_of(file->inode)->surplus,
+                 .is_compacted = partition_file_of(file)->is_compacted,
                  .text_is_offsets = tree_text_is_offsets(tree),
                  .format = file->inode->class->format,
                  .marks = records_of(file->inode)->marks,
@@ -129,6 +157,7 @@ static void cache_fill(struct feed *feed, uint64_t position, size_t size)
         text_reader_read(&state->reader, &feed->text, position, room, size, &got) == ERROR_NONE)
         state->cache.size = got;
     feed->starved = false;
+    feed->stale_reason = NULL;
 }
 
 /* Reads a block of text around the position, if that saves look-ups. */
@@ -141,8 +170,13 @@ static void cache_fill_around(struct feed *feed, uint64_t position, size_t size)
     if (text_trail_has(&state->reader.trail, position))
         next = position; /* The reader goes straight on. */
     if (text_cache_wanted(&state->cache, feed->text.pool, position, size, next, &begin, &wanted) &&
-        source_reads_direct(state->cursor.source))
+        source_reads_direct(state->cursor.source)) {
+        enum text_seek seek = feed->text.seek;
+        if (begin < position) /* The block must not pass removed records before the position. */
+            feed->text.seek = TEXT_SEEKS_BACK;
         cache_fill(feed, begin, wanted);
+        feed->text.seek = seek;
+    }
 }
 
 /* False: another read of this open file waits for the disk, and the lock is not taken. */
@@ -160,23 +194,38 @@ static bool lock_unless_cold(struct partition_file *state)
     return is_taken;
 }
 
-enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t size,
-                     size_t *ret_size)
+void read_surplus_note(const struct open_file *file)
+{
+    const struct partition_file *state = partition_file_of(file);
+    const struct text_reader *reader = &state->reader;
+    _Atomic uint64_t *most = &records_of(file->inode)->surplus;
+    if (!reader->sequential || file->inode->class->follows ||
+        inode_is_counted(state->cursor.source->tree, file->inode))
+        return;
+    uint64_t surplus =
+        text_between(reader->text_position, state->text_base + reader->next_position);
+    uint64_t known = *most;
+    while (surplus > known && !atomic_compare_exchange_weak(most, &known, surplus))
+        continue;
+}
+
+/* The program is about to get these bytes. Under the file's lock. */
+static void read_note(struct tree *tree, struct open_file *file, uint64_t begin, uint64_t end)
+{
+    partition_file_of(file)->read_from = begin;
+    partition_file_of(file)->read_to = end;
+    read_surplus_note(file);
+    kept_place_save(tree, file, begin, end);
+}
+
+/* Under the file's lock. */
+static enum error cached_read(struct feed *feed, uint64_t position, uint8_t *out, size_t size,
+                              size_t *ret_size)
 {
     enum error error = ERROR_NONE;
     struct partition_file *state = partition_file_of(feed->file);
-    size_t kept, got = 0;
-    feed->starved = false;
-    feed->text.paused = feed->text.is_cold = false;
-    if (feed->text.may_wait) {
-        state->cold_reads++;
-        (void)pthread_mutex_lock(&state->reading);
-    } else if (!lock_unless_cold(state)) {
-        feed->text.paused = feed->text.is_cold = true;
-        *ret_size = 0;
-        return ERROR_NONE;
-    }
-    kept = text_cache_copy(&state->cache, position, out, size);
+    size_t got = 0;
+    size_t kept = text_cache_copy(&state->cache, position, out, size);
     if (kept == 0) {
         cache_fill_around(feed, position, size);
         kept = text_cache_copy(&state->cache, position, out, size);
@@ -194,6 +243,31 @@ enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t 
         error = ERROR_NONE;
     if (feed->needs_all && error == ERROR_NONE)
         error = feed->text.failure;
+    if (error == ERROR_STALE && feed->text.has_lost_position)
+        feed->stale_reason = REMOVED_REASON;
+    return error;
+}
+
+enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t size,
+                     size_t *ret_size)
+{
+    struct partition_file *state = partition_file_of(feed->file);
+    *ret_size = 0;
+    feed->starved = false;
+    feed->text.paused = feed->text.is_cold = false;
+    if (feed->text.may_wait) {
+        state->cold_reads++;
+        (void)pthread_mutex_lock(&state->reading);
+    } else if (!lock_unless_cold(state)) {
+        feed->text.paused = feed->text.is_cold = true;
+        return ERROR_NONE;
+    }
+    state->has_begun = true;
+    enum error error = kept_place_choose(feed->tree, feed->file, position);
+    if (error == ERROR_NONE)
+        error = cached_read(feed, position, out, size, ret_size);
+    if (feed->is_read && *ret_size > 0)
+        read_note(feed->tree, feed->file, feed->read_from, position + *ret_size);
     if (feed->text.may_wait)
         state->cold_reads--;
     (void)pthread_mutex_unlock(&state->reading);
@@ -206,6 +280,8 @@ uint8_t *read_ahead_take(struct tree *tree, struct open_file *file, uint64_t pos
         return NULL;
     uint8_t *block =
         text_cache_take(&partition_file_of(file)->cache, &tree->blocks, position, size);
+    if (block != NULL)
+        read_note(tree, file, position, position + size);
     (void)pthread_mutex_unlock(&partition_file_of(file)->reading);
     return block;
 }
@@ -279,6 +355,19 @@ static bool has_spare(struct tree *tree, struct open_file *file, enum error erro
     return has;
 }
 
+/* A read at 0 is a rewind, unless it is the last step of a program that walks back, as tac does.
+ * Other files share the pages of the cache, so those need the very bytes of their position. */
+static enum text_seek seek_of(const struct open_file *file, const struct file_io *io)
+{
+    const struct partition_file *state = partition_file_of(file);
+    if (open_file_follows(file) ||
+        (io->position == 0 && !(file->seeks && io->size == state->read_from)))
+        return TEXT_SEEKS_FORWARD;
+    if (io->position < state->read_from || io->for_page_cache)
+        return TEXT_SEEKS_BACK;
+    return io->position < state->read_to ? TEXT_SEEKS_WITHIN : TEXT_SEEKS_FORWARD;
+}
+
 void partition_file_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
                          const struct file_io *io)
 {
@@ -301,6 +390,9 @@ void partition_file_read(struct tree *tree, struct fuse_req *request, struct ope
     size_t got;
     struct feed feed;
     feed_init(&feed, tree, file);
+    feed.is_read = true;
+    feed.read_from = position;
+    feed.text.seek = seek_of(file, io);
     feed.needs_all = io->needs_all && !open_file_follows(file);
     enum error error = feed_read(&feed, position, block, size, &got);
     /* The batch may have come from the leader. A second attempt then fetches it again, so that the
@@ -318,8 +410,6 @@ void partition_file_read(struct tree *tree, struct fuse_req *request, struct ope
         return;
     }
     read_took(tree, started_ns);
-    if (error == ERROR_NONE && got < size)
-        kept_mark(tree, file);
     if (error == ERROR_NONE) {
         reply_text(tree, request, file, position, size, block, got);
         return;

@@ -23,6 +23,8 @@ struct feed {
     struct source_point wanted; /* Where the reader has last asked for batches. */
     bool starved;               /* Result: it needs source_read_start for them. */
     bool needs_all;             /* The caller takes fewer bytes for the end of the file. */
+    bool is_read;               /* It serves a read(2), which begins at `read_from`. */
+    uint64_t read_from;
     bool has_batches;
     struct source_batches
         batches;              /* For `wanted`. Their numbers stay when the reader takes them. */
@@ -38,6 +40,9 @@ void feed_init(struct feed *feed, struct tree *tree, struct open_file *file);
 /* As text_reader_read, through the file's cache. If it starves, it gives the bytes before that. */
 enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t size,
                      size_t *ret_size);
+
+/* Raises inode_records.surplus to that of the file's reader. Under the file's lock. */
+void read_surplus_note(const struct open_file *file);
 
 /* Has this node's disk checked. A leader elsewhere checks its own. */
 void read_report_damage(const struct open_file *file, uint64_t position);

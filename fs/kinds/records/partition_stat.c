@@ -8,6 +8,7 @@
 #include "fs/kinds/records/reason.h"
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/sources/lost_log.h"
+#include "fs/tree/held_inode.h"
 
 enum { STAT_BLOCK_BYTES = 512 };
 
@@ -54,11 +55,13 @@ static bool partition_must_wait(struct tree *tree, struct inode *inode)
                                !source_is_current(source) || source_size_is_lost(source));
 }
 
-/* A file is counted only for a stat(2) that asks again. */
+/* A file is counted only for a stat(2) that asks again. A selection may begin elsewhere once it is
+ * open, and a holder is shown the size of another inode. */
 static void partition_describe(const struct inode *inode, struct inode_entry *entry)
 {
-    if ((inode->class->format == NULL && entry->stat.st_size != VIEW_SIZE_UNKNOWN) ||
-        inode->class->follows)
+    const struct inode_class *class = inode->class;
+    if (class->follows || (class->format == NULL && !class->is_selection && inode->holder == 0 &&
+                           entry->stat.st_size != VIEW_SIZE_UNKNOWN))
         entry->stat_seconds = STAT_ONCE_SECONDS;
 }
 
@@ -194,6 +197,18 @@ static void found_counted(struct file_count *count)
     node_op_found_end(op);
 }
 
+/* True: the caller holds another layout, and the look-up has begun again with its own inode. */
+static bool goes_to_holder(struct node_op *op, bool shares_inode)
+{
+    const struct open_file *held = op->found->holder != 0 ? NULL : held_file_find(op, op->found);
+    if (held == NULL || (shares_inode && held->inode == op->found))
+        return false;
+    struct inode *own = held_inode_choose(op->op.tree, op->found, held);
+    op->found = NULL;
+    node_op_found(op, own);
+    return true;
+}
+
 /* The size of a file with a format is not waited for, unless a reader has asked for it: the kernel
  * has one size for all readers, and `tail -f` would be told this one. The count then goes on from
  * where that reader's ended. */
@@ -208,6 +223,8 @@ static void found_looked(struct node_op *op)
         view_looked(op->found, &look->find);
     else if (!op->by_notifier)
         op->found = partition_file_renew(tree, op->found);
+    if (goes_to_holder(op, true))
+        return;
     guard_stat(tree, op->op.caller, op->found, &op->found_stat);
     bool is_counted = class->format != NULL && !class->follows;
     if (is_counted || misses_place(op->found, &look->find) || size_is_lost(tree, op->found))
@@ -237,11 +254,23 @@ bool selection_is_refused(struct node_op *op)
 
 static void found_look(struct node_op *op)
 {
-    size_look(op, op->found, found_looked);
+    struct tree *tree = op->op.tree;
+    struct inode *inode = op->found;
+    if (inode_is_pinned_by_readers(tree, inode) && !op->by_notifier &&
+        partition_file_is_read(tree, inode)) {
+        op->found = inode_renew(&tree->inodes, inode);
+        inode_unref(&tree->inodes, inode, 1);
+    }
+    if (op->found == NULL)
+        node_op_done(op, ERROR_OUT_OF_MEMORY);
+    else
+        size_look(op, op->found, found_looked);
 }
 
 static void partition_found(struct node_op *op)
 {
+    if (inode_is_pinned_by_readers(op->op.tree, op->found) && goes_to_holder(op, false))
+        return;
     appenders_note_look_up(op);
     if (!selection_is_refused(op))
         decoded_inode_check(op, tree_pins_files(op->op.tree) ? pinned_file_found : found_look);
@@ -251,12 +280,14 @@ static void partition_found(struct node_op *op)
 
 void kept_anchor(struct kept *kept, const struct inode *inode)
 {
-    const struct inode_records *records = records_of(inode);
+    struct inode_records *records = records_of(inode);
     const struct kept_anchor value = {.size = sizeof value,
                                       .offset = records->source.anchor_offset,
                                       .text = records->source.anchor_text};
-    if (inode->is_kept)
-        kept_put(kept, KEPT_ANCHOR, inode->kernel_number, &value, sizeof value);
+    if (!inode->is_kept || !records->source.has_anchor)
+        return;
+    records->kept_anchor_offset = value.offset;
+    kept_put(kept, KEPT_ANCHOR, inode->kernel_number, &value, sizeof value);
 }
 
 static void partition_save(struct tree *tree, const struct inode *inode, struct kept_inode *saved)
@@ -266,8 +297,10 @@ static void partition_save(struct tree *tree, const struct inode *inode, struct 
     saved->text_base = records->text_base;
     saved->base_offset = records->base_offset;
     saved->is_based = records->based;
-    saved->keeps_number = records->keeps_number;
+    saved->keeps_number = records->has_old_number;
     kept_anchor(tree->kept, inode);
+    if (inode->class->format != NULL)
+        kept_count_save(tree, inode);
     decoded_inode_save(tree, inode, saved);
 }
 
@@ -278,11 +311,15 @@ static void partition_resume(struct tree *tree, struct inode *inode, const struc
     records->base_offset = saved->base_offset;
     records->has_base_offset = saved->base_offset > 0;
     records->based = saved->is_based;
-    records->keeps_number = saved->keeps_number;
+    records->has_old_number = saved->keeps_number;
     records->size_is_wanted = true;
     decoded_inode_resume(tree, inode, saved);
     /* This also has a replica measured before the first request needs it. */
     records->setback_epoch = source_setback_epoch(source_of(tree, inode));
+    struct kept_anchor anchor;
+    struct slice value = kept_left(tree->kept, KEPT_ANCHOR, inode->kernel_number);
+    if (!slice_is_null(kept_read(value, &anchor, sizeof anchor)))
+        source_anchor_set(&records->source, anchor.offset, anchor.text);
 }
 
 /* Text positions continue from a place that both programs know: the furthest one that was noted,
@@ -305,13 +342,18 @@ static void inode_anchor_take(void *tree, uint64_t id, struct slice value)
         anchor_take(tree, id, anchor.offset, anchor.text);
 }
 
-/* A place that the user has named is known by its offset, too. */
-static void file_anchor_take(void *tree, uint64_t id, struct slice value)
+/* The start of a selection and the place of a reader are known by their offsets, too. */
+static void file_anchor_take(void *context, uint64_t id, struct slice value)
 {
+    struct tree *tree = context;
     struct kept_file was;
-    (void)id;
-    if (!slice_is_null(kept_read(value, &was, sizeof was)) && was.first_offset >= 0)
+    struct mark place;
+    if (slice_is_null(kept_read(value, &was, sizeof was)))
+        return;
+    if (was.first_offset >= 0)
         anchor_take(tree, was.inode, was.first_offset, was.text_base);
+    if (kept_place_left(tree, id, &place))
+        anchor_take(tree, was.inode, place.offset, place.text);
 }
 
 void partition_anchors_resume(struct tree *tree)

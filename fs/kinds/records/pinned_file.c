@@ -3,6 +3,7 @@
 #include "fs/kinds/records/pinned_file.h"
 
 #include "fs/kinds/records/counted.h"
+#include "fs/kinds/records/file_end.h"
 #include "fs/kinds/records/op_look.h"
 #include "fs/process/size_need.h"
 #include "fs/sources/appending.h"
@@ -25,24 +26,16 @@ static int64_t now_of(struct tree *tree)
     return executor_monotonic_ms(tree_executor(tree));
 }
 
-static uint64_t start_of(const struct inode *inode)
-{
-    const struct inode_records *records = records_of(inode);
-    return inode->class->is_selection ? records->view_from.text : records->text_base;
-}
-
 static struct marks_end end_of(const struct inode *inode)
 {
-    return marks_end_of(records_of(inode)->marks, start_of(inode));
+    return marks_end_of(records_of(inode)->marks, inode_text_base(inode));
 }
 
-/* An open file of the same name whose reader has been at the end. Failing that, one that the thread
- * `opener` reads, unless that is 0. NULL: there is none. */
-static struct open_file *follower_find(struct tree *tree, const struct inode *inode, pid_t opener)
+/* An open file of the same name whose reader has been at the end. NULL: there is none. */
+static struct open_file *follower_find(struct tree *tree, const struct inode *inode)
 {
     if (inode->class->is_selection)
         return NULL; /* Each reader has its own places. */
-    struct open_file *own = NULL;
     list_for_each(link, &tree->open_files)
     {
         struct open_file *file = container_of(link, struct open_file, link);
@@ -52,10 +45,8 @@ static struct open_file *follower_find(struct tree *tree, const struct inode *in
             continue;
         if (end_of(other).state == MARKS_END_REACHED)
             return file;
-        if (opener != 0 && file->opener == opener)
-            own = file;
     }
-    return own;
+    return NULL;
 }
 
 /* The positions of `.decoded` hold for the schemas of one inode only. */
@@ -85,7 +76,7 @@ static struct inode *successor_of(struct tree *tree, struct inode *inode)
     records->text_base = old->text_base;
     records->has_base_offset = old->has_base_offset;
     records->base_offset = old->base_offset;
-    records->keeps_number = old->keeps_number;
+    records->number_told_to = old->number_told_to;
     records->modified_ms = old->modified_ms;
     records->text_end_seen = old->text_end_seen;
     records->excess = old->excess;
@@ -108,6 +99,8 @@ void pinned_file_found(struct node_op *op)
         node_op_done(op, ERROR_OUT_OF_MEMORY);
         return;
     }
+    if (records_of(inode)->number_told_to != thread)
+        records_of(inode)->number_told_to = 0;
     op->found = inode->class->is_selection ? inode : partition_file_renew(tree, inode);
     records_of(op->found)->looked_up_by = thread;
     guard_stat(tree, op->op.caller, op->found, &op->found_stat);
@@ -191,7 +184,7 @@ static void renewal_looked(struct node_op *op)
         view_looked(inode, &op_look_of(op)->find);
     else
         partition_file_rebase(tree, inode);
-    const struct open_file *follower = follower_find(tree, inode, 0);
+    const struct open_file *follower = follower_find(tree, inode);
     if (follower != NULL && end_of(inode).state == MARKS_END_UNKNOWN)
         marks_inherit(inode, follower->inode);
     renewal->wait.done = renewal_end;
@@ -236,7 +229,8 @@ void pinned_file_pin(struct tree *tree, struct open_file *file)
     if (file->keeps_positions)
         place_extend(tree, file->inode, partition_file_of(file)->cursor.place);
     partition_file_of(file)->pins =
-        tree_pins_files(tree) && file->keeps_positions && !file->inode->class->follows;
+        file->keeps_positions && inode_is_pinned_by_readers(tree, file->inode);
+    records_of(file->inode)->number_told_to = 0;
     if (records_of(file->inode)->pins == 0)
         records_of(file->inode)->asks = (struct size_asks){0};
     records_of(file->inode)->pins += partition_file_of(file)->pins;
@@ -339,7 +333,7 @@ static struct inode *read_inode(struct node_op *op, bool *ret_is_own)
     *ret_is_own = true;
     if (records_of(op->op.inode)->pins > 0)
         return op->op.inode;
-    const struct open_file *file = follower_find(op->op.tree, op->op.inode, op->thread);
+    const struct open_file *file = follower_find(op->op.tree, op->op.inode);
     *ret_is_own = file != NULL && file->opener == op->thread;
     return file == NULL ? NULL : file->inode;
 }
@@ -396,7 +390,8 @@ static void budget_looked(struct node_op *op)
     struct inode *inode = op->op.inode;
     look->count = (struct file_count){
         .budget = size_budget_of(op), .error = look->find.error, .done = budget_counted};
-    if (size_budget_is_hopeless(op, start_of(inode)) && end_of(inode).state == MARKS_END_UNKNOWN)
+    if (size_budget_is_hopeless(op, inode_text_base(inode)) &&
+        end_of(inode).state == MARKS_END_UNKNOWN)
         look->count.error = ERROR_TOO_LARGE;
     if (look->count.error == ERROR_NONE)
         file_count_start(op->op.tree, inode, &look->count);
@@ -446,6 +441,7 @@ static void hidden_looked(struct node_op *op)
     struct source_extent extent = inode_extent(tree, sizing);
     if (end.state == MARKS_END_REACHED && extent.state != EXTENT_UNKNOWN &&
         end.text == extent.text_end) {
+        (void)file_end_settle(tree, sizing, (struct mark){end.size, end.text, extent.end_offset});
         hidden_counted(&look->count);
         return;
     }

@@ -28,7 +28,7 @@ bool hidden_size_is_polled(struct tree *tree, struct inode *inode, uint64_t reac
 /* In place of node_op_look, for open(2) of a reader. */
 void pinned_file_renew(struct node_op *op, void (*looked)(struct node_op *op));
 
-/* The file is open. This and the next do nothing without tree_pins_files. */
+/* The file is open. It pins the inode if inode_is_pinned_by_readers. */
 void pinned_file_pin(struct tree *tree, struct open_file *file);
 
 /* Unpins the inode, and gives its marks to the inode that has the name by now. */

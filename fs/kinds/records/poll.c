@@ -3,6 +3,7 @@
 #include "fs/kinds/records/poll.h"
 
 #include "base/memory.h"
+#include "fs/kinds/records/counted.h"
 
 enum {
     LOOK_MS = 20, /* How often a leader elsewhere is asked. */
@@ -28,7 +29,8 @@ static bool is_ready(struct tree *tree, struct open_file *file)
         return true; /* Reading says why. */
     if (pthread_mutex_trylock(&partition_file_of(file)->reading) != 0)
         return false;
-    bool is_begun = text_reader_mark(&partition_file_of(file)->reader, &mark);
+    bool is_begun =
+        text_reader_mark(&partition_file_of(file)->reader, inode_is_counted(tree, inode), &mark);
     bool is_within_a_record = partition_file_of(file)->reader.newline_due;
     (void)pthread_mutex_unlock(&partition_file_of(file)->reading);
     uint64_t text = is_begun ? mark.text : partition_file_of(file)->text_base;

@@ -11,6 +11,7 @@
 
 #include "base/memory.h"
 #include "fs/kinds/records/file_count.h"
+#include "fs/kinds/records/file_end.h"
 #include "fs/kinds/records/marks_file.h"
 #include "fs/kinds/records/reason.h"
 #include "fs/kinds/records/rewrite.h"
@@ -390,7 +391,6 @@ static bool read_reply(struct op *op)
         return reply_written(op->tree, op->fuse, read->rewrite->size);
     if (read->used == 0 && !read->waits && open_file_follows(read->file))
         return reply_errno(op->tree, op->fuse, EAGAIN);
-    kept_mark(op->tree, read->file);
     return activity_reply_records(op, read->block, read->used);
 }
 
@@ -432,6 +432,9 @@ static void read_start(struct read_op *read, const struct feed *feed, struct fus
     read->block = block;
     read->used = used;
     read->feed.wanted = feed->wanted;
+    read->feed.is_read = feed->is_read;
+    read->feed.read_from = feed->read_from;
+    read->feed.text.seek = feed->text.seek;
     read->feed.needs_all = feed->needs_all || read->rewrite != NULL;
     read->feed.text.is_cold = feed->text.is_cold;
     if (open_file_follows(feed->file))
@@ -482,12 +485,7 @@ static bool count_reply(struct op *op)
 {
     struct read_op *read = read_of(op);
     struct file_count *count = read->count;
-    uint64_t size =
-        op->error == ERROR_NONE ? partition_file_of(read->file)->reader.output_position : 0;
-    /* Removed records still count, or `tail -f` would see a truncation. */
-    if (!op->inode->class->is_selection)
-        size = marks_reach(records_of(op->inode)->marks, partition_file_of(read->file)->text_base,
-                           size);
+    uint64_t size = op->error == ERROR_NONE ? file_end_counted(op->tree, read->file) : 0;
     open_file_free(op->tree, read->file);
     if (count == NULL)
         return true;

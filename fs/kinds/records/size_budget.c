@@ -45,8 +45,10 @@ bool size_budget_begin(struct node_op *op, bool is_open)
     struct tree *tree = op->op.tree;
     enum size_need need = size_need_of(op->program);
     const struct size_spender *spender = need == SIZE_WANTED && !is_open ? spender_of(op) : NULL;
+    records_of(op->op.inode)->number_told_to = 0;
     if (need == SIZE_UNUSED ||
         (spender != NULL && (spender->bytes >= THREAD_BYTES || spender->spent_ms >= THREAD_MS))) {
+        records_of(op->op.inode)->number_told_to = is_open ? 0 : op->thread;
         size_unknown_end(op, ERROR_TOO_LARGE, NULL);
         return false;
     }

@@ -408,6 +408,9 @@ static enum error text_reader_locate(struct text_reader *reader, struct text_sou
     reader->anchor.moves = batches.moves;
     if (batches.window.slice.size == 0) {
         batch_window_close(&batches.window);
+        if (batches.text !=
+            reader->text_position) /* The next read has to go by the offset again. */
+            reader->anchor.moves = UINT32_MAX;
         if (source->text_is_offsets && batches.below_start) { /* No wait begins below the start. */
             reader->text_position = batches.text;
             reader->marked_position = UINT64_MAX;
@@ -459,33 +462,6 @@ static void anchor_note(struct text_reader *reader)
     reader->anchor.line_bytes = reader->newline_due ? reader->line_bytes : 0;
 }
 
-/* Begins anew at `position`. */
-static void begin_at(struct text_reader *reader, const struct mark *mark, uint64_t position)
-{
-    reader->sequential = true;
-    reader->text_position = mark->text;
-    reader->next_position = position;
-    reader->output_position = mark->position;
-    reader->marked_position = mark->position;
-    reader->latest = (struct mark){0};
-    reader->counted_from = mark->offset;
-    reader->restarts = false;
-    reader->measures = false;
-    reader->shown_offset = mark->offset;
-    reader->anchor = (struct text_anchor){.offset = mark->offset, .moves = UINT32_MAX};
-}
-
-static void text_reader_place(struct text_reader *reader, const struct text_source *source,
-                              uint64_t position)
-{
-    struct mark mark = {.position = 0, .text = source->base, .offset = source->first_offset};
-    if (source->format != NULL)
-        marks_find(source->marks, source->base, position, &mark);
-    else if (position > 0)
-        mark = (struct mark){.position = position, .text = source->base + position, .offset = -1};
-    begin_at(reader, &mark, position);
-}
-
 /* The log's first record gets its mark, and the read begins again. */
 static void measure_end(struct text_reader *reader, const struct text_source *source)
 {
@@ -510,16 +486,30 @@ static void marks_update(struct text_reader *reader, const struct text_source *s
         marks_finish(source->marks, source->base, reader->text_position);
 }
 
+/* Whether a program that goes back would get other records than those of its position. A format
+ * knows that only when it has placed the log's first record. */
+static bool seek_has_missed(const struct text_reader *reader, const struct text_source *source)
+{
+    return source->seek == TEXT_SEEKS_BACK && reader->is_seeking && reader->located &&
+           reader->marked_position == UINT64_MAX && !reader->measures &&
+           (source->format == NULL || !reader->restarts);
+}
+
 static enum error records_read(struct text_reader *reader, struct text_source *source,
                                uint64_t position, uint8_t *out, size_t size, size_t *ret_size)
 {
     if (!reader->sequential || position != reader->next_position) {
+        if (source->seek != TEXT_SEEKS_FORWARD && text_reader_has_own_positions(reader, source)) {
+            source->has_lost_position = true;
+            return ERROR_STALE;
+        }
         text_reader_unlocate(reader, source->pool);
         if (position > TEXT_POSITION_MAX) {
             *ret_size = 0;
             return ERROR_NONE;
         }
         text_reader_place(reader, source, position);
+        reader->is_seeking = true;
     }
     size_t used = 0;
     enum error error = ERROR_NONE;
@@ -531,6 +521,13 @@ static enum error records_read(struct text_reader *reader, struct text_source *s
             measure_end(reader, source);
             error = ERROR_NONE;
         }
+        if (seek_has_missed(reader, source)) {
+            text_reader_unlocate(reader, source->pool);
+            reader->sequential = false;
+            source->has_lost_position = true;
+            return ERROR_STALE;
+        }
+        reader->is_seeking = reader->is_seeking && added == 0 && error != ERROR_NOT_FOUND;
         used += added;
         if (source->format == NULL)
             reader->text_position += added;
@@ -562,7 +559,7 @@ enum error text_reader_read(struct text_reader *reader, struct text_source *sour
     /* A program that rewinds wants the file as it is now. */
     size_t again = position == 0 ? 0 : text_trail_copy(&reader->trail, position, out, size);
     size_t fresh = 0;
-    source->paused = source->is_cold = false;
+    source->paused = source->is_cold = source->has_lost_position = false;
     source->schemas.wanted_count = 0;
     if (again < size) {
         enum error error =
@@ -573,21 +570,4 @@ enum error text_reader_read(struct text_reader *reader, struct text_source *sour
     }
     *ret_size = again + fresh;
     return ERROR_NONE;
-}
-
-void text_reader_resume(struct text_reader *reader, const struct mark *mark)
-{
-    begin_at(reader, mark, mark->position);
-    reader->marked_position = UINT64_MAX; /* Its positions may have been its own. */
-}
-
-bool text_reader_mark(const struct text_reader *reader, struct mark *ret_mark)
-{
-    bool is_begun = reader->located && reader->next_offset >= 0;
-    *ret_mark = (struct mark){
-        .position = reader->output_position + reader->value.size,
-        .text = reader->text_position,
-        .offset = is_begun ? reader->next_offset : reader->anchor.offset,
-    };
-    return reader->sequential;
 }

@@ -33,7 +33,8 @@ struct text_reader {
     uint64_t next_position;    /* where in the file the last read ended, and */
     uint64_t text_position;    /* where in the text view that is, */
     struct text_anchor anchor; /* and among the records. */
-    bool located;              /* The window and what follows belong to text_position. */
+    bool is_seeking; /* It was placed by a byte position, and has given out nothing since. */
+    bool located;    /* The window and what follows belong to text_position. */
     struct batch_window window;
     uint64_t skip_bytes; /* The text before text_position that is still to be dropped. */
     bool walking;
@@ -60,6 +61,13 @@ struct text_reader {
     struct mark log_start, first_left;
 };
 
+/* Where a read begins, seen from the program's last one. */
+enum text_seek {
+    TEXT_SEEKS_FORWARD, /* At its end, further on, or at the start of the file. */
+    TEXT_SEEKS_WITHIN,  /* The program has left a part unused, and may pass removed records. */
+    TEXT_SEEKS_BACK,    /* The program needs the very bytes of that position. */
+};
+
 /* Where a reader gets places from. */
 struct text_source {
     struct block_pool *pool;
@@ -69,6 +77,9 @@ struct text_source {
     int64_t limit_offset; /* Where it ends; INT64_MAX: with the partition. */
     int64_t start_offset; /* The log start when positions were fixed; 0: not known. */
     int64_t end_offset;   /* Of the partition, as seen by `locate`. */
+    uint64_t surplus;     /* See inode_records.surplus. */
+    enum text_seek seek;
+    bool is_compacted;
     bool text_is_offsets; /* Needs a format. The first batch may begin before the position. */
     const struct record_format *format; /* NULL: values. */
     struct record_place place;          /* For the format. */
@@ -79,9 +90,10 @@ struct text_source {
     /* Result: there is much to drop before `position`, or `schemas` wants some. The same read goes
      * on afterwards. */
     bool paused;
-    bool is_cold;          /* Result: it has paused because it needs `may_wait`. */
-    int64_t failed_offset; /* Result, with an error: the first offset not read. -1: not known. */
-    enum error failure;    /* Result: set also if the read succeeds with the bytes before it. */
+    bool has_lost_position; /* Result, with STALE: the records at the position were removed. */
+    bool is_cold;           /* Result: it has paused because it needs `may_wait`. */
+    int64_t failed_offset;  /* Result, with an error: the first offset not read. -1: not known. */
+    enum error failure;     /* Result: set also if the read succeeds with the bytes before it. */
     /* Gives the batches at a point. The reader takes them over. */
     enum error (*locate)(struct text_source *source, const struct source_point *at,
                          struct source_batches *ret_batches);
@@ -92,11 +104,23 @@ struct text_source {
 enum error text_reader_read(struct text_reader *reader, struct text_source *source,
                             uint64_t position, uint8_t *out, size_t size, size_t *ret_size);
 
-/* Of a format: where the next record begins for this reader. False: it has read nothing. */
-bool text_reader_mark(const struct text_reader *reader, struct mark *ret_mark);
+/* These five are in text_place.c. An unlocated reader begins at the mark, to read `position`. */
+void text_reader_begin(struct text_reader *reader, const struct mark *mark, uint64_t position);
+/* The same at the nearest place that the file's layout knows. */
+void text_reader_place(struct text_reader *reader, const struct text_source *source,
+                       uint64_t position);
 
-/* Of a format: a zeroed reader goes on at what text_reader_mark said of another. */
-void text_reader_resume(struct text_reader *reader, const struct mark *mark);
+/* Whether the reader has passed removed records, so that its positions are not the layout's. */
+bool text_reader_has_own_positions(const struct text_reader *reader,
+                                   const struct text_source *source);
+
+/* Where the first record begins that the reader has not begun. False: it has no place. */
+bool text_reader_mark(const struct text_reader *reader, bool has_format, struct mark *ret_mark);
+
+/* A zeroed reader goes on at `position`, from another reader's mark and the file's bytes `before`
+ * that mark. The position must not lie before those bytes. OUT_OF_MEMORY. */
+enum error text_reader_resume(struct text_reader *reader, bool has_format, const struct mark *mark,
+                              struct slice before, uint64_t position);
 
 /* Forgets the place in the segment, and the line at hand; the position stays. */
 void text_reader_unlocate(struct text_reader *reader, struct block_pool *pool);
