@@ -164,8 +164,8 @@ static void count_resume(struct tree *tree, struct open_file *file, const struct
     kept_count_save(tree, file->inode);
 }
 
-static enum error reader_put(struct open_file *file, const struct place_slot *slot,
-                             uint64_t position)
+static enum error reader_put(struct tree *tree, struct open_file *file,
+                             const struct place_slot *slot, uint64_t position)
 {
     struct text_reader *reader = &partition_file_of(file)->reader;
     const struct mark mark = mark_of(&slot->saved);
@@ -173,7 +173,7 @@ static enum error reader_put(struct open_file *file, const struct place_slot *sl
         reader, has_format(file), &mark, slice_from(slot->bytes.bytes, slot->bytes.size), position);
     if (slot->saved.has_own_positions)
         reader->marked_position = UINT64_MAX;
-    read_surplus_note(file);
+    read_surplus_note(tree, file);
     return error;
 }
 
@@ -201,7 +201,7 @@ enum error kept_place_resume(struct tree *tree, struct open_file *file)
     state->places.awaits_read = true;
     state->read_from = latest->saved.read_from;
     state->read_to = latest->saved.read_from == 0 ? 0 : latest->saved.read_to;
-    return reader_put(file, latest, latest->saved.read_to); /* poll(2) needs a place too. */
+    return reader_put(tree, file, latest, latest->saved.read_to); /* poll(2) needs a place too. */
 }
 
 static void bytes_free(struct kept_places *places)
@@ -233,7 +233,7 @@ enum error kept_place_choose(struct tree *tree, struct open_file *file, uint64_t
     enum error error = ERROR_NONE;
     if (slot != NULL) {
         text_reader_done(&state->reader, &tree->blocks);
-        error = reader_put(file, slot, position);
+        error = reader_put(tree, file, slot, position);
     }
     if (error == ERROR_NONE)
         bytes_free(&state->places);

@@ -194,16 +194,15 @@ static bool lock_unless_cold(struct partition_file *state)
     return is_taken;
 }
 
-void read_surplus_note(const struct open_file *file)
+void read_surplus_note(const struct tree *tree, const struct open_file *file)
 {
     const struct partition_file *state = partition_file_of(file);
     const struct text_reader *reader = &state->reader;
-    _Atomic uint64_t *most = &records_of(file->inode)->surplus;
-    if (!reader->sequential || file->inode->class->follows ||
-        inode_is_counted(state->cursor.source->tree, file->inode))
+    if (!reader->sequential || file->inode->class->follows || inode_is_counted(tree, file->inode))
         return;
     uint64_t surplus =
         text_between(reader->text_position, state->text_base + reader->next_position);
+    _Atomic uint64_t *most = &records_of(file->inode)->surplus;
     uint64_t known = *most;
     while (surplus > known && !atomic_compare_exchange_weak(most, &known, surplus))
         continue;
@@ -214,7 +213,7 @@ static void read_note(struct tree *tree, struct open_file *file, uint64_t begin,
 {
     partition_file_of(file)->read_from = begin;
     partition_file_of(file)->read_to = end;
-    read_surplus_note(file);
+    read_surplus_note(tree, file);
     kept_place_save(tree, file, begin, end);
 }
 
