@@ -31,7 +31,7 @@ bool events_parse_id(struct slice id, struct events *ret_events)
     return offsets->count > 0;
 }
 
-static void event_write(const struct events *events, struct slice data, struct text *out)
+static void id_write(const struct events *events, struct text *out)
 {
     char topic_id[UUID_TEXT_BYTES];
     uuid_to_text(&events->topic_id, topic_id);
@@ -44,10 +44,13 @@ static void event_write(const struct events *events, struct slice data, struct t
         json_print_word(out, ".");
         text_add_number(out, events->offsets.next[i]);
     }
-    if (!slice_is_null(data)) {
-        json_print_word(out, "\ndata: ");
-        text_add_bytes(out, data.data, data.size);
-    }
+}
+
+static void event_write(const struct events *events, struct slice data, struct text *out)
+{
+    id_write(events, out);
+    json_print_word(out, "\ndata: ");
+    text_add_bytes(out, data.data, data.size);
     json_print_word(out, "\n\n");
 }
 
@@ -57,8 +60,8 @@ void events_write_mark(const struct events *events, const char *name, struct tex
     event_write(events, slice_of("{}"), out);
 }
 
-void events_write_progress(struct events *events, const struct next_offsets *reached, bool has_data,
-                           struct text *out)
+void events_write_progress(struct events *events, const struct next_offsets *reached,
+                           bool is_search, struct text *out)
 {
     struct next_offsets *sent = &events->offsets;
     bool has_moved = false;
@@ -73,7 +76,10 @@ void events_write_progress(struct events *events, const struct next_offsets *rea
     if (!has_moved)
         return;
     json_print_word(out, "event: progress\n");
-    event_write(events, has_data ? slice_of("{}") : SLICE_NULL, out);
+    id_write(events, out);
+    /* Some programs parse the data of each event. Others take each line "data: " of a plain stream
+     * for a record, once it has started. The space is optional, so this serves both. */
+    json_print_word(out, is_search ? "\ndata: {}\n\n" : "\ndata:{}\n\n");
 }
 
 void events_write_failure(struct text *out, int status, const char *reason)

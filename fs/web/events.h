@@ -25,10 +25,9 @@ bool events_parse_id(struct slice id, struct events *ret_events);
 
 /* Adds the event "start" or "end". */
 void events_write_mark(const struct events *events, const char *name, struct text *out);
-/* Moves the id on to these offsets, and adds the event "progress" if that has changed it. A
- * client takes the id of an event without data, but does not pass that event to its program. */
-void events_write_progress(struct events *events, const struct next_offsets *reached, bool has_data,
-                           struct text *out);
+/* Moves the id on to these offsets, and adds the event "progress" if that has changed it. */
+void events_write_progress(struct events *events, const struct next_offsets *reached,
+                           bool is_search, struct text *out);
 void events_write_failure(struct text *out, int status, const char *reason);
 
 /* Adds the event of a line, unless the id is behind it already. TOO_LARGE:

@@ -59,7 +59,8 @@ for name in 0 all; do check "a removed transaction marker is no gap in $name" wa
 for name in 0 all; do
     check_equal "nor for a resumed stream of $name" second \
         "$(events "marked/.follow/.json/$name?lines=1" -H "Last-Event-ID: $(ids < "marked.$name" | grep '\.4$')" | payloads)"
-    check_equal 'only the start, the records and the end have data' 4 "$(grep -c ^data "marked.$name")"
+    check_equal 'a filter of lines sees only the start, the records and the end' 4 "$(grep -c '^data: ' "marked.$name")"
+    check_equal 'a parser of events finds JSON in each' "$(grep -c '^$' "marked.$name")" "$(sed -n 's/^data://p' "marked.$name" | jq -s length)"
 done
 
 fill keyed
