@@ -45,6 +45,7 @@ fs_sources = files(
     'kernel/ops_xattr.c',
     'kernel/receivers.c',
     'kernel/request_buffers.c',
+    'kernel/splice.c',
     'kinds/access.c',
     'kinds/acls.c',
     'kinds/all/all_file.c',

@@ -16,6 +16,7 @@
 #include "fs/kernel/ops.h"
 #include "fs/kernel/receivers.h"
 #include "fs/kernel/request_buffers.h"
+#include "fs/kernel/splice.h"
 #include "fs/kinds/kinds.h"
 #include "fs/tree/kept.h"
 #include "fs/tree/members.h"
@@ -160,7 +161,6 @@ static enum error workers_start(struct mount *mount, struct failure *failure)
         return failure_at(failure, ERROR_UNKNOWN_SERVER, "sigaction");
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    mount->tree.session = mount->session;
     mount->tree.receivers = &mount->receivers;
     bool has_started = kinds_start(&mount->tree, mount->settings.notifier) == ERROR_NONE &&
                        workers_grow(mount, mount->settings.threads);
@@ -365,8 +365,10 @@ static enum error keep_begin(struct mount *mount, int asked, struct failure *fai
         former_begin(mount, request);
     bool can_keep = asks_again || device_clone(device);
     kept_first_request(tree->kept, request);
-    if (is_resumed)
+    if (is_resumed) {
+        splice_resume(tree);
         ledger_left_each(kept_ledger(tree->kept), KEPT_POLL, poll_wake, &device);
+    }
     kinds_settle(tree); /* The request is gone with it. */
     free(buffer.mem);
     if (is_resumed && asks_again)
@@ -474,6 +476,7 @@ enum error mount_open(const struct mount_settings *settings, struct mount **ret_
         mount_free(mount);
         return failure_at(failure, error, "mount %s", settings->path);
     }
+    mount->tree.session = mount->session;
     error = keep_begin(mount, files.asked, failure);
     if (files.asked >= 0)
         (void)close(files.asked);

@@ -6,6 +6,7 @@
 #include "fs/kernel/mistakes.h"
 #include "fs/kernel/receivers.h"
 #include "fs/kernel/request_buffers.h"
+#include "fs/kernel/splice.h"
 #include "fs/process/writer.h"
 #include "fs/tree/activity.h"
 #include "fs/tree/own_inode.h"
@@ -103,6 +104,11 @@ static void describe_entry(struct tree *tree, struct inode *inode, const struct 
     }
     if (inode_ops_of(inode)->describe != NULL)
         inode_ops_of(inode)->describe(inode, &entry);
+    if (inode_is_stream(inode)) {
+        entry.stat_seconds = 0; /* stat(2) must not show the kernel's size. */
+        if (inode->open_files > 0)
+            splice_withhold_size(tree, inode);
+    }
     if (tree->guard.holds) {
         entry.name_seconds = 0;
         if (entry.stat_seconds > STAT_ONCE_SECONDS)

@@ -3,6 +3,7 @@
  * truncate may change. */
 #include "fs/kernel/ops.h"
 
+#include "fs/kernel/splice.h"
 #include "fs/process/size_need.h"
 #include "fs/tree/held_inode.h"
 #include "handle/broker.h"
@@ -37,24 +38,27 @@ static bool size_as_opened(struct tree *tree, const struct inode *inode, pid_t c
     return opened != NULL;
 }
 
-/* lseek(2) to the end names the file, stat(2) does not. */
-static void note_end_told(struct open_file *file, const struct stat *stat)
+/* Whether a reader may get other bytes than this size says. A small file keeps the text of its
+ * open(2). Without exact sizes, 0 may mean "not known". */
+static bool size_misleads(struct tree *tree, const struct inode *inode, const struct stat *stat)
 {
-    if (file == NULL)
-        return;
-    atomic_store(&file->end_told, (uint64_t)stat->st_size);
-    file->seeks = true;
+    if (inode->open_files > 0 && (inode_is_stream(inode) || inode->class->render != NULL))
+        return true;
+    return !tree_can(tree)->has_exact_sizes && S_ISREG(stat->st_mode) && stat->st_size == 0;
 }
 
-/* Without exact sizes a size of 0 may mean "not known". The kernel would keep it, and sendfile(2)
- * would then copy nothing. It passes an answer on without keeping it if the attributes were
- * invalidated meanwhile. lseek(2) names the file, and needs it kept. */
-static void zero_withhold(const struct node_op *op)
+/* lseek(2) to the end names the file, stat(2) does not. */
+static bool reply_attributes(struct tree *tree, fuse_req_t request, const struct inode *inode,
+                             struct open_file *file, const struct stat *stat)
 {
-    struct tree *tree = op->op.tree;
-    if (!tree_can(tree)->has_exact_sizes && op->file == NULL && S_ISREG(op->found_stat.st_mode) &&
-        op->found_stat.st_size == 0) /* It fails only if the kernel has forgotten the inode. */
-        (void)fuse_lowlevel_notify_inval_inode(tree->session, op->op.inode->kernel_number, -1, 0);
+    if (file != NULL) {
+        atomic_store(&file->end_told, (uint64_t)stat->st_size);
+        file->seeks = true;
+        file->has_lowered_size = true;
+    } else if (size_misleads(tree, inode, stat)) {
+        splice_withhold_size(tree, inode);
+    }
+    return fuse_reply_attr(request, stat, attribute_seconds(tree, stat)) == 0;
 }
 
 static bool reply_stat(struct op *op)
@@ -64,10 +68,7 @@ static bool reply_stat(struct op *op)
         return true;
     if (node->text.size > 0) /* It was rendered. */
         node->found_stat.st_size = (off_t)node->text.size;
-    note_end_told(node->file, &node->found_stat);
-    zero_withhold(node);
-    return fuse_reply_attr(op->fuse, &node->found_stat,
-                           attribute_seconds(op->tree, &node->found_stat)) == 0;
+    return reply_attributes(op->tree, op->fuse, op->inode, node->file, &node->found_stat);
 }
 
 /* An op that is answered with the attributes. NULL: it was answered already. */
@@ -117,8 +118,8 @@ static void attributes_tell(fuse_req_t request, struct inode *inode, struct fuse
     } else if (!alive || !is_seen) {
         (void)fuse_reply_err(request, alive ? ENOENT : ESTALE);
     } else {
-        note_end_told(info == NULL ? NULL : file_of(tree, info), &stat);
-        (void)fuse_reply_attr(request, &stat, attribute_seconds(tree, &stat));
+        (void)reply_attributes(tree, request, inode, info == NULL ? NULL : file_of(tree, info),
+                               &stat);
     }
 }
 

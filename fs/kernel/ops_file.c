@@ -4,6 +4,7 @@
 
 #include "fs/kernel/mistakes.h"
 #include "fs/kernel/receivers.h"
+#include "fs/kernel/splice.h"
 #include "fs/process/writer.h"
 #include "fs/tree/activity.h"
 #include "fs/tree/flock.h"
@@ -87,6 +88,9 @@ static bool reply_open(struct op *op)
         struct fuse_file_info info;
         open_info(node, &info);
         small_size_forget(op->tree, file);
+        file->has_lowered_size = (node->flags & O_TRUNC) != 0;
+        if ((node->flags & O_ACCMODE) != O_WRONLY)
+            splice_note_open(op->tree, file);
         taken = fuse_reply_open(op->fuse, &info) == 0;
     }
     if (!taken && file != NULL)
@@ -201,13 +205,18 @@ static void ops_read(fuse_req_t request, fuse_ino_t number, size_t size, off_t p
     struct tree *tree = tree_of(request);
     struct open_file *file = file_of(tree, info);
     struct file_io io = {
-        .position = (uint64_t)position,
+        .position = splice_position(file, (uint64_t)position),
         .size = size < tree->blocks.block_size ? size : tree->blocks.block_size,
         .waits = !(info->flags & O_NONBLOCK),
         .for_page_cache = info->lock_owner == 0,
     };
     if (ops_file_forbidden(request, number, file, "read", NEED_READ))
         return;
+    if (io.for_page_cache && splice_is_refused(request, file)) {
+        (void)fuse_reply_err(request, EINVAL); /* No event: the program goes on with read(2). */
+        return;
+    }
+    splice_note_use(tree, file);
     io.needs_all = read_needs_all(file, position, io.for_page_cache);
     activity_begin_file(tree, request, file);
     if (file->ops->read == NULL)
@@ -260,6 +269,7 @@ static void ops_write(fuse_req_t request, fuse_ino_t number, const char *bytes, 
         file->ops->write_refused(tree, file, io.bytes);
     if (ops_file_forbidden(request, number, file, "write", NEED_WRITE))
         return;
+    splice_note_use(tree, file);
     writer_note(tree, file, fuse_req_ctx(request)->pid, io.bytes);
     activity_begin_file(tree, request, file);
     if (kept_was_written(file, op_asked(), &accepted))
@@ -308,6 +318,7 @@ static void ops_release(fuse_req_t request, fuse_ino_t number, struct fuse_file_
         (void)fuse_reply_err(request, 0);
         return;
     }
+    splice_note_use(tree, file);
     if (file->ops->changes_by_reading) /* It gives up records that an `ack` may have settled. */
         ops_await_closes(tree, file->inode);
     if (file->ops->release != NULL)

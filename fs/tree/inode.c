@@ -252,7 +252,9 @@ struct inode *inode_of_holder(struct inode_table *table, struct inode *inode, pi
 struct inode *inode_shared(const struct inode *inode)
 {
     bool has_first = inode->first != NULL && inode->class->file != NULL;
-    return has_first && inode->class->file->has_own_inodes ? inode->first : (struct inode *)inode;
+    return has_first && (inode->class->file->has_own_inodes || inode->class->render != NULL)
+               ? inode->first
+               : (struct inode *)inode;
 }
 
 struct inode *inode_ref(struct inode *inode)

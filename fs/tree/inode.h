@@ -111,7 +111,7 @@ struct inode {
     char *name;    /* What it stands for: topic, group id, configuration key; NUL behind. */
     size_t name_size;
     char *file_name; /* As its directory lists it. */
-    uint32_t open_files;
+    _Atomic uint32_t open_files;
     pid_t holder; /* Only this process finds the inode (held_inode.h); 0: the others do. */
     atomic_uint held_files; /* The open files in a directory that have a `process`. Any thread. */
     pid_t reserved_by;      /* The thread of the last look-up: see fs/tree/own_inode.h. */

@@ -39,6 +39,8 @@ struct open_file {
     uint64_t written_bytes;    /* and its result. */
     _Atomic uint64_t end_told; /* The size that this file was last told. Any thread. */
     atomic_bool was_read;
+    /* The kernel may have taken the size 0 through this file: see splice_note_use. */
+    atomic_bool has_lowered_size;
     atomic_bool seeks; /* The program has sought the end, or has begun to read behind the start. */
 
     /* Its release may store something, such as a last line without a newline. Any thread. */

@@ -10,10 +10,11 @@ enum { RESERVED_MS = 250 };
 static bool has_own_inodes(const struct inode *inode)
 {
     const struct inode_class *class = inode->class;
-    return class->file != NULL && class->file->has_own_inodes && (class->mode & S_IWUSR) != 0;
+    return class->render != NULL ||
+           (class->file != NULL && class->file->has_own_inodes && (class->mode & S_IWUSR) != 0);
 }
 
-bool own_inode_is_taken(const struct tree *tree, const struct inode *inode)
+bool own_inode_has_writer(const struct tree *tree, const struct inode *inode)
 {
     if (inode->open_files == 0 || !has_own_inodes(inode))
         return false;
@@ -24,6 +25,11 @@ bool own_inode_is_taken(const struct tree *tree, const struct inode *inode)
             return true;
     }
     return false;
+}
+
+bool own_inode_is_taken(const struct tree *tree, const struct inode *inode)
+{
+    return inode->class->render != NULL ? inode->open_files > 0 : own_inode_has_writer(tree, inode);
 }
 
 struct inode *own_inode_choose(struct tree *tree, struct inode *inode, pid_t thread)

@@ -1,10 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* An inode of its own for each writer of a name.
+/* An inode of its own for each writer of a name, and for each reader of a small file.
  *
  * The kernel holds an inode's lock during write(2), fsync(2) and truncation, and a caller that
  * waits for that lock cannot be killed. FOPEN_PARALLEL_DIRECT_WRITES does not help with O_APPEND or
  * fsync(2). So while the inode of a name is in use, a look-up gets another inode with the same
  * st_ino. That one is freed when the kernel forgets it.
+ *
+ * Each reader of a small file has the text of its own open(2). But splice(2) and sendfile(2) use
+ * the inode's size and cached pages, and would cut or mix the texts.
  *
  * A look-up does not say whether an open(2) follows. It reserves the inode for its thread for a
  * moment, so that two programs that open at the same time get two inodes. A name that one program
@@ -21,6 +24,9 @@ struct inode;
 struct tree;
 
 /* Whether the inode has a writer, and its kind gives the next writer another one. */
+bool own_inode_has_writer(const struct tree *tree, const struct inode *inode);
+
+/* Whether the inode is in use, so that a look-up gets another one. */
 bool own_inode_is_taken(const struct tree *tree, const struct inode *inode);
 
 /* The inode for a look-up that found `inode`. Takes the caller's reference and returns one.

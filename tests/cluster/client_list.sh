@@ -22,6 +22,7 @@ upgrade() {
 http_status() { get "$@" -o /dev/null -w '%{http_code}' 2> /dev/null; }
 check_incomplete() {
     check_error "grep fails while node 3 $1" 'Input/output error' grep nobody "$root/.cluster/clients"
+    check_error 'and a cat that uses sendfile' 'Input/output error' busybox cat "$root/.cluster/clients"
     check_not 'and so does HTTP' get .cluster/clients -u admin:secret -o /dev/null
     check_error 'and topicfs files' incomplete "$TOPICFS" files -b "$(address_of 1)" cat .cluster/clients
     check 'the partial list names the node' listed ".node == 3 and (.incomplete | contains(\"$1\"))" "$root/.cluster/clients-partial"

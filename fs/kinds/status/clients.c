@@ -202,8 +202,11 @@ static void clients_read(struct tree *tree, struct fuse_req *request, struct ope
                          const struct file_io *io)
 {
     const struct text *text = &file->text;
-    if (text->size > 0 && io->position >= text->size &&
-        strncmp(text->bytes, GAP_LINE_START, strlen(GAP_LINE_START)) == 0)
+    bool has_gap =
+        text->size > 0 && strncmp(text->bytes, GAP_LINE_START, strlen(GAP_LINE_START)) == 0;
+    if (has_gap && io->for_page_cache) /* splice(2) would not ask behind the text. */
+        (void)reply_error(tree, request, ERROR_INVALID_REQUEST);
+    else if (has_gap && io->position >= text->size)
         reply_refusal(tree, request, file->inode, "read", NULL, ERROR_UNKNOWN_SERVER,
                       "the list of clients is incomplete: .cluster/clients-partial has the known "
                       "part, and its first lines name the nodes that are missing");

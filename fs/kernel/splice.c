@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Sets the kernel's size of an inode by notifications. */
+#include "fs/kernel/splice.h"
+
+#include "fs/kernel/ops.h"
+#include "fs/process/writer.h"
+
+#define STREAM_SIZE (UINT64_C(1) << 60)
+
+bool inode_is_stream(const struct inode *inode)
+{
+    const struct file_ops *ops = inode->class->file;
+    return inode->class->follows || (ops != NULL && ops->changes_by_reading && ops->read != NULL);
+}
+
+/* The page cache can also give zeros for a file that grows (fs/kinds/records/growth.h). A web
+ * server needs sendfile(2) all the same, but every cat can do without it. */
+bool splice_is_refused(fuse_req_t request, const struct open_file *file)
+{
+    char caller[WRITER_TEXT_BYTES];
+    const struct fuse_ctx *context = fuse_req_ctx(request);
+    if (inode_is_stream(file->inode))
+        return true;
+    if (file->ops->is_immutable || file->is_rendered || file->was_read)
+        return false;
+    return strstr(writer_describe(context->pid, context->uid, caller), "(cat)") != NULL;
+}
+
+/* The kernel ignores the attributes in the answers to all requests that it has sent so far. */
+static void answers_outdate(struct tree *tree, const struct inode *inode)
+{
+    /* It fails only if the kernel has forgotten the inode. */
+    (void)fuse_lowlevel_notify_inval_inode(tree->session, inode->kernel_number, -1, 0);
+}
+
+static void size_raise(struct tree *tree, const struct inode *inode, uint64_t size)
+{
+    answers_outdate(tree, inode);
+    tree->kernel->raise_size(tree->session, inode->kernel_number, size);
+}
+
+void splice_note_open(struct tree *tree, const struct open_file *file)
+{
+    const struct inode *inode = file->inode;
+    if (inode_is_stream(inode))
+        size_raise(tree, inode, STREAM_SIZE);
+    /* The value may have grown since the look-up. No other reader can hold a page, and the kernel
+     * drops the pages when the file is open. */
+    else if (file->is_rendered && file->text.size > 0 && inode->open_files == 1)
+        size_raise(tree, inode, file->text.size);
+}
+
+void splice_resume(struct tree *tree)
+{
+    monitor_enter(tree->monitor);
+    list_for_each(link, &tree->open_files)
+    {
+        const struct inode *inode = container_of(link, struct open_file, link)->inode;
+        if (inode_is_stream(inode))
+            size_raise(tree, inode, STREAM_SIZE);
+    }
+    monitor_leave(tree->monitor);
+}
+
+void splice_withhold_size(struct tree *tree, const struct inode *inode)
+{
+    if (inode_is_stream(inode) && inode->open_files > 0)
+        size_raise(tree, inode, STREAM_SIZE);
+    else
+        answers_outdate(tree, inode);
+}
+
+void splice_note_use(struct tree *tree, struct open_file *file)
+{
+    if (inode_is_stream(file->inode) && atomic_exchange(&file->has_lowered_size, false))
+        size_raise(tree, file->inode, STREAM_SIZE);
+}
+
+uint64_t splice_position(const struct open_file *file, uint64_t position)
+{
+    return inode_is_stream(file->inode) ? position % STREAM_SIZE : position;
+}
