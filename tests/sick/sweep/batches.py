@@ -28,7 +28,8 @@ class Record(NamedTuple):
     value: bytes | None
 
 
-def make_batch(pairs: Sequence[Pair], time: int, attributes: int = 0, producer: tuple[int, int, int] = (-1, -1, -1)) -> bytes:
+def make_batch(pairs: Sequence[tuple[bytes | None, bytes | None]], time: int, attributes: int = 0,
+               producer: tuple[int, int, int] = (-1, -1, -1)) -> bytes:
     """The producer is its id, epoch and sequence."""
     body = b"".join(kafka.record(value, delta, key) for delta, (key, value) in enumerate(pairs))
     return bytes(kafka.batch(records=gzip.compress(body) if attributes & GZIP else body, count=len(pairs), timestamp=time,

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Callable
 
 from .client import Client
-from .nodes import SICK, TEST_DIR, Cluster, copy_tree, enter_own_network, stop, wait_until
+from .nodes import SETTINGS, SICK, TEST_DIR, Cluster, copy_tree, enter_own_network, stop, wait_until
 from .states import (JOBS, LEDGER, OFFSETS, SEGMENT_BYTES, TRANSACTIONS, Offsets, Queues, Rights, Schemas, Transactions,
                      create_shared_topics)
 from .subject import STEPS, Subject
@@ -40,7 +40,7 @@ class Image:
         settings = {"offsets.topic.num.partitions": str(slots["offsets"]),
                     "transaction.state.log.num.partitions": str(slots["transactions"]),
                     "share.coordinator.state.topic.num.partitions": str(slots["queues"])}
-        return Cluster(home, self.size, settings | (BACKUP if "tiered" in slots else {}))
+        return Cluster(home, self.size, SETTINGS | settings | (BACKUP if "tiered" in slots else {}))
 
     def data(self, state: str) -> Path:
         """The sick node's directory after all nodes were `stopped` or `killed`."""

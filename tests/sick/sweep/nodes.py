@@ -73,6 +73,7 @@ class Node:
         self.mount = home / f"mount{number}"
         self.log = home / f"{number}.log"
         self.settings = {**settings, "node.id": str(number), "listeners": f"PLAINTEXT://{address_of(number)}"}
+        self.program = os.environ["TOPICFS"]
         self.environment: dict[str, str] = {}
         self.options: list[str] = []
         self.process: subprocess.Popen[bytes] | None = None
@@ -81,9 +82,13 @@ class Node:
 
     def launch(self) -> None:
         self.kill()
+        self.take_over()
+
+    def take_over(self) -> None:
+        """Starts the program, and leaves it the mount that its last process has kept."""
         # Without these capabilities root is refused a file of another owner, as the service's user is.
         command = ["setpriv", "--pdeathsig=KILL", "--bounding-set=-dac_override,-dac_read_search,-fowner",
-                   os.environ["TOPICFS"], "-f", "--override", f"log.dirs={self.data}"]
+                   self.program, "-f", "--override", f"log.dirs={self.data}"]
         for key, value in self.settings.items():
             command += ["--override", f"{key}={value}"]
         command += [*self.options, str(self.mount)]
@@ -140,7 +145,7 @@ class Cluster:
     def __init__(self, home: Path, size: int, settings: dict[str, str]) -> None:
         self.home, self.stored = home, home / "stored"
         (self.stored / "bucket").mkdir(parents=True)
-        settings = SETTINGS | {key: value.format(stored=self.stored) for key, value in settings.items()}
+        settings = {key: value.format(stored=self.stored) for key, value in settings.items()}
         numbers = range(1, size + 1)
         if size > 1:
             token = home / "token"

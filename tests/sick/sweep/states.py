@@ -46,16 +46,16 @@ def create_shared_topics(client: Client, slots: dict[str, int]) -> None:
 class Producer:
     """An idempotent producer. With a name it writes transactions."""
 
-    def __init__(self, client: Client, name: str | None, slots: dict[str, int]) -> None:
+    def __init__(self, client: Client, name: str | None, slots: dict[str, int], timeout_ms: int = DAY_MS) -> None:
         self.client, self.name, self.sequence = client, name, 0
         self.coordinator = (TRANSACTIONS, partition_of(name or "", slots["transactions"]))
-        answer = client.insist(self.coordinator, "init_producer_id", 1, {"TransactionalId": name, "TransactionTimeoutMs": DAY_MS})
+        answer = client.insist(self.coordinator, "init_producer_id", 1, {"TransactionalId": name, "TransactionTimeoutMs": timeout_ms})
         self.id: int = answer["ProducerId"]
         self.epoch: int = answer["ProducerEpoch"]
         self.identity: Fields = {"TransactionalId": name, "ProducerId": self.id, "ProducerEpoch": self.epoch}
 
-    def begin(self, topic: str) -> None:
-        fields = {**self.identity, "Topics": [{"Name": topic, "Partitions": [0]}]}
+    def begin(self, topic: str, partitions: int = 1) -> None:
+        fields = {**self.identity, "Topics": [{"Name": topic, "Partitions": list(range(partitions))}]}
         self.client.insist(self.coordinator, "add_partitions_to_txn", 1, {f"V3AndBelow{key}": value for key, value in fields.items()})
 
     def end(self, commits: bool) -> None:

@@ -9,7 +9,7 @@ from typing import Iterable, Iterator
 import kafka
 
 from .batches import CONTROL, GZIP, TRANSACTIONAL, Pair, Record, make_batch, next_offset, records_of, split, stored_records
-from .client import REQUEST_MS, Client, Failed, Fields, Wrong, list_names, read_lines
+from .client import REQUEST_MS, Client, Failed, Fields, Place, Wrong, list_names, read_lines
 from .nodes import DAY_MS, Node, wait_until
 from .states import Producer
 from .subject import LATE, STEPS, Questions, Subject, names_in, without_late
@@ -17,6 +17,28 @@ from .subject import LATE, STEPS, Questions, Subject, names_in, without_late
 SEGMENT_BYTES = 2400
 EARLIEST, LATEST = -2, -1
 FIRST_TIME = kafka.now_ms() - 1_800_000
+
+
+def fetch(client: Client, place: Place, offset: int, is_committed: bool, size: int = 1 << 20) -> Iterator[Record]:
+    while True:
+        asked = [{"Topic": place[0], "Partitions": [{"Partition": place[1], "FetchOffset": offset, "PartitionMaxBytes": size}]}]
+        answer = client.ask(place, "fetch", 6, {"IsolationLevel": int(is_committed), "Topics": asked})
+        part = answer["Responses"][0]["Partitions"][0]
+        aborted = sorted((one["FirstOffset"], one["ProducerId"]) for one in part["AbortedTransactions"] or [])
+        aborting, before = set(), offset
+        for _, batch in split(part["Records"] or b""):
+            for record in records_of(batch):
+                while aborted and aborted[0][0] <= record.offset:
+                    aborting.add(aborted.pop(0)[1])
+                if record.attributes & CONTROL:
+                    aborting.discard(record.producer)
+                elif record.offset >= offset and record.producer not in aborting:
+                    yield record
+            offset = max(offset, next_offset(batch))
+        if offset >= part["LastStableOffset" if is_committed else "HighWatermark"]:
+            return
+        if offset == before:
+            raise Failed(f"a consumer does not get past offset {offset}")
 
 
 class Topic(Subject):
@@ -66,32 +88,11 @@ class Topic(Subject):
         self.write(client)
         self.write(client, SEGMENT_BYTES - 100)
 
-    def fetch(self, client: Client, offset: int, is_committed: bool, size: int = 1 << 20) -> Iterator[Record]:
-        while True:
-            asked = [{"Topic": self.topic, "Partitions": [{"FetchOffset": offset, "PartitionMaxBytes": size}]}]
-            answer = client.ask(self.place, "fetch", 6, {"IsolationLevel": int(is_committed), "Topics": asked})
-            part = answer["Responses"][0]["Partitions"][0]
-            aborted = sorted((one["FirstOffset"], one["ProducerId"]) for one in part["AbortedTransactions"] or [])
-            aborting, before = set(), offset
-            for _, batch in split(part["Records"] or b""):
-                for record in records_of(batch):
-                    while aborted and aborted[0][0] <= record.offset:
-                        aborting.add(aborted.pop(0)[1])
-                    if record.attributes & CONTROL:
-                        aborting.discard(record.producer)
-                    elif record.offset >= offset and record.producer not in aborting:
-                        yield record
-                offset = max(offset, next_offset(batch))
-            if offset >= part["LastStableOffset" if is_committed else "HighWatermark"]:
-                return
-            if offset == before:
-                raise Failed(f"a consumer does not get past offset {offset}")
-
     def all_records(self, client: Client) -> Iterator[Record]:
         """Begins as a consumer does. A new leader answers ListOffsets only when it knows the end."""
         missing = dict(self.acknowledged)
         end = self.offset_at(client, LATEST)
-        for record in self.fetch(client, self.offset_at(client, EARLIEST), False):
+        for record in fetch(client, self.place, self.offset_at(client, EARLIEST), False):
             if not (record.key or b"").startswith(LATE.encode()):
                 yield record
             elif missing.get(record.offset) == record.key == (record.value or b"").rstrip(b"."):
@@ -149,7 +150,7 @@ class Records(Topic):
 
     def committed(self, client: Client) -> Iterator[object]:
         self.offset_at(client, LATEST)
-        return ((record.offset, record.value) for record in self.fetch(client, self.start, True))
+        return ((record.offset, record.value) for record in fetch(client, self.place, self.start, True))
 
     def producers(self, client: Client) -> Iterable[object]:
         answer = client.ask(self.place, "describe_producers", 0, {"Topics": [{"Name": self.topic, "PartitionIndexes": [0]}]})
@@ -169,7 +170,7 @@ class Records(Topic):
         return {
             "records": lambda: self.all_records(client),
             "committed": lambda: self.committed(client),
-            "seeks": lambda: (next(self.fetch(client, offset, False, 1), None) for offset, _ in self.visible[4::6]),
+            "seeks": lambda: (next(fetch(client, self.place, offset, False, 1), None) for offset, _ in self.visible[4::6]),
             "times": lambda: (self.offset_at(client, time) for time in self.times[3::3]),
             "producers": lambda: self.producers(client),
             "epochs": lambda: self.epoch_ends(client),

@@ -1,0 +1,11 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# In the stories that have once found a fault, each user gets what it is owed.
+limit_seconds=600
+. "$(dirname "$0")/../harness.sh"
+release=$(awk 'END { print $1 }' "$source_root/tests/releases.txt")
+. "$source_root/tests/released.sh"
+. "$source_root/tests/life/life.bash"
+
+run_stories --jobs 4 "$source_root"/tests/life/stories/*.story
+finish

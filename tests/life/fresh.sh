@@ -1,0 +1,11 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# In fresh stories of a cluster's life each user gets what it is owed. Arguments choose other stories: see README.md.
+limit_seconds=14400
+. "$(dirname "$0")/../harness.sh"
+release=$(awk 'END { print $1 }' "$source_root/tests/releases.txt")
+. "$source_root/tests/released.sh"
+. "$source_root/tests/life/life.bash"
+
+run_stories "$@"
+finish

@@ -1,0 +1,203 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The events. Each returns when it has had its effect, and tells the ledgers what it may have removed."""
+import signal
+import struct
+from typing import Callable, NamedTuple
+
+from sweep.batches import stored_records
+from sweep.client import REQUEST_MS, Failed, Place
+from sweep.nodes import DAY_MS, Node
+from sweep.topics import EARLIEST, LATEST
+
+from .stage import Stage
+from .story import Options
+from .world import NEVER_MS, TOPICFS, Topic, require
+from .writers import BATCH_RECORDS, BATCHES
+
+
+def topics_of(stage: Stage, is_compacted: bool) -> list[Topic]:
+    return [topic for topic in stage.topics.values() if topic.is_compacted == is_compacted]
+
+
+def holders_of(stage: Stage, place: Place) -> list[Node]:
+    return [node for node in stage.running() if node.number in stage.replicas_of(place)]
+
+
+def segments_of(node: Node, place: Place) -> list[int]:
+    return sorted(int(file.stem) for file in node.data.glob("%s-%d/*.log" % place))
+
+
+def retention(stage: Stage, by: str = "size") -> None:
+    """By size it keeps about a segment. By age it may leave nothing."""
+    stage.turn()  # Now each partition has more than that.
+    topics, key = topics_of(stage, False), {"size": "retention.bytes", "age": "retention.ms"}[by]
+    starts = {place: stage.offset_at(place, EARLIEST) for topic in topics for place in topic.places}
+    for topic in topics:
+        for place in topic.places:
+            topic.ledger.allow_start(place[1], stage.offset_at(place, LATEST) - (2 * BATCH_RECORDS if by == "size" else 0))
+        stage.configure(topic, key, topic.segment_bytes if by == "size" else 1)
+    require("retention acts", lambda: all(stage.offset_at(place, EARLIEST) > start for place, start in starts.items()))
+    for topic in topics:
+        stage.configure(topic, key, -1)
+
+
+def delete_records(stage: Stage, keep: str = "30") -> None:
+    for topic in topics_of(stage, False):
+        for index, records in enumerate(topic.ledger.partitions):
+            start = records[-1 - int(keep)].offset + 1
+            topic.ledger.allow_start(index, start)
+            stage.client.insist((topic.name, index), "delete_records", 1, {
+                "Topics": [{"Name": topic.name, "Partitions": [{"PartitionIndex": index, "Offset": start}]}], "TimeoutMs": REQUEST_MS})
+
+
+def compaction(stage: Stage) -> None:
+    """The cleaner is held back between these events, so that the judge can demand every other record."""
+    topics = topics_of(stage, True)
+    for topic in topics:
+        topic.ledger.allow_compaction(stage.day)
+        stage.configure(topic, "min.compaction.lag.ms", 0)
+    for topic in topics:
+        for place in topic.places:
+            # The first batch of the last turn is in a closed segment, and so is the batch that replaces its last record.
+            replaced = topic.ledger.partitions[place[1]][-1 - (BATCHES - 1) * BATCH_RECORDS]
+            for node in holders_of(stage, place):
+                require(f"node {node.number} compacts {place}", lambda: all(
+                    record.offset != replaced.offset for record in stored_records(node.data / ("%s-%d" % place))))
+        stage.configure(topic, "min.compaction.lag.ms", NEVER_MS)
+
+
+def tiering(stage: Stage) -> None:
+    topics = topics_of(stage, False)
+    ends = {place: stage.offset_at(place, LATEST) for topic in topics for place in topic.places}
+    for topic in topics:
+        stage.configure(topic, "remote.storage.enable", "true")
+        stage.configure(topic, "local.retention.bytes", 1)
+    stage.turn()
+    for place, end in ends.items():
+        for node in holders_of(stage, place):
+            require(f"old segments of {place} leave node {node.number}",
+                    lambda: min(segments_of(node, place), default=0) > end - BATCHES * BATCH_RECORDS)
+
+
+def days(stage: Stage) -> None:
+    """Two days pass. Users work and the cleaner runs, before and after the clocks jump."""
+    compaction(stage)
+    stage.day += 2
+    with (stage.home / "later").open("r+b") as file:
+        file.write(struct.pack("q", stage.day * DAY_MS // 1000))
+    stage.turn()
+    compaction(stage)
+
+
+def chosen(stage: Stage, node: str) -> list[Node]:
+    return stage.running() if node == "each" else [stage.nodes[int(node) - 1]]
+
+
+def end(node: Node, number: signal.Signals) -> None:
+    node.send(number)
+    if (status := node.wait_for_end()) != (-number if number == signal.SIGKILL else 0):
+        raise Failed(f"node {node.number} has the status {status} after {number.name}")
+
+
+def start(stage: Stage, node: Node) -> None:
+    node.take_over()
+    if not node.wait_for_start():
+        raise Failed(f"node {node.number} does not start: {node.lines()[-1:]}")
+    stage.settle()
+
+
+def restart(stage: Stage, node: str = "each", number: signal.Signals = signal.SIGUSR2) -> None:
+    """The mount and its open files stay."""
+    for one in chosen(stage, node):
+        with stage.writing():
+            end(one, number)
+            start(stage, one)
+
+
+def kill(stage: Stage, node: str = "each") -> None:
+    restart(stage, node, signal.SIGKILL)
+
+
+def upgrade(stage: Stage) -> None:
+    for node in stage.nodes:
+        node.program = TOPICFS
+        restart(stage, str(node.number))
+
+
+def away(stage: Stage, node: str) -> None:
+    """The node stops, and its mount ends. It stays away until the line `back`."""
+    for one in chosen(stage, node):
+        stage.leave(one.mount)
+        end(one, signal.SIGTERM)
+        one.kill()
+
+
+def back(stage: Stage) -> None:
+    for node in stage.nodes:
+        if node.process is None:
+            start(stage, node)
+
+
+def stop(stage: Stage, node: str = "each") -> None:
+    for one in chosen(stage, node):
+        away(stage, str(one.number))
+        start(stage, one)
+
+
+def reassign(stage: Stage, change: Callable[[list[int]], list[int]]) -> None:
+    wanted = {place: change(stage.replicas_of(place)) for topic in stage.topics.values() for place in topic.places}
+
+    def is_done() -> bool:
+        stage.client.ask_node(stage.client.informant.number, "elect_leaders", 1, {"TopicPartitions": None, "TimeoutMs": REQUEST_MS})
+        return all(stage.replicas_of(place) == nodes and stage.client.state_of(place)["LeaderId"] == nodes[0]
+                   for place, nodes in wanted.items())
+
+    with stage.writing():
+        for (name, index), nodes in wanted.items():
+            stage.administer("alter_partition_reassignments", 0,
+                             Topics=[{"Name": name, "Partitions": [{"PartitionIndex": index, "Replicas": nodes}]}])
+        require("the partitions have their new replicas and leaders", is_done)
+
+
+def move(stage: Stage) -> None:
+    """Each replica moves to the next node. So of two replicas, one node loses its own and another gains one."""
+    reassign(stage, lambda nodes: [number % len(stage.nodes) + 1 for number in nodes])
+
+
+def elect(stage: Stage) -> None:
+    reassign(stage, lambda nodes: nodes[1:] + nodes[:1])
+
+
+def add_partition(stage: Stage) -> None:
+    for topic in stage.topics.values():
+        stage.administer("create_partitions", 1, TimeoutMs=REQUEST_MS, Topics=[{
+            "Name": topic.name, "Count": len(topic.places) + 1, "Assignments": [{"BrokerIds": stage.replicas_of((topic.name, 0))[::-1]}]}])
+        topic.ledger.partitions.append([])
+
+
+class Event(NamedTuple):
+    happen: Callable[..., None]
+    choices: dict[str, list[str]] = {}  # The values of its options.
+    needs: Options = {}  # Options of the story's first line.
+    policy: str | None = None  # It acts on topics with this cleanup.policy.
+    needs_all_nodes: bool = False
+
+
+ANY_NODE = {"node": ["1", "2", "3", "each"]}
+THREE = {"nodes": "3"}
+EVENTS = {
+    "retention": Event(retention, {"by": ["size", "size", "age"]}, policy="delete"),
+    "delete-records": Event(delete_records, {"keep": ["0", "30", "100"]}, policy="delete"),
+    "compaction": Event(compaction, policy="compact"),
+    "tiering": Event(tiering, needs={"backup": "yes"}, policy="delete"),
+    "days": Event(days, policy="compact"),
+    "restart": Event(restart, ANY_NODE, needs_all_nodes=True),
+    "kill": Event(kill, ANY_NODE, needs_all_nodes=True),
+    "stop": Event(stop, ANY_NODE, needs_all_nodes=True),
+    "upgrade": Event(upgrade, needs={"release": "yes"}, needs_all_nodes=True),
+    "away": Event(away, {"node": ["1", "2", "3"]}, THREE, needs_all_nodes=True),
+    "back": Event(back),
+    "move": Event(move, needs=THREE, needs_all_nodes=True),
+    "elect": Event(elect, needs=THREE, needs_all_nodes=True),
+    "add-partition": Event(add_partition),
+}

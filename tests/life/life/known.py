@@ -1,0 +1,47 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The faults of the product that are known. A story names them, and does not fail for them."""
+import re
+from typing import NamedTuple
+
+from .stage import Fault
+from .story import text_of
+
+
+class Known(NamedTuple):
+    """A fault must match all three patterns."""
+    name: str
+    user: str  # The user's line.
+    words: str  # What the judge says.
+    story: str  # The story up to the fault, in which the user's line ends with JOINS.
+
+    def matches(self, fault: Fault) -> bool:
+        story = text_of(fault.story).replace(f"{fault.line}\n", f"{fault.line} JOINS\n")
+        return bool(re.match(self.user, str(fault.line)) and re.match(self.words, fault.words) and re.search(self.story, story, re.S))
+
+
+REMOVAL = r"\n(retention|delete-records|compaction|days)"
+HAND_OVER = r"\n(restart|kill|upgrade)"
+MISPLACED = "skips|lacks|repeats|goes back|gets a torn|gets more empty|gets .* not selected"
+
+TODAY = [
+    Known("a node that is away for days misses tombstones and markers that the others compact away",
+          "", "gets a deleted key|gets an aborted record", r"policy=compact.*\naway((?!\nback).)*\ndays.*\nback"),
+    Known("inotify reports no remote record", "rsyslog|tail.*tools=rust", "lacks", ""),
+    Known("splice and sendfile read nothing from a stream", "(follow|group|queue).*tools=(rust|busybox)", "ends with status 0", ""),
+]
+# These count only for a user that has joined under the last release, and so may still have a file that it opened.
+LAST_RELEASE = [
+    Known("each fstat resolves a selector anew", r"tail.*0@", MISPLACED, ""),
+    Known("a restart loses the place of an open file after a removal",
+          "read|follow|tail|rsyslog", MISPLACED, f"JOINS.*{REMOVAL}.*{HAND_OVER}"),
+    Known("a file keeps its number after a removal while another program has it open",
+          "logtail", MISPLACED, rf"\n(read|tail|rsyslog).*{REMOVAL}"),
+    Known("a file without a replica keeps its number after compaction",
+          "logtail.*at=(client|no-replica)", MISPLACED, r"JOINS.*\n(compaction|days)"),
+]
+
+
+def explain(fault: Fault) -> str | None:
+    before = fault.story[:fault.story.index(fault.line)]
+    is_old = fault.story[0].options.get("release") == "yes" and all(line.verb != "upgrade" for line in before)
+    return next((known.name for known in TODAY + LAST_RELEASE * is_old if known.matches(fault)), None)

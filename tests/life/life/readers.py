@@ -1,0 +1,274 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The users that read."""
+import fcntl
+import os
+import tempfile
+from contextlib import suppress
+from pathlib import Path
+from random import Random
+
+from sweep.client import Failed, Wrong
+from sweep.nodes import TEST_DIR, wait_until
+from sweep.topics import fetch
+
+from .judge import Reading
+from .story import Options
+from .user import User, draw_place
+from .views import VIEWS, File, paths_in
+from .world import SECONDS, TOPICFS, Command, Topic, World, require
+from .writers import CALLS
+
+TOOLS = {name: TEST_DIR / name for name in ("gnu", "busybox", "rust")}  # The sets of coreutils.
+# After these events a group or a queue may deliver a record again, because a member or a coordinator has changed.
+REBALANCES = {"restart", "kill", "stop", "upgrade", "away", "days", "move", "elect", "add-partition"}
+
+
+class Reader(User):
+    """Reads one file of a topic."""
+    files = paths_in("")
+    choices: dict[str, list[str]] = {}  # The values of its other options.
+
+    def __init__(self, world: World, topic: Topic, file: str = "0", at: str = "leader", tools: str = "gnu") -> None:
+        super().__init__(world, topic)
+        self.file, self.tools = File(file), tools
+        self.mount: Path = world.mount_at(at, topic)
+        self.path = self.mount / topic.name / file
+        self.scratch = Path(tempfile.mkdtemp(dir=world.home))
+
+    @classmethod
+    def draw(cls, random: Random, topic: Options) -> Options:
+        return {"file": random.choice(cls.files), "at": draw_place(random, topic),
+                **{key: random.choice(values) for key, values in cls.choices.items()}}
+
+    def select(self, selector: str) -> Reading:
+        """What the file owes to a program that opens it now."""
+        reading = Reading(self.topic.ledger, self.file.partition, self.file.view.has_keys)
+        for records in self.topic.ledger.partitions:
+            if selector == "end":
+                reading.unselected.update(records)
+            elif selector == "-1h":
+                reading.unselected.update(record for record in records if record.day < self.world.day)
+            elif selector.startswith("-"):
+                reading.unselected.update(records[:int(selector)])
+                if self.file.partition is None and len(self.topic.places) > 1:
+                    reading.optional.update(records)  # The ledger does not know the order among partitions.
+            elif selector != "start":
+                reading.unselected.update(record for record in records if record.offset < int(selector))
+        return reading
+
+
+class Cat(Reader):
+    """Reads the whole file anew after each event."""
+    choices = {"tools": list(TOOLS)}
+
+    def read(self) -> None:
+        self.select(self.file.selector).take_whole(self.file.view.parse_whole(self.world.run(TOOLS[self.tools] / "cat", self.path)))
+
+
+class Logtail(Reader):
+    """Saves the inode number and a position, and closes the file. It may repeat once records were removed."""
+    files = ["0", "0", ".kv/0", ".json/0"]
+    reading: Reading | None = None
+
+    def read(self) -> None:
+        self.reading = self.reading or self.select("start")
+        self.reading.may_repeat = any(record.may_be_gone for record in self.reading.selected())
+        lines = self.world.run("/usr/sbin/logtail", "-f", self.path, "-o", self.scratch / "position").splitlines(True)
+        # Its warning about a file that has shrunk goes to standard output.
+        self.reading.take(self.file.view.parse_whole(b"".join(line for line in lines if not line.startswith(b"***"))))
+        self.reading.require_all()
+
+
+class Follower(Reader):
+    """A program that keeps the file open, and prints into a pipe. The pipe holds back a slow or an idle one."""
+    choices = {"pace": ["keen", "keen", "keen", "slow", "idle"]}
+    seconds = 15
+
+    def __init__(self, world: World, topic: Topic, pace: str = "keen", **options: str) -> None:
+        super().__init__(world, topic, **options)
+        self.pace = pace
+
+    def command(self) -> Command:
+        raise NotImplementedError
+
+    def owed(self) -> Reading:
+        return self.select(self.file.selector)
+
+    def start(self) -> None:
+        self.reading, self.rest = self.owed(), b""
+        self.output, inlet = os.pipe()
+        os.set_blocking(self.output, False)
+        fcntl.fcntl(inlet, fcntl.F_SETPIPE_SZ, 1 << 20 if self.pace == "keen" else 4096)
+        with (self.scratch / "said").open("wb") as said:
+            self.program = self.world.spawn(self.command(), stdout=inlet, stderr=said)
+        os.close(inlet)
+        require("the file is open", lambda: self.program.poll() is not None or self.has_opened())
+
+    def has_opened(self) -> bool:
+        with suppress(FileNotFoundError):
+            return any(os.readlink(link).startswith(str(self.path)) for link in Path(f"/proc/{self.program.pid}/fd").iterdir())
+        return False
+
+    def drain(self, size: int) -> None:
+        with suppress(BlockingIOError):
+            pairs, self.rest = self.file.view.parse(self.rest + os.read(self.output, size))
+            self.reading.take(pairs)
+        if self.program.poll() is not None:
+            raise Failed(f"ends with status {self.program.returncode}")
+
+    def has_all(self) -> bool:
+        self.drain(1 << 20)
+        return not self.reading.missing()
+
+    def read(self) -> None:
+        try:
+            if self.pace == "slow":
+                self.drain(4096)
+            elif self.pace == "keen" and not wait_until(self.seconds, self.has_all):
+                self.reading.require_all()
+        except (Failed, Wrong) as error:
+            said = (self.scratch / "said").read_bytes()[-300:]
+            raise type(error)(f"{error}; it says {said!r}") if said else error
+
+    def stop(self) -> None:
+        self.program.kill()
+        os.close(self.output)
+
+    def finish(self) -> None:
+        self.pace = "keen"
+        fcntl.fcntl(self.output, fcntl.F_SETPIPE_SZ, 1 << 20)
+        self.read()
+
+
+class ReadLoop(Follower):
+    def command(self) -> Command:
+        return [*CALLS, "read", self.path]
+
+
+class Follow(Follower):
+    files = paths_in(".follow")
+    choices = Follower.choices | Cat.choices
+
+    def command(self) -> Command:
+        return [TOOLS[self.tools] / "cat", self.path]
+
+
+class Tail(Follower):
+    """Prints the whole file, or else seeks to its last ten lines."""
+    choices = Follow.choices
+    flag = "-f"
+
+    def seeks(self) -> bool:
+        """Only the first output proves that tail has found its place."""
+        return self.pace == "keen" and self.file.view.has_lines and self.file.partition is not None and self.file.selector != "end"
+
+    def owed(self) -> Reading:
+        return self.select("-10") if self.seeks() else super().owed()
+
+    def command(self) -> Command:
+        pause = "1" if self.tools == "busybox" else "0.1"
+        return [TOOLS[self.tools] / "tail", self.flag, "-s", pause, *([] if self.seeks() else ["-c", "+1"]), self.path]
+
+
+class TailByName(Tail):
+    flag = "-F"
+
+
+class Rsyslog(Follower):
+    """Waits by inotify. After its mount has ended, it begins without its saved state."""
+    files, choices = Logtail.files, {}
+
+    def command(self) -> Command:
+        home = Path(tempfile.mkdtemp(dir=self.scratch))
+        (home / "conf").write_text(f"""
+            global(workDirectory="{home}" parser.escapeControlCharactersOnReceive="off")
+            module(load="imfile")
+            template(name="line" type="string" string="%msg%\\n")
+            ruleset(name="print") {{ action(type="omfile" file="/dev/stdout" template="line") }}
+            input(type="imfile" file="{self.path}" tag="topic" ruleset="print")""")
+        return ["/usr/sbin/rsyslogd", "-n", "-f", home / "conf", "-i", home / "pid"]
+
+
+class Group(Follower):
+    """The only member of a group. After its mount has ended, it goes on at the group's offsets."""
+    seconds = SECONDS
+    files = ["next.json", "take.json"]
+    choices = Cat.choices
+
+    def __init__(self, world: World, topic: Topic, file: str = "next.json", **options: str) -> None:
+        super().__init__(world, topic, file=".json/all", **options)
+        self.group = self.mount / ".groups" / self.scratch.name
+        self.path = self.group / topic.name / file
+        self.reading = Reading(topic.ledger)
+        world.run("mkdir", self.group)
+
+    def owed(self) -> Reading:
+        return self.reading
+
+    def command(self) -> Command:
+        return [TOOLS[self.tools] / "cat", self.path]
+
+    def read(self) -> None:
+        self.reading.may_repeat = self.path.stem == "next" and not REBALANCES.isdisjoint(self.met)
+        super().read()
+
+
+class Queue(Group):
+    files = ["next.json"]
+
+    def __init__(self, world: World, topic: Topic, **options: str) -> None:
+        super().__init__(world, topic, **options)
+        self.reading.is_ordered = False
+        world.run("sh", "-c", 'echo share > "$0"', self.group / ".type")
+
+
+class Pipe(User):
+    """Copies the topic exactly once."""
+
+    def start(self) -> None:
+        self.copy, self.offset = f"{self.topic.name}-copy{len(self.world.programs)}", 0
+        self.reading = Reading(self.topic.ledger)
+        self.world.create_topic(self.copy, [node.number for node in self.world.nodes], 1, {})
+        self.program = self.world.spawn([TOPICFS, "pipe", "-b", self.world.brokers, "--view", "json", self.topic.name, self.copy, "--", "cat"])
+
+    def has_all(self) -> bool:
+        if records := list(fetch(self.world.client, (self.copy, 0), self.offset, True)):
+            self.offset = records[-1].offset + 1
+            self.reading.take((record.key, record.value) for record in records)
+        return not self.reading.missing()
+
+    def read(self) -> None:
+        require("the copy has all records", lambda: self.has_all() or self.program.poll() is not None)
+        if self.program.poll() is not None:
+            raise Failed(f"ends with status {self.program.returncode}")
+
+
+class Replicas(User):
+    """At the end each node's mount must show the whole topic. Every topic has this user."""
+
+    def compare(self, name: str) -> None:
+        for node in self.world.nodes:
+            files = (node.mount / name / ".kv" / str(index) for _, index in self.topic.places)
+            try:
+                Reading(self.topic.ledger).take_whole(VIEWS[".kv"].parse_whole(self.world.run("cat", *files)))
+            except Wrong as error:
+                raise Wrong(f"{error}, on node {node.number}") from error
+
+    def finish(self) -> None:
+        self.compare(self.topic.name)
+
+
+class Restore(Replicas):
+    """At the end it restores the topic from the backup, under another name. A group with a member gets no offsets there."""
+    needs = {"backup": "yes"}
+
+    def finish(self) -> None:
+        name = f"{self.topic.name}-restored{len(self.world.programs)}"
+        for words in ["now"], ["restore", "--topic", self.topic.name, "--as", name, "--accept", "groups"]:
+            self.world.run(TOPICFS, "backup", *words, "--bootstrap-server", self.world.brokers)
+        self.compare(name)
+
+
+READERS: dict[str, type[User]] = {
+    "cat": Cat, "logtail": Logtail, "read": ReadLoop, "follow": Follow, "tail-f": Tail, "tail-F": TailByName,
+    "rsyslog": Rsyslog, "group": Group, "queue": Queue, "pipe": Pipe, "restore": Restore}

@@ -1,0 +1,111 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A world with users in it. It gives them their turns, and collects their faults."""
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Callable, Iterator, NamedTuple
+
+from sweep.client import Failed, Wrong
+
+from .judge import Ledger
+from .readers import READERS, Replicas
+from .story import Line, Story, about
+from .user import User
+from .world import NEVER_MS, Topic, World, require
+from .writers import WRITERS, ByTx, Writer
+
+USERS = WRITERS | READERS
+
+
+class Fault(NamedTuple):
+    line: Line  # The user that met it, or the event that failed.
+    words: str
+    met: list[str]  # The events since that user joined.
+    story: Story  # The lines so far, without those of other topics.
+
+
+class Stage(World):
+    def __init__(self, home: Path, first: Line) -> None:
+        super().__init__(home, **first.options)
+        self.told = [first]
+        self.users: dict[User, Line] = {}
+        self.started: set[User] = set()
+        self.faults: list[Fault] = []
+        self.background = ThreadPoolExecutor(1)  # It stays, because a program dies with the thread that started it.
+
+    def create(self, topic: str, replicas: str = "1", policy: str = "delete", partitions: str = "1", size: str = "100") -> None:
+        made = self.topics[topic] = Topic(topic, policy == "compact", int(size), Ledger(int(partitions)))
+        nodes = list(map(int, replicas.split(",")))
+        self.create_topic(topic, nodes, int(partitions), {
+            "cleanup.policy": policy, "internal.segment.bytes": made.segment_bytes, "min.insync.replicas": max(len(nodes) - 1, 1),
+            "min.compaction.lag.ms": NEVER_MS, "min.cleanable.dirty.ratio": 0.01})
+        self.users[Replicas(self, made)] = self.told[-1]
+        self.settle()
+
+    def join(self, line: Line) -> None:
+        options = dict(line.options)
+        if topic := self.topics.get(options.pop("topic")):
+            user = USERS[line.verb](self, topic, **options)
+            self.users[user] = line
+            self.ask(user, user.write)
+            self.let_read(user)
+
+    def note(self, line: Line, words: str, met: list[str]) -> None:
+        self.faults.append(Fault(line, words, list(met), about(self.told, line.options.get("topic"))))
+
+    def ask(self, user: User, action: Callable[[], None]) -> None:
+        try:
+            if user in self.users:
+                action()
+        except (Failed, Wrong) as error:
+            self.note(self.users.pop(user), str(error), user.met)
+            if isinstance(user, Writer):  # The ledger no longer knows what this topic has.
+                self.topics = {name: topic for name, topic in self.topics.items() if topic is not user.topic}
+                self.users = {other: line for other, line in self.users.items() if other.topic is not user.topic}
+
+    def writers_first(self) -> list[User]:
+        return sorted(self.users, key=lambda user: not isinstance(user, Writer))
+
+    def let_write(self, users: list[User]) -> None:
+        for user in users:
+            self.ask(user, user.write)
+
+    def let_read(self, user: User) -> None:
+        if any(node.mount == user.mount and node.process is None for node in self.nodes):
+            return
+        if user not in self.started:
+            self.started.add(user)
+            self.ask(user, user.start)
+        self.ask(user, user.read)
+
+    def turn(self) -> None:
+        self.settle()
+        self.let_write(list(self.users))
+        for user in self.writers_first():
+            self.let_read(user)
+
+    @contextmanager
+    def writing(self) -> Iterator[None]:
+        """The writers take a turn meanwhile. Those of .tx do not, because a restart may abort their transaction."""
+        writes = self.background.submit(self.let_write, [user for user in self.users if not isinstance(user, ByTx)])
+        yield
+        writes.result()
+
+    def leave(self, mount: Path) -> None:
+        for user in [user for user in self.users if user.mount == mount and user in self.started]:
+            self.started.remove(user)
+            self.ask(user, user.stop)
+
+    def finish(self) -> None:
+        self.turn()
+        for user in self.writers_first():
+            self.ask(user, user.finish)
+        for node in self.nodes:
+            require(f"node {node.number} is healthy", lambda: self.is_healthy(node.mount))
+            if alarms := node.alarms():
+                raise Wrong(f"a false alarm: {alarms[0]}")
+
+    def is_healthy(self, mount: Path) -> bool:
+        if not (health := self.run("cat", mount / ".health")).startswith(b"ok"):
+            raise Failed(health.decode().strip())
+        return True

@@ -1,0 +1,98 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The views of a partition: their paths, and how their bytes become keys and values."""
+import itertools
+import json
+import os
+from typing import Callable, NamedTuple
+
+from sweep.batches import records_of, split
+from sweep.client import Wrong
+
+from .judge import Pair
+
+Parser = Callable[[bytes], tuple[list[Pair], bytes]]  # Gives the whole records, and the bytes after them.
+
+
+def by_line(parse: Callable[[bytes], Pair]) -> Parser:
+    def parse_line(line: bytes) -> Pair:
+        try:
+            return parse(line)
+        except (ValueError, KeyError, TypeError) as error:
+            raise Wrong(f"gets a torn line: {line!r:.300}") from error
+
+    def parse_lines(data: bytes) -> tuple[list[Pair], bytes]:
+        *lines, rest = data.split(b"\n")
+        return list(map(parse_line, lines)), rest
+
+    return parse_lines
+
+
+def parse_kv(line: bytes) -> Pair:
+    key, value = (None if field == b"\\N" else field for field in line.split(b"\t"))
+    return key, value
+
+
+def parse_json(line: bytes) -> Pair:
+    fields = json.loads(line)
+    key, value = fields["key"], fields.get("payload_text") or fields["payload"]
+    return key and key.encode(), value and value.encode()
+
+
+def parse_bin(data: bytes) -> tuple[list[Pair], bytes]:
+    pairs: list[Pair] = []
+    at = 0
+    while (end := at + 4 + max(int.from_bytes(data[at:at + 4], "big", signed=True), 0)) <= len(data):
+        pairs.append((None, data[at + 4:end]))
+        at = end
+    return pairs, data[at:]
+
+
+def parse_raw(data: bytes) -> tuple[list[Pair], bytes]:
+    batches = [batch for _, batch in split(data)]
+    return [(record.key, record.value) for batch in batches for record in records_of(batch)], data[sum(map(len, batches)):]
+
+
+class View(NamedTuple):
+    parse: Parser
+    has_keys: bool = True
+    has_lines: bool = True
+
+    def parse_whole(self, data: bytes) -> list[Pair]:
+        pairs, rest = self.parse(data)
+        if rest:
+            raise Wrong(f"gets a torn record at the end: {rest!r:.200}")
+        return pairs
+
+
+VIEWS = {
+    "": View(by_line(lambda line: (None, line)), has_keys=False),
+    ".kv": View(by_line(parse_kv)),
+    ".json": View(by_line(parse_json)),
+    ".parsed": View(by_line(parse_json)),
+    ".decoded": View(by_line(parse_json)),
+    ".bin": View(parse_bin, has_keys=False, has_lines=False),
+    ".raw": View(parse_raw, has_lines=False),
+}
+
+
+def paths_in(folder: str) -> list[str]:
+    """Each view with each selector. The common ones come several times, so that they are drawn more often."""
+    paths = []
+    for view, name, selector in itertools.product(["", "", ".json", *VIEWS], ["0", "0", "0", "all"],
+                                                  ["", "", "", "", "@start", "@end", "@-10", "@-1h", "@50"]):
+        if (name, selector) != ("all", "@50") and (view != ".raw" or (name == "0" and not folder)):
+            path = os.path.join(folder, view, name)
+            paths.append((".all" if path == "all" else path) + selector)
+    return paths
+
+
+class File:
+    """A path below a topic, such as .follow/.json/all@-10."""
+
+    def __init__(self, path: str) -> None:
+        self.path = path
+        name, _, selector = path.removeprefix(".follow/").partition("@")
+        view, _, name = name.rpartition("/")
+        self.view = VIEWS[view]
+        self.partition = int(name) if name.isdigit() else None
+        self.selector = selector or ("end" if path.startswith(".follow/") else "start")

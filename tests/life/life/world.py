@@ -1,0 +1,167 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The real parts of one story: nodes, mounts, topics, programs and the clock."""
+import dataclasses
+import os
+import subprocess
+from pathlib import Path
+from typing import Any, Callable
+
+import kafka
+from sweep.client import Client, Failed, Place
+from sweep.nodes import DAY_MS, LIBC, MNT_DETACH, PATIENCE, TEST_DIR, Cluster, Node, address_of, wait_until
+
+from .judge import Ledger
+
+TOPICFS = os.environ["TOPICFS"]
+MNT_FORCE = 1
+SECONDS = 60  # The deadline of a step that may need an election, or the end of a session.
+NEVER_MS = 10_000 * DAY_MS
+SETTINGS = {
+    "topicfs.journal.bytes": str(8 << 20),
+    "topicfs.http.listener": "none",  # The nodes share one address.
+    "offsets.topic.num.partitions": "1",
+    "transaction.state.log.num.partitions": "1",
+    "share.coordinator.state.topic.num.partitions": "1",
+    "log.retention.check.interval.ms": "300",
+    "log.cleaner.backoff.ms": "300",
+    "log.segment.delete.delay.ms": "0",
+}
+BACKUP = {"topicfs.backup.url": "{stored}/bucket", "topicfs.backup.interval.ms": "1000", "topicfs.backup.piece.bytes": "8000"}
+Command = list[str | Path]
+
+
+def require(words: str, condition: Callable[[], object]) -> None:
+    """Waits for the condition. An error counts as not yet, as it does for a Kafka client."""
+    errors = [""]
+
+    def holds() -> object:
+        try:
+            return condition()
+        except Failed as error:
+            errors.append(f" ({error})")
+            return False
+
+    if not wait_until(SECONDS, holds):
+        raise Failed(f"waits in vain until {words}{errors[-1]}")
+
+
+@dataclasses.dataclass
+class Topic:
+    name: str
+    is_compacted: bool
+    record_bytes: int
+    ledger: Ledger
+
+    @property
+    def segment_bytes(self) -> int:
+        return 80 * self.record_bytes
+
+    @property
+    def places(self) -> list[Place]:
+        return [(self.name, index) for index in range(len(self.ledger.partitions))]
+
+
+class World:
+    def __init__(self, home: Path, nodes: str, backup: str = "no", release: str = "no") -> None:
+        self.home, self.day = home, 0
+        self.cluster = Cluster(home, int(nodes), SETTINGS | (BACKUP if backup == "yes" else {}))
+        self.nodes = self.cluster.nodes
+        self.client = Client(self.cluster)
+        self.brokers = ",".join(address_of(node.number) for node in self.nodes)
+        self.topics: dict[str, Topic] = {}
+        self.programs: list[subprocess.Popen[bytes]] = []
+        self.client_mount = home / "client"
+        self.clock = {"LD_PRELOAD": str(TEST_DIR / "later.so"), "LATER": str(home / "later")}
+        (home / "later").write_bytes(bytes(8))
+        for node in self.nodes:
+            node.settings["topicfs.registry.listener"] = f"127.0.0.1:{8080 + node.number}"
+            node.environment = self.clock | {"LATER_BOOT": "yes"}
+            node.program = os.environ["TOPICFS_OLD"] if release == "yes" else TOPICFS
+
+    def close(self) -> None:
+        for program in self.programs:
+            program.kill()
+        # A forced unmount also ends the keeper of a mount, and the calls that wait there.
+        for mount in [self.client_mount, *(node.mount for node in self.nodes)]:
+            LIBC.umount2(bytes(mount), MNT_FORCE | MNT_DETACH)
+        self.cluster.kill()
+
+    def now_ms(self) -> int:
+        return int(kafka.now_ms()) + self.day * DAY_MS
+
+    def running(self) -> list[Node]:
+        return [node for node in self.nodes if node.process is not None]
+
+    def spawn(self, command: Command, **arguments: Any) -> subprocess.Popen[bytes]:
+        """Only such programs open the files of a mount, so that a call that hangs cannot stop the story."""
+        with (self.home / "programs.log").open("ab") as log:
+            defaults: dict[str, Any] = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": log, "bufsize": 0,
+                                        "env": os.environ | (self.clock if command[0] == TOPICFS else {})}
+            self.programs.append(program := subprocess.Popen(["setpriv", "--pdeathsig=KILL", *command], **defaults | arguments))
+        return program
+
+    def run(self, *command: str | Path) -> bytes:
+        program = self.spawn(list(command), stderr=subprocess.PIPE)
+        try:
+            output, said = program.communicate(timeout=SECONDS * PATIENCE)
+        except subprocess.TimeoutExpired as error:
+            raise Failed(f"{command[0]} does not end") from error
+        if program.returncode != 0:
+            raise Failed(f"ends with status {program.returncode}: {said[-400:]!r}")
+        return output
+
+    def mount_at(self, at: str, topic: Topic) -> Path:
+        """Takes a role in the topic's first partition. If no running node has it, any other will do."""
+        if at != "client":
+            state = self.client.state_of((topic.name, 0))
+            roles = {"leader": {state["LeaderId"]}, "follower": set(state["ReplicaNodes"]) - {state["LeaderId"]},
+                     "no-replica": {node.number for node in self.nodes} - set(state["ReplicaNodes"])}
+            return max(self.running(), key=lambda node: node.number in roles[at]).mount
+        if self.client_mount.name not in os.listdir(self.home):
+            self.client_mount.mkdir()
+            self.spawn([TOPICFS, "mount", "-f", "-o", "write,registry=http://127.0.0.1:8081", self.brokers, self.client_mount])
+            require("topicfs mount has started", self.client_mount.is_mount)
+        return self.client_mount
+
+    def create_topic(self, name: str, replicas: list[int], partitions: int, settings: dict[str, object]) -> None:
+        topic = {"Name": name, "NumPartitions": -1, "ReplicationFactor": -1,
+                 "Assignments": [{"PartitionIndex": index, "BrokerIds": replicas[index:] + replicas[:index]} for index in range(partitions)],
+                 "Configs": [{"Name": key, "Value": str(value)} for key, value in settings.items()]}
+        self.administer("create_topics", 7, Topics=[topic])
+        self.client.refreshed = 0
+        require(f"{name} has a leader", lambda: self.client.state_of((name, 0))["LeaderId"] > 0)
+
+    def administer(self, request: str, version: int, **fields: object) -> None:
+        self.client.insist(self.client.informant.number, request, version, fields)
+
+    def configure(self, topic: Topic, key: str, value: object) -> None:
+        """Returns when each running node has the value."""
+        resource = {"ResourceType": 2, "ResourceName": topic.name}
+        self.administer("incremental_alter_configs", 0, Resources=[resource | {"Configs": [{"Name": key, "Value": str(value)}]}])
+        asked = {"Resources": [resource | {"ConfigurationKeys": [key]}]}
+        for node in self.running():
+            require(f"node {node.number} has the new {key}", lambda: str(value) ==
+                    self.client.ask(node.number, "describe_configs", 1, asked)["Results"][0]["Configs"][0]["Value"])
+
+    def offset_at(self, place: Place, time: int) -> int:
+        asked = {"ReplicaId": -1, "Topics": [{"Name": place[0], "Partitions": [{"PartitionIndex": place[1], "Timestamp": time}]}]}
+        return int(self.client.insist(place, "list_offsets", 5, asked)["Topics"][0]["Partitions"][0]["Offset"])
+
+    def replicas_of(self, place: Place) -> list[int]:
+        return list(self.client.state_of(place)["ReplicaNodes"])
+
+    def settle(self) -> None:
+        """Waits as an operator does between two steps."""
+        numbers = {node.number for node in self.running()}
+
+        def is_settled(node: Node) -> bool:
+            assert node.runs(), f"node {node.number} has ended: {node.lines()[-3:]}"
+            answer = self.client.ask_node(node.number, "metadata", 1, {"Topics": None})
+            states = {(topic["Name"], part["PartitionIndex"]): part for topic in answer["Topics"] for part in topic["Partitions"]}
+            return (numbers <= {broker["NodeId"] for broker in answer["Brokers"]}
+                    and all(place in states for topic in self.topics.values() for place in topic.places)
+                    and all(state["LeaderId"] in numbers and set(state["IsrNodes"]) == numbers & set(state["ReplicaNodes"])
+                            for state in states.values()))
+
+        require("the running replicas are in sync", lambda: all(map(is_settled, self.running())))
+        self.client.informant, self.client.refreshed = self.running()[-1], 0
