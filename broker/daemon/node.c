@@ -78,7 +78,7 @@ static void node_reset(struct node *node)
                           .http = node->http,
                           .registry_refusal_is_reported = node->registry_refusal_is_reported,
                           .mounter = node->mounter,
-                          .notifier = node->notifier,
+                          .toucher = node->toucher,
                           .pid_file_written = node->pid_file_written,
                           .mount_is_left = node->mount_is_left};
 }
@@ -110,10 +110,10 @@ static void process_end(struct node *node)
                node->settings->mount_point);
     http_port_close(node->http);
     inspector_stop();
-    /* Not even SIGKILL ends the notifier within a request that this node has left unanswered. The
+    /* Not even SIGKILL ends the toucher within a request that this node has left unanswered. The
      * mounter answers it once it keeps the mount. */
     mounter_free(node->mounter, node->gives_way);
-    notifier_free(node->notifier);
+    toucher_free(node->toucher);
     report_output_flush();
     if (node->pid_file_written)
         (void)unlink(node->settings->pid_file);

@@ -35,7 +35,7 @@
 #include "fs/door/door.h"
 #include "fs/kernel/mount.h"
 #include "fs/kernel/mounter.h"
-#include "fs/kinds/records/notifier.h"
+#include "fs/process/toucher.h"
 #include "net/listener.h"
 #include "partition/producer_expiry.h"
 #include "replicate/engine/engine.h"
@@ -88,8 +88,8 @@ struct node {
     struct core core;
     struct catalog_listener told[ENDPOINTS_MAX]; /* To clients, by each listener. */
     struct partition_reporter reporter;
-    struct mounter *mounter;   /* NULL: nothing is mounted. */
-    struct notifier *notifier; /* NULL: without -o inotify=on. */
+    struct mounter *mounter; /* NULL: nothing is mounted. */
+    struct toucher *toucher; /* NULL: the node does not mount. */
     struct mount *mount;
     struct files_door *files;
     struct http_port *http;

@@ -38,7 +38,7 @@ static enum error mount_begin(struct node *node, struct failure *failure)
     struct mount_settings mount = {
         .path = settings->mount_point,
         .mounter = node->mounter,
-        .notifier = node->notifier,
+        .toucher = node->toucher,
         .data_directory = settings->data_directory,
         .earlier_data = settings->earlier_data,
         .keep_ms = config_node_number(settings->config, "topicfs.mount.keep.ms"),
@@ -143,7 +143,7 @@ enum error node_mount_prepare(struct node *node)
     if (error == ERROR_NONE && mounts)
         error = mounter_new(&node->mounter, &node->failure);
     if (error == ERROR_NONE && mounts)
-        error = notifier_new(settings->mount_point, &node->notifier, &node->failure);
+        error = toucher_new(&node->toucher, &node->failure);
     return error;
 }
 

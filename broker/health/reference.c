@@ -413,6 +413,9 @@ static const struct entry reports[] = {
      "cannot be opened or mounting is not permitted; the line says what is needed. In a container "
      "that was not given /dev/fuse this is only a notice, and the health stays ok. From "
      "topicfs-mount(1), this report means that a mount in the background has failed: mount again."},
+    {"not_notifying",
+     "Programs that wait with inotify may miss the records of Kafka clients and other nodes. "
+     "Reading works as usual. The line says which files are affected, and what to do."},
     {"not_unmounted", "The node has ended and its mount could not be removed; the line has the "
                       "command that does it."},
     {"password_shadowed",

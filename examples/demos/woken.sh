@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A program sleeps until a shell appends a record. With the mount option inotify=on, Kafka clients wake it, too.
+# A program sleeps until a shell appends a record. Kafka clients wake it, too.
 set -e && cd "${1:-/mnt/kafka}"
 
 mkdir bell

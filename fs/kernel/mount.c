@@ -12,6 +12,7 @@
 #include "base/thread.h"
 #include "fs/kernel/device.h"
 #include "fs/kernel/keeper.h"
+#include "fs/kernel/mount_notifier.h"
 #include "fs/kernel/mounter.h"
 #include "fs/kernel/ops.h"
 #include "fs/kernel/receivers.h"
@@ -162,8 +163,8 @@ static enum error workers_start(struct mount *mount, struct failure *failure)
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
     mount->tree.receivers = &mount->receivers;
-    bool has_started = kinds_start(&mount->tree, mount->settings.notifier) == ERROR_NONE &&
-                       workers_grow(mount, mount->settings.threads);
+    bool has_started =
+        kinds_start(&mount->tree) == ERROR_NONE && workers_grow(mount, mount->settings.threads);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return has_started ? ERROR_NONE
                        : failure_at(failure, ERROR_OUT_OF_MEMORY, "start a mount thread");
@@ -344,9 +345,11 @@ static enum error keep_begin(struct mount *mount, int asked, struct failure *fai
     struct slice request;
     struct fuse_buf buffer = {.mem = NULL};
     struct tree *tree = &mount->tree;
-    if (tree->kept == NULL)
+    if (tree->kept == NULL) {
+        mount_notifier_start(&mount->settings, tree);
         return mounter_keep(mount->settings.mounter, &(struct mount_keeping){.ledger = -1},
                             failure);
+    }
     bool is_resumed = !slice_is_null(kept_first_request_left(tree->kept));
     int device = fuse_session_fd(mount->session);
     enum error error = first_request_take(mount, &request, &buffer);
@@ -369,6 +372,7 @@ static enum error keep_begin(struct mount *mount, int asked, struct failure *fai
         splice_resume(tree);
         ledger_left_each(kept_ledger(tree->kept), KEPT_POLL, poll_wake, &device);
     }
+    mount_notifier_start(&mount->settings, tree);
     kinds_settle(tree); /* The request is gone with it. */
     free(buffer.mem);
     if (is_resumed && asks_again)

@@ -13,14 +13,14 @@
 struct broker;
 struct mount;
 struct mounter;
-struct notifier;
+struct toucher;
 
 enum { MOUNT_THREADS_DEFAULT = 2 };
 
 struct mount_settings {
     const char *path;           /* Absolute, of an existing directory. */
     struct mounter *mounter;    /* Outlives the mount. */
-    struct notifier *notifier;  /* The same; NULL: without -o inotify=on. */
+    struct toucher *toucher;    /* The same; NULL: watchers are not notified. */
     const char *data_directory; /* The node's: with the path it says whose mount this is. */
     bool earlier_data;          /* Release 0.1 made that directory. */
     int64_t keep_ms;            /* topicfs.mount.keep.ms. */

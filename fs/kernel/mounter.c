@@ -6,6 +6,7 @@
 #include "base/report.h"
 #include "fs/kernel/fuse.h"
 #include "fs/kernel/keeper.h"
+#include "fs/kernel/mount_copy.h"
 #include "fs/kernel/mount_point.h"
 #include "fs/kernel/mount_refusal.h"
 #include "fs/process/companion.h"
@@ -24,7 +25,14 @@ struct mounter {
     bool says_end; /* See duty.reports_kill. */
 };
 
-enum message_kind { MESSAGE_MOUNT, MESSAGE_KEEP, MESSAGE_LEAVE, MESSAGE_UNMOUNT, MESSAGE_END };
+enum message_kind {
+    MESSAGE_MOUNT,
+    MESSAGE_KEEP,
+    MESSAGE_LEAVE,
+    MESSAGE_UNMOUNT,
+    MESSAGE_END,
+    MESSAGE_COPY
+};
 
 /* A keeping's ledger comes with it. */
 struct message {
@@ -224,6 +232,15 @@ static bool order_wait(const struct duty *duty, int socket)
     }
 }
 
+static void copy_give(const struct duty *duty, int socket)
+{
+    const struct failure none = {0};
+    int copy = mount_copy_open(duty->point, duty->keeper.mount.read_only);
+    /* If the node has gone, the next receive tells. */
+    (void)parcel_send(socket, &none, sizeof none, (const int[]){copy, -1, -1});
+    file_close(&copy);
+}
+
 static void mounter_run(int socket, const void *context)
 {
     struct message message;
@@ -232,6 +249,10 @@ static void mounter_run(int socket, const void *context)
     (void)context;
     fuse_set_log_func(log_drop);
     while (order_wait(&duty, socket) && parcel_receive(socket, &message, sizeof message, files)) {
+        if (message.kind == MESSAGE_COPY) {
+            copy_give(&duty, socket);
+            continue;
+        }
         struct failure failure = {0};
         enum error error = carry_out(&duty, &message, files[0], &failure);
         bool gives = error == ERROR_NONE && message.kind == MESSAGE_MOUNT;
@@ -313,6 +334,13 @@ enum error mounter_keep(struct mounter *mounter, const struct mount_keeping *kee
     int none[PARCEL_FILES_MAX];
     const struct message message = {.kind = MESSAGE_KEEP, .keeping = *keeping};
     return order(mounter, &message, keeping->ledger, none, failure);
+}
+
+int mounter_copy(struct mounter *mounter)
+{
+    int files[PARCEL_FILES_MAX] = {-1, -1, -1};
+    const struct message message = {.kind = MESSAGE_COPY};
+    return order(mounter, &message, -1, files, NULL) == ERROR_NONE ? files[0] : -1;
 }
 
 enum error mounter_unmount(struct mounter *mounter, struct failure *failure)

@@ -62,6 +62,9 @@ enum error mounter_mount(struct mounter *mounter, const struct mount_order *orde
 enum error mounter_keep(struct mounter *mounter, const struct mount_keeping *keeping,
                         struct failure *failure);
 
+/* mount_copy_open for the last mount. The descriptor is the caller's to close. */
+int mounter_copy(struct mounter *mounter);
+
 /* Takes the last mount off its path, also when files in it are open. */
 enum error mounter_unmount(struct mounter *mounter, struct failure *failure);
 

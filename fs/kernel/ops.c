@@ -7,6 +7,7 @@
 #include "fs/kernel/receivers.h"
 #include "fs/kernel/request_buffers.h"
 #include "fs/kernel/splice.h"
+#include "fs/kinds/kinds.h"
 #include "fs/process/writer.h"
 #include "fs/tree/activity.h"
 #include "fs/tree/own_inode.h"
@@ -126,9 +127,14 @@ static void describe_entry(struct tree *tree, struct inode *inode, const struct 
 void ops_entry_of(struct node_op *op, struct fuse_entry_param *ret_entry)
 {
     describe_entry(op->op.tree, op->found, &op->found_stat, ret_entry);
-    /* Readers use this inode through fstat(2), and would get the notifier's older size. */
-    if (op->by_notifier)
-        ret_entry->attr_timeout = 0;
+    atomic_fetch_add(&op->found->look_ups, 1); /* The kernel may forget it at once. */
+    if (!notifier_follows(op->op.tree, op->found))
+        return;
+    if (!op->op.inside)
+        monitor_enter(op->op.tree->monitor);
+    notifier_note_entry(op->op.tree, op->found, &ret_entry->attr);
+    if (!op->op.inside)
+        monitor_leave(op->op.tree->monitor);
 }
 
 static bool reply_entry(struct op *op)
@@ -144,7 +150,6 @@ static bool reply_entry(struct op *op)
     struct fuse_entry_param entry;
     ops_entry_of(node, &entry);
     node->found = NULL;
-    atomic_fetch_add(&found->look_ups, 1); /* The kernel may forget it at once. */
     bool taken = fuse_reply_entry(op->fuse, &entry) == 0;
     if (!taken)
         ops_take_back(op, found);
@@ -166,6 +171,10 @@ static bool reply_lookup(struct op *op)
 
 static void ops_lookup(fuse_req_t request, fuse_ino_t parent, const char *name)
 {
+    if (ops_is_by_toucher(request)) {
+        ops_toucher_lookup(request, parent, name);
+        return;
+    }
     struct node_op *op = name_op(request, parent, name, NULL, reply_lookup);
     if (op == NULL)
         return;
@@ -372,8 +381,10 @@ static void reply_entries(fuse_req_t request, struct tree *tree, struct open_fil
                 inode_unref(&tree->inodes, inode_of(tree, entry.ino), 1);
             break;
         }
-        if (entry.ino != 0)
+        if (entry.ino != 0) {
             atomic_fetch_add(&inode_of(tree, entry.ino)->look_ups, 1);
+            notifier_note_entry(tree, inode_of(tree, entry.ino), &entry.attr);
+        }
         used += needed;
     }
     if (enters)

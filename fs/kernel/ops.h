@@ -28,6 +28,11 @@ void ops_fill_refused(struct fuse_lowlevel_ops *ops);
 void ops_fill_numbers(struct fuse_lowlevel_ops *ops);
 void ops_fill_xattr(struct fuse_lowlevel_ops *ops);
 
+/* fs/kernel/ops_toucher.c */
+bool ops_is_by_toucher(fuse_req_t request);
+void ops_toucher_lookup(fuse_req_t request, fuse_ino_t parent, const char *name);
+void ops_toucher_setattr(fuse_req_t request, fuse_ino_t number);
+
 extern const struct kernel_ops libfuse_ops; /* fs/kernel/libfuse_ops.c */
 
 static inline struct tree *tree_of(fuse_req_t request)
@@ -53,8 +58,8 @@ void ops_refuse(fuse_req_t request, fuse_ino_t number, const char *verb, const c
 void ops_forget_inode(struct op *op, struct inode *inode);
 void ops_take_back(struct op *op, struct inode *inode);
 
-/* Fills the attributes and timeouts of a reply from op->found; its reference goes to the kernel
- * when the reply is taken. */
+/* Fills the attributes and timeouts of a reply from op->found, and counts the look-up. Its
+ * reference goes to the kernel when the reply is taken. */
 void ops_entry_of(struct node_op *op, struct fuse_entry_param *ret_entry);
 
 /* Waits for the releases that came before this request, if one of them may store something that

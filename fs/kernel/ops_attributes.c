@@ -4,6 +4,7 @@
 #include "fs/kernel/ops.h"
 
 #include "fs/kernel/splice.h"
+#include "fs/kinds/kinds.h"
 #include "fs/process/size_need.h"
 #include "fs/tree/held_inode.h"
 #include "handle/broker.h"
@@ -55,9 +56,11 @@ static bool reply_attributes(struct tree *tree, fuse_req_t request, const struct
         atomic_store(&file->end_told, (uint64_t)stat->st_size);
         file->seeks = true;
         file->has_lowered_size = true;
-    } else if (size_misleads(tree, inode, stat)) {
-        splice_withhold_size(tree, inode);
     }
+    if (file == NULL && size_misleads(tree, inode, stat))
+        splice_withhold_size(tree, inode);
+    else
+        notifier_note_size(tree, inode, (uint64_t)stat->st_size);
     return fuse_reply_attr(request, stat, attribute_seconds(tree, stat)) == 0;
 }
 
@@ -193,6 +196,10 @@ static void ops_setattr(fuse_req_t request, fuse_ino_t number, struct stat *want
     struct inode *inode = inode_of(tree, number);
     bool truncates = (to_set & FUSE_SET_ATTR_SIZE) != 0;
     const char *verb = truncates ? "truncate" : "setattr";
+    if (ops_is_by_toucher(request)) {
+        ops_toucher_setattr(request, number);
+        return;
+    }
     if (ops_forbidden(request, number, verb, truncates ? NEED_WRITE : NEED_SEE))
         return;
     /* A tool that copies a directory sets its time before its mode. chmod and mkdir -m do not. */

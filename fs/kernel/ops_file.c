@@ -5,6 +5,7 @@
 #include "fs/kernel/mistakes.h"
 #include "fs/kernel/receivers.h"
 #include "fs/kernel/splice.h"
+#include "fs/kinds/kinds.h"
 #include "fs/process/writer.h"
 #include "fs/tree/activity.h"
 #include "fs/tree/flock.h"
@@ -31,19 +32,23 @@ static void drop_file(struct op *op, struct open_file *file)
 {
     if (!op->inside)
         monitor_enter(op->tree->monitor);
+    open_file_hold(file);
     open_file_free(op->tree, file);
+    notifier_note_use(op->tree, file->inode);
+    open_file_release(op->tree, file);
     if (!op->inside)
         monitor_leave(op->tree->monitor);
 }
 
-/* What the next program is to know of the file: inode and rules may change meanwhile. */
+/* Tells the notifier of the file, and the next program: inode and rules may change meanwhile. */
 static void open_keep(struct op *op, struct open_file *file)
 {
-    if (op->tree->kept == NULL)
+    if (op->tree->kept == NULL && !notifier_follows(op->tree, file->inode))
         return;
     if (!op->inside)
         monitor_enter(op->tree->monitor);
     kept_open(op->tree, file);
+    notifier_note_use(op->tree, file->inode);
     if (!op->inside)
         monitor_leave(op->tree->monitor);
 }
@@ -146,7 +151,6 @@ static bool reply_create(struct op *op)
         struct fuse_file_info info;
         ops_entry_of(node, &entry);
         open_info(node, &info);
-        atomic_fetch_add(&found->look_ups, 1);
         taken = fuse_reply_create(op->fuse, &entry, &info) == 0;
         if (!taken)
             atomic_fetch_sub(&found->look_ups, 1);
@@ -217,6 +221,8 @@ static void ops_read(fuse_req_t request, fuse_ino_t number, size_t size, off_t p
         return;
     }
     splice_note_use(tree, file);
+    if (io.for_page_cache)
+        notifier_note_pages(tree, file->inode);
     io.needs_all = read_needs_all(file, position, io.for_page_cache);
     activity_begin_file(tree, request, file);
     if (file->ops->read == NULL)
@@ -330,6 +336,7 @@ static void ops_release(fuse_req_t request, fuse_ino_t number, struct fuse_file_
     if (file->inode->class->is_selection) /* It may have been open when its turn came. */
         prune_later(tree, file->inode);
     open_file_free(tree, file);
+    notifier_note_use(tree, file->inode);
     monitor_leave(tree->monitor);
     (void)fuse_reply_err(request, 0);
     open_file_release_outside(tree, file);

@@ -2,6 +2,8 @@
 /* What the kernel calls inodes and open files by, and how it forgets them. */
 #include "fs/kernel/ops.h"
 
+#include "fs/kinds/kinds.h"
+
 struct inode *inode_of(struct tree *tree, fuse_ino_t number)
 {
     if (number == FUSE_ROOT_ID)
@@ -56,6 +58,7 @@ static void ops_forget(fuse_req_t request, fuse_ino_t number, uint64_t count)
     struct tree *tree = tree_of(request);
     monitor_enter(tree->monitor);
     forget(tree, number, count);
+    notifier_note_forget(tree, number);
     monitor_leave(tree->monitor);
     fuse_reply_none(request);
 }
@@ -64,8 +67,10 @@ static void ops_forget_multi(fuse_req_t request, size_t count, struct fuse_forge
 {
     struct tree *tree = tree_of(request);
     monitor_enter(tree->monitor);
-    for (size_t i = 0; i < count; i++)
+    for (size_t i = 0; i < count; i++) {
         forget(tree, forgets[i].ino, forgets[i].nlookup);
+        notifier_note_forget(tree, forgets[i].ino);
+    }
     monitor_leave(tree->monitor);
     fuse_reply_none(request);
 }

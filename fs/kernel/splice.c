@@ -5,8 +5,6 @@
 #include "fs/kernel/ops.h"
 #include "fs/process/writer.h"
 
-#define STREAM_SIZE (UINT64_C(1) << 60)
-
 bool inode_is_stream(const struct inode *inode)
 {
     const struct file_ops *ops = inode->class->file;

@@ -15,6 +15,8 @@
 
 #include "fs/tree/tree.h"
 
+#define STREAM_SIZE (UINT64_C(1) << 60)
+
 /* Whether a read waits for the next record, or takes it. */
 bool inode_is_stream(const struct inode *inode);
 

@@ -10,7 +10,6 @@
 #include "fs/kinds/keys/keys.h"
 #include "fs/kinds/records/append.h"
 #include "fs/kinds/records/growth.h"
-#include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/reason.h"
 #include "fs/kinds/schemas/schemas.h"
@@ -103,11 +102,10 @@ void kinds_settle(struct tree *tree)
     monitor_leave(tree->monitor);
 }
 
-enum error kinds_start(struct tree *tree, struct notifier *notifier)
+enum error kinds_start(struct tree *tree)
 {
     monitor_enter(tree->monitor);
     tree_can(tree)->writes_prepare(tree);
-    notifier_start(notifier, tree);
     monitor_leave(tree->monitor);
     return growth_start(tree);
 }
@@ -115,7 +113,7 @@ enum error kinds_start(struct tree *tree, struct notifier *notifier)
 void kinds_stop(struct tree *tree)
 {
     monitor_enter(tree->monitor);
-    notifier_stop(tree->kinds->notifier);
+    notifier_stop(tree);
     monitor_leave(tree->monitor);
     growth_stop(tree);
 }
@@ -138,6 +136,7 @@ void kinds_close(struct tree *tree)
     ASSERT(list_empty(&tree->parked));
     while (!list_empty(&tree->open_files))
         open_file_free(tree, container_of(tree->open_files.next, struct open_file, link));
+    notifier_close(tree);
     keys_close(tree);
     recent_clear(&tree->kinds->recent);
     tables_close(tree);

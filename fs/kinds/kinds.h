@@ -10,10 +10,9 @@
 #include "fs/kinds/all/passed.h"
 #include "fs/kinds/all/search_file.h"
 #include "fs/kinds/derived/cache.h"
+#include "fs/kinds/records/notifier.h"
 #include "fs/kinds/work/queue_access.h"
 #include "fs/tree/tree.h"
-
-struct notifier;
 
 /* Every kind of open file; ended by NULL. tests/mount/kinds.sh tries each. */
 extern const struct file_ops *const file_kinds[];
@@ -31,9 +30,9 @@ enum error kinds_resume(struct tree *tree);
 /* The hand-over store is this program's from now on, and unfinished appends go on. */
 void kinds_settle(struct tree *tree);
 
-/* Starts and stops the work in the background. `notifier` may be NULL. Outside the monitor, while
+/* Starts and stops the work in the background. Outside the monitor, while
  * requests are answered. */
-enum error kinds_start(struct tree *tree, struct notifier *notifier);
+enum error kinds_start(struct tree *tree);
 void kinds_stop(struct tree *tree);
 
 /* No program follows: unended lines become records while the partitions still take them. Outside

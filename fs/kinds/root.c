@@ -5,7 +5,6 @@
 #include "fs/kinds/directories.h"
 #include "fs/kinds/groups/groups.h"
 #include "fs/kinds/records/leader_stats.h"
-#include "fs/kinds/records/notifier.h"
 #include "fs/kinds/schemas/schemas.h"
 #include "fs/kinds/status/status.h"
 #include "fs/kinds/transactions/tx.h"
@@ -91,13 +90,6 @@ static void root_lookup(struct node_op *op)
     }
     if (fixed_lookup(op, entries))
         return;
-    struct inode *replaced =
-        notifier_is_own_name(op->name) ? notifier_inode_named(op->op.tree, op->name) : NULL;
-    if (replaced != NULL) {
-        op->by_notifier = true;
-        node_op_found(op, inode_ref(replaced));
-        return;
-    }
     char name[FILE_NAME_BYTES_MAX + 1];
     if (topic_named(op->op.tree, op->name) == NULL && name_to_topic(op->name, name))
         node_op_refresh(op, FOREIGN_TOPIC, slice_of(name), REFRESH_ALWAYS, topic_lookup);

@@ -121,7 +121,6 @@ struct node_op {
     pid_t process;                   /* For open_file.process. */
     const struct inode_class *makes; /* See partition_make. */
     bool by_maker;                   /* See restore_is_by_maker. */
-    bool by_notifier;                /* A look-up of a replaced inode by its unlisted name. */
     bool only_checks;       /* store: says what it would be refused for, and changes nothing. */
     bool may_go_on;         /* The check is of a write(2): more may follow. */
     bool is_resolved;       /* store: the input is what the program before gave value_resolve. */

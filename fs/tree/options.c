@@ -41,8 +41,8 @@ static const struct option_row rows[] = {
     OPTION_FLAG("rmdir=empty", removes_empty_only, true),
     OPTION_FLAG("rmdir=any", removes_empty_only, false),
     OPTION_FLAG("nonempty", covers, true),
-    OPTION_FLAG("inotify=on", notifies, true),
-    OPTION_FLAG("inotify=off", notifies, false),
+    {"inotify=on", offsetof(struct mount_options, inotify), true, INOTIFY_ON},
+    {"inotify=off", offsetof(struct mount_options, inotify), true, INOTIFY_OFF},
     {"crlf=strip", offsetof(struct mount_options, carriage), true, CARRIAGE_STRIP},
     {"crlf=keep", offsetof(struct mount_options, carriage), true, CARRIAGE_KEEP},
 };

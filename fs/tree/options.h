@@ -15,6 +15,9 @@ enum carriage {
     CARRIAGE_KEEP,
 };
 
+/* By default, closed files get events only where that does no harm: see notifier_start. */
+enum inotify_option { INOTIFY_DEFAULT, INOTIFY_ON, INOTIFY_OFF };
+
 struct mount_options {
     int8_t acks;           /* acks=all|1|0: -1, 1, 0. What a write(2) waits for. Default all. */
     bool read_uncommitted; /* isolation=read_uncommitted. */
@@ -26,7 +29,7 @@ struct mount_options {
     bool root_squash; /* root_squash: access rules hold for the mount's owner and root, too. */
     bool removes_empty_only; /* rmdir=empty: a topic with records is not deleted by rmdir(2). */
     bool covers;             /* nonempty: mounted over whatever lies in the directory. */
-    bool notifies;           /* inotify=on: watchers hear of records of clients and other nodes. */
+    int8_t inotify;          /* inotify=on|off: enum inotify_option. */
     bool counts_sizes; /* sizes: stat(2) reads the records of a cluster that is not topicfs. */
     /* auto.offset.reset=error: a reader whose next record was deleted fails, and skips nothing. */
     bool fails_below_start;

@@ -56,6 +56,17 @@ enum kept_kind {
     KEPT_USER,    /* The name of the user for whom it was looked up, if each user has another. */
     KEPT_SCHEMAS, /* For `.decoded`: see schema_set_save. */
     KEPT_COUNT,   /* struct kept_count. */
+    KEPT_KNOWN = 100, /* struct kept_known. */
+};
+
+/* A file of records on which a program may have an inotify watch. */
+struct kept_known {
+    uint32_t size;
+    uint32_t generation;
+    uint8_t topic_id[16];
+    int32_t index; /* -1: all partitions. */
+    uint16_t is_selector;
+    uint16_t was_read;
 };
 
 struct kept_inode {

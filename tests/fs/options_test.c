@@ -29,7 +29,7 @@ static void every_option_is_read(void **state)
                      ERROR_NONE);
     assert_true(options.removes_empty_only);
     assert_true(options.covers);
-    assert_true(options.notifies);
+    assert_int_equal(options.inotify, INOTIFY_ON);
 
     assert_int_equal(mount_options_parse("acks=all,rw,cache_size=3g", &options, NULL), ERROR_NONE);
     assert_int_equal(options.cache_bytes, INT64_C(3) << 30);

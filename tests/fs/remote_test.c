@@ -69,34 +69,6 @@ static void an_answer_from_before_a_write_is_not_fresh(void **state)
     elsewhere_end(&e);
 }
 
-/* Otherwise a reader's fstat(2) in the same clock tick would miss a write. */
-static void the_kernel_keeps_no_size_from_the_notifiers_look_up(void **state)
-{
-    struct elsewhere e;
-    struct fuse_file_info info;
-    fuse_ino_t node;
-    char name[32];
-    fixture_topic(*state, "orders", 1);
-    elsewhere_start(&e, *state, "timeo=5");
-    assert_int_equal(kernel_path(&e.kernel, "orders/0", &node), 0);
-    assert_int_equal(kernel_open(&e.kernel, node, O_RDONLY, &info), 0);
-    struct inode *inode = inode_of(&e.kernel.tree, node);
-    inode->replaced = true;
-    (void)snprintf(name, sizeof name, ".replaced-%llu", (unsigned long long)inode->generation);
-
-    struct fuse_req *request = request_new(&e.kernel);
-    e.kernel.ops.lookup(request, FUSE_ROOT_ID, name);
-    assert_int_equal(request_finish(request), 0);
-    assert_int_equal(request->entry.ino, node);
-    assert_true(request->entry.attr_timeout == 0);
-
-    request_free(request);
-    kernel_release(&e.kernel, node, &info);
-    kernel_forget(&e.kernel, node);
-    kernel_forget(&e.kernel, node);
-    elsewhere_end(&e);
-}
-
 struct followers_report {
     struct timer timer;
     struct partition *partition;
@@ -260,7 +232,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WITH_BROKER(sizes_are_the_leaders),
         WITH_BROKER(an_answer_from_before_a_write_is_not_fresh),
-        WITH_BROKER(the_kernel_keeps_no_size_from_the_notifiers_look_up),
         WITH_BROKER(the_size_waits_until_a_new_leader_knows_its_end),
         WITH_BROKER(answers_from_two_epochs_move_no_position),
         WITH_BROKER(many_partitions_are_one_question),

@@ -4,7 +4,6 @@
 . "$(dirname "$0")/../harness.sh"
 needs kcat python3
 
-node_options=(-o inotify=on)
 start_node log.segment.bytes=1048576 log.retention.check.interval.ms=200 log.initial.task.delay.ms=200 \
     log.segment.delete.delay.ms=0
 cd "$MOUNT" || exit 1
@@ -44,26 +43,6 @@ if command -v inotifywait > /dev/null; then
     wait $notified
     check 'a change of times wakes who watches' grep -q 'MODIFY\|ATTRIB' "$TEST_DIR/notified"
 fi
-
-# With -o inotify=on records of clients wake who watches the file or its directory.
-mkdir watched
-python3 - << 'PYTHON' &
-import ctypes, os, struct
-libc, modified = ctypes.CDLL(None), 2
-watcher = libc.inotify_init()
-left = {libc.inotify_add_watch(watcher, path, modified) for path in (b"watched/0", b"watched")}
-while left:
-    events = os.read(watcher, 4096)
-    while events:
-        watch, _, _, size = struct.unpack_from("iIII", events)
-        left.discard(watch)
-        events = events[16 + size:]
-PYTHON
-watcher=$!
-is_notified() { echo 'from a client' | produce watched 0 && ! kill -0 $watcher 2> /dev/null; }
-wait_for 20 is_notified || kill $watcher
-wait $watcher
-check_equal 'inotify tells of what a Kafka client produces' 0 $?
 
 # Retention: five segments come and most go while the followers read.
 size_before=$(stat -c %s web/0)

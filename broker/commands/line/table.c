@@ -19,6 +19,7 @@
 /* clang-format off */
 #define ANY_MOUNT                                                                                  \
     "acks=all,acks=1,acks=0,timeo=,isolation=read_committed,isolation=read_uncommitted,ro,"        \
+    "inotify=on,inotify=off," \
     "internal=show,internal=hide,allow_other,noallow_other,crlf=strip,crlf=keep,rmdir=any,"        \
     "rmdir=empty,cache_size="
 #define ACCEPT(list)                                                                               \
@@ -46,7 +47,7 @@ const struct option_row option_rows[OPTION_COUNT] = {
     [OPTION_OVERRIDE] = {"override", "KEY=VALUE", .offer = OFFER_KEYS,
         .help = "Set one configuration key, over the file's"},
     [OPTION_NODE_MOUNT] = {"options", "OPTION,...", .letter = 'o',
-        .hints = ANY_MOUNT ",inotify=on,inotify=off,nonempty,root_squash,no_root_squash",
+        .hints = ANY_MOUNT ",nonempty,root_squash,no_root_squash",
         .help = "Set options of the mount"},
     [OPTION_NO_MOUNT] = {"no-mount", .help = "Serve the Kafka port only"},
     [OPTION_CONTAINER] = {"container",

@@ -16,7 +16,7 @@ static const char *const libfuse_names[] = {"allow_root", "auto_unmount", "defau
                                             "sync",       "dirsync",      "noatime",
                                             NULL};
 static const char *const without_effect[] = {"fsname=", "subtype=", "user=", "fg", NULL};
-static const char *const only_for_nodes[] = {"root_squash", "inotify=on", NULL};
+static const char *const only_for_nodes[] = {"root_squash", NULL};
 
 struct parsing {
     struct command *command;

@@ -10,6 +10,7 @@
 #include "daemon/control.h"
 #include "fs/kernel/mount.h"
 #include "fs/process/inspector.h"
+#include "fs/process/toucher.h"
 #include "handle/broker.h"
 #include "registry/remote/remote.h"
 #include "transport/peer.h"
@@ -35,6 +36,7 @@ struct life {
     char path[PATH_MAX];
     bool ignores_hangup;
     struct mounter *mounter;
+    struct toucher *toucher;
     struct control control;
     struct control_call control_end;
     struct client_link link;
@@ -141,6 +143,8 @@ static enum error companions_start(struct life *life, struct failure *failure)
         !life->command->options.read_only || !life->command->options.counts_sizes, failure);
     if (error == ERROR_NONE)
         error = mounter_new(&life->mounter, failure);
+    if (error == ERROR_NONE)
+        error = toucher_new(&life->toucher, failure);
     if (error == ERROR_NONE && !remote_properties_run_programs(life->properties))
         error = confine_rights(failure);
     return error;
@@ -205,6 +209,7 @@ static enum error mount_begin(struct life *life, struct failure *failure)
         (uint32_t)resources_threads(resources_of_process(), 1, MOUNT_THREADS_DEFAULT);
     const struct mount_settings settings = {.path = life->path,
                                             .mounter = life->mounter,
+                                            .toucher = life->toucher,
                                             .options = life->command->options,
                                             .source = life->properties->source,
                                             .fuse_options = life->command->fuse_options,
@@ -349,5 +354,6 @@ enum error life_run(const struct command *command, const struct remote_propertie
         error = run_with_control(&life, failure);
     inspector_stop();
     mounter_free(life.mounter, false);
+    toucher_free(life.toucher);
     return error;
 }

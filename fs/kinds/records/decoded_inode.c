@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The positions in a file of `.decoded` hold for the schemas of its inode only. */
-#include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/schema_choice.h"
 #include "fs/kinds/records/schema_fetch.h"
@@ -36,7 +35,6 @@ static enum error renew(struct tree *tree, struct inode **inode)
     if (fresh == NULL)
         return ERROR_OUT_OF_MEMORY;
     topic_state_of(topic_around(old))->renewals += old->holder == 0;
-    notifier_wake(tree->kinds->notifier);
     inode_unref(&tree->inodes, old, 1);
     *inode = fresh;
     return ERROR_NONE;
@@ -70,7 +68,7 @@ static void check_cancel(void *state)
 void decoded_inode_check(struct node_op *op, void (*found)(struct node_op *op))
 {
     static const struct op_state_class class = {sizeof(struct check), check_cancel, NULL};
-    if (!format_is_decoded(op->found->class->format) || op->by_notifier ||
+    if (!format_is_decoded(op->found->class->format) ||
         schema_set_is_empty(&records_of(op->found)->schemas)) {
         found(op);
         return;

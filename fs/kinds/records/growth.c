@@ -126,6 +126,17 @@ bool growth_defers(struct op *op)
     return true;
 }
 
+bool growth_is_telling(const struct inode *inode)
+{
+    const struct inode_records *records = records_of(inode);
+    return records->has_pages && records->watched != NULL && records->watched->busy;
+}
+
+uint64_t growth_told_size(const struct inode *inode)
+{
+    return records_of(inode)->watched == NULL ? 0 : records_of(inode)->watched->told;
+}
+
 /* The last byte of a partition's text is a line end. */
 static void tell(const struct growth *growth, const struct watched *watched)
 {

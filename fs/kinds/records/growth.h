@@ -19,6 +19,7 @@
 #include "base/error.h"
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct growth;
 struct inode;
@@ -36,5 +37,10 @@ void growth_watch(struct tree *tree, struct inode *inode);
 /* Of a complete op whose answer states the size of op->sized. True: op_answer is called later, when
  * the kernel has been told. Inside the monitor. */
 bool growth_defers(struct op *op);
+
+/* Whether the kernel is being told a size just now, and the last one that it was told, or 0. Inside
+ * the monitor. */
+bool growth_is_telling(const struct inode *inode);
+uint64_t growth_told_size(const struct inode *inode);
 
 #endif

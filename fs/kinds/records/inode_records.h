@@ -58,11 +58,12 @@ struct inode_records {
     /* Files of `.decoded`: see schema_fetch.h. Any thread may use the set. */
     struct schema_set schemas;
 
-    /* See growth.h and notifier.h. Any thread may read the two flags. */
+    /* See growth.h and notifier.h. Any thread may use the atomic fields. */
     atomic_bool is_watched;
     atomic_bool has_pages; /* It was read through the page cache while watched. */
     struct watched *watched;
-    int64_t told_end;
+    _Atomic uint64_t stated_size; /* The size that the kernel got last. */
+    _Atomic int64_t paged_ms;     /* Monotonic: the last read for the page cache; 0: none. */
 };
 
 /* Files of one partition, of all partitions, and blobs have it. Any thread. */

@@ -1,234 +1,451 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Both sides of the socket between a node and the process that tells watchers of its files. */
+/* Decides when each file is touched, and answers the toucher. */
 #include "fs/kinds/records/notifier.h"
 
-#include "base/memory.h"
-#include "fs/kinds/records/topic_stat.h"
-#include "fs/process/capabilities.h"
-#include "fs/process/companion.h"
-#include "handle/broker.h"
+#include "base/report.h"
+#include "fs/formats/name.h"
+#include "fs/kinds/records/growth.h"
+#include "fs/kinds/records/known.h"
+#include "fs/kinds/records/partition_file.h"
+#include "fs/process/toucher.h"
+#include "fs/tree/kept.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <limits.h>
-#include <signal.h>
+#include <inttypes.h>
 #include <stdio.h>
-#include <string.h>
-#include <sys/prctl.h>
-#include <sys/socket.h>
-#include <unistd.h>
+#include <stdlib.h>
 
 enum {
-    LOOK_MS = 200,
-    FILES_MOST = 64, /* Told at a time; the others come next time. */
-    NAME_BYTES = 512,
-    /* Without a replica growth is not seen: watchers are woken at every fifth look. */
-    BLIND_LOOKS = 5,
+    /* Files that nobody reads get 200 touches a second, since mostly nobody watches them either. */
+    TURN_MS = 250,
+    TURN_TOUCHES = 50,
+    ALIAS_TOUCHES = 2, /* A touch by an alias costs as much as these. */
+    BUSY_RETRY_MS = 10,
+    PAGES_QUIET_MS = 20,
+    RESEND_MS = 1000,
+    ATTEMPTS_MAX = 120,
+    PATH_BYTES = 2048,
+    DIGITS_BYTES = 16,
 };
-
-#define REPLACED_PREFIX ".replaced-"
 
 struct notifier {
-    struct companion process;
-    struct tree *tree; /* NULL: it does not look. */
-    struct timer timer;
-    uint32_t looks;
+    struct known_set set;
+    struct toucher *toucher;
+    struct inode *aliases;         /* Referenced. */
+    struct list quick, slow, sent; /* struct known. */
+    struct list unseen; /* struct known_partition: a directory has no inode for it yet. */
+    struct timer quick_timer, turn_timer;
+    struct touches touches;
+    bool is_stopped;
 };
 
-/* ---- in the process ---- */
+static const struct inode_class aliases_class = {.name = "aliases", .mode = S_IFDIR | 0500};
 
-/* Whoever owns a file may set its time: no privilege is needed. */
-static void privileges_drop(void)
+static int64_t now_ms(struct tree *tree)
 {
-    if (!capabilities_keep(0) || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
-        _exit(1);
+    return executor_monotonic_ms(tree_executor(tree));
 }
 
-static void notifier_run(int socket, const void *context)
+static void timer_ensure(struct notifier *notifier, struct timer *timer, int64_t delay_ms)
 {
-    const char *mount_point = context;
-    privileges_drop();
-    for (;;) {
-        static const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT}, {.tv_nsec = UTIME_NOW}};
-        char name[NAME_BYTES], path[PATH_MAX + NAME_BYTES];
-        ssize_t got = recv(socket, name, sizeof name - 1, 0);
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got <= 0)
-            return;
-        name[got] = '\0';
-        (void)snprintf(path, sizeof path, "%s/%s", mount_point, name);
-        (void)utimensat(AT_FDCWD, path, times, 0); /* It may be deleted by now. */
+    if (!notifier->is_stopped && !timer_running(timer))
+        executor_timer_start(tree_executor(notifier->set.tree), timer, delay_ms);
+}
+
+/* ---- files that are due ---- */
+
+static void dequeue(struct known *known)
+{
+    list_remove(&known->queued);
+    known->is_sent = false;
+}
+
+static void enqueue(struct notifier *notifier, struct known *known, int64_t quick_ms)
+{
+    dequeue(known);
+    if (known->is_read) {
+        list_push(&notifier->quick, &known->queued);
+        timer_ensure(notifier, &notifier->quick_timer, quick_ms);
+    } else if (notifier->set.follows_closed) {
+        list_push(&notifier->slow, &known->queued);
+        timer_ensure(notifier, &notifier->turn_timer, TURN_MS);
     }
 }
 
-/* ---- in the node ---- */
-
-enum error notifier_new(const char *mount_point, struct notifier **ret_notifier,
-                        struct failure *failure)
+static bool ends_before(const struct known *known, int64_t offset)
 {
-    struct notifier *notifier = memory_allocate(sizeof *notifier);
-    if (notifier == NULL)
-        return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the process for inotify");
-    enum error error =
-        companion_start(&notifier->process, "topicfs-notify", notifier_run, mount_point, failure);
-    if (error != ERROR_NONE)
-        memory_free(notifier);
-    else
-        *ret_notifier = notifier;
-    return error;
+    return known->is_selector && known->index >= 0 && known->inode != NULL &&
+           records_of(known->inode)->view_to.offset > 0 &&
+           records_of(known->inode)->view_to.offset < offset;
 }
 
-void notifier_free(struct notifier *notifier)
+/* A touch that is under way covers the new records too, since its event is still to come. */
+static void files_enqueue(struct notifier *notifier, struct list *files, int64_t offset)
 {
-    if (notifier == NULL)
-        return;
-    (void)kill(notifier->process.process, SIGKILL); /* It may wait for a mount that stays. */
-    companion_end(&notifier->process);
-    memory_free(notifier);
+    list_for_each(link, files)
+    {
+        struct known *known = container_of(link, struct known, link);
+        if (list_empty(&known->queued) && !ends_before(known, offset))
+            enqueue(notifier, known, 0);
+    }
 }
 
-/* Where the partition ends for readers; -1: not known here. */
-static int64_t end_of(struct tree *tree, const struct catalog_topic *topic, uint32_t index)
+static void unseen_enqueue(struct notifier *notifier, struct known_partition *partition)
 {
-    struct source source;
-    source_glance(&source, tree, &topic->id, (int32_t)index);
-    return source_figure(&source, FIGURE_END_OFFSET);
+    if (notifier->set.follows_closed && list_empty(&partition->queued)) {
+        list_push(&notifier->unseen, &partition->queued);
+        timer_ensure(notifier, &notifier->turn_timer, TURN_MS);
+    }
 }
 
-/* What was told of a topic's partitions. False: out of memory. */
-static bool ends_make(struct tree *tree, struct inode *inode, const struct catalog_topic *topic)
+static void grown(struct end_watch *watch)
 {
-    if (topic_state_of(inode)->told_count == topic->partition_count)
-        return true;
-    int64_t *ends = memory_allocate_array(topic->partition_count, sizeof *ends);
-    if (ends == NULL)
+    struct known_partition *partition = container_of(watch, struct known_partition, watch);
+    struct notifier *notifier = container_of(partition->topic->set, struct notifier, set);
+    files_enqueue(notifier, &partition->files, watch->offset);
+    files_enqueue(notifier, &partition->topic->files, watch->offset);
+    unseen_enqueue(notifier, partition);
+}
+
+/* A touch would wait for a write. And after any answer with attributes, the kernel ignores the size
+ * from a request that began earlier: lseek(2) would get a wrong end, and sendfile(2) zeros. */
+static bool is_busy(struct tree *tree, const struct inode *inode)
+{
+    if (inode == NULL || inode->open_files == 0 || S_ISDIR(inode->class->mode) ||
+        inode->class->follows)
         return false;
-    for (uint32_t i = 0; i < topic->partition_count; i++)
-        ends[i] = i < topic_state_of(inode)->told_count ? topic_state_of(inode)->told_ends[i]
-                                                        : end_of(tree, topic, i);
-    memory_free(topic_state_of(inode)->told_ends);
-    topic_state_of(inode)->told_ends = ends;
-    topic_state_of(inode)->told_count = topic->partition_count;
-    return true;
-}
-
-/* False: the process has not caught up. */
-static bool tell(const struct notifier *notifier, const char *name)
-{
-    return send(notifier->process.socket, name, strlen(name), MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
-}
-
-/* Tells of those partitions that have grown, `left` at most; gives how many more may be told. */
-static int topic_look(struct notifier *notifier, struct inode *inode, int left)
-{
-    struct tree *tree = notifier->tree;
-    const struct catalog_topic *topic = inode_topic(tree, inode);
-    if (topic == NULL || !ends_make(tree, inode, topic))
-        return left;
-    for (uint32_t i = 0; i < topic->partition_count && left > 0; i++) {
-        char name[NAME_BYTES];
-        int64_t end = end_of(tree, topic, i);
-        if (end <= topic_state_of(inode)->told_ends[i])
-            continue;
-        (void)snprintf(name, sizeof name, "%s/%u", inode->file_name, i);
-        if (!tell(notifier, name))
-            return 0;
-        topic_state_of(inode)->told_ends[i] = end;
-        left--;
-    }
-    return left;
-}
-
-static const char *replaced_name(const struct inode *inode, char name[NAME_BYTES])
-{
-    (void)snprintf(name, NAME_BYTES, REPLACED_PREFIX "%llu", (unsigned long long)inode->generation);
-    return name;
-}
-
-bool notifier_is_own_name(const char *name)
-{
-    return strncmp(name, REPLACED_PREFIX, sizeof REPLACED_PREFIX - 1) == 0;
-}
-
-struct inode *notifier_inode_named(struct tree *tree, const char *name)
-{
-    list_for_each(link, &tree->open_files)
+    int64_t paged_ms = records_of(inode)->paged_ms;
+    if ((paged_ms != 0 && now_ms(tree) - paged_ms < PAGES_QUIET_MS) || growth_is_telling(inode))
+        return true;
+    list_for_each(link, &tree->parked)
     {
-        char own[NAME_BYTES];
-        struct inode *inode = container_of(link, struct open_file, link)->inode;
-        if (inode->replaced && strcmp(replaced_name(inode, own), name) == 0)
-            return inode;
+        if (container_of(link, struct op, link)->inode == inode)
+            return true;
     }
-    return NULL;
+    return false;
 }
 
-/* False: no replaced inode is being read. */
-static bool replaced_look(struct notifier *notifier)
+/* ---- sending ---- */
+
+/* Files for which the toucher has no room are sent again, like all whose touch does not arrive. */
+static void flush(struct notifier *notifier)
 {
-    struct tree *tree = notifier->tree;
-    bool found = false;
-    notifier->looks++;
-    list_for_each(link, &tree->open_files)
+    if (notifier->touches.size > 0 && !notifier->is_stopped &&
+        toucher_send(notifier->toucher, &notifier->touches) == ERROR_CLOSING) {
+        report(REPORT_WARNING, "not_notifying", "",
+               "reason=\"the process topicfs-notify was ended\" lost=\"inotify events\" "
+               "do=\"restart topicfs\"");
+        notifier_stop(notifier->set.tree);
+    }
+    notifier->touches.size = 0;
+}
+
+static void path_send(struct notifier *notifier, const struct inode *directory, const char *name)
+{
+    char path[PATH_BYTES];
+    size_t used = strlen(inode_path(directory, path, sizeof path));
+    (void)snprintf(path + used, sizeof path - used, "/%s", name);
+    while (!touches_add(&notifier->touches, path))
+        flush(notifier);
+}
+
+/* Returns the cost. The watchers of a directory hear only of touches by name. They get no selector
+ * that is closed, because they would take it for a partition. */
+static int file_send(struct notifier *notifier, struct known *known)
+{
+    struct known_set *set = &notifier->set;
+    const struct inode *inode = known->inode;
+    if (inode != NULL && !inode_alive(set->tree, inode))
+        return 0;
+    if (is_busy(set->tree, inode)) {
+        enqueue(notifier, known, BUSY_RETRY_MS);
+        return 1;
+    }
+    known->is_sent = true;
+    known->sent_ms = now_ms(set->tree);
+    list_push(&notifier->sent, &known->queued);
+    timer_ensure(notifier, &notifier->turn_timer, TURN_MS);
+    if (inode != NULL && (known->is_read || (known->has_name && !known->is_selector))) {
+        if (known_named(set, inode->parent->kernel_number, inode->file_name) == NULL)
+            known_take_name(set, known);
+        path_send(notifier, inode->parent, inode->file_name);
+        if (known->has_name)
+            return 1;
+    }
+    char alias[2 * sizeof known->number + 1];
+    (void)snprintf(alias, sizeof alias, "%" PRIx64, known->number);
+    path_send(notifier, notifier->aliases, alias);
+    return ALIAS_TOUCHES;
+}
+
+static int unseen_send(struct notifier *notifier, struct known_partition *partition)
+{
+    int cost = 0;
+    char name[DIGITS_BYTES];
+    (void)snprintf(name, sizeof name, "%d", partition->watch.index);
+    list_for_each(link, &partition->topic->directories)
     {
-        char name[NAME_BYTES];
-        const struct open_file *file = container_of(link, struct open_file, link);
-        struct inode *inode = file->inode;
-        const struct catalog_topic *topic =
-            inode->replaced && file->keeps_positions && inode_is_partition(inode)
-                ? inode_topic(tree, inode)
-                : NULL;
-        if (topic == NULL)
-            continue;
-        found = true;
-        int64_t end = end_of(tree, topic, (uint32_t)inode->index);
-        bool is_due =
-            end < 0 ? notifier->looks % BLIND_LOOKS == 0 : end != records_of(inode)->told_end;
-        if (is_due && tell(notifier, replaced_name(inode, name)))
-            records_of(inode)->told_end = end;
-    }
-    return found;
-}
-
-static void look_due(struct timer *timer)
-{
-    struct notifier *notifier = container_of(timer, struct notifier, timer);
-    const struct inode_table *table = &notifier->tree->inodes;
-    bool for_all = notifier->tree->options.notifies;
-    if (replaced_look(notifier) || for_all)
-        notifier_wake(notifier);
-    int left = for_all ? FILES_MOST : 0;
-    for (size_t i = 0; i < table->bucket_count && left > 0; i++) {
-        list_for_each(link, &table->buckets[i])
-        {
-            struct inode *inode = container_of(link, struct inode, bucket);
-            if (inode->class->scope == SCOPE_TOPIC && left > 0)
-                left = topic_look(notifier, inode, left);
+        const struct known *directory = container_of(link, struct known, link);
+        if (known_named(&notifier->set, directory->number, name) == NULL) {
+            path_send(notifier, directory->inode, name);
+            cost++;
         }
     }
+    return cost;
 }
 
-void notifier_wake(struct notifier *notifier)
+static void quick_due(struct timer *timer)
 {
-    if (notifier != NULL && !timer_running(&notifier->timer))
-        executor_timer_start(tree_executor(notifier->tree), &notifier->timer, LOOK_MS);
+    struct list due;
+    struct notifier *notifier = container_of(timer, struct notifier, quick_timer);
+    list_init(&due);
+    list_move(&notifier->quick, &due);
+    for (struct list *link; (link = list_take(&due)) != NULL;) {
+        struct known *known = container_of(link, struct known, queued);
+        if (known->is_read)
+            (void)file_send(notifier, known);
+        else
+            enqueue(notifier, known, 0);
+    }
+    flush(notifier);
 }
 
-void notifier_start(struct notifier *notifier, struct tree *tree)
+static void overdue_enqueue(struct notifier *notifier)
 {
+    list_for_each_safe(link, &notifier->sent)
+    {
+        struct known *known = container_of(link, struct known, queued);
+        if (now_ms(notifier->set.tree) - known->sent_ms < RESEND_MS)
+            break;
+        if (++known->attempts < ATTEMPTS_MAX)
+            enqueue(notifier, known, 0);
+        else
+            dequeue(known);
+    }
+}
+
+static void turn_due(struct timer *timer)
+{
+    struct list *link;
+    struct notifier *notifier = container_of(timer, struct notifier, turn_timer);
+    overdue_enqueue(notifier);
+    int left = TURN_TOUCHES, reserved = list_empty(&notifier->slow) ? 0 : TURN_TOUCHES / 2;
+    while (left > reserved && (link = list_take(&notifier->unseen)) != NULL)
+        left -= unseen_send(notifier, container_of(link, struct known_partition, queued));
+    while (left > 0 && (link = list_take(&notifier->slow)) != NULL)
+        left -= file_send(notifier, container_of(link, struct known, queued));
+    flush(notifier);
+    if (!list_empty(&notifier->unseen) || !list_empty(&notifier->slow) ||
+        !list_empty(&notifier->sent))
+        timer_ensure(notifier, timer, TURN_MS);
+}
+
+/* ---- the requests of programs ---- */
+
+bool notifier_follows(const struct tree *tree, const struct inode *inode)
+{
+    return tree->kinds->notifier != NULL && known_takes(inode);
+}
+
+void notifier_note_entry(struct tree *tree, struct inode *inode, const struct stat *stat)
+{
+    struct notifier *notifier = tree->kinds->notifier;
+    struct known *known = notifier_follows(tree, inode) ? known_get(&notifier->set, inode) : NULL;
+    if (known == NULL)
+        return;
+    struct known *before =
+        known_named(&notifier->set, inode->parent->kernel_number, inode->file_name);
+    known_take_name(&notifier->set, known);
+    /* A touch that is due has to reach both the old inode and the watchers of the directory. */
+    if (before != known && before != NULL && !list_empty(&before->queued)) {
+        if (before->is_sent)
+            enqueue(notifier, before, 0);
+        if (!before->is_read && list_empty(&known->queued))
+            enqueue(notifier, known, 0);
+    }
+    /* Its holder may wait on it, and the next program has to know whose it is. */
+    if (inode->holder != 0)
+        kept_directory(tree, inode);
+    known->stat = *stat;
+    notifier_note_size(tree, inode, (uint64_t)stat->st_size);
+    known_note_use(&notifier->set, known);
+}
+
+void notifier_note_use(struct tree *tree, struct inode *inode)
+{
+    struct notifier *notifier = tree->kinds->notifier;
+    if (!notifier_follows(tree, inode) || S_ISDIR(inode->class->mode))
+        return;
+    /* The kernel may forget an inode before the release of its last file has arrived. */
+    struct known *known = inode->look_ups > 0 || inode->is_former
+                              ? known_get(&notifier->set, inode)
+                              : known_find(&notifier->set, inode->kernel_number);
+    if (known == NULL)
+        return;
+    if (inode->open_files == 0)
+        records_of(inode)->paged_ms = 0;
+    known_note_holders(&notifier->set, known);
+    known_note_use(&notifier->set, known);
+    if (known->is_read && !known->is_sent && !list_empty(&known->queued))
+        enqueue(notifier, known, BUSY_RETRY_MS);
+}
+
+void notifier_note_forget(struct tree *tree, uint64_t number)
+{
+    struct notifier *notifier = tree->kinds->notifier;
+    struct known *known = notifier == NULL ? NULL : known_find(&notifier->set, number);
+    if (known == NULL ||
+        (known->inode != NULL && (known->inode->look_ups > 0 || known->inode->is_former)))
+        return;
+    /* The watchers of its directory still wait for the event. */
+    if (!list_empty(&known->queued) && known->index >= 0)
+        unseen_enqueue(notifier, known->topic->partitions[known->index]);
+    known_forget(&notifier->set, known);
+}
+
+void notifier_note_size(struct tree *tree, const struct inode *inode, uint64_t size)
+{
+    if (S_ISREG(inode->class->mode) && notifier_follows(tree, inode))
+        records_of(inode)->stated_size = size;
+}
+
+void notifier_note_pages(struct tree *tree, struct inode *inode)
+{
+    if (notifier_follows(tree, inode))
+        records_of(inode)->paged_ms = now_ms(tree);
+}
+
+/* ---- the toucher's requests ---- */
+
+bool notifier_is_toucher(const struct tree *tree, pid_t thread)
+{
+    const struct notifier *notifier = tree->kinds->notifier;
+    return notifier != NULL && toucher_has_thread(notifier->toucher, thread);
+}
+
+/* stat(2) asks again after this answer, but sendfile(2) and appends use its size. A size must not
+ * rise over a cached page, which has zeros behind the old end. */
+static void size_state(struct tree *tree, struct inode *inode, struct stat *stat)
+{
+    const struct inode_records *records = records_of(inode);
+    uint64_t size = records->stated_size, least = growth_told_size(inode);
+    if (inode->open_files > 0 && records->paged_ms == 0 && inode_alive(tree, inode)) {
+        inode_stat(tree, inode, stat);
+        least = (uint64_t)stat->st_size;
+    }
+    stat->st_size = (off_t)(size > least ? size : least);
+}
+
+static enum error describe(struct notifier *notifier, struct known *known,
+                           struct touched *ret_touched)
+{
+    if (known == NULL)
+        return ERROR_PENDING;
+    if (is_busy(notifier->set.tree, known->inode)) {
+        enqueue(notifier, known, BUSY_RETRY_MS);
+        return ERROR_PENDING;
+    }
+    *ret_touched = (struct touched){known->inode, known->number, known->generation, known->stat};
+    if (known->inode != NULL && S_ISREG(known->stat.st_mode))
+        size_state(notifier->set.tree, known->inode, &ret_touched->stat);
+    return ERROR_NONE;
+}
+
+enum error notifier_look_up(struct tree *tree, struct inode *directory, const char *name,
+                            struct touched *ret_touched)
+{
+    int32_t index;
+    struct notifier *notifier = tree->kinds->notifier;
+    struct inode *aliases = notifier->aliases;
+    if (directory == tree->root && strcmp(name, TOUCHER_ALIASES) == 0) {
+        *ret_touched = (struct touched){
+            .inode = aliases, .number = aliases->kernel_number, .generation = aliases->generation};
+        inode_stat(tree, aliases, &ret_touched->stat);
+        return ERROR_NONE;
+    }
+    if (directory == aliases) {
+        struct known *known = known_find(&notifier->set, strtoull(name, NULL, 16));
+        return known != NULL && known->is_sent ? describe(notifier, known, ret_touched)
+                                               : ERROR_NOT_FOUND;
+    }
+    struct known *known = known_named(&notifier->set, directory->kernel_number, name);
+    if (known == NULL && known_takes(directory) && name_to_partition(name, &index))
+        return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    return describe(notifier, known, ret_touched);
+}
+
+enum error notifier_adopt(struct tree *tree, struct inode *inode, struct touched *ret_touched)
+{
+    struct notifier *notifier = tree->kinds->notifier;
+    if (!notifier_follows(tree, inode))
+        return ERROR_PENDING;
+    struct known_set *set = &notifier->set;
+    struct known *known = known_named(set, inode->parent->kernel_number, inode->file_name);
+    if (known == NULL && (known = known_get(set, inode)) != NULL)
+        known_take_name(set, known);
+    return describe(notifier, known, ret_touched);
+}
+
+enum error notifier_touch(struct tree *tree, uint64_t number, struct touched *ret_touched)
+{
+    struct notifier *notifier = tree->kinds->notifier;
+    struct known *known = known_find(&notifier->set, number);
+    if (known != NULL) {
+        dequeue(known);
+        known->attempts = 0;
+    }
+    return describe(notifier, known, ret_touched);
+}
+
+/* ---- life ---- */
+
+enum error notifier_start(struct tree *tree, struct toucher *toucher, bool delays_umount)
+{
+    struct notifier *notifier = memory_allocate(sizeof *notifier);
+    if (notifier != NULL)
+        notifier->aliases = inode_fixed(tree, tree->root, &aliases_class, TOUCHER_ALIASES);
+    if (notifier == NULL || notifier->aliases == NULL) {
+        memory_free(notifier);
+        return ERROR_OUT_OF_MEMORY;
+    }
+    notifier->toucher = toucher;
+    list_init(&notifier->quick);
+    list_init(&notifier->slow);
+    list_init(&notifier->sent);
+    list_init(&notifier->unseen);
+    notifier->quick_timer.fire = quick_due;
+    notifier->turn_timer.fire = turn_due;
+    /* While a file is open, umount(8) fails anyway. */
+    bool is_harmless = !delays_umount && tree_can(tree)->has_replicas;
+    int8_t inotify = tree->options.inotify;
+    notifier->set = (struct known_set){
+        .tree = tree,
+        .follows_closed = inotify == INOTIFY_ON || (inotify == INOTIFY_DEFAULT && is_harmless),
+        /* A watch on such an inode would miss even the writes through this mount. */
+        .follows_deposed = inotify == INOTIFY_OFF,
+        .grown = grown};
+    known_set_start(&notifier->set);
+    tree->kinds->notifier = notifier;
+    return ERROR_NONE;
+}
+
+void notifier_stop(struct tree *tree)
+{
+    struct notifier *notifier = tree->kinds->notifier;
     if (notifier == NULL)
         return;
-    notifier->tree = tree;
-    notifier->timer.fire = look_due;
-    tree->kinds->notifier = notifier;
-    notifier_wake(notifier);
+    notifier->is_stopped = true;
+    executor_timer_stop(tree_executor(tree), &notifier->quick_timer);
+    executor_timer_stop(tree_executor(tree), &notifier->turn_timer);
 }
 
-void notifier_stop(struct notifier *notifier)
+void notifier_close(struct tree *tree)
 {
-    if (notifier == NULL || notifier->tree == NULL)
+    struct notifier *notifier = tree->kinds->notifier;
+    if (notifier == NULL)
         return;
-    executor_timer_stop(tree_executor(notifier->tree), &notifier->timer);
-    notifier->tree->kinds->notifier = NULL;
-    notifier->tree = NULL;
+    notifier_stop(tree);
+    known_set_stop(&notifier->set);
+    inode_unref(&tree->inodes, notifier->aliases, 1);
+    tree->kinds->notifier = NULL;
+    memory_free(notifier);
 }

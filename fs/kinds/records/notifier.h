@@ -1,46 +1,71 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* inotify(7) for records that the kernel does not report by itself.
+/* inotify(7) for the records of Kafka clients and other nodes.
  *
- * The kernel tells watchers only of what is done through the mount itself. So a process beside the
- * node sets the time of partition files that have grown, as `touch -m` does, and watchers see
- * IN_MODIFY. It must be another process: a thread of the node that used the node's own mount could
- * wait for itself.
+ * The kernel tells watchers only of calls through the mount itself. So a process beside the node
+ * (fs/process/toucher.h) sets the time of each file that has grown.
  *
- *   timer: partitions that have grown --path--> process: utimensat(2) --> kernel --> watchers
+ *   an end moves --> its files are due --path--> toucher --> kernel --> watchers
+ *                          ^-- no SETATTR came -----------------'
  *
- * With -o inotify=on this is done for the files of topics whose directory the kernel knows, since
- * nobody can watch others, and of which this node has a replica; for each at most five times a
- * second.
+ * A file that is open for reading is touched at once. The others take turns, at a bounded rate. An
+ * inode that its name does not lead to is reached by an alias.
  *
- * It is always done for an open file whose name leads to a newer inode (partition_file_renew): the
- * watch of a log shipper stays on the old one, and would miss even writes through the mount. The
- * process reaches that inode by an unlisted name in the root. */
+ * The notifier answers the toucher's requests itself, at once and with what the kernel has already.
+ * So they change no name and no size, count no file, and need no right.
+ *
+ * Inside the monitor, except where said. All calls accept a tree without a notifier. */
 #ifndef FS_NOTIFIER_H
 #define FS_NOTIFIER_H
 
 #include "base/error.h"
 
 #include <stdbool.h>
+#include <stdint.h>
+#include <sys/stat.h>
 
 struct inode;
-struct notifier;
+struct toucher;
 struct tree;
 
-/* Forks the process, which ends with the node. Before any thread is started. */
-enum error notifier_new(const char *mount_point, struct notifier **ret_notifier,
-                        struct failure *failure);
-/* Ends the process, once the mount has gone. Accepts NULL. */
-void notifier_free(struct notifier *notifier);
+/* After the open files are resumed, and before the hand-over store settles. `delays_umount`: the
+ * toucher has no copy of the mount, so umount(8) fails during a touch. OUT_OF_MEMORY. */
+enum error notifier_start(struct tree *tree, struct toucher *toucher, bool delays_umount);
+/* Nothing more is touched. */
+void notifier_stop(struct tree *tree);
+/* No request comes any more. */
+void notifier_close(struct tree *tree);
 
-/* From now on the tree's files are looked at. Inside the monitor; accepts NULL, like the next. */
-void notifier_start(struct notifier *notifier, struct tree *tree);
-void notifier_stop(struct notifier *notifier);
+/* ---- the requests of programs ---- */
 
-/* An open inode was replaced. Inside the monitor; accepts NULL. */
-void notifier_wake(struct notifier *notifier);
+/* Whether the next calls do anything for this inode. Any thread. */
+bool notifier_follows(const struct tree *tree, const struct inode *inode);
+/* The kernel is about to get the inode for its name. */
+void notifier_note_entry(struct tree *tree, struct inode *inode, const struct stat *stat);
+/* It was opened or closed. */
+void notifier_note_use(struct tree *tree, struct inode *inode);
+/* The kernel has given look-ups of this number back. */
+void notifier_note_forget(struct tree *tree, uint64_t number);
+/* The kernel is about to get this size; it reads pages into its cache. Both on any thread. */
+void notifier_note_size(struct tree *tree, const struct inode *inode, uint64_t size);
+void notifier_note_pages(struct tree *tree, struct inode *inode);
 
-bool notifier_is_own_name(const char *name);
-/* The replaced inode of such a name, not referenced; NULL: there is none. Inside the monitor. */
-struct inode *notifier_inode_named(struct tree *tree, const char *name);
+/* ---- the toucher's requests ---- */
+
+struct touched {
+    struct inode *inode; /* Not referenced. NULL: only the kernel still has it. */
+    uint64_t number;
+    uint32_t generation;
+    struct stat stat;
+};
+
+/* Any thread. */
+bool notifier_is_toucher(const struct tree *tree, pid_t thread);
+/* PENDING: not now, and the kernel must keep the name as it is. NOT_FOUND: it must drop the name.
+ * UNKNOWN_TOPIC_OR_PARTITION: the partition has no inode yet; pass one to notifier_adopt. */
+enum error notifier_look_up(struct tree *tree, struct inode *directory, const char *name,
+                            struct touched *ret_touched);
+enum error notifier_adopt(struct tree *tree, struct inode *inode, struct touched *ret_touched);
+/* The touch itself. PENDING: not now. */
+enum error notifier_touch(struct tree *tree, uint64_t number, struct touched *ret_touched);
 
 #endif

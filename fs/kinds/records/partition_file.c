@@ -6,7 +6,6 @@
 #include "catalog/loss_notes.h"
 #include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/marks_file.h"
-#include "fs/kinds/records/notifier.h"
 #include "fs/kinds/records/topic_stat.h"
 #include "fs/sources/text_position.h"
 #include "fs/tree/kept.h"
@@ -117,7 +116,6 @@ struct inode *partition_file_renew(struct tree *tree, struct inode *inode)
         struct inode *fresh = inode_renew(&tree->inodes, inode);
         if (fresh == NULL)
             return inode; /* Its size counts what is gone, until there is memory. */
-        notifier_wake(tree->kinds->notifier);
         inode_unref(&tree->inodes, inode, 1);
         inode = fresh;
     }

@@ -221,7 +221,7 @@ static void found_looked(struct node_op *op)
         return;
     if (class->is_selection)
         view_looked(op->found, &look->find);
-    else if (!op->by_notifier)
+    else
         op->found = partition_file_renew(tree, op->found);
     if (goes_to_holder(op, true))
         return;
@@ -256,8 +256,7 @@ static void found_look(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
     struct inode *inode = op->found;
-    if (inode_is_pinned_by_readers(tree, inode) && !op->by_notifier &&
-        partition_file_is_read(tree, inode)) {
+    if (inode_is_pinned_by_readers(tree, inode) && partition_file_is_read(tree, inode)) {
         op->found = inode_renew(&tree->inodes, inode);
         inode_unref(&tree->inodes, inode, 1);
     }

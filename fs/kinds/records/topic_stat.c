@@ -113,11 +113,6 @@ static void deleted_topic_describe(const struct inode *inode, struct inode_entry
     entry->name_seconds = 0;
 }
 
-static void topic_done(struct inode *inode)
-{
-    memory_free(topic_state_of(inode)->told_ends);
-}
-
 const struct inode_ops topic_attributes = {
     .state_size = sizeof(struct topic_state),
     .stat = topic_stat,
@@ -126,7 +121,6 @@ const struct inode_ops topic_attributes = {
     .found = topic_found,
     .describe = topic_describe,
     .xattrs = records_xattrs,
-    .done = topic_done,
 };
 
 const struct inode_ops deleted_topic_attributes = {

@@ -10,8 +10,6 @@ extern const struct inode_ops deleted_topic_attributes;
 
 struct topic_state {
     bool deleted_name_explained; /* .errors says it once. */
-    int64_t *told_ends;          /* See notifier.h. */
-    uint32_t told_count;
     /* Files of `.decoded` that got other positions. It is counted here, because the kernel forgets
      * a new inode at once and looks its name up again. */
     uint32_t renewals;

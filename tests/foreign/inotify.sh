@@ -1,0 +1,29 @@
+#!/usr/bin/env bash
+# SPDX-License-Identifier: Apache-2.0
+# The watchers of open files get their events in topicfs mount, and with inotify=on all others do.
+. "$(dirname "$0")/../harness.sh"
+. "$(dirname "$0")/mounts.bash"
+. "$(dirname "$0")/../mount/watchers.bash"
+
+check_mount() { # NAME OPTIONS TOPIC...
+    mount_remote "$1" "$BOOTSTRAP" -o "$2"
+    watchers_start "$TEST_DIR/$1" "${@:3}"
+    check_watchers "-o $2: ${*:3}"
+    watchers_stop
+    unmount_remote "$1"
+}
+
+start_node
+watched_topics_make
+check_mount writable write open
+check_mount any write,compat open
+check_mount all write,compat,inotify=on open closed unseen
+if [ "$(id -u)" -eq 0 ]; then
+    check_mount far ro open
+    mount_remote far "$BOOTSTRAP"
+    check 'such a mount is still listed as read-only' grep -q " $TEST_DIR/far fuse.topicfs ro," /proc/self/mounts
+    check_error 'and takes no change' 'Read-only file system' touch "$TEST_DIR/far/open/0"
+    unmount_remote far
+fi
+stop_node
+finish
