@@ -11,6 +11,7 @@ import {badge, button, counted, element, field, form, go, input, notice, partiti
 
 const STEP = 50, LIVE_ROWS = 500, LIVE_CHARACTERS = 64 << 20, DRAW_MS = 100;
 const FIRST_DEPTH = 1000, DEPTH_FACTOR = 10;
+const LAST_TIME = '9999-12-31T23:59:59';
 
 export const partitionsOf = async (name, signal) => (await list([name], signal)).sort((a, b) => a - b);
 
@@ -20,10 +21,12 @@ function selectorOf(query) {
     return {start: 'start', offset: query.offset}[query.place] ?? `-${STEP}`;
 }
 
-// A range in the file's name would end at the first later record. But dead letters often keep their first time, and are out of order.
+// A time in the file's name stands for the offset of the first later record. But dead letters often keep their first time,
+// and are out of order. So each record's own time is compared.
 function timesOf({place, time, until}) {
-    if (place !== 'time' || !until)
+    if (place !== 'time')
         return [];
+    until ||= LAST_TIME;
     if (timeSelector(until) <= timeSelector(time))
         throw new Error('“Until” must be later than “Time”.');
     return [['between', `${timeSelector(time)}:${timeSelector(until)}`]];
