@@ -26,22 +26,25 @@ MISPLACED = "skips|lacks|repeats|goes back|gets a torn|gets more empty|gets .* n
 TODAY = [
     Known("a node that is away for days misses tombstones and markers that the others compact away",
           "", "gets a deleted key|gets an aborted record", r"policy=compact.*\naway((?!\nback).)*\ndays.*\nback"),
-    Known("inotify reports no remote record", "rsyslog|tail.*tools=rust", "lacks", ""),
-    Known("splice and sendfile read nothing from a stream", "(follow|group|queue).*tools=(rust|busybox)", "ends with status 0", ""),
+    Known("a compacted partition gets a new inode number with a new mount, leader or replica, even if it has lost no record",
+          "logtail", "repeats", r"policy=compact.*JOINS.*\n(stop|away|move|elect|restart|kill|upgrade)"),
 ]
 # These count only for a user that has joined under the last release, and so may still have a file that it opened.
 LAST_RELEASE = [
+    Known("inotify reports no remote record", "rsyslog|tail.*tools=rust", "lacks", ""),
+    Known("splice and sendfile read nothing from a stream", "(follow|group|queue).*tools=(rust|busybox)", "ends with status 0", ""),
     Known("each fstat resolves a selector anew", r"tail.*0@", MISPLACED, ""),
     Known("a restart loses the place of an open file after a removal",
           "read|follow|tail|rsyslog", MISPLACED, f"JOINS.*{REMOVAL}.*{HAND_OVER}"),
     Known("a file keeps its number after a removal while another program has it open",
           "logtail", MISPLACED, rf"\n(read|tail|rsyslog).*{REMOVAL}"),
     Known("a file without a replica keeps its number after compaction",
-          "logtail.*at=(client|no-replica)", MISPLACED, r"JOINS.*\n(compaction|days)"),
+          "logtail.*at=no-replica", MISPLACED, r"JOINS.*\n(compaction|days)"),
 ]
 
 
 def explain(fault: Fault) -> str | None:
     before = fault.story[:fault.story.index(fault.line)]
-    is_old = fault.story[0].options.get("release") == "yes" and all(line.verb != "upgrade" for line in before)
+    is_old = (fault.story[0].options.get("release") == "yes" and all(line.verb != "upgrade" for line in before)
+              and fault.line.options.get("at") != "client")  # `topicfs mount` is always today's program.
     return next((known.name for known in TODAY + LAST_RELEASE * is_old if known.matches(fault)), None)

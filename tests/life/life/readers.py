@@ -2,6 +2,7 @@
 """The users that read."""
 import fcntl
 import os
+import re
 import tempfile
 from contextlib import suppress
 from pathlib import Path
@@ -229,18 +230,34 @@ class Pipe(User):
         self.copy, self.offset = f"{self.topic.name}-copy{len(self.world.programs)}", 0
         self.reading = Reading(self.topic.ledger)
         self.world.create_topic(self.copy, [node.number for node in self.world.nodes], 1, {})
-        self.program = self.world.spawn([TOPICFS, "pipe", "-b", self.world.brokers, "--view", "json", self.topic.name, self.copy, "--", "cat"])
+        self.skips: dict[int, int] = {}
+        self.launch()
+
+    def launch(self) -> None:
+        with (self.world.home / f"{self.copy}.log").open("wb") as log:
+            self.program = self.world.spawn([
+                TOPICFS, "pipe", "-b", self.world.brokers, "--view", "json", *("--skip=%d@%d" % skip for skip in self.skips.items()),
+                self.topic.name, self.copy, "--", "cat"], stderr=log)
+
+    def follow_advice(self) -> None:
+        """A pipe stops if an event has removed an offset that it had not read, such as one of an open transaction."""
+        said = (self.world.home / f"{self.copy}.log").read_text()
+        advice = re.search(r"deleted before this pipe read them.* --skip (\d+)@(\d+)", said)
+        if not advice or int(advice[2]) >= self.topic.ledger.start_limits.get(int(advice[1]), 0):
+            raise Wrong(f"ends with status {self.program.returncode}: {said[-400:]!r}")
+        self.skips[int(advice[1])] = int(advice[2])
+        self.launch()
 
     def has_all(self) -> bool:
+        if self.program.poll() is not None:
+            self.follow_advice()
         if records := list(fetch(self.world.client, (self.copy, 0), self.offset, True)):
             self.offset = records[-1].offset + 1
             self.reading.take((record.key, record.value) for record in records)
         return not self.reading.missing()
 
     def read(self) -> None:
-        require("the copy has all records", lambda: self.has_all() or self.program.poll() is not None)
-        if self.program.poll() is not None:
-            raise Failed(f"ends with status {self.program.returncode}")
+        require("the copy has all records", self.has_all)
 
 
 class Replicas(User):
