@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# In the stories that have once found a fault, each user gets what it is owed.
+# In the kept stories, most of which have once found a fault, each user gets what it is owed.
 limit_seconds=600
 . "$(dirname "$0")/../harness.sh"
 release=$(awk 'END { print $1 }' "$source_root/tests/releases.txt")
