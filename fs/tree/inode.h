@@ -90,7 +90,7 @@ struct inode {
     const struct inode_class *class;
     struct inode *parent; /* Holds one reference; NULL for the root. */
     uint64_t identity;    /* A hash of what it is. */
-    uint64_t number;      /* st_ino: the identity; of partition files see partition_file_renew. */
+    uint64_t number;      /* st_ino: the identity; of files of records see held_inode.h. */
     struct inode *first;  /* Of one made by inode_renew: the first of its file; one reference. */
     bool replaced;        /* By inode_renew: names lead to that one. */
     /* Not 0, and another one for whatever has the same address later: the kernel's file handles

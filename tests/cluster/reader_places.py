@@ -83,6 +83,16 @@ class Stalled(Reader):
             self.text += self.take(333)
 
 
+class Interrupted(Stalled):
+    """Asks for each block twice, as after a signal that came while the node was copying it."""
+    files = FOLLOWED
+
+    def step(self):
+        if self.text.endswith(b'\n'):
+            os.lseek(self.file, -len(super().step()), os.SEEK_CUR)
+        return super().step()
+
+
 class Shell(Reader):
     """Reads a block, and goes back to the end of its first line."""
 
@@ -163,7 +173,7 @@ class Bystander(Reader):
         self.before_removal(left[-1])
 
 
-WAYS = [Reader, Stalled, Shell, Tail, IdleTail, Backward, Bystander]
+WAYS = [Reader, Stalled, Interrupted, Shell, Tail, IdleTail, Backward, Bystander]
 
 
 class Topic:
@@ -239,6 +249,8 @@ def main():
             input(f'restart {signal}\n')
     for topic in topics:
         topic.judge()
+        topic.readers = [reader for reader in topic.readers if not isinstance(reader, (Backward, Bystander))]
+        topic.judge()  # Some readers have passed removed records by now.
     print('end')
 
 

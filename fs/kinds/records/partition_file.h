@@ -35,7 +35,8 @@ struct partition_file {
     struct text_cache cache;
     struct codec_context decoders;
     struct kept_places places;
-    bool has_begun;                      /* It was read, or comes from the previous program. */
+    struct mark waited_at; /* The last start of a follower's read between two records. */
+    bool has_begun;        /* It was read, or comes from the previous program. */
     _Atomic uint64_t read_from, read_to; /* The bytes of the last read(2) that got any. */
     uint64_t log_start_text;             /* Where the log began when the layout was fixed. */
     bool is_compacted;                   /* The log was when the file was opened. */

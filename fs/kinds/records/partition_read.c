@@ -247,6 +247,25 @@ static enum error cached_read(struct feed *feed, uint64_t position, uint8_t *out
     return error;
 }
 
+/* A signal may end a follower's read while its records are being copied. The program then asks for
+ * them again, and their position may not be the layout's. Under the file's lock. */
+static void follower_step_back(const struct feed *feed)
+{
+    struct mark mark;
+    struct partition_file *state = partition_file_of(feed->file);
+    struct text_reader *reader = &state->reader;
+    if (feed->read_from == 0 || !text_reader_mark(reader, feed->text.format != NULL, &mark))
+        return;
+    if (reader->next_position == feed->read_from && mark.position == feed->read_from) {
+        state->waited_at = mark;
+    } else if (state->waited_at.position == feed->read_from &&
+               !text_trail_has(&reader->trail, feed->read_from)) {
+        text_reader_unlocate(reader, feed->text.pool);
+        text_reader_begin(reader, &state->waited_at, feed->read_from);
+        reader->marked_position = UINT64_MAX;
+    }
+}
+
 enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t size,
                      size_t *ret_size)
 {
@@ -263,6 +282,8 @@ enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t 
     }
     state->has_begun = true;
     enum error error = kept_place_choose(feed->tree, feed->file, position);
+    if (open_file_follows(feed->file) && position == feed->read_from)
+        follower_step_back(feed);
     if (error == ERROR_NONE)
         error = cached_read(feed, position, out, size, ret_size);
     if (feed->is_read && *ret_size > 0)

@@ -106,7 +106,11 @@ static void size_look(struct node_op *op, struct inode *inode, void (*looked)(st
     if (look == NULL)
         return;
     look->allowed_lag = wait_ms > 0 ? LAG_SHORT : LAG_ANY;
-    node_op_look(op, inode, wait_ms > 0 ? 0 : PARTITION_STAT_AGE_MS,
+    /* After a compaction an outdated inode number would let a program resume inside another record.
+     */
+    bool needs_layout = inode == op->found &&
+                        source_figure(source_of(op->op.tree, inode), FIGURE_COMPACTED_TO) >= 0;
+    node_op_look(op, inode, wait_ms > 0 || needs_layout ? 0 : PARTITION_STAT_AGE_MS,
                  wait_ms > PARTITION_STAT_WAIT_MS ? wait_ms : PARTITION_STAT_WAIT_MS, looked);
 }
 
