@@ -110,6 +110,10 @@ static void describe_entry(struct tree *tree, struct inode *inode, const struct 
         if (inode->open_files > 0)
             splice_withhold_size(tree, inode);
     }
+    /* Only on a writable mount does a read make the kernel drop a size that it has outgrown. */
+    if (tree->options.read_only && inode->class->file != NULL && inode->class->file->has_layouts &&
+        !inode->class->follows)
+        entry.stat_seconds = 0;
     if (tree->guard.holds) {
         entry.name_seconds = 0;
         if (entry.stat_seconds > STAT_ONCE_SECONDS)

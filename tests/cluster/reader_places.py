@@ -11,6 +11,7 @@ import subprocess
 import sys
 import time
 from pathlib import Path
+from typing import Callable
 
 LINE = re.compile(rb'(?:k\d+\t|\{"topic":[^{}]*"payload":")?<(\d+):(x*)>(?:"\})?')
 WHOLE = ['0', '.kv/0', '.json/0', '.decoded/0']
@@ -21,12 +22,12 @@ ROUND = 200
 DEADLINE_S = 20 * int(os.environ.get('PATIENCE', '1'))
 
 
-def padding(number):
+def padding(number: int) -> str:
     return 'x' * (number * 37 % 400)
 
 
-def numbers_in(text):
-    numbers = []
+def numbers_in(text: bytes) -> list[int]:
+    numbers: list[int] = []
     for line in text.splitlines():
         match = LINE.fullmatch(line)
         assert match and match[2].decode() == padding(int(match[1])), f'a torn line after {numbers[-1:]}: {line[:60]!r}'
@@ -34,7 +35,7 @@ def numbers_in(text):
     return numbers
 
 
-def wait_until(condition, words):
+def wait_until(condition: Callable[[], bool], words: str) -> None:
     deadline = time.monotonic() + DEADLINE_S
     while not condition():
         assert time.monotonic() < deadline, words
@@ -45,30 +46,30 @@ class Reader:
     """Reads straight on, and has caught up whenever records are removed."""
     files = WHOLE + FIXED + SLIDING + FOLLOWED
 
-    def __init__(self, path):
+    def __init__(self, path: Path) -> None:
         self.path, self.text = path, b''
         self.file = os.open(path, os.O_RDONLY | os.O_NONBLOCK)
         selector = path.name.partition('@')[2]
         self.first = {'5': 5, '-10': ROUND - 10, 'end': ROUND}.get(selector, 0)
 
-    def take(self, size):
+    def take(self, size: int) -> bytes:
         try:
             return os.read(self.file, size)
         except BlockingIOError:
             return b''
 
-    def step(self):
+    def step(self) -> bytes:
         return self.take(1 << 20)
 
-    def has(self, number):
+    def has(self, number: int) -> bool:
         while got := self.step():
             self.text += got
         return f'<{number}:{padding(number)}>'.encode() in self.text[-1000:]
 
-    def before_removal(self, last):
+    def before_removal(self, last: int) -> None:
         wait_until(lambda: self.has(last), f'record {last} does not come')
 
-    def judge(self, left):
+    def judge(self, left: list[int]) -> None:
         wait_until(lambda: self.has(left[-1]), 'the last record does not come')
         numbers = numbers_in(self.text)
         assert numbers == sorted(set(numbers)) and numbers[0] >= self.first, 'records came again'
@@ -78,7 +79,7 @@ class Reader:
 class Stalled(Reader):
     """Stops in the middle of a record, with a block read ahead."""
 
-    def before_removal(self, last):
+    def before_removal(self, last: int) -> None:
         for _ in range(3):
             self.text += self.take(333)
 
@@ -87,7 +88,7 @@ class Interrupted(Stalled):
     """Asks for each block twice, as after a signal that came while the node was copying it."""
     files = FOLLOWED
 
-    def step(self):
+    def step(self) -> bytes:
         if self.text.endswith(b'\n'):
             os.lseek(self.file, -len(super().step()), os.SEEK_CUR)
         return super().step()
@@ -96,7 +97,7 @@ class Interrupted(Stalled):
 class Shell(Reader):
     """Reads a block, and goes back to the end of its first line."""
 
-    def before_removal(self, last):
+    def before_removal(self, last: int) -> None:
         for _ in range(3):
             line, newline, rest = self.take(4096).partition(b'\n')
             os.lseek(self.file, -len(rest), os.SEEK_CUR)
@@ -107,11 +108,11 @@ class Tail(Reader):
     """Reads as far as the size says, and compares the name with its open file."""
     files = WHOLE + FIXED + SLIDING
 
-    def __init__(self, path):
+    def __init__(self, path: Path) -> None:
         super().__init__(path)
         self.status = os.fstat(self.file)
 
-    def step(self):
+    def step(self) -> bytes:
         for status in os.stat(self.path), os.fstat(self.file):
             assert status.st_ino == self.status.st_ino, 'the file seems replaced'
             assert status.st_size >= self.status.st_size, 'the file seems truncated'
@@ -121,15 +122,23 @@ class Tail(Reader):
         return self.take(status.st_size - os.lseek(self.file, 0, os.SEEK_CUR))
 
 
+class BusyboxTail(Tail):
+    """Reads past the size that it was told, and takes a size below its position for a truncation."""
+
+    def step(self) -> bytes:
+        assert os.fstat(self.file).st_size >= os.lseek(self.file, 0, os.SEEK_CUR), 'the file seems truncated'
+        return self.take(1 << 20)
+
+
 class IdleTail(Tail):
     """Seeks the end, and reads nothing until the last moment."""
 
-    def __init__(self, path):
+    def __init__(self, path: Path) -> None:
         super().__init__(path)
         os.lseek(self.file, 0, os.SEEK_END)
         self.first = ROUND
 
-    def before_removal(self, last):
+    def before_removal(self, last: int) -> None:
         pass
 
 
@@ -138,16 +147,16 @@ class Backward(Reader):
     files = WHOLE + FIXED
     BLOCK = 8192
 
-    def __init__(self, path):
+    def __init__(self, path: Path) -> None:
         super().__init__(path)
         size = os.lseek(self.file, 0, os.SEEK_END)
         self.position = (size - 1) // self.BLOCK * self.BLOCK
         self.text = os.pread(self.file, size - self.position, self.position)
 
-    def before_removal(self, last):
+    def before_removal(self, last: int) -> None:
         pass
 
-    def judge(self, left):
+    def judge(self, left: list[int]) -> None:
         try:
             for position in range(self.position - self.BLOCK, -1, -self.BLOCK):
                 self.text = os.pread(self.file, self.BLOCK, position) + self.text
@@ -161,23 +170,23 @@ class Bystander(Reader):
     """Keeps the file open, while other processes look at its number as a log shipper does."""
     files = WHOLE + FIXED + ['.all', '.json/all']
 
-    def __init__(self, path):
+    def __init__(self, path: Path) -> None:
         super().__init__(path)
-        self.seen = []
+        self.seen: list[bytes] = []
 
-    def before_removal(self, last):
+    def before_removal(self, last: int) -> None:
         self.seen.append(subprocess.check_output(['sh', '-c', 'exec stat -c %i - < "$0"', self.path]))
         assert len(set(self.seen)) == len(self.seen), 'the positions have moved under the same number'
 
-    def judge(self, left):
+    def judge(self, left: list[int]) -> None:
         self.before_removal(left[-1])
 
 
-WAYS = [Reader, Stalled, Interrupted, Shell, Tail, IdleTail, Backward, Bystander]
+WAYS = [Reader, Stalled, Interrupted, Shell, Tail, BusyboxTail, IdleTail, Backward, Bystander]
 
 
 class Topic:
-    def __init__(self, mounts, name):
+    def __init__(self, mounts: list[Path], name: str) -> None:
         self.path, self.copies, self.written = mounts[0] / name, [mount / name for mount in mounts[:2]], 0
         self.compacts = name == 'compacted'
         self.set('segment.ms', 1)
@@ -187,10 +196,10 @@ class Topic:
                         for index, way in enumerate(WAYS) for file in way.files for mount in mounts
                         if (mount / name / file).parent.exists()]  # Without a registry there is no `.decoded`.
 
-    def set(self, key, value):
+    def set(self, key: str, value: object) -> None:
         (self.path / '.config' / key).write_text(f'{value}\n')
 
-    def append(self, count):
+    def append(self, count: int) -> None:
         """Every seventh record has a key of its own, and outlasts a compaction."""
         numbers = range(self.written, self.written + count)
         lines = ''.join(f'k{n if n % 7 == 6 else 0}\t<{n}:{padding(n)}>\n' for n in numbers)
@@ -199,11 +208,11 @@ class Topic:
                 file.write(lines)
         self.written += count
 
-    def left(self, copy, index):
+    def left(self, copy: Path, index: int) -> list[int]:
         """Reads through a selector, which no reader shares."""
         return numbers_in((copy / f'{index}@0').read_bytes())
 
-    def remove(self):
+    def remove(self) -> None:
         before = self.written - 50
         if self.compacts:
             self.append(1)
@@ -215,7 +224,7 @@ class Topic:
                    'the records are not removed')
         self.set('cleanup.policy', 'delete')
 
-    def each_reader(self, words, action):
+    def each_reader(self, words: str, action: Callable[[Reader], None]) -> None:
         global DEADLINE_S
         count = len(self.readers)
         for reader in list(self.readers):
@@ -228,18 +237,28 @@ class Topic:
         if len(self.readers) == count:
             print(f'pass {self.path.name}: {count} readers {words}')
 
-    def read_and_remove(self):
+    def read_and_remove(self) -> None:
         self.append(ROUND)
         self.each_reader('go on', lambda reader: reader.before_removal(self.written - 1))
         self.remove()
 
-    def judge(self):
+    def judge(self) -> None:
         self.append(ROUND)
         left = {way: self.left(self.path, index) for index, way in enumerate(WAYS)}
         self.each_reader('are exact', lambda reader: reader.judge(left[type(reader)]))
 
 
-def main():
+def check_size_behind_reader(mounts: list[Path]) -> None:
+    """A node without a replica reads a record that came after the leader last told its end."""
+    for mount in mounts:
+        reader = BusyboxTail(mount / 'deleted/0@end')
+        with open(mounts[0] / 'deleted/0', 'a') as file:
+            file.write('<0:>\n')
+        wait_until(lambda: reader.has(0), 'the record does not come')
+    print('pass the size is never below a reader')
+
+
+def main() -> None:
     mounts = [Path(path) for path in sys.argv[1:]]
     topics = [Topic(mounts, name) for name in ('deleted', 'compacted')]
     for signals in ['USR2', 'KILL'], ['USR2']:
@@ -251,6 +270,7 @@ def main():
         topic.judge()
         topic.readers = [reader for reader in topic.readers if not isinstance(reader, (Backward, Bystander))]
         topic.judge()  # Some readers have passed removed records by now.
+    check_size_behind_reader(mounts)
     print('end')
 
 

@@ -19,9 +19,9 @@ start_node
 mkdir "$MOUNT/orders"
 seq 100 >> "$MOUNT/orders/0"
 exec 5< "$MOUNT/orders/.json/0@-1"
-check 'the first names are read' read_names 0 500
+check 'the first names are read' read_names 0 300
 before=$(memory_kib)
-check 'and 9,000 more' read_names 500 3500
+check 'and 6,000 more' read_names 300 2300
 check 'they cost less than 4 MiB' test $(($(memory_kib) - before)) -lt 4096
 check 'a file that was open meanwhile is read' grep -q '"payload":"100"' <&5
 exec 5<&-

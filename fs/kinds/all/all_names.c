@@ -3,7 +3,6 @@
 #include "fs/kinds/all/all_names.h"
 
 #include "fs/kinds/all/all_file.h"
-#include "fs/kinds/records/counted.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/tree/held_inode.h"
@@ -24,10 +23,7 @@ struct inode *all_inode_choose(struct node_op *op)
     struct inode_records *records = records_of(inode);
     if (records->number_told_to != thread)
         records->number_told_to = 0;
-    /* Another thread may be about to open it: see records/pinned_file.h. */
-    bool is_reserved =
-        tree_pins_files(tree) && records->looked_up_by != 0 && records->looked_up_by != thread;
-    if (!is_reserved && !partition_file_is_read(tree, inode))
+    if (!partition_file_is_taken(tree, inode, thread))
         return inode;
     /* The size must not shrink for a reader, so others get a new inode with the present size. */
     struct inode *fresh = inode_renew(&tree->inodes, inode);

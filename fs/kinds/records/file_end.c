@@ -17,10 +17,13 @@ static void reader_wait_at(struct tree *tree, struct open_file *file, const stru
     kept_place_save(tree, file, 0, end->position);
 }
 
-void file_end_opened(struct tree *tree, struct open_file *file, uint64_t size)
+void file_end_opened(struct tree *tree, struct open_file *file)
 {
     const struct source_extent extent = inode_extent(tree, file->inode);
-    reader_wait_at(tree, file, &(struct mark){size, extent.text_end, extent.end_offset});
+    uint64_t base = partition_file_of(file)->text_base - records_of(file->inode)->surplus;
+    reader_wait_at(
+        tree, file,
+        &(struct mark){text_between(base, extent.text_end), extent.text_end, extent.end_offset});
 }
 
 /* Returns the least size for this reader. A slow one may have got records that compaction removed

@@ -9,7 +9,7 @@
 #include "fs/tree/tree.h"
 
 /* For a new open file whose size needs no count. */
-void file_end_opened(struct tree *tree, struct open_file *file, uint64_t size);
+void file_end_opened(struct tree *tree, struct open_file *file);
 
 /* A counted file ends at this mark. Returns the size to state. */
 uint64_t file_end_settle(struct tree *tree, const struct inode *inode, struct mark end);

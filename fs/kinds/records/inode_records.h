@@ -40,6 +40,9 @@ struct inode_records {
     /* A reader of values has got so many bytes more than the layout has, as from a new leader that
      * has compacted less. The size includes them. Any thread. */
     _Atomic uint64_t surplus;
+    /* The end of the furthest record that a reader has begun. A leader's last word on its end may
+     * be older than that record. Any thread. */
+    _Atomic uint64_t reach;
     int64_t kept_anchor_offset; /* The anchor in the hand-over store. */
     uint64_t text_end_seen;
     int64_t modified_ms; /* When the text was seen to grow; 0: not looked at yet. */

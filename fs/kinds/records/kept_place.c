@@ -173,7 +173,7 @@ static enum error reader_put(struct tree *tree, struct open_file *file,
         reader, has_format(file), &mark, slice_from(slot->bytes.bytes, slot->bytes.size), position);
     if (slot->saved.has_own_positions)
         reader->marked_position = UINT64_MAX;
-    read_surplus_note(tree, file);
+    read_size_note(tree, file);
     return error;
 }
 

@@ -331,8 +331,12 @@ void known_note_use(struct known_set *set, struct known *known)
 {
     use_note(set, known);
     for (int i = 0; i < 2; i++)
-        while (set->selector_counts[i] > KNOWN_SELECTORS_MAX)
-            known_forget(set, container_of(set->selectors[i].next, struct known, recent));
+        while (set->selector_counts[i] > KNOWN_SELECTORS_MAX) {
+            struct known *oldest = container_of(set->selectors[i].next, struct known, recent);
+            if (oldest->has_name && set->name_drop != NULL)
+                set->name_drop(set, oldest->inode);
+            known_forget(set, oldest);
+        }
 }
 
 void known_note_holders(struct known_set *set, const struct known *known)

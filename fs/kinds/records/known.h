@@ -69,6 +69,8 @@ struct known_set {
     bool follows_closed;  /* Otherwise only the ends of files that are read are followed, */
     bool follows_deposed; /* and with this only of those that have lost their name. */
     void (*grown)(struct end_watch *watch);
+    /* Makes the kernel drop the name of a closed selector. May be NULL. */
+    void (*name_drop)(struct known_set *set, const struct inode *inode);
 
     struct ends ends;
     struct catalog_watcher watcher;

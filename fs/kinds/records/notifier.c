@@ -177,6 +177,15 @@ static int file_send(struct notifier *notifier, struct known *known)
     return ALIAS_TOUCHES;
 }
 
+/* Before Linux 6.18 the kernel cannot be asked to forget an inode (fs/tree/prune.h). But it forgets
+ * one whose name the toucher is denied. */
+static void name_drop(struct known_set *set, const struct inode *inode)
+{
+    struct notifier *notifier = container_of(set, struct notifier, set);
+    path_send(notifier, inode->parent, inode->file_name);
+    timer_ensure(notifier, &notifier->turn_timer, TURN_MS);
+}
+
 static int unseen_send(struct notifier *notifier, struct known_partition *partition)
 {
     int cost = 0;
@@ -370,6 +379,8 @@ enum error notifier_look_up(struct tree *tree, struct inode *directory, const ch
     struct known *known = known_named(&notifier->set, directory->kernel_number, name);
     if (known == NULL && known_takes(directory) && name_to_partition(name, &index))
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
+    if (known == NULL && strchr(name, '@') != NULL)
+        return ERROR_NOT_FOUND; /* See name_drop. */
     return describe(notifier, known, ret_touched);
 }
 
@@ -422,6 +433,7 @@ enum error notifier_start(struct tree *tree, struct toucher *toucher, bool delay
         .follows_closed = inotify == INOTIFY_ON || (inotify == INOTIFY_DEFAULT && is_harmless),
         /* A watch on such an inode would miss even the writes through this mount. */
         .follows_deposed = inotify == INOTIFY_OFF,
+        .name_drop = delays_umount ? NULL : name_drop,
         .grown = grown};
     known_set_start(&notifier->set);
     tree->kinds->notifier = notifier;

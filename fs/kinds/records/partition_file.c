@@ -62,13 +62,20 @@ bool partition_file_is_read(struct tree *tree, const struct inode *inode)
     return false;
 }
 
+bool partition_file_is_taken(struct tree *tree, const struct inode *inode, pid_t thread)
+{
+    pid_t before = records_of(inode)->looked_up_by;
+    return (before != 0 && before != thread && inode_is_pinned_by_readers(tree, inode)) ||
+           partition_file_is_read(tree, inode);
+}
+
 static void fix_positions(struct tree *tree, struct inode *inode,
                           const struct source_extent *extent)
 {
     struct inode_records *records = records_of(inode);
     marks_clear(records->marks);
     records->counted_size = 0;
-    records->surplus = 0;
+    records->surplus = records->reach = 0;
     records->has_old_number = false;
     records->based = true;
     records->text_base = extent->text_start;
@@ -130,7 +137,9 @@ static uint64_t size_of(const struct inode *inode, uint64_t text_end)
     if (inode->class->is_selection && records->view_to.offset != VIEW_OPEN.offset &&
         text_is_before(records->view_to.text, text_end))
         text_end = records->view_to.text;
-    return text_between(inode_text_base(inode) - records->surplus, text_end);
+    uint64_t size = text_between(inode_text_base(inode) - records->surplus, text_end);
+    uint64_t reach = inode->open_files > 0 ? records->reach : 0;
+    return size > reach ? size : reach;
 }
 
 /* When the text last grew: what the newest record says at first, then what was seen. */

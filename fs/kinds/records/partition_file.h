@@ -138,6 +138,9 @@ void stat_set_size(struct stat *stat, uint64_t size);
 /* Whether somebody reads the file, or counts it. Inside the monitor. */
 bool partition_file_is_read(struct tree *tree, const struct inode *inode);
 
+/* The same, or another thread may be about to open an inode that readers pin. */
+bool partition_file_is_taken(struct tree *tree, const struct inode *inode, pid_t thread);
+
 /* Where an open file begins and ends in the text view, after node_op_look. Inside the monitor. */
 enum error partition_file_open(struct tree *tree, struct open_file *file);
 

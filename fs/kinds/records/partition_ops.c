@@ -139,7 +139,7 @@ static void open_looked(struct node_op *op)
     if (error == ERROR_NONE)
         pinned_file_pin(tree, file);
     if (error == ERROR_NONE && !inode_is_counted(tree, inode))
-        file_end_opened(tree, file, end);
+        file_end_opened(tree, file);
     if (inode_is_counted(tree, inode) && end > 0)
         end = UINT64_MAX; /* The size has not been counted. */
     partition_file_of(file)->has_program = error == ERROR_NONE;

@@ -194,18 +194,23 @@ static bool lock_unless_cold(struct partition_file *state)
     return is_taken;
 }
 
-void read_surplus_note(const struct tree *tree, const struct open_file *file)
+static void raise_to(_Atomic uint64_t *most, uint64_t value)
 {
-    const struct partition_file *state = partition_file_of(file);
-    const struct text_reader *reader = &state->reader;
-    if (!reader->sequential || file->inode->class->follows || inode_is_counted(tree, file->inode))
-        return;
-    uint64_t surplus =
-        text_between(reader->text_position, state->text_base + reader->next_position);
-    _Atomic uint64_t *most = &records_of(file->inode)->surplus;
     uint64_t known = *most;
-    while (surplus > known && !atomic_compare_exchange_weak(most, &known, surplus))
+    while (value > known && !atomic_compare_exchange_weak(most, &known, value))
         continue;
+}
+
+void read_size_note(const struct tree *tree, const struct open_file *file)
+{
+    struct mark mark;
+    const struct partition_file *state = partition_file_of(file);
+    if (!text_reader_mark(&state->reader, false, &mark) || mark.offset < 0 ||
+        file->inode->class->follows || inode_is_counted(tree, file->inode))
+        return;
+    raise_to(&records_of(file->inode)->surplus,
+             text_between(mark.text, state->text_base + mark.position));
+    raise_to(&records_of(file->inode)->reach, mark.position);
 }
 
 /* The program is about to get these bytes. Under the file's lock. */
@@ -213,7 +218,7 @@ static void read_note(struct tree *tree, struct open_file *file, uint64_t begin,
 {
     partition_file_of(file)->read_from = begin;
     partition_file_of(file)->read_to = end;
-    read_surplus_note(tree, file);
+    read_size_note(tree, file);
     kept_place_save(tree, file, begin, end);
 }
 

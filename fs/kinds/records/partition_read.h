@@ -41,8 +41,8 @@ void feed_init(struct feed *feed, struct tree *tree, struct open_file *file);
 enum error feed_read(struct feed *feed, uint64_t position, uint8_t *out, size_t size,
                      size_t *ret_size);
 
-/* Raises inode_records.surplus to that of the file's reader. Under the file's lock. */
-void read_surplus_note(const struct tree *tree, const struct open_file *file);
+/* Makes the size of a file of values cover its reader. Under the file's lock. */
+void read_size_note(const struct tree *tree, const struct open_file *file);
 
 /* Has this node's disk checked. A leader elsewhere checks its own. */
 void read_report_damage(const struct open_file *file, uint64_t position);

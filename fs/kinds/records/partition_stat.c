@@ -18,6 +18,15 @@ void stat_set_size(struct stat *stat, uint64_t size)
     stat->st_blocks = (blkcnt_t)((size + STAT_BLOCK_BYTES - 1) / STAT_BLOCK_BYTES);
 }
 
+/* Readers may have gone further since the last count, and busybox's tail would begin again. */
+static uint64_t counted_size_of(const struct inode *inode)
+{
+    const struct inode_records *records = records_of(inode);
+    uint64_t reach = marks_end_of(records->marks, inode_text_base(inode)).size;
+    bool has_readers = inode->class->is_selection ? records->pins > 0 : inode->open_files > 0;
+    return has_readers && reach > records->counted_size ? reach : records->counted_size;
+}
+
 static void partition_stat(struct tree *tree, struct inode *inode, struct stat *stat)
 {
     uint64_t size = 0;
@@ -27,7 +36,7 @@ static void partition_stat(struct tree *tree, struct inode *inode, struct stat *
     if (inode->class->follows || partition_file_extent(tree, inode, &size) != ERROR_NONE)
         return;
     if (inode_is_counted(tree, inode))
-        size = inode_hides_size(tree, inode) ? 0 : records->counted_size;
+        size = inode_hides_size(tree, inode) ? 0 : counted_size_of(inode);
     stat_set_size(stat, size); /* tar --sparse takes a file without blocks for one hole. */
     int64_t bytes = source_figure(&records->source, FIGURE_DISK_BYTES);
     if (bytes >= 0)
@@ -55,13 +64,13 @@ static bool partition_must_wait(struct tree *tree, struct inode *inode)
                                !source_is_current(source) || source_size_is_lost(source));
 }
 
-/* A file is counted only for a stat(2) that asks again. A selection may begin elsewhere once it is
- * open, and a holder is shown the size of another inode. */
+/* A file is counted only for a stat(2) that asks again. A holder is shown the size of another
+ * inode. */
 static void partition_describe(const struct inode *inode, struct inode_entry *entry)
 {
     const struct inode_class *class = inode->class;
-    if (class->follows || (class->format == NULL && !class->is_selection && inode->holder == 0 &&
-                           entry->stat.st_size != VIEW_SIZE_UNKNOWN))
+    if (class->follows ||
+        (class->format == NULL && inode->holder == 0 && entry->stat.st_size != VIEW_SIZE_UNKNOWN))
         entry->stat_seconds = STAT_ONCE_SECONDS;
 }
 
@@ -157,6 +166,8 @@ static void stat_looked(struct node_op *op)
     struct op_look *look = op_look_of(op);
     struct inode *inode = op->op.inode;
     enum error error = look->find.error;
+    if (records_of(inode)->looked_up_by == op->thread)
+        records_of(inode)->looked_up_by = 0;
     if (size_is_overdue(op))
         return;
     if (inode->class->is_selection)
@@ -231,7 +242,8 @@ static void found_looked(struct node_op *op)
         return;
     guard_stat(tree, op->op.caller, op->found, &op->found_stat);
     bool is_counted = class->format != NULL && !class->follows;
-    if (is_counted || misses_place(op->found, &look->find) || size_is_lost(tree, op->found))
+    /* The open resolves a selector anew, and sendfile(2) would stop at the size of now. */
+    if (is_counted || inode_is_pinned_by_readers(tree, op->found) || size_is_lost(tree, op->found))
         op->found_stat.st_size = VIEW_SIZE_UNKNOWN;
     look->count.done = found_counted;
     struct inode_records *records = records_of(op->found);
@@ -256,18 +268,22 @@ bool selection_is_refused(struct node_op *op)
     return true;
 }
 
+/* A selection is reserved from its look-up to its stat(2) or open(2), as in pinned_file.h. */
 static void found_look(struct node_op *op)
 {
     struct tree *tree = op->op.tree;
     struct inode *inode = op->found;
-    if (inode_is_pinned_by_readers(tree, inode) && partition_file_is_read(tree, inode)) {
+    pid_t thread = op->op.fuse == NULL ? 0 : request_thread(tree, op->op.fuse);
+    if (inode_is_pinned_by_readers(tree, inode) && partition_file_is_taken(tree, inode, thread)) {
         op->found = inode_renew(&tree->inodes, inode);
         inode_unref(&tree->inodes, inode, 1);
     }
-    if (op->found == NULL)
+    if (op->found == NULL) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);
-    else
-        size_look(op, op->found, found_looked);
+        return;
+    }
+    records_of(op->found)->looked_up_by = thread;
+    size_look(op, op->found, found_looked);
 }
 
 static void partition_found(struct node_op *op)

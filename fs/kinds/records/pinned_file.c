@@ -91,9 +91,7 @@ void pinned_file_found(struct node_op *op)
     struct tree *tree = op->op.tree;
     struct inode *inode = op->found;
     pid_t thread = op->op.fuse == NULL ? 0 : request_thread(tree, op->op.fuse);
-    pid_t before = records_of(inode)->looked_up_by; /* That thread may be about to open it. */
-    if (!inode->class->follows &&
-        ((before != 0 && before != thread) || partition_file_is_read(tree, inode)))
+    if (!inode->class->follows && partition_file_is_taken(tree, inode, thread))
         inode = successor_of(tree, inode);
     if (inode == NULL) {
         node_op_done(op, ERROR_OUT_OF_MEMORY);

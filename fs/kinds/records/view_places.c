@@ -87,6 +87,6 @@ void view_looked(struct inode *inode, const struct source_find *find)
             (struct view_edge){find->places[1].text, find->places[1].offset};
     if (records_of(inode)->view_to.offset < records_of(inode)->view_from.offset)
         records_of(inode)->view_to = records_of(inode)->view_from;
-    records_of(inode)->surplus = 0;
+    records_of(inode)->surplus = records_of(inode)->reach = 0;
     partition_file_renumber(find->source->tree, inode);
 }
