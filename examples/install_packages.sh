@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Installs the Debian packages that topicfs needs: install_packages.sh [build|package|test|image [PROCESSOR]|engine]
+# Installs the Debian packages that topicfs needs: install_packages.sh [build|cache|package|test|image [PROCESSOR]|engine]
 #   build    what compiles and runs it (default)
+#   cache    that, and what lets tests/run.sh reuse the quickstart's build
 #   package  that, and what examples/package.sh uses      test  that, and what tests/run.sh uses
 #   image    that, and what goes into the image and the archive; to cross-compile, for aarch64 or x86_64
 #   engine   on any distribution: podman, unless podman or docker is there, and fusermount3
@@ -71,6 +72,7 @@ missing_packages() {
     local package wanted=("${build_packages[@]}") clang_version
     read_installed
     case $purpose in
+    cache) wanted+=(ccache dpkg-dev) ;;
     image) wanted+=("${image_packages[@]}") ;;
     package) wanted+=("${package_packages[@]}") ;;
     test) wanted+=("${package_packages[@]}" "${test_packages[@]}") ;;
@@ -153,7 +155,7 @@ add_backports() {
         echo "Suites: $codename-backports"
         echo "Components: main"
         [ -z "$signed" ] || echo "Signed-By: $signed"
-    } | as_root tee "$entry" > /dev/null
+    } | as_root dd of="$entry" status=none
     update_lists
 }
 
@@ -220,11 +222,11 @@ install_engine() {
 
 purpose=${1:-build} processor=${2:-}
 case $purpose/$processor in
-build/ | package/ | test/ | image/) foreign= ;;
+build/ | cache/ | package/ | test/ | image/) foreign= ;;
 image/aarch64) foreign=arm64 ;;
 image/x86_64) foreign=amd64 ;;
 engine/) install_engine; exit ;;
-*) refuse "usage: install_packages.sh [build|package|test|image [aarch64|x86_64]|engine]" ;;
+*) refuse "usage: install_packages.sh [build|cache|package|test|image [aarch64|x86_64]|engine]" ;;
 esac
 codename=$(. /etc/os-release 2> /dev/null && echo "${ID:-}-${VERSION_CODENAME:-}")
 case $codename in

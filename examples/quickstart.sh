@@ -7,7 +7,7 @@
 # On a system other than Debian 12 or 13 it compiles in a container and runs the archive (examples/archive.sh).
 #   MESON_OPTIONS=OPTIONS  in place of the default ones of the build
 set -euo pipefail
-cd "$(dirname "$0")/.."
+cd -P "$(dirname "$0")/.."
 
 mount=/mnt/kafka
 stop=umount
@@ -39,14 +39,42 @@ wait_for() {
     done
 }
 
-# Without link-time optimisation, which would take half as long again.
-build_release() {
-    # shellcheck disable=SC2086 # A word each option.
-    [ -e build/build.ninja ] || meson setup build ${MESON_OPTIONS:--Ddebug=false} > "$scratch/build.log" ||
-        { cat "$scratch/build.log" >&2 && refuse "meson setup failed"; }
-    ninja -C build "${program#build/}" "${program#build/}-mount" > "$scratch/build.log" ||
-        { tail -n 30 "$scratch/build.log" >&2 && refuse "the build failed"; }
+# Copies ninja's output to descriptor 3, without tee: that of Rust's coreutils 0.8.0 ends at its first short read.
+# A terminal gets one line that changes, and a log gets a line for each tenth.
+show_progress() {
+    local line tenths=0
+    while IFS= read -r line; do
+        echo "$line" >&3
+        [[ $line =~ ^\[([0-9]+)/([1-9][0-9]*)\] ]] || continue
+        if [ -t 1 ]; then
+            printf '\rcompiling: step %d of %d' "${BASH_REMATCH[@]:1}"
+        elif ((10 * BASH_REMATCH[1] / BASH_REMATCH[2] != tenths)); then
+            printf 'compiling: step %d of %d\n' "${BASH_REMATCH[@]:1}"
+        fi
+        tenths=$((10 * BASH_REMATCH[1] / BASH_REMATCH[2]))
+    done
+    [ ! -t 1 ] || printf '\r\033[K'
 }
+
+# Without link-time optimisation, which would take half as long again.
+build_release() (
+    setup=(-Ddebug=false)
+    if [ -n "${MESON_OPTIONS:-}" ]; then
+        read -ra setup <<< "$MESON_OPTIONS"
+    else
+        [ -e build/build.ninja ] || examples/install_packages.sh cache || echo "going on without ccache: tests/run.sh will compile again"
+        if command -v ccache > /dev/null && command -v dpkg-buildflags > /dev/null; then
+            # shellcheck source=build_flags.sh
+            . examples/build_flags.sh
+            setup+=("${shared_options[@]:?}")
+            export CC=${CC:-ccache cc}
+        fi
+    fi
+    [ -e build/build.ninja ] || meson setup build "${setup[@]}" > "$scratch/build.log" ||
+        { cat "$scratch/build.log" >&2 && refuse "meson setup failed"; }
+    NINJA_STATUS='[%f/%t] ' ninja -C build "${program#build/}" "${program#build/}-mount" | show_progress 3> "$scratch/build.log" ||
+        { tail -n 30 "$scratch/build.log" >&2 && refuse "the build failed"; }
+)
 
 is_debian_12_or_13() {
     [[ $(. /etc/os-release 2> /dev/null && echo "${ID:-}-${VERSION_CODENAME:-}") =~ ^debian-(bookworm|trixie)$ ]]

@@ -3,13 +3,8 @@
 # A build directory stays from run to run, and a run builds only the targets that its tests need.
 
 export CC_LD=mold # Hundreds of programs are linked: this one takes a tenth of the time.
-export CCACHE_DEPEND=1 # A file that is not in the cache is preprocessed once, not twice.
-# build-gcc, the package and the quickstart's test have the same flags, so the cache compiles each file once for
-# all of them. Debian's -Wformat would lower our level.
-export CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1 DEB_CFLAGS_APPEND='-g1 -Wformat=2'
-# As in examples/debian/rules.
-PACKAGE_FLAGS=$(for kind in CFLAGS CPPFLAGS; do DEB_BUILD_MAINT_OPTIONS=hardening=+all,-fortify dpkg-buildflags --get $kind; done | xargs)
-export PACKAGE_FLAGS
+# shellcheck source=../examples/build_flags.sh
+. examples/build_flags.sh
 [[ $PACKAGE_FLAGS == *-O2* ]] || { note failed packages "dpkg-buildflags gives no -O2: $PACKAGE_FLAGS"; conclude; }
 
 # Sets build directory $1 up, unless it has these options already.
@@ -17,7 +12,7 @@ configure() {
     local dir=$1 compiler=clang options
     # A report names only lines and functions. Full debug information takes much longer to build.
     case $dir in
-    build-gcc) compiler=cc options=(-Doptimization=plain -Dc_args="$PACKAGE_FLAGS") ;;
+    build-gcc) compiler=cc options=("${shared_options[@]:?}") ;;
     build-asan)
         # Without the optimiser the checks double the size and the time of hundreds of programs. Inlining only costs
         # compile time. A program at a fixed address needs no relocation for each check.

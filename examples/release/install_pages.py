@@ -12,7 +12,7 @@ import sys
 EXAMPLES = pathlib.Path(__file__).resolve().parent.parent
 # These are of no use without the source tree.
 SOURCE_ONLY = re.compile(r"(debian|iceberg|release)/|container/(?![^/]*\.yaml$)|(.*/)?(\.|__pycache__/|target/)"
-                         r"|(add_to_path|archive|install_packages|package|quickstart|release)\.sh$")
+                         r"|(add_to_path|archive|build_flags|install_packages|package|quickstart|release)\.sh$")
 CODE_OR_LINK = re.compile(r"^ *```.*?^ *```$|`[^`\n]*`|!?\[(?P<text>(?:`[^`\n]*`|[^][`])*)\]\((?P<path>[^)\s#:]+)(#[^)\s]*)?\)",
                           re.DOTALL | re.MULTILINE)
 

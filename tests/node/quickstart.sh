@@ -4,13 +4,13 @@
 limit_seconds=900
 . "$(dirname "$0")/../harness.sh"
 
-needs unshare ip
+needs unshare ip ccache
 [ "$(id -u)" -eq 0 ] || skip_all 'quickstart: needs root for a machine of its own'
 
-# A copy, because the quick start builds in it. With the flags of tests/run.sh the objects come from the compiler's cache.
+# A copy, because the quick start builds in it. After tests/run.sh has built, the objects come from the compiler's cache.
 mkdir "$TEST_DIR/checkout"
 cp -r "$source_root"/{meson.build,broker,fs,replicate,examples} "$TEST_DIR/checkout"
-[ -z "${PACKAGE_FLAGS:-}" ] || export CFLAGS=$PACKAGE_FLAGS MESON_OPTIONS=--buildtype=plain CCACHE_BASEDIR=$TEST_DIR/checkout
+unset CCACHE_DEPEND CCACHE_BASEDIR CCACHE_NOHASHDIR DEB_CFLAGS_APPEND # A user's shell has none of them.
 sed '/^## /,$d' "$source_root/README.md" > "$TEST_DIR/README.md"
 
 # A machine of its own: no network but the loopback, and nothing where the quick start leaves its things.
@@ -27,7 +27,7 @@ stop_and_wait() {
     local pid
     pid=$(cat /var/lib/topicfs/topicfs.pid) && umount /mnt/kafka && timeout 60 tail --pid="$pid" -f /dev/null
 }
-examples/quickstart.sh > "$2/first" 2>&1; echo $? > "$2/first.status"
+CCACHE_LOGFILE=$2/quickstart.cache examples/quickstart.sh > "$2/first" 2>&1; echo $? > "$2/first.status"
 (cd / && python3 -B "$3/tests/manual/transcript.py" "$2/README.md"); echo $? > "$2/readme.status"
 cat /mnt/kafka/greetings/0 > "$2/greetings.first"
 examples/quickstart.sh > "$2/second" 2>&1; echo $? > "$2/second.status"
@@ -68,4 +68,21 @@ check_equal 'what was there before the stop is there after it' "$(cat "$TEST_DIR
     "$(head -n 3 "$TEST_DIR/greetings.third")"
 check_equal 'and each run added its three' 9 "$(wc -l < "$TEST_DIR/greetings.third")"
 check_equal 'a run after kill -9 finds them, and adds three' 12 "$(wc -l < "$TEST_DIR/greetings.fourth")"
+check 'the first run shows its progress' test "$(grep -c '^compiling: step [0-9]* of' "$TEST_DIR/first")" -ge 10
+
+cd -P "$TEST_DIR/checkout" || exit 1
+check_equal 'each file is optimised' true "$(jq 'length > 0 and all(.command | test(" -O[23] "))' build/compile_commands.json)"
+compile_for_tests() (
+    log_of() { echo "$TEST_DIR/build-gcc.out"; }
+    timed() { "${@:2}" >> "$1" && took='for the tests'; }
+    . "$source_root/tests/builds.sh"
+    UNTESTED='' configure build-gcc && CCACHE_LOGFILE=$TEST_DIR/tests.cache compile build-gcc broker/daemon/topicfs
+)
+# Hits alone would prove nothing, because an earlier run has filled the cache.
+cache_keys() {
+    sed -n 's/.*\] Manifest key: //p' "$TEST_DIR/$1.cache" | sort -u
+}
+check 'the tests compile the program in the same checkout' compile_for_tests
+check_equal 'they take each file from the cache' "$(find build-gcc -name '*.o' | wc -l)" "$(grep -c 'Result: direct_cache_hit' "$TEST_DIR/tests.cache")"
+check_equal "and those are the quickstart's files" "$(cache_keys tests)" "$(comm -12 <(cache_keys tests) <(cache_keys quickstart))"
 finish

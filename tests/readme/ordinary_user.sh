@@ -8,15 +8,18 @@ needs unshare ip kcat ninja setpriv fusermount3
 [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: needs root for a machine of its own"
 unshare --mount --net true 2> /dev/null || skip_all "$TEST_NAME: no namespaces here"
 
-# A checkout that is built already: node/quickstart.sh tests the build.
+# A checkout whose build only copies the programs: node/quickstart.sh tests the build.
 home=$TEST_DIR/home
-mkdir -p "$home"/{bin,examples,build/broker/daemon}
-cp -r "$source_root"/examples/{{quickstart,install_packages,add_to_path}.sh,iceberg} "$home/examples"
+mkdir -p "$home"/{bin,examples,broker/daemon}
+cp -r "$source_root"/examples/{{quickstart,install_packages,build_flags,add_to_path}.sh,iceberg} "$home/examples"
 cp "$source_root/tests/manual/transcript.py" "$home"
 sed '/^## /,$d' "$source_root/README.md" > "$home/README.md"
-cp "$TOPICFS" "$TOPICFS-mount" "$home/build/broker/daemon"
+cp "$TOPICFS" "$TOPICFS-mount" "$home/broker/daemon"
 cp "$(command -v duckdb)" "$home/bin"
-echo 'build broker/daemon/topicfs broker/daemon/topicfs-mount: phony' > "$home/build/build.ninja"
+printf '%s\n' "project('topicfs', 'c')" "subdir('broker/daemon')" > "$home/meson.build"
+printf "import('fs').copyfile('%s')\n" topicfs topicfs-mount > "$home/broker/daemon/meson.build"
+# The machine lacks ccache, and the user cannot install it.
+printf '#!/bin/sh\n/usr/bin/dpkg-query "$@" | grep -vw ccache\n' | install /dev/stdin "$home/bin/dpkg-query"
 # This sudo has no rights, so the modes of /mnt and /usr/local/bin decide whether it succeeds.
 ln -s /usr/bin/env "$home/bin/sudo"
 
@@ -28,7 +31,7 @@ mknod -m 666 /srv/fuse c 10 229 && mount --bind /srv/fuse /dev/fuse
 mount -t tmpfs -o "mode=$2" mounts /mnt
 mount -t tmpfs -o "mode=$2" commands /usr/local/bin
 # This machine may have the package.
-mkdir /srv/bin && ln -s /usr/bin/* /srv/bin && rm -f /srv/bin/topicfs*
+mkdir /srv/bin && ln -s /usr/bin/* /srv/bin && rm -f /srv/bin/topicfs* /srv/bin/ccache
 cd /srv/home
 setpriv --reuid=nobody --regid=nogroup --clear-groups env -i HOME=/srv/home PATH=/srv/home/bin:/usr/local/bin:/srv/bin \
     PATIENCE="${PATIENCE:-1}" bash -ec 'examples/quickstart.sh > said; cat said >&2; . ./typed'
@@ -46,6 +49,7 @@ python3 ~/transcript.py ~/README.md
 TOPICFS_PYTHON=bare-python topicfs-iceberg /mnt/kafka/loud --warehouse ~/warehouse 2>&1 | grep 'pip install'
 TYPED
 check 'the first lines print what the README shows' after_quickstart 777
+check 'the quickstart has built without ccache' grep -q '^going on without' "$TEST_DIR/said"
 check 'one of them is a pipe' grep -q '^ok - .*topicfs pipe' "$TEST_DIR/printed"
 requirements=$(sed -n 's/.*pip install -r //p' "$source_root/examples/manual/guides/iceberg.md")
 check "the guide on Iceberg names a file of the checkout" test -f "$home/$requirements"
