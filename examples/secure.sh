@@ -12,7 +12,7 @@ cd "$(dirname "$0")/.."
 nodes=${NODES:-1}
 program=${TOPICFS:-$PWD/build/broker/daemon/topicfs}
 [ -n "${TOPICFS:-}" ] || [ -x "$program" ] || program=$(command -v topicfs || echo "$program")
-host=${HOST:-$(hostname -I 2> /dev/null | cut -d ' ' -f 1)}
+host=${HOST:-$(hostname -I 2> /dev/null | cut -d ' ' -f 1 || true)} # Not every hostname has -I.
 host=${host:-127.0.0.1}
 local_port=${LOCAL_PORT:-9393}
 port=${PORT:-9394}

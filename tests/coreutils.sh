@@ -16,15 +16,21 @@ fill_gnu() {
     gnu_programs | xargs -d '\n' ln -s -t "$part"
 }
 
-fill_busybox() {
+# Links the names of the program $1, which is in $part. Others, such as hostname, come from other packages on Ubuntu too.
+link_names() {
     local name names
-    names=$(busybox --list | grep -Fxf <(gnu_programs | sed 's|.*/||'))
-    for name in $names; do ln -s "$(command -v busybox)" "$part/$name"; done
+    names=$("$part/$1" --list | grep -Fxf <(gnu_programs | sed 's|.*/||'))
+    for name in $names; do ln -s "$1" "$part/$name"; done
+}
+
+fill_busybox() {
+    ln -s "$(command -v busybox)" "$part"
+    link_names busybox
 }
 
 # Compiles the crate's features $1. It keeps the profile of a release, whose arithmetic and assertions users have, but does not optimise.
 fill_rust() {
-    local name found
+    local found
     found=$(cargo --version 2> /dev/null | cut -d ' ' -f 2) || found=0
     if dpkg --compare-versions "$found" lt $rust_minimum; then
         command -v micromamba > /dev/null || { echo "coreutils.sh: needs cargo $rust_minimum or micromamba" && exit 77; }
@@ -35,7 +41,7 @@ fill_rust() {
         cargo install --quiet --root "$scratch" --target-dir "$scratch/target" coreutils --version $version --locked \
         --no-default-features --features "$1"
     mv "$scratch/bin/coreutils" "$part"
-    for name in $("$part/coreutils" --list); do ln -s coreutils "$part/$name"; done
+    link_names coreutils
 }
 
 case ${1:-} in

@@ -4,10 +4,11 @@
 set -e && cd "${1:-/mnt/kafka}"
 
 mkdir greetings
-tail -f greetings/0 | head -n 2 &
+exec 3< <(exec tail -f greetings/0)
 echo "hello from a shell" >> greetings/0
 echo "hello from a client" | kcat -P -b localhost -t greetings
-wait
+head -n 2 <&3
+kill $!
 kcat -C -b localhost -t greetings -e -q
 rmdir greetings
 

@@ -6,7 +6,9 @@ set -e && cd "${1:-/mnt/kafka}"
 
 mkdir steady
 echo before >> steady/0
-tail -n +1 -f steady/0 | head -n 3 & # It ends with the third line.
+exec 3< <(exec tail -n +1 -f steady/0)
+follower=$!
+head -n 1 <&3
 for node in $(pgrep -x topicfs); do
     mapfile -d '' -t command < "/proc/$node/cmdline"
     [ "${command[-1]}" != "$PWD" ] || break
@@ -14,10 +16,11 @@ done
 service=$(grep -c '/topicfs[^/]*\.service$' "/proc/$node/cgroup" || true)
 kill -9 "$node"
 echo "while it was away" >> steady/0 &
-[ "$service" -gt 0 ] || (cd / && "${command[@]}") # systemd restarts its services itself.
-wait %2
+[ "$service" -gt 0 ] || (cd / && "${command[@]}" 3<&-) # systemd restarts its services itself.
+wait $!
 echo after >> steady/0
-wait %1
+head -n 2 <&3
+kill $follower
 rmdir steady
 
 # It prints:

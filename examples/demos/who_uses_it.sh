@@ -7,12 +7,11 @@ mkdir load
 vmstat 1 >> load/0 &
 tail -f load/0 > /dev/null &
 until [ "$(lsof -w load/0 | grep -c 'vmstat\|tail')" = 2 ]; do sleep 0.1; done
-lsof -w load/0 | awk '{ print $1, $4 }' | sort
+lsof -w load/0 | awk 'NR > 1 { print $1, ($4 ~ /w/ ? "writes" : "reads") }' | sort
 kill %1 %2
 wait
 rmdir load
 
 # It prints:
-# COMMAND FD
-# tail 3r
-# vmstat 1w
+# tail reads
+# vmstat writes
