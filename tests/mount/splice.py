@@ -10,7 +10,8 @@ import sys
 from collections.abc import Callable
 
 Call = Callable[[int, int, int], int]
-CALLS: list[Call] = [os.splice, lambda file, to, size: os.sendfile(to, file, None, size), os.copy_file_range]
+SPLICE = getattr(os, "splice")  # The mypy of Debian 12 does not know it.
+CALLS: list[Call] = [SPLICE, lambda file, to, size: os.sendfile(to, file, None, size), os.copy_file_range]
 RECORDS = b"".join(b"%d\n" % number for number in range(1, 101))
 
 
