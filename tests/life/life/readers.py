@@ -83,7 +83,7 @@ class Logtail(Reader):
 class Follower(Reader):
     """A program that keeps the file open, and prints into a pipe. The pipe holds back a slow or an idle one."""
     choices = {"pace": ["keen", "keen", "keen", "slow", "idle"]}
-    seconds = 15
+    seconds = 15  # How long it may be silent while it lacks a record.
 
     def __init__(self, world: World, topic: Topic, pace: str = "keen", **options: str) -> None:
         super().__init__(world, topic, **options)
@@ -117,16 +117,23 @@ class Follower(Reader):
         if self.program.poll() is not None:
             raise Failed(f"ends with status {self.program.returncode}")
 
-    def has_all(self) -> bool:
+    def gets_more(self) -> bool:
+        count = len(self.reading.got)
         self.drain(1 << 20)
-        return not self.reading.missing()
+        return len(self.reading.got) > count
+
+    def catch_up(self) -> None:
+        self.drain(1 << 20)
+        while self.reading.missing():
+            if not wait_until(self.seconds, self.gets_more):
+                self.reading.require_all()
 
     def read(self) -> None:
         try:
             if self.pace == "slow":
                 self.drain(4096)
-            elif self.pace == "keen" and not wait_until(self.seconds, self.has_all):
-                self.reading.require_all()
+            elif self.pace == "keen":
+                self.catch_up()
         except (Failed, Wrong) as error:
             said = (self.scratch / "said").read_bytes()[-300:]
             raise type(error)(f"{error}; it says {said!r}") if said else error
