@@ -32,8 +32,9 @@ render > default.out
 render -f all.yaml > all.out
 check_equal 'the default is three nodes' 3 "$(query 'the("StatefulSet").spec.replicas' < default.out)"
 check_same 'an upgrade renders the same text as an install' all.out <(render -f all.yaml --is-upgrade)
-check_not 'no template depends on the cluster, on time or on chance' \
-    grep -rE '\{\{.*\b(lookup|now|rand[A-Z]\w*|uuidv4|gen[A-Z]\w*|Capabilities|Revision)\b' "$chart/templates"
+check_error 'checks.yaml only refuses, and renders no text' 'could not find template' render -f all.yaml -s templates/checks.yaml
+check_not 'no other template depends on the cluster, on time or on chance' \
+    grep --exclude=checks.yaml -rE '\{\{.*\b(lookup|now|rand[A-Z]\w*|uuidv4|gen[A-Z]\w*|Capabilities|Revision)\b' "$chart/templates"
 check_equal 'the release owns no Secret and no claim' 0 "$(query '[the("Secret", "PersistentVolumeClaim")] | length' < all.out)"
 check_not 'the files are not served over HTTP by default' grep -qE 'files.listener|\b8082\b' default.out
 render -f all.yaml --set web.enabled=true,networkPolicy.enabled=true > web.out

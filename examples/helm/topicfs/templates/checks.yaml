@@ -20,6 +20,19 @@
   {{- end }}
 {{- end }}
 
+{{- /* `helm upgrade --set` forgets all earlier values. accessRules is false only if somebody has chosen that. */}}
+{{- if not .Values.logins.allowRemoval }}
+  {{- $installed := lookup "v1" "ConfigMap" .Release.Namespace (include "topicfs.name" .) | dig "data" "server.properties" "" }}
+  {{- $remedy := "repeat the earlier values (helm get values), or set logins.allowRemoval=true" }}
+  {{- if and (contains "CLIENTS:SASL_" $installed) (not $logins) }}
+    {{- fail (print "these values would turn the logins off and let everybody in: " $remedy) }}
+  {{- end }}
+  {{- $rules := `(?m)^authorizer\.class\.name=.` }}
+  {{- if and (regexMatch $rules $installed) .Values.logins.accessRules (not (include "topicfs.settings" . | regexMatch $rules)) }}
+    {{- fail (print "these values would turn the access rules off: " $remedy) }}
+  {{- end }}
+{{- end }}
+
 {{- with .Values.backup }}
   {{- if and .url .existingClaim }}
     {{- fail "set only one of backup.url and backup.existingClaim" }}
