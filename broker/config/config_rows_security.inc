@@ -94,9 +94,10 @@ NODE_NUMBER(INT, "quota.window.size.seconds", "1", 1, 86400, FIXED,
 NODE_TEXT(LIST, "authorizer.class.name", "",
           "org.apache.kafka.metadata.authorizer.StandardAuthorizer", FIXED,
           "Turns access rules (ACLs) on, for clients and for files. If you set it to an empty "
-          "value, everybody may do everything. If you do not set it, the rules are enforced only "
-          "if the cluster first started with a listener on which clients of other machines log "
-          "in, and without topicfs.insecure=true."),
+          "value, everybody may do everything. If you do not set it, the rules are enforced if "
+          "one of the cluster's first brokers had a listener on which clients of other machines "
+          "log in, and did not have topicfs.insecure=true. If you remove it, the node enforces the "
+          "rules until no node has it."),
 NODE_TEXT(STRING, "super.users", NULL, NULL, FIXED,
           "The users who may do everything, whatever the access rules say. Separate them with "
           "semicolons, as in User:ann;User:bob."),

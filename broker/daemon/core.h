@@ -16,6 +16,7 @@
 #include "daemon/disk_probe.h"
 #include "handle/broker.h"
 #include "handle/cluster/disk_level.h"
+#include "handle/security/enforcement.h"
 #include "log/directory.h"
 #include "replicate/core/controller.h"
 #include "replicate/core/fetcher.h"
@@ -39,6 +40,13 @@ struct takeover;
 struct timekeeper;
 struct trash_keeper;
 
+/* See core_access.c. */
+struct core_access {
+    bool has_logins; /* As in struct enforcement_note. */
+    /* The stance of a node without the key. UNKNOWN: the other nodes' notes decide. */
+    enum enforcement_stance decided;
+};
+
 struct core_options {
     struct executor *executor;
     struct storage *storage;
@@ -58,7 +66,7 @@ struct core_options {
     struct partition_reporter *reporter; /* May be NULL. */
     bool fresh;                          /* The data directory holds no partition. */
     int16_t roles;                       /* Bits of catalog/roles.h. */
-    bool founds_denying;                 /* A cluster that it founds denies by default. */
+    const struct core_access *access;    /* NULL: the node stores no note about its rules. */
     struct takeover *takeover;           /* Of Apache Kafka's directory; NULL: none. */
     struct bucket *bucket;               /* NULL: there is no backup. */
     struct mirror_dialer *mirror_dialer; /* NULL: the node takes no part in mirroring. */
@@ -161,6 +169,7 @@ struct core {
     struct core_conflict conflict;
     struct catalog_watcher watcher; /* Of configurations that replication goes by. */
     bool watching;
+    bool is_new; /* The node has never served before this start. */
 };
 
 /* Before anything else: what requests between nodes need before the core is open. core_close must
@@ -237,6 +246,9 @@ bool core_disk_fails(const struct core *core);
 /* The same process under a new registration: it has lost nothing. Nothing happens while the
  * node is registering. */
 void core_register_again(struct core *core);
+
+/* A step of the start, before the node registers. */
+enum error core_access_store_await(struct core *core);
 
 /* Partition table, coordinators, sessions, the catalog's follower. */
 enum error core_open(struct core *core);

@@ -8,7 +8,6 @@
 #include "daemon/takeover/takeover.h"
 #include "handle/cluster/cluster_view.h"
 #include "handle/proposal.h"
-#include "handle/security/access.h"
 #include "handle/topics/catch_up.h"
 #include "mirror/mirrors.h"
 #include "replicate/core/timekeeper.h"
@@ -261,21 +260,6 @@ static enum error roles_store_await(struct core *core)
     return propose_await(core, &command, "store the node's roles");
 }
 
-/* A cluster is new until it has both an id and a node. A node alone proves nothing, because the
- * controller registers slow founders and joining nodes. The mark is stored before the id. So a
- * crash cannot lose it, and founders that are configured alike all see it before they serve. */
-static enum error denial_set_await(struct core *core)
-{
-    struct uuid cluster_id = catalog_cluster_id(core->options.catalog);
-    bool is_new = uuid_is_zero(&cluster_id) || catalog_node_count(core->options.catalog) == 0;
-    if (!core->options.founds_denying || !is_new)
-        return ERROR_NONE;
-    struct catalog_command command = {.kind = CATALOG_FEATURE_SET,
-                                      .feature = slice_of(ACCESS_DEFAULT_FEATURE),
-                                      .feature_level = 1};
-    return propose_await(core, &command, "deny by default");
-}
-
 /* Three brokers that found together want three replicas from the first topic on. */
 static enum error defaults_set_await(struct core *core)
 {
@@ -351,11 +335,11 @@ static void start_run(struct procedure *self)
     core->step = "compare the clocks";
     enum error error = timekeeper_first_await(self, core->timekeeper);
     if (error == ERROR_NONE)
-        error = denial_set_await(core);
-    if (error == ERROR_NONE)
         error = cluster_name_await(core);
     if (error == ERROR_NONE)
         error = roles_store_await(core);
+    if (error == ERROR_NONE)
+        error = core_access_store_await(core);
     if (error == ERROR_NONE)
         error = options->caller != NULL ? register_in_cluster_await(core, until_ms)
                                         : register_alone_await(core, until_ms);

@@ -1,4 +1,4 @@
-core_library = build_target('core', files('core.c', 'core_conflict.c', 'core_disk.c', 'core_leftovers.c', 'core_reading.c', 'core_start.c',
+core_library = build_target('core', files('core.c', 'core_access.c', 'core_conflict.c', 'core_disk.c', 'core_leftovers.c', 'core_reading.c', 'core_start.c',
     'core_verdict.c', 'diagnosis.c', 'disk_probe.c',
     'quorum_description.c', 'takeover/defaults.c', 'takeover/kraft_image.c', 'takeover/kraft_log.c', 'takeover/plan.c', 'takeover/rights.c',
     'takeover/run.c', 'takeover/settings.c', 'takeover/topics.c'), include_directories: root_include,
@@ -24,6 +24,7 @@ daemon_sources = files(
     'mount_point.c',
     'naming_digests.c',
     'node.c',
+    'node_access.c',
     'node_applied.c',
     'node_cluster.c',
     'node_formation.c',

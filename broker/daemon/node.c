@@ -76,6 +76,7 @@ static void node_reset(struct node *node)
                           .background = node->background,
                           .data = node->data,
                           .http = node->http,
+                          .access.next = node->access.next,
                           .registry_refusal_is_reported = node->registry_refusal_is_reported,
                           .mounter = node->mounter,
                           .toucher = node->toucher,

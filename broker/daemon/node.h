@@ -56,6 +56,17 @@ struct node_minority {
     struct failure original; /* It names the node that this one is a copy of. */
 };
 
+/* See node_access.c. */
+struct node_access {
+    struct core_access options;
+    enum enforcement_stance next; /* The node starts again to take this stance. */
+    struct catalog_watcher watcher;
+    struct timer timer;
+    bool awaits_nodes;   /* The next change of a node starts the timer. */
+    uint32_t open_looks; /* So many looks in a row found that it is this node's turn to open. */
+    struct control_call change;
+};
+
 /* See node_readiness.c. */
 struct node_readiness {
     uv_timer_t timer;
@@ -85,6 +96,7 @@ struct node {
     struct engine *engine;
     struct node_cluster cluster;
     struct node_minority minority;
+    struct node_access access;
     struct core core;
     struct catalog_listener told[ENDPOINTS_MAX]; /* To clients, by each listener. */
     struct partition_reporter reporter;
@@ -151,6 +163,9 @@ void node_start_failed(struct node *node, enum error error, const char *step);
 /* What other nodes and clients reach the first listener by. */
 int32_t node_advertised_port(const struct node *node);
 
+/* Whether the listener is one of controller.listener.names, which serve no client. */
+bool node_is_for_controllers(const struct settings *settings, const char *listener);
+
 /* Ends every node_wait, so that node_shut_down follows. Again is harmless. */
 void node_stop(struct node *node);
 
@@ -162,6 +177,21 @@ void node_shut_down(struct node *node);
 
 /* After the loop: frees whatever node_start made. */
 void node_done(struct node *node);
+
+/* ---- node_access.c ---- */
+
+/* For core_options.access. Call it once in each start. */
+const struct core_access *node_access_options(struct node *node);
+
+/* Call it before the node serves, when heartbeats have told of the other nodes. False: the node
+ * must turn its rules on or off, and starts again. */
+bool node_access_confirm(struct node *node);
+
+void node_access_report(const struct node *node);
+
+/* Between these two the node starts again when its rules must change. Inside the monitor. */
+void node_access_watch(struct node *node);
+void node_access_unwatch(struct node *node);
 
 /* ---- node_haste.c ---- */
 

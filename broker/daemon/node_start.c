@@ -12,7 +12,6 @@
 #include "daemon/unused_keys.h"
 #include "handle/clients/roster.h"
 #include "handle/records/produce_effort.h"
-#include "handle/security/access.h"
 #include "net/address.h"
 #include "s3/open.h"
 
@@ -29,7 +28,7 @@ enum {
 
 /* ---- the port ---- */
 
-static bool is_for_controllers(const struct settings *settings, const char *listener)
+bool node_is_for_controllers(const struct settings *settings, const char *listener)
 {
     return settings->cluster.kafka_key != NULL && settings_is_controllers(settings, listener);
 }
@@ -48,7 +47,7 @@ static void gate_start(struct request *request)
     const struct node *node = container_of(request->broker, struct node, core.broker);
     bool is_refused =
         request->requester.nodes_only && request->requester.peer_node_id == PEER_CLIENT;
-    if (is_refused && is_for_controllers(node->settings, request->requester.listener_name))
+    if (is_refused && node_is_for_controllers(node->settings, request->requester.listener_name))
         report(REPORT_WARNING, "client_refused", "",
                "from=%.*s reason=\"this is a controller's listener\" do=\"connect to a broker\"",
                SLICE_PRINT(request->requester.client_host));
@@ -77,7 +76,7 @@ static bool endpoint_is_loopback(const struct endpoint *endpoint)
 static bool is_for_nodes(const struct node *node, const struct endpoint *listener)
 {
     const struct settings *settings = node->settings;
-    return is_for_controllers(settings, listener->name) ||
+    return node_is_for_controllers(settings, listener->name) ||
            (in_cluster(node) && !settings->insecure && !settings_know_clients(settings, listener) &&
             !endpoint_is_loopback(listener));
 }
@@ -145,66 +144,6 @@ static enum error port_check(struct node *node)
                 settings->listeners[i].port);
     }
     return ERROR_NONE;
-}
-
-/* Whether a listener lets in clients of other machines. */
-static bool serves_other_machines(const struct node *node)
-{
-    const struct settings *settings = node->settings;
-    for (uint32_t i = 0; i < settings->listener_count; i++) {
-        if (!net_is_loopback(node->net, i) &&
-            !is_for_controllers(settings, settings->listeners[i].name) &&
-            (settings->insecure || settings_know_clients(settings, &settings->listeners[i])))
-            return true;
-    }
-    return false;
-}
-
-/* The data of an Apache Kafka is an existing cluster: its clients keep what they had. */
-static bool founds_denying(const struct node *node)
-{
-    bool founds = in_cluster(node) ? node->cluster.founding.founder
-                                   : node->data.takeover == NULL || node->data.fresh;
-    return founds && serves_other_machines(node) && !node->settings->insecure &&
-           !access_is_configured(node->settings->config);
-}
-
-/* In a container a listener is open by default, so its operator may not have chosen that. */
-static bool report_open_listener(const struct node *node)
-{
-    const struct settings *settings = node->settings;
-    for (uint32_t i = 0; settings->container && settings->insecure && i < settings->listener_count;
-         i++) {
-        if (net_is_loopback(node->net, i) ||
-            settings_know_clients(settings, &settings->listeners[i]))
-            continue;
-        report(REPORT_WARNING, "listener_open", "",
-               "listener=%s reason=\"clients of other hosts need no login\" lost=nothing do=\"to "
-               "secure it, give it SASL_SSL in KAFKA_LISTENER_SECURITY_PROTOCOL_MAP and set "
-               "KAFKA_AUTHORIZER_CLASS_NAME: see CONTAINERS in topicfs(1)\"",
-               settings->listeners[i].name);
-        return true;
-    }
-    return false;
-}
-
-/* One line for an operator who has not chosen. */
-static void report_access(const struct node *node)
-{
-    if (report_open_listener(node) || access_is_configured(node->settings->config))
-        return;
-    if (node->core.broker.access != NULL)
-        report(REPORT_NOTICE, "access_denied_by_default", "",
-               "reason=\"this cluster was founded for clients of other machines\" do=\"write rules "
-               "with echo 'RULE' > .acls, or set super.users\"");
-    else if (serves_other_machines(node))
-        report(REPORT_WARNING, "access_open", "",
-               "reason=\"clients of other machines may do everything\" lost=nothing do=\"%sset "
-               "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer on "
-               "every node and write rules with echo 'RULE' > .acls: man topicfs\"",
-               node->settings->insecure && !node->settings->container
-                   ? "replace topicfs.insecure by a SASL_SSL listener, "
-                   : "");
 }
 
 int32_t node_advertised_port(const struct node *node)
@@ -455,7 +394,7 @@ static void serve(struct node *node)
         report(REPORT_WARNING, "listener_local", "",
                "reason=\"a listener without a host serves this machine only\" lost=nothing "
                "do=\"set topicfs.insecure=true to let every machine in\"");
-    report_access(node);
+    node_access_report(node);
     monitor_enter(node->control.monitor);
     shadowed_passwords_watch(&node->shadowed_passwords, node->settings, node->core.broker.catalog);
     unused_keys_report_stored(&node->core.broker);
@@ -463,6 +402,7 @@ static void serve(struct node *node)
         &node->producer_expiry, node->core.broker.partitions,
         config_node_number(node->settings->config, "producer.id.expiration.check.interval.ms"));
     dead_rules_watch(&node->dead_rules, &node->core.broker);
+    node_access_watch(node);
     monitor_leave(node->control.monitor);
     notify_service_manager("READY=1");
     if (node->settings->container)
@@ -536,7 +476,7 @@ static enum error core_begin(struct node *node)
         .reporter = &node->reporter,
         .fresh = node->data.fresh,
         .roles = settings->cluster.roles,
-        .founds_denying = founds_denying(node),
+        .access = node_access_options(node),
         .takeover = node->data.takeover,
         .bucket = node->bucket,
         .mirror_dialer = mirror_dialer_of(node),
@@ -592,7 +532,7 @@ void node_start(struct node *node)
         return;
     if (!step_take(node, core_begin(node), "put the node together") ||
         !node_wait(node, &node->core_started, CONTROL_FOREVER) ||
-        !step_take(node, node->core_started.error, node->core_step))
+        !step_take(node, node->core_started.error, node->core_step) || !node_access_confirm(node))
         return;
     if (node->settings->backup_files == NULL ||
         step_take(node, node->settings->backup_files_restore(node), "read the backup"))

@@ -86,7 +86,9 @@ static void files_close(struct node *node)
 static void leaderships_hand_over(struct node *node)
 {
     struct control_event handed_over = {.control = &node->control};
-    if (!node->has_run || atomic_load(&node->is_removed) || node->restarts ||
+    /* Only a restart that turns the access rules off can take its time. */
+    bool is_urgent = node->restarts && node->access.next != ENFORCEMENT_UNSET;
+    if (!node->has_run || atomic_load(&node->is_removed) || is_urgent ||
         !config_node_boolean(node->settings->config, "controlled.shutdown.enable"))
         return;
     monitor_enter(node->control.monitor);
@@ -106,6 +108,7 @@ static void requests_stop(struct node *node)
 {
     monitor_enter(node->control.monitor);
     node_cluster_stop_finding(node);
+    node_access_unwatch(node);
     rest_stop(node->registry_port.rest);
     core_stop_requests(&node->core);
     monitor_leave(node->control.monitor);

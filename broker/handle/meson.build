@@ -96,6 +96,7 @@ handle_library = build_target('handle', files(
     'security/delegation_tokens.c',
     'security/denials.c',
     'security/describe_client_quotas.c',
+    'security/enforcement.c',
     'security/login.c',
     'security/quota_entity.c',
     'security/quotas.c',

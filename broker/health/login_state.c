@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Names the listeners without keys for tokens, and a node whose settings undo a DENY rule. */
+/* Names the listeners without keys for tokens, and the nodes whose settings undo access rules. */
 #include "health/login_state.h"
 
 #include "base/report.h"
 #include "handle/security/denials.h"
+#include "handle/security/enforcement.h"
 #include "handle/security/token_listener.h"
 
 static void add_missing_keys(struct health_lines *lines, const struct broker *broker,
@@ -20,11 +21,87 @@ static void add_missing_keys(struct health_lines *lines, const struct broker *br
              "let it reach sasl.oauthbearer.jwks.endpoint.url before you restart another node");
 }
 
+/* Each id is that of the first such node, or -1. */
+struct rules_survey {
+    const struct broker *broker;
+    int32_t enforcing, open; /* By their heartbeats. */
+    int32_t with_key, held, exposed;
+};
+
+static void first_note(int32_t *first, int32_t node_id, bool is_such)
+{
+    if (*first < 0 && is_such)
+        *first = node_id;
+}
+
+static void survey_node(void *context, const struct catalog_node *node)
+{
+    struct rules_survey *survey = context;
+    const struct catalog *catalog = survey->broker->catalog;
+    struct enforcement_note note = enforcement_note_of(catalog, node->id);
+    int32_t reported = enforcement_reported(survey->broker, node->id);
+    first_note(&survey->enforcing, node->id, reported == NAMING_ON);
+    first_note(&survey->open, node->id, reported == NAMING_OFF);
+    if (enforcement_is_default(catalog))
+        return;
+    first_note(&survey->with_key, node->id,
+               note.stance == ENFORCEMENT_ON ||
+                   (note.stance == ENFORCEMENT_UNKNOWN && reported == NAMING_ON));
+    first_note(&survey->held, node->id, note.stance == ENFORCEMENT_HELD);
+    first_note(&survey->exposed, node->id,
+               note.stance == ENFORCEMENT_UNSET && note.has_logins && reported != NAMING_ON);
+}
+
+static void add_difference(struct health_lines *lines, const struct rules_survey *survey)
+{
+    if (survey->held >= 0 && survey->with_key >= 0) {
+        text_add(health_add(lines, HEALTH_SETTINGS_DIFFER),
+                 "node %d lacks authorizer.class.name, and enforces the access rules because node "
+                 "%d has that key",
+                 survey->held, survey->with_key);
+        text_add(health_remedy(lines, ": "),
+                 "set it on every node, or remove it from every node to turn the rules off");
+    } else if (survey->held >= 0) {
+        text_add(health_add(lines, HEALTH_SETTINGS_DIFFER),
+                 "node %d lacks authorizer.class.name, and still enforces the access rules",
+                 survey->held);
+        text_add(health_remedy(lines, ": "),
+                 "it turns them off when all nodes run without that key; to do so now, restart it "
+                 "with an empty value");
+        return;
+    }
+    if (survey->enforcing >= 0 && survey->open >= 0) {
+        text_add(health_add(lines, HEALTH_SETTINGS_DIFFER),
+                 "nodes %d and %d differ in authorizer.class.name, so every user may do everything "
+                 "on node %d",
+                 survey->enforcing, survey->open, survey->open);
+        text_add(health_remedy(lines, ": "),
+                 "give all nodes the same value, and restart those that change");
+    }
+}
+
+static void add_rules(struct health_lines *lines, const struct broker *broker)
+{
+    struct rules_survey survey = {
+        .broker = broker, .enforcing = -1, .open = -1, .with_key = -1, .held = -1, .exposed = -1};
+    catalog_node_each(broker->catalog, survey_node, &survey);
+    add_difference(lines, &survey);
+    if (survey.exposed < 0)
+        return;
+    text_add(health_add(lines, HEALTH_ACCESS_OPEN),
+             "node %d has logins but no access rules, so every user may do everything",
+             survey.exposed);
+    text_add(health_remedy(lines, ": "),
+             "set authorizer.class.name on every node (ACCESS RULES in topicfs(1)); an empty value "
+             "keeps the cluster open");
+}
+
 void login_state_health(struct health_lines *lines, const struct broker *broker)
 {
     struct naming_difference difference;
     for (uint32_t i = 0; i < broker->token_listener_count; i++)
         add_missing_keys(lines, broker, &broker->token_listeners[i]);
+    add_rules(lines, broker);
     if (!denials_differ(broker, &difference))
         return;
     text_add(health_add(lines, HEALTH_SETTINGS_DIFFER),

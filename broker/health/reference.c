@@ -13,6 +13,7 @@ struct entry {
 };
 
 static const struct entry health_lines[] = {
+    {"access open", "Clients log in, but may do everything. See the report access_open."},
     {"backup ahead", "A partition has lost records that the backup still has. See \"The backup has "
                      "the records\" in topicfs-cluster(7)."},
     {"backup fails, backup behind, backup waits",
@@ -117,10 +118,9 @@ static const struct entry health_lines[] = {
                   "restores or discards such data. The line stays until you discard it. See "
                   "\"Records are set aside\" in topicfs-cluster(7)."},
     {"settings differ",
-     "Two nodes derive the names of users or groups differently, or only one of them enforces "
-     "access rules. So a client that a DENY rule stops on one node may be allowed on the other. "
-     "The line appears only if the difference affects an existing DENY rule. It names a key: give "
-     "it the same value on all nodes."},
+     "The line names a key: give it the same value on all nodes. With authorizer.class.name, a "
+     "node is open or enforces the rules without the key. With another key, two nodes name users "
+     "or groups differently, so an existing DENY rule may miss a client on one of them."},
     {"stale metadata", "This node is behind the metadata log and takes no writes until it has "
                        "caught up. If the line stays, check this node's disk and network."},
     {"stopping", "This node is about to end. Nothing to do."},

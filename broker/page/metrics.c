@@ -531,6 +531,9 @@ static void add_node(struct text *text, const struct picture *picture)
     text_add(text, "topicfs_build_info{version=\"%s\"} 1\n", TOPICFS_VERSION);
     series_one(text, "topicfs_healthy", "gauge", "1 while this node's .health says ok.",
                picture_is_healthy(picture));
+    series_one(text, "topicfs_access_rules_enforced", "gauge",
+               "1 if this node enforces access rules. With 0, every client may do everything.",
+               picture->enforces_rules);
     series_one(text, "kafka_server_replicamanager_underreplicatedpartitions", "gauge",
                "Partitions led by this node of which a replica is not in sync. Replicas that a "
                "reassignment is adding do not count.",

@@ -85,6 +85,7 @@ static enum error take_cluster(struct picture *picture, struct broker *broker)
     struct quorum_voter voters[VOTERS_MAX];
     struct storage_space space;
     picture->node_id = broker->node_id;
+    picture->enforces_rules = broker->access != NULL;
     picture->verdict = verdict_of(broker->cluster_view, broker->node_id);
     picture->controller_id = broker_controller_id(broker);
     picture->cluster_id = broker_cluster_id(broker);

@@ -154,6 +154,7 @@ struct picture {
     int64_t taken_ms;                           /* Wall clock. */
     size_t history_bytes;
     int64_t longest_stay_ns; /* In the monitor. */
+    bool enforces_rules;
     struct share_figures shares;
     struct backup_figures backup;
     struct mirror_figures mirrors;

@@ -25,6 +25,7 @@ ann_writes() {
 found "${reachable[@]}"
 check_error 'a new cluster refuses a user without a rule' 'authorization failed' ann_writes
 check 'and says so at its start' grep -q 'access_denied_by_default.*\.acls' "$NODE_LOG"
+check 'and in a metric' grep -qx 'topicfs_access_rules_enforced 1' "$MOUNT/.metrics"
 echo 'TOPIC LITERAL orders ALLOW WRITE * User:ann' > "$MOUNT/.acls"
 check 'a rule lets her write' ann_writes
 kill_node
@@ -41,11 +42,17 @@ stop_node
 check_not 'without a warning' grep -q access_open "$NODE_LOG"
 start_node "${reachable[@]}"
 check 'it keeps that when it gets a listener for other machines' ann_writes
+check 'its health says that it is open' grep -q '^access open: .*authorizer.class.name' "$MOUNT/.health"
 stop_node
 check_equal 'one line says how to secure it' 1 "$(grep -c 'access_open.*authorizer.class.name=.*man topicfs' "$NODE_LOG")"
+start_node "${reachable[@]}" authorizer.class.name=
+check_equal 'it is healthy once the operator has chosen' ok "$(cat "$MOUNT/.health")"
+stop_node
 
 found "${reachable[@]}" topicfs.insecure=true
 check 'topicfs.insecure=true founds an open cluster' ann_writes
+check_equal 'which is healthy' ok "$(cat "$MOUNT/.health")"
+check 'a metric says that it is open' grep -qx 'topicfs_access_rules_enforced 0' "$MOUNT/.metrics"
 stop_node
 check 'which is told, too' grep -q 'access_open.*SASL_SSL.*man topicfs' "$NODE_LOG"
 finish

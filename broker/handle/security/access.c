@@ -8,6 +8,7 @@
 #include "handle/handlers.h"
 #include "handle/security/audit_request.h"
 #include "handle/security/denials.h"
+#include "handle/security/enforcement.h"
 #include "handle/security/user_origin.h"
 #include "handle/topics/config_edit.h"
 #include "secure/authorizer.h"
@@ -116,20 +117,14 @@ bool access_is_configured(const struct config_set *config)
     return config_set_get(config, "authorizer.class.name") != NULL;
 }
 
-static bool is_enforced(const struct broker *broker)
-{
-    if (access_is_configured(broker->static_config))
-        return config_node_value(broker->static_config, "authorizer.class.name", NULL)[0] != '\0';
-    return catalog_feature_level(broker->catalog, slice_of(ACCESS_DEFAULT_FEATURE)) > 0;
-}
-
 enum error access_new(struct broker *broker, struct access **ret_access)
 {
     const struct config_set *config = broker->static_config;
+    bool is_enforced = enforcement_is_on(broker);
     *ret_access = NULL;
     if (broker->naming.digests[NAMING_AUTHORIZER] != NAMING_UNKNOWN)
-        broker->naming.digests[NAMING_AUTHORIZER] = is_enforced(broker) ? NAMING_ON : NAMING_OFF;
-    if (!is_enforced(broker))
+        broker->naming.digests[NAMING_AUTHORIZER] = is_enforced ? NAMING_ON : NAMING_OFF;
+    if (!is_enforced)
         return ERROR_NONE;
     struct access *access = memory_allocate(sizeof *access);
     if (access == NULL)

@@ -123,6 +123,7 @@ bool denials_differ(const struct broker *broker, struct naming_difference *ret_d
     /* The rules may be many, and the nodes nearly always agree. */
     if (some_node_differs(broker, &broker->naming, ~0U, ret_difference))
         acls_each(broker, kinds_collect, &kinds);
+    kinds &= ~(1U << NAMING_AUTHORIZER); /* Health names that difference without any rule. */
     return some_node_differs(broker, &broker->naming, kinds, ret_difference);
 }
 

@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Makes a node without authorizer.class.name follow its cluster. The mount and the ports learn at
+ * the start whether there are rules, so the node starts again when that must change. */
+#include "daemon/node.h"
+
+#include "base/report.h"
+#include "catalog/roles.h"
+#include "handle/security/access.h"
+
+enum {
+    OPEN_LOOK_MS = 1000,
+    OPEN_LOOKS = 3, /* The node that started again before this one catches up meanwhile. */
+};
+
+/* ---- the settings ---- */
+
+/* Whether a listener lets in clients of other machines. */
+static bool serves_other_machines(const struct node *node)
+{
+    const struct settings *settings = node->settings;
+    for (uint32_t i = 0; i < settings->listener_count; i++) {
+        if (!net_is_loopback(node->net, i) &&
+            !node_is_for_controllers(settings, settings->listeners[i].name) &&
+            (settings->insecure || settings_know_clients(settings, &settings->listeners[i])))
+            return true;
+    }
+    return false;
+}
+
+/* A node that is only a controller has no clients, but it may have a mount. */
+static bool has_users(const struct node *node)
+{
+    return (node->settings->cluster.roles & ROLES_CONTROLLER_ONLY) == 0 ||
+           node->settings->mount_point != NULL;
+}
+
+const struct core_access *node_access_options(struct node *node)
+{
+    struct core_access *options = &node->access.options;
+    options->has_logins = serves_other_machines(node) && !node->settings->insecure;
+    options->decided = has_users(node) ? node->access.next : ENFORCEMENT_UNSET;
+    node->access.next = ENFORCEMENT_UNKNOWN;
+    return options;
+}
+
+/* ---- reports ---- */
+
+/* In a container a listener is open by default, so its operator may not have chosen that. */
+static bool report_open_listener(const struct node *node)
+{
+    const struct settings *settings = node->settings;
+    for (uint32_t i = 0; settings->container && settings->insecure && i < settings->listener_count;
+         i++) {
+        if (net_is_loopback(node->net, i) ||
+            settings_know_clients(settings, &settings->listeners[i]))
+            continue;
+        report(REPORT_WARNING, "listener_open", "",
+               "listener=%s reason=\"clients of other hosts need no login\" lost=nothing do=\"to "
+               "secure it, give it SASL_SSL in KAFKA_LISTENER_SECURITY_PROTOCOL_MAP and set "
+               "KAFKA_AUTHORIZER_CLASS_NAME: see CONTAINERS in topicfs(1)\"",
+               settings->listeners[i].name);
+        return true;
+    }
+    return false;
+}
+
+/* One line for an operator who has not chosen. */
+void node_access_report(const struct node *node)
+{
+    monitor_enter(node->control.monitor);
+    bool is_default = enforcement_is_default(node->core.broker.catalog);
+    monitor_leave(node->control.monitor);
+    if (report_open_listener(node) || access_is_configured(node->settings->config))
+        return;
+    if (node->core.broker.access != NULL && !is_default)
+        report(REPORT_NOTICE, "access_rules_kept", "",
+               "reason=\"this node lacks authorizer.class.name, which other nodes have\" do=\"set "
+               "it here, or remove it from every node\"");
+    else if (node->core.broker.access != NULL)
+        report(REPORT_NOTICE, "access_denied_by_default", "",
+               "reason=\"this cluster was founded for clients of other machines\" do=\"write rules "
+               "with echo 'RULE' > .acls, or set super.users\"");
+    else if (serves_other_machines(node))
+        report(REPORT_WARNING, "access_open", "",
+               "reason=\"clients of other machines may do everything\" lost=nothing do=\"%sset "
+               "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer on "
+               "every node and write rules with echo 'RULE' > .acls: man topicfs\"",
+               node->settings->insecure && !node->settings->container
+                   ? "replace topicfs.insecure by a SASL_SSL listener, "
+                   : "");
+}
+
+/* ---- following the cluster ---- */
+
+static bool follows(const struct node *node)
+{
+    return node->settings->cluster.node_count > 0 && !node->core.broker.only_reads &&
+           has_users(node) && !access_is_configured(node->settings->config);
+}
+
+static bool must_enforce(const struct broker *broker, bool is_new)
+{
+    return enforcement_is_default(broker->catalog) || enforcement_holder(broker, is_new) >= 0;
+}
+
+static void change_run(struct control_call *call)
+{
+    struct node *node = container_of(call, struct node, access.change);
+    if (node->state != NODE_STARTING && node->state != NODE_RUNNING)
+        return;
+    bool opens = node->core.broker.access != NULL;
+    node->access.next = opens ? ENFORCEMENT_UNSET : ENFORCEMENT_HELD;
+    report(REPORT_NOTICE, "starting_again", "", "reason=\"%s\" lost=nothing",
+           opens ? "no node has authorizer.class.name any more"
+                 : "the cluster enforces access rules");
+    node_restart(node);
+}
+
+bool node_access_confirm(struct node *node)
+{
+    const struct broker *broker = &node->core.broker;
+    /* A second look could undo the first without end. */
+    if (!follows(node) || node->access.options.decided != ENFORCEMENT_UNKNOWN)
+        return true;
+    monitor_enter(node->control.monitor);
+    bool is_right = must_enforce(broker, node->core.is_new) == (broker->access != NULL);
+    monitor_leave(node->control.monitor);
+    if (!is_right)
+        change_run(&node->access.change);
+    return is_right;
+}
+
+struct turn {
+    const struct broker *broker;
+    bool has_come;
+};
+
+/* The nodes start again one by one, so that the cluster keeps its majority and its leaders. */
+static void turn_check(void *context, const struct catalog_node *node)
+{
+    struct turn *turn = context;
+    if (node->fenced || node->shutting_down ||
+        (node->id < turn->broker->node_id &&
+         enforcement_note_of(turn->broker->catalog, node->id).stance == ENFORCEMENT_HELD))
+        turn->has_come = false;
+}
+
+static bool may_open(struct node *node)
+{
+    const struct broker *broker = &node->core.broker;
+    struct turn turn = {.broker = broker, .has_come = !must_enforce(broker, false)};
+    catalog_node_each(broker->catalog, turn_check, &turn);
+    node->access.open_looks = turn.has_come ? node->access.open_looks + 1 : 0;
+    return node->access.open_looks >= OPEN_LOOKS;
+}
+
+static void look(struct timer *timer)
+{
+    struct node *node = container_of(timer, struct node, access.timer);
+    const struct broker *broker = &node->core.broker;
+    if (broker->access == NULL ? must_enforce(broker, false) : may_open(node)) {
+        node->access.change.run = change_run;
+        control_post(&node->control, &node->access.change);
+    } else if (broker->access == NULL) {
+        node->access.awaits_nodes = true;
+    } else if (!enforcement_is_default(broker->catalog)) {
+        executor_timer_start(broker->executor, timer, OPEN_LOOK_MS);
+    }
+}
+
+/* A node registers after it has stored its note and the mark. */
+static void nodes_changed(struct catalog_watcher *watcher)
+{
+    struct node *node = container_of(watcher, struct node, access.watcher);
+    if (node->access.awaits_nodes)
+        executor_timer_start(node->core.broker.executor, &node->access.timer, 0);
+    node->access.awaits_nodes = false;
+}
+
+void node_access_watch(struct node *node)
+{
+    if (!follows(node))
+        return;
+    node->access.timer.fire = look;
+    node->access.watcher.nodes_changed = nodes_changed;
+    catalog_watch(node->catalog, &node->access.watcher);
+    look(&node->access.timer);
+}
+
+void node_access_unwatch(struct node *node)
+{
+    if (node->access.timer.fire == NULL)
+        return;
+    executor_timer_stop(node->core.broker.executor, &node->access.timer);
+    catalog_unwatch(node->catalog, &node->access.watcher);
+}

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the nodes' notes about authorizer.class.name, and compares them. */
+#include "handle/security/enforcement.h"
+
+#include "catalog/roles.h"
+#include "handle/cluster/cluster_view.h"
+#include "handle/security/access.h"
+
+#include <stdio.h>
+
+/* ---- notes ---- */
+
+/* Bits of the feature's level. */
+enum { NOTE_STANCE = 7, NOTE_LOGINS = 8, NOTE_FIRST = 16 };
+
+static struct slice note_name(int32_t node_id, char name[ENFORCEMENT_NAME_BYTES])
+{
+    (void)snprintf(name, ENFORCEMENT_NAME_BYTES, "topicfs.access.%d", (int)node_id);
+    return slice_of(name);
+}
+
+struct enforcement_note enforcement_note_of(const struct catalog *catalog, int32_t node_id)
+{
+    char name[ENFORCEMENT_NAME_BYTES];
+    int16_t level = catalog_feature_level(catalog, note_name(node_id, name));
+    int stance = level & NOTE_STANCE;
+    /* A stance of a later release opens nothing. */
+    return (struct enforcement_note){
+        .stance = stance > ENFORCEMENT_OFF ? ENFORCEMENT_ON : (enum enforcement_stance)stance,
+        .has_logins = (level & NOTE_LOGINS) != 0,
+        .is_first = (level & NOTE_FIRST) != 0};
+}
+
+struct catalog_command enforcement_note_command(int32_t node_id, struct enforcement_note note,
+                                                char name[ENFORCEMENT_NAME_BYTES])
+{
+    int level =
+        (int)note.stance | (note.has_logins ? NOTE_LOGINS : 0) | (note.is_first ? NOTE_FIRST : 0);
+    return (struct catalog_command){.kind = CATALOG_FEATURE_SET,
+                                    .feature = note_name(node_id, name),
+                                    .feature_level = (int16_t)level};
+}
+
+enum enforcement_stance enforcement_configured(const struct config_set *config)
+{
+    const char *value = config_set_get(config, "authorizer.class.name");
+    if (value == NULL)
+        return ENFORCEMENT_UNSET;
+    return value[0] != '\0' ? ENFORCEMENT_ON : ENFORCEMENT_OFF;
+}
+
+/* ---- a new cluster ---- */
+
+bool enforcement_is_default(const struct catalog *catalog)
+{
+    return catalog_feature_level(catalog, slice_of(ACCESS_DEFAULT_FEATURE)) > 0;
+}
+
+bool enforcement_node_has_run(const struct catalog *catalog, int32_t node_id)
+{
+    const struct catalog_node *node = catalog_node_find(catalog, node_id);
+    return node != NULL && (!node->fenced || node->listener_count > 0 || node->stored_epoch > 0);
+}
+
+struct use {
+    const struct catalog *catalog;
+    bool is_found;
+};
+
+static bool topic_shows_use(void *context, const struct catalog_topic *topic)
+{
+    struct use *use = context;
+    use->is_found |= !topic->internal;
+    return !use->is_found;
+}
+
+static void node_shows_use(void *context, const struct catalog_node *node)
+{
+    struct use *use = context;
+    use->is_found |= roles_is_broker(use->catalog, node->id) &&
+                     enforcement_node_has_run(use->catalog, node->id) &&
+                     !enforcement_note_of(use->catalog, node->id).is_first;
+}
+
+bool enforcement_cluster_is_new(const struct catalog *catalog)
+{
+    struct use use = {.catalog = catalog};
+    catalog_held_each(catalog, topic_shows_use, &use);
+    catalog_node_each(catalog, node_shows_use, &use);
+    return !use.is_found;
+}
+
+/* ---- a node without the key ---- */
+
+int32_t enforcement_reported(const struct broker *broker, int32_t node_id)
+{
+    struct cluster_node_report report = {.naming = broker->naming};
+    if (node_id != broker->node_id &&
+        (broker->cluster_view == NULL ||
+         !cluster_view_reported(broker->cluster_view, node_id, &report)))
+        return NAMING_UNKNOWN;
+    return report.naming.digests[NAMING_AUTHORIZER];
+}
+
+static bool was_open(struct enforcement_note note)
+{
+    return note.stance == ENFORCEMENT_UNKNOWN || note.stance == ENFORCEMENT_UNSET;
+}
+
+struct search {
+    const struct broker *broker;
+    struct enforcement_note own;
+    bool is_new;
+    int32_t holder;
+};
+
+static bool holds(const struct search *search, int32_t node_id)
+{
+    const struct catalog *catalog = search->broker->catalog;
+    struct enforcement_note note = enforcement_note_of(catalog, node_id);
+    int32_t reported = enforcement_reported(search->broker, node_id);
+    bool has_key = note.stance == ENFORCEMENT_ON, is_broker = roles_is_broker(catalog, node_id);
+    bool is_older = note.stance == ENFORCEMENT_UNKNOWN && is_broker;
+    if (!was_open(search->own)) /* A silent broker of an older release may have the key. */
+        return has_key || (is_older && reported != NAMING_OFF);
+    if (!is_broker || !roles_is_broker(catalog, search->broker->node_id))
+        return false;
+    if (search->is_new)
+        return has_key || (is_older && reported == NAMING_ON);
+    return has_key && note.is_first && search->own.is_first;
+}
+
+static void holder_find(void *context, const struct catalog_node *node)
+{
+    struct search *search = context;
+    if (search->holder < 0 && node->id != search->broker->node_id && holds(search, node->id))
+        search->holder = node->id;
+}
+
+int32_t enforcement_holder(const struct broker *broker, bool is_new)
+{
+    struct search search = {.broker = broker,
+                            .own = enforcement_note_of(broker->catalog, broker->node_id),
+                            .is_new = is_new,
+                            .holder = -1};
+    catalog_node_each(broker->catalog, holder_find, &search);
+    return search.holder;
+}
+
+bool enforcement_is_on(const struct broker *broker)
+{
+    enum enforcement_stance configured = enforcement_configured(broker->static_config);
+    if (configured != ENFORCEMENT_UNSET)
+        return configured == ENFORCEMENT_ON;
+    /* A node without a majority could not store a new note. */
+    return enforcement_is_default(broker->catalog) ||
+           enforcement_note_of(broker->catalog, broker->node_id).stance == ENFORCEMENT_HELD ||
+           (broker->only_reads && enforcement_holder(broker, false) >= 0);
+}
