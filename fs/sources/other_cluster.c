@@ -15,7 +15,6 @@ static int64_t answer_wait_ms(const struct tree *tree, int64_t fast_link_ms)
 static void all_blocks_set(struct stat *stat)
 {
     stat->st_blksize = READ_BYTES_WANTED;
-    stat->st_blocks = (blkcnt_t)(((uint64_t)stat->st_size + S_BLKSIZE - 1) / S_BLKSIZE);
 }
 
 /* `ls -l` would make requests for every topic. */

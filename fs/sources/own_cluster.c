@@ -16,7 +16,7 @@ static int64_t answer_wait_ms(const struct tree *tree, int64_t fast_link_ms)
     return fast_link_ms;
 }
 
-/* The partitions' files account for the space on the disk. */
+/* A write to a node is quick, so the usual block size serves. */
 static void all_blocks_set(struct stat *stat)
 {
     (void)stat;

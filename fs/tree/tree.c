@@ -130,6 +130,9 @@ void inode_stat(struct tree *tree, struct inode *inode, struct stat *ret_stat)
         ret_stat->st_mode &= ~(mode_t)0222;
     if (inode->class->size != NULL)
         ret_stat->st_size = (off_t)inode->class->size(tree, inode);
+    /* tar --sparse saves a file without blocks as zeros. A text gets its size later. */
+    if (ret_stat->st_blocks == 0 && (ret_stat->st_size > 0 || inode->class->render != NULL))
+        ret_stat->st_blocks = 1;
 }
 
 void stat_set_time(struct stat *stat, int64_t wall_clock_ms)

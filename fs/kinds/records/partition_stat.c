@@ -208,6 +208,8 @@ static void found_counted(struct file_count *count)
     if (count->error == ERROR_NONE) {
         partition_file_counted(op->found, count->size);
         op->found_stat.st_size = (off_t)records_of(op->found)->counted_size;
+        if (op->found_stat.st_blocks == 0)
+            stat_set_size(&op->found_stat, records_of(op->found)->counted_size);
     }
     node_op_found_end(op);
 }
