@@ -39,6 +39,7 @@ void worker_current_drop(struct worker *worker)
 {
     struct client_consumer *fetching = worker->current.fetching;
     memory_free(worker->current.record);
+    memory_free(worker->current.spare);
     worker->current = (struct current){0};
     if (fetching != NULL)
         client_consumer_end(fetching);
@@ -74,12 +75,17 @@ static bool current_is_back(struct worker *worker)
         memory_free(current->record);
         current->record = NULL;
     }
+    /* Retention or compaction has removed it. */
+    if (current->record == NULL && client_consumer_is_over(fetching)) {
+        current->record = current->spare;
+        current->spare = NULL;
+    }
     if (current->record != NULL) {
         if (current->given > current->record->size)
             current->given = current->record->size;
         current->fetching = NULL;
         client_consumer_end(fetching);
-    } else if (client_consumer_is_over(fetching)) { /* Retention or compaction has removed it. */
+    } else if (client_consumer_is_over(fetching)) {
         if (current->was_given && current->is_partial)
             worker->error = ERROR_STALE; /* The reader must not take half a line for a record. */
         struct client_delivery *delivery = current->delivery;

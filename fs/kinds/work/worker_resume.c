@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A worker across a restart. Commits lag behind the reader, so the hand-over store has the offsets
  * that are not committed yet. It also names the current record, which the next program fetches
- * again: the reader may have half of it, or the answer to its read may have been lost. */
+ * again: the reader may have half of it, or the answer to its read may have been lost. The
+ * record may be removed by then, so KEPT_MARK has a struct kept_offset with its line behind it. */
 #include "base/memory.h"
 #include "fs/kinds/work/worker_state.h"
 #include "fs/tree/kept.h"
@@ -58,6 +59,19 @@ static void offsets_note(struct worker *worker)
         kept_drop(worker->tree->kept, KEPT_OFFSETS, worker->file);
 }
 
+/* A shell's `read` comes back for the second line of a record that it was given whole. */
+static void line_note(struct worker *worker)
+{
+    struct current *current = &worker->current;
+    const struct client_record *record = current->record != NULL ? current->record : current->spare;
+    if (record == NULL || current->is_kept || !current->was_given)
+        return;
+    const struct kept_offset head = {.partition = current->partition, .offset = current->offset};
+    kept_put_with(worker->tree->kept, KEPT_MARK, worker->file, &head, sizeof head,
+                  slice_from(record->line, record->size));
+    current->is_kept = true;
+}
+
 void worker_note(struct worker *worker)
 {
     const struct current *current = &worker->current;
@@ -84,6 +98,7 @@ void worker_note(struct worker *worker)
     kept_put_with(kept, KEPT_WORK, worker->file, &value, sizeof value,
                   is_shared ? worker_queue_member_id(worker) : membership.id);
     offsets_note(worker);
+    line_note(worker);
     ledger_end(kept_ledger(kept));
 }
 
@@ -187,6 +202,23 @@ static enum error current_resume(struct worker *worker, const struct kept_work *
     return ERROR_NONE;
 }
 
+static enum error line_resume(struct current *current, struct slice value)
+{
+    struct kept_offset head;
+    if (value.size <= sizeof head)
+        return ERROR_NONE;
+    memcpy(&head, value.data, sizeof head);
+    if (head.partition != current->partition || head.offset != current->offset)
+        return ERROR_NONE;
+    size_t size = value.size - sizeof head;
+    current->spare = memory_allocate_raw(sizeof *current->spare + size);
+    if (current->spare == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    *current->spare = (struct client_record){.offset = head.offset, .size = size};
+    memcpy(current->spare->line, value.data + sizeof head, size);
+    return ERROR_NONE;
+}
+
 enum error worker_resume(struct worker *worker, uint64_t file, struct client_membership *ret_former)
 {
     struct kept_work was;
@@ -199,5 +231,9 @@ enum error worker_resume(struct worker *worker, uint64_t file, struct client_mem
     struct slice offsets = kept_left(kept, KEPT_OFFSETS, file);
     enum error error = was.is_shared ? deliveries_resume(worker, member_id, offsets)
                                      : offsets_resume(worker, offsets);
-    return error == ERROR_NONE && was.partition >= 0 ? current_resume(worker, &was) : error;
+    if (error != ERROR_NONE || was.partition < 0)
+        return error;
+    error = current_resume(worker, &was);
+    return error != ERROR_NONE ? error
+                               : line_resume(&worker->current, kept_left(kept, KEPT_MARK, file));
 }

@@ -31,6 +31,7 @@ struct assigned {
 struct current {
     struct client_record *record; /* NULL: there is none, or `fetching` has not brought it yet. */
     struct client_consumer *fetching; /* Fetches it again after a restart; else NULL. */
+    struct client_record *spare;      /* The previous program's copy, until then; or NULL. */
     struct assigned *from;            /* NULL once the partition is another member's. */
     struct client_delivery *delivery; /* In a share group, until the record is settled. */
     int32_t partition;
@@ -38,6 +39,7 @@ struct current {
     uint64_t begin;       /* The record's position in the file. */
     size_t given;         /* Bytes of its line. */
     bool is_partial;      /* While `fetching`: the reader has only a part of it. */
+    bool is_kept;         /* The hand-over store has its line. */
     bool was_given;       /* The reader may have some of it. */
     bool must_be_settled; /* A release was refused, so the next read must not acknowledge it. */
 };
