@@ -40,6 +40,9 @@ enum kept_kind {
     KEPT_HEADERS,  /* The encoded headers of a key's record. */
     KEPT_PLACE,    /* These two: struct kept_place, and the file's bytes before that place. */
     KEPT_OTHER_PLACE,
+    KEPT_BORDERS, /* These two are for `all`: see fs/kinds/all/all_kept.c. */
+    KEPT_EXCERPTS,
+    KEPT_JOB, /* For a queue file: struct kept_offset, the line of that record behind it. */
     KEPT_FILE_KINDS_END,
     /* By that of a request: */
     KEPT_NUMBERS = 32, /* struct kept_number, one or several. */
@@ -185,7 +188,8 @@ struct kept_tail {
     uint8_t is_late;
 };
 
-/* The range behind it, or else KEPT_RANGE, gives the file's bytes from `position` on. */
+/* The range behind it, or else KEPT_RANGE, gives the file's bytes from `position` on. It grows in
+ * fs/kinds/all/all_kept.c. */
 struct kept_cursor {
     uint32_t size;
     uint8_t end_was_told;

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 enum { FAULTS_MAX = 2000 };
@@ -123,6 +124,48 @@ static void a_batch_that_was_stored_is_recognised(void **state)
     expect_text(&kernel, "orders/0", "one\ntwo\nthree\n");
     end_last(&kernel);
     op_ask(0, false);
+}
+
+/* The store has only the two ends of a long read, and its first records are removed. */
+static void a_read_of_a_whole_topic_that_is_asked_again_tears_no_record(void **state)
+{
+    enum { LINE = 1000, COUNT = 200, REMOVED = 100, FIRST_READ = 1500, READ = 64000 };
+    struct kernel kernel;
+    fuse_ino_t node;
+    struct fuse_file_info info;
+    char line[LINE + 1];
+    begin_first(&kernel, *state);
+    for (int i = 0; i < COUNT; i++) {
+        (void)snprintf(line, sizeof line, "%0*d\n", LINE - 1, i);
+        assert_int_equal(kernel_append(&kernel, "orders/0", line), 0);
+    }
+    assert_int_equal(kernel_path(&kernel, "orders/.all", &node), 0);
+    assert_int_equal(kernel_open(&kernel, node, O_RDONLY, &info), 0);
+    for (int round = 0; round < 4; round++) {
+        op_ask(round == 0 ? 77 : 79, round > 1);
+        struct fuse_req *read = request_new(&kernel);
+        kernel.ops.read(read, node, round == 0 ? FIRST_READ : READ, round == 0 ? 0 : FIRST_READ,
+                        &info);
+        assert_int_equal(request_finish(read), 0);
+        assert_int_equal(read->count, round == 0 ? FIRST_READ : READ);
+        long last = 0;
+        for (size_t end = 2 * LINE - FIRST_READ; round > 0 && end <= READ; end += LINE) {
+            assert_int_equal(read->bytes[end - 1], '\n');
+            long number = strtol(read->bytes + end - 4, NULL, 10);
+            assert_true(number == last + 1 || (number == REMOVED && last > 0 && last < REMOVED));
+            last = number;
+        }
+        request_free(read);
+        op_ask(0, false);
+        if (round == 1) {
+            assert_int_equal(kernel_append(&kernel, "orders/.ctl", "delete-before 0:100\n"), 0);
+            simulated_executor_run_until_idle(kernel.broker->executor);
+        }
+        assert_true((last > REMOVED) == (round > 1));
+        end_and_begin(&kernel, *state);
+    }
+    kernel_release(&kernel, node, &info);
+    end_last(&kernel);
 }
 
 /* Inodes keep their numbers, and what is there no more says so. */
@@ -537,6 +580,7 @@ int main(void)
         WITH_BROKER(a_failure_whose_answer_was_lost_is_repeated),
         WITH_BROKER(fsync_covers_the_partitions_written_before_a_restart),
         WITH_BROKER(old_numbers_tell_which_batches_were_acknowledged),
+        WITH_BROKER(a_read_of_a_whole_topic_that_is_asked_again_tears_no_record),
         WITH_BROKER(inodes_are_found_by_their_old_numbers),
         WITH_BROKER(a_late_forget_spares_a_newer_look_up),
         WITH_BROKER(what_was_made_and_removed_before_is_no_error),

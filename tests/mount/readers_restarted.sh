@@ -96,7 +96,8 @@ for signal in KILL USR2; do
     restart "$signal"
 done
 cat <&5 >> got.5
-check_same 'cat gets the bytes that it would have got' big got.5
+check_same 'cat gets the bytes that it would have got' big <(head -n -3 got.5)
+check_same 'and those that its fstat(2) has counted' "$MOUNT/big/.all" got.5
 timeout 20 head -c $(($(wc -c < big) + 2700003 - 2469134)) <&6 >> got.6
 timeout 20 head -c $((2700003 - 2469134)) <&7 >> got.7
 check_equal 'so does a follower' "$(sort "$MOUNT/big/.all" | md5sum)" "$(sort got.6 | md5sum)"

@@ -23,13 +23,6 @@ static inline struct all_file *all_file_of(const struct open_file *file)
     return file->state;
 }
 
-struct range;
-
-/* A reader has merged `position` bytes, so the size is at least that while the inode is open.
- * `whole` is NULL, or the range that these bytes are: the size then grows by the records behind it.
- */
-void all_inode_reached(struct inode *inode, uint64_t position, const struct range *whole);
-
 /* Looks op->name up when it is `name`, or a place in it: NAME@SEL. False: it is another one. */
 bool all_lookup(struct node_op *op, const char *name, const struct inode_class *whole,
                 const struct inode_class *selection);

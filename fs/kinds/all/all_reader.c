@@ -5,10 +5,11 @@
 #include "base/memory.h"
 #include "fs/kinds/all/all_reader_state.h"
 #include "fs/tree/activity.h"
-#include "fs/tree/kept.h"
 #include "handle/broker.h"
 
 #include <errno.h>
+
+enum { PARTITIONS_LOOK_MS = 1000 /* How soon the records of an added partition come. */ };
 
 /* One read(2). */
 struct read_op {
@@ -22,133 +23,68 @@ struct read_op {
     size_t used;
     bool waits;
     bool needs_all;
+    bool is_placed;    /* The window is at its bytes, or on the way. */
     bool has_looked;   /* For new records behind the end. */
     bool has_searched; /* A search answers after one read of the stream. */
     bool would_wait;   /* And the file is open with O_NONBLOCK. */
-    uint8_t exact[];   /* The block of a reader with an exact_size. */
+    uint8_t exact[];   /* The block of an exact reader. */
 };
 
 static void reader_serve(struct all_reader *reader);
 
-/* ---- checkpoints ---- */
+/* ---- answers ---- */
 
-static uint64_t merged_to(const struct all_reader *reader)
+static bool window_has(const struct all_window *window, uint64_t position)
 {
-    return reader->end > reader->merged_before ? reader->end : reader->merged_before;
+    return window_begin(window) <= position && position <= window->end;
 }
 
-static void candidate_promote(struct all_reader *reader, uint64_t position)
+static bool is_near(const struct all_reader *reader, uint64_t position)
 {
-    if (reader->candidate.range == NULL || position < reader->candidate.position)
-        return;
-    memory_free(reader->checkpoint.range);
-    reader->checkpoint = reader->candidate;
-    reader->candidate.range = NULL;
-    reader->is_kept = false;
+    return position <= reader->given_to && reader->given_to - position <= STEP_BACK_BYTES;
 }
 
-/* A read begins at `position`, so the reader has the bytes before it. */
-static void checkpoint_advance(struct all_reader *reader, uint64_t position)
+/* How many of its bytes the window has. */
+static size_t read_available(const struct all_reader *reader, const struct read_op *read)
 {
-    size_t given = 0;
-    candidate_promote(reader, position);
-    if (reader->candidate.range != NULL || !reader->has_moved || reader->tree->kept == NULL)
-        return;
-    reader->candidate.range = all_stream_rest(reader->stream, &given);
-    reader->candidate.position = reader->end - given;
-    reader->has_moved = reader->candidate.range == NULL;
-    candidate_promote(reader, position);
+    if (!read->is_placed || !window_has(&reader->window, read->position))
+        return 0;
+    uint64_t left = reader->window.end - read->position;
+    return left < read->size ? (size_t)left : read->size;
 }
 
-/* For a new stream, which begins at reader->end. */
-static void checkpoint_reset(struct all_reader *reader)
+static enum error read_copy(struct all_reader *reader, struct read_op *read)
 {
-    memory_free(reader->candidate.range);
-    reader->candidate.range = NULL;
-    reader->has_moved = true;
-    reader->is_merged = false;
-    checkpoint_advance(reader, reader->end);
-}
-
-/* A follower's checkpoint ends behind the records that have just come. */
-static void checkpoint_extend(struct all_reader *reader)
-{
-    size_t given;
-    struct range *before = reader->checkpoint.range;
-    struct range *now = before == NULL ? NULL : all_stream_rest(reader->stream, &given);
-    if (now == NULL)
-        return;
-    for (uint32_t i = 0; i < now->count; i++)
-        now->each[i].from = i < before->count ? before->each[i].from : 0;
-    memory_free(before);
-    reader->checkpoint.range = now;
-}
-
-void all_reader_keep(struct all_reader *reader)
-{
-    struct kept *kept = reader->tree->kept;
-    const struct range *rest = reader->checkpoint.range;
-    if (kept == NULL || rest == NULL)
-        return;
-    const struct kept_cursor cursor = {.size = sizeof cursor,
-                                       .end_was_told = reader->end_was_told,
-                                       .is_merged = reader->is_merged,
-                                       .end_request = reader->end_request,
-                                       .position = reader->checkpoint.position,
-                                       .merged_to = merged_to(reader),
-                                       .given_to = reader->given_to,
-                                       .shift = reader->shift};
-    /* Only a reader that does not follow can go back to the start of its range. */
-    const struct range *range = reader->follows ? rest : reader->range;
-    uint64_t file = reader->file->kernel_number;
-    ledger_begin(kept_ledger(kept));
-    kept_put(kept, KEPT_RANGE, file, range, range_bytes(range->count));
-    kept_put_with(kept, KEPT_CURSOR, file, &cursor, sizeof cursor,
-                  slice_from(rest, reader->follows ? 0 : range_bytes(rest->count)));
-    ledger_end(kept_ledger(kept));
-    reader->is_kept = true;
-}
-
-/* ---- the stream ---- */
-
-/* The owner's edges, read from the beginning or on. False: out of memory. */
-static bool stream_renew(struct all_reader *reader, const struct range *range)
-{
-    if (reader->stream != NULL && !all_stream_save_places(reader->stream))
-        return false;
-    struct all_stream *stream = all_stream_new(reader->tree, reader->file->inode, range,
-                                               reader->as_they_come, &reader->owner);
-    if (stream == NULL)
-        return false;
-    all_stream_close(reader->stream, NULL);
-    reader->stream = stream;
-    reader->is_over = false;
-    return true;
-}
-
-/* A file that is followed goes on behind the end of its range, with whatever comes. False: out of
- * memory. */
-static bool follow_on(struct all_reader *reader)
-{
-    struct range *range = reader->range;
-    if (!reader->follows || reader->as_they_come || !all_stream_is_over(reader->stream))
-        return true;
-    range_follow(range);
-    reader->as_they_come = true;
-    return stream_renew(reader, range);
+    const struct all_window *window = &reader->window;
+    struct all_course *course = &reader->course;
+    size_t count = read_available(reader, read);
+    if (!window_has(window, read->position))
+        return ERROR_NONE;
+    if (!all_place_note(reader, read->position, read->position + count, read->op.request))
+        return ERROR_OUT_OF_MEMORY;
+    bool goes_on = is_near(reader, read->position) || read->position == reader->file->end_told;
+    if (count > 0)
+        course->jumped_to = goes_on ? 0 : read->position;
+    reader->given_to = read->position + count;
+    if (course->reached < reader->given_to)
+        course->reached = reader->given_to;
+    if (course->replay_to <= reader->given_to)
+        course->replay_to = 0;
+    if (count > 0) {
+        memcpy(read->block, window->bytes + (read->position - window_begin(window)), count);
+        reader->end_was_told = false;
+    }
+    read->used = count;
+    return ERROR_NONE;
 }
 
 static void read_answer(struct all_reader *reader, struct read_op *read, enum error error,
                         const char *reason)
 {
     list_remove(&read->link);
-    if (read->used > 0) {
-        reader->given_to = read->position + read->used;
-        reader->is_kept = reader->is_kept && !reader->end_was_told && !reader->follows;
-        reader->end_was_told = false;
-    }
-    if (!reader->is_kept)
-        all_reader_keep(reader);
+    if (error == ERROR_NONE)
+        error = read_copy(reader, read);
+    all_reader_keep(reader);
     op_complete(&read->op, error, reason);
 }
 
@@ -158,8 +94,13 @@ static void read_fail(struct all_reader *reader, enum error error, const char *r
     if (list_empty(&reader->waiting))
         return;
     struct read_op *read = container_of(reader->waiting.next, struct read_op, link);
-    read_answer(reader, read, read->used > 0 && !read->needs_all ? ERROR_NONE : error, reason);
+    if (!read->is_placed) /* The failure was that of an interrupted read, or of none. */
+        return;
+    bool gives = read_available(reader, read) > 0 && !read->needs_all && !reader->is_seeking;
+    read_answer(reader, read, gives ? ERROR_NONE : error, reason);
 }
+
+/* ---- the stream ---- */
 
 static void poll_wake(struct all_reader *reader)
 {
@@ -167,45 +108,18 @@ static void poll_wake(struct all_reader *reader)
         open_file_wake(reader->tree, reader->file);
 }
 
-static void size_tell(const struct all_reader *reader)
-{
-    if (!reader->follows && reader->owner.search == NULL)
-        all_inode_reached(reader->file->inode, merged_to(reader),
-                          reader->is_merged ? reader->range : NULL);
-}
-
-static void range_progress(struct all_reader *reader)
-{
-    bool is_over = all_stream_is_over(reader->stream);
-    /* Retention has removed records of the checkpoint. Those that follow keep their positions. */
-    if (is_over && reader->end < reader->merged_before && (reader->follows || reader->is_merged)) {
-        reader->given_to = reader->end = reader->merged_before;
-        reader->window_size = 0;
-    }
-    reader->is_merged = reader->is_merged || is_over;
-    size_tell(reader);
-}
-
 static void stream_gave(struct all_stream_owner *owner, size_t got, enum error error)
 {
     struct all_reader *reader = container_of(owner, struct all_reader, owner);
-    reader->reading = false;
-    reader->end += got;
-    reader->window_size = reader->passing ? 0 : reader->window_size + got;
-    reader->is_over = got == 0 && error == ERROR_NONE &&
-                      (owner->search == NULL || all_stream_is_over(reader->stream));
-    reader->has_moved = true;
-    reader->is_kept = false;
-    if (reader->as_they_come)
-        checkpoint_extend(reader);
-    else
-        range_progress(reader);
-    if (error == ERROR_NONE && !follow_on(reader))
-        error = ERROR_OUT_OF_MEMORY;
+    enum error moved = move_end(reader, got);
+    error = error != ERROR_NONE ? error : moved;
+    reader->is_over = got == 0 && error == ERROR_NONE && reader->is_spent;
     reader->has_failed = error != ERROR_NONE;
     if (error != ERROR_NONE)
         read_fail(reader, error, owner->reason);
     reader_serve(reader);
+    if (!reader->layout.is_kept)
+        all_reader_keep(reader);
     poll_wake(reader);
 }
 
@@ -214,29 +128,10 @@ static void stream_has_more(struct all_stream_owner *owner)
     poll_wake(container_of(owner, struct all_reader, owner));
 }
 
-/* The next bytes into the window, whose last ones stay. */
-static enum error window_fill(struct all_reader *reader)
+void all_reader_refetch(struct all_reader *reader)
 {
-    size_t capacity = reader->exact_size > 0 ? reader->exact_size : WINDOW_BYTES;
-    if (reader->exact_size > 0) {
-        memory_free(reader->window);
-        reader->window = NULL;
-        reader->window_size = 0;
-    }
-    if (reader->window == NULL)
-        reader->window = memory_allocate_raw(capacity);
-    if (reader->window == NULL)
-        return ERROR_OUT_OF_MEMORY;
-    if (reader->window_size > WINDOW_KEPT_BYTES) {
-        memmove(reader->window, reader->window + reader->window_size - WINDOW_KEPT_BYTES,
-                WINDOW_KEPT_BYTES);
-        reader->window_size = WINDOW_KEPT_BYTES;
-    }
-    reader->reading = true;
-    reader->passing = false;
-    all_stream_read(reader->stream, reader->window + reader->window_size,
-                    capacity - reader->window_size);
-    return ERROR_NONE;
+    if (reader->task == TASK_NONE && !reader->is_seeking)
+        reader->is_spent = true;
 }
 
 /* ---- the end, which may have moved ---- */
@@ -247,15 +142,14 @@ static void ends_known(struct node_op *op)
     struct all_reader *reader = op->file == NULL ? NULL : all_file_of(op->file)->all_reader;
     struct range *fresh = reader == NULL ? NULL : range_new(op, op->op.inode, &error);
     if (fresh != NULL) {
-        struct range *old = reader->range;
-        range_continue(fresh, old);
-        if (stream_renew(reader, fresh))
-            checkpoint_reset(reader);
+        const struct border *last = layout_last(&reader->layout);
+        struct border *end = border_at_end(fresh, last);
+        error = end == NULL ? ERROR_OUT_OF_MEMORY : ERROR_NONE;
+        if (end != NULL && last->position != POSITION_UNKNOWN && !border_reaches(last, end))
+            move_add_end(reader, end);
         else
-            error = ERROR_OUT_OF_MEMORY;
-        range_join(fresh, old);
-        reader->range = error == ERROR_NONE ? fresh : old;
-        memory_free(error == ERROR_NONE ? old : fresh);
+            memory_free(end);
+        memory_free(fresh);
     }
     node_op_done(op, error);
 }
@@ -292,97 +186,143 @@ static enum error ends_look(struct all_reader *reader)
 
 /* ---- reads ---- */
 
-/* Copies what the window has of it. */
-static void window_copy(struct all_reader *reader, struct read_op *read)
+static enum error move_to_excerpt(struct all_reader *reader, const struct excerpt *excerpt)
 {
-    uint64_t at = read->position + read->used, begin = reader->end - reader->window_size;
-    if (at < begin || at >= reader->end)
-        return;
-    size_t left = (size_t)(reader->end - at), wanted = read->size - read->used;
-    size_t count = left < wanted ? left : wanted;
-    memcpy(read->block + read->used, reader->window + (at - begin), count);
-    read->used += count;
+    return move_to(reader, slice_from(excerpt->bytes, excerpt->size), excerpt->border);
 }
 
-/* Its bytes are not in the window: sees to it that they will be. */
-static enum error reader_move(struct all_reader *reader, uint64_t at)
+/* Whether the read may take the `size` bytes before `end`, and then the records that are left. */
+static bool read_continues(const struct all_reader *reader, const struct read_op *read,
+                           uint64_t end, size_t size)
 {
-    if (at < reader->end) {
-        if (!stream_renew(reader, reader->range))
-            return ERROR_OUT_OF_MEMORY;
-        reader->end = reader->merged_before = 0;
-        reader->window_size = 0;
-        checkpoint_reset(reader);
+    uint64_t at = read->position;
+    if (at < end - size)
+        return false;
+    if (reader->course.replay_to > 0 && at <= reader->course.replay_to)
+        return true;
+    return at <= end && (is_near(reader, at) || reader->follows || at + read->size <= end ||
+                         end >= reader->course.reached);
+}
+
+static enum error read_seek(struct all_reader *reader, const struct read_op *read)
+{
+    struct all_course *course = &reader->course;
+    uint64_t at = read->position;
+    /* The last block that tac reads is at the start too, but has to fit the block behind it. */
+    bool rewinds = at == 0 && (course->jumped_to == 0 || course->jumped_to > read->size);
+    const struct border *from =
+        rewinds ? layout_start(&reader->layout) : layout_before(&reader->layout, at);
+    bool goes_on = rewinds || (from->is_end && from->position == at && at >= course->reached);
+    if (!goes_on && at < course->skewed_to && at + read->size > course->skewed_from) {
+        reader->owner.reason = REMOVED_REASON;
+        return ERROR_STALE;
     }
-    if (at - reader->end <= WINDOW_KEPT_BYTES)
-        return window_fill(reader);
-    reader->reading = true;
-    reader->passing = true;
-    all_stream_read(reader->stream, NULL, (size_t)(at - reader->end));
+    enum error error = move_to(reader, SLICE_EMPTY, from);
+    if (error != ERROR_NONE)
+        return error;
+    reader->is_seeking = !goes_on;
+    course->replay_to = 0;
+    if (goes_on)
+        course->missing = 0;
     return ERROR_NONE;
 }
 
-/* A follower can read only what is near. A read elsewhere gets what comes next. */
-static void read_place(struct all_reader *reader, struct read_op *read)
+static enum error read_place(struct all_reader *reader, struct read_op *read)
 {
-    uint64_t at = read->file_position + reader->shift;
-    if (at < reader->end - reader->window_size || at > merged_to(reader))
-        reader->shift = reader->given_to - read->file_position;
+    const struct excerpt *place = &reader->place, *again = &reader->again;
     read->position = read->file_position + reader->shift;
+    if (again->border != NULL && read->op.request != 0 &&
+        read->op.request == reader->course.request &&
+        read->position == again->border->position - again->size && !read->is_placed) {
+        reader->given_to = read->position;
+        return move_to_excerpt(reader, again);
+    }
+    if (!reader->is_seeking &&
+        read_continues(reader, read, reader->window.end, reader->window.size))
+        return ERROR_NONE;
+    if (reader->follows || reader->is_exact) { /* A read elsewhere gets the next bytes. */
+        reader->shift = reader->given_to - read->file_position;
+        read->position = reader->given_to;
+        return ERROR_NONE;
+    }
+    /* A seek that has failed leaves the reader where it was. */
+    if (read_continues(reader, read, place->border->position, place->size))
+        return move_to_excerpt(reader, place);
+    return read_seek(reader, read);
+}
+
+/* The bytes before this position need not stay in the window. */
+static uint64_t read_keeps_from(const struct all_reader *reader, const struct read_op *read)
+{
+    if (reader->is_exact)
+        return read->position;
+    /* A program that has gone back will probably go back further. */
+    bool goes_back = reader->is_seeking && read->position < reader->given_to;
+    uint64_t kept = goes_back ? WINDOW_BYTES : WINDOW_KEPT_BYTES;
+    size_t available = reader->is_seeking ? 0 : read_available(reader, read);
+    kept = kept > available + STEP_BACK_BYTES ? kept - available : STEP_BACK_BYTES;
+    return read->position > kept ? read->position - kept : 0;
 }
 
 /* At the end a read gives nothing; the next one looks for new records. True: it gives nothing. */
 static bool read_meets_end(struct all_reader *reader, struct read_op *read)
 {
     bool is_repeated = read->op.request != 0 && read->op.request == reader->end_request;
-    bool reads_on = (reader->end_was_told && !is_repeated) || read->position > reader->end;
-    if (reads_on && !read->has_looked && !reader->range->has_end) {
+    bool reads_on = (reader->end_was_told && !is_repeated) || read->position > reader->window.end;
+    if (reads_on && !read->has_looked && !reader->has_end) {
         read->has_looked = true;
         return false;
     }
     if (!reader->end_was_told) {
         reader->end_was_told = true;
         reader->end_request = read->op.request;
-        reader->is_kept = false;
     }
     return true;
 }
 
-/* True: it is over. Otherwise something is under way. */
-static bool read_step(struct all_reader *reader, struct read_op *read, enum error *ret_error)
+/* NONE: the window has the answer. PENDING: something is under way. */
+static enum error read_step(struct all_reader *reader, struct read_op *read)
 {
-    if (reader->follows)
-        read_place(reader, read);
-    checkpoint_advance(reader, read->position);
-    window_copy(reader, read);
-    if (read->used == read->size || read->has_searched ||
-        (read->used > 0 && (reader->follows || reader->is_over)))
-        return true;
-    uint64_t at = read->position + read->used;
+    /* The replay of an older program's checkpoint may move a follower's window past the read. */
+    bool is_placed = read->is_placed && read->position >= window_begin(&reader->window);
+    enum error error = is_placed ? ERROR_NONE : read_place(reader, read);
+    if (error != ERROR_NONE)
+        return error;
+    read->is_placed = true;
+    if (reader->course.replay_to > 0 && !reader->follows) /* That program did not save it. */
+        reader->given_to = read->position;
+    size_t available = read_available(reader, read);
+    if (available == read->size || read->has_searched ||
+        (available > 0 && (reader->follows || reader->is_exact)))
+        return ERROR_NONE;
+    error = move_prepare(reader);
+    if (error != ERROR_NONE)
+        return error;
     if (reader->follows && !read->waits && !all_stream_is_ready(reader->stream)) {
         read->would_wait = true;
-        return true;
+        return ERROR_NONE;
     }
-    if (reader->is_over && at >= reader->end) {
-        if (read_meets_end(reader, read))
-            return true;
-        *ret_error = ends_look(reader);
+    if (reader->is_spent) {
+        reader->is_over = available == 0;
+        if (available > 0 || read_meets_end(reader, read))
+            return ERROR_NONE;
+        error = ends_look(reader);
     } else {
         read->has_searched = reader->owner.search != NULL;
-        *ret_error = reader_move(reader, at);
+        error = move_on(reader, read_keeps_from(reader, read), read->size);
     }
-    return *ret_error != ERROR_NONE;
+    return error != ERROR_NONE ? error : ERROR_PENDING;
 }
 
 static void reader_serve(struct all_reader *reader)
 {
-    while (!reader->reading && reader->look == NULL && !list_empty(&reader->waiting)) {
-        enum error error = ERROR_NONE;
+    while (reader->task == TASK_NONE && reader->look == NULL && !list_empty(&reader->waiting)) {
         struct read_op *read = container_of(reader->waiting.next, struct read_op, link);
-        if (read_step(reader, read, &error))
-            read_answer(reader, read, error, NULL);
-        else if (!reader->is_kept)
-            all_reader_keep(reader);
+        enum error error = read_step(reader, read);
+        if (error == ERROR_NONE && reader->is_seeking)
+            move_prove(reader);
+        if (error != ERROR_PENDING && reader->task == TASK_NONE)
+            read_answer(reader, read, error, error == ERROR_STALE ? reader->owner.reason : NULL);
     }
 }
 
@@ -418,9 +358,7 @@ static bool read_reply(struct op *op)
 void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_reader *reader,
                      const struct file_io *io)
 {
-    bool is_exact =
-        reader->owner.search != NULL || (reader->follows && tree->guard.visitors != NULL);
-    size_t exact_size = is_exact ? io->size : 0;
+    size_t exact_size = reader->is_exact ? io->size : 0;
     struct read_op *read = memory_allocate_raw(sizeof *read + exact_size);
     uint8_t *block = read == NULL     ? NULL
                      : exact_size > 0 ? read->exact
@@ -446,7 +384,6 @@ void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_rea
     list_init(&read->link);
     monitor_enter(tree->monitor);
     op_enter(&read->op);
-    reader->exact_size = exact_size;
     list_push(&reader->waiting, &read->link);
     reader_serve(reader);
     if (!io->waits && reader->follows && !read->op.complete &&
@@ -461,13 +398,15 @@ void all_reader_read(struct tree *tree, struct fuse_req *request, struct all_rea
 bool all_reader_is_ready(struct all_reader *reader)
 {
     if (!reader->follows || !inode_alive(reader->tree, reader->file->inode) ||
-        merged_to(reader) > reader->given_to)
+        reader->window.end > reader->given_to || reader->course.replay_to > reader->given_to)
         return true;
-    if (reader->reading)
+    if (reader->task != TASK_NONE)
         return false;
-    /* After a restart the stream first gives bytes that the reader has. They are no news. */
-    if (reader->end < reader->given_to && !reader->as_they_come)
-        return reader->has_failed || window_fill(reader) != ERROR_NONE;
+    if (move_prepare(reader) != ERROR_NONE)
+        return true;
+    /* An older program's checkpoint first gives bytes that the reader has. They are no news. */
+    if (reader->window.end < reader->given_to && !reader->as_they_come)
+        return reader->has_failed || move_on(reader, 0, 0) != ERROR_NONE;
     return all_stream_is_ready(reader->stream);
 }
 
@@ -479,34 +418,18 @@ static void partitions_look(struct timer *timer)
     struct all_reader *reader = container_of(timer, struct all_reader, timer);
     const struct catalog_topic *topic = inode_topic(reader->tree, reader->file->inode);
     executor_timer_start(tree_executor(reader->tree), timer, PARTITIONS_LOOK_MS);
-    if (!reader->as_they_come || topic == NULL || topic->partition_count <= reader->range->count)
-        return;
-    size_t given = 0;
-    struct range *rest = all_stream_rest(reader->stream, &given);
-    struct range *range =
-        rest == NULL || given > 0 ? NULL : range_grow(rest, topic->partition_count);
-    memory_free(rest);
-    bool was_reading = reader->reading;
-    if (range == NULL || !stream_renew(reader, range)) { /* It is tried again. */
-        memory_free(range);
-        return;
-    }
-    memory_free(reader->range);
-    reader->range = range;
-    reader->reading = false;
-    if (was_reading && window_fill(reader) != ERROR_NONE)
-        reader_serve(reader);
+    if (topic != NULL)
+        move_widen(reader, topic->partition_count);
 }
 
-/* Takes the ranges and places over. `rest` is NULL or gives the bytes from cursor->position on. */
+/* Takes the range and the places over. `place_fill` is all_place_begin or all_place_resume. */
 static struct all_reader *reader_new(struct tree *tree, struct open_file *file, struct range *range,
-                                     struct range *rest, struct client_place *places,
-                                     const struct kept_cursor *cursor)
+                                     struct client_place *places,
+                                     bool (*place_fill)(struct all_reader *, const struct range *))
 {
-    struct all_reader *reader = memory_allocate(sizeof *reader);
+    struct all_reader *reader = range == NULL ? NULL : memory_allocate(sizeof *reader);
     if (reader == NULL) {
         memory_free(range);
-        memory_free(rest);
         memory_free(places);
         return NULL;
     }
@@ -514,62 +437,51 @@ static struct all_reader *reader_new(struct tree *tree, struct open_file *file, 
         .owner = {.caller = file->caller, .read = stream_gave, .arrived = stream_has_more},
         .tree = tree,
         .file = file,
-        .range = range,
+        .has_end = range->has_end,
         .follows = file->inode->class->follows && !range->has_end,
-        .end_was_told = cursor->end_was_told,
-        .end_request = cursor->end_request,
-        .end = cursor->position,
-        .merged_before = cursor->merged_to,
-        .given_to = cursor->given_to,
-        .shift = cursor->shift,
         .timer = {.fire = partitions_look},
     };
+    bool is_of_door = tree->guard.visitors != NULL;
+    reader->is_exact = all_file_of(file)->search != NULL || (reader->follows && is_of_door);
+    reader->owner.wants_borders = !reader->is_exact;
     reader->owner.fails_below_start = all_file_of(file)->must_miss_nothing;
     reader->owner.search = all_file_of(file)->search;
     reader->owner.places = places;
     reader->owner.place_count = places == NULL ? 0 : range->count;
     list_init(&reader->waiting);
-    bool has_stream = stream_renew(reader, rest != NULL ? rest : range) && follow_on(reader);
-    memory_free(rest);
-    if (has_stream)
-        checkpoint_reset(reader);
-    if (!has_stream || (tree->kept != NULL && reader->checkpoint.range == NULL)) {
+    list_init(&reader->layout.borders);
+    list_init(&reader->window.borders);
+    bool is_whole = place_fill(reader, range) &&
+                    move_to_excerpt(reader, &reader->place) == ERROR_NONE &&
+                    move_prepare(reader) == ERROR_NONE;
+    memory_free(range);
+    /* Only a merge finds the first record of `@-N`, and it must not wait for the first read. */
+    if (is_whole && !is_of_door && !reader->is_spent && window_last(&reader->window)->skip > 0)
+        is_whole = move_on(reader, 0, 0) == ERROR_NONE;
+    if (!is_whole) {
         all_reader_close(reader);
         return NULL;
     }
     if (reader->follows && file->inode->index < 0)
         executor_timer_start(tree_executor(tree), &reader->timer, PARTITIONS_LOOK_MS);
-    reader->is_merged = cursor->is_merged;
-    size_tell(reader);
     return reader;
 }
 
 struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, struct range *range,
                                   struct client_place *places)
 {
-    return reader_new(tree, file, range, NULL, places, &(struct kept_cursor){0});
+    return reader_new(tree, file, range, places, all_place_begin);
 }
 
 struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, struct slice range)
 {
-    struct kept_cursor cursor;
-    struct slice behind =
-        kept_read(kept_left(tree->kept, KEPT_CURSOR, file->kernel_number), &cursor, sizeof cursor);
-    /* An older program kept no cursor. Its `tail -f` must not be told the end a second time. */
-    if (slice_is_null(behind))
-        cursor.end_was_told = true;
-    struct range *whole = range_copy(range);
-    struct range *rest = range_copy(behind);
-    if (whole != NULL && (rest != NULL || behind.size == 0))
-        return reader_new(tree, file, whole, rest, NULL, &cursor);
-    memory_free(whole);
-    memory_free(rest);
-    return NULL;
+    return reader_new(tree, file, range_copy(range), NULL, all_place_resume);
 }
 
 size_t all_reader_held_bytes(const struct all_reader *reader)
 {
-    return reader->window_size + all_stream_held_bytes(reader->stream);
+    return reader->window.size + reader->place.size + reader->again.size +
+           all_stream_held_bytes(reader->stream);
 }
 
 void all_reader_close(struct all_reader *reader)
@@ -579,10 +491,13 @@ void all_reader_close(struct all_reader *reader)
     if (reader->look != NULL)
         reader->look->file = NULL;
     executor_timer_stop(tree_executor(reader->tree), &reader->timer);
-    all_stream_close(reader->stream, reader->window);
+    all_stream_close(reader->stream, reader->window.bytes);
     memory_free(reader->owner.places);
-    memory_free(reader->range);
-    memory_free(reader->checkpoint.range);
-    memory_free(reader->candidate.range);
+    borders_free(&reader->window.borders);
+    borders_free(&reader->layout.borders);
+    excerpt_done(&reader->place);
+    excerpt_done(&reader->again);
+    memory_free(reader->goal);
+    memory_free(reader->checkpoint);
     memory_free(reader);
 }

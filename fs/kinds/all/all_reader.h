@@ -3,26 +3,21 @@
  *
  *   read(2) --> window: the last bytes of the stream --> stream (fs/kinds/all/all_stream.h)
  *
- * Reading straight on is what it is good at. A read a little before or behind that (the page cache,
- * a shell's `read`) finds its bytes in the window or goes on to them; one far before it begins the
- * merge again.
+ * A reader that goes straight on, or back to the start, gets the records that are left. A read a
+ * little before its position (the page cache, a shell's `read`) finds its bytes in the window. Any
+ * other read is a seek: it gets the bytes that the file had there (layout.h), or ESTALE.
  *
- * The file ends where the partitions ended at open(2): there a read gives nothing, once. Who reads
- * on, as `tail -f` does, gets what has come since. A file that is followed waits instead.
+ * The file ends where the partitions ended at open(2), or at the last stated size: there a read
+ * gives nothing, once. A program that reads on, as `tail -f` does, gets the records that have come
+ * since. A file that is followed waits instead.
  *
- * For a restart the hand-over store holds a checkpoint: a position at or before the reader's, and a
- * range that gives the same bytes from there. The next program merges that range again. */
+ * For a restart the hand-over store holds the layout, and the bytes around the reader's position
+ * with the offsets behind them. */
 #ifndef FS_ALL_READER_H
 #define FS_ALL_READER_H
 
 #include "fs/kinds/all/all_file.h"
 #include "fs/kinds/all/range.h"
-
-enum {
-    WINDOW_BYTES = 1 << 20,
-    WINDOW_KEPT_BYTES = 256 << 10, /* Of what was read, for reads that go back a little. */
-    PARTITIONS_LOOK_MS = 1000,     /* How soon the records of a partition that was added come. */
-};
 
 struct all_reader;
 
@@ -34,6 +29,8 @@ struct all_reader *all_reader_new(struct tree *tree, struct open_file *file, str
 struct all_reader *all_reader_resume(struct tree *tree, struct open_file *file, struct slice range);
 /* Updates the hand-over store. */
 void all_reader_keep(struct all_reader *reader);
+/* Drops the records that were fetched ahead, since a size was found that may lack them. */
+void all_reader_refetch(struct all_reader *reader);
 size_t all_reader_held_bytes(const struct all_reader *reader);
 /* No read is left. Accepts NULL. */
 void all_reader_close(struct all_reader *reader);

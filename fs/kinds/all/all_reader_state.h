@@ -1,47 +1,115 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The state of a reader, for all_reader.c and all_file.c. Inside the monitor. */
+/* The state of a reader, for the files of this directory. Inside the monitor. */
 #ifndef FS_ALL_READER_STATE_H
 #define FS_ALL_READER_STATE_H
 
 #include "fs/kinds/all/all_stream.h"
+#include "fs/kinds/all/layout.h"
+#include "fs/kinds/all/window.h"
 
-/* Merging `range` gives the stream's bytes from `position` on. */
-struct checkpoint {
-    struct range *range; /* NULL: there is none. */
-    uint64_t position;
+/* What the read of the stream that is under way is for. */
+enum all_task {
+    TASK_NONE,
+    TASK_FILL,  /* The bytes go to the window. */
+    TASK_PASS,  /* The window moves over them. */
+    TASK_PROVE, /* They are counted up to the goal, and the window stays. */
+};
+
+/* The hand-over store holds this layout. It may grow at its end. */
+struct all_course {
+    uint64_t stated;    /* The largest size that was stated. */
+    uint64_t reached;   /* No read has ended behind this position. */
+    uint64_t jumped_to; /* The last read began here; 0: it went straight on. */
+    /* Records were removed before the reader came to them. So its positions are `missing` bytes
+     * below those of the layout, and the layout does not hold in this part of the file. */
+    uint64_t missing, skewed_from, skewed_to;
+    uint64_t replay_to; /* An older program kept no excerpt, and gave bytes up to here. */
+    uint64_t request;   /* The kernel's number for the read that `again` is for. */
 };
 
 struct all_reader {
     struct all_stream_owner owner;
     struct tree *tree;
     struct open_file *file;
-    struct range *range; /* From where to where it was read, or is to be. */
+    struct all_layout layout;
+    struct all_window window;
+    struct all_course course;
+    bool has_end; /* See struct range. */
+    bool follows; /* At the end a read waits for the next record. */
+    /* The door has many followers and searches, which never step back. Their window holds one read,
+     * so the stream is never ahead of them, and has a border only at an end. */
+    bool is_exact;
+
     struct all_stream *stream;
-    bool follows;        /* At the end a read waits for the next record. */
-    bool as_they_come;   /* The stream has no end. */
-    bool is_over;        /* The stream has given all it has. */
-    bool end_was_told;   /* The last read gave nothing. */
-    bool reading;        /* From the stream, */
-    bool passing;        /* and what comes is passed over. */
-    struct list waiting; /* struct read_op, in the order they came. */
-    uint8_t *window;
-    size_t window_size;
-    /* The door has many followers, which never step back. Their window holds one read of this
-     * size, so the stream is never ahead of them. 0 for other readers. */
-    size_t exact_size;
-    uint64_t end;                 /* The position behind the window. */
-    uint64_t given_to;            /* Where the last read ended. */
-    uint64_t end_request;         /* The kernel's number for the read that was told the end. */
-    uint64_t shift;               /* A follower's position in the stream, minus that in the file. */
-    uint64_t merged_before;       /* Where the window of the previous program ended. */
-    struct checkpoint checkpoint; /* Not behind any read that the kernel may repeat. */
-    struct checkpoint candidate;  /* Takes its place when a read begins behind it. */
-    bool is_merged;               /* `range` ends at merged_to(). */
-    bool has_failed;              /* The last read of the stream has. */
-    bool has_moved;               /* The stream has, since the last candidate. */
-    bool is_kept;                 /* The hand-over store is up to date. */
-    struct node_op *look;         /* Asks where the partitions end now; NULL: not under way. */
-    struct timer timer;           /* Looks for partitions that were added. */
+    struct border *goal; /* The stream ends there, */
+    bool as_they_come;   /* or it has no end. */
+    bool is_spent;       /* The stream does not continue the window. */
+    bool is_over;        /* The last end is reached, and nothing came with it. */
+    bool has_failed;     /* The last read of the stream has. */
+    enum all_task task;
+    size_t fill_size;
+    uint64_t stream_begin;
+    bool is_seeking;    /* The window may hold other bytes than the file had there. */
+    uint64_t proved_to; /* TASK_PROVE has counted up to here. */
+
+    struct list waiting;  /* struct read_op, in the order they came. */
+    uint64_t given_to;    /* Where the last read ended. */
+    bool end_was_told;    /* The last read gave nothing. */
+    uint64_t end_request; /* The kernel's number for the read that was told the end. */
+    uint64_t shift;       /* A follower's position in the stream, minus that in the file. */
+    struct node_op *look; /* Asks where the partitions end now; NULL: not under way. */
+    struct timer timer;   /* Looks for partitions that were added. */
+
+    struct excerpt place; /* It lies around given_to. */
+    struct excerpt again; /* The start of the last read, which the kernel may repeat. */
+    bool has_left_place;  /* The window does not continue `place`. */
+    bool is_saved;        /* The hand-over store has the file, so its close drops the values. */
+    bool are_excerpts_kept;
+    /* An older program needs these after a downgrade: see struct kept_cursor. */
+    struct range *checkpoint;
+    uint64_t checkpoint_position;
 };
+
+#define REMOVED_REASON                                                                             \
+    "records were removed since the file was opened, so a seek cannot find the same bytes: open "  \
+    "the file again, or copy it first"
+#define FORGOTTEN_REASON                                                                           \
+    "the file has grown too often since that part was read, so a seek cannot find the same "       \
+    "bytes: open the file again"
+
+/* ---- all_move.c: moves the window. No task is under way. A failure is OUT_OF_MEMORY, or STALE
+ * with owner.reason. ---- */
+
+/* Puts the window at the bytes before a border. */
+enum error move_to(struct all_reader *reader, struct slice bytes, const struct border *border);
+
+/* Replaces a spent stream. It stays spent at the last end. */
+enum error move_prepare(struct all_reader *reader);
+
+/* Starts a task that brings more bytes. Those before `from` are not wanted. */
+enum error move_on(struct all_reader *reader, uint64_t from, size_t read_size);
+
+/* Ends a seek whose bytes are in the window, or starts the task that proves them. */
+void move_prove(struct all_reader *reader);
+
+/* The task has ended with `got` bytes. */
+enum error move_end(struct all_reader *reader, size_t got);
+
+/* Takes over an end that lies behind the last one, which has a position. Also during a task. */
+void move_add_end(struct all_reader *reader, struct border *end);
+
+/* A follower goes on with so many partitions, if it can just now. Also during a task. */
+void move_widen(struct all_reader *reader, uint32_t count);
+
+/* ---- all_kept.c ---- */
+
+/* A read is about to get the window's bytes from `from` to `to`. False: out of memory. */
+bool all_place_note(struct all_reader *reader, uint64_t from, uint64_t to, uint64_t request);
+
+/* Fills the layout and the place of a reader that begins at the start of the range. */
+bool all_place_begin(struct all_reader *reader, const struct range *range);
+
+/* Fills them from the hand-over store; `range` is its KEPT_RANGE. False: out of memory. */
+bool all_place_resume(struct all_reader *reader, const struct range *range);
 
 #endif

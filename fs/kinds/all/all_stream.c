@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "fs/formats/search.h"
+#include "fs/kinds/all/border.h"
 #include "fs/kinds/records/inode_records.h"
 #include "fs/kinds/records/reason.h"
 #include "fs/kinds/records/schema_fetch.h"
@@ -16,6 +17,9 @@ enum {
     FETCH_BYTES_LEAST = 16 << 10,
     FETCH_BYTES_MOST = 256 << 10,
     FETCHES_MOST = 16, /* At the same time, while the merge waits for all partitions. */
+    /* A read notes borders so far apart, which keeps them small beside its bytes. */
+    BORDER_APART_BYTES = 8 << 10,
+    BORDER_APART_PARTITION_BYTES = 64,
 };
 
 struct all_stream {
@@ -39,6 +43,8 @@ struct all_stream {
     uint8_t *out;
     size_t wanted;
     size_t got;
+    bool wants_borders;
+    struct list borders;
     struct work work;
     struct timer timer; /* Ends it when nothing comes. */
     uint8_t *free_buffer;
@@ -79,6 +85,7 @@ static void free_if_over(struct all_stream *stream)
     if (!stream->closing || stream->consumers_open > 0 || stream->merging)
         return;
     merge_done(&stream->merge);
+    borders_free(&stream->borders);
     search_unref(stream->search);
     schema_set_done(&stream->search_schemas);
     memory_free(stream->free_buffer);
@@ -264,11 +271,71 @@ static void read_end(struct all_stream *stream, enum error error)
     stream->owner->read(stream->owner, stream->got, stream->got > 0 ? ERROR_NONE : error);
 }
 
+/* No line is begun. NULL: out of memory. */
+static struct border *border_note(struct all_stream *stream)
+{
+    const struct merge *merge = &stream->merge;
+    struct border *border = border_new(merge->count, stream->got);
+    if (border == NULL)
+        return NULL;
+    border->skip = merge->skip;
+    border->skips_offsets = merge->skips_offsets;
+    for (uint32_t i = 0; i < merge->count; i++)
+        border->next[i] = merge->sources[i].next;
+    list_push(&stream->borders, &border->link);
+    return border;
+}
+
+size_t all_stream_line_rest(const struct all_stream *stream)
+{
+    return stream->merge.job == NULL ? 0 : stream->merge.job->size - stream->merge.given;
+}
+
+bool all_stream_end_line(struct all_stream *stream, uint8_t *out, struct list *borders)
+{
+    ASSERT(!stream->reading && !stream->merging);
+    stream->got += merge_take(&stream->merge, out, all_stream_line_rest(stream));
+    struct border *last = border_note(stream);
+    if (last == NULL)
+        return false;
+    if (merge_is_over(&stream->merge)) { /* The last offsets may have had no records. */
+        last->skip = 0;
+        for (uint32_t i = 0; i < last->count; i++)
+            last->next[i] = stream->consumers[i]->end;
+    }
+    list_move(&stream->borders, borders);
+    return true;
+}
+
+static void lines_take(struct all_stream *stream, size_t most)
+{
+    uint8_t *out = stream->out == NULL ? NULL : stream->out + stream->got;
+    size_t left = stream->wanted - stream->got;
+    stream->got += merge_take(&stream->merge, out, most < left ? most : left);
+}
+
+/* A border for which there is no memory is left out: the next one serves too. */
 static void merge_run(struct work *work)
 {
     struct all_stream *stream = container_of(work, struct all_stream, work);
-    uint8_t *out = stream->out == NULL ? NULL : stream->out + stream->got;
-    stream->got += merge_take(&stream->merge, out, stream->wanted - stream->got);
+    struct merge *merge = &stream->merge;
+    if (stream->wants_borders && merge->skip > 0) {
+        merge_skip(merge);
+        if (merge->skip == 0)
+            (void)border_note(stream);
+    }
+    if (!stream->wants_borders || stream->out == NULL) {
+        lines_take(stream, SIZE_MAX);
+        return;
+    }
+    size_t apart = BORDER_APART_BYTES + (size_t)merge->count * BORDER_APART_PARTITION_BYTES;
+    while (stream->got < stream->wanted && merge_is_ready(merge)) {
+        size_t due = (stream->got / apart + 1) * apart;
+        lines_take(stream, due - stream->got);
+        lines_take(stream, all_stream_line_rest(stream));
+        if (merge->job == NULL && stream->got >= due)
+            (void)border_note(stream);
+    }
 }
 
 static void stream_step(struct all_stream *stream);
@@ -338,6 +405,7 @@ void all_stream_read(struct all_stream *stream, uint8_t *out, size_t size)
     stream->out = out;
     stream->wanted = size;
     stream->got = 0;
+    borders_free(&stream->borders);
     stream->has_searched = false;
     const struct merge *merge = &stream->merge;
     if (merge->as_they_come && merge->job != NULL && merge->job->size - merge->given < size)
@@ -463,6 +531,8 @@ struct all_stream *all_stream_new(struct tree *tree, struct inode *inode, const 
     stream->timer.fire = timed_out;
     stream->task.run = step_due;
     list_init(&stream->task.link);
+    list_init(&stream->borders);
+    stream->wants_borders = owner->wants_borders;
     atomic_fetch_add_explicit(&tree->operations, 1, memory_order_relaxed);
     stream->consumers = memory_allocate_array(range->count, sizeof *stream->consumers);
     bool whole =

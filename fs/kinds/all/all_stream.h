@@ -30,6 +30,7 @@ struct all_stream_owner {
     const char *reason;         /* Set by the stream where it knows more than the error says. */
     char text[REASON_BYTES];    /* `reason` may point to it. */
     bool fails_below_start;     /* Reads fail when retention has removed the next record. */
+    bool wants_borders;         /* A read notes one every few KiB: see all_stream_end_line. */
     /* Only its matches are given, and a read ends after each piece of work, even without bytes. May
      * be NULL. */
     struct search *search;
@@ -46,6 +47,13 @@ struct all_stream *all_stream_new(struct tree *tree, struct inode *inode, const 
 
 /* One at a time. `out` (NULL: passes over the bytes) stays until the read has ended. */
 void all_stream_read(struct all_stream *stream, uint8_t *out, size_t size);
+
+/* After a read: how many bytes of its last line are left. */
+size_t all_stream_line_rest(const struct all_stream *stream);
+
+/* Copies them to `out`. Adds the read's borders to the list, with positions that count from its
+ * start. The last border is behind that line. False: out of memory. */
+bool all_stream_end_line(struct all_stream *stream, uint8_t *out, struct list *borders);
 
 /* A range that gives the rest of the stream, from the start of the line that is begun; *ret_given
  * bytes of that line were read. With `as_they_come` the range ends behind the records that were

@@ -190,6 +190,12 @@ static void job_begin(struct merge *merge)
     merge->given = 0;
 }
 
+void merge_skip(struct merge *merge)
+{
+    while (merge->skip > 0 && merge_is_ready(merge))
+        job_begin(merge);
+}
+
 size_t merge_take(struct merge *merge, uint8_t *out, size_t size)
 {
     size_t used = 0;

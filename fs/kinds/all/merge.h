@@ -63,6 +63,9 @@ bool merge_needs(struct merge *merge, uint32_t index);
 bool merge_is_ready(struct merge *merge);
 bool merge_is_over(const struct merge *merge);
 
+/* Passes over the records of `skip`, as far as they have come. */
+void merge_skip(struct merge *merge);
+
 /* Copies the next `size` bytes of lines to `out` (NULL: passes over them), fewer when a partition's
  * jobs are missing, or at the end. */
 size_t merge_take(struct merge *merge, uint8_t *out, size_t size);

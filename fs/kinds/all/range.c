@@ -209,25 +209,6 @@ struct client_place *range_places_new(struct node_op *op, const struct range *ra
     return places;
 }
 
-void range_continue(struct range *range, const struct range *before)
-{
-    range->skip = 0;
-    for (uint32_t i = 0; i < range->count; i++) {
-        struct edge *edge = &range->each[i];
-        edge->from = i < before->count ? before->each[i].to : 0;
-        if (edge->to < edge->from) /* A new leader may state too low an end at first. */
-            edge->to = edge->from;
-    }
-}
-
-void range_join(struct range *range, const struct range *before)
-{
-    for (uint32_t i = 0; i < range->count && i < before->count; i++)
-        range->each[i].from = before->each[i].from;
-    range->skip = before->skip;
-    range->skips_offsets = before->skips_offsets;
-}
-
 void range_follow(struct range *range)
 {
     for (uint32_t i = 0; i < range->count; i++)

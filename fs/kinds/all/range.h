@@ -46,12 +46,6 @@ static inline int32_t range_partition(const struct inode *inode, uint32_t index)
 /* The caller frees it. NULL: the bytes are no range, or out of memory. */
 struct range *range_copy(struct slice bytes);
 
-/* Makes `range` begin where `before` ends. Partitions that are new since begin at their start. */
-void range_continue(struct range *range, const struct range *before);
-
-/* Undoes that: `range` begins where `before` does. */
-void range_join(struct range *range, const struct range *before);
-
 /* Makes `range` begin at its own end, and have none. */
 void range_follow(struct range *range);
 
@@ -72,8 +66,7 @@ void range_ask(struct node_op *op, struct inode *inode, int64_t timeout_ms,
 /* The same for open(2), which waits up to timeo for a partition without a leader. */
 void range_ask_to_open(struct node_op *op, struct inode *inode, void (*done)(struct node_op *op));
 
-/* The same for a reader that goes on (range_continue): the start, which may take a search, is left
- * out. */
+/* The same for a reader that goes on: the start, which may take a search, is left out. */
 void range_ask_end(struct node_op *op, struct inode *inode, int64_t timeout_ms,
                    void (*done)(struct node_op *op));
 

@@ -2,7 +2,7 @@
 /* A worker across a restart. Commits lag behind the reader, so the hand-over store has the offsets
  * that are not committed yet. It also names the current record, which the next program fetches
  * again: the reader may have half of it, or the answer to its read may have been lost. The
- * record may be removed by then, so KEPT_MARK has a struct kept_offset with its line behind it. */
+ * record may be removed by then, so the store has its line too. */
 #include "base/memory.h"
 #include "fs/kinds/work/worker_state.h"
 #include "fs/tree/kept.h"
@@ -67,7 +67,7 @@ static void line_note(struct worker *worker)
     if (record == NULL || current->is_kept || !current->was_given)
         return;
     const struct kept_offset head = {.partition = current->partition, .offset = current->offset};
-    kept_put_with(worker->tree->kept, KEPT_MARK, worker->file, &head, sizeof head,
+    kept_put_with(worker->tree->kept, KEPT_JOB, worker->file, &head, sizeof head,
                   slice_from(record->line, record->size));
     current->is_kept = true;
 }
@@ -235,5 +235,5 @@ enum error worker_resume(struct worker *worker, uint64_t file, struct client_mem
         return error;
     error = current_resume(worker, &was);
     return error != ERROR_NONE ? error
-                               : line_resume(&worker->current, kept_left(kept, KEPT_MARK, file));
+                               : line_resume(&worker->current, kept_left(kept, KEPT_JOB, file));
 }
