@@ -136,6 +136,7 @@ fs_sources = files(
     'kinds/records/text_trail.c',
     'kinds/records/time_check.c',
     'kinds/records/topic_stat.c',
+    'kinds/records/touch_races.c',
     'kinds/records/view_places.c',
     'kinds/records/xattr.c',
     'kinds/mirrors.c',

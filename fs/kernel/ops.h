@@ -32,6 +32,11 @@ void ops_fill_xattr(struct fuse_lowlevel_ops *ops);
 bool ops_is_by_toucher(fuse_req_t request);
 void ops_toucher_lookup(fuse_req_t request, fuse_ino_t parent, const char *name);
 void ops_toucher_setattr(fuse_req_t request, fuse_ino_t number);
+/* See fs/kinds/records/touch_races.h. A seek that is held is answered later. */
+bool ops_toucher_holds_seek(fuse_req_t request, const struct inode *inode, const struct stat *stat,
+                            bool inside);
+bool ops_toucher_refuses_pages(struct tree *tree, const struct open_file *file, size_t bytes);
+void ops_toucher_before_open(struct tree *tree, struct inode *inode);
 
 extern const struct kernel_ops libfuse_ops; /* fs/kernel/libfuse_ops.c */
 

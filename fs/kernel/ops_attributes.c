@@ -50,7 +50,7 @@ static bool size_misleads(struct tree *tree, const struct inode *inode, const st
 
 /* lseek(2) to the end names the file, stat(2) does not. */
 static bool reply_attributes(struct tree *tree, fuse_req_t request, const struct inode *inode,
-                             struct open_file *file, const struct stat *stat)
+                             struct open_file *file, const struct stat *stat, bool inside)
 {
     if (file != NULL) {
         atomic_store(&file->end_told, (uint64_t)stat->st_size);
@@ -61,6 +61,8 @@ static bool reply_attributes(struct tree *tree, fuse_req_t request, const struct
         splice_withhold_size(tree, inode);
     else
         notifier_note_size(tree, inode, (uint64_t)stat->st_size);
+    if (file != NULL && ops_toucher_holds_seek(request, inode, stat, inside))
+        return true;
     return fuse_reply_attr(request, stat, attribute_seconds(tree, stat)) == 0;
 }
 
@@ -71,7 +73,8 @@ static bool reply_stat(struct op *op)
         return true;
     if (node->text.size > 0) /* It was rendered. */
         node->found_stat.st_size = (off_t)node->text.size;
-    return reply_attributes(op->tree, op->fuse, op->inode, node->file, &node->found_stat);
+    return reply_attributes(op->tree, op->fuse, op->inode, node->file, &node->found_stat,
+                            op->inside);
 }
 
 /* An op that is answered with the attributes. NULL: it was answered already. */
@@ -122,7 +125,7 @@ static void attributes_tell(fuse_req_t request, struct inode *inode, struct fuse
         (void)fuse_reply_err(request, alive ? ENOENT : ESTALE);
     } else {
         (void)reply_attributes(tree, request, inode, info == NULL ? NULL : file_of(tree, info),
-                               &stat);
+                               &stat, false);
     }
 }
 

@@ -135,6 +135,7 @@ static void ops_open(fuse_req_t request, fuse_ino_t number, struct fuse_file_inf
         op->process = process_of(caller->pid);
     restore_note_open(inode);
     ops_await_closes(tree, inode);
+    ops_toucher_before_open(tree, inode);
     node_op_run(op, NEED_SEE, call_open);
 }
 
@@ -216,13 +217,12 @@ static void ops_read(fuse_req_t request, fuse_ino_t number, size_t size, off_t p
     };
     if (ops_file_forbidden(request, number, file, "read", NEED_READ))
         return;
-    if (io.for_page_cache && splice_is_refused(request, file)) {
+    if (io.for_page_cache &&
+        (splice_is_refused(request, file) || ops_toucher_refuses_pages(tree, file, size))) {
         (void)fuse_reply_err(request, EINVAL); /* No event: the program goes on with read(2). */
         return;
     }
     splice_note_use(tree, file);
-    if (io.for_page_cache)
-        notifier_note_pages(tree, file->inode);
     io.needs_all = read_needs_all(file, position, io.for_page_cache);
     activity_begin_file(tree, request, file);
     if (file->ops->read == NULL)

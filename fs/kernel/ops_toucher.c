@@ -7,6 +7,7 @@
 #include "fs/kinds/kinds.h"
 
 #include <errno.h>
+#include <unistd.h>
 
 /* After any other error the kernel drops the name, and /proc calls its open files deleted. */
 enum { ERRNO_KEEPS_NAME = ENOMEM };
@@ -85,11 +86,55 @@ void ops_toucher_setattr(fuse_req_t request, fuse_ino_t number)
     struct touched touched = {0};
     struct tree *tree = tree_of(request);
     monitor_enter(tree->monitor);
-    enum error error = notifier_touch(tree, number, &touched);
+    enum error error = notifier_touch(tree, number, fuse_req_ctx(request)->pid, &touched);
     struct stat stat = stat_of(&touched);
     monitor_leave(tree->monitor);
     if (error == ERROR_NONE)
         (void)fuse_reply_attr(request, &stat, 0);
     else
         (void)fuse_reply_err(request, EAGAIN);
+}
+
+/* ---- the requests of others that may have overlapped a touch ---- */
+
+static void seek_reply(fuse_req_t request, const struct stat *stat)
+{
+    (void)(stat != NULL ? fuse_reply_attr(request, stat, 0) : fuse_reply_err(request, EIO));
+}
+
+bool ops_toucher_holds_seek(fuse_req_t request, const struct inode *inode, const struct stat *stat,
+                            bool inside)
+{
+    static const struct seek_ops ops = {splice_withhold_size, seek_reply};
+    struct tree *tree = tree_of(request);
+    if (!notifier_guards_size(tree, inode))
+        return false;
+    if (!inside)
+        monitor_enter(tree->monitor);
+    bool is_held = notifier_holds_seek(tree, inode, request, stat, &ops);
+    if (!inside)
+        monitor_leave(tree->monitor);
+    return is_held;
+}
+
+void ops_toucher_before_open(struct tree *tree, struct inode *inode)
+{
+    uint64_t size;
+    if (!notifier_settle(tree, inode, false, &size))
+        return;
+    splice_withhold_size(tree, inode);
+    if (size > 0)
+        tree->kernel->raise_size(tree->session, inode->kernel_number, size);
+}
+
+/* The kernel asks again only after a read-ahead, which is how it begins a file. */
+bool ops_toucher_refuses_pages(struct tree *tree, const struct open_file *file, size_t bytes)
+{
+    struct inode *inode = file->inode;
+    uint64_t size;
+    if (!notifier_settle(tree, inode, true, &size) ||
+        (file->was_read && bytes <= (size_t)sysconf(_SC_PAGESIZE)))
+        return false;
+    splice_withhold_size(tree, inode);
+    return true;
 }

@@ -12,20 +12,31 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 /* A touch waits for a write to the same file. The other threads go on meanwhile. */
-enum { THREADS = 3, DEVICE_BYTES = 32 };
+enum { THREADS = 4 };
+enum { DEVICE_BYTES = 32, WAIT_PAUSE_NS = 100000, WAIT_PAUSES = 2000 };
+
+/* One for each thread, in memory that both processes share. */
+struct lane {
+    _Atomic pid_t thread;
+    _Atomic uint64_t touches; /* Those that have returned. */
+};
 
 struct toucher {
     struct companion process;
-    pid_t threads[THREADS];
+    struct lane *lanes;
+    int looks; /* The socket of the last thread, which never waits for an inode's lock. */
 };
 
 struct message {
@@ -43,6 +54,8 @@ struct target {
 
 struct process {
     int socket;
+    struct lane *lanes;
+    atomic_int lane_count;
     pthread_mutex_t receiving; /* So that no touch overtakes the message that names its mount. */
     pthread_mutex_t lock;      /* Around the target. */
     struct target target;
@@ -119,7 +132,7 @@ static int root_open(struct process *process)
 }
 
 /* The node sees which touches arrive, and repeats the others. So errors need no answer. */
-static void touch_all(int root, struct touches *touches)
+static void touch_all(struct lane *lane, int root, struct touches *touches)
 {
     static const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT}, {.tv_nsec = UTIME_NOW}};
     const char *opened = "";
@@ -139,7 +152,11 @@ static void touch_all(int root, struct touches *touches)
         if (directory < 0)
             continue;
         char device[DEVICE_BYTES];
-        (void)utimensat(directory, name, times, 0);
+        if (name[0] == TOUCHER_ONLY_LOOKS)
+            (void)device_find(directory, name, device);
+        else
+            (void)utimensat(directory, name, times, 0);
+        lane->touches++;
         if (strcmp(path, TOUCHER_ALIASES) == 0)
             (void)device_find(directory, name, device);
     }
@@ -150,23 +167,29 @@ static void touch_all(int root, struct touches *touches)
 static void *thread_run(void *context)
 {
     struct process *process = context;
-    pid_t thread = gettid();
-    if (send(process->socket, &thread, sizeof thread, MSG_NOSIGNAL) < 0)
+    struct lane *lane = &process->lanes[process->lane_count++];
+    lane->thread = gettid();
+    bool only_looks = lane == &process->lanes[THREADS - 1];
+    int own[2] = {process->socket, -1};
+    if ((only_looks && socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, own) != 0) ||
+        !parcel_send(process->socket, "", 1, (const int[]){own[1], -1, -1}))
         _exit(1);
     for (;;) {
         struct message message;
         int files[PARCEL_FILES_MAX];
-        (void)pthread_mutex_lock(&process->receiving);
-        if (!parcel_receive(process->socket, &message, sizeof message, files) ||
+        if (!only_looks)
+            (void)pthread_mutex_lock(&process->receiving);
+        if (!parcel_receive(own[0], &message, sizeof message, files) ||
             message.touches.size > PATH_MAX)
             _exit(0);
         message.touches.paths[PATH_MAX - 1] = '\0';
         if (message.attaches)
             target_set(process, files[0], message.touches.paths);
-        (void)pthread_mutex_unlock(&process->receiving);
+        if (!only_looks)
+            (void)pthread_mutex_unlock(&process->receiving);
         int root = message.attaches ? -1 : root_open(process);
         if (root >= 0) {
-            touch_all(root, &message.touches);
+            touch_all(lane, root, &message.touches);
             (void)close(root);
         }
     }
@@ -176,13 +199,13 @@ static void *thread_run(void *context)
 static void process_run(int socket, const void *context)
 {
     struct process process = {.socket = socket,
+                              .lanes = ((const struct toucher *)context)->lanes,
                               .receiving = PTHREAD_MUTEX_INITIALIZER,
                               .lock = PTHREAD_MUTEX_INITIALIZER,
                               .target.copy = -1};
     struct pollfd files[2] = {
         {.fd = socket, .events = POLLRDHUP},
         {.fd = open("/proc/self/mountinfo", O_RDONLY | O_CLOEXEC), .events = POLLPRI}};
-    (void)context;
     /* The owner of a file needs no privilege to set its time. */
     if (!capabilities_keep(0) || prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0)
         _exit(1);
@@ -196,31 +219,40 @@ static void process_run(int socket, const void *context)
 
 /* ---- in the node ---- */
 
-static bool threads_learn(struct toucher *toucher)
+static bool threads_meet(struct toucher *toucher)
 {
     int socket = toucher->process.socket;
-    for (int i = 0; i < THREADS;) {
-        ssize_t got = recv(socket, &toucher->threads[i], sizeof(pid_t), 0);
-        if (got == sizeof(pid_t))
-            i++;
-        else if (got >= 0 || errno != EINTR)
+    toucher->looks = -1;
+    for (int i = 0; i < THREADS; i++) {
+        char ready;
+        int files[PARCEL_FILES_MAX];
+        if (!parcel_receive(socket, &ready, 1, files))
             return false;
+        if (files[0] >= 0)
+            toucher->looks = files[0];
     }
-    return fcntl(socket, F_SETFL, O_NONBLOCK) == 0;
+    return fcntl(socket, F_SETFL, O_NONBLOCK) == 0 &&
+           fcntl(toucher->looks, F_SETFL, O_NONBLOCK) == 0;
 }
 
 enum error toucher_new(struct toucher **ret_toucher, struct failure *failure)
 {
     struct toucher *toucher = memory_allocate(sizeof *toucher);
-    if (toucher == NULL)
+    if (toucher != NULL)
+        toucher->lanes = mmap(NULL, THREADS * sizeof(struct lane), PROT_READ | PROT_WRITE,
+                              MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (toucher == NULL || toucher->lanes == MAP_FAILED) {
+        memory_free(toucher);
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the process for inotify");
+    }
     enum error error =
-        companion_start(&toucher->process, "topicfs-notify", process_run, NULL, failure);
+        companion_start(&toucher->process, "topicfs-notify", process_run, toucher, failure);
     if (error != ERROR_NONE) {
+        (void)munmap(toucher->lanes, THREADS * sizeof(struct lane));
         memory_free(toucher);
         return error;
     }
-    if (!threads_learn(toucher)) {
+    if (!threads_meet(toucher)) {
         toucher_free(toucher);
         return failure_at(failure, ERROR_OUT_OF_MEMORY, "start the threads of topicfs-notify");
     }
@@ -234,15 +266,25 @@ void toucher_free(struct toucher *toucher)
         return;
     (void)kill(toucher->process.process, SIGKILL); /* It may be stopped. */
     companion_end(&toucher->process);
+    if (toucher->looks >= 0)
+        (void)close(toucher->looks);
+    (void)munmap(toucher->lanes, THREADS * sizeof(struct lane));
     memory_free(toucher);
 }
 
-bool toucher_has_thread(const struct toucher *toucher, pid_t thread)
+uint64_t toucher_ticket(const struct toucher *toucher, pid_t thread)
 {
-    for (int i = 0; i < THREADS; i++)
-        if (toucher->threads[i] == thread)
-            return true;
-    return false;
+    for (uint64_t i = 0; i < THREADS; i++)
+        if (toucher->lanes[i].thread == thread)
+            return (toucher->lanes[i].touches + 1) * THREADS + i;
+    return 0;
+}
+
+void toucher_wait(const struct toucher *toucher, uint64_t ticket)
+{
+    const struct lane *lane = &toucher->lanes[ticket % THREADS];
+    for (int i = 0; i < WAIT_PAUSES && lane->touches < ticket / THREADS; i++)
+        (void)nanosleep(&(struct timespec){.tv_nsec = WAIT_PAUSE_NS}, NULL);
 }
 
 bool touches_add(struct touches *touches, const char *path)
@@ -255,9 +297,9 @@ bool touches_add(struct touches *touches, const char *path)
     return true;
 }
 
-static enum error message_send(struct toucher *toucher, const struct message *message, int file)
+static enum error message_send(int socket, const struct message *message, int file)
 {
-    if (parcel_send(toucher->process.socket, message, sizeof *message, (const int[]){file, -1, -1}))
+    if (parcel_send(socket, message, sizeof *message, (const int[]){file, -1, -1}))
         return ERROR_NONE;
     return errno == EPIPE || errno == ECONNRESET ? ERROR_CLOSING : ERROR_PENDING;
 }
@@ -265,11 +307,19 @@ static enum error message_send(struct toucher *toucher, const struct message *me
 enum error toucher_attach(struct toucher *toucher, int copy, const char *path)
 {
     struct message message = {.attaches = 1};
-    return touches_add(&message.touches, path) ? message_send(toucher, &message, copy)
-                                               : ERROR_NAME_TOO_LONG;
+    return touches_add(&message.touches, path)
+               ? message_send(toucher->process.socket, &message, copy)
+               : ERROR_NAME_TOO_LONG;
 }
 
 enum error toucher_send(struct toucher *toucher, const struct touches *touches)
 {
-    return message_send(toucher, &(struct message){.touches = *touches}, -1);
+    return message_send(toucher->process.socket, &(struct message){.touches = *touches}, -1);
+}
+
+enum error toucher_look_up(struct toucher *toucher, const char *path)
+{
+    struct message message = {0};
+    return touches_add(&message.touches, path) ? message_send(toucher->looks, &message, -1)
+                                               : ERROR_NAME_TOO_LONG;
 }

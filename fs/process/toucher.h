@@ -8,11 +8,14 @@
 
 #include <limits.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 /* A directory in the root that only this process can see. A name in it is looked up once more after
  * its touch. The node then denies it, or the kernel would keep the inode for that name's sake. */
 #define TOUCHER_ALIASES ".notifier"
+/* An alias that begins so is only looked up, twice, and not touched. */
+#define TOUCHER_ONLY_LOOKS '='
 
 struct toucher;
 
@@ -31,12 +34,16 @@ void toucher_free(struct toucher *toucher);
  * lets go of it as soon as it is unmounted. The caller keeps its descriptor. */
 enum error toucher_attach(struct toucher *toucher, int copy, const char *path);
 
-/* Whether a request comes from that process. Any thread. */
-bool toucher_has_thread(const struct toucher *toucher, pid_t thread);
+/* Names the touch that this thread is in. 0: it is no thread of that process. Any thread. */
+uint64_t toucher_ticket(const struct toucher *toucher, pid_t thread);
+/* Waits a moment until that touch, whose request was answered, has returned. Any thread. */
+void toucher_wait(const struct toucher *toucher, uint64_t ticket);
 
 /* False: there is no room for it. */
 bool touches_add(struct touches *touches, const char *path);
 /* Never waits. PENDING: the process has not caught up. CLOSING: it was killed. */
 enum error toucher_send(struct toucher *toucher, const struct touches *touches);
+/* The same for an alias with TOUCHER_ONLY_LOOKS. No touch holds it up. */
+enum error toucher_look_up(struct toucher *toucher, const char *path);
 
 #endif

@@ -65,6 +65,10 @@ has_watch() { grep -qs '^inotify wd' "/proc/$1"/fdinfo/*; }
 for program in "${programs[@]}"; do wait_for 10 has_watch "$program" || fail "$(cat "/proc/$program/comm") uses inotify"; done
 for topic in "${readers[@]}"; do wait_for 10 has_line "$topic" record-1; done
 check_programs 'at first'
+run errors "$rust/tail" -f "$MOUNT/.errors"
+wait_for 10 has_watch "$!"
+check_error 'a partition cannot be removed' 'not permitted' rm "$MOUNT/errors/0"
+check 'and tail -f .errors shows that' wait_for 10 has_line errors errors/0
 
 # Another program looks at each file, so that its name leads to a new inode.
 trim() {

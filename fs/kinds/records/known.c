@@ -137,12 +137,19 @@ static void topic_changed(struct catalog_watcher *watcher, const struct catalog_
 
 /* ---- inodes ---- */
 
+struct list *known_logs(struct known_set *set)
+{
+    const struct uuid none = UUID_ZERO;
+    struct known_topic *topic = topic_find(set, &none);
+    return topic == NULL ? NULL : &topic->files;
+}
+
 bool known_takes(const struct inode *inode)
 {
     const struct inode_class *class = inode->class;
     const struct inode *topic = topic_around(inode);
     if (topic == NULL || topic->class->scope != SCOPE_TOPIC)
-        return false;
+        return inode_is_log(inode);
     if (S_ISDIR(class->mode)) /* Nothing can be read in `.blob`. */
         return inode == topic ||
                (class->list == partitions_list && strcmp(inode->file_name, ".blob") != 0);
@@ -222,7 +229,7 @@ struct known *known_get(struct known_set *set, struct inode *inode)
         return NULL;
     known->inode = inode_ref(inode);
     memcpy(known->key, key, known->key_size);
-    if (!S_ISDIR(inode->class->mode))
+    if (!S_ISDIR(inode->class->mode) && !inode_is_log(inode))
         records_of(inode)->stated_size = VIEW_SIZE_UNKNOWN;
     return known;
 }

@@ -39,6 +39,13 @@ struct known {
     int64_t sent_ms;
     uint32_t attempts;
     bool is_sent;
+    uint64_t log_size; /* Of a log: its size when it was last due. */
+
+    /* These are for touch_races.h. */
+    bool is_looked_up; /* By the toucher, and no touch has followed. */
+    int64_t looked_up_size;
+    int64_t answered_ms; /* When the toucher last got its attributes; 0: that is settled. */
+    uint64_t ticket;     /* Of the last touch. */
 
     size_t key_size;
     char key[]; /* The number of its directory, and its name. */
@@ -84,6 +91,15 @@ struct known_set {
 /* Takes over the inodes of the previous program, so call it before the hand-over store settles. */
 void known_set_start(struct known_set *set);
 void known_set_stop(struct known_set *set);
+
+/* A file that grows without records, such as `.errors`. It is followed only while it is read. */
+static inline bool inode_is_log(const struct inode *inode)
+{
+    return inode->class->read != NULL;
+}
+
+/* The known logs, by known.link. NULL: there are none. */
+struct list *known_logs(struct known_set *set);
 
 /* Whether the inode is of a kind that the set holds. Any thread. */
 bool known_takes(const struct inode *inode);

@@ -7,6 +7,7 @@
 #include "fs/kinds/records/growth.h"
 #include "fs/kinds/records/known.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/touch_races.h"
 #include "fs/process/toucher.h"
 #include "fs/tree/kept.h"
 
@@ -20,7 +21,7 @@ enum {
     TURN_TOUCHES = 50,
     ALIAS_TOUCHES = 2, /* A touch by an alias costs as much as these. */
     BUSY_RETRY_MS = 10,
-    PAGES_QUIET_MS = 20,
+    LOGS_MS = 250,
     RESEND_MS = 1000,
     ATTEMPTS_MAX = 120,
     PATH_BYTES = 2048,
@@ -33,7 +34,8 @@ struct notifier {
     struct inode *aliases;         /* Referenced. */
     struct list quick, slow, sent; /* struct known. */
     struct list unseen; /* struct known_partition: a directory has no inode for it yet. */
-    struct timer quick_timer, turn_timer;
+    struct timer quick_timer, turn_timer, logs_timer;
+    struct list seeks; /* See touch_races.h. */
     struct touches touches;
     bool is_stopped;
 };
@@ -106,22 +108,24 @@ static void grown(struct end_watch *watch)
     unseen_enqueue(notifier, partition);
 }
 
-/* A touch would wait for a write. And after any answer with attributes, the kernel ignores the size
- * from a request that began earlier: lseek(2) would get a wrong end, and sendfile(2) zeros. */
-static bool is_busy(struct tree *tree, const struct inode *inode)
+/* A log takes up the reports of other threads only when it is asked. */
+static void logs_due(struct timer *timer)
 {
-    if (inode == NULL || inode->open_files == 0 || S_ISDIR(inode->class->mode) ||
-        inode->class->follows)
-        return false;
-    int64_t paged_ms = records_of(inode)->paged_ms;
-    if ((paged_ms != 0 && now_ms(tree) - paged_ms < PAGES_QUIET_MS) || growth_is_telling(inode))
-        return true;
-    list_for_each(link, &tree->parked)
+    struct notifier *notifier = container_of(timer, struct notifier, logs_timer);
+    struct list *logs = known_logs(&notifier->set);
+    if (logs == NULL)
+        return;
+    list_for_each(link, logs)
     {
-        if (container_of(link, struct op, link)->inode == inode)
-            return true;
+        struct known *known = container_of(link, struct known, link);
+        if (!known->is_read)
+            continue;
+        uint64_t size = known->inode->class->size(notifier->set.tree, known->inode);
+        if (size != known->log_size && list_empty(&known->queued))
+            enqueue(notifier, known, 0);
+        known->log_size = size;
+        timer_ensure(notifier, timer, LOGS_MS);
     }
-    return false;
 }
 
 /* ---- sending ---- */
@@ -143,7 +147,7 @@ static void path_send(struct notifier *notifier, const struct inode *directory, 
 {
     char path[PATH_BYTES];
     size_t used = strlen(inode_path(directory, path, sizeof path));
-    (void)snprintf(path + used, sizeof path - used, "/%s", name);
+    (void)snprintf(path + used, sizeof path - used, "%s/%s", used == 0 ? "." : "", name);
     while (!touches_add(&notifier->touches, path))
         flush(notifier);
 }
@@ -156,7 +160,7 @@ static int file_send(struct notifier *notifier, struct known *known)
     const struct inode *inode = known->inode;
     if (inode != NULL && !inode_alive(set->tree, inode))
         return 0;
-    if (is_busy(set->tree, inode)) {
+    if (touch_must_wait(set->tree, &notifier->seeks, inode)) {
         enqueue(notifier, known, BUSY_RETRY_MS);
         return 1;
     }
@@ -290,7 +294,9 @@ void notifier_note_use(struct tree *tree, struct inode *inode)
                               : known_find(&notifier->set, inode->kernel_number);
     if (known == NULL)
         return;
-    if (inode->open_files == 0)
+    if (inode_is_log(inode))
+        timer_ensure(notifier, &notifier->logs_timer, LOGS_MS);
+    else if (inode->open_files == 0)
         records_of(inode)->paged_ms = 0;
     known_note_holders(&notifier->set, known);
     known_note_use(&notifier->set, known);
@@ -311,16 +317,32 @@ void notifier_note_forget(struct tree *tree, uint64_t number)
     known_forget(&notifier->set, known);
 }
 
+bool notifier_guards_size(const struct tree *tree, const struct inode *inode)
+{
+    return S_ISREG(inode->class->mode) && !inode->class->follows && !inode_is_log(inode) &&
+           notifier_follows(tree, inode);
+}
+
 void notifier_note_size(struct tree *tree, const struct inode *inode, uint64_t size)
 {
-    if (S_ISREG(inode->class->mode) && notifier_follows(tree, inode))
+    if (notifier_guards_size(tree, inode))
         records_of(inode)->stated_size = size;
 }
 
-void notifier_note_pages(struct tree *tree, struct inode *inode)
+bool notifier_holds_seek(struct tree *tree, const struct inode *inode, struct fuse_req *request,
+                         const struct stat *stat, const struct seek_ops *ops)
 {
-    if (notifier_follows(tree, inode))
-        records_of(inode)->paged_ms = now_ms(tree);
+    struct notifier *notifier = tree->kinds->notifier;
+    struct known *known = known_find(&notifier->set, inode->kernel_number);
+    return known != NULL &&
+           seek_hold(&notifier->seeks, notifier->toucher, known, request, stat, ops);
+}
+
+bool notifier_settle(struct tree *tree, struct inode *inode, bool for_pages, uint64_t *ret_size)
+{
+    struct notifier *notifier = tree->kinds->notifier;
+    return notifier_guards_size(tree, inode) &&
+           touch_settle(&notifier->set, notifier->toucher, inode, for_pages, ret_size);
 }
 
 /* ---- the toucher's requests ---- */
@@ -328,7 +350,7 @@ void notifier_note_pages(struct tree *tree, struct inode *inode)
 bool notifier_is_toucher(const struct tree *tree, pid_t thread)
 {
     const struct notifier *notifier = tree->kinds->notifier;
-    return notifier != NULL && toucher_has_thread(notifier->toucher, thread);
+    return notifier != NULL && toucher_ticket(notifier->toucher, thread) != 0;
 }
 
 /* stat(2) asks again after this answer, but sendfile(2) and appends use its size. A size must not
@@ -349,13 +371,18 @@ static enum error describe(struct notifier *notifier, struct known *known,
 {
     if (known == NULL)
         return ERROR_PENDING;
-    if (is_busy(notifier->set.tree, known->inode)) {
+    if (touch_must_wait(notifier->set.tree, &notifier->seeks, known->inode)) {
         enqueue(notifier, known, BUSY_RETRY_MS);
         return ERROR_PENDING;
     }
     *ret_touched = (struct touched){known->inode, known->number, known->generation, known->stat};
-    if (known->inode != NULL && S_ISREG(known->stat.st_mode))
+    known->answered_ms = now_ms(notifier->set.tree);
+    if (known->inode != NULL && inode_is_log(known->inode))
+        inode_stat(notifier->set.tree, known->inode, &ret_touched->stat);
+    else if (known->inode != NULL && S_ISREG(known->stat.st_mode))
         size_state(notifier->set.tree, known->inode, &ret_touched->stat);
+    known->is_looked_up = true;
+    known->looked_up_size = ret_touched->stat.st_size;
     return ERROR_NONE;
 }
 
@@ -371,6 +398,8 @@ enum error notifier_look_up(struct tree *tree, struct inode *directory, const ch
         inode_stat(tree, aliases, &ret_touched->stat);
         return ERROR_NONE;
     }
+    if (directory == aliases && name[0] == TOUCHER_ONLY_LOOKS)
+        return seek_look_up(&notifier->seeks, name, ret_touched);
     if (directory == aliases) {
         struct known *known = known_find(&notifier->set, strtoull(name, NULL, 16));
         return known != NULL && known->is_sent ? describe(notifier, known, ret_touched)
@@ -396,15 +425,19 @@ enum error notifier_adopt(struct tree *tree, struct inode *inode, struct touched
     return describe(notifier, known, ret_touched);
 }
 
-enum error notifier_touch(struct tree *tree, uint64_t number, struct touched *ret_touched)
+enum error notifier_touch(struct tree *tree, uint64_t number, pid_t thread,
+                          struct touched *ret_touched)
 {
     struct notifier *notifier = tree->kinds->notifier;
     struct known *known = known_find(&notifier->set, number);
-    if (known != NULL) {
-        dequeue(known);
-        known->attempts = 0;
-    }
-    return describe(notifier, known, ret_touched);
+    enum error error = describe(notifier, known, ret_touched);
+    if (error != ERROR_NONE)
+        return error;
+    dequeue(known);
+    known->attempts = 0;
+    known->is_looked_up = false;
+    known->ticket = toucher_ticket(notifier->toucher, thread);
+    return ERROR_NONE;
 }
 
 /* ---- life ---- */
@@ -423,6 +456,8 @@ enum error notifier_start(struct tree *tree, struct toucher *toucher, bool delay
     list_init(&notifier->slow);
     list_init(&notifier->sent);
     list_init(&notifier->unseen);
+    list_init(&notifier->seeks);
+    notifier->logs_timer.fire = logs_due;
     notifier->quick_timer.fire = quick_due;
     notifier->turn_timer.fire = turn_due;
     /* While a file is open, umount(8) fails anyway. */
@@ -436,6 +471,7 @@ enum error notifier_start(struct tree *tree, struct toucher *toucher, bool delay
         .name_drop = delays_umount ? NULL : name_drop,
         .grown = grown};
     known_set_start(&notifier->set);
+    logs_due(&notifier->logs_timer);
     tree->kinds->notifier = notifier;
     return ERROR_NONE;
 }
@@ -448,6 +484,7 @@ void notifier_stop(struct tree *tree)
     notifier->is_stopped = true;
     executor_timer_stop(tree_executor(tree), &notifier->quick_timer);
     executor_timer_stop(tree_executor(tree), &notifier->turn_timer);
+    executor_timer_stop(tree_executor(tree), &notifier->logs_timer);
 }
 
 void notifier_close(struct tree *tree)
@@ -456,6 +493,7 @@ void notifier_close(struct tree *tree)
     if (notifier == NULL)
         return;
     notifier_stop(tree);
+    seeks_end(&notifier->seeks);
     known_set_stop(&notifier->set);
     inode_unref(&tree->inodes, notifier->aliases, 1);
     tree->kinds->notifier = NULL;

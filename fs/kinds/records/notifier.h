@@ -23,6 +23,7 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
+struct fuse_req;
 struct inode;
 struct toucher;
 struct tree;
@@ -45,9 +46,26 @@ void notifier_note_entry(struct tree *tree, struct inode *inode, const struct st
 void notifier_note_use(struct tree *tree, struct inode *inode);
 /* The kernel has given look-ups of this number back. */
 void notifier_note_forget(struct tree *tree, uint64_t number);
-/* The kernel is about to get this size; it reads pages into its cache. Both on any thread. */
+
+/* ---- programs that rely on the kernel's size of a file: see touch_races.h ---- */
+
+struct seek_ops {
+    /* The kernel is to ignore the attributes in the answers to all requests so far. */
+    void (*outdate)(struct tree *tree, const struct inode *inode);
+    void (*reply)(struct fuse_req *request, const struct stat *stat); /* NULL: it has failed. */
+};
+
+/* Whether a touch can spoil the size of this inode. Any thread, like the next. */
+bool notifier_guards_size(const struct tree *tree, const struct inode *inode);
+/* The kernel is about to get this size. */
 void notifier_note_size(struct tree *tree, const struct inode *inode, uint64_t size);
-void notifier_note_pages(struct tree *tree, struct inode *inode);
+/* For the answer to lseek(2) on such an inode. True: the notifier sends it later. */
+bool notifier_holds_seek(struct tree *tree, const struct inode *inode, struct fuse_req *request,
+                         const struct stat *stat, const struct seek_ops *ops);
+/* Before the first open(2), or a read for the page cache. True: a touch may have overlapped it or
+ * its look-up, and has ended now. `ret_size` is the size that the kernel should have. Outside the
+ * monitor. */
+bool notifier_settle(struct tree *tree, struct inode *inode, bool for_pages, uint64_t *ret_size);
 
 /* ---- the toucher's requests ---- */
 
@@ -66,6 +84,7 @@ enum error notifier_look_up(struct tree *tree, struct inode *directory, const ch
                             struct touched *ret_touched);
 enum error notifier_adopt(struct tree *tree, struct inode *inode, struct touched *ret_touched);
 /* The touch itself. PENDING: not now. */
-enum error notifier_touch(struct tree *tree, uint64_t number, struct touched *ret_touched);
+enum error notifier_touch(struct tree *tree, uint64_t number, pid_t thread,
+                          struct touched *ret_touched);
 
 #endif
