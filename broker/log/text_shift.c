@@ -3,6 +3,7 @@
 #include "log/text_shift.h"
 
 #include "log/log_state.h"
+#include "log/text_era.h"
 
 static int64_t larger(int64_t left, int64_t right)
 {
@@ -82,4 +83,9 @@ int64_t text_shifts_time_ns(const struct text_shifts *shifts, int64_t offset)
     if (offset < shifts->last.end_offset)
         return shifts->last.time_ns;
     return offset < shifts->earlier.end_offset ? shifts->earlier.time_ns : 0;
+}
+
+int64_t log_text_era(const struct log *log)
+{
+    return log->opened_ns;
 }

@@ -27,7 +27,7 @@ static void anchor_advance(const struct fetch *fetch)
 {
     const struct source *source = fetch->source;
     struct remote_partition *known = remote_find(source->tree, &source->topic_id, source->index);
-    if (known == NULL || known->epoch != fetch->known.epoch ||
+    if (known == NULL || known->epoch != fetch->known.epoch || known->era != fetch->known.era ||
         known->anchor_offset >= fetch->at.anchor.offset)
         return;
     known->anchor_offset = fetch->at.anchor.offset;
@@ -44,6 +44,8 @@ static enum error node_error_of(struct client_request *request)
     uint64_t shift = (uint64_t)fetch->known.shift;
     enum error error = error_from_kafka(response->error_code);
     fetch->miss = (struct failure){0};
+    if (response->text_era != 0 && response->text_era != fetch->known.era)
+        return ERROR_PENDING; /* The shift has to be found anew, as for a new leader. */
     if (response->bucket_trouble.size > 0)
         (void)failure_because(&fetch->miss, error, "%.*s", SLICE_PRINT(response->bucket_trouble));
     if (error == ERROR_TOPIC_AUTHORIZATION_FAILED && fetch->read != NULL &&

@@ -206,7 +206,7 @@ static bool partition_heard(const struct remote_call *call, struct remote_partit
     if (!known->known) {
         known->shift = 0;
         known->text_end = 0;
-    } else if (known->epoch != answer->leader_epoch) {
+    } else if (known->epoch != answer->leader_epoch || known->era != answer->text_era) {
         if (!anchor->is_known)
             return false;
         known->shift = answer->places[0].position - (int64_t)anchor->text;
@@ -218,6 +218,7 @@ static bool partition_heard(const struct remote_call *call, struct remote_partit
         known->settling_until_ms = now_ms + SETTLING_WAIT_MS;
     known->known = true;
     known->epoch = answer->leader_epoch;
+    known->era = answer->text_era;
     bool is_fresh = !is_settling(tree, known) && call->number > known->outdated_request;
     known->looked_ms = is_fresh ? now_ms : INT64_MIN / 2;
     known->text_start = to_ours(known, answer->text_start);

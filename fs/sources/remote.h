@@ -4,9 +4,9 @@
  *   remote_look --> request to the leader, also for its other partitions of the topic --> done
  *
  * Text positions count in each leader's own log. Here they are kept in one text of the tree's that
- * goes on when the leader changes: `shift` is the difference, found anew in each leader epoch from
- * a place known in both (the anchor: an offset and where it is in the tree's text). Inside the
- * monitor. */
+ * goes on when the leader changes: `shift` is the difference, found anew in each leader epoch and
+ * era from a place known in both (the anchor: an offset and where it is in the tree's text). Inside
+ * the monitor. */
 #ifndef FS_REMOTE_H
 #define FS_REMOTE_H
 
@@ -23,6 +23,7 @@ struct tree;
 struct remote_partition {
     bool known;
     int32_t epoch; /* The leader's that answered; -1: seeded, no leader has answered yet. */
+    int64_t era;   /* See log/text_era.h. */
     int64_t shift; /* Its text position less ours. */
     int64_t anchor_offset;
     uint64_t anchor_text;

@@ -6,6 +6,7 @@
 #include "handle/nodes/text_partition.h"
 #include "log/damage.h"
 #include "log/hole_text.h"
+#include "log/text_era.h"
 #include "partition/found.h"
 #include "partition/repairing.h"
 #include "partition/tiering.h"
@@ -112,6 +113,7 @@ static enum error text_read(struct request *request, struct partition *partition
         return error;
     uint64_t start = log_view_start(log, view_of(body));
     uint64_t position = (uint64_t)(response->position >= 0 ? response->position : body->position);
+    response->text_era = log_text_era(log);
     response->is_below_start = body->offset >= 0 && body->offset < log_start_offset(log);
     if (response->is_below_start && position > start)
         position = start;

@@ -5,6 +5,7 @@
 #include "handle/clients/roster.h"
 #include "handle/handlers.h"
 #include "handle/nodes/text_partition.h"
+#include "log/text_era.h"
 #include "partition/cleaner.h"
 #include "partition/found.h"
 #include "partition/tiering.h"
@@ -116,6 +117,7 @@ static enum error stat_fill(struct partition *partition, enum log_view view,
     answer->log_start_offset = offsets.log_start_offset;
     if (log_local_start(log) > offsets.log_start_offset)
         answer->local_start_offset = log_local_start(log);
+    answer->text_era = log_text_era(log);
     answer->compacted_to = partition_compacted_to(partition);
     answer->high_watermark = offsets.high_watermark;
     answer->last_stable_offset = offsets.last_stable_offset;

@@ -56,7 +56,7 @@ void all_inode_renumber(struct node_op *op, struct inode *inode)
             .first_offset = answer->places[0].offset,
             .log_start_offset = answer->log_start_offset,
             /* Each leader counts its own text. */
-            .text_start = (uint64_t)answer->text_start + ((uint64_t)answer->leader_epoch << 48),
+            .text_start = (uint64_t)answer->text_start + (uint64_t)answer->text_era,
             .is_compacted = answer->compacted_to >= 0,
         };
         code += layout_code(op->op.tree, inode, &layout);

@@ -131,6 +131,10 @@ static bool size_is_overdue(struct node_op *op)
     if (find->allowed_lag == LAG_ANY || find->error != ERROR_REQUEST_TIMED_OUT ||
         find->miss.code != ERROR_NONE || op->op.tree->guard.visitors != NULL)
         return false;
+    /* `tail -f` would end at the error, and the last size misleads no reader. */
+    if (op->found != NULL ? held_file_find(op, op->found) != NULL
+                          : partition_file_is_read(op->op.tree, op->op.inode))
+        return false;
     op->op.verb = "stat"; /* So that .errors has the reason. */
     node_op_fail(op, find->error,
                  "no leader has told the partition's end since this node's crash: see .health");
