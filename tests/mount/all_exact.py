@@ -326,7 +326,8 @@ def main() -> None:
         for name in names.split():
             topic = Topic(mount, name)
             running.append((f"{MODE}, {mount.name}/{name}: {story.__name__.replace('_', ' ')}", topic, story(topic)))
-    for restarts in [*RESTARTS[MODE], [], [], []]:
+    rounds: list[list[str]] = [*RESTARTS[MODE], [], [], []]
+    for restarts in rounds:
         running = [each for each in running if advance(*each)]
         for order in restarts:
             print(order, flush=True)
