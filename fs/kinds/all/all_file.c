@@ -13,6 +13,7 @@
 #include "fs/kinds/records/schema_fetch.h"
 #include "fs/kinds/records/time_check.h"
 #include "fs/tree/open_as.h"
+#include "fs/tree/refresh.h"
 
 #include <fcntl.h>
 
@@ -112,6 +113,12 @@ static void open_ranged(struct node_op *op)
     node_op_done(op, error);
 }
 
+/* The topic's partitions are those of now, also in another cluster. */
+static void open_refreshed(struct node_op *op)
+{
+    range_ask_to_open(op, op->file->inode, open_ranged);
+}
+
 static void all_open(struct node_op *op, struct inode *inode)
 {
     struct open_file *file = appender_open(op, inode);
@@ -125,7 +132,8 @@ static void all_open(struct node_op *op, struct inode *inode)
     if ((op->flags & O_ACCMODE) == O_WRONLY)
         node_op_done(op, ERROR_NONE);
     else
-        range_ask_to_open(op, op->file->inode, open_ranged);
+        node_op_refresh(op, FOREIGN_TOPIC, inode_name(topic_around(inode)), REFRESH_LISTING_MS,
+                        open_refreshed);
 }
 
 static void all_read(struct tree *tree, struct fuse_req *request, struct open_file *file,

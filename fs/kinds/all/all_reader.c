@@ -5,9 +5,13 @@
 #include "base/memory.h"
 #include "fs/kinds/all/all_reader_state.h"
 #include "fs/tree/activity.h"
+#include "fs/tree/refresh.h"
 #include "handle/broker.h"
 
 #include <errno.h>
+
+/* Another cluster tells of added partitions only when it is asked. */
+enum { PARTITIONS_AGE_MS = 5000 };
 
 enum { PARTITIONS_LOOK_MS = 1000 /* How soon the records of an added partition come. */ };
 
@@ -418,8 +422,10 @@ static void partitions_look(struct timer *timer)
     struct all_reader *reader = container_of(timer, struct all_reader, timer);
     const struct catalog_topic *topic = inode_topic(reader->tree, reader->file->inode);
     executor_timer_start(tree_executor(reader->tree), timer, PARTITIONS_LOOK_MS);
-    if (topic != NULL)
-        move_widen(reader, topic->partition_count);
+    if (topic == NULL)
+        return;
+    tree_refresh_soon(reader->tree, FOREIGN_TOPIC, slice_of(topic->name), PARTITIONS_AGE_MS);
+    move_widen(reader, topic->partition_count);
 }
 
 /* Takes the range and the places over. `place_fill` is all_place_begin or all_place_resume. */
@@ -462,7 +468,7 @@ static struct all_reader *reader_new(struct tree *tree, struct open_file *file, 
         all_reader_close(reader);
         return NULL;
     }
-    if (reader->follows && file->inode->index < 0)
+    if (!reader->has_end && file->inode->index < 0)
         executor_timer_start(tree_executor(tree), &reader->timer, PARTITIONS_LOOK_MS);
     return reader;
 }
