@@ -5,7 +5,8 @@ limit_seconds=600 # The release may have to be built.
 . "$(dirname "$0")/../harness.sh"
 causes damage 'it changes the checkpoint files'
 # The last release without checksums of checkpoints.
-release=c8bb96ed . "$(dirname "$0")/../released.sh"
+older_release=c8bb96ed
+. "$(dirname "$0")/../older_release.sh"
 
 cd "$TEST_DIR" || exit 1
 start() { start_node num.partitions=1 log.segment.bytes=1048576 log.retention.check.interval.ms=200 log.initial.task.delay.ms=0; }
