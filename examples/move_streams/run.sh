@@ -35,8 +35,9 @@ answers() {
 
 # Writes random words to the address $1. Further arguments are more words to choose from.
 write_words() {
-    shuf -r -n 20000 -e apple cherry lemon mango pear "${@:2}" | tee -a written |
-        kcat -P -b "$1" -t words -X enable.idempotence=true -X sticky.partitioning.linger.ms=0
+    shuf -r -n 20000 -e apple cherry lemon mango pear "${@:2}" > drawn
+    cat drawn >> written
+    kcat -P -b "$1" -t words -X enable.idempotence=true -X sticky.partitioning.linger.ms=0 < drawn
 }
 
 counts() {
