@@ -33,6 +33,7 @@ TODAY = [
 LAST_RELEASE = [
     Known("inotify reports no remote record", "rsyslog|tail.*tools=rust", "lacks", ""),
     Known("splice and sendfile read nothing from a stream", "(follow|group|queue).*tools=(rust|busybox)", "ends with status 0", ""),
+    Known("the name of an open file has a smaller size after a removal", "tail.*tools=rust", ".*file truncated", f"JOINS.*{REMOVAL}"),
     Known("each fstat resolves a selector anew", r"tail.*0@", MISPLACED, ""),
     Known("a restart loses the place of an open file after a removal",
           "read|follow|tail|rsyslog", MISPLACED, f"JOINS.*{REMOVAL}.*{HAND_OVER}"),
