@@ -18,7 +18,7 @@ from sweep.client import Failed, Wrong
 from sweep.nodes import TEST_DIR, enter_own_network
 
 from .draw import draw, meetings, next_seed, possible_meetings
-from .events import EVENTS
+from .events import EVENTS, back
 from .known import explain
 from .stage import USERS, Stage
 from .story import Story, parse, text_of
@@ -40,6 +40,7 @@ def play(stage: Stage, story: Story) -> None:
                 user.met.append(line.verb)
             EVENTS[line.verb].happen(stage, **line.options)
             stage.turn()
+    back(stage)  # A shortened story may end while a node is away.
     stage.finish()
 
 
