@@ -339,6 +339,26 @@ static void replica_look(struct end_watch *watch, const struct source *source)
 
 /* ---- life ---- */
 
+/* True: the partition has another leader epoch than at the last call. */
+static bool leader_note(struct end_watch *watch)
+{
+    struct catalog_partition partition;
+    const struct catalog *catalog = watch->ends->tree->broker->catalog;
+    const struct catalog_topic *topic = catalog_topic_find_id(catalog, &watch->topic_id);
+    int32_t before = watch->leader_epoch;
+    if (catalog_partition_find(catalog, topic, watch->index, &partition))
+        watch->leader_epoch = partition.leader_epoch;
+    return watch->offset >= 0 && watch->leader_epoch != before;
+}
+
+/* A program that the old leader's end has woken may have read from the new leader, before that one
+ * knew the end. So the new leader's end counts as growth. */
+static void ask_anew(struct end_watch *watch)
+{
+    watch->offset = 0;
+    ask_now(&watch->timer);
+}
+
 static void look_due(struct timer *timer)
 {
     struct source source;
@@ -346,8 +366,11 @@ static void look_due(struct timer *timer)
     state_leave(watch);
     if (catalog_topic_find_id(watch->ends->tree->broker->catalog, &watch->topic_id) == NULL)
         return;
+    bool has_new_leader = leader_note(watch);
     if (is_here(watch, &source))
         replica_look(watch, &source);
+    else if (has_new_leader && watch->pace == PACE_QUICK)
+        ask_anew(watch);
     else if (watch->offset < 0)
         ask_now(timer);
     else if (watch->pace == PACE_QUICK)

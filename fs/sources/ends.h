@@ -36,6 +36,7 @@ struct end_watch {
 
     /* Private. */
     enum end_pace pace;
+    int32_t leader_epoch; /* At the last look. */
     bool is_resting;
     int64_t begun_ms; /* Wall clock. */
     struct timer timer;
