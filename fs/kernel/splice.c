@@ -21,7 +21,8 @@ bool splice_is_refused(fuse_req_t request, const struct open_file *file)
         return true;
     if (file->ops->is_immutable || file->is_rendered || file->was_read)
         return false;
-    return strstr(writer_describe(context->pid, context->uid, caller), "(cat)") != NULL;
+    (void)writer_describe(context->pid, context->uid, caller);
+    return strstr(caller, "(cat)") != NULL || strstr(caller, "(busybox)") != NULL;
 }
 
 /* The kernel ignores the attributes in the answers to all requests that it has sent so far. */

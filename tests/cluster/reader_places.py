@@ -166,6 +166,35 @@ class Backward(Reader):
             assert numbers_in(self.text) == list(range(self.first, ROUND)), 'it got other records'
 
 
+class LastLines(Backward):
+    """Walks back, and then stalls on its way forward, as `tail -n` does behind a full pipe."""
+
+    def __init__(self, path: Path) -> None:
+        super().__init__(path)
+        for position in range(self.position - self.BLOCK, 0, -self.BLOCK):
+            os.lseek(self.file, position, os.SEEK_SET)
+            self.text = self.take(self.BLOCK).partition(b'\n')[2]
+        self.text += self.take(100)
+        self.first = numbers_in(self.text.partition(b'\n')[0])[0]
+
+    def judge(self, left: list[int]) -> None:
+        Reader.judge(self, left)
+
+
+class HalfUsed(Backward):
+    """Goes back into the middle of its last read, as a program does whose sendfile(2) has failed."""
+
+    def __init__(self, path: Path) -> None:
+        Reader.__init__(self, path)
+        self.text = self.take(1 << 20)
+
+    def judge(self, left: list[int]) -> None:
+        try:
+            assert os.pread(self.file, 1000, 1000) == self.text[1000:2000], 'it got other bytes'
+        except OSError as error:
+            assert error.errno == errno.ESTALE, error
+
+
 class Bystander(Reader):
     """Keeps the file open, while other processes look at its number as a log shipper does."""
     files = WHOLE + FIXED + ['.all', '.json/all']
@@ -182,7 +211,7 @@ class Bystander(Reader):
         self.before_removal(left[-1])
 
 
-WAYS = [Reader, Stalled, Interrupted, Shell, Tail, BusyboxTail, IdleTail, Backward, Bystander]
+WAYS = [Reader, Stalled, Interrupted, Shell, Tail, BusyboxTail, IdleTail, Backward, LastLines, HalfUsed, Bystander]
 
 
 class Topic:

@@ -11,7 +11,7 @@ needs python3
 cluster_open 3
 cluster_start default.replication.factor=2 min.insync.replicas=1 log.cleaner.backoff.ms=100
 mount_remote remote "$BOOTSTRAP"
-for topic in deleted compacted; do make_placed $topic 1,2 1,2 1,2 1,2 1,2 1,2 1,2 1,2 1,2; done
+for topic in deleted compacted; do make_placed $topic 1,2 1,2 1,2 1,2 1,2 1,2 1,2 1,2 1,2 1,2 1,2; done
 
 restart_all() {
     local number

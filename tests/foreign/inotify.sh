@@ -18,6 +18,19 @@ watched_topics_make
 check_mount writable write open
 check_mount any write,compat open
 check_mount all write,compat,inotify=on open closed unseen
+
+mount_remote beside "$BOOTSTRAP" -o write
+exec 5< "$TEST_DIR/beside/open/0"
+inotifywait -qq -e modify "$TEST_DIR/beside/open/0" 5<&- &
+watcher=$!
+is_notified() { echo beside | produce open 0 && ! kill -0 $watcher 2> /dev/null; }
+wait_for 20 grep -rqs ^inotify "/proc/$watcher/fdinfo"
+stat "$TEST_DIR/beside/open/0" > /dev/null # The name leads to a third inode now.
+wait_for 20 is_notified || kill $watcher
+check 'a watcher gets events while another program reads the file' wait $watcher
+exec 5<&-
+unmount_remote beside
+
 if [ "$(id -u)" -eq 0 ]; then
     check_mount far ro open
     mount_remote far "$BOOTSTRAP"

@@ -104,7 +104,8 @@ check_equal 'tail -c' "$(tail -c 2000000 "$TEST_DIR/many" | md5sum)" "$(tail -c 
 check_equal 'dd from the middle' "$(dd if="$TEST_DIR/many" bs=5000 skip=700 count=9 2> /dev/null | md5sum)" "$(dd if="$many" bs=5000 skip=700 count=9 2> /dev/null | md5sum)"
 check_equal 'tac' "$(tac "$TEST_DIR/many" | md5sum)" "$(tac "$many" | md5sum)"
 if command -v busybox > /dev/null; then
-    check_equal 'a program that reads with sendfile' "$(md5sum < "$TEST_DIR/many")" "$(busybox cat "$many" | md5sum)"
+    ln -s "$(command -v busybox)" "$TEST_DIR/busybox-copy" # Under its own name it would get EINVAL, and then read.
+    check_equal 'a program that reads with sendfile' "$(md5sum < "$TEST_DIR/many")" "$("$TEST_DIR/busybox-copy" cat "$many" | md5sum)"
 fi
 check 'tar takes it as it is' bash -c "tar cf - $many | tar xOf - | cmp - '$TEST_DIR/many'"
 tail -n 1 -s 0.1 -f "$many" > "$TEST_DIR/followed" &

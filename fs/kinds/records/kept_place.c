@@ -73,7 +73,7 @@ void kept_place_save(struct tree *tree, struct open_file *file, uint64_t begin, 
     int index = latest_of(places);
     const struct place_slot *latest = &places->slots[index];
     if (latest->saved.offset == mark.offset && latest->saved.position == mark.position &&
-        slot_has(latest, reader->next_position) && reader->newline_due)
+        slot_has(latest, bytes_begin(reader, end)) && reader->newline_due)
         return; /* A long record is saved once, however many reads it takes. */
     const struct kept_place place = {.size = sizeof place,
                                      .has_own_positions = reader->marked_position == UINT64_MAX,
@@ -200,7 +200,8 @@ enum error kept_place_resume(struct tree *tree, struct open_file *file)
         return ERROR_NONE;
     state->places.awaits_read = true;
     state->read_from = latest->saved.read_from;
-    state->read_to = latest->saved.read_from == 0 ? 0 : latest->saved.read_to;
+    /* A place without bytes before it may be that of a reader that has not read yet. */
+    state->read_to = latest->begin < latest->saved.read_to ? latest->saved.read_to : 0;
     return reader_put(tree, file, latest, latest->saved.read_to); /* poll(2) needs a place too. */
 }
 

@@ -249,6 +249,21 @@ static void read_set(struct known *known, bool is_read)
         partition_pace(topic->partitions[known->index]);
 }
 
+/* Where closed files get no events, a watcher relies on any reader of the name. Programs that look
+ * the name up at the same time may have different inodes. */
+static bool name_is_read(struct known_set *set, const struct inode *inode)
+{
+    if (set->follows_closed || set->follows_deposed || inode->parent->held_files == 0)
+        return false;
+    list_for_each(link, &set->tree->open_files)
+    {
+        const struct open_file *file = container_of(link, struct open_file, link);
+        if (file->process != 0 && file->inode->identity == inode->identity)
+            return true;
+    }
+    return false;
+}
+
 /* A process that opens a file and then watches its name may get a second inode (held_inode.h). A
  * reader of `.follow` waits in read(2) or poll(2), and needs no quick event. */
 static void read_check(struct known_set *set, struct known *known)
@@ -256,9 +271,9 @@ static void read_check(struct known_set *set, struct known *known)
     const struct inode *inode =
         known->inode == NULL ? NULL : held_inode_shown(set->tree, known->inode);
     bool is_followed = !set->follows_deposed || known->is_deposed || inode != known->inode;
-    read_set(known, is_followed && inode != NULL && inode->open_files > 0 &&
-                        S_ISREG(inode->class->mode) && !inode->class->follows &&
-                        partition_file_is_read(set->tree, inode));
+    read_set(known, is_followed && inode != NULL && S_ISREG(inode->class->mode) &&
+                        !inode->class->follows &&
+                        (partition_file_is_read(set->tree, inode) || name_is_read(set, inode)));
 }
 
 static void recent_leave(struct known_set *set, struct known *known)
@@ -353,8 +368,8 @@ void known_note_holders(struct known_set *set, const struct known *known)
     list_for_each(link, files)
     {
         struct known *other = container_of(link, struct known, link);
-        if (other->inode != NULL && other->inode->holder != 0 && other->inode->open_files == 0 &&
-            other->inode->identity == known->inode->identity)
+        if (other->inode != NULL && (other->inode->holder != 0 || !set->follows_closed) &&
+            other->inode->open_files == 0 && other->inode->identity == known->inode->identity)
             use_note(set, other);
     }
 }

@@ -115,7 +115,7 @@ void known_forget(struct known_set *set, struct known *known);
 void known_take_name(struct known_set *set, struct known *known);
 /* A program has looked it up, opened it or closed it. This may forget another closed selector. */
 void known_note_use(struct known_set *set, struct known *known);
-/* It was opened or closed, which also counts for the inodes that show it to its holders. */
+/* It was opened or closed, which also counts for other inodes of its name. */
 void known_note_holders(struct known_set *set, const struct known *known);
 
 #endif

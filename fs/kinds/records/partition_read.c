@@ -69,10 +69,10 @@ static bool seeks_in_removed_text(const struct feed *feed)
 {
     const struct partition_file *state = partition_file_of(feed->file);
     const struct source_batches *batches = &feed->batches;
-    if (feed->text.seek == TEXT_SEEKS_FORWARD || !state->reader.is_seeking)
+    if (!feed->text.needs_position || !state->reader.is_seeking)
         return false;
     if (batches->window.slice.size == 0)
-        return batches->below_start && feed->text.seek == TEXT_SEEKS_BACK;
+        return batches->below_start;
     if (batches->start_text == state->log_start_text)
         return false;
     monitor_enter(feed->tree->monitor);
@@ -171,11 +171,12 @@ static void cache_fill_around(struct feed *feed, uint64_t position, size_t size)
         next = position; /* The reader goes straight on. */
     if (text_cache_wanted(&state->cache, feed->text.pool, position, size, next, &begin, &wanted) &&
         source_reads_direct(state->cursor.source)) {
-        enum text_seek seek = feed->text.seek;
-        if (begin < position) /* The block must not pass removed records before the position. */
-            feed->text.seek = TEXT_SEEKS_BACK;
+        bool needs_position = feed->text.needs_position;
+        /* The block must not pass removed records before the position. */
+        feed->text.needs_position = needs_position || begin < position;
         cache_fill(feed, begin, wanted);
-        feed->text.seek = seek;
+        feed->text.needs_position = needs_position;
+        state->cache.is_around = true;
     }
 }
 
@@ -222,6 +223,22 @@ static void read_note(struct tree *tree, struct open_file *file, uint64_t begin,
     kept_place_save(tree, file, begin, end);
 }
 
+/* A program that has walked back now reads straight on, as `tail -n` does. Only the reader's place
+ * is handed over, so the reader goes back to the program while that is still possible. */
+static bool leaves_cache(const struct feed *feed, uint64_t position)
+{
+    const struct partition_file *state = partition_file_of(feed->file);
+    if (!feed->is_read || feed->tree->kept == NULL || position != state->read_to ||
+        !state->cache.is_around || position <= state->cache.begin ||
+        position >= state->cache.begin + state->cache.size)
+        return false;
+    monitor_enter(feed->tree->monitor);
+    uint64_t start = inode_extent(feed->tree, feed->file->inode).text_start;
+    monitor_leave(feed->tree->monitor);
+    return start == state->log_start_text &&
+           !text_reader_has_own_positions(&state->reader, &feed->text);
+}
+
 /* Under the file's lock. */
 static enum error cached_read(struct feed *feed, uint64_t position, uint8_t *out, size_t size,
                               size_t *ret_size)
@@ -229,8 +246,11 @@ static enum error cached_read(struct feed *feed, uint64_t position, uint8_t *out
     enum error error = ERROR_NONE;
     struct partition_file *state = partition_file_of(feed->file);
     size_t got = 0;
+    bool goes_on = leaves_cache(feed, position);
+    if (goes_on)
+        state->cache.size = 0;
     size_t kept = text_cache_copy(&state->cache, position, out, size);
-    if (kept == 0) {
+    if (kept == 0 && !goes_on) {
         cache_fill_around(feed, position, size);
         kept = text_cache_copy(&state->cache, position, out, size);
     } else {
@@ -382,15 +402,13 @@ static bool has_spare(struct tree *tree, struct open_file *file, enum error erro
 
 /* A read at 0 is a rewind, unless it is the last step of a program that walks back, as tac does.
  * Other files share the pages of the cache, so those need the very bytes of their position. */
-static enum text_seek seek_of(const struct open_file *file, const struct file_io *io)
+static bool read_needs_position(const struct open_file *file, const struct file_io *io)
 {
     const struct partition_file *state = partition_file_of(file);
     if (open_file_follows(file) ||
         (io->position == 0 && !(file->seeks && io->size == state->read_from)))
-        return TEXT_SEEKS_FORWARD;
-    if (io->position < state->read_from || io->for_page_cache)
-        return TEXT_SEEKS_BACK;
-    return io->position < state->read_to ? TEXT_SEEKS_WITHIN : TEXT_SEEKS_FORWARD;
+        return false;
+    return io->position <= state->read_to || io->for_page_cache;
 }
 
 void partition_file_read(struct tree *tree, struct fuse_req *request, struct open_file *file,
@@ -417,7 +435,7 @@ void partition_file_read(struct tree *tree, struct fuse_req *request, struct ope
     feed_init(&feed, tree, file);
     feed.is_read = true;
     feed.read_from = position;
-    feed.text.seek = seek_of(file, io);
+    feed.text.needs_position = read_needs_position(file, io);
     feed.needs_all = io->needs_all && !open_file_follows(file);
     enum error error = feed_read(&feed, position, block, size, &got);
     /* The batch may have come from the leader. A second attempt then fetches it again, so that the

@@ -434,7 +434,7 @@ static void read_start(struct read_op *read, const struct feed *feed, struct fus
     read->feed.wanted = feed->wanted;
     read->feed.is_read = feed->is_read;
     read->feed.read_from = feed->read_from;
-    read->feed.text.seek = feed->text.seek;
+    read->feed.text.needs_position = feed->text.needs_position;
     read->feed.needs_all = feed->needs_all || read->rewrite != NULL;
     read->feed.text.is_cold = feed->text.is_cold;
     if (open_file_follows(feed->file))

@@ -57,6 +57,7 @@ uint8_t *text_cache_room(struct text_cache *cache, struct block_pool *pool, uint
 {
     if (cache->block == NULL)
         cache->block = block_pool_lend(pool);
+    cache->is_around = false;
     cache->begin = begin;
     cache->size = 0;
     return cache->block;

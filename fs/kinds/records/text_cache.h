@@ -19,6 +19,7 @@ struct text_cache {
     uint8_t *block; /* Of the pool; NULL: nothing is kept. */
     uint64_t begin; /* The file position of its first byte. */
     size_t size;
+    bool is_around; /* It was filled for a seek, and not read ahead. */
     bool was_read;
     uint64_t last;        /* Where the last read began. */
     uint64_t answered_to; /* Where the last one ended that was answered in full. */

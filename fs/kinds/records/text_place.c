@@ -65,6 +65,7 @@ enum error text_reader_resume(struct text_reader *reader, bool has_format, const
         reader->text_position += position - mark->position;
     if (position > mark->position) {
         reader->anchor.offset = has_format ? mark->offset : -1;
+        reader->is_seeking = true;
         return ERROR_NONE;
     }
     size_t given = (size_t)(position - begin);

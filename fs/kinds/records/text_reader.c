@@ -490,7 +490,7 @@ static void marks_update(struct text_reader *reader, const struct text_source *s
  * knows that only when it has placed the log's first record. */
 static bool seek_has_missed(const struct text_reader *reader, const struct text_source *source)
 {
-    return source->seek == TEXT_SEEKS_BACK && reader->is_seeking && reader->located &&
+    return source->needs_position && reader->is_seeking && reader->located &&
            reader->marked_position == UINT64_MAX && !reader->measures &&
            (source->format == NULL || !reader->restarts);
 }
@@ -499,7 +499,7 @@ static enum error records_read(struct text_reader *reader, struct text_source *s
                                uint64_t position, uint8_t *out, size_t size, size_t *ret_size)
 {
     if (!reader->sequential || position != reader->next_position) {
-        if (source->seek != TEXT_SEEKS_FORWARD && text_reader_has_own_positions(reader, source)) {
+        if (source->needs_position && text_reader_has_own_positions(reader, source)) {
             source->has_lost_position = true;
             return ERROR_STALE;
         }

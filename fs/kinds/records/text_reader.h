@@ -61,13 +61,6 @@ struct text_reader {
     struct mark log_start, first_left;
 };
 
-/* Where a read begins, seen from the program's last one. */
-enum text_seek {
-    TEXT_SEEKS_FORWARD, /* At its end, further on, or at the start of the file. */
-    TEXT_SEEKS_WITHIN,  /* The program has left a part unused, and may pass removed records. */
-    TEXT_SEEKS_BACK,    /* The program needs the very bytes of that position. */
-};
-
 /* Where a reader gets places from. */
 struct text_source {
     struct block_pool *pool;
@@ -78,7 +71,7 @@ struct text_source {
     int64_t start_offset; /* The log start when positions were fixed; 0: not known. */
     int64_t end_offset;   /* Of the partition, as seen by `locate`. */
     uint64_t surplus;     /* See inode_records.surplus. */
-    enum text_seek seek;
+    bool needs_position;  /* A seek has to give the very bytes of its position, or fail. */
     bool is_compacted;
     bool text_is_offsets; /* Needs a format. The first batch may begin before the position. */
     const struct record_format *format; /* NULL: values. */
