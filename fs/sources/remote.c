@@ -197,6 +197,18 @@ static bool is_settling(struct tree *tree, const struct remote_partition *known)
     return executor_monotonic_ms(tree_executor(tree)) < known->settling_until_ms;
 }
 
+/* A leader before 0.7.0 does not tell of compaction. It shows as a text that begins elsewhere,
+ * while the log's start has stayed. */
+static int64_t compacted_to_of(const struct remote_partition *known,
+                               const struct text_stat_response_partition_answer *answer)
+{
+    if (answer->text_era != 0 || !known->known || known->epoch < 0)
+        return answer->compacted_to;
+    bool has_moved = answer->log_start_offset == known->log_start_offset &&
+                     to_ours(known, answer->text_start) != known->text_start;
+    return has_moved ? answer->log_end_offset : known->compacted_to;
+}
+
 /* False: the answer is from another epoch, and its request had no anchor to translate it by. */
 static bool partition_heard(const struct remote_call *call, struct remote_partition *known,
                             const struct asked_anchor *anchor,
@@ -216,6 +228,7 @@ static bool partition_heard(const struct remote_call *call, struct remote_partit
         known->settling_until_ms = 0;
     else if (known->settling_until_ms == 0 || known->epoch != answer->leader_epoch)
         known->settling_until_ms = now_ms + SETTLING_WAIT_MS;
+    known->compacted_to = compacted_to_of(known, answer);
     known->known = true;
     known->epoch = answer->leader_epoch;
     known->era = answer->text_era;
@@ -233,7 +246,6 @@ static bool partition_heard(const struct remote_call *call, struct remote_partit
     known->log_end_offset = answer->log_end_offset;
     known->log_size_bytes = answer->log_size_bytes;
     known->max_timestamp = answer->max_timestamp;
-    known->compacted_to = answer->compacted_to;
     return true;
 }
 
