@@ -27,6 +27,7 @@ clients_work 100 'at the start'
 
 echo drain > "$(mount_of 2)/.brokers/1/.ctl"
 moved_to 2 'node 1 is drained'
+placing 3 move port 0=2,3,1 # Or balancing may give the partition back to node 1, which the next move keeps.
 echo undrain > "$(mount_of 2)/.brokers/1/.ctl"
 placing 3 move port 0=3,1
 moved_to 3 "the leader's replica is removed"
