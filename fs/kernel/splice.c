@@ -47,6 +47,10 @@ void splice_note_open(struct tree *tree, const struct open_file *file)
      * drops the pages when the file is open. */
     else if (file->is_rendered && file->text.size > 0 && inode->open_files == 1)
         size_raise(tree, inode, file->text.size);
+    /* So may a selection, which the open has resolved anew. */
+    else if (inode->class->is_selection && inode->open_files == 1 && file->end_told > 0 &&
+             file->end_told != UINT64_MAX)
+        size_raise(tree, inode, file->end_told);
 }
 
 void splice_resume(struct tree *tree)

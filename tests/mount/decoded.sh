@@ -115,7 +115,7 @@ cat <&3 >> "$out/open-0"
 cat <&4 >> "$out/open-all"
 exec 3<&- 4<&-
 check_same 'an open file keeps its lines across kill -9, and decodes new records' "$out/expected" "$out/open-0"
-check_same 'an open file of all partitions keeps them too' "$out/before" "$out/open-all"
+check_same 'an open file of all partitions keeps them too' "$out/expected" "$out/open-all"
 for file in 0 all; do
     wait_for 10 has_lines "$out/follow-$file" 602
     check_same "so does a follower of $file" "$out/expected" "$out/follow-$file"

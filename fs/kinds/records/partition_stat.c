@@ -64,13 +64,13 @@ static bool partition_must_wait(struct tree *tree, struct inode *inode)
                                !source_is_current(source) || source_size_is_lost(source));
 }
 
-/* A file is counted only for a stat(2) that asks again. A holder is shown the size of another
- * inode. */
+/* A file is counted only for a stat(2) that asks again. A selection may begin elsewhere once it is
+ * open, and a holder is shown the size of another inode. */
 static void partition_describe(const struct inode *inode, struct inode_entry *entry)
 {
     const struct inode_class *class = inode->class;
-    if (class->follows ||
-        (class->format == NULL && inode->holder == 0 && entry->stat.st_size != VIEW_SIZE_UNKNOWN))
+    if (class->follows || (class->format == NULL && !class->is_selection && inode->holder == 0 &&
+                           entry->stat.st_size != VIEW_SIZE_UNKNOWN))
         entry->stat_seconds = STAT_ONCE_SECONDS;
 }
 
@@ -248,8 +248,7 @@ static void found_looked(struct node_op *op)
         return;
     guard_stat(tree, op->op.caller, op->found, &op->found_stat);
     bool is_counted = class->format != NULL && !class->follows;
-    /* The open resolves a selector anew, and sendfile(2) would stop at the size of now. */
-    if (is_counted || inode_is_pinned_by_readers(tree, op->found) || size_is_lost(tree, op->found))
+    if (is_counted || misses_place(op->found, &look->find) || size_is_lost(tree, op->found))
         op->found_stat.st_size = VIEW_SIZE_UNKNOWN;
     look->count.done = found_counted;
     struct inode_records *records = records_of(op->found);
