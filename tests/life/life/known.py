@@ -21,6 +21,7 @@ class Known(NamedTuple):
 
 REMOVAL = r"\n(retention|delete-records|compaction|days)"
 HAND_OVER = r"\n(restart|kill|upgrade)"
+BEFORE_UPGRADE = r"JOINS(?!.*\nupgrade)"
 MISPLACED = "skips|lacks|repeats|goes back|gets a torn|gets more empty|gets .* not selected"
 
 TODAY = [
@@ -31,7 +32,7 @@ TODAY = [
 ]
 # These count only for a user that has joined under the last release, and so may still have a file that it opened.
 LAST_RELEASE = [
-    Known("inotify reports no remote record", "rsyslog|tail.*tools=rust", "lacks", ""),
+    Known("inotify reports no remote record", "rsyslog|tail.*tools=rust", "lacks", BEFORE_UPGRADE),
     Known("splice and sendfile read nothing from a stream", "(follow|group|queue).*tools=(rust|busybox)", "ends with status 0", ""),
     Known("the name of an open file has a smaller size after a removal", "tail.*tools=rust", ".*file truncated", f"JOINS.*{REMOVAL}"),
     Known("each fstat resolves a selector anew", r"tail.*0@", MISPLACED, ""),
