@@ -23,7 +23,7 @@ mount_remote beside "$BOOTSTRAP" -o write
 exec 5< "$TEST_DIR/beside/open/0"
 inotifywait -qq -e modify "$TEST_DIR/beside/open/0" 5<&- &
 watcher=$!
-is_notified() { echo beside | produce open 0 && ! kill -0 $watcher 2> /dev/null; }
+is_notified() { echo beside | produce open 0 && ! kill -0 "$watcher" 2> /dev/null; }
 wait_for 20 grep -rqs ^inotify "/proc/$watcher/fdinfo"
 stat "$TEST_DIR/beside/open/0" > /dev/null # The name leads to a third inode now.
 wait_for 20 is_notified || kill $watcher
