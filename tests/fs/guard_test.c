@@ -321,6 +321,7 @@ static void a_revocation_ends_open_files(void **state)
     assert_int_equal(kernel_path(&kernel, "orders/.follow/0", &followed), 0);
     assert_int_equal(kernel_open(&kernel, followed, O_RDONLY, &follow), 0);
     struct fuse_req *waiting = request_new(&kernel);
+    follow.lock_owner = 1; /* As for read(2): a stream refuses the page cache. */
     kernel.ops.read(waiting, followed, 100, 0, &follow);
     assert_int_equal(waiting->answers, 0);
     rule(&kernel, "remove TOPIC LITERAL orders ALLOW WRITE * User:ann\n");

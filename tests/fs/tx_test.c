@@ -232,6 +232,7 @@ static void an_interrupted_write_aborts(void **state)
 static void assert_read(struct script *w, const char *place)
 {
     struct fuse_req *request = request_new(&w->e.kernel);
+    w->info.lock_owner = 1; /* As for read(2): a stream refuses the page cache. */
     w->e.kernel.ops.read(request, w->node, 4096, w->position, &w->info);
     assert_int_equal(request_finish(request), 0);
     w->position += (off_t)request->count;

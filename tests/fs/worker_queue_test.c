@@ -22,6 +22,7 @@ static int claim_and_ack(struct share_rig *rig, struct kernel *kernel, const cha
     error = kernel_open(kernel, node, O_RDONLY, &info);
     if (error == 0) {
         struct fuse_req *read = request_new(kernel);
+        info.lock_owner = 1; /* As for read(2): a stream refuses the page cache. */
         kernel->ops.read(read, node, LINE_BYTES, 0, &info);
         /* A record whose answer was lost comes again when its lock has timed out. */
         for (int ms = 0; read->answers == 0 && ms < 2 * LOCK_MS; ms += STEP_MS)

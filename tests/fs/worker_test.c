@@ -48,6 +48,7 @@ static void member_go_on(struct elsewhere *e, struct member *member)
         request_free(member->reading);
     }
     member->reading = request_new(&e->kernel);
+    member->info.lock_owner = 1; /* As for read(2): a stream refuses the page cache. */
     e->kernel.ops.read(member->reading, member->node, LINE_BYTES, member->position, &member->info);
 }
 
