@@ -92,7 +92,7 @@ enum error core_access_store_await(struct core *core)
     note.is_first |= before.is_first &&
                      (before.stance == note.stance || note.stance == ENFORCEMENT_HELD) &&
                      before.has_logins == note.has_logins;
-    /* Nobody would need this note, and it would cost the first start a sync. */
+    /* No node would need this note, and it would cost the first start a sync. */
     if (options->caller == NULL && before.stance == ENFORCEMENT_UNKNOWN &&
         note.stance == ENFORCEMENT_UNSET && !note.has_logins)
         return ERROR_NONE;

@@ -21,7 +21,7 @@ struct ends {
     struct tree *tree;
     uint32_t resting[PACES];
     struct list fresh;  /* Watches that have to ask their leader at once. */
-    struct list polled; /* Those that wait for their turn. */
+    struct list polled; /* Watches awaiting the next poll. */
     struct timer fresh_timer, poll_timer;
 };
 

@@ -119,8 +119,7 @@ static void inode_resume(struct tree *tree, struct inode *inode, const struct pa
     monitor_enter(tree->monitor);
     if (was->holder != 0)
         inode = inode_of_holder(&tree->inodes, inode, (pid_t)was->holder);
-    if (inode != NULL &&
-        inode->is_former) { /* Somebody reads positions that nobody is given any more. */
+    if (inode != NULL && inode->is_former) { /* The name has several layouts. */
         struct inode *fresh = inode_renew(&tree->inodes, inode);
         inode_unref(&tree->inodes, inode, 1);
         inode = fresh;

@@ -7,7 +7,7 @@
 #include "fs/kinds/all/layout.h"
 #include "fs/kinds/all/window.h"
 
-/* What the read of the stream that is under way is for. */
+/* The purpose of the stream's current read. */
 enum all_task {
     TASK_NONE,
     TASK_FILL,  /* The bytes go to the window. */

@@ -40,7 +40,7 @@ bool border_has_same_offsets(const struct border *border, const struct border *o
 
 void borders_free(struct list *borders);
 
-/* Its bytes for the hand-over store. */
+/* The border's bytes for the hand-over store. */
 struct slice border_bytes(const struct border *border);
 /* Takes a border off the front of such bytes. NULL: there is none, or out of memory. */
 struct border *border_take(struct slice *bytes);

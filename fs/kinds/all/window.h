@@ -7,7 +7,7 @@
 
 enum {
     WINDOW_BYTES = 1 << 20,        /* A large record or read makes it larger. */
-    WINDOW_KEPT_BYTES = 128 << 10, /* Of what was read, for reads that go back a little. */
+    WINDOW_KEPT_BYTES = 128 << 10, /* A reader can step back by so many bytes. */
     STEP_BACK_BYTES = 8 << 10,     /* A shell's `read` goes back so far. */
 };
 

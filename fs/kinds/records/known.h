@@ -45,7 +45,7 @@ struct known {
     bool is_looked_up; /* By the toucher, and no touch has followed. */
     int64_t looked_up_size;
     int64_t answered_ms; /* When the toucher last got its attributes; 0: that is settled. */
-    uint64_t ticket;     /* Of the last touch. */
+    uint64_t ticket;     /* Names the last touch, for toucher_wait. */
 
     size_t key_size;
     char key[]; /* The number of its directory, and its name. */

@@ -275,7 +275,7 @@ void notifier_note_entry(struct tree *tree, struct inode *inode, const struct st
         if (!before->is_read && list_empty(&known->queued))
             enqueue(notifier, known, 0);
     }
-    /* Its holder may wait on it, and the next program has to know whose it is. */
+    /* The holder may watch this inode, so the next program has to know the holder. */
     if (inode->holder != 0)
         kept_directory(tree, inode);
     known->stat = *stat;
