@@ -19,7 +19,7 @@
 #include "handle/share/share_state.h"
 #include "handle/topics/tier_keys.h"
 #include "partition/mirrored.h"
-#include "partition/repairing.h"
+#include "partition/repair/repairing.h"
 #include "partition/restoring.h"
 #include "partition/unsettled.h"
 #include "record/codec.h"

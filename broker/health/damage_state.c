@@ -3,8 +3,8 @@
 #include "health/damage_state.h"
 
 #include "handle/records/accept_loss.h"
-#include "partition/loss.h"
-#include "partition/repairing.h"
+#include "partition/repair/loss.h"
+#include "partition/repair/repairing.h"
 
 #include <stdio.h>
 

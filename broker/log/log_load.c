@@ -8,8 +8,8 @@
 #include "log/tier_state.h"
 
 #include "base/memory.h"
+#include "log/check/segment_check.h"
 #include "log/log_resume.h"
-#include "log/segment_check.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -15,7 +15,7 @@
 #include "base/assertion.h"
 #include "base/lost_pages.h"
 #include "base/memory.h"
-#include "log/segment_check.h"
+#include "log/check/segment_check.h"
 
 #include <inttypes.h>
 

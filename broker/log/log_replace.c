@@ -14,8 +14,8 @@
 #include "log/log_state.h"
 
 #include "base/assertion.h"
+#include "log/check/segment_check.h"
 #include "log/log_resume.h"
-#include "log/segment_check.h"
 
 /* As the log will have it: open already, for after step 2 nothing may fail for want of memory. */
 static enum error fresh_open(struct log *log, uint32_t first, uint32_t count,

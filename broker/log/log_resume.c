@@ -5,8 +5,8 @@
 #include "base/assertion.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
+#include "log/check/segment_check.h"
 #include "log/producer_budget.h"
-#include "log/segment_check.h"
 
 enum {
     STEP_BYTES = 16 << 20,

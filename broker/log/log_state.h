@@ -9,10 +9,10 @@
 #define BROKER_LOG_LOG_STATE_H
 
 #include "base/future_stamps.h"
+#include "log/check/damage.h"
+#include "log/check/log_list.h"
 #include "log/committed_text.h"
-#include "log/damage.h"
 #include "log/epoch_cache.h"
-#include "log/log_list.h"
 #include "log/producer_state.h"
 #include "log/question.h"
 #include "log/segment.h"

@@ -3,8 +3,8 @@
 #include "log/log_state.h"
 
 #include "base/assertion.h"
+#include "log/check/segment_check.h"
 #include "log/log_resume.h"
-#include "log/segment_check.h"
 
 /* ---- indexes ---- */
 

@@ -8,8 +8,8 @@
 #include "base/disk_wait.h"
 #include "base/memory.h"
 #include "base/table.h"
+#include "log/check/segment_check.h"
 #include "log/log_state.h"
-#include "log/segment_check.h"
 
 #include <string.h>
 

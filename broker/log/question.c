@@ -4,7 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
-#include "log/segment_check.h"
+#include "log/check/segment_check.h"
 #include "record/walk.h"
 
 /* ---- by time ---- */

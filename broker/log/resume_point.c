@@ -6,7 +6,7 @@
 #include "base/byteorder.h"
 #include "base/crc32c.h"
 #include "base/memory.h"
-#include "log/segment_check.h"
+#include "log/check/segment_check.h"
 
 #include <string.h>
 

@@ -13,7 +13,7 @@
 #define BROKER_LOG_SEGMENT_H
 
 #include "log/index_entry.h"
-#include "log/segment_hole.h"
+#include "log/repair/segment_hole.h"
 #include "log/transaction_index.h"
 #include "record/batch.h"
 

@@ -11,8 +11,8 @@
 #ifndef BROKER_LOG_SPARSE_INDEX_H
 #define BROKER_LOG_SPARSE_INDEX_H
 
+#include "log/check/sum.h"
 #include "log/file_name.h"
-#include "log/sum.h"
 
 enum { SPARSE_INDEX_PENDING_MAX = 64, SPARSE_INDEX_ENTRY_BYTES_MAX = 16 };
 

@@ -5,7 +5,7 @@
 #include "base/assertion.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
-#include "log/sum.h"
+#include "log/check/sum.h"
 
 #include <string.h>
 

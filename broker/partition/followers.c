@@ -12,7 +12,7 @@
 #include "partition/replica.h"
 
 #include "base/assertion.h"
-#include "partition/found.h"
+#include "partition/check/found.h"
 
 static int64_t stored_end(const struct partition *partition)
 {

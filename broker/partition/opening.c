@@ -10,7 +10,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
-#include "partition/reopening.h"
+#include "partition/repair/reopening.h"
 
 #include <stdio.h>
 

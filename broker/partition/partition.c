@@ -4,7 +4,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
-#include "partition/found.h"
+#include "partition/check/found.h"
 #include "partition/resting.h"
 
 #include <stdarg.h>

@@ -15,8 +15,8 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
-#include "log/damage.h"
-#include "partition/found.h"
+#include "log/check/damage.h"
+#include "partition/check/found.h"
 
 enum {
     WRITE_LOOK_MAX = 256, /* Batches offered to one write. */

@@ -15,7 +15,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
-#include "log/damage.h"
+#include "log/check/damage.h"
 #include "partition/cleaner.h"
 
 /* A leader whose disk failed, and who leads again, handed on to one no better off, or to one that

@@ -14,7 +14,7 @@
 #include "partition/pacer.h"
 #include "partition/refusals.h"
 #include "partition/rejoin.h"
-#include "partition/repair.h"
+#include "partition/repair/repair.h"
 #include "partition/retention.h"
 #include "partition/step_back.h"
 #include "partition/sync.h"

@@ -10,9 +10,9 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
-#include "log/damage.h"
+#include "log/check/damage.h"
 #include "log/misdated.h"
-#include "partition/found.h"
+#include "partition/check/found.h"
 
 enum {
     PARTITIONS_IN_A_TURN = 64,

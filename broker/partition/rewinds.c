@@ -6,7 +6,7 @@
 #include "partition/rewinds.h"
 
 #include "base/report.h"
-#include "log/damage.h"
+#include "log/check/damage.h"
 #include "log/file_name.h"
 #include "partition/replica.h"
 

@@ -12,7 +12,7 @@
 #include "partition/replica.h"
 
 #include "base/assertion.h"
-#include "log/damage.h"
+#include "log/check/damage.h"
 
 enum {
     READ_BYTES = 1 << 20,

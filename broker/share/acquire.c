@@ -2,8 +2,8 @@
 /* From the window to the log and back. */
 #include "share/acquire.h"
 #include "base/report.h"
-#include "log/damage.h"
-#include "partition/repairing.h"
+#include "log/check/damage.h"
+#include "partition/repair/repairing.h"
 
 /* One attempt. */
 struct reading {

@@ -4,7 +4,7 @@
 
 #include "base/disk_wait.h"
 #include "base/memory.h"
-#include "log/damage.h"
+#include "log/check/damage.h"
 
 #include <string.h>
 

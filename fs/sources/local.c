@@ -3,9 +3,9 @@
 #include "fs/sources/rows.h"
 
 #include "handle/cluster/backup_service.h"
-#include "log/damage.h"
+#include "log/check/damage.h"
+#include "partition/check/found.h"
 #include "partition/cleaner.h"
-#include "partition/found.h"
 #include "partition/tiering.h"
 
 /* A waiting reader is not woken when its replica leaves the ISR, so it checks this often. */

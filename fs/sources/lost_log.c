@@ -2,9 +2,9 @@
 /* Compares a replica's damage with its whole log. */
 #include "fs/sources/lost_log.h"
 
-#include "log/hole_text.h"
-#include "partition/loss.h"
-#include "partition/repairing.h"
+#include "log/repair/hole_text.h"
+#include "partition/repair/loss.h"
+#include "partition/repair/repairing.h"
 
 /* A log with sound records keeps a size, because cat and tail read nothing if fstat(2) fails. */
 bool source_size_is_lost(const struct source *source)

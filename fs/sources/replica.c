@@ -5,7 +5,7 @@
 #include "base/memory.h"
 #include "catalog/ids.h"
 #include "catalog/restoring.h"
-#include "partition/found.h"
+#include "partition/check/found.h"
 
 #include <semaphore.h>
 

@@ -6,7 +6,7 @@
 #include "base/memory.h"
 #include "catalog/ids.h"
 #include "fs/sources/leader.h"
-#include "log/hole_text.h"
+#include "log/repair/hole_text.h"
 
 enum { SETTLING_RETRY_MS = 2, LAG_RETRY_MS_MAX = 100, TAKEOVER_MS = 10000 };
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Sends the reads of a repair (partition/peer_read.h), as a ReplicaFetch without a session. */
+/* Sends the reads of a repair (partition/repair/peer_read.h), as a ReplicaFetch without a session.
+ */
 #include "replicate/core/fetcher_state.h"
 
 struct repair_call {

@@ -14,7 +14,7 @@
 #include "base/partition_map.h"
 #include "base/rate_limit.h"
 #include "partition/copy_pace.h"
-#include "partition/peer_read.h"
+#include "partition/repair/peer_read.h"
 #include "partition/tiering.h"
 #include "record/codec.h"
 #include "replicate/core/fetcher.h"

@@ -2,8 +2,8 @@
 /* A damaged replica gives up its place first and its records then. What comes of it in a cluster is
  * in tests/replicate/renewal_test.c. */
 #include "pair_fixture.h"
-#include "partition/peer_read.h"
-#include "partition/repairing.h"
+#include "partition/repair/peer_read.h"
+#include "partition/repair/repairing.h"
 #include "partition_fixture.h"
 #include "sim/settled.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The last replica in sync is damaged, and the others are behind it or compacted differently. */
-#include "partition/loss.h"
-#include "partition/peer_read.h"
-#include "partition/repairing.h"
+#include "partition/repair/loss.h"
+#include "partition/repair/peer_read.h"
+#include "partition/repair/repairing.h"
 #include "record/build.h"
 #include "replicas_fixture.h"
 #include "sim/settled.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Replicas whose records rot: found, replaced by a copy of what another has, and never believed
  * again, whatever crash comes between. */
-#include "partition/repairing.h"
+#include "partition/repair/repairing.h"
 #include "replicas_fixture.h"
 #include "sim/settled.h"
 

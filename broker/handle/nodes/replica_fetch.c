@@ -11,9 +11,9 @@
 #include "handle/handlers.h"
 #include "handle/nodes/replica_session.h"
 #include "partition/copy_pace.h"
-#include "partition/peer_read.h"
 #include "partition/prefetch.h"
 #include "partition/producer_expiry.h"
+#include "partition/repair/peer_read.h"
 
 enum {
     REPLICA_WAIT_MS_MAX = 60000,

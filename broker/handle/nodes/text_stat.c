@@ -6,8 +6,8 @@
 #include "handle/handlers.h"
 #include "handle/nodes/text_partition.h"
 #include "log/text_era.h"
+#include "partition/check/found.h"
 #include "partition/cleaner.h"
-#include "partition/found.h"
 #include "partition/tiering.h"
 #include "wire/api_text_stat.h"
 

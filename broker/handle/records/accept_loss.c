@@ -16,8 +16,8 @@
 #include "handle/security/access.h"
 #include "handle/security/audit_request.h"
 #include "log/lookup_await.h"
-#include "partition/loss.h"
-#include "partition/repairing.h"
+#include "partition/repair/loss.h"
+#include "partition/repair/repairing.h"
 #include "wire/api_delete_records.h"
 
 #include <stdio.h>

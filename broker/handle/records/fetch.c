@@ -11,7 +11,7 @@
 #include "handle/records/fetch_response.h"
 #include "handle/records/fetch_session.h"
 #include "handle/records/read_replica.h"
-#include "log/damage.h"
+#include "log/check/damage.h"
 
 enum { FETCH_WAIT_MS_MAX = 600000 };
 

@@ -4,7 +4,7 @@
 #include "handle/records/leader_hint.h"
 #include "handle/request_walk.h"
 #include "handle/security/access.h"
-#include "partition/repairing.h"
+#include "partition/repair/repairing.h"
 #include "partition/tiering.h"
 #include "wire/api_list_offsets.h"
 

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the offsets of a log that have no record. */
+#include "log/repair/log_gaps.h"
+
+#include "log/log_state.h"
+
+int64_t log_hole_first(const struct log *log, int64_t from, int64_t to)
+{
+    for (uint32_t i = 0; i < log->segment_count; i++) {
+        for (uint32_t j = 0; j < log->segments[i]->hole_count; j++) {
+            const struct segment_hole *hole = &log->segments[i]->holes->each[j];
+            if (hole->end_offset > from && hole->offset < to)
+                return hole->offset > from ? hole->offset : from;
+        }
+    }
+    return -1;
+}
+
+int64_t log_patch_first(const struct log *log, const struct log_patch *patch, int64_t from)
+{
+    /* Damage that was found in the open log is no hole yet, and all its offsets are lost. */
+    bool is_hole = log_hole_first(log, from, patch->end_offset) >= 0;
+    int64_t first = -1;
+    for (uint32_t i = 0; first < 0 && i <= patch->missing_count; i++) {
+        int64_t to = i < patch->missing_count ? patch->missing[i].offset : patch->end_offset;
+        if (i > 0)
+            from = patch->missing[i - 1].end_offset;
+        if (from < to)
+            first = is_hole ? log_hole_first(log, from, to) : from;
+    }
+    return first;
+}
+
+static void gap_add(struct gap_search *search, int64_t offset, int64_t end)
+{
+    search->is_found |=
+        (offset > search->from ? offset : search->from) < (end < search->to ? end : search->to);
+}
+
+void gap_search_add(struct gap_search *search, int64_t expected, const struct batch_header *header)
+{
+    bool is_full = header->record_count > header->last_offset_delta;
+    gap_add(search, expected, is_full ? header->base_offset : batch_last_offset(header) + 1);
+}
+
+/* NOT_FOUND: the damage reaches to the end of the segment. */
+static enum error damage_skip(struct segment_scan *scan, int64_t end_offset)
+{
+    struct batch_header header;
+    uint64_t position;
+    enum error error = segment_resumption_find(scan->segment, scan->position, scan->offset_min,
+                                               scan->limit, end_offset, &position, &header);
+    if (error == ERROR_NONE)
+        segment_scan_init(scan, scan->segment, position, scan->limit, header.base_offset);
+    return error;
+}
+
+static enum error segment_search(struct segment *segment, int64_t end_offset,
+                                 const struct log_damage *damage, struct gap_search *search)
+{
+    struct segment_scan scan;
+    segment_scan_init(&scan, segment, 0, segment->size_bytes, segment->place.base_offset);
+    while (scan.position < scan.limit && scan.offset_min < search->to && !search->is_found) {
+        struct batch_header header;
+        uint64_t position = scan.position;
+        int64_t expected = scan.offset_min;
+        bool is_damaged = segment->place.base_offset == damage->segment_base_offset &&
+                          position == damage->position && !segment_has_holes(segment);
+        enum error error =
+            is_damaged ? ERROR_CORRUPT_MESSAGE : segment_scan_next(&scan, &header, &position);
+        if (error == ERROR_NONE)
+            gap_search_add(search, expected, &header);
+        else if (error == ERROR_CORRUPT_MESSAGE)
+            error = damage_skip(&scan, end_offset);
+        if (error != ERROR_NONE)
+            return error == ERROR_NOT_FOUND ? ERROR_NONE : error;
+    }
+    gap_add(search, scan.offset_min, end_offset);
+    return ERROR_NONE;
+}
+
+enum error log_gaps_search(struct log *log, const struct log_damage *damage,
+                           struct gap_search *search)
+{
+    enum error error = ERROR_NONE;
+    for (uint32_t i = 0; error == ERROR_NONE && i < log->segment_count; i++) {
+        int64_t end =
+            i + 1 < log->segment_count ? log->segments[i + 1]->place.base_offset : log->end_offset;
+        if (end > search->from)
+            error = segment_search(log->segments[i], end, damage, search);
+    }
+    return error;
+}

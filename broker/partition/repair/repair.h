@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The state of a replica's repair (README.md, "Damage and repair"). For this module only. */
+#ifndef BROKER_PARTITION_REPAIR_REPAIR_H
+#define BROKER_PARTITION_REPAIR_REPAIR_H
+
+#include "partition/repair/repairing.h"
+#include "partition/walk.h"
+
+/* An inspection reads so much behind the offset of a read that failed. */
+enum { SUSPECT_BYTES = 2 << 20 };
+
+struct partition_repair {
+    struct partition_reopening *reopening; /* NULL: the log is not being reopened. */
+    struct timer pause;                    /* No attempt begins while it runs. */
+    int64_t pause_ms;
+    int64_t attempt_ms; /* Monotonic: when the last attempt began. */
+    int64_t unreadable_offset;
+    int64_t next_hole; /* The holes that end at or below it could not be filled in this pass. */
+    uint32_t retries;  /* Counts the recent retries of a failed opening, read or write. */
+    uint32_t scrubbed_round; /* The last round of the scrub that has read this log. */
+    bool is_replicated;      /* These two come from the last assignment. */
+    bool is_in_isr;
+    bool is_unreadable; /* The disk refuses to read at `unreadable_offset`. */
+    bool has_paused;    /* The pause after the last failure has begun. */
+    bool is_running;    /* An attempt is under way. */
+    bool is_spare;      /* The leader's whole log was read, so this copy may go. */
+    bool keeps_copy;    /* But it may have records that the leader lacks, so it is set aside. */
+    bool is_copied;     /* partition_is_copied_anew */
+    bool is_measured; /* The damage is a hole that the opening has found, so its extent is known. */
+    bool wants_measure;   /* The log has more damage than the finding. */
+    bool is_wait_told;    /* `repair_waits` was reported. */
+    bool has_missed_peer; /* This pass over the holes has not heard from every replica. */
+    bool is_exhausted;    /* repair_is_exhausted */
+    bool needs_election;  /* repair_needs_election */
+};
+
+struct table_repairs {
+    struct partition_peers *peers;
+    uint32_t running;
+    /* See patrol.c. */
+    struct timer patrol_timer;
+    struct log_lookup patrol_lookup;
+    struct partition_cursor patrol_cursor;
+    int64_t patrol_offset;
+    uint32_t patrol_checks;       /* In the step under way. */
+    bool patrol_skips_closed;     /* In the round under way. */
+    int64_t patrol_closed_due_ms; /* Monotonic. */
+};
+
+/* ---- repair.c ---- */
+
+/* Begins the next attempt for a damaged or failed log, if it is due. isr_consider follows. */
+void repair_attempt(struct partition *partition);
+/* Calls renewal_begin_anew from a timer: the caller may still need the log. */
+void repair_replace_soon(struct partition *partition);
+/* Called before the partition takes the assignment's fields. */
+void repair_assigned(struct partition *partition, const struct partition_assignment *assignment);
+/* The partition is removed, or the node stops. */
+void repair_stop(struct partition *partition);
+/* Ends the attempt, and schedules the next one. */
+void repair_ended(struct partition *partition, bool has_progressed);
+
+/* ---- transfer.c and lost_end.c: all end with repair_ended ---- */
+
+/* Reads the leader's log, and sets `is_spare` if all of it is sound. */
+void transfer_check_leader(struct partition *partition);
+/* Fills the next hole with the other replicas' batches. */
+void transfer_fill_hole(struct partition *partition);
+/* For an offline leader: asks whether any other replica has records. */
+void lost_end_inquire(struct partition *partition);
+
+/* ---- reopening.c ---- */
+
+/* Nobody may begin to use the log. */
+bool reopening_holds(const struct partition *partition);
+void reopening_end(struct partition *partition, enum error error);
+
+/* ---- patrol.c ---- */
+
+void patrol_start(struct partition_table *table);
+void patrol_stop(struct partition_table *table);
+
+/* ---- scrub.c ---- */
+
+/* The round under way reads this log too, even if it has passed it. */
+void scrub_opened(struct partition *partition);
+
+/* ---- renewal.c ---- */
+
+/* Has the log inspected if a read's error may mean damage. Returns partition_client_error. */
+enum error partition_read_failed(struct partition *partition, int64_t offset, enum error error);
+/* Finds the extent of damage at this offset, also in a log that has other damage. */
+void renewal_measure(struct partition *partition, int64_t offset);
+/* After the opening and after a loan: acts on what the log has noticed meanwhile. */
+void renewal_take_findings(struct partition *partition);
+/* Drops a log that is spare and has given up its place. */
+void renewal_begin_anew(struct partition *partition);
+bool renewal_log_is_used(const struct partition *partition);
+/* Closes the log without writing. It must not be in use. */
+void renewal_log_drop(struct partition *partition);
+
+/* ---- opening.c ---- */
+
+/* The log is closed, and the queue is idle. PENDING, or OUT_OF_MEMORY. */
+enum error opening_begin(struct partition *partition);
+
+#endif

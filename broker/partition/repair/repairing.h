@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What readers and .health learn about the repair of a replica. Inside the monitor. */
+#ifndef BROKER_PARTITION_REPAIR_REPAIRING_H
+#define BROKER_PARTITION_REPAIR_REPAIRING_H
+
+#include "partition/partition.h"
+
+/* The replica has dropped its log, and the new copy is not in sync yet. */
+bool partition_is_copied_anew(const struct partition *partition);
+
+/* Only its offline log keeps the replica from leading. That begins and ends without a change of the
+ * metadata. */
+bool partition_leads_offline(const struct partition *partition);
+
+/* The offset at which the disk refuses to read the log; -1: none. */
+int64_t partition_unreadable_offset(const struct partition *partition);
+
+/* Every other replica was asked for each hole of this leader, and none can fill one. */
+bool repair_is_exhausted(const struct partition *partition);
+
+/* This leader has lost its log and does not know where that ended. Another replica has records, but
+ * perhaps not all, so only an unclean election lets it lead. */
+bool repair_needs_election(const struct partition *partition);
+
+/* A sync of this leader has failed, and no other replica is in sync. Until the node restarts, the
+ * log takes no writes, and its damage can be neither measured nor given up. */
+bool repair_needs_restart(const struct partition *partition);
+
+/* The error for a client. Damage is STORAGE while another replica may have the records: clients
+ * retry after that, and find the next leader. */
+enum error partition_client_error(const struct partition *partition, enum error error);
+
+#endif
