@@ -11,6 +11,7 @@ health_library = build_target('health', files(
     'producers.c',
     'rack_loss.c',
     'reference.c',
+    'reference_reports.c',
     'sickness.c',
     'standing.c',
     'token_change.c',

@@ -11,7 +11,7 @@ lines, events = ({name for names in re.findall(r"^[a-z].*", part, re.MULTILINE) 
                  for part in reference.split("\nREPORTS\n"))
 # Not the whole tree: the mounts of other tests come and go below build-logs.
 sources = {path: path.read_text(encoding="utf-8") for top in ("broker", "fs", "replicate")
-           for path in (root / top).rglob("*.c") if path != root / "broker/health/reference.c"}
+           for path in (root / top).rglob("*.c") if not path.match("broker/health/reference*.c")}
 code = "".join(sources.values())
 kinds = {words: name for name, words in
          re.findall(r'X\((\w+), "(.+)",', (root / "broker/health/lines.h").read_text(encoding="utf-8"))}
