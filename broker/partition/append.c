@@ -124,7 +124,8 @@ static enum error check_state(struct partition *partition, const struct partitio
         return ERROR_MIRRORED;
     if (partition->table->full)
         return ERROR_DISK_FULL;
-    if (partition->sync_failed) /* Not a sequence out of order, for want of those before it. */
+    if (partition_log_is_stopped(
+            partition)) /* Not a sequence out of order, for want of those before it. */
         return ERROR_STORAGE;
     if (append->acks == -1 && !partition_has_enough_replicas(partition))
         return ERROR_NOT_ENOUGH_REPLICAS;

@@ -79,7 +79,7 @@ struct cleaner_choice {
  * each look, not all at once. */
 static bool is_candidate(struct cleaner_choice *choice, struct partition *partition)
 {
-    if (!partition->topic->config.log.compact_enabled || partition->sync_failed ||
+    if (!partition->topic->config.log.compact_enabled || partition_log_is_stopped(partition) ||
         partition->is_restoring || partition_is_damaged(partition) ||
         partition->clean_after_ms > choice->monotonic_ms)
         return false;
@@ -269,7 +269,7 @@ static void piece_done(struct work *work)
     struct cleaner *cleaner = container_of(work, struct cleaner, work);
     struct partition *partition = cleaner->partition;
     pacer_done(&partition->table->pacer, &cleaner->job);
-    if (partition->deleted || partition->sync_failed)
+    if (partition->deleted || partition_log_is_stopped(partition))
         step_end(partition->table, log_cleaning_step(cleaner->cleaning, NULL));
     else if (partition->lent.log != NULL || log_cleaning_replaces(cleaner->cleaning))
         loan_ask(partition, &cleaner->step, &step);

@@ -39,7 +39,7 @@ static bool is_paced(const struct partition *partition)
 {
     const struct pacer *pacer = &partition->table->pacer;
     return partition_is_copy(partition) && partition->log != NULL && !partition->deleted &&
-           !partition->sync_failed && !partition->table->closing &&
+           !partition_log_is_stopped(partition) && !partition->table->closing &&
            (is_behind(partition) || partition->copy_pace.unwritten_bytes > SMALL_BYTES) &&
            pacer_budget_bytes(pacer) != 0;
 }

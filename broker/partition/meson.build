@@ -20,6 +20,7 @@ partition_sources = files(
     'journal/ring.c',
     'journal/witness.c',
     'loan.c',
+    'repair/condition.c',
     'repair/loss.c',
     'repair/lost_end.c',
     'marker.c',

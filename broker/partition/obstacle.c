@@ -37,8 +37,9 @@ static enum write_obstacle obstacle_of(struct partition *partition, const struct
     bool failed_lately =
         queue->error != ERROR_NONE && search->now_ms - queue->begun_ms < PASSING_ERROR_MS;
     bool cannot_open = partition->open_error == ERROR_STORAGE && partition_has_log(partition);
-    if (partition->role == PARTITION_OFFLINE || partition->sync_failed || cannot_open ||
-        queue->error == ERROR_STORAGE || (failed_lately && queue->error != ERROR_DISK_FULL))
+    if (partition->role == PARTITION_OFFLINE || partition_log_is_stopped(partition) ||
+        cannot_open || queue->error == ERROR_STORAGE ||
+        (failed_lately && queue->error != ERROR_DISK_FULL))
         return OBSTACLE_STORAGE;
     if (partition->table->full || failed_lately)
         return OBSTACLE_DISK_FULL;

@@ -76,13 +76,14 @@ static void take_up(struct partition *partition, const struct opening *opening)
         renewal_found(partition, &damage);
     if (damage.offset >= 0 || opening->reopening != NULL) {
         partition->damage = damage;
-        partition->damage_stored = partition->repair.is_measured = true;
+        partition->repair.stage = DAMAGE_MEASURED;
     }
     if (partition->role == PARTITION_OFFLINE) {
-        partition->disk_failed = false;
+        condition_forgive(partition, LOG_REFUSED);
         partition_report(partition, REPORT_NOTICE, "partition_online", "lost=nothing");
         role_renewed(partition);
     }
+    condition_review(partition);
     scrub_opened(partition);
     tiering_opened(partition);
 }
@@ -95,9 +96,10 @@ static void go_offline(struct partition *partition, enum error error, const stru
     partition_abandon(partition, ERROR_STORAGE);
 
     if (error == ERROR_STORAGE) /* The records may be sound, or there is nowhere to copy them to. */
-        partition->disk_failed = true;
+        condition_fail(partition, LOG_REFUSED);
     else
         partition->damage = (struct log_damage){.offset = 0};
+    condition_review(partition);
     if (is_told)
         return;
     partition_report(partition, REPORT_ERROR, "partition_offline",
@@ -313,7 +315,7 @@ static void aside_done(struct directory_move *move)
                          "file=%s reason=\"the replica is copied anew, and its old log may have "
                          "records that the leader lacks\" do=\"see topicfs set-aside list\"",
                          to);
-    } else if (partition->aside_due) {
+    } else if (move->is_replaced) {
         partition_report(
             partition, REPORT_INFO, "begun_anew",
             "leader=%d reason=\"its log was damaged or had failed, and the leader's is whole\"",
@@ -325,7 +327,8 @@ static void aside_done(struct directory_move *move)
             "lost=nothing do=\"remove the renamed directory when its records are not needed\"",
             from, to);
     }
-    partition->aside_due = false;
+    if (move->is_replaced)
+        condition_step(partition, ON_LOG_MOVED);
     pins_release(partition);
     opening_prepare(opening);
 }
@@ -344,8 +347,8 @@ static void aside_begin(struct opening *opening)
                                             .unique = uuid_random(table->options.executor),
                                             .is_journaled = is_pinning(partition),
                                             .done = aside_done};
-    opening->move.is_replaced = partition->aside_due;
-    if (partition->aside_due)
+    opening->move.is_replaced = partition->condition == REPLICA_DROPPED;
+    if (opening->move.is_replaced)
         opening->move.kind = partition->repair.keeps_copy ? MOVE_TO_SET_ASIDE : MOVE_TO_DELETE;
     directory_move(table, &opening->move);
 }
@@ -367,7 +370,8 @@ static void opening_prepare(struct opening *opening)
         opening_end(opening, refusal_of(partition));
     } else if (directory_name_await(partition, &opening->wait, opening_waited)) {
         return;
-    } else if (partition->aside_due || (opening->met_stranger && opening->move.done == NULL)) {
+    } else if (partition->condition == REPLICA_DROPPED ||
+               (opening->met_stranger && opening->move.done == NULL)) {
         aside_begin(opening);
     } else if (!opening->has_checkpointed && predecessor_is_remembered(partition)) {
         opening->has_checkpointed = true;

@@ -12,7 +12,7 @@ enum { PARTITIONS_IN_A_TURN = 64, TIGHT_INTERVAL_MS = 60000 };
 static void expire(struct partition_walk *walk, struct partition *partition)
 {
     if (partition->log != NULL && !partition->visible_lags && !partition->is_restoring &&
-        !partition->sync_failed)
+        !partition_log_is_stopped(partition))
         log_producer_expire(partition->log,
                             executor_expiry_clock_ms(walk->table->options.executor));
 }

@@ -235,7 +235,7 @@ static void write_failed(struct partition *partition, enum error error)
     if (partition->log != NULL && !partition->deleted) /* A file may be gone. */
         renewal_take_findings(partition);
     if (error == ERROR_STORAGE) {
-        partition->disk_failed = true;
+        condition_fail(partition, LOG_REFUSED);
         isr_consider(partition);
     }
     if (error == ERROR_STORAGE || error_is_shortage(error))

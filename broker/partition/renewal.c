@@ -31,11 +31,6 @@ bool partition_is_damaged(const struct partition *partition)
     return partition->damage.offset >= start || partition->damage.end_offset > start;
 }
 
-bool partition_disk_fails(const struct partition *partition)
-{
-    return partition->disk_failed || partition->table->disk_stalled;
-}
-
 int64_t partition_damage(const struct partition *partition)
 {
     if (!partition_is_damaged(partition))
@@ -47,9 +42,11 @@ int64_t partition_damage(const struct partition *partition)
 void renewal_found(struct partition *partition, const struct log_damage *damage)
 {
     partition->damage = *damage;
-    partition->damage_stored = log_damage(partition->log).offset == damage->offset;
-    partition->repair.is_measured = partition->damage_stored;
-    partition->repair.is_exhausted = partition->repair.wants_measure = false;
+    partition->repair.stage =
+        log_damage(partition->log).offset == damage->offset ? DAMAGE_MEASURED : DAMAGE_FOUND;
+    partition->repair.verdict = VERDICT_OPEN;
+    partition->repair.wants_measure = false;
+    condition_review(partition);
     partition->repair.next_hole = 0;
     partition_report(partition, REPORT_ERROR, "log_damaged",
                      "offset=%lld segment=%lld position=%llu lost=\"nothing that another replica "
@@ -62,21 +59,19 @@ void renewal_found(struct partition *partition, const struct log_damage *damage)
 /* A change that stopped half way has left files that only opening the log puts right. */
 bool renewal_check_log(struct partition *partition, enum error error, const char *event)
 {
-    if (!log_has_failed(partition->log) || partition->sync_failed)
+    if (!log_has_failed(partition->log) || partition_log_is_stopped(partition))
         return false;
-    partition->cut_met_shortage = error_is_shortage(error);
-    partition_report(
-        partition, REPORT_ERROR, event, "error=\"%s\" lost=nothing do=\"%s\"", error_text(error),
-        partition->cut_met_shortage ? error_advice(error)
-                                    : "check the disk; this replica takes no writes until it is "
-                                      "copied from another, or the node restarts");
-    partition->sync_failed = true;
-    if (partition->cut_met_shortage) {
+    bool is_shortage = error_is_shortage(error);
+    partition_report(partition, REPORT_ERROR, event, "error=\"%s\" lost=nothing do=\"%s\"",
+                     error_text(error),
+                     is_shortage ? error_advice(error)
+                                 : "check the disk; this replica takes no writes until it is "
+                                   "copied from another, or the node restarts");
+    condition_fail(partition, is_shortage ? LOG_HALF_CHANGED : LOG_FAILED);
+    if (is_shortage)
         isr_retry_later(partition); /* The end of the loan still needs the log. */
-    } else {
-        partition->disk_failed = true;
+    else
         isr_consider(partition);
-    }
     return true;
 }
 
@@ -142,14 +137,15 @@ static void verify_done(struct log_loan *loan, struct partition *partition, enum
     struct partition_repair *repair = &partition->repair;
     bool is_unreadable =
         error == ERROR_STORAGE && partition->log != NULL && !partition->deleted && !was_damaged;
-    if (is_unreadable && !repair->is_unreadable) {
+    if (is_unreadable && repair->unreadable_offset < 0) {
         repair->unreadable_offset = inspection->offset;
         partition_report(partition, REPORT_ERROR, "log_unreadable",
                          "offset=%lld lost=nothing do=\"%s\"", (long long)inspection->offset,
                          error_advice(error));
     }
-    if (is_unreadable || (error == ERROR_NONE && inspection->offset == repair->unreadable_offset))
-        repair->is_unreadable = is_unreadable;
+    if (error == ERROR_NONE && inspection->offset == repair->unreadable_offset)
+        repair->unreadable_offset = -1;
+    condition_review(partition);
     inspection_end(inspection, found || is_unreadable);
 }
 
@@ -175,7 +171,7 @@ void partition_suspect(struct partition *partition, int64_t offset, size_t bytes
  * become a hole. */
 void renewal_measure(struct partition *partition, int64_t offset)
 {
-    if (partition_is_damaged(partition) && !partition->repair.is_measured)
+    if (partition_is_damaged(partition) && partition->repair.stage != DAMAGE_MEASURED)
         partition->repair.wants_measure = true;
     else if (partition->repair.reopening == NULL)
         inspect(partition, offset, SUSPECT_BYTES);
@@ -214,6 +210,7 @@ void renewal_take_findings(struct partition *partition)
     struct log_damage hole = log_damage(log);
     if (hole.offset >= 0 && !partition_is_damaged(partition))
         renewal_found(partition, &hole);
+    condition_review(partition);
     int64_t offset = partition->inspecting ? -1 : log_suspicion_take(log);
     if (offset >= 0)
         suspected(partition, offset);
@@ -228,7 +225,8 @@ static void remember_checkpointed(struct checkpoint_wait *wait, enum error error
 {
     struct inspection *inspection = container_of(wait, struct inspection, checkpoint);
     (void)error; /* See remember_done. */
-    inspection->partition->damage_stored = true;
+    if (inspection->partition->repair.stage == DAMAGE_FOUND)
+        inspection->partition->repair.stage = DAMAGE_STORED;
     inspection_end(inspection, true);
 }
 
@@ -255,7 +253,7 @@ static bool remember(struct partition *partition)
     static const struct log_loan_kind kind = {
         .run = remember_run, .done = remember_done, .rewrites = true};
     bool is_offline = partition->log == NULL && partition->lent.log == NULL;
-    if (is_offline || partition->damage_stored)
+    if (is_offline || partition->repair.stage != DAMAGE_FOUND)
         return true;
     (void)inspection_begin(partition, &kind);
     return false;
@@ -265,7 +263,7 @@ static void yield(struct partition *partition)
 {
     struct partition_quorum *quorum = partition->table->options.quorum;
     bool damaged = partition_is_damaged(partition);
-    bool is_lost = damaged || partition->repair.is_spare;
+    bool is_lost = damaged || partition->condition == REPLICA_SPARE;
     if ((damaged && !remember(partition)) ||
         quorum->yield(quorum, partition, !is_lost) != ERROR_NONE) {
         isr_retry_later(partition);
@@ -315,7 +313,7 @@ static void reopen(struct partition *partition)
     if (!log_let_go(partition))
         return;
     pins_release(partition);
-    partition->cut_met_shortage = partition->sync_failed = false;
+    condition_forgive(partition, LOG_HALF_CHANGED);
     partition->leader_start = partition->advance_start = 0;
     partition->epoch_start = -1;
     (void)partition_open(partition); /* If that fails, the next use does it. */
@@ -328,18 +326,16 @@ void renewal_begin_anew(struct partition *partition)
 {
     if (!log_let_go(partition))
         return;
-    partition->cut_met_shortage = partition->sync_failed = partition->disk_failed = false;
+    partition->failure = LOG_WORKS;
     partition->queue.error = ERROR_NONE;
-    partition->repair.is_spare = partition->repair.is_unreadable = false;
-    partition->repair.is_copied = true;
+    partition->repair.unreadable_offset = -1;
     partition->copies++;
     partition->text_shifts = (struct text_shifts){0};
     partition->high_watermark = 0;
     partition->damage = (struct log_damage){.offset = -1};
-    partition->aside_due = true;
     partition->leader_start = partition->advance_start = 0;
     partition->nothing_stored = true;
-    partition->yielded = false;
+    condition_step(partition, ON_LOG_DROPPED);
     list_remove(&partition->isr_link);
     role_renewed(partition);
     (void)partition_open(partition); /* Moves the old log away; if that fails, the next use does. */
@@ -355,28 +351,31 @@ bool renewal_consider(struct partition *partition)
     struct partition_repair *repair = &partition->repair;
     if (repair->reopening != NULL)
         return true;
-    if (partition->cut_met_shortage) {
+    if (partition->failure == LOG_HALF_CHANGED) {
         reopen(partition);
         isr_retry_later(partition);
         return true;
     }
-    bool is_lost = partition_is_damaged(partition) || repair->is_spare;
-    bool is_unfit = leads ? partition_disk_fails(partition) || repair->is_unreadable
-                          : partition->disk_failed && repair->is_in_isr;
-    partition->yielded = partition->yielded && is_lost;
-    if (!is_lost && !is_unfit && !partition->disk_failed && !repair->is_unreadable)
-        return false;
-    int64_t now_ms = executor_monotonic_ms(partition->table->options.executor);
-    bool yields = is_lost ? !partition->yielded : is_unfit && now_ms >= partition->yield_rests_ms;
-    if (partition->yielded && repair->is_spare) {
+    condition_review(partition);
+    if (partition->condition == REPLICA_RELEASED) {
         repair_replace_soon(partition);
         return true;
     }
+    bool is_lost = partition_is_damaged(partition) || partition->condition == REPLICA_SPARE;
+    bool has_failed = partition->failure != LOG_WORKS,
+         is_unreadable = repair->unreadable_offset >= 0;
+    bool is_unfit =
+        leads ? partition_disk_fails(partition) || is_unreadable : has_failed && repair->is_in_isr;
+    if (!is_lost && !is_unfit && !has_failed && !is_unreadable)
+        return false;
+    int64_t now_ms = executor_monotonic_ms(partition->table->options.executor);
+    bool yields = is_lost ? partition->condition != REPLICA_YIELDED
+                          : is_unfit && now_ms >= partition->yield_rests_ms;
     if (yields && quorum->may_yield(quorum, partition)) {
         yield(partition);
         return true;
     }
-    repair->is_spare = false;
+    condition_step(partition, ON_CHECK_VOID);
     /* Also a replica that stays: its next records must not go into a file that is gone. */
     if (!partition_is_damaged(partition) || remember(partition))
         repair_attempt(partition);
@@ -397,8 +396,8 @@ void partition_yield_ended(struct partition *partition, enum error error)
     }
     /* Damage that was found meanwhile the quorum has not heard of: it still counts upon this copy.
      */
-    partition->yielded =
-        partition->yields_damaged && !partition->repair.is_in_isr && !partition->is_eligible;
+    if (partition->yields_damaged && !partition->repair.is_in_isr && !partition->is_eligible)
+        condition_step(partition, ON_YIELDED);
     if (!partition->yields_damaged)
         partition->yield_rests_ms =
             executor_monotonic_ms(partition->table->options.executor) + YIELD_REST_MS;

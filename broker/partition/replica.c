@@ -214,8 +214,7 @@ enum error replica_follows(const struct partition *partition, int32_t leader_epo
 {
     if (partition->deleted)
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (partition->role == PARTITION_OFFLINE || partition->sync_failed ||
-        partition->repair.is_spare || partition_is_damaged(partition))
+    if (partition->role == PARTITION_OFFLINE || !condition_votes(partition))
         return ERROR_STORAGE;
     if (partition->table->closing)
         return ERROR_CLOSING;
@@ -396,7 +395,8 @@ enum error partition_replica_high_watermark(struct partition *partition, int32_t
 
 enum error partition_position(struct partition *partition, struct partition_position *ret_position)
 {
-    if (partition->sync_failed || partition->repair.is_spare)
+    if (partition_log_is_stopped(partition) || partition->condition == REPLICA_SPARE ||
+        partition->condition == REPLICA_RELEASED)
         return ERROR_STORAGE; /* No vote of it counts any more. */
     if (partition->table->full)
         return ERROR_DISK_FULL; /* What it would be sent it could not store. */
@@ -406,7 +406,7 @@ enum error partition_position(struct partition *partition, struct partition_posi
     }
     enum error error =
         end_is_known(partition) ? rewinds_check(partition) : partition_open(partition);
-    if (error == ERROR_NONE && partition_is_damaged(partition))
+    if (error == ERROR_NONE && !condition_votes(partition))
         error = ERROR_STORAGE; /* The same. */
     if (error != ERROR_NONE)
         return error;

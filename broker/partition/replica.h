@@ -133,12 +133,11 @@ struct partition {
     bool deleted;
     bool was_clean; /* How to open the log: trust it, or scan from the recovery point. */
 
-    bool sync_failed;      /* Reported once; final until the log is opened again. */
-    bool cut_met_shortage; /* Why sync_failed is set: opening the log again ends it. */
-    bool disk_failed;      /* It, or a refused write or opening: another should lead. */
-    bool nothing_stored;   /* Looked: there is no log, not even an empty one. */
-    bool recovering;       /* To be ended by the leader's next ISR change. */
-    bool comparing;        /* These two as assigned. */
+    enum replica_condition condition;
+    enum log_failure failure;
+    bool nothing_stored; /* Looked: there is no log, not even an empty one. */
+    bool recovering;     /* To be ended by the leader's next ISR change. */
+    bool comparing;      /* These two as assigned. */
     bool is_eligible;
     bool is_restoring;      /* See restoring.h. */
     bool awaits_pieces;     /* partition_awaits_pieces */
@@ -146,11 +145,8 @@ struct partition {
     bool isr_uncertain;     /* One ended without saying how, and may still be applied. */
     bool fed;               /* The feed brings this follower its records. */
     bool yields_damaged;    /* The yield under way, or the last one, says that records are lost. */
-    bool yielded;           /* The quorum has agreed that this damaged copy counts for nothing. */
     bool checkpoint_owed;   /* A lowered recovery point is not on stable storage yet. */
     bool visible_lags;      /* The log's visible point is yet to follow the high watermark. */
-    bool aside_due;         /* What has the log's name is to be set aside before the log is made. */
-    bool damage_stored;     /* The next open will find the damage. */
     bool sheds_when_synced; /* Local retention waits for a sync. */
     bool retention_asked;   /* partition_retain_soon */
     bool retention_due;     /* retention_link is in a list. */
@@ -499,9 +495,6 @@ void isr_retry_later(struct partition *partition);
 void isr_refused(struct partition *partition, enum error error);
 
 /* ---- renewal.c ---- */
-
-/* Another should lead: this disk refuses writes, or hangs. */
-bool partition_disk_fails(const struct partition *partition);
 
 /* Known damage that the log still begins below. */
 bool partition_is_damaged(const struct partition *partition);

@@ -155,7 +155,7 @@ static void retain(struct partition *partition)
     bool is_offered = partition->offer_round == retention->round && !partition->retention_asked;
     partition->offer_round = retention->round;
     partition->retention_asked = false;
-    if (error != ERROR_NONE || partition->sync_failed) {
+    if (error != ERROR_NONE || partition_log_is_stopped(partition)) {
         due_end(partition);
         return;
     }

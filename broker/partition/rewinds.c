@@ -149,7 +149,8 @@ enum error rewinds_check(struct partition *partition)
         return ERROR_PENDING;
     /* A damaged or failed log has no vote, and is checked when it is opened again. */
     if (count == 0 || noted->epochs[count - 1] <= partition->rewind_check.epoch ||
-        partition->sync_failed || partition_is_damaged(partition) || partition->deleted)
+        partition_log_is_stopped(partition) || partition_is_damaged(partition) ||
+        partition->deleted)
         return ERROR_NONE;
     if (partition->table->closing)
         return ERROR_CLOSING;

@@ -154,15 +154,13 @@ void sync_finish(struct partition *partition)
         partition_discard_log(partition);
     } else if (error != ERROR_NONE) {
         /* The kernel may have thrown the pages away and would call the next sync a success. */
-        if (!partition->sync_failed)
+        if (!partition_log_is_stopped(partition))
             partition_report(
                 partition, REPORT_ERROR, "sync_failed",
                 "error=\"%s\" lost=\"nothing acknowledged\" do=\"check the disk; this replica "
                 "takes no writes until it is copied from another, or the node restarts\"",
                 error_text(error));
-        partition->sync_failed = true;
-        partition->cut_met_shortage = false;
-        partition->disk_failed = true;
+        condition_fail(partition, LOG_FAILED);
         isr_consider(partition);
         queue_revoke(partition, error); /* A log that failed takes no write, begun or not. */
         partition_abandon(partition, error);
@@ -209,7 +207,7 @@ bool sync_begin(struct partition *partition, bool is_flush)
     struct partition_table *table = partition->table;
     ASSERT(!partition->syncing);
     partition->lent.sync_wanted = partition->lent.log != NULL;
-    if (partition->log == NULL || partition->deleted || partition->sync_failed)
+    if (partition->log == NULL || partition->deleted || partition_log_is_stopped(partition))
         return false;
     if (!log_sync_begin(partition->log, partition->sync)) {
         if (!log_has_failed(partition->log) && partition->sync->reach.base_offset >= 0)
@@ -232,7 +230,7 @@ bool sync_begin(struct partition *partition, bool is_flush)
 bool sync_begin_write_back(struct partition *partition, uint64_t bytes)
 {
     ASSERT(!partition->syncing);
-    if (partition->deleted || partition->sync_failed ||
+    if (partition->deleted || partition_log_is_stopped(partition) ||
         !log_sync_begin_range(partition->log, bytes, partition->sync))
         return false;
     uint64_t size = partition->sync->range_size, unflushed = partition->journal.unflushed_bytes;
@@ -402,7 +400,7 @@ void sync_rounds_stop(struct partition_table *table)
 enum error partition_sync_in_place(struct partition *partition)
 {
     struct partition_table *table = partition->table;
-    if (partition->sync_failed)
+    if (partition_log_is_stopped(partition))
         return ERROR_STORAGE;
     partition->lent.sync_wanted = partition->lent.log != NULL;
     partition->syncs_again = partition->syncing && partition->flushing;
@@ -421,7 +419,7 @@ enum error partition_sync_in_place(struct partition *partition)
 
 enum error partition_sync(struct partition *partition)
 {
-    if (!partition->sync_failed && journal_sync(partition))
+    if (!partition_log_is_stopped(partition) && journal_sync(partition))
         return ERROR_NONE;
     partition->wants_ticket = true;
     return partition_sync_in_place(partition);

@@ -199,7 +199,8 @@ static enum error partition_new(struct table_topic *topic, struct partition_tabl
     partition->leader_epoch = -1;
     partition->partition_epoch = -1;
     partition->epoch_start = -1;
-    partition->damage.offset = -1;
+    partition->condition = REPLICA_SOUND;
+    partition->damage.offset = partition->repair.unreadable_offset = -1;
     partition->was_clean = log_directory_was_clean(table->options.directory);
     list_init(&partition->appends);
     list_init(&partition->synced);
@@ -473,7 +474,7 @@ static bool all_synced(const struct partition *partition)
     if (is_pinning(partition))
         return false;
     return partition->log == NULL ||
-           (!partition->sync_failed &&
+           (!partition_log_is_stopped(partition) &&
             log_synced_offset(partition->log) == log_end_offset(partition->log));
 }
 

@@ -317,8 +317,8 @@ static enum error log_await(struct partition_truncation *truncation)
 {
     struct partition *partition = truncation->partition;
     if (truncation->kind == &recut) /* Everybody else waits for this cut. */
-        return partition->log == NULL || partition->deleted || partition->sync_failed ||
-                       partition->table->closing
+        return partition->log == NULL || partition->deleted ||
+                       partition_log_is_stopped(partition) || partition->table->closing
                    ? ERROR_STORAGE
                    : ERROR_NONE;
     enum error error = replica_follows(partition, truncation->leader_epoch);

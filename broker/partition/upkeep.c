@@ -9,7 +9,7 @@ enum error partition_note_checkpoint(struct partition *partition)
 {
     struct log *log = partition->log;
     /* A log that is half truncated has offsets that its files lack. */
-    if (log == NULL || partition->deleted || partition->cut_met_shortage)
+    if (log == NULL || partition->deleted || partition->failure == LOG_HALF_CHANGED)
         return ERROR_NONE;
     int64_t synced = partition->cuts_expected > 0 ? -1 : log_recovery_point(log);
     bool may_go_back = partition->cuts_expected > 0 && partition->role == PARTITION_FOLLOWER;

@@ -14,6 +14,7 @@
 
 #include "base/assertion.h"
 #include "catalog/survivors.h"
+#include "partition/repair/condition.h"
 #include "record/walk.h"
 #include "replicate/core/heartbeat.h"
 #include "sim/process_memory.h"
@@ -234,6 +235,12 @@ static void leases_check(struct cluster *cluster)
     }
 }
 
+static void condition_check_one(void *context, struct partition *partition)
+{
+    (void)context;
+    condition_check(partition);
+}
+
 static void node_check(struct cluster_node *node)
 {
     for (int32_t i = 0; i < CLUSTER_PARTITIONS; i++) {
@@ -404,6 +411,7 @@ void cluster_check(struct cluster *cluster)
         if (!can_be_looked_into(node))
             continue;
         uint32_t before = process_memory_select(node->number + 1);
+        partition_table_each(node->core.broker.partitions, condition_check_one, NULL);
         node_check(node);
         (void)process_memory_select(before);
     }

@@ -52,7 +52,7 @@ static bool takes_appends(const struct partition *partition)
 {
     return partition != NULL && partition_leads(partition) &&
            partition_table_is_leased(partition->table) && !partition->table->full &&
-           !partition->sync_failed &&
+           !partition_log_is_stopped(partition) &&
            partition_isr_size(partition) >= partition_min_insync(partition);
 }
 

@@ -24,7 +24,7 @@ bool found_records_are_known(const struct partition *partition)
     bool is_sole = partition->role == PARTITION_LEADER && partition->followers == NULL;
     if (!is_sole && damaged >= 0 && damaged < found)
         found = damaged; /* Its vote ends there. */
-    if (partition->high_watermark >= found || partition->sync_failed)
+    if (partition->high_watermark >= found || partition_log_is_stopped(partition))
         return true;
     /* Alone, and yet not all of it counts: min.insync.replicas says so. */
     return is_sole && log_synced_offset(partition->log) >= found;
@@ -46,7 +46,7 @@ enum error partition_end_error(const struct partition *partition, enum log_view 
 {
     if (lacks_marker(partition, view) || ends_at_damage(partition))
         return partition_client_error(partition, ERROR_CORRUPT_MESSAGE);
-    return partition->role == PARTITION_LEADER && partition->sync_failed &&
+    return partition->role == PARTITION_LEADER && partition_log_is_stopped(partition) &&
                    partition->high_watermark < found_end(partition)
                ? ERROR_STORAGE
                : ERROR_NONE;

@@ -109,7 +109,7 @@ static void patrol_proceed(struct log_lookup *lookup)
             round_end(table);
             return;
         }
-        bool checks = partition->log != NULL && !partition->sync_failed;
+        bool checks = partition->log != NULL && !partition_log_is_stopped(partition);
         int64_t next = checks ? segment_check(repairs, partition) : -1;
         if (log_lookup_wait(lookup, table->options.executor, patrol_proceed))
             return;

@@ -98,7 +98,7 @@ enum error loss_measure_await(struct procedure *self, struct partition *partitio
 {
     struct emptying emptying = {0};
     if (!partition_is_damaged(partition) || partition->role == PARTITION_OFFLINE ||
-        partition->repair.is_measured)
+        partition->repair.stage == DAMAGE_MEASURED)
         return ERROR_NONE;
     return reopen_await(self, partition, &emptying);
 }

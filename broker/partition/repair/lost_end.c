@@ -26,8 +26,9 @@ static bool follower_ask(struct inquiry *inquiry)
         if (inquiry->read.node_id != partition->table->options.node_id)
             return peers->read(peers, &inquiry->read) == ERROR_NONE;
     }
-    partition->repair.needs_election = inquiry->has_records;
-    partition->repair.is_exhausted = !inquiry->has_records && !inquiry->has_missed_peer;
+    partition->repair.verdict = inquiry->has_records       ? VERDICT_NEEDS_ELECTION
+                                : inquiry->has_missed_peer ? VERDICT_OPEN
+                                                           : VERDICT_EXHAUSTED;
     return false;
 }
 

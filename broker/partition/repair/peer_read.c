@@ -41,14 +41,15 @@ static bool may_have_missed_rewind(const struct partition *partition)
 
 static enum error refusal_of(const struct partition *partition, bool fills_hole)
 {
-    if (partition->sync_failed || partition->role == PARTITION_OFFLINE)
+    if (partition_log_is_stopped(partition) || partition->role == PARTITION_OFFLINE)
         return ERROR_STORAGE;
     if (fills_hole)
         return partition->log != NULL && may_have_missed_rewind(partition) ? ERROR_STORAGE
                                                                            : ERROR_NONE;
     if (partition->role != PARTITION_LEADER || partition->awaits_pieces)
         return ERROR_NOT_LEADER_OR_FOLLOWER;
-    return partition_is_damaged(partition) || partition->inspecting || partition->disk_failed
+    return partition_is_damaged(partition) || partition->inspecting ||
+                   partition->failure != LOG_WORKS
                ? ERROR_STORAGE
                : ERROR_NONE;
 }

@@ -76,7 +76,8 @@ static enum error drain(struct partition_reopening *reopening)
         return ERROR_CLOSING;
     if (reopening->error != ERROR_NONE)
         return reopening->error;
-    if (partition->sync_failed || (partition->log != NULL && log_has_failed(partition->log)))
+    if (partition_log_is_stopped(partition) ||
+        (partition->log != NULL && log_has_failed(partition->log)))
         return ERROR_STORAGE;
     if (partition_is_being_cleaned(partition)) { /* The cleaner needs the log to finish. */
         bool held = reopening_holds(partition);

@@ -8,6 +8,7 @@
  *   an opening, read or write has failed --> retry --' (when that keeps failing) */
 #include "partition/repair/repair.h"
 
+#include "base/assertion.h"
 #include "base/backoff.h"
 #include "base/report.h"
 #include "partition/repair/reopening.h"
@@ -25,7 +26,7 @@ enum {
 
 bool partition_is_copied_anew(const struct partition *partition)
 {
-    return partition->repair.is_copied;
+    return partition->condition == REPLICA_DROPPED || partition->condition == REPLICA_COPYING;
 }
 
 bool partition_leads_offline(const struct partition *partition)
@@ -37,23 +38,24 @@ bool partition_leads_offline(const struct partition *partition)
 
 int64_t partition_unreadable_offset(const struct partition *partition)
 {
-    return partition->repair.is_unreadable ? partition->repair.unreadable_offset : -1;
+    return partition->repair.unreadable_offset;
 }
 
 bool repair_is_exhausted(const struct partition *partition)
 {
-    return !partition->repair.is_replicated || partition->repair.is_exhausted;
+    return !partition->repair.is_replicated || partition->repair.verdict == VERDICT_EXHAUSTED;
 }
 
 bool repair_needs_election(const struct partition *partition)
 {
-    return partition->role == PARTITION_OFFLINE && partition->repair.needs_election;
+    return partition->role == PARTITION_OFFLINE &&
+           partition->repair.verdict == VERDICT_NEEDS_ELECTION;
 }
 
 bool repair_needs_restart(const struct partition *partition)
 {
-    return partition->sync_failed && !partition->cut_met_shortage &&
-           partition->role == PARTITION_LEADER && partition_isr_size(partition) <= 1;
+    return partition->failure == LOG_FAILED && partition->role == PARTITION_LEADER &&
+           partition_isr_size(partition) <= 1;
 }
 
 enum error partition_client_error(const struct partition *partition, enum error error)
@@ -71,15 +73,16 @@ void repair_assigned(struct partition *partition, const struct partition_assignm
     repair->is_in_isr =
         followers_hold(assignment->isr, assignment->isr_count, partition->table->options.node_id);
     if (assignment->leader != partition->leader ||
-        assignment->doubted_epoch != partition->doubted_epoch)
-        repair->is_spare = repair->is_exhausted = repair->needs_election = false;
+        assignment->doubted_epoch != partition->doubted_epoch) {
+        repair->verdict = VERDICT_OPEN;
+        condition_step(partition, ON_CHECK_VOID);
+    }
     if (!repair->is_in_isr)
         return;
-    partition->yielded = false; /* An unclean election may have chosen it after all. */
-    if (repair->is_copied)
+    if (partition->condition == REPLICA_COPYING)
         partition_report(partition, REPORT_NOTICE, "replica_repaired", "leader=%d",
                          (int)assignment->leader);
-    repair->is_copied = false;
+    condition_step(partition, ON_IN_ISR);
 }
 
 /* ---- pauses ---- */
@@ -87,7 +90,7 @@ void repair_assigned(struct partition *partition, const struct partition_assignm
 static void pause_over(struct timer *timer)
 {
     struct partition *partition = container_of(timer, struct partition, repair.pause);
-    if (partition->yielded && partition->repair.is_spare && partition->repair.reopening == NULL)
+    if (partition->condition == REPLICA_RELEASED && partition->repair.reopening == NULL)
         renewal_begin_anew(partition);
     else
         isr_consider(partition);
@@ -114,6 +117,7 @@ void repair_stop(struct partition *partition)
 void repair_ended(struct partition *partition, bool has_progressed)
 {
     struct partition_repair *repair = &partition->repair;
+    ASSERT(repair->is_running && partition->table->repairs.running > 0);
     repair->is_running = false;
     partition->table->repairs.running--;
     repair->is_wait_told = repair->is_wait_told && !has_progressed;
@@ -159,8 +163,8 @@ static void open_again(struct partition *partition)
 /* The next write, or the inspection, tells whether the failure lasts. */
 static void use_again(struct partition *partition)
 {
-    partition->disk_failed = false;
-    if (partition->repair.is_unreadable)
+    condition_forgive(partition, LOG_REFUSED);
+    if (partition->repair.unreadable_offset >= 0)
         partition_suspect(partition, partition->repair.unreadable_offset, SUSPECT_BYTES);
     repair_ended(partition, false);
 }
@@ -177,14 +181,14 @@ static attempt_begin *attempt_choose(const struct partition *partition)
     bool is_offline = partition->role == PARTITION_OFFLINE;
     /* The kernel may have dropped pages that it still shows, so these files are never used again.
      */
-    bool is_final = partition->sync_failed || (log != NULL && log_has_failed(log));
+    bool is_final = partition_log_is_stopped(partition) || (log != NULL && log_has_failed(log));
     /* An opening finds all lost segments, and closes deleted files so that their space is freed. */
-    bool measures =
-        partition_is_damaged(partition) && !repair->is_measured && !is_offline && !is_final;
+    bool measures = partition_is_damaged(partition) && repair->stage != DAMAGE_MEASURED &&
+                    !is_offline && !is_final;
     if (partition_is_damaged(partition) && repair->is_replicated) {
         if (measures && repair->wants_measure)
             return open_again;
-        if (follows && partition->yielded)
+        if (follows && partition->condition == REPLICA_YIELDED)
             return transfer_check_leader;
         if (!leads || is_final)
             return NULL;
@@ -193,7 +197,7 @@ static attempt_begin *attempt_choose(const struct partition *partition)
         /* Only after a clean stop does the checkpoint say where the log ended. */
         return partition->was_clean ? open_again : lost_end_inquire;
     }
-    if (!partition->disk_failed && !repair->is_unreadable)
+    if (partition->failure == LOG_WORKS && repair->unreadable_offset < 0)
         return measures ? open_again : NULL;
     if (follows && (is_final || repair->retries % (RETRIES_BEFORE_COPY + 1) == RETRIES_BEFORE_COPY))
         return transfer_check_leader;

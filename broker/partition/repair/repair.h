@@ -3,35 +3,42 @@
 #ifndef BROKER_PARTITION_REPAIR_REPAIR_H
 #define BROKER_PARTITION_REPAIR_REPAIR_H
 
+#include "partition/repair/condition.h"
 #include "partition/repair/repairing.h"
 #include "partition/walk.h"
 
 /* An inspection reads so much behind the offset of a read that failed. */
 enum { SUSPECT_BYTES = 2 << 20 };
 
+/* How far the partition's `damage` has come. */
+enum damage_stage {
+    DAMAGE_FOUND,    /* Only in memory. */
+    DAMAGE_STORED,   /* The next opening will find it. */
+    DAMAGE_MEASURED, /* An opening has made it a hole of the log, so its extent is known. */
+};
+
+/* What a leader has learnt by asking all other replicas. */
+enum repair_verdict { VERDICT_OPEN, VERDICT_EXHAUSTED, VERDICT_NEEDS_ELECTION };
+
 struct partition_repair {
     struct partition_reopening *reopening; /* NULL: the log is not being reopened. */
     struct timer pause;                    /* No attempt begins while it runs. */
     int64_t pause_ms;
-    int64_t attempt_ms; /* Monotonic: when the last attempt began. */
-    int64_t unreadable_offset;
+    int64_t attempt_ms;        /* Monotonic: when the last attempt began. */
+    int64_t unreadable_offset; /* The disk refuses to read there; -1: nowhere. */
     int64_t next_hole; /* The holes that end at or below it could not be filled in this pass. */
     uint32_t retries;  /* Counts the recent retries of a failed opening, read or write. */
     uint32_t scrubbed_round; /* The last round of the scrub that has read this log. */
-    bool is_replicated;      /* These two come from the last assignment. */
+    enum damage_stage stage;
+    enum repair_verdict verdict;
+    bool is_replicated; /* These two come from the last assignment. */
     bool is_in_isr;
-    bool is_unreadable; /* The disk refuses to read at `unreadable_offset`. */
-    bool has_paused;    /* The pause after the last failure has begun. */
-    bool is_running;    /* An attempt is under way. */
-    bool is_spare;      /* The leader's whole log was read, so this copy may go. */
-    bool keeps_copy;    /* But it may have records that the leader lacks, so it is set aside. */
-    bool is_copied;     /* partition_is_copied_anew */
-    bool is_measured; /* The damage is a hole that the opening has found, so its extent is known. */
+    bool has_paused;      /* The pause after the last failure has begun. */
+    bool is_running;      /* An attempt is under way. */
+    bool keeps_copy;      /* The spare log may have records that the leader lacks. */
     bool wants_measure;   /* The log has more damage than the finding. */
     bool is_wait_told;    /* `repair_waits` was reported. */
     bool has_missed_peer; /* This pass over the holes has not heard from every replica. */
-    bool is_exhausted;    /* repair_is_exhausted */
-    bool needs_election;  /* repair_needs_election */
 };
 
 struct table_repairs {
@@ -62,7 +69,7 @@ void repair_ended(struct partition *partition, bool has_progressed);
 
 /* ---- transfer.c and lost_end.c: all end with repair_ended ---- */
 
-/* Reads the leader's log, and sets `is_spare` if all of it is sound. */
+/* Reads the leader's log, and makes this one spare if all of it is sound. */
 void transfer_check_leader(struct partition *partition);
 /* Fills the next hole with the other replicas' batches. */
 void transfer_fill_hole(struct partition *partition);

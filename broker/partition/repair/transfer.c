@@ -73,7 +73,8 @@ static int64_t higher(int64_t a, int64_t b)
 static void transfer_free(struct transfer *transfer)
 {
     struct partition *partition = transfer->read.partition;
-    repair_ended(partition, transfer->is_patched || partition->repair.is_spare);
+    repair_ended(partition, transfer->is_patched || partition->condition == REPLICA_SPARE ||
+                                partition->condition == REPLICA_RELEASED);
     memory_free(transfer);
     partition->table->works_under_way--;
     partition_unref(partition);
@@ -169,7 +170,7 @@ static void hole_pass(struct transfer *transfer)
     repair->next_hole = transfer->end_offset;
     if (hole_next(partition).offset >= 0)
         return;
-    repair->is_exhausted = !repair->has_missed_peer;
+    repair->verdict = repair->has_missed_peer ? VERDICT_OPEN : VERDICT_EXHAUSTED;
     repair->has_missed_peer = false;
     repair->next_hole = 0;
 }
@@ -178,7 +179,7 @@ static void transfer_complete(struct transfer *transfer)
 {
     struct partition *partition = transfer->read.partition;
     if (!transfer->read.question.fills_hole) {
-        partition->repair.is_spare = true;
+        condition_step(partition, ON_LEADER_CHECKED);
         partition->repair.keeps_copy = transfer->has_more_than_leader;
         transfer_end(transfer);
         return;
@@ -195,7 +196,7 @@ static void transfer_complete(struct transfer *transfer)
         return;
     }
     transfer->obstacle = NULL;
-    partition->repair.is_exhausted = false;
+    partition->repair.verdict = VERDICT_OPEN;
     /* The patch may have values that our tombstones delete, so the cleaner must map those again. */
     int64_t cleaned = higher(transfer->source_cleaned, transfer->patch.offset);
     enum error error = ERROR_NONE;
