@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Partitions of one kind share so many bytes a second: those that an operator throttles
- * (follower.replication.throttled.rate), in the ISR or not, and those that balancing moves to this
- * node. What was asked for is taken, and paid for afterwards.
+ * (follower.replication.throttled.rate), and those that balancing moves to this
+ * node. What was asked for is taken, and paid for afterwards. A follower in the ISR is free,
+ * because producers wait for it.
  *
  * A copy is also held back until the disk has taken its last answers (partition/copy_pace.h). */
 #include "replicate/core/fetcher_state.h"
 
 enum { DISK_LOOK_MS = 100 }; /* The budget may lapse without any news from the partition. */
+enum { HELD_MS_MAX = 250 };  /* A held follower may have joined the ISR. */
 
 void throttle_release(struct fetchers *fetchers)
 {
@@ -55,7 +57,7 @@ enum fetch_throttle throttle_current(struct fetched *fetched)
 {
     if (fetched->settings != fetched->fetcher->fetchers->settings)
         throttle_choose(fetched);
-    return fetched->throttle;
+    return partition_is_copy(fetched->partition) ? fetched->throttle : FETCH_FREE;
 }
 
 static int64_t rate_of(struct fetched *fetched)
@@ -77,6 +79,8 @@ static void hold(struct fetched *fetched, struct quota *quota, int64_t wait_ms)
 {
     list_remove(&fetched->link);
     list_push(&fetched->fetcher->held, &fetched->link);
+    if (wait_ms > HELD_MS_MAX)
+        wait_ms = HELD_MS_MAX;
     if (!timer_running(&quota->timer))
         executor_timer_start(quota->fetchers->options.executor, &quota->timer, wait_ms);
 }

@@ -71,8 +71,31 @@ static void a_throttled_leader_keeps_to_its_rate(void **state)
     assert_int_equal(offset, 400);
 }
 
+static void a_follower_in_sync_is_free_and_leaves_no_debt(void **state)
+{
+    struct broker_fixture *f = *state;
+    fixture_replicated_topic(f, "orders");
+    set_config(f, true, "min.insync.replicas", "1");
+    set_config(f, false, "leader.replication.throttled.rate", "1000");
+    set_config(f, true, "leader.replication.throttled.replicas", "*");
+    int32_t id = follower_session_begin(f, 0, -1);
+    int64_t offset = 0;
+    for (int i = 0; i < 400; i++)
+        orders_append(f);
+    simulated_executor_work_takes(f->executor, 0);
+    follow_for(f, id, &offset, 1000);
+    assert_int_equal(offset, 400);
+
+    fixture_fence(f, 2, true);
+    for (int i = 0; i < 5; i++)
+        orders_append(f);
+    follow_for(f, id, &offset, 1000);
+    assert_int_equal(offset, 405);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {WITH_BROKER(a_throttled_leader_keeps_to_its_rate)};
+    const struct CMUnitTest tests[] = {WITH_BROKER(a_throttled_leader_keeps_to_its_rate),
+                                       WITH_BROKER(a_follower_in_sync_is_free_and_leaves_no_debt)};
     return cmocka_run_group_tests_name("replica_throttle", tests, NULL, NULL);
 }

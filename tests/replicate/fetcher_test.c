@@ -411,6 +411,20 @@ static void a_throttled_follower_keeps_to_its_rate(void **state)
     keeps_to_its_rate(c, FETCH_THROTTLED, &c->fetching.throttled_rate);
 }
 
+static void a_throttled_follower_in_sync_delays_no_producer(void **state)
+{
+    struct replicas *c = *state;
+    c->throttles = FETCH_THROTTLED;
+    c->fetching.throttled_rate = 1000;
+    fetchers_configure(c->nodes[2].fetchers, &c->fetching);
+    replicas_make(c, 1, 0);
+    for (int i = 1; i <= 20; i++) {
+        replicas_append(c, 0, 0, 1, 10000, 1, ERROR_NONE);
+        replicas_run_for(c, 100);
+        assert_int_equal(replicas_end(c, 2, 0), i);
+    }
+}
+
 static void changed_settings_are_read_only_for_a_busy_partition(void **state)
 {
     struct replicas *c = *state;
@@ -519,6 +533,7 @@ int main(void)
         FETCHER_TEST(a_topic_made_again_shares_nothing),
         FETCHER_TEST(a_leader_that_hears_late_is_asked_again),
         FETCHER_TEST(a_throttled_follower_keeps_to_its_rate),
+        FETCHER_TEST(a_throttled_follower_in_sync_delays_no_producer),
         FETCHER_TEST(changed_settings_are_read_only_for_a_busy_partition),
         FETCHER_TEST(a_moving_replica_leaves_clients_their_share),
         FETCHER_TEST(a_follower_survives_any_failing_storage_call),

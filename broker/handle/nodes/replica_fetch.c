@@ -154,16 +154,17 @@ topic_for(struct filling *filling, const struct uuid *topic_id,
 
 /* ---- the response ---- */
 
-/* leader.replication.throttled.replicas names it, and the rate is one that limits. */
+/* A follower in sync is never held back. Its bytes do not count either, or they would run up a debt
+ * that stops every copy. */
 static bool is_throttled(const struct filling *filling, const struct replica_entry *entry)
 {
     return !rate_is_unlimited(filling->throttled_rate) && entry->partition != NULL &&
+           !partition_in_isr(entry->partition, entry->session->node_id) &&
            broker_replica_throttled(filling->broker, partition_topic(entry->partition),
                                     entry->key.index, "leader.replication.throttled.replicas");
 }
 
-/* Those of `news` that fit; the others stay. A throttled follower that is in sync is never held
- * back (Kafka: ReplicaManager.shouldLeaderThrottle), though what it gets counts. */
+/* Those of `news` that fit; the others stay. */
 static bool fill_all(struct filling *filling, struct list *news)
 {
     list_for_each_safe(link, news)
@@ -173,8 +174,7 @@ static bool fill_all(struct filling *filling, struct list *news)
             filling->used == ANSWERS_MAX)
             return true;
         bool throttled = is_throttled(filling, entry);
-        if (throttled && !partition_in_isr(entry->partition, entry->session->node_id) &&
-            replica_entry_hold(entry, filling->throttled_rate))
+        if (throttled && replica_entry_hold(entry, filling->throttled_rate))
             continue;
         struct replica_fetch_response_replica_partition *answer = &filling->answers[filling->used];
         bool acts;
