@@ -2,6 +2,7 @@
 /* Tells a small cluster from one that lacks nodes. */
 #include "catalog/growth.h"
 
+#include "catalog/placement.h"
 #include "catalog/roles.h"
 #include "catalog/survivors.h"
 
@@ -40,6 +41,28 @@ bool growth_is_ahead(const struct catalog *catalog)
 {
     return config_set_get(catalog_node_config(catalog, -1), GROWTH_FACTOR_KEY) == NULL &&
            growth_fits_few_brokers(catalog);
+}
+
+struct own_factor {
+    const struct catalog *catalog;
+    bool is_found;
+};
+
+static void own_factor_find(void *context, const struct catalog_node *node)
+{
+    struct own_factor *own = context;
+    int roles = roles_of(own->catalog, node->id) & (ROLES_OWN_DEFAULTS | ROLES_ONLY_MINIMUM);
+    own->is_found |= roles == ROLES_OWN_DEFAULTS;
+}
+
+int64_t growth_default_factor(const struct catalog *catalog, const struct config_set *config)
+{
+    struct own_factor own = {.catalog = catalog};
+    catalog_node_each(catalog, own_factor_find, &own);
+    if (own.is_found || config_set_get(config, GROWTH_FACTOR_KEY) != NULL ||
+        catalog_placeable_count(catalog) < GROWTH_BROKERS)
+        return config_node_number(config, GROWTH_FACTOR_KEY);
+    return GROWTH_BROKERS;
 }
 
 const char *growth_minimum_of(const struct catalog_topic *topic, const struct config_set *config)

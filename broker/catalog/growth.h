@@ -23,6 +23,10 @@ bool growth_fits_few_brokers(const struct catalog *catalog);
  */
 bool growth_is_ahead(const struct catalog *catalog);
 
+/* The replicas of a new topic whose creator names none, on a node with this `config`. Three brokers
+ * give three replicas, also in the moment before the controller has stored that default. */
+int64_t growth_default_factor(const struct catalog *catalog, const struct config_set *config);
+
 /* A single node makes its state topics with min.insync.replicas=1. Returns the higher value that
  * the node's `config` has for such a topic; NULL for any other topic. */
 const char *growth_minimum_of(const struct catalog_topic *topic, const struct config_set *config);

@@ -51,8 +51,8 @@ check 'a single voter without a token does not listen 1.5 s for brokers' \
 for number in 2 3; do kafka_launch $number broker; done
 for number in 1 2 3; do member_await $number || finish; done
 kcat -P -b "$(address_of 2)" -t orders <<< kept
-# The cluster is still growing, so the topic may begin with one replica.
-check 'a topic from the first moments gets three replicas' wait_for 60 isr_is_full orders 0 3
+check 'a topic from the first moments has three replicas' \
+    grep -E 'replicas: .,.,.,' <(kcat -L -b "$(address_of 2)" -t orders)
 wait_for 20 has_voters 2 3 && wait_for 20 is_healthy 1
 wipe 1
 kafka_launch 1 $both

@@ -139,6 +139,26 @@ static void a_default_factor_needs_its_nodes(void **state)
     exchange_done(&exchange);
 }
 
+static void assert_default_factor(struct broker_fixture *f, const char *name, int factor)
+{
+    struct exchange exchange;
+    begin(f, &exchange, 7, &(struct asked){name, 1, -1}, 1);
+    const struct create_topics_response *answer = exchange_run(f, &exchange);
+    assert_int_equal(answer->topics[0].replication_factor, factor);
+    exchange_done(&exchange);
+}
+
+static void the_third_broker_brings_three_replicas_at_once(void **state)
+{
+    struct broker_fixture *f = *state;
+    fixture_add_node(f, 2);
+    assert_default_factor(f, "small", 1);
+    fixture_add_node(f, 3);
+    assert_default_factor(f, "grown", 3);
+    fixture_set(f, "default.replication.factor", "1");
+    assert_default_factor(f, "chosen", 1);
+}
+
 /* Everything is checked, nothing is made. */
 static void validation_makes_nothing(void **state)
 {
@@ -367,6 +387,7 @@ int main(void)
         WITH_BROKER(a_topic_is_made_and_described),
         WITH_BROKER(defaults_are_the_nodes),
         WITH_BROKER(a_default_factor_needs_its_nodes),
+        WITH_BROKER(the_third_broker_brings_three_replicas_at_once),
         WITH_BROKER(validation_makes_nothing),
         WITH_BROKER(mistakes_are_refused),
         WITH_BROKER(internal_topics_may_be_made_by_hand),

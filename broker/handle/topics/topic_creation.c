@@ -5,6 +5,7 @@
 #include "base/arena.h"
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "catalog/growth.h"
 #include "catalog/placement.h"
 #include "handle/groups/group_catalog.h"
 #include "handle/handlers.h"
@@ -102,7 +103,7 @@ enum error topic_place_partitions(struct broker *broker, struct arena *arena,
 static int64_t default_factor(struct broker *broker, bool internal)
 {
     if (!internal)
-        return config_node_number(broker->config, "default.replication.factor");
+        return growth_default_factor(broker->catalog, broker->config);
     int64_t wanted = config_node_number(broker->config, "offsets.topic.replication.factor");
     int64_t most = catalog_placeable_count(broker->catalog);
     return wanted <= most ? wanted : (most == 0 ? 1 : most);
