@@ -227,24 +227,13 @@ bool cluster_any_rotten(const struct cluster *cluster)
     return false;
 }
 
-/* A new partition has only nodes that can lead in its ISR. That must not be the victim alone. */
-static bool another_can_lead(const struct survival *survival)
-{
-    for (int32_t id = 0; id < CLUSTER_NODE_IDS; id++) {
-        const struct catalog_node *node = catalog_node_find(survival->catalog, id);
-        if (id != survival->victim && node != NULL && !node->fenced && !node->shutting_down)
-            return true;
-    }
-    return false;
-}
-
 static bool may_lose(const struct client_steward *steward, struct cluster_node *authority,
                      int32_t victim)
 {
     struct survival survival = survival_without(steward, authority, victim);
     return catalog_node_find(authority->catalog, victim) != NULL && survival.survives &&
            !loss_unknown(&survival) && !cluster_any_rotten(authority->cluster) &&
-           another_can_lead(&survival) && quorum_survives(steward, authority, victim);
+           quorum_survives(steward, authority, victim);
 }
 
 static void look_for_ended(void *context, const struct catalog_node *node)
