@@ -30,8 +30,8 @@ TOPIC_TEXT(STRING, "confluent.value.subject.name.strategy", CONFIG_STRATEGY_TOPI
            "name of the schema's record type."),
 TOPIC_NUMBER(LONG, "delete.retention.ms", "86400000", 0, INT64_MAX,
              "log.cleaner.delete.retention.ms",
-             "Milliseconds a tombstone of a compacted topic stays readable. A replica that is down "
-             "for longer than this may miss the tombstone."),
+             "Milliseconds a tombstone of a compacted topic stays readable. That time begins only "
+             "when every replica has the tombstone."),
 TOPIC_TEXT(BOOLEAN, "errors.deadletterqueue.group.enable", "false", BOOLEANS, NULL,
            "Whether share groups may write their dead letters to this topic."),
 TOPIC_NUMBER(LONG, "file.delete.delay.ms", "60000", 0, INT64_MAX, "log.segment.delete.delay.ms",

@@ -81,6 +81,7 @@ enum error log_cleanable_below(struct log *log, int64_t limit, int64_t cleaned_o
         log_start_offset(log) < log->start_offset)
         return ERROR_NONE;
     int64_t end = settled_end(log) < limit ? settled_end(log) : limit;
+    cleanable.is_settled = first <= end;
     enum error error = ERROR_NONE;
     for (uint32_t i = 0; i + 1 < log->segment_count && error == ERROR_NONE; i++) {
         struct segment *segment = log->segments[i];
@@ -108,6 +109,21 @@ bool log_cleanable_due(const struct log *log, const struct log_cleanable *cleana
     double all = (double)(cleanable->clean_bytes + cleanable->dirty_bytes);
     return cleanable->overdue ||
            (double)cleanable->dirty_bytes / all > log->config.min_cleanable_ratio;
+}
+
+static bool is_released(const struct log_purges *purges, int64_t purge_limit)
+{
+    return purges->held_offset > 0 && purges->held_offset <= purge_limit;
+}
+
+bool log_purging_due(const struct log *log, const struct log_cleanable *cleanable,
+                     int64_t purge_limit, int64_t now_ms)
+{
+    const struct log_purges *purges = &log->purges;
+    if (!cleanable->is_settled || cleanable->clean_bytes + cleanable->dirty_bytes == 0 ||
+        cleanable->end_offset < purges->held_offset)
+        return false;
+    return is_released(purges, purge_limit) || (purges->due_ms > 0 && purges->due_ms <= now_ms);
 }
 
 /* ---- a cleaning ---- */
@@ -143,6 +159,10 @@ enum error log_cleaning_new(struct log *log, const struct log_cleanable *cleanab
     cleaning->cuts = log->cuts;
     cleaning->first_dirty_offset = cleanable->first_dirty_offset;
     cleaning->end_offset = cleanable->end_offset;
+    cleaning->purges_before = log->purges;
+    if (__builtin_add_overflow(options->now_ms, log->config.delete_retention_ms,
+                               &cleaning->horizon_ms))
+        cleaning->horizon_ms = INT64_MAX;
     atomic_init(&cleaning->cancelled, false);
     codec_context_init(&cleaning->codecs);
     key_map_init(&cleaning->map,
@@ -280,9 +300,49 @@ static bool group_find(const struct log_cleaning *cleaning, const struct log *lo
     return true;
 }
 
+/* The list of segments is synced before the files change, and takes the purged offset along. */
+static enum error group_replace(struct log_cleaning *cleaning, struct log *log, uint32_t first)
+{
+    if (log->purges.purged_offset < cleaning->purged_offset)
+        log->purges.purged_offset = cleaning->purged_offset;
+    return log_segments_replace(log, first, cleaning->group_count, cleaning->output);
+}
+
+static int64_t next_due_ms(const struct log_cleaning *cleaning)
+{
+    const struct log_cleaning_options *options = &cleaning->options;
+    const struct log_purges *before = &cleaning->purges_before;
+    if (is_released(before, options->purge_limit))
+        return cleaning->horizon_ms;
+    return before->due_ms > options->now_ms - options->expiry_lag_ms ? before->due_ms : 0;
+}
+
+/* Whether the cleaning is complete, and changes what log_purging_due looks at. */
+static bool changes_schedule(const struct log_cleaning *cleaning)
+{
+    return cleaning->phase == CLEANING_OVER && cleaning->error == ERROR_NONE &&
+           (cleaning->held_offset != cleaning->purges_before.held_offset ||
+            next_due_ms(cleaning) != cleaning->purges_before.due_ms);
+}
+
+static void schedule_store(const struct log_cleaning *cleaning, struct log *log)
+{
+    log->purges.held_offset = cleaning->held_offset;
+    log->purges.due_ms = next_due_ms(cleaning);
+    log_list_store(log);
+}
+
 bool log_cleaning_replaces(const struct log_cleaning *cleaning)
 {
-    return cleaning->phase == CLEANING_REPLACE;
+    return cleaning->phase == CLEANING_REPLACE || changes_schedule(cleaning);
+}
+
+void log_cleaning_confirm(struct log_cleaning *cleaning, int64_t purge_limit)
+{
+    if (cleaning->phase != CLEANING_REPLACE || cleaning->purged_offset <= purge_limit)
+        return;
+    cleaning->error = ERROR_INTERRUPTED;
+    cleaning->phase = CLEANING_UNDO;
 }
 
 bool log_cleaning_step(struct log_cleaning *cleaning, struct log *log)
@@ -293,7 +353,9 @@ bool log_cleaning_step(struct log_cleaning *cleaning, struct log *log)
     else if (cleaning->phase == CLEANING_REPLACE && !group_find(cleaning, log, &first))
         cleaning->error = ERROR_INTERRUPTED;
     else if (cleaning->phase == CLEANING_REPLACE)
-        cleaning->error = log_segments_replace(log, first, cleaning->group_count, cleaning->output);
+        cleaning->error = group_replace(cleaning, log, first);
+    else if (changes_schedule(cleaning))
+        schedule_store(cleaning, log);
     if (cleaning->phase == CLEANING_OVER)
         return false;
     if (cleaning->error != ERROR_NONE)

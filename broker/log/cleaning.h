@@ -17,7 +17,8 @@
  * Offsets stay. So do: the last batch of each producer the log still knows, emptied if need be; the
  * last batch of each file, which tells how far it reaches; tombstones for delete.retention.ms;
  * markers until that time has passed since the last record of their transaction went; records
- * without a key, which replace nothing (Kafka drops them). */
+ * without a key, which replace nothing (Kafka drops them). That time begins only when every
+ * replica has the tombstone or marker. */
 #ifndef BROKER_LOG_CLEANING_H
 #define BROKER_LOG_CLEANING_H
 
@@ -29,7 +30,8 @@ struct log_cleanable {
     int64_t end_offset;         /* Up to here it may be compacted now. */
     int64_t clean_bytes;
     int64_t dirty_bytes;
-    bool overdue; /* max.compaction.lag.ms has passed since a record came. */
+    bool overdue;    /* max.compaction.lag.ms has passed since a record came. */
+    bool is_settled; /* False: not even the compacted part may be cleaned now. */
 };
 
 /* `cleaned_offset`: how far the last cleaning came, as checkpointed; -1: never. Nothing that is
@@ -45,12 +47,18 @@ enum error log_cleanable_below(struct log *log, int64_t limit, int64_t cleaned_o
 /* Dirty enough, by min.cleanable.dirty.ratio, or overdue. */
 bool log_cleanable_due(const struct log *log, const struct log_cleanable *cleanable);
 
+/* Tombstones or markers were kept for a replica, and now their time can begin, or is over. Such a
+ * cleaning needs no dirty record. */
+bool log_purging_due(const struct log *log, const struct log_cleanable *cleanable,
+                     int64_t purge_limit, int64_t now_ms);
+
 struct log_cleaning_options {
     uint64_t map_bytes;    /* For the keys, at most; what does not fit waits for the next time. */
     uint32_t buffer_bytes; /* For reading, and the same for writing. */
     uint64_t piece_bytes;  /* What one run reads before it comes back. */
     int64_t now_ms;
     int64_t expiry_lag_ms; /* The clock for expiry is so far behind now_ms. */
+    int64_t purge_limit;   /* A replica may lack the tombstones and markers from here on. */
 };
 
 struct log_cleaning;
@@ -66,8 +74,11 @@ void log_cleaning_run(struct log_cleaning *cleaning);
  * segment finds little left. */
 void log_cleaning_run_paced(struct log_cleaning *cleaning, uint64_t bytes);
 
-/* Whether the next step renames files: it blocks then. */
+/* Whether the next step changes files: it blocks then. */
 bool log_cleaning_replaces(const struct log_cleaning *cleaning);
+
+/* Before such a step. Interrupts the cleaning if it has purged beyond the present limit. */
+void log_cleaning_confirm(struct log_cleaning *cleaning, int64_t purge_limit);
 
 /* After each run. True: to be run again. NULL: the log is gone. */
 bool log_cleaning_step(struct log_cleaning *cleaning, struct log *log);

@@ -17,21 +17,28 @@ enum { GROUP_SEGMENTS_MAX = 16 };
 
 struct cleaning_fates {
     struct batch_filter filter;
-    const struct log_cleaning *cleaning;
+    struct log_cleaning *cleaning;
     int64_t horizon_ms; /* Of the batch; TIMESTAMP_NONE: it has none yet. */
 };
 
 /* A tombstone or marker goes delete.retention.ms after the first cleaning that could have done
- * without it: replicas and readers that have what it deletes or ends get it until then. */
-static enum record_fate fate_by_horizon(const struct cleaning_fates *fates)
+ * without it: readers that have what it deletes or ends get it until then. A replica that lacks it
+ * must get it without a horizon, or the readers of that replica would have no such time. */
+static enum record_fate fate_by_horizon(const struct cleaning_fates *fates, int64_t offset)
 {
     enum { DOUBTED_LAG_MS = 3600000 };
     const struct log_cleaning_options *options = &fates->cleaning->options;
+    if (offset >= options->purge_limit) {
+        fates->cleaning->held_offset = offset + 1;
+        return RECORD_STAYS;
+    }
     /* A horizon is final, so a clock that may be far ahead leaves it to a later cleaning. */
     if (fates->horizon_ms < 0)
         return options->expiry_lag_ms > DOUBTED_LAG_MS ? RECORD_STAYS : RECORD_STAYS_FOR_NOW;
-    return options->now_ms - options->expiry_lag_ms >= fates->horizon_ms ? RECORD_GOES
-                                                                         : RECORD_STAYS;
+    if (options->now_ms - options->expiry_lag_ms < fates->horizon_ms)
+        return RECORD_STAYS;
+    fates->cleaning->purged_offset = offset + 1;
+    return RECORD_GOES;
 }
 
 static enum record_fate fate(const struct batch_filter *filter, const struct record *record)
@@ -45,7 +52,7 @@ static enum record_fate fate(const struct batch_filter *filter, const struct rec
     if (!slice_is_null(record->value))
         return RECORD_STAYS;
     /* Everything older of the key goes in this cleaning, before it comes here. */
-    return fate_by_horizon(fates);
+    return fate_by_horizon(fates, record->offset);
 }
 
 /* The end of a transaction of which nothing is left. */
@@ -53,7 +60,8 @@ static enum record_fate marker_fate(const struct batch_filter *filter, const str
 {
     struct control_record control;
     bool is_end = control_record_read(record, &control) == ERROR_NONE && control.is_transaction_end;
-    return is_end ? fate_by_horizon(container_of(filter, struct cleaning_fates, filter))
+    return is_end ? fate_by_horizon(container_of(filter, struct cleaning_fates, filter),
+                                    record->offset)
                   : RECORD_STAYS;
 }
 
@@ -61,13 +69,9 @@ static enum error records_filter(struct log_cleaning *cleaning, const struct bat
                                  struct batch_left *left)
 {
     bool dated = (header->attributes & BATCH_DELETE_HORIZON) != 0;
-    int64_t horizon_ms = 0;
-    if (__builtin_add_overflow(cleaning->options.now_ms, cleaning->config.delete_retention_ms,
-                               &horizon_ms))
-        horizon_ms = INT64_MAX;
     struct cleaning_fates fates = {
         .filter = {.fate = batch_is_control(header) ? marker_fate : fate,
-                   .delete_horizon_ms = horizon_ms},
+                   .delete_horizon_ms = cleaning->horizon_ms},
         .cleaning = cleaning,
         .horizon_ms = dated ? header->base_timestamp : TIMESTAMP_NONE,
     };

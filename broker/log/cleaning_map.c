@@ -71,7 +71,7 @@ static enum error batch_map(struct log_cleaning *cleaning, const struct batch_he
 static enum error map_end(struct log_cleaning *cleaning, int64_t offset)
 {
     batch_source_close(&cleaning->source);
-    if (offset <= cleaning->first_dirty_offset)
+    if (offset <= cleaning->first_dirty_offset && offset < cleaning->end_offset)
         return ERROR_TOO_LARGE; /* One batch has more keys than the map may hold. */
     cleaning->mapped_offset = offset;
     while (cleaning->clean_count > 0 &&

@@ -6,6 +6,7 @@
 #include "log/cleaning.h"
 #include "log/key_map.h"
 #include "log/producer_state.h"
+#include "log/purges.h"
 #include "log/segment.h"
 #include "log/transaction_index.h"
 #include "record/codec.h"
@@ -88,6 +89,11 @@ struct log_cleaning {
     uint64_t record_count; /* Of the dirty part: as many keys at most. */
     struct key_map map;
     int64_t mapped_offset; /* All keys below it are in the map. */
+
+    struct log_purges purges_before;
+    int64_t purged_offset; /* The end of the tombstones and markers that it has removed, */
+    int64_t held_offset;   /* and of those that it has kept for a replica. */
+    int64_t horizon_ms;    /* The others that have no horizon yet get this one. */
 
     uint32_t group_first;
     uint32_t group_count;

@@ -303,6 +303,7 @@ static enum error log_load(struct log *log, struct log_open_options *options,
         error = log_names_sync(log);
     if (error != ERROR_NONE)
         return error;
+    log_purges_load(log, memory->has_list ? &memory->list : NULL);
     indexes_settle(log);
     error = epochs_settle(log, recovery.epochs_known && !recovery.epochs_doubted,
                           recovery.epochs_changed, failure);

@@ -136,6 +136,7 @@ struct log {
     void *watcher;
     uint64_t era;
     struct log_resume resume;
+    struct log_purges purges;
     struct segment_list_file list_file;
     int32_t rewind_epoch;
     uint32_t rebuilt_count;

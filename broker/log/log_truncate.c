@@ -291,6 +291,7 @@ enum error log_reset(struct log *log, int64_t offset)
         error = log_empty_move(log, offset, text); /* Text positions never shrink. */
     if (error != ERROR_NONE)
         return reset_fail(log, text, error);
+    log->purges = (struct log_purges){0};
     producer_state_clear(&log->producers);
     log_ended_truncate(log, 0);
     committed_text_reset(&log->committed);

@@ -56,6 +56,7 @@ log_sources = files(
     'piece.c',
     'piece_cut.c',
     'properties.c',
+    'purges.c',
     'question.c',
     'producer_budget.c',
     'producer_snapshot.c',

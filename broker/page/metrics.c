@@ -65,6 +65,11 @@ static int64_t replica_lag(const struct picture_partition *partition)
     return partition->replica_lag < 0 ? NO_SAMPLE : partition->replica_lag;
 }
 
+static int64_t tombstones_held(const struct picture_partition *partition)
+{
+    return partition->holds_tombstones ? 1 : NO_SAMPLE;
+}
+
 static int64_t log_size(const struct picture_partition *partition)
 {
     return partition->has_replica && partition->size_bytes >= 0 ? partition->size_bytes : NO_SAMPLE;
@@ -94,6 +99,10 @@ static const struct partition_family partition_families[] = {
      under_replicated, false},
     {"topicfs_partition_replica_lag",
      "Records by which the slowest replica lags behind the leader.", replica_lag, false},
+    {"topicfs_partition_tombstones_held",
+     "1 while tombstones or transaction markers are kept for a replica that lacks them. Otherwise "
+     "the metric is absent.",
+     tombstones_held, false},
     {"kafka_log_log_size",
      "Bytes of this node's replica. After the node starts, the metric is absent until the "
      "replica's log is first used.",

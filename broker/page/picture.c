@@ -18,6 +18,7 @@
 #include "page/restriction.h"
 #include "page/shares.h"
 #include "page/stay.h"
+#include "partition/purge.h"
 
 #include <stdlib.h>
 
@@ -332,6 +333,7 @@ static struct picture_partition partition_seen(struct broker *broker,
     partition_glance(partition, &glance);
     partition_replica_each(partition, see_replica, &seen);
     seen.has_replica = true;
+    seen.holds_tombstones = partition_purge_holder(partition) >= 0;
     /* Pages must not take the numbers of a replica that is behind for those of the partition. */
     if (each_replica != NULL && !is_among(broker->node_id, agreed->isr, agreed->isr_count))
         return seen;

@@ -76,6 +76,7 @@ struct picture_partition {
     int64_t start_offset; /* These three: -1: not known. */
     int64_t high_watermark;
     int64_t size_bytes;
+    bool holds_tombstones; /* For a replica that is not in sync. */
     int64_t replica_lag; /* Records that the last of its replicas is behind; -1: this node does not
                             lead, or has not heard of one. */
     const struct picture_offset *foremost; /* The lagging offset that is closest to the end. */

@@ -97,12 +97,16 @@ static void choice_consider(struct cleaner_choice *choice, struct partition *par
     struct log_cleanable cleanable;
     if (!is_candidate(choice, partition))
         return;
+    purge_limit_refresh(partition);
     struct cleaner_gate *gate = table->cleaner.gate;
     int64_t limit = gate != NULL ? gate->limit(gate, partition) : INT64_MAX;
     /* What cannot be read now is looked at again after the next backoff. */
     if (log_cleanable_below(partition->log, limit, partition_cleaned_offset(partition),
-                            choice->expiry_ms, &table->cleaner.lookup, &cleanable) != ERROR_NONE ||
-        !log_cleanable_due(partition->log, &cleanable))
+                            choice->expiry_ms, &table->cleaner.lookup, &cleanable) != ERROR_NONE)
+        return;
+    if (!log_cleanable_due(partition->log, &cleanable) &&
+        !log_purging_due(partition->log, &cleanable, partition_purge_limit(partition),
+                         choice->expiry_ms))
         return;
     /* Beyond the limit a tombstone could be removed before the backup has it. */
     ASSERT(cleanable.end_offset <= limit);
@@ -166,7 +170,7 @@ static uint32_t piece_urgency(struct paced_job *job)
         return PACE_URGENT;
     double dirty = (double)cleaner->cleanable.dirty_bytes;
     double all = (double)cleaner->cleanable.clean_bytes + DIRTY_READS * dirty;
-    double by_load = PLAN_LEAD * (double)cleaner->appended_bytes / dirty;
+    double by_load = PLAN_LEAD * (double)cleaner->appended_bytes / (dirty > 0 ? dirty : all);
     double by_time =
         (double)(executor_monotonic_ms(table->options.executor) - cleaner->begun_ms) / PLAN_MS;
     return pace_by_lag((double)cleaner->bytes_read / all, by_load > by_time ? by_load : by_time);
@@ -195,6 +199,12 @@ static void piece_next(struct partition_table *table)
 
 static void cleaning_report(struct partition *partition, const struct log_cleaning_result *result)
 {
+    int32_t holder = partition_purge_holder(partition);
+    if (result->error == ERROR_NONE && holder >= 0)
+        partition_report(partition, REPORT_INFO, "tombstones_held",
+                         "offset=%lld replica=%d reason=\"tombstones and transaction markers stay "
+                         "until this replica has them, or is removed\"",
+                         (long long)partition_purge_limit(partition), (int)holder);
     if (result->error == ERROR_NONE)
         partition_report(
             partition, REPORT_INFO, "compacted", "offset=%lld bytes_before=%llu bytes_after=%llu",
@@ -244,6 +254,15 @@ static void step_end(struct partition_table *table, bool goes_on)
         cleaning_end(table);
 }
 
+/* Since the cleaning began, a new replica may have copied the values that it removes. */
+static enum error step_begin(struct log_loan *loan)
+{
+    if (loan->partition->role == PARTITION_LEADER)
+        log_cleaning_confirm(container_of(loan, struct cleaner, step)->cleaning,
+                             partition_purge_limit(loan->partition));
+    return ERROR_NONE;
+}
+
 static enum error step_run(struct log_loan *loan, struct log *log)
 {
     struct cleaner *cleaner = container_of(loan, struct cleaner, step);
@@ -265,7 +284,7 @@ static void step_done(struct log_loan *loan, struct partition *partition, enum e
 
 static void piece_done(struct work *work)
 {
-    static const struct log_loan_kind step = {.run = step_run, .done = step_done, .rewrites = true};
+    static const struct log_loan_kind step = {step_begin, step_run, step_done, .rewrites = true};
     struct cleaner *cleaner = container_of(work, struct cleaner, work);
     struct partition *partition = cleaner->partition;
     pacer_done(&partition->table->pacer, &cleaner->job);
@@ -287,6 +306,7 @@ static bool cleaning_begin(struct partition_table *table, const struct cleaner_c
         .piece_bytes = PIECE_BYTES,
         .now_ms = now_ms,
         .expiry_lag_ms = now_ms - choice->expiry_ms,
+        .purge_limit = partition_purge_limit(choice->partition),
     };
     if (log_cleaning_new(choice->partition->log, &choice->cleanable, &options,
                          &cleaner->cleaning) != ERROR_NONE)

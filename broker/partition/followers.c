@@ -129,6 +129,7 @@ int64_t partition_votes(const struct partition *partition)
 static void follower_forget(struct follower *follower, int64_t end_offset, int64_t now_ms)
 {
     follower->node_epoch = -1;
+    follower->is_covered = false;
     follower->end_offset = -1;
     follower->synced_offset = -1;
     follower->log_start_offset = -1;
@@ -147,7 +148,7 @@ bool followers_hold(const int32_t *nodes, uint32_t count, int32_t node_id)
     return false;
 }
 
-static struct follower *follower_find(struct followers *followers, int32_t node_id)
+struct follower *follower_find(struct followers *followers, int32_t node_id)
 {
     for (uint32_t i = 0; followers != NULL && i < followers->count; i++) {
         if (followers->each[i].node_id == node_id)
@@ -252,6 +253,21 @@ static void follower_mark(const struct partition *partition, struct follower *fo
     }
     if (vote >= end)
         follower->caught_up_ms = now_ms;
+}
+
+const struct follower *followers_slowest(const struct partition *partition, int64_t *ret_vote)
+{
+    const struct followers *followers = partition->followers;
+    const struct follower *slowest = NULL;
+    *ret_vote = INT64_MAX;
+    for (uint32_t i = 0; followers != NULL && i < followers->count; i++) {
+        const struct follower *follower = &followers->each[i];
+        if (!is_self(partition, follower) && vote_of(partition, follower) < *ret_vote) {
+            slowest = follower;
+            *ret_vote = vote_of(partition, follower);
+        }
+    }
+    return slowest;
 }
 
 bool partition_has_follower(const struct partition *partition, int32_t node_id)

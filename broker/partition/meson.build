@@ -58,6 +58,8 @@ partition_sources = files(
     'walk.c',
     'prefetch.c',
     'producer_expiry.c',
+    'purge.c',
+    'purge_copy.c',
     'queue.c',
 )
 partition_library = build_target('partition', partition_sources, dependencies: [base_dep, record_dep, log_dep],

@@ -324,6 +324,14 @@ static void replica_append_restart(struct partition_replica_append *append)
                        append->batches->facts[0].header.base_offset, truncation);
 }
 
+static void replica_append_judged(struct partition_replica_append *append, enum error error)
+{
+    if (error == ERROR_NONE)
+        executor_post(append->partition->table->options.executor, &append->task);
+    else
+        replica_append_go_on(append, error);
+}
+
 static void replica_append_begin(struct task *task)
 {
     struct partition_replica_append *append =
@@ -342,9 +350,13 @@ static void replica_append_begin(struct task *task)
     if (log_lookup_wait(&append->lookup, partition->table->options.executor, replica_append_opened))
         return;
     if (error == ERROR_NONE && any &&
-        starts_inside(partition->log, &append->batches->facts[0].header))
+        starts_inside(partition->log, &append->batches->facts[0].header)) {
         replica_append_restart(append);
-    else
+        return;
+    }
+    if (error == ERROR_NONE && any)
+        error = purge_admit(append, replica_append_judged);
+    if (error != ERROR_PENDING)
         replica_append_go_on(append, error);
 }
 

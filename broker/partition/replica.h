@@ -12,6 +12,7 @@
 #include "partition/journal/journal.h"
 #include "partition/mirrored.h"
 #include "partition/pacer.h"
+#include "partition/purge.h"
 #include "partition/refusals.h"
 #include "partition/rejoin.h"
 #include "partition/repair/repair.h"
@@ -30,6 +31,7 @@ struct follower {
     int32_t node_id;
     bool in_isr;        /* Of the committed ISR. */
     bool joining;       /* Of an ISR proposed since: counts from the moment it is sent. */
+    bool is_covered;    /* As in struct partition_purge, for a follower of an earlier release. */
     int64_t node_epoch; /* The registration that reported the rest; -1: none has, in this epoch. */
     int64_t end_offset; /* -1: nothing reported. */
     int64_t synced_offset;
@@ -166,6 +168,7 @@ struct partition {
     struct log_loan advance; /* Of the visible point and the start, where that blocks. */
     struct rewind_check rewind_check;
     struct partition_mirroring mirroring;
+    struct partition_purge purge;
     struct lent_log lent;
 
     /* Appends need these too. */
@@ -460,6 +463,9 @@ uint32_t partition_min_insync(const struct partition *partition);
 int64_t partition_own_vote(const struct partition *partition);
 
 bool followers_hold(const int32_t *nodes, uint32_t count, int32_t node_id);
+struct follower *follower_find(struct followers *followers, int32_t node_id);
+/* Of all other assigned replicas. Without one: NULL, and the vote INT64_MAX. */
+const struct follower *followers_slowest(const struct partition *partition, int64_t *ret_vote);
 
 /* Takes the replicas of an assignment that makes this node the leader, keeping what is known of
  * those that stay when it leads on in the same epoch. Out of memory: nothing changed. */

@@ -89,6 +89,8 @@ static bool takes_over(const struct partition *partition,
 
 static void take_fields(struct partition *partition, const struct partition_assignment *assignment)
 {
+    if (assignment->leader_epoch != partition->leader_epoch)
+        partition->purge = (struct partition_purge){0};
     partition->leader = assignment->leader;
     partition->leader_epoch = assignment->leader_epoch;
     partition->partition_epoch = assignment->partition_epoch;

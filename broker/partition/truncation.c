@@ -170,6 +170,27 @@ static void reset_done(struct log_loan *loan, struct partition *partition, enum 
     truncation_end(truncation_of(loan), error);
 }
 
+/* A cut may take the marker of an older transaction, which is then open too. */
+static enum error unwind_run(struct log_loan *loan, struct log *log)
+{
+    enum { CUTS_MAX = 16 };
+    struct log_producer open;
+    enum error error = ERROR_NONE;
+    for (int cuts = 0; error == ERROR_NONE && log_oldest_transaction(log, &open); cuts++) {
+        if (cuts == CUTS_MAX || open.current_transaction_start_offset <= log_local_start(log))
+            return reset_run(loan, log);
+        error = log_truncate(log, open.current_transaction_start_offset);
+    }
+    return error;
+}
+
+/* The records come back with other text positions, which open files must learn. */
+static void retreat_done(struct log_loan *loan, struct partition *partition, enum error error)
+{
+    partition->copies++;
+    reset_done(loan, partition, error);
+}
+
 static struct partition_adoption *adoption_of(struct partition_truncation *truncation)
 {
     return container_of(truncation, struct partition_adoption, truncation);
@@ -203,6 +224,8 @@ static const struct log_loan_kind recut = {cut_begin, cut_run, cut_done, .cuts =
 static const struct log_loan_kind reset = {reset_begin, reset_run, reset_done, .cuts = true};
 static const struct log_loan_kind restart = {NULL, reset_run, reset_done, .cuts = true};
 static const struct log_loan_kind forget = {NULL, reset_run, reset_done, .cuts = true};
+static const struct log_loan_kind unwind = {NULL, unwind_run, retreat_done, .cuts = true};
+static const struct log_loan_kind retreat = {NULL, reset_run, retreat_done, .cuts = true};
 
 /* ---- before it ---- */
 
@@ -395,6 +418,13 @@ void truncation_restart(struct partition *partition, int32_t leader_epoch, int64
 {
     truncation->offset = offset;
     truncation_begin(partition, leader_epoch, truncation, &restart);
+}
+
+void truncation_retreat(struct partition *partition, int32_t leader_epoch, int64_t offset,
+                        bool keeps_front, struct partition_truncation *truncation)
+{
+    truncation->offset = offset;
+    truncation_begin(partition, leader_epoch, truncation, keeps_front ? &unwind : &retreat);
 }
 
 void truncation_rewind(struct partition *partition, int64_t offset,

@@ -131,7 +131,8 @@ static void fetched_looked(struct fetched *fetched)
         fetched_announce(fetched);
 }
 
-/* A sync ended: a new vote. Or records were deleted here, too, or somebody looks at them. */
+/* A sync ended: a new vote. Or records were deleted here, too, or somebody looks at them, or the
+ * cleaner asks for its limit. */
 static void fetched_news(struct partition_news *news, unsigned kinds)
 {
     struct fetched *fetched = container_of(news, struct fetched, news);
@@ -141,7 +142,7 @@ static void fetched_news(struct partition_news *news, unsigned kinds)
     bool votes = (kinds & PARTITION_NEWS_SYNCED) != 0 &&
                  partition_config(fetched->partition)->durability == PARTITION_FSYNC;
     bool start = (kinds & PARTITION_NEWS_START) != 0;
-    if (!votes && !start)
+    if (!votes && !start && !partition_wants_purge_limit(fetched->partition))
         return;
     struct partition_position position;
     if (votes && partition_position(fetched->partition, &position) == ERROR_NONE) {

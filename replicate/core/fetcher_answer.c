@@ -260,6 +260,9 @@ static void part_begin(struct flight_part *part)
         return;
     }
     partition_copy_note(fetched->partition, &part->batches, part->high_watermark);
+    partition_purge_source_told(
+        fetched->partition, (struct purge_source){part->purged_offset, part->cleaned_offset,
+                                                  part->log_start_offset, part->high_watermark});
     part->flight->parts_left++;
     part->append = (struct partition_replica_append){.done = part_appended};
     partition_append_replica(fetched->partition, fetched->leader_epoch, &part->batches,
@@ -348,6 +351,8 @@ static void part_add(struct flight *flight, struct fetched *fetched,
         .high_watermark = answer->high_watermark,
         .log_start_offset = answer->log_start_offset,
         .expired_offset = answer->expired_offset,
+        .purged_offset = answer->purged_offset,
+        .cleaned_offset = answer->cleaned_offset,
     };
     if (early != NULL) {
         part->batches = early->batches;
@@ -395,6 +400,8 @@ static void answer_take(struct flight *flight, const struct uuid *topic_id,
         return;
     enum error error = answer->error_code == 0 ? ERROR_NONE : error_from_kafka(answer->error_code);
     bool acts = error != ERROR_NONE || answer->diverging_epoch >= 0;
+    if (!acts)
+        partition_purge_limit_told(fetched->partition, answer->purge_limit);
     if (acts && fetched->parts > 0) {
         ahead_give_up(fetched);
     } else if (error == ERROR_OFFSET_OUT_OF_RANGE) {

@@ -53,8 +53,9 @@ static void name(struct building *building, struct fetched *fetched,
     named->log_start_offset = position->log_start_offset;
     named->last_fetched_epoch = ahead ? fetched->ahead_epoch : position->last_epoch;
     named->high_watermark = position->high_watermark;
-    /* The leader's answer settles this, and an idle leader answers only if it has news. */
-    if (partition_may_have_stale_producers(fetched->partition, position->log_start_offset))
+    /* The leader's answer settles these, and an idle leader answers only if it has news. */
+    if (partition_may_have_stale_producers(fetched->partition, position->log_start_offset) ||
+        partition_wants_purge_limit(fetched->partition))
         named->high_watermark = -1;
     named->high_watermark_awaited =
         position->awaited || position->high_watermark < fetched->looked_offset;
@@ -186,6 +187,7 @@ static bool build(struct fetch_lane *lane, struct flight *flight)
     body->max_wait_ms = (int32_t)options->config.wait_max_ms;
     body->max_bytes = (int32_t)flight->bytes;
     body->producers_max = (int32_t)partition_producers_max();
+    body->checks_purges = fetcher->session_id == 0;
     body->lane = lane->number;
     body->sequence = fetcher_has_lanes(fetcher) ? (int64_t)flight->number : 0;
     return true;

@@ -14,6 +14,7 @@
 #include "base/partition_map.h"
 #include "base/rate_limit.h"
 #include "partition/copy_pace.h"
+#include "partition/purge.h"
 #include "partition/repair/peer_read.h"
 #include "partition/tiering.h"
 #include "record/codec.h"
@@ -83,6 +84,8 @@ struct flight_part {
     int64_t high_watermark;
     int64_t log_start_offset;
     int64_t expired_offset;
+    int64_t purged_offset;
+    int64_t cleaned_offset;
     struct partition_batches batches;
     enum error error;
     struct flight *flight;

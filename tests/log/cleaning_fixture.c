@@ -272,8 +272,11 @@ enum error keyed_clean(struct log *log, int64_t now_ms, uint64_t map_bytes, int6
 {
     struct log_cleanable cleanable;
     struct log_cleaning *cleaning;
-    struct log_cleaning_options options = {
-        .map_bytes = map_bytes, .buffer_bytes = 700, .piece_bytes = 1000, .now_ms = now_ms};
+    struct log_cleaning_options options = {.purge_limit = INT64_MAX,
+                                           .map_bytes = map_bytes,
+                                           .buffer_bytes = 700,
+                                           .piece_bytes = 1000,
+                                           .now_ms = now_ms};
     enum error error = log_cleanable(log, *cleaned_offset, now_ms, NULL, &cleanable);
     if (error == ERROR_NONE && cleanable.dirty_bytes == 0)
         return ERROR_NONE;

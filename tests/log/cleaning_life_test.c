@@ -24,6 +24,7 @@ static enum error clean_begin(struct life *life)
 {
     struct log_cleanable cleanable;
     struct log_cleaning_options options = {
+        .purge_limit = INT64_MAX,
         .map_bytes = 300 + random_below(&life->random, MAP_BYTES_MOST),
         .buffer_bytes = 100 + (uint32_t)random_below(&life->random, 2000),
         .piece_bytes = 100 + random_below(&life->random, 4000),

@@ -22,7 +22,7 @@ static void a_long_list_is_not_written_whole(void **state)
     list.seals[list.count++ - 1].size = 77;
     assert_int_equal(segment_list_write(fixture.storage, FIXTURE_DIRECTORY, &list, false, &file),
                      0);
-    assert_in_range(simulated_storage_counters(fixture.disk).bytes_written - written, 1, 250);
+    assert_in_range(simulated_storage_counters(fixture.disk).bytes_written - written, 1, 300);
     assert_int_equal(segment_list_read(fixture.storage, FIXTURE_DIRECTORY, &read, &file), 0);
     assert_int_equal(read.count, list.count);
     assert_memory_equal(read.seals, list.seals, list.count * sizeof *list.seals);

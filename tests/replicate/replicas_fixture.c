@@ -20,6 +20,7 @@ static void reported(struct partition_reporter *reporter, int level, const char 
     struct replica_node *node = container_of(reporter, struct replica_node, reporter);
     size_t used = strlen(node->reported);
     (void)detail;
+    node->cleanings += strcmp(event, "compacted") == 0;
     if (level <= REPORT_WARNING)
         (void)snprintf(node->reported + used, sizeof node->reported - used, "%s %s-%d;", event,
                        topic, (int)partition);
@@ -182,6 +183,7 @@ static void open_parts(struct replica_node *node)
         .replica_lag_time_max_ms = REPLICAS_LAG_MS,
         .retention_check_interval_ms = 300000,
         .checkpoint_interval_ms = 60000,
+        .cleaner = c->cleaner,
         .scrub_interval_ms = c->scrub_interval_ms,
     };
     assert_int_equal(partition_table_new(&table, &broker->partitions), ERROR_NONE);

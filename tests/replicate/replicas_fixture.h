@@ -30,11 +30,13 @@ struct replica_node {
     struct partition_quorum quorum;
     struct partition_reporter reporter;
     char reported[4000]; /* Warnings and errors: "replica_fetch_failed orders-0;" */
+    uint32_t cleanings;
     struct caller caller;
     struct list calls; /* Started by this node. */
     uint64_t calls_started;
     uint64_t lane_bytes[REPLICA_LANE_MAX + 1]; /* The size of its answers. */
     bool lacks_lanes;                          /* As a leader of an older release. */
+    bool ignores_purges;                       /* Its fetches and answers are those of 0.6.0. */
     bool fails_lanes;                          /* It cannot open any but lane 0. */
 };
 
@@ -55,7 +57,8 @@ struct replicas {
     uint64_t records_bytes;        /* Carried in answers. */
     uint32_t throttle_choices;
     uint32_t isr_changes;
-    uint32_t yields;           /* Places given up. */
+    uint32_t yields;                          /* Places given up. */
+    struct partition_cleaner_options cleaner; /* Of nodes started from now on. */
     int64_t scrub_interval_ms; /* Of nodes started from now on; 0: they read nothing again. */
 };
 

@@ -42,8 +42,6 @@ enum saved_kind { SAVED_NONE, SAVED_PLAIN, SAVED_TRANSACTIONAL, SAVED_COMMIT, SA
 struct saved_record {
     enum saved_kind kind;
     bool is_tombstone;
-    /* A replica came to this tombstone after delete.retention.ms, and may never have seen it. */
-    bool may_be_missed;
     bool is_covered; /* An object of the checkpoint answers for this offset. */
     int8_t group;    /* Of a copy, or of a copier's group offset; else -1. */
     int32_t leader_epoch;
@@ -51,7 +49,6 @@ struct saved_record {
     int64_t source_offset;
     int64_t producer_id;
     uint64_t key_hash, hash;
-    int64_t committed_ms; /* In the history: by the true wall clock. */
 };
 
 /* Records by offset. Zero-initialised is empty. */
@@ -72,10 +69,9 @@ struct history {
     /* A restore has left out the records below it. A log start may go back after an election. */
     int64_t restored_start;
     int64_t restored_end;
-    int64_t high_watermarks[CLUSTER_NODES];
 };
 
-enum { HISTORIES_MAX = 128, TOMBSTONE_MS = 500 };
+enum { HISTORIES_MAX = 128 };
 
 /* A restore may set a bit in the ids, to keep them apart from those of live producers. */
 static inline int64_t saved_producer_id(int64_t id)

@@ -85,7 +85,7 @@ static void topic_make(struct backups_client *maker, const char *name)
     if (name == names[0]) {
         config_add(topic, "cleanup.policy", "compact");
         config_add(topic, "min.cleanable.dirty.ratio", "0.01");
-        config_add(topic, "delete.retention.ms", "500"); /* TOMBSTONE_MS. */
+        config_add(topic, "delete.retention.ms", "500");
     } else {
         cluster_backups_tier(call, topic);
     }

@@ -134,8 +134,7 @@ static struct history *history_of(struct cluster_node *node, const struct partit
     return history;
 }
 
-static bool history_extend(struct backups *backups, struct history *history,
-                           struct partition *partition)
+static bool history_extend(struct history *history, struct partition *partition)
 {
     struct log_slice slice = {0};
     struct partition_offsets offsets;
@@ -152,8 +151,6 @@ static bool history_extend(struct backups *backups, struct history *history,
     int64_t before = history->end_offset;
     history->end_offset =
         saved_add(&history->log, history, slice_from(bytes, size), before, offsets.high_watermark);
-    for (int64_t offset = before; offset < history->end_offset; offset++)
-        saved_at(&history->log, offset)->committed_ms = backups_wall_ms(backups);
     free(bytes);
     log_slice_release(&slice);
     return history->end_offset > before;
@@ -167,17 +164,8 @@ static void partition_follow(void *context, struct partition *partition)
         strcmp(partition_topic(partition), "__transaction_state") == 0)
         return;
     struct history *history = history_of(node, partition);
-    int64_t *known = &history->high_watermarks[node->number];
-    for (int64_t offset = *known;
-         *known > 0 && offset < partition->high_watermark && offset < history->end_offset;
-         offset++) {
-        struct saved_record *record = saved_at(&history->log, offset);
-        if (record->is_tombstone && backups_wall_ms(backups) - record->committed_ms >= TOMBSTONE_MS)
-            record->may_be_missed = true;
-    }
-    *known = partition->high_watermark;
     while (history->end_offset < partition->high_watermark) {
-        if (!history_extend(backups, history, partition)) {
+        if (!history_extend(history, partition)) {
             backups->followed[node->number] = -1;
             return;
         }
@@ -246,18 +234,6 @@ static uint32_t state_of(struct saved_log *log, int64_t start_offset, int64_t en
     return count;
 }
 
-/* As in Kafka, a replica that lags for too long keeps a deleted key, and may lead later. */
-static void missed_tombstones_apply(struct history *history, struct saved_log *log,
-                                    int64_t end_offset)
-{
-    for (int64_t offset = 0; offset < end_offset; offset++) {
-        const struct saved_record *tombstone = saved_at(&history->log, offset);
-        for (int64_t at = 0; tombstone->may_be_missed && at < offset; at++)
-            if (saved_at(log, at)->key_hash == tombstone->key_hash)
-                saved_at(log, at)->kind = SAVED_NONE;
-    }
-}
-
 void history_check_log(struct backups *backups, struct history *history, struct saved_log *log,
                        int64_t start_offset, int64_t end_offset, const char *where)
 {
@@ -268,7 +244,6 @@ void history_check_log(struct backups *backups, struct history *history, struct 
     /* A restored log is compacted already, so a part of it has no state. */
     if (!history->is_compacted || end_offset < history->restored_end)
         return;
-    missed_tombstones_apply(history, log, end_offset);
     int64_t got[KEYS_MAX], known[KEYS_MAX];
     uint32_t got_count = state_of(log, start_offset, end_offset, got);
     uint32_t known_count = state_of(&history->log, start_offset, end_offset, known);

@@ -13,6 +13,7 @@
 #include "partition/copy_pace.h"
 #include "partition/prefetch.h"
 #include "partition/producer_expiry.h"
+#include "partition/purge.h"
 #include "partition/repair/peer_read.h"
 
 enum {
@@ -88,6 +89,30 @@ static bool fill_records(struct filling *filling, struct log_slice *slice,
     return true;
 }
 
+/* An earlier release is made to copy anew by telling it that the logs part at their start. */
+static void fill_purges(struct replica_entry *entry, struct log_slice *slice,
+                        struct partition_divergence *divergence,
+                        struct replica_fetch_response_replica_partition *answer)
+{
+    struct partition *partition = entry->partition;
+    if (partition_config(partition)->log.compact_enabled)
+        answer->purge_limit = partition_purge_limit(partition);
+    if (slice->size == 0)
+        return;
+    struct purge_source source = partition_purge_source(partition, entry->fetch_offset);
+    answer->purged_offset = source.purged_offset;
+    answer->cleaned_offset = source.cleaned_offset;
+    if (entry->session->checks_purges ||
+        !partition_follower_must_copy_anew(partition, entry->session->node_id,
+                                           entry->said.log_start_offset, entry->fetch_offset) ||
+        entry->last_fetched_epoch < 0)
+        return;
+    log_slice_release(slice);
+    *slice = (struct log_slice){0};
+    divergence->epoch = entry->last_fetched_epoch;
+    divergence->end_offset = source.log_start_offset;
+}
+
 /* False when out of memory. *ret_acts: the follower has to do something about it. */
 static bool fill(struct filling *filling, struct replica_entry *entry,
                  struct replica_fetch_response_replica_partition *answer, bool *ret_acts)
@@ -118,6 +143,8 @@ static bool fill(struct filling *filling, struct replica_entry *entry,
             entry->partition, entry->leader_epoch, entry->last_fetched_epoch, entry->fetch_offset,
             limit < 0 ? 0 : (size_t)limit, true, &entry->lookup, &slice, &offsets, &divergence);
     }
+    if (error == ERROR_NONE)
+        fill_purges(entry, &slice, &divergence, answer);
     answer->error_code = error_to_kafka(error);
     answer->high_watermark = offsets.high_watermark;
     answer->log_start_offset = offsets.log_start_offset;

@@ -41,6 +41,7 @@ void log_list_begin(struct log *log, bool retracts, struct log_list_change *ret_
                                 .era = log->era,
                                 .rewind_epoch = log->rewind_epoch,
                                 .expired_offset = log->expired_offset,
+                                .purges = log->purges,
                                 .start_offset = log_start_offset(log),
                                 .epochs_from = log_start_offset(log)};
     list.seals = memory_allocate_array(log->segment_count, sizeof *list.seals);

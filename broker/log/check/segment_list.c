@@ -23,6 +23,8 @@ enum {
     EXPIRED_AT = 80,
     HEADER_CRC_AT = 88,
     HEADER_BYTES = 92,
+    PURGES_CRC_AT = 36,
+    PURGES_BYTES = 40,
     FILE_BYTES_MAX = 256 << 20,
 };
 
@@ -38,10 +40,17 @@ static uint32_t seals_crc(const uint8_t *bytes, uint32_t count)
     return crc32c(0, bytes + HEADER_BYTES, (size_t)count * SEAL_BYTES);
 }
 
-static struct segment_list_file file_of(const uint8_t *bytes)
+static uint32_t purges_crc(const uint8_t *bytes)
+{
+    return crc32c(load_be32(bytes + HEADER_CRC_AT),
+                  bytes + seal_position(load_be32(bytes + COUNT_AT)), PURGES_CRC_AT);
+}
+
+static struct segment_list_file file_of(const uint8_t *bytes, bool has_purges)
 {
     uint32_t count = load_be32(bytes + COUNT_AT), front = count > 0 ? count - 1 : 0;
-    return (struct segment_list_file){true, load_be32(bytes + HEADER_CRC_AT), front,
+    return (struct segment_list_file){true, load_be32(bytes + HEADER_CRC_AT),
+                                      has_purges ? purges_crc(bytes) : 0, front,
                                       seals_crc(bytes, front)};
 }
 
@@ -59,6 +68,19 @@ bool seal_decode(const uint8_t *at, int64_t previous_base, struct seal *seal)
         seal->sums[i] = load_be32(at + SEAL_SUMS_AT + 4 * i);
     return seal->base_offset > previous_base && seal->next_offset >= seal->base_offset &&
            seal->size <= INT32_MAX;
+}
+
+static void purges_decode(const uint8_t *bytes, size_t size, struct segment_list *list)
+{
+    const uint8_t *at = bytes + seal_position(list->count);
+    list->has_purges = size - seal_position(list->count) >= PURGES_BYTES &&
+                       load_be32(at + PURGES_CRC_AT) == purges_crc(bytes);
+    if (list->has_purges)
+        list->purges = (struct log_purges){.purged_offset = (int64_t)load_be64(at),
+                                           .applied_offset = (int64_t)load_be64(at + 8),
+                                           .held_offset = (int64_t)load_be64(at + 16),
+                                           .due_ms = (int64_t)load_be64(at + 24),
+                                           .applied_epoch = (int32_t)load_be32(at + 32)};
 }
 
 static enum error list_decode(const uint8_t *bytes, size_t size, struct segment_list *ret_list)
@@ -89,6 +111,7 @@ static enum error list_decode(const uint8_t *bytes, size_t size, struct segment_
             return ERROR_MALFORMED;
         }
     }
+    purges_decode(bytes, size, &list);
     *ret_list = list;
     return ERROR_NONE;
 }
@@ -105,7 +128,7 @@ enum error segment_list_read(struct storage *storage, const char *directory,
         return error == ERROR_TOO_LARGE ? ERROR_MALFORMED : error;
     error = list_decode((const uint8_t *)text, size, ret_list);
     if (error == ERROR_NONE)
-        *ret_file = file_of((const uint8_t *)text);
+        *ret_file = file_of((const uint8_t *)text, ret_list->has_purges);
     memory_free(text);
     return error;
 }
@@ -160,6 +183,13 @@ static void list_encode(const struct segment_list *list, uint8_t *bytes)
     store_be32(bytes + SEALS_CRC_AT, seals_crc(bytes, list->count));
     store_be64(bytes + EXPIRED_AT, (uint64_t)list->expired_offset);
     store_be32(bytes + HEADER_CRC_AT, crc32c(0, bytes, HEADER_CRC_AT));
+    uint8_t *at = bytes + seal_position(list->count);
+    store_be64(at, (uint64_t)list->purges.purged_offset);
+    store_be64(at + 8, (uint64_t)list->purges.applied_offset);
+    store_be64(at + 16, (uint64_t)list->purges.held_offset);
+    store_be64(at + 24, (uint64_t)list->purges.due_ms);
+    store_be32(at + 32, (uint32_t)list->purges.applied_epoch);
+    store_be32(at + PURGES_CRC_AT, purges_crc(bytes));
 }
 
 /* Writes the header, and the bytes from `from` on. */
@@ -186,19 +216,20 @@ enum error segment_list_write(struct storage *storage, const char *directory,
                               struct segment_list_file *file)
 {
     enum { WHOLE_BYTES_MAX = 64 << 10 }; /* One write is not torn by a kill, and mends the file. */
-    size_t size = seal_position(list->count);
+    size_t size = seal_position(list->count) + PURGES_BYTES;
     uint8_t *bytes = memory_allocate_raw(size);
     if (bytes == NULL)
         return ERROR_OUT_OF_MEMORY;
     list_encode(list, bytes);
     enum error error = ERROR_NONE;
-    if (syncs || !file->is_known || file->header_crc != load_be32(bytes + HEADER_CRC_AT)) {
+    if (syncs || !file->is_known || file->header_crc != load_be32(bytes + HEADER_CRC_AT) ||
+        file->purges_crc != purges_crc(bytes)) {
         bool keeps_front = size > WHOLE_BYTES_MAX && file->is_known &&
                            file->front_count < list->count &&
                            file->front_crc == seals_crc(bytes, file->front_count);
         error = bytes_write(storage, directory, slice_from(bytes, size),
                             keeps_front ? seal_position(file->front_count) : 0, syncs);
-        *file = error == ERROR_NONE ? file_of(bytes) : (struct segment_list_file){0};
+        *file = error == ERROR_NONE ? file_of(bytes, true) : (struct segment_list_file){0};
     }
     memory_free(bytes);
     return error;

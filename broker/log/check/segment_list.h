@@ -5,6 +5,8 @@
  *           of the epochs' sum, uint32 that sum, last rewind, count, CRC-32C of the seals,
  *           int64 expired offset, uint32 CRC-32C of the header
  *   seal    int64 base offset, next offset, newest time, text, uint32 size, flags, seven sums
+ *   purges  int64 purged, applied and held offset, due time, int32 applied epoch, uint32 CRC-32C
+ *           that continues the header's. So they are void once 0.6.0 has changed the list.
  *
  * It is overwritten in place, so a shorter list needs no free block and no inode. A torn list
  * fails its checksum and counts as none. Only broker/log includes this. */
@@ -13,6 +15,7 @@
 
 #include "base/uuid.h"
 #include "log/file_name.h"
+#include "log/purges.h"
 
 #define SEGMENT_LIST_FILE_NAME "topicfs.segments"
 
@@ -64,12 +67,15 @@ struct segment_list {
     int32_t rewind_epoch;
     uint32_t count;
     struct seal *seals; /* Owned; by base offset. */
+    struct log_purges purges;
+    bool has_purges; /* Set by reading. */
 };
 
 /* What the file is known to hold, so that a roll writes only its header and its end. */
 struct segment_list_file {
     bool is_known;
     uint32_t header_crc;
+    uint32_t purges_crc;
     uint32_t front_count; /* The seals but for the last. */
     uint32_t front_crc;
 };
