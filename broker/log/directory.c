@@ -10,6 +10,7 @@
 #include "log/journal/journal.h"
 #include "log/partition_name.h"
 #include "log/properties.h"
+#include "log/set_aside.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -476,7 +477,7 @@ static void name_collect(void *context, const struct storage_entry *entry)
 {
     struct name_list *list = context;
     if (list->error != ERROR_NONE || !entry->is_directory ||
-        strcmp(entry->name, CHECKSUMS_FOLDER) == 0)
+        strcmp(entry->name, CHECKSUMS_FOLDER) == 0 || set_aside_is_former(entry->name))
         return;
     size_t length = strlen(entry->name) + 1;
     if (length >= LOG_DIRECTORY_NAME_BYTES)

@@ -297,6 +297,7 @@ enum error recover_hole_add(struct recover *recover, uint64_t end, int64_t end_o
         .largest_timestamp = is_sealed ? seal->largest_timestamp : segment->created_ms,
         .text_bytes = 1 + (segment_has_holes(segment) ? 0 : recover->lost_text),
         .position = (uint32_t)segment->size_bytes,
+        .is_in_transaction = log->producers.open_count > 0,
         .size = end > segment->size_bytes ? (uint32_t)(end - segment->size_bytes) : 1};
     if (log->producers.open_count > 0 && !(is_sealed && seal->sums[SEAL_ABORTED] == 0)) {
         hole.doubted = memory_allocate_array(log->producers.open_count, sizeof *hole.doubted);

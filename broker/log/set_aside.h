@@ -7,7 +7,17 @@
 
 #include "log/log.h"
 
+#include <string.h>
+
 #define SET_ASIDE_DIRECTORY "set-aside"
+
+/* Begins the name of a log that is kept until its replica is copied anew. No topic has a "+". */
+#define FORMER_LOG_PREFIX "topicfs.former+"
+
+static inline bool set_aside_is_former(const char *name)
+{
+    return strncmp(name, FORMER_LOG_PREFIX, strlen(FORMER_LOG_PREFIX)) == 0;
+}
 
 /* Restored batches have producer ids of a range that no node gives, and mirrors do not count. */
 #define ASIDE_PRODUCER_IDS (INT64_C(0x5A) << 56)

@@ -63,7 +63,9 @@ void directory_move_paths(const struct directory_move *move, char ret_from[MOVE_
     log_directory_name(move->topic, move->index, name);
     uuid_to_text(&move->unique, unique);
     (void)snprintf(ret_from, MOVE_PATH_BYTES, "%s", name);
-    if (move->kind == MOVE_TO_SET_ASIDE)
+    if (move->kind == MOVE_TO_FORMER)
+        (void)snprintf(ret_to, MOVE_PATH_BYTES, "%s", move->former_name);
+    else if (move->kind == MOVE_TO_SET_ASIDE)
         (void)snprintf(ret_to, MOVE_PATH_BYTES, SET_ASIDE_DIRECTORY "/%.200s.%s", name, unique);
     else
         (void)snprintf(ret_to, MOVE_PATH_BYTES, "%.200s.%s-%s", name, unique,
@@ -87,6 +89,11 @@ static void round_run(struct work *work)
         if (move->error == ERROR_NONE && move->is_journaled) {
             bool keeps = move->kind != MOVE_TO_DELETE;
             enum error error = journal_directory_leave(table->options.storage, from, keeps);
+            /* Files that cannot be synced must not keep their replica from being replaced. */
+            if (error != ERROR_NONE && move->kind == MOVE_TO_FORMER) {
+                keeps = false;
+                error = journal_directory_leave(table->options.storage, from, keeps);
+            }
             move->error = keeps ? error : ERROR_NONE;
         }
         if (move->error == ERROR_NONE)

@@ -29,6 +29,7 @@ struct opening {
     struct partition *partition; /* Counted. */
     struct checkpoint_wait wait;
     struct directory_move move;
+    char former_name[FORMER_NAME_BYTES];
     bool has_checkpointed;
     bool met_stranger; /* The directory was another topic's. */
     /* While `work` is under way the pool thread owns the rest. */
@@ -72,13 +73,8 @@ static void take_up(struct partition *partition, const struct opening *opening)
                          "disk lost it\" do=\"nothing, after a crash or a power cut\"",
                          (long long)log_end_offset(log),
                          (unsigned long long)log_tail_cut_bytes(log));
-    struct log_damage damage = log_damage(log);
-    if (damage.offset >= 0 && damage.offset != partition->damage.offset)
-        renewal_found(partition, &damage);
-    if (damage.offset >= 0 || opening->reopening != NULL) {
-        partition->damage = damage;
-        partition->repair.stage = DAMAGE_MEASURED;
-    }
+    if (log_damage(log).offset >= 0 || opening->reopening != NULL)
+        renewal_opened(partition);
     if (partition->role == PARTITION_OFFLINE) {
         condition_forgive(partition, LOG_REFUSED);
         partition_report(partition, REPORT_NOTICE, "partition_online", "lost=nothing");
@@ -330,6 +326,8 @@ static void aside_done(struct directory_move *move)
     }
     if (move->is_replaced)
         condition_step(partition, ON_LOG_MOVED);
+    if (move->kind == MOVE_TO_FORMER)
+        former_logs_review(partition->table);
     pins_release(partition);
     opening_prepare(opening);
 }
@@ -350,7 +348,9 @@ static void aside_begin(struct opening *opening)
                                             .done = aside_done};
     opening->move.is_replaced = partition->condition == REPLICA_DROPPED;
     if (opening->move.is_replaced)
-        opening->move.kind = partition->repair.keeps_copy ? MOVE_TO_SET_ASIDE : MOVE_TO_DELETE;
+        opening->move.kind = partition->repair.keeps_copy ? MOVE_TO_SET_ASIDE : MOVE_TO_FORMER;
+    former_log_name(partition, opening->former_name);
+    opening->move.former_name = opening->former_name;
     directory_move(table, &opening->move);
 }
 

@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A replica that cannot keep its promise gives up its place, and one whose records are damaged then
+/* A replica that cannot keep its promise gives up its place, and one that no patch can mend then
  * begins anew.
  *
  *   open, scrub, a read, a follower's word --> damage known --.
  *   a leader's disk fails ------------------------------------+--> REPLICA_YIELD
  *                                                                       | applied
  *                          another leads, if it led <-------------------+
- *                          damaged: the leader's log is checked (repair.c), then copied
+ *                          repair/repair.c mends the log, or has it copied
  *
- * Damage is remembered on disk before that is proposed, and a damaged log has no vote. The quorum
- * refuses where nobody else is up who has every committed record: then what is sound is served on,
- * and this is asked again. A crash at any moment finds the damage again, or no log. */
+ * Damage is remembered on disk before that is proposed. The quorum refuses where nobody else is up
+ * who has every committed record: then what is sound is served on, and this is asked again. A crash
+ * at any moment finds the damage again, or no log. */
 #include "partition/replica.h"
 
 #include "base/assertion.h"
 #include "base/report.h"
 #include "log/check/damage.h"
+#include "partition/check/found.h"
 #include "partition/cleaner.h"
 
 /* A leader whose disk failed, and who leads again, handed on to one no better off, or to one that
@@ -39,21 +40,48 @@ int64_t partition_damage(const struct partition *partition)
     return partition->damage.offset > start ? partition->damage.offset : start;
 }
 
+static void damage_note(struct partition *partition, const struct log_damage *damage)
+{
+    struct partition_repair *repair = &partition->repair;
+    const struct log *log = partition->log;
+    struct log_damage last = *damage;
+    for (struct log_damage next; (next = log_damage_from(log, last.end_offset)).offset >= 0;)
+        last = next;
+    bool is_new =
+        damage->offset != partition->damage.offset || last.end_offset > repair->damage_end;
+    partition->damage = *damage;
+    repair->damage_end = last.end_offset;
+    repair->stage = log_damage(log).offset == damage->offset ? DAMAGE_MEASURED : DAMAGE_FOUND;
+    if (damage->offset < 0 || log_epoch_at(log, last.end_offset - 1) < 0)
+        repair->place = DAMAGE_WITHOUT_EPOCH;
+    else
+        repair->place = last.end_offset < log_end_offset(log) ? DAMAGE_INSIDE : DAMAGE_AT_END;
+    repair->findings++;
+    repair->wants_measure = false;
+    if (is_new) {
+        repair->verdict = VERDICT_OPEN;
+        condition_step(partition, ON_NEW_DAMAGE);
+    }
+}
+
 void renewal_found(struct partition *partition, const struct log_damage *damage)
 {
-    partition->damage = *damage;
-    partition->repair.stage =
-        log_damage(partition->log).offset == damage->offset ? DAMAGE_MEASURED : DAMAGE_FOUND;
-    partition->repair.verdict = VERDICT_OPEN;
-    partition->repair.wants_measure = false;
-    condition_review(partition);
-    partition->repair.next_hole = 0;
+    damage_note(partition, damage);
     partition_report(partition, REPORT_ERROR, "log_damaged",
                      "offset=%lld segment=%lld position=%llu lost=\"nothing that another replica "
-                     "has\" do=\"check the disk; the partition is copied from a replica in sync; "
-                     "where there is none, see .health\"",
+                     "has\" do=\"check the disk; the records are fetched from another replica or "
+                     "the backup; where none has them, see .health\"",
                      (long long)damage->offset, (long long)damage->segment_base_offset,
                      (unsigned long long)damage->position);
+}
+
+void renewal_opened(struct partition *partition)
+{
+    struct log_damage damage = log_damage(partition->log);
+    if (damage.offset >= 0 && damage.offset != partition->damage.offset)
+        renewal_found(partition, &damage);
+    else
+        damage_note(partition, &damage);
 }
 
 /* A change that stopped half way has left files that only opening the log puts right. */
@@ -177,11 +205,12 @@ void renewal_measure(struct partition *partition, int64_t offset)
         inspect(partition, offset, SUSPECT_BYTES);
 }
 
-/* The holes of a sole replica may stay for long, so further damage must be found beside them. */
+/* Holes that no other replica fills may stay for long, so further damage must be found beside them.
+ */
 static void suspected(void *context, int64_t offset)
 {
     struct partition *partition = context;
-    if (partition->repair.is_replicated)
+    if (partition->repair.is_replicated && partition->condition != REPLICA_INCOMPLETE)
         partition_suspect(partition, offset, SUSPECT_BYTES);
     else
         renewal_measure(partition, offset);
@@ -207,10 +236,8 @@ void renewal_take_findings(struct partition *partition)
             "files=%u lost=nothing do=\"check the disk; the files were rebuilt from the records\"",
             rebuilt);
     /* Retention may have removed one hole of several. */
-    struct log_damage hole = log_damage(log);
-    if (hole.offset >= 0 && !partition_is_damaged(partition))
-        renewal_found(partition, &hole);
-    condition_review(partition);
+    if (!partition_is_damaged(partition))
+        renewal_opened(partition);
     int64_t offset = partition->inspecting ? -1 : log_suspicion_take(log);
     if (offset >= 0)
         suspected(partition, offset);
@@ -263,7 +290,7 @@ static void yield(struct partition *partition)
 {
     struct partition_quorum *quorum = partition->table->options.quorum;
     bool damaged = partition_is_damaged(partition);
-    bool is_lost = damaged || partition->condition == REPLICA_SPARE;
+    bool is_lost = damaged || condition_forfeits_place(partition);
     if ((damaged && !remember(partition)) ||
         quorum->yield(quorum, partition, !is_lost) != ERROR_NONE) {
         isr_retry_later(partition);
@@ -294,6 +321,12 @@ void renewal_log_drop(struct partition *partition)
     }
     log_discard(partition->log);
     partition->log = NULL;
+}
+
+void renewal_readers_detach(struct partition *partition)
+{
+    partition->copies++;
+    partition->text_shifts = (struct text_shifts){0};
 }
 
 /* False: the log is still in use, and the partition is considered again later. */
@@ -329,8 +362,9 @@ void renewal_begin_anew(struct partition *partition)
     partition->failure = LOG_WORKS;
     partition->queue.error = ERROR_NONE;
     partition->repair.unreadable_offset = -1;
-    partition->copies++;
-    partition->text_shifts = (struct text_shifts){0};
+    partition->repair.keeps_copy |= partition->repair.is_distrusted;
+    partition->repair.is_distrusted = false;
+    renewal_readers_detach(partition);
     partition->high_watermark = 0;
     partition->damage = (struct log_damage){.offset = -1};
     partition->leader_start = partition->advance_start = 0;
@@ -361,16 +395,13 @@ bool renewal_consider(struct partition *partition)
         repair_replace_soon(partition);
         return true;
     }
-    bool is_lost = partition_is_damaged(partition) || partition->condition == REPLICA_SPARE;
-    bool has_failed = partition->failure != LOG_WORKS,
-         is_unreadable = repair->unreadable_offset >= 0;
-    bool is_unfit =
-        leads ? partition_disk_fails(partition) || is_unreadable : has_failed && repair->is_in_isr;
-    if (!is_lost && !is_unfit && !has_failed && !is_unreadable)
+    bool fails = leads ? partition_disk_fails(partition) || repair->unreadable_offset >= 0
+                       : partition->failure != LOG_WORKS && repair->is_in_isr;
+    if (partition->condition == REPLICA_SOUND && !fails)
         return false;
     int64_t now_ms = executor_monotonic_ms(partition->table->options.executor);
-    bool yields = is_lost ? partition->condition != REPLICA_YIELDED
-                          : is_unfit && now_ms >= partition->yield_rests_ms;
+    bool yields =
+        condition_forfeits_place(partition) || (fails && now_ms >= partition->yield_rests_ms);
     if (yields && quorum->may_yield(quorum, partition)) {
         yield(partition);
         return true;
@@ -381,7 +412,7 @@ bool renewal_consider(struct partition *partition)
         repair_attempt(partition);
     /* A leader that cannot write, or may lack its end, adds nobody to the ISR. */
     return partition_disk_fails(partition) || partition->log == NULL ||
-           log_damage(partition->log).offset >= 0;
+           found_holes_block(partition);
 }
 
 void partition_yield_ended(struct partition *partition, enum error error)

@@ -5,6 +5,7 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "partition/check/found.h"
 #include "partition/producer_expiry.h"
 #include "partition/restoring.h"
 
@@ -90,7 +91,7 @@ enum error partition_check_replica(struct partition *partition, int32_t leader_e
     if (error == ERROR_NONE)
         error = offsets_without_making(partition, &offsets);
     /* It may lack its end: nobody is to cut records off after its example. */
-    if (error == ERROR_NONE && partition->log != NULL && log_damage(partition->log).offset >= 0)
+    if (error == ERROR_NONE && partition->log != NULL && found_holes_block(partition))
         error = ERROR_STORAGE;
     if (error != ERROR_NONE)
         return error;
@@ -105,7 +106,13 @@ enum error partition_check_replica(struct partition *partition, int32_t leader_e
         if (divergence.epoch == last_fetched_epoch && divergence.end_offset >= offset)
             divergence = (struct partition_divergence){.epoch = -1, .end_offset = -1};
     }
-    if (divergence.epoch < 0 && offset > offsets.log_end_offset)
+    bool is_beyond = divergence.epoch < 0 && offset > offsets.log_end_offset;
+    /* The follower may have the only copy of what a hole has taken. */
+    if (partition->log != NULL && log_damage(partition->log).offset >= 0 &&
+        (is_beyond ||
+         (divergence.epoch >= 0 && divergence.end_offset <= partition->repair.damage_end)))
+        return ERROR_STORAGE;
+    if (is_beyond)
         return ERROR_OFFSET_OUT_OF_RANGE;
     *ret_divergence = divergence;
     return ERROR_NONE;
@@ -407,8 +414,8 @@ enum error partition_replica_high_watermark(struct partition *partition, int32_t
 
 enum error partition_position(struct partition *partition, struct partition_position *ret_position)
 {
-    if (partition_log_is_stopped(partition) || partition->condition == REPLICA_SPARE ||
-        partition->condition == REPLICA_RELEASED)
+    if (partition_log_is_stopped(partition) ||
+        (!condition_votes(partition) && !partition_is_damaged(partition)))
         return ERROR_STORAGE; /* No vote of it counts any more. */
     if (partition->table->full)
         return ERROR_DISK_FULL; /* What it would be sent it could not store. */

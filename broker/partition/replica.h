@@ -97,16 +97,17 @@ struct lent_log {
 };
 
 /* A partition directory that gets another name: see directory_writer.c. */
-enum move_kind { MOVE_ASIDE, MOVE_TO_DELETE, MOVE_TO_SET_ASIDE };
+enum move_kind { MOVE_ASIDE, MOVE_TO_DELETE, MOVE_TO_SET_ASIDE, MOVE_TO_FORMER };
 enum { MOVE_PATH_BYTES = LOG_DIRECTORY_NAME_BYTES + 80, MOVE_BUCKETS = 256 };
 struct directory_move {
     struct list link;
     struct list name_link; /* In the writer's by_name. */
     enum move_kind kind;
     int32_t index;
-    const char *topic;  /* What the directory is named after; stays until `done`. */
-    struct uuid unique; /* Part of the new name. */
-    bool is_journaled;  /* The journal may have entries for it. */
+    const char *topic;       /* What the directory is named after; stays until `done`. */
+    struct uuid unique;      /* Part of the new name. */
+    const char *former_name; /* With MOVE_TO_FORMER; stays until `done`. */
+    bool is_journaled;       /* The journal may have entries for it. */
     bool is_replaced; /* A new log takes its name: the move needs the checkpoint, and is synced. */
     bool is_held;     /* Its files are still being written: directory_move_release follows. */
     enum error error; /* Result. */

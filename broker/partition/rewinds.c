@@ -138,6 +138,12 @@ static void check_done(struct log_loan *loan, struct partition *partition, enum 
     executor_post(partition->table->options.executor, &checking->truncation.task);
 }
 
+bool rewinds_may_be_missed(const struct partition *partition)
+{
+    const struct rewinds *noted = &partition->mirroring.rewinds;
+    return noted->count > 0 && noted->epochs[noted->count - 1] > partition->rewind_check.epoch;
+}
+
 enum error rewinds_check(struct partition *partition)
 {
     const struct rewinds *noted = &partition->mirroring.rewinds;

@@ -32,6 +32,10 @@ struct rewind_check {
  * comes at its end. PENDING, OUT_OF_MEMORY or NONE. */
 enum error rewinds_check(struct partition *partition);
 
+/* The log was not checked after the last rewind. Other records may then have its offsets and
+ * epochs. */
+bool rewinds_may_be_missed(const struct partition *partition);
+
 /* truncation.c: cuts the log at `offset` in any role. */
 void truncation_rewind(struct partition *partition, int64_t offset,
                        struct partition_truncation *truncation);

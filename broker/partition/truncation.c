@@ -348,6 +348,18 @@ static enum error log_await(struct partition_truncation *truncation)
     return error == ERROR_NONE ? partition_need_log(partition, &truncation->lookup) : error;
 }
 
+/* Damaged records cannot be set aside, and a patch for them may be under way. */
+static enum error damage_respect(const struct partition_truncation *truncation)
+{
+    struct partition *partition = truncation->partition;
+    if (truncation->kind == &recut || !partition_is_damaged(partition) ||
+        (truncation->kind != &adopt && truncation->offset >= partition->repair.damage_end))
+        return ERROR_NONE;
+    condition_step(partition, ON_MISFIT);
+    isr_retry_later(partition);
+    return ERROR_STORAGE;
+}
+
 /* From the top after every wait: the role is checked in the same stay in which the loan begins. */
 static void truncation_attempt(struct task *task)
 {
@@ -364,6 +376,8 @@ static void truncation_attempt(struct task *task)
     if (log_lookup_wait(&truncation->lookup, partition->table->options.executor,
                         truncation_looked_up))
         return;
+    if (error == ERROR_NONE)
+        error = damage_respect(truncation);
     if (error == ERROR_NONE)
         error = checkpoint_lower(partition, end);
     if (error == ERROR_NONE && truncation->kind != &adopt)

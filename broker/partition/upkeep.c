@@ -102,5 +102,6 @@ void upkeep_stop(struct partition_table *table)
     cleaner_stop(table);
     scrub_stop(table);
     patrol_stop(table);
+    former_logs_stop(table);
     preallocation_stop(table);
 }

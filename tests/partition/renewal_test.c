@@ -19,8 +19,8 @@ static struct peer_read *asked;
 static enum error peer_ask(struct partition_peers *peers, struct peer_read *read)
 {
     (void)peers;
-    if (read->question.fills_hole)
-        return ERROR_NETWORK;
+    if (read->question.fills_hole) /* No patch is possible. */
+        return ERROR_UNSUPPORTED_VERSION;
     assert_null(asked);
     asked = read;
     return ERROR_NONE;
@@ -33,8 +33,15 @@ static void leader_answers(struct partition_fixture *f, enum error error, int64_
     simulated_executor_run_for(f->events, 1000);
     struct peer_read *read = asked;
     assert_non_null(read);
+    struct partition *partition = read->partition;
     asked = NULL;
     read->done(read, error, &answer, SLICE_EMPTY);
+    simulated_executor_run_for(f->events, 1000);
+    if (error != ERROR_NONE && error != ERROR_UNSUPPORTED_VERSION)
+        return;
+    assert_false(partition_is_copied_anew(partition));
+    assert_true(f->quorum.yielding && !f->quorum.sound);
+    fixture_isr_ended(f, ERROR_NONE);
     simulated_executor_run_for(f->events, 1000);
 }
 
@@ -224,6 +231,7 @@ static void what_is_found_damaged_while_it_yields_is_told_before_it_goes(void **
     rot(f, partition);
 
     struct partition_assignment other = fixture_assignment(1, 6, 11, "12");
+    other.is_eligible = true;
     (void)fixture_take(f, &other);
     fixture_isr_ended(f, ERROR_NONE);
 
@@ -266,8 +274,6 @@ static void a_truncation_that_meets_damage_begins_anew(void **state)
     struct partition_divergence divergence = {.epoch = 5, .end_offset = RECORDS / 2};
     assert_int_equal(pair_truncate(f, partition, 6, divergence), ERROR_CORRUPT_MESSAGE);
     fixture_run(f);
-    assert_true(f->quorum.yielding && !f->quorum.sound);
-    fixture_isr_ended(f, ERROR_NONE);
     leader_answers(f, ERROR_NONE, RECORDS);
     assert_int_equal(settled_position(partition, &position), ERROR_NONE);
     assert_int_equal(position.end_offset, 0);

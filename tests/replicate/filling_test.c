@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The last replica in sync is damaged, and the others are behind it or compacted differently. */
+#include "log/log_state.h"
 #include "partition/repair/loss.h"
 #include "partition/repair/peer_read.h"
 #include "partition/repair/repairing.h"
@@ -28,10 +29,10 @@ static void put_done(struct partition_append *append)
     container_of(append, struct replicas_append, append)->done++;
 }
 
-static void put(struct replicas *c, int64_t key, struct slice value)
+static void put_as(struct replicas *c, struct batch_options options, int64_t key,
+                   struct slice value)
 {
     const uint8_t bytes[KEY_BYTES] = {(uint8_t)key};
-    struct batch_options options = batch_options_default();
     struct batch_builder builder;
     struct replicas_append one = {0};
     batch_builder_init(&builder, &options);
@@ -54,6 +55,11 @@ static void put(struct replicas *c, int64_t key, struct slice value)
         replicas_run_for(c, 1);
     assert_int_equal(one.append.error, ERROR_NONE);
     buffer_unref(one.batch);
+}
+
+static void put(struct replicas *c, int64_t key, struct slice value)
+{
+    put_as(c, batch_options_default(), key, value);
 }
 
 /* The key of each record is its offset. */
@@ -162,9 +168,16 @@ static void expect_refused(struct replicas *c, int32_t first, int32_t last, int 
                          ERROR_NONE);
     }
     followers_stop(c);
+    c->may_not_join[1] = c->may_not_join[2] = true;
     leader_loses(c, segment);
     assert_int_equal(partition_damage(replicas_at(c, 0, 0)), segment);
     assert_true(repair_is_exhausted(replicas_at(c, 0, 0)));
+
+    /* A whole replica takes over as soon as it is in sync, and is then copied. */
+    c->may_not_join[1] = false;
+    replicas_run_for(c, REPAIR_MS);
+    assert_int_equal(partition_damage(replicas_at(c, 0, 0)), -1);
+    assert_int_equal(has_record(c, 0, 5), has_record(c, 0, 25));
 }
 
 static void a_leader_that_forgot_its_compaction_takes_no_deleted_value(void **state)
@@ -243,7 +256,7 @@ static void expect_lost(struct replicas *c, int64_t offset, int64_t end, int64_t
         assert_int_equal(loss.offset, offset);
         assert_int_equal(loss.end_offset, end);
         assert_int_equal(loss.lost_offsets, count);
-        assert_true(repair_is_exhausted(replicas_at(c, 0, 0)));
+        assert_true(repair_is_exhausted(replicas_at(c, c->agreed[0].leader, 0)));
         leader_crashes(c);
     }
 }
@@ -362,7 +375,7 @@ static enum error read_hold(struct partition_peers *peers, struct peer_read *rea
     return ERROR_NONE;
 }
 
-static void a_hole_does_not_wait_for_checks_of_whole_logs(void **state)
+static void a_leader_does_not_wait_for_the_repairs_of_followers(void **state)
 {
     struct replicas *c = *state;
     struct slow_peers slow = {.peers.read = read_hold};
@@ -383,10 +396,90 @@ static void a_hole_does_not_wait_for_checks_of_whole_logs(void **state)
     bool fills = false;
     partition_table_peers(c->nodes[0].broker.partitions, NULL);
     for (int i = 0; i < slow.count; i++) {
-        fills |= slow.reads[i]->question.fills_hole;
+        fills |= partition_index(slow.reads[i]->partition) == CHECKED_LOGS;
         slow.reads[i]->done(slow.reads[i], ERROR_CLOSING, NULL, SLICE_EMPTY);
     }
     assert_true(fills && slow.count > 1);
+}
+
+static void marker_done(struct partition_marker *marker)
+{
+    assert_int_equal(marker->error, ERROR_NONE);
+}
+
+/* A transaction with one record at `offset`, and its marker in a later segment. */
+static void transact(struct replicas *c, int32_t sequence, int64_t offset, bool commits)
+{
+    struct batch_options options = batch_options_default();
+    struct partition_marker marker = {.producer_id = 7, .commits = commits, .done = marker_done};
+    options.producer_id = marker.producer_id;
+    options.producer_epoch = 0;
+    options.base_sequence = sequence;
+    options.is_transactional = true;
+    put_until(c, offset);
+    put_as(c, options, offset, slice_of("v"));
+    put_until(c, offset + 20);
+    partition_marker_write(replicas_at(c, 0, 0), &marker);
+    replicas_run_for(c, 1000);
+}
+
+static uint32_t aborts_at(struct replicas *c, int32_t node)
+{
+    struct log *log;
+    uint32_t count = 0;
+    assert_int_equal(settled_log(replicas_at(c, node, 0), &log), ERROR_NONE);
+    for (uint32_t i = 0; i < log->segment_count; i++)
+        count += log->segments[i]->aborted.count;
+    return count;
+}
+
+static void an_aborted_record_that_a_patch_brings_back_stays_aborted(void **state)
+{
+    struct replicas *c = *state;
+    begin(c, true, DAY_MS);
+    transact(c, 0, 5, false);
+    transact(c, 1, 30, true);
+    put_until(c, 70);
+    cleaner_run(c, 1);
+    assert_int_equal(aborts_at(c, 1), 0);
+    replicas_stop(c, 1, true, false);
+    c->records_bytes = 0;
+    start_without(c, 1, "orders-0/00000000000000000000.log");
+    replicas_run_for(c, REPAIR_MS);
+    assert_in_range(c->records_bytes, 1, 2 * SEGMENT_BYTES);
+    assert_true(has_record(c, 1, 5));
+    assert_int_equal(aborts_at(c, 1), 1);
+}
+
+/* The log starts inside its first batch. The power fails at each moment of the repair. */
+static void a_lost_directory_comes_back_in_segments_of_the_usual_size(void **state)
+{
+    struct replicas *c = *state;
+    struct log *log;
+    begin(c, false, 0);
+    replicas_append(c, 0, 0, 4, 100, -1, ERROR_NONE);
+    put_until(c, 25);
+    replicas_elect(c, 0, 0, "012");
+    put_until(c, 45);
+    c->may_not_join[1] = c->may_not_join[2] = true;
+    replicas_elect(c, 0, 0, "0");
+    for (int ms = 0; ms < 40; ms++) {
+        assert_int_equal(settled_log(replicas_at(c, 0, 0), &log), ERROR_NONE);
+        assert_int_equal(OUTSIDE(log_start_advance(log, 2)), ERROR_NONE);
+        replicas_stop(c, 0, true, false);
+        start_without(c, 0, "orders-0");
+        while (partition_damage(replicas_at(c, 0, 0)) < 0 ||
+               partition_leads_offline(replicas_at(c, 0, 0)))
+            replicas_run_exactly(c, 1);
+        replicas_run_exactly(c, ms);
+        leader_crashes(c);
+        assert_int_equal(partition_damage(replicas_at(c, 0, 0)), -1);
+        assert_int_equal(settled_log(replicas_at(c, 0, 0), &log), ERROR_NONE);
+        assert_int_equal(log->segment_count, 5);
+        assert_int_equal(log_start_offset(log), 2);
+        for (int64_t offset = 4; offset < 45; offset++)
+            assert_true(has_record(c, 0, offset));
+    }
 }
 
 #define FILLING_TEST(name) cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown)
@@ -406,7 +499,9 @@ int main(void)
         FILLING_TEST(a_lost_directory_takes_no_record_that_was_never_committed),
         FILLING_TEST(a_leader_without_a_known_end_asks_for_an_election),
         FILLING_TEST(the_loss_of_all_directories_can_be_accepted),
-        FILLING_TEST(a_hole_does_not_wait_for_checks_of_whole_logs),
+        FILLING_TEST(a_leader_does_not_wait_for_the_repairs_of_followers),
+        FILLING_TEST(an_aborted_record_that_a_patch_brings_back_stays_aborted),
+        FILLING_TEST(a_lost_directory_comes_back_in_segments_of_the_usual_size),
     };
     return cmocka_run_group_tests_name("filling", tests, NULL, NULL);
 }

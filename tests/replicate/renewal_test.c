@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Replicas whose records rot: found, replaced by a copy of what another has, and never believed
  * again, whatever crash comes between. */
+#include "log/set_aside.h"
+#include "partition/repair/loss.h"
+#include "partition/repair/peer_read.h"
 #include "partition/repair/repairing.h"
 #include "replicas_fixture.h"
 #include "sim/settled.h"
@@ -35,8 +38,8 @@ static void rot(struct replicas *c, int32_t node)
 
 static void count_aside(void *context, const struct storage_entry *entry)
 {
-    *(int *)context +=
-        strstr(entry->name, "orders-0.") != NULL || strcmp(entry->name, "set-aside") == 0;
+    *(int *)context += strstr(entry->name, "orders-0.") != NULL ||
+                       set_aside_is_former(entry->name) || strcmp(entry->name, "set-aside") == 0;
 }
 
 /* Old copies that a repair has left. */
@@ -68,12 +71,14 @@ static void expect_all_sound(struct replicas *c)
 }
 
 /* Nobody reads there: it is found because everything is read again. One line tells of it. */
-static void a_follower_that_rots_is_copied_anew(void **state)
+static void a_follower_that_rots_fetches_one_segment_at_most(void **state)
 {
     struct replicas *c = *state;
     make_records(c);
     rot(c, 1);
+    c->records_bytes = 0;
     replicas_run_for(c, 3 * ROUND_MS);
+    assert_in_range(c->records_bytes, 1, c->config.log.segment_bytes);
     assert_int_equal(c->yields, 1);
     expect_all_sound(c);
     assert_string_equal(c->nodes[1].reported, "log_damaged orders-0;");
@@ -112,7 +117,7 @@ static void a_leader_hears_of_its_damage_from_who_copies(void **state)
     c->nodes[2].broker.storage = simulated_storage_seam(c->nodes[2].disk);
     replicas_start(c, 2);
     replicas_run_for(c, 5000);
-    assert_int_equal(c->agreed[0].leader, 1);
+    assert_int_equal(c->yields, 0); /* Writes need both. */
     expect_all_sound(c);
     assert_string_equal(c->nodes[0].reported, "log_damaged orders-0;");
 }
@@ -198,7 +203,7 @@ static void rot_apart(struct replicas *c)
         simulated_storage_rot(c->nodes[i].disk, FIRST_SEGMENT, 2000 + 3000 * (uint64_t)i, 3);
 }
 
-/* Only one knows of its damage, and only it has the first batch. */
+/* One after the other learns of its damage. Only the first has the first batch. */
 static void replicas_that_are_damaged_in_different_places_lose_nothing(void **state)
 {
     struct replicas *c = *state;
@@ -210,7 +215,10 @@ static void replicas_that_are_damaged_in_different_places_lose_nothing(void **st
     rot_apart(c);
     simulated_storage_rot(c->nodes[0].disk, FIRST_SEGMENT, 200, 3);
     simulated_storage_rot(c->nodes[1].disk, FIRST_SEGMENT, 200, 3);
-    partition_suspect(replicas_at(c, 2, 0), 0, SIZE_MAX);
+    for (int32_t i = REPLICAS_NODES - 1; i >= 0; i--) {
+        partition_suspect(replicas_at(c, i, 0), 0, SIZE_MAX);
+        replicas_run_for(c, ROUND_MS);
+    }
     expect_all_sound(c);
     assert_int_equal(bytes_at(c, 0), bytes);
 }
@@ -360,12 +368,185 @@ static void an_offline_leader_returns_when_its_log_opens(void **state)
     assert_string_equal(c->nodes[0].reported, "partition_offline orders-0;");
 }
 
+static void a_follower_that_writes_need_keeps_voting(void **state)
+{
+    struct replicas *c = *state;
+    make_records(c);
+    replicas_stop(c, 2, true, false);
+    replicas_elect(c, 0, 0, "01");
+    struct partition_table *table = c->nodes[1].broker.partitions;
+    partition_table_peers(table, NULL); /* As a repair that takes long. */
+    rot(c, 1);
+    replicas_run_for(c, 3 * ROUND_MS);
+    assert_true(partition_damage(replicas_at(c, 1, 0)) > 0);
+    replicas_append(c, 0, 0, 1, 500, -1, ERROR_NONE);
+    replicas_stop(c, 1, false, true);
+    replicas_start(c, 1);
+    replicas_start(c, 2);
+    expect_all_sound(c);
+}
+
+static struct partition *accepting;
+
+static void accept_run(struct procedure *self)
+{
+    struct text why = {0};
+    assert_int_equal(loss_accept_await(self, accepting, loss_extent_of(accepting), &why),
+                     ERROR_NONE);
+}
+
+static void expect_writes(struct replicas *c, uint32_t isr_count)
+{
+    replicas_run_for(c, ROUND_MS);
+    uint32_t yields = c->yields;
+    replicas_run_for(c, 3 * REPLICAS_LAG_MS);
+    assert_int_equal(c->yields, yields);
+    assert_int_equal(c->agreed[0].isr_count, isr_count);
+    replicas_append(c, c->agreed[0].leader, 0, 1, 500, -1, ERROR_NONE);
+}
+
+/* Each node leads once, and has a record cut that only it has. The accepted loss copies no log. */
+static void expect_life_with_hole(struct replicas *c, int64_t offset)
+{
+    expect_writes(c, REPLICAS_NODES);
+    for (int32_t i = 0; i < REPLICAS_NODES; i++) {
+        replicas_elect(c, 0, i, "012");
+        expect_writes(c, REPLICAS_NODES);
+        assert_int_equal(read_at(c, i, offset), ERROR_CORRUPT_MESSAGE);
+        memset(c->cut, true, sizeof c->cut);
+        replicas_append(c, i, 0, 1, 400, 1, ERROR_NONE);
+        replicas_stop(c, i, false, true);
+        memset(c->cut, false, sizeof c->cut);
+        replicas_elect(c, 0, (i + 1) % 3, i == 0 ? "12" : i == 1 ? "02" : "01");
+        expect_writes(c, 2);
+        replicas_start(c, i);
+        expect_writes(c, REPLICAS_NODES);
+    }
+    struct procedure procedure = {0};
+    accepting = replicas_at(c, c->agreed[0].leader, 0);
+    c->records_bytes = 0;
+    procedure_start(&procedure, c->nodes[c->agreed[0].leader].broker.executor, accept_run, NULL);
+    expect_all_sound(c);
+    assert_in_range(c->records_bytes, 1, 2 * c->config.log.segment_bytes);
+}
+
+static void all_lose(struct replicas *c, int32_t count, const char *path)
+{
+    for (int32_t i = 0; i < REPLICAS_NODES; i++)
+        replicas_stop(c, i, true, false);
+    for (int32_t i = 0; i < count; i++) {
+        file_remove(c, i, path);
+        replicas_start(c, i);
+    }
+}
+
+static void writes_go_on_without_the_first_segment_of_all(void **state)
+{
+    make_records(*state);
+    all_lose(*state, REPLICAS_NODES, FIRST_SEGMENT);
+    expect_life_with_hole(*state, 0);
+}
+
+static void writes_go_on_without_the_last_segment_of_all(void **state)
+{
+    make_records(*state);
+    all_lose(*state, REPLICAS_NODES, "orders-0/00000000000000000051.log");
+    expect_life_with_hole(*state, 51);
+}
+
+static void writes_go_on_with_the_same_bad_batch_in_all(void **state)
+{
+    struct replicas *c = *state;
+    c->config.min_insync_replicas = 1;
+    make_records(c);
+    for (int32_t i = 0; i < REPLICAS_NODES; i++)
+        rot(c, i);
+    replicas_run_for(c, 3 * ROUND_MS);
+    expect_life_with_hole(c, 8);
+}
+
+static void writes_go_on_until_the_only_whole_replica_returns(void **state)
+{
+    struct replicas *c = *state;
+    make_records(c);
+    int64_t bytes = bytes_at(c, 0);
+    all_lose(c, 2, FIRST_SEGMENT);
+    replicas_elect(c, 0, 0, "0");
+    expect_writes(c, 2);
+    replicas_start(c, 2);
+    expect_all_sound(c);
+    assert_true(bytes_at(c, 0) > bytes);
+}
+
+/* Node 1 has dropped its log after a failed sync, and has not copied anything yet. */
+static void copy_begin(struct replicas *c)
+{
+    struct replicas_append last_append;
+    make_records(c);
+    fail_calls(c, 1, SIMULATED_SYNC, ".log");
+    replicas_append_start(c, 0, 0, &last_append, 1, 500, 0);
+    for (int ms = 0; !partition_is_copied_anew(replicas_at(c, 1, 0)); ms++) {
+        assert_true(ms < 60000);
+        replicas_run_for(c, 1);
+    }
+    buffer_unref(last_append.batch);
+    c->cut[0][1] = true;
+    simulated_storage_fail_end(c->nodes[1].disk);
+    replicas_run_for(c, ROUND_MS);
+    replicas_stop(c, 1, false, true);
+    replicas_start(c, 1);
+    replicas_run_for(c, ROUND_MS);
+    assert_int_equal(copies_aside(c, 1), 1);
+}
+
+static void a_former_log_stays_until_the_copy_is_in_sync(void **state)
+{
+    struct replicas *c = *state;
+    copy_begin(c);
+    c->agreed[0].doubted_epoch = c->agreed[0].leader_epoch + 1; /* But this leader lacks nothing. */
+    replicas_elect(c, 0, 2, "2");
+    c->cut[0][1] = false;
+    expect_all_sound(c);
+    assert_int_equal(copies_aside(c, 1), 0);
+}
+
+static void a_former_log_is_set_aside_if_the_unfinished_copy_leads(void **state)
+{
+    struct replicas *c = *state;
+    copy_begin(c);
+    replicas_stop(c, 0, false, true);
+    replicas_stop(c, 2, false, true);
+    c->agreed[0].doubted_epoch = c->agreed[0].leader_epoch + 1;
+    replicas_elect(c, 0, 1, "1");
+    replicas_run_for(c, ROUND_MS);
+    assert_non_null(strstr(c->nodes[1].reported, "records_set_aside orders-0;"));
+    assert_int_equal(copies_aside(c, 1), 1);
+}
+
+static void a_former_log_goes_when_the_disk_is_full(void **state)
+{
+    struct replicas *c = *state;
+    copy_begin(c);
+    partition_table_full(c->nodes[1].broker.partitions, true);
+    replicas_run_for(c, ROUND_MS);
+    assert_int_equal(copies_aside(c, 1), 0);
+}
+
+static void a_distrusted_leader_is_set_aside_and_copied_anew(void **state)
+{
+    struct replicas *c = *state;
+    make_records(c);
+    repair_distrust(replicas_at(c, 0, 0));
+    expect_all_sound(c);
+    assert_string_equal(c->nodes[0].reported, "records_set_aside orders-0;");
+}
+
 #define RENEWAL_TEST(name) cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        RENEWAL_TEST(a_follower_that_rots_is_copied_anew),
+        RENEWAL_TEST(a_follower_that_rots_fetches_one_segment_at_most),
         RENEWAL_TEST(a_leader_that_rots_gives_its_place),
         RENEWAL_TEST(a_leader_hears_of_its_damage_from_who_copies),
         RENEWAL_TEST(the_last_copy_is_kept),
@@ -378,6 +559,15 @@ int main(void)
         RENEWAL_TEST(a_deleted_file_is_found_long_before_the_next_scrub),
         RENEWAL_TEST(a_replica_whose_files_keep_failing_is_copied_anew),
         RENEWAL_TEST(an_offline_leader_returns_when_its_log_opens),
+        RENEWAL_TEST(a_follower_that_writes_need_keeps_voting),
+        RENEWAL_TEST(writes_go_on_without_the_first_segment_of_all),
+        RENEWAL_TEST(writes_go_on_without_the_last_segment_of_all),
+        RENEWAL_TEST(writes_go_on_with_the_same_bad_batch_in_all),
+        RENEWAL_TEST(writes_go_on_until_the_only_whole_replica_returns),
+        RENEWAL_TEST(a_former_log_stays_until_the_copy_is_in_sync),
+        RENEWAL_TEST(a_former_log_is_set_aside_if_the_unfinished_copy_leads),
+        RENEWAL_TEST(a_former_log_goes_when_the_disk_is_full),
+        RENEWAL_TEST(a_distrusted_leader_is_set_aside_and_copied_anew),
     };
     return cmocka_run_group_tests_name("renewal", tests, NULL, NULL);
 }

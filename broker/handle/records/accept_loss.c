@@ -44,8 +44,12 @@ bool accept_loss_has_doubt(const struct broker *broker, const struct partition *
         text_add(why, "its topic is being deleted");
         return true;
     }
-    if (place.leader != broker->node_id ||
-        catalog_partition_is_held_without(broker->catalog, &place, broker->node_id)) {
+    bool leads = place.leader == broker->node_id;
+    if (!leads && place.leader >= 0 && repair_is_incomplete(partition)) {
+        text_add(why, "the leader lacks these records too; read .health on node %d", place.leader);
+        return true;
+    }
+    if (!leads) {
         text_add(why, "it is copied from another replica when a sound one leads");
         return true;
     }
@@ -62,7 +66,9 @@ bool accept_loss_has_doubt(const struct broker *broker, const struct partition *
             return true;
         }
     }
-    if (place.replica_count == 1 || repair_is_exhausted(partition))
+    bool may_yield = !repair_is_incomplete(partition) &&
+                     catalog_partition_is_held_without(broker->catalog, &place, broker->node_id);
+    if (place.replica_count == 1 || (repair_is_exhausted(partition) && !may_yield))
         return false;
     if (repair_needs_election(partition))
         text_add(why, "the end of the lost log is not known, and another replica has records; "

@@ -77,6 +77,11 @@ struct log_patch {
      * touch. */
     struct log_missing missing[LOG_PATCH_MISSING_MAX];
     uint32_t missing_count;
+    /* The source has not compacted transactional batches that our compaction may have removed. */
+    bool may_have_aborted;
+    /* The log must equal its leader's. A loss that the leader has accepted may have taken earlier
+     * records of a transaction too, so behind an open one it is refused with CORRUPT_MESSAGE. */
+    bool follows;
 };
 
 /* Rewrites the holes of a closed log that lie within the patch, on stable storage (blocks). That

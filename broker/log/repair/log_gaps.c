@@ -31,6 +31,11 @@ int64_t log_patch_first(const struct log *log, const struct log_patch *patch, in
     return first;
 }
 
+bool log_batch_is_stand_in(const struct batch_header *header)
+{
+    return header->record_count == 0 && !batch_has_producer(header) && header->max_timestamp < 0;
+}
+
 static void gap_add(struct gap_search *search, int64_t offset, int64_t end)
 {
     search->is_found |=

@@ -14,6 +14,10 @@ int64_t log_hole_first(const struct log *log, int64_t from, int64_t to);
 /* The first lost offset from `from` on that the patch brings back; -1: none. */
 int64_t log_patch_first(const struct log *log, const struct log_patch *patch, int64_t from);
 
+/* Whether a patch has made this empty batch. Its offsets may span several batches of another log.
+ */
+bool log_batch_is_stand_in(const struct batch_header *header);
+
 /* A search for removed records with offsets from `from` up to `to`. */
 struct gap_search {
     int64_t from, to;

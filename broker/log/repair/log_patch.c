@@ -13,6 +13,8 @@
 #include "log/batch_check.h"
 #include "log/check/segment_check.h"
 #include "log/log_resume.h"
+#include "log/repair/hole_layout.h"
+#include "log/repair/log_gaps.h"
 #include "record/build.h"
 
 #include <inttypes.h>
@@ -24,6 +26,7 @@ struct patching {
     const struct log_patch *patch;
     struct segment *source; /* The patch's file; NULL: the loss is accepted. */
     uint64_t source_position;
+    int64_t stand_in_end; /* Behind the last stand-in that was read from the source. */
     struct storage_file *output;
     uint64_t size;
     uint8_t *buffer;
@@ -170,7 +173,9 @@ static enum error source_copy(struct patching *patching, struct batch_check *che
             header->base_offset >= patching->patch->end_offset)
             break;
         patching->source_position += header->size;
-        if (batch_last_offset(header) < hole->offset)
+        if (log_batch_is_stand_in(header))
+            patching->stand_in_end = batch_last_offset(header) + 1;
+        if (batch_last_offset(header) < hole->offset || log_batch_is_stand_in(header))
             continue;
         if (header->base_offset < *offset || batch_last_offset(header) >= hole->end_offset)
             return ERROR_CORRUPT_MESSAGE;
@@ -194,6 +199,9 @@ static enum error hole_fill(struct patching *patching, const struct segment_hole
         error = source_copy(patching, &check, hole, &offset);
         batch_check_done(&check);
     }
+    bool is_accepted = patching->source == NULL || patching->stand_in_end > hole->offset;
+    if (is_accepted && patching->patch->follows && hole->is_in_transaction)
+        return ERROR_CORRUPT_MESSAGE;
     return error == ERROR_NONE ? gap_fill(patching, offset, hole->end_offset) : error;
 }
 
@@ -332,6 +340,11 @@ static enum error segments_patch(struct patching *patching, struct failure *fail
         error = log_resume_drop(log, 0);
     if (error == ERROR_NONE && outdated < log->end_offset)
         error = log_snapshots_drop_above(log, outdated + 1);
+    /* Compaction takes a transaction out of the index of aborts with its last batch. A scan of the
+     * marker's segment puts it back. The list is synced before the first patched file is in place.
+     */
+    for (uint32_t i = 0; patching->patch->may_have_aborted && i < log->segment_count; i++)
+        log->segments[i]->distrusted |= log->segments[i]->place.base_offset > outdated;
     for (uint32_t i = 0; error == ERROR_NONE && i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];
         int64_t base = segment->place.base_offset;
@@ -394,6 +407,26 @@ static enum error source_take(struct patching *patching, struct storage_file *fi
     return storage_size(file, &patching->source->size_bytes);
 }
 
+/* Gives the log the segments and the leader epochs that the source's batches need. */
+static enum error log_prepare(struct patching *patching, const struct log_open_options *options,
+                              struct failure *failure)
+{
+    const struct log_patch *patch = patching->patch;
+    bool has_changed;
+    enum error error = hole_layout_fit(patching->log, patching->source, &has_changed);
+    if (error == ERROR_NONE && has_changed) {
+        log_discard(patching->log);
+        patching->log = NULL;
+        patching->source->place.directory = options->directory;
+        error = log_open(options, &patching->log, failure);
+    }
+    /* A hole may remain, also after a crash between two segments. */
+    if (error == ERROR_NONE && (patch->missing_count > 0 || patching->log->segment_count > 1) &&
+        log_epoch_at(patching->log, patch->end_offset - 1) < 0)
+        error = epochs_learn(patching, options->leader_epoch);
+    return error;
+}
+
 enum error log_patch(const struct log_open_options *options, const struct log_patch *patch,
                      struct failure *failure)
 {
@@ -416,9 +449,8 @@ enum error log_patch(const struct log_open_options *options, const struct log_pa
     patching.buffer = memory_allocate_raw(COPY_BYTES);
     if (patching.buffer == NULL)
         error = ERROR_OUT_OF_MEMORY;
-    if (error == ERROR_NONE && patching.source != NULL && patch->missing_count > 0 &&
-        log_epoch_at(patching.log, patch->end_offset - 1) < 0)
-        error = epochs_learn(&patching, options->leader_epoch);
+    if (error == ERROR_NONE && patching.source != NULL)
+        error = log_prepare(&patching, options, failure);
     if (error == ERROR_NONE)
         error = segments_patch(&patching, failure);
     memory_free(patching.buffer);

@@ -28,6 +28,7 @@ struct segment_hole {
     /* Owned: the transactions whose abort marker it may have taken. */
     struct open_transaction *doubted;
     uint32_t doubted_count;
+    bool is_in_transaction; /* One is open where the hole begins, doubted or not. */
 };
 
 /* Look-ups on other threads borrow it, so a hole never changes after the opening. */

@@ -13,16 +13,29 @@ static int64_t found_end(const struct partition *partition)
     return partition->found_end < end ? partition->found_end : end;
 }
 
+bool found_holes_block(const struct partition *partition)
+{
+    return log_damage(partition->log).offset >= 0 && !condition_bridges_holes(partition);
+}
+
+/* Whether the high watermark can pass the first hole of a replicated log. */
+static bool holes_are_passed(const struct partition *partition)
+{
+    return condition_bridges_holes(partition) && partition->role == PARTITION_LEADER &&
+           partition_isr_size(partition) >= partition_min_insync(partition);
+}
+
 bool found_damage_is_tolerated(const struct partition *partition)
 {
-    return partition->role == PARTITION_LEADER && partition_isr_size(partition) == 1;
+    return !found_holes_block(partition) ||
+           (partition->role == PARTITION_LEADER && partition_isr_size(partition) == 1);
 }
 
 bool found_records_are_known(const struct partition *partition)
 {
     int64_t found = found_end(partition), damaged = log_damage(partition->log).offset;
     bool is_sole = partition->role == PARTITION_LEADER && partition->followers == NULL;
-    if (!is_sole && damaged >= 0 && damaged < found)
+    if (!is_sole && damaged >= 0 && damaged < found && !holes_are_passed(partition))
         found = damaged; /* Its vote ends there. */
     if (partition->high_watermark >= found || partition_log_is_stopped(partition))
         return true;
@@ -39,7 +52,7 @@ static bool ends_at_damage(const struct partition *partition)
 {
     return partition->role == PARTITION_LEADER && partition->followers != NULL &&
            partition->high_watermark < found_end(partition) &&
-           log_damage(partition->log).offset >= 0;
+           log_damage(partition->log).offset >= 0 && !holes_are_passed(partition);
 }
 
 enum error partition_end_error(const struct partition *partition, enum log_view view)

@@ -31,7 +31,11 @@ uint32_t partition_copies(const struct partition *partition);
  * so that a reader who stops at an offset meets the error too. */
 int64_t partition_committed_end(const struct partition *partition);
 
-/* A leader that is alone in its ISR takes and commits records behind its holes. */
+/* Whether the replica takes and commits records behind its holes. A leader that is alone in its ISR
+ * always does. */
 bool found_damage_is_tolerated(const struct partition *partition);
+
+/* The open log has holes behind which its replicas cannot go on together. */
+bool found_holes_block(const struct partition *partition);
 
 #endif

@@ -9,10 +9,11 @@ struct partition;
 
 enum replica_condition {
     REPLICA_SOUND = 1,
-    REPLICA_FAILING, /* The disk refuses to open, read, write or sync the log. */
-    REPLICA_DAMAGED, /* Records are missing or changed. */
-    REPLICA_YIELDED, /* The quorum knows that. */
+    REPLICA_FAILING,    /* The disk refuses to open, read, write or sync the log. */
+    REPLICA_DAMAGED,    /* Records are missing or changed, and the sources are asked for them. */
+    REPLICA_INCOMPLETE, /* The sources lack them too. The replica works on with its holes. */
     /* The steps of a whole copy. */
+    REPLICA_UNFIT,    /* No patch can mend this log. */
     REPLICA_SPARE,    /* The leader's log has proved whole. */
     REPLICA_RELEASED, /* The quorum no longer counts on this log. */
     REPLICA_DROPPED,  /* The log is closed, and its directory is being moved away. */
@@ -25,7 +26,11 @@ enum replica_event {
     ON_NO_FINDING,
     ON_FAILURE,
     ON_DAMAGE,
+    ON_DISTRUST,
 
+    ON_NEW_DAMAGE,
+    ON_SOURCES_LACK,
+    ON_MISFIT, /* Another replica has the records, but they cannot be patched in. */
     ON_LEADER_CHECKED,
     ON_CHECK_VOID, /* The leader has changed, or no replica can take this one's place. */
     ON_YIELDED,
@@ -62,6 +67,12 @@ bool partition_disk_fails(const struct partition *partition);
 
 /* Whether the replica may take a leader's records, and acknowledge them. */
 bool condition_votes(const struct partition *partition);
+
+/* Whether the log can be compared with others and continued, in spite of its damage. */
+bool condition_bridges_holes(const struct partition *partition);
+
+/* Whether the quorum must be told that it cannot count on this log. */
+bool condition_forfeits_place(const struct partition *partition);
 
 /* Asserts that the condition fits the rest of the replica. */
 void condition_check(const struct partition *partition);

@@ -7,8 +7,6 @@
 #include "partition/repair/reopening.h"
 #include "partition/replica.h"
 
-enum { BUSY_PAUSE_MS = 20 };
-
 static void extent_add(struct loss_extent *loss, int64_t offset, int64_t end_offset)
 {
     bool is_first = loss->count == 0;
@@ -60,7 +58,6 @@ struct loss_extent loss_extent_of(const struct partition *partition)
 
 struct emptying {
     struct partition_reopening reopening;
-    struct procedure *waiter;
     struct log_patch patch;
 };
 
@@ -74,33 +71,13 @@ static enum error holes_empty(struct partition_reopening *reopening,
     return log_patch(options, patch, failure);
 }
 
-static void reopened(struct partition_reopening *reopening)
-{
-    procedure_resume(container_of(reopening, struct emptying, reopening)->waiter);
-}
-
-static enum error reopen_await(struct procedure *self, struct partition *partition,
-                               struct emptying *emptying)
-{
-    emptying->waiter = self;
-    emptying->reopening.done = reopened;
-    while (procedure_error(self) == ERROR_NONE) {
-        if (partition_reopen(partition, &emptying->reopening)) {
-            (void)operation_await(self, NULL, NULL); /* A cancel does not undo it. */
-            return emptying->reopening.error;
-        }
-        (void)pause_await(self, BUSY_PAUSE_MS);
-    }
-    return procedure_error(self);
-}
-
 enum error loss_measure_await(struct procedure *self, struct partition *partition)
 {
-    struct emptying emptying = {0};
+    struct partition_reopening reopening = {0};
     if (!partition_is_damaged(partition) || partition->role == PARTITION_OFFLINE ||
         partition->repair.stage == DAMAGE_MEASURED)
         return ERROR_NONE;
-    return reopen_await(self, partition, &emptying);
+    return reopening_await(self, partition, &reopening);
 }
 
 enum error loss_accept_await(struct procedure *self, struct partition *partition,
@@ -108,7 +85,7 @@ enum error loss_accept_await(struct procedure *self, struct partition *partition
 {
     struct emptying emptying = {.reopening.change = holes_empty,
                                 .patch = {.offset = loss.offset, .end_offset = loss.end_offset}};
-    enum error error = reopen_await(self, partition, &emptying);
+    enum error error = reopening_await(self, partition, &emptying.reopening);
     if (error != ERROR_NONE) {
         if (emptying.reopening.failure.code != ERROR_NONE)
             text_add(why, "%s: %s", emptying.reopening.failure.where, error_text(error));

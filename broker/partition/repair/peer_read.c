@@ -11,6 +11,13 @@ enum { READ_BYTES = 1 << 20 };
 void partition_table_peers(struct partition_table *table, struct partition_peers *peers)
 {
     table->repairs.peers = peers;
+    if (peers != NULL) /* The table has all its replicas by now. */
+        former_logs_review(table);
+}
+
+void partition_table_backup(struct partition_table *table, struct partition_peers *backup)
+{
+    table->repairs.backup = backup;
 }
 
 struct compaction_reach partition_compaction_reach(struct partition *partition,
@@ -32,20 +39,14 @@ struct compaction_reach partition_compaction_reach(struct partition *partition,
     return reach;
 }
 
-/* After a mirror's rewind, other records have the same offsets and epochs. */
-static bool may_have_missed_rewind(const struct partition *partition)
-{
-    const struct rewinds *noted = &partition->mirroring.rewinds;
-    return noted->count > 0 && noted->epochs[noted->count - 1] > partition->rewind_check.epoch;
-}
-
 static enum error refusal_of(const struct partition *partition, bool fills_hole)
 {
-    if (partition_log_is_stopped(partition) || partition->role == PARTITION_OFFLINE)
+    if (partition_log_is_stopped(partition) || partition->repair.is_distrusted ||
+        partition->role == PARTITION_OFFLINE)
         return ERROR_STORAGE;
     if (fills_hole)
-        return partition->log != NULL && may_have_missed_rewind(partition) ? ERROR_STORAGE
-                                                                           : ERROR_NONE;
+        return partition->log != NULL && rewinds_may_be_missed(partition) ? ERROR_STORAGE
+                                                                          : ERROR_NONE;
     if (partition->role != PARTITION_LEADER || partition->awaits_pieces)
         return ERROR_NOT_LEADER_OR_FOLLOWER;
     return partition_is_damaged(partition) || partition->inspecting ||

@@ -40,6 +40,8 @@ enum error partition_peer_answer(struct partition *partition, const struct peer_
 struct compaction_reach partition_compaction_reach(struct partition *partition,
                                                    struct log_lookup *lookup);
 
+enum { PEER_BACKUP = -2 }; /* In place of a node's id. */
+
 struct peer_read {
     struct partition *partition;
     int32_t node_id;
@@ -58,5 +60,8 @@ struct partition_peers {
 
 /* NULL: no node can be asked. */
 void partition_table_peers(struct partition_table *table, struct partition_peers *peers);
+
+/* A leader asks the backup after the other replicas. NULL: there is none. */
+void partition_table_backup(struct partition_table *table, struct partition_peers *backup);
 
 #endif

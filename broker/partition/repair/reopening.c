@@ -4,34 +4,20 @@
  *   WAITS for the cleaner --> DRAINS writes and syncs --> a loan stores the damage --> OPENS */
 #include "partition/repair/reopening.h"
 
+#include "base/assertion.h"
 #include "partition/cleaner.h"
 #include "partition/replica.h"
 
 enum { POLL_MS = 5 };
 
-static void step_after(struct partition_reopening *reopening, int64_t ms)
-{
-    executor_timer_start(reopening->partition->table->options.executor, &reopening->timer, ms);
-}
-
-static void finish(struct timer *timer)
-{
-    struct partition_reopening *reopening = container_of(timer, struct partition_reopening, timer);
-    struct partition *partition = reopening->partition;
-    reopening->done(reopening); /* It may free `reopening`. */
-    isr_consider(partition);
-    partition->table->works_under_way--;
-    partition_unref(partition);
-}
-
 void reopening_end(struct partition *partition, enum error error)
 {
     struct partition_reopening *reopening = partition->repair.reopening;
+    ASSERT(reopening->step == REOPENING_OPENS);
     partition->repair.reopening = NULL;
     if (reopening->error == ERROR_NONE)
         reopening->error = error;
-    reopening->timer.fire = finish;
-    step_after(reopening, 0);
+    procedure_resume(reopening->waiter);
 }
 
 bool reopening_holds(const struct partition *partition)
@@ -62,14 +48,12 @@ static void remember_done(struct log_loan *loan, struct partition *partition, en
     if (partition->log != NULL)
         (void)renewal_check_log(partition, error, "sync_failed");
     reopening->error = error;
-    reopening->step = REOPENING_SYNCED;
-    step_after(reopening, 0);
+    procedure_resume(reopening->waiter);
 }
 
 /* PENDING: try again later. */
-static enum error drain(struct partition_reopening *reopening)
+static enum error drain(struct partition *partition, struct partition_reopening *reopening)
 {
-    struct partition *partition = reopening->partition;
     if (partition->deleted)
         return ERROR_UNKNOWN_TOPIC_OR_PARTITION;
     if (partition->table->closing)
@@ -91,60 +75,68 @@ static enum error drain(struct partition_reopening *reopening)
     return renewal_log_is_used(partition) ? ERROR_PENDING : ERROR_NONE;
 }
 
-static enum error close_and_open(struct partition_reopening *reopening)
+static enum error drain_await(struct partition *partition, struct partition_reopening *reopening)
 {
-    struct partition *partition = reopening->partition;
-    enum error error = partition_note_checkpoint(partition);
+    enum error error;
+    while ((error = drain(partition, reopening)) == ERROR_PENDING)
+        (void)pause_await(reopening->waiter, POLL_MS);
+    return error;
+}
+
+/* PENDING: the log is being opened. */
+static enum error close_await(struct partition *partition, struct partition_reopening *reopening)
+{
+    static const struct log_loan_kind remember = {
+        .run = remember_run, .done = remember_done, .rewrites = true};
+    enum error error = drain_await(partition, reopening);
+    if (error == ERROR_NONE && partition->log != NULL) {
+        if (!partition_is_damaged(partition))
+            return ERROR_NONE;
+        reopening->damage = partition->damage;
+        loan_now(partition, &reopening->loan, &remember);
+        (void)operation_await(reopening->waiter, NULL, NULL);
+        error = drain_await(partition, reopening);
+    }
+    if (error == ERROR_NONE)
+        error = partition_note_checkpoint(partition);
     if (error != ERROR_NONE)
         return error;
-    if (reopening->step == REOPENING_SYNCED) {
+    if (partition->log != NULL) {
         reopening->end_offset = log_end_offset(partition->log);
         pins_release(partition);
     }
     renewal_log_drop(partition);
+    if (partition->role == PARTITION_FOLLOWER)
+        renewal_readers_detach(partition);
     reopening->step = REOPENING_OPENS;
     return opening_begin(partition);
 }
 
-static void step(struct timer *timer)
+enum error reopening_await(struct procedure *self, struct partition *partition,
+                           struct partition_reopening *reopening)
 {
-    static const struct log_loan_kind remember = {
-        .run = remember_run, .done = remember_done, .rewrites = true};
-    struct partition_reopening *reopening = container_of(timer, struct partition_reopening, timer);
-    struct partition *partition = reopening->partition;
-    enum error error = drain(reopening);
-    if (error == ERROR_PENDING) {
-        step_after(reopening, POLL_MS);
-        return;
-    }
-    if (error == ERROR_NONE && partition->log != NULL && reopening->step == REOPENING_DRAINS) {
-        reopening->damage = partition->damage;
-        if (partition_is_damaged(partition)) {
-            loan_now(partition, &reopening->loan, &remember);
-            return;
-        }
-    } else if (error == ERROR_NONE && (error = close_and_open(reopening)) == ERROR_PENDING) {
-        return;
-    }
-    reopening_end(partition, error);
-    if (queue_is_busy(partition))
-        return;
-    if (partition->log == NULL)
-        queue_refuse(partition, error);
-    partition_resume(partition);
-}
-
-bool partition_reopen(struct partition *partition, struct partition_reopening *reopening)
-{
-    if (partition->repair.reopening != NULL)
-        return false;
-    *reopening = (struct partition_reopening){.change = reopening->change,
-                                              .done = reopening->done,
-                                              .partition = partition_ref(partition),
-                                              .timer.fire = step,
-                                              .end_offset = -1};
+    while (partition->repair.reopening != NULL && procedure_error(self) == ERROR_NONE)
+        (void)pause_await(self, POLL_MS);
+    if (procedure_error(self) != ERROR_NONE)
+        return procedure_error(self);
+    *reopening =
+        (struct partition_reopening){.change = reopening->change, .waiter = self, .end_offset = -1};
     partition->repair.reopening = reopening;
     partition->table->works_under_way++;
-    step_after(reopening, 0);
-    return true;
+    procedure_shield(self, true);
+    enum error error = close_await(partition, reopening);
+    if (error == ERROR_PENDING) {
+        (void)operation_await(self, NULL, NULL);
+        error = reopening->error;
+    } else {
+        partition->repair.reopening = NULL;
+        if (!queue_is_busy(partition) && partition->log == NULL)
+            queue_refuse(partition, error);
+        if (!queue_is_busy(partition))
+            partition_resume(partition);
+    }
+    procedure_shield(self, false);
+    isr_consider(partition);
+    partition->table->works_under_way--;
+    return error;
 }

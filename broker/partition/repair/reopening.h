@@ -3,21 +3,19 @@
 #ifndef BROKER_PARTITION_REPAIR_REOPENING_H
 #define BROKER_PARTITION_REPAIR_REOPENING_H
 
+#include "base/procedure.h"
 #include "partition/partition.h"
 
-/* The caller owns it until `done`. */
 struct partition_reopening {
     /* Runs on the pool while the log is closed; may be NULL. The log is then opened with `options`,
      * also after an error. */
     enum error (*change)(struct partition_reopening *reopening, struct log_open_options *options,
                          struct failure *failure);
-    void (*done)(struct partition_reopening *reopening); /* Never called from inside. */
-    enum error error;
     struct failure failure; /* From `change`. */
     /* Private. */
-    struct partition *partition; /* Counted. */
-    enum { REOPENING_WAITS, REOPENING_DRAINS, REOPENING_SYNCED, REOPENING_OPENS } step;
-    struct timer timer;
+    struct procedure *waiter;
+    enum error error;
+    enum { REOPENING_WAITS, REOPENING_DRAINS, REOPENING_OPENS } step;
     struct log_loan loan;
     struct log_damage damage;
     int64_t end_offset; /* Of the log that was closed. */
@@ -25,7 +23,8 @@ struct partition_reopening {
 
 /* Appends and reads wait meanwhile. Known damage is a hole when `change` runs. An offline partition
  * gets its role back if the log opens. An open log without damage stays as it is. STORAGE after a
- * failed sync. False: another reopening is under way, and `done` does not come. */
-bool partition_reopen(struct partition *partition, struct partition_reopening *reopening);
+ * failed sync. A cancel does not stop one that has begun. */
+enum error reopening_await(struct procedure *self, struct partition *partition,
+                           struct partition_reopening *reopening);
 
 #endif

@@ -1,22 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Chooses and paces the attempts to repair a replica.
  *
- *   damaged, and the only replica -------------> open the log again, to measure the damage
- *   damaged, and the last one in sync ---------> fill the hole from the other replicas
- *   damaged, and it has given up its place --.
- *   a sync has failed -----------------------+-> check the leader's log; renewal.c begins anew
- *   an opening, read or write has failed --> retry --' (when that keeps failing) */
+ *   damaged --------------------------------> fill the holes --. (if no patch fits)
+ *   an opening, read or write has failed ---> retry -----------+ (if that keeps failing)
+ *   a sync has failed, or the log is lost or distrusted -------+--> check the leader, and copy it
+ */
 #include "partition/repair/repair.h"
 
 #include "base/assertion.h"
 #include "base/backoff.h"
 #include "base/report.h"
+#include "partition/repair/attempt.h"
 #include "partition/repair/reopening.h"
 #include "partition/replica.h"
 
 enum {
-    RUNNING_MAX = 16, /* Attempts on one node. Each holds one answer of a peer in memory. */
-    CHECKS_MAX = 12,  /* A check reads a whole log. The other slots are for clients who wait. */
+    RUNNING_MAX = 16,   /* Attempts on one node. Each holds one answer of a peer in memory. */
+    OUTSIDERS_MAX = 12, /* The other slots are for replicas in the ISR, whose clients wait. */
     PAUSE_MIN_MS = 100,
     PAUSE_MAX_MS = 5000,
     FAILURE_PAUSE_MS = 1000,
@@ -41,9 +41,26 @@ int64_t partition_unreadable_offset(const struct partition *partition)
     return partition->repair.unreadable_offset;
 }
 
+static bool has_sources(const struct partition *partition)
+{
+    return partition->repair.is_replicated || partition->table->repairs.backup != NULL;
+}
+
+bool repair_is_incomplete(const struct partition *partition)
+{
+    return partition->condition == REPLICA_INCOMPLETE;
+}
+
+void repair_distrust(struct partition *partition)
+{
+    partition->repair.is_distrusted = true;
+    condition_review(partition);
+    isr_retry_later(partition);
+}
+
 bool repair_is_exhausted(const struct partition *partition)
 {
-    return !partition->repair.is_replicated || partition->repair.verdict == VERDICT_EXHAUSTED;
+    return !has_sources(partition) || partition->repair.verdict == VERDICT_EXHAUSTED;
 }
 
 bool repair_needs_election(const struct partition *partition)
@@ -70,12 +87,18 @@ void repair_assigned(struct partition *partition, const struct partition_assignm
 {
     struct partition_repair *repair = &partition->repair;
     repair->is_replicated = assignment->replica_count > 1;
+    repair->isr_count = (int32_t)assignment->isr_count;
     repair->is_in_isr =
         followers_hold(assignment->isr, assignment->isr_count, partition->table->options.node_id);
     if (assignment->leader != partition->leader ||
         assignment->doubted_epoch != partition->doubted_epoch) {
         repair->verdict = VERDICT_OPEN;
         condition_step(partition, ON_CHECK_VOID);
+    }
+    /* A new leader, or an accepted loss, may end the wait for records. */
+    if (assignment->leader_epoch != partition->leader_epoch && partition_is_damaged(partition)) {
+        repair->pause_ms = 0;
+        repair_stop(partition);
     }
     if (!repair->is_in_isr)
         return;
@@ -114,8 +137,11 @@ void repair_stop(struct partition *partition)
     executor_timer_stop(partition->table->options.executor, &partition->repair.pause);
 }
 
-void repair_ended(struct partition *partition, bool has_progressed)
+static void attempt_ended(struct procedure *procedure)
 {
+    struct attempt *attempt = attempt_of(procedure);
+    struct partition *partition = attempt->partition;
+    bool has_progressed = attempt->has_progressed;
     struct partition_repair *repair = &partition->repair;
     ASSERT(repair->is_running && partition->table->repairs.running > 0);
     repair->is_running = false;
@@ -124,15 +150,14 @@ void repair_ended(struct partition *partition, bool has_progressed)
     repair->pause_ms =
         has_progressed ? 0 : backoff_next(repair->pause_ms, PAUSE_MIN_MS, PAUSE_MAX_MS);
     pause_for(partition, repair->pause_ms);
+    attempt_answer_free(attempt);
+    memory_free(attempt);
+    isr_consider(partition);
+    partition->table->works_under_way--;
+    partition_unref(partition);
 }
 
 /* ---- attempts ---- */
-
-static void opened_again(struct partition_reopening *reopening)
-{
-    repair_ended(reopening->partition, reopening->error == ERROR_NONE);
-    memory_free(reopening);
-}
 
 /* The log then opens as one hole, up to its recovery point. */
 static enum error directory_make(struct partition_reopening *reopening,
@@ -144,66 +169,93 @@ static enum error directory_make(struct partition_reopening *reopening,
     return ERROR_NONE;
 }
 
-static void open_again(struct partition *partition)
+static void open_again_run(struct procedure *self)
 {
+    struct attempt *attempt = attempt_of(self);
+    struct partition *partition = attempt->partition;
+    bool is_refilled = partition_is_damaged(partition) && has_sources(partition);
+    struct partition_reopening reopening = {.change = is_refilled ? directory_make : NULL};
     partition->repair.wants_measure = false;
-    struct partition_reopening *reopening = memory_allocate(sizeof *reopening);
-    if (reopening != NULL)
-        *reopening = (struct partition_reopening){.change = partition_is_damaged(partition) &&
-                                                                    partition->repair.is_replicated
-                                                                ? directory_make
-                                                                : NULL,
-                                                  .done = opened_again};
-    if (reopening == NULL || !partition_reopen(partition, reopening)) {
-        memory_free(reopening);
-        repair_ended(partition, false);
-    }
+    attempt->has_progressed = reopening_await(self, partition, &reopening) == ERROR_NONE;
 }
 
 /* The next write, or the inspection, tells whether the failure lasts. */
-static void use_again(struct partition *partition)
+static void use_again_run(struct procedure *self)
 {
-    condition_forgive(partition, LOG_REFUSED);
+    struct partition *partition = attempt_of(self)->partition;
+    if (partition->role != PARTITION_OFFLINE)
+        condition_forgive(partition, LOG_REFUSED);
     if (partition->repair.unreadable_offset >= 0)
         partition_suspect(partition, partition->repair.unreadable_offset, SUSPECT_BYTES);
-    repair_ended(partition, false);
 }
 
-typedef void attempt_begin(struct partition *partition);
+static void fill_run(struct procedure *self)
+{
+    use_again_run(self); /* Holes may last, and a refused write must not. */
+    holes_fill_await(attempt_of(self));
+}
 
-/* NULL: nothing can be done in this role. */
-static attempt_begin *attempt_choose(const struct partition *partition)
+static void copy_run(struct procedure *self)
+{
+    leader_check_await(attempt_of(self));
+}
+
+/* The obstacle to a patch may have gone, and a leader with holes cannot be copied. */
+static void fill_or_copy_run(struct procedure *self)
+{
+    fill_run(self);
+    if (!attempt_of(self)->has_progressed)
+        copy_run(self);
+}
+
+/* The kernel may have dropped pages that it still shows, so these files are never used again. */
+static bool is_final(const struct partition *partition)
+{
+    return partition_log_is_stopped(partition) ||
+           (partition->log != NULL && log_has_failed(partition->log));
+}
+
+static procedure_function *failure_attempt(const struct partition *partition, bool follows)
 {
     const struct partition_repair *repair = &partition->repair;
-    const struct log *log = partition->log;
-    bool leads = partition->leader == partition->table->options.node_id;
-    bool follows = partition->leader >= 0 && !leads;
-    bool is_offline = partition->role == PARTITION_OFFLINE;
-    /* The kernel may have dropped pages that it still shows, so these files are never used again.
-     */
-    bool is_final = partition_log_is_stopped(partition) || (log != NULL && log_has_failed(log));
-    /* An opening finds all lost segments, and closes deleted files so that their space is freed. */
-    bool measures = partition_is_damaged(partition) && repair->stage != DAMAGE_MEASURED &&
-                    !is_offline && !is_final;
-    if (partition_is_damaged(partition) && repair->is_replicated) {
-        if (measures && repair->wants_measure)
-            return open_again;
-        if (follows && partition->condition == REPLICA_YIELDED)
-            return transfer_check_leader;
-        if (!leads || is_final)
-            return NULL;
-        if (!is_offline)
-            return transfer_fill_hole;
-        /* Only after a clean stop does the checkpoint say where the log ended. */
-        return partition->was_clean ? open_again : lost_end_inquire;
-    }
     if (partition->failure == LOG_WORKS && repair->unreadable_offset < 0)
-        return measures ? open_again : NULL;
-    if (follows && (is_final || repair->retries % (RETRIES_BEFORE_COPY + 1) == RETRIES_BEFORE_COPY))
-        return transfer_check_leader;
-    if (is_final)
         return NULL;
-    return is_offline ? open_again : use_again;
+    if (follows &&
+        (is_final(partition) || repair->retries % (RETRIES_BEFORE_COPY + 1) == RETRIES_BEFORE_COPY))
+        return copy_run;
+    if (is_final(partition))
+        return NULL;
+    return partition->role == PARTITION_OFFLINE ? open_again_run : use_again_run;
+}
+
+static procedure_function *damage_attempt(const struct partition *partition, bool follows)
+{
+    const struct partition_repair *repair = &partition->repair;
+    bool is_offline = partition->role == PARTITION_OFFLINE;
+    if (is_final(partition) || (is_offline && follows))
+        return follows ? copy_run : NULL;
+    /* An opening finds all lost segments, and closes deleted files so that their space is freed. */
+    bool may_last = !repair->is_replicated || partition->condition == REPLICA_INCOMPLETE;
+    if (!is_offline && repair->stage != DAMAGE_MEASURED &&
+        (repair->wants_measure || (may_last && partition->failure == LOG_WORKS)))
+        return open_again_run;
+    if (!has_sources(partition))
+        return failure_attempt(partition, false);
+    if (partition->leader < 0)
+        return NULL;
+    if (is_offline) /* Only after a clean stop does the checkpoint say where the log ended. */
+        return partition->was_clean ? open_again_run : lost_end_run;
+    return follows && partition->condition == REPLICA_UNFIT ? fill_or_copy_run : fill_run;
+}
+
+/* NULL: nothing can be done in this role. */
+static procedure_function *attempt_choose(const struct partition *partition)
+{
+    bool follows = partition->leader >= 0 && partition->leader != partition->table->options.node_id;
+    if (partition->repair.is_distrusted && follows)
+        return copy_run;
+    return partition_is_damaged(partition) ? damage_attempt(partition, follows)
+                                           : failure_attempt(partition, follows);
 }
 
 void repair_attempt(struct partition *partition)
@@ -211,27 +263,35 @@ void repair_attempt(struct partition *partition)
     struct partition_table *table = partition->table;
     struct partition_repair *repair = &partition->repair;
     int64_t now_ms = executor_monotonic_ms(table->options.executor);
-    if (repair->is_running || timer_running(&repair->pause))
+    ASSERT(partition->condition != REPLICA_SPARE && partition->condition != REPLICA_RELEASED);
+    if (repair->is_running || timer_running(&repair->pause) ||
+        partition->condition == REPLICA_DROPPED)
         return;
     if (now_ms - repair->attempt_ms > CALM_MS)
         repair->pause_ms = repair->retries = 0;
-    attempt_begin *begin = attempt_choose(partition);
-    bool is_damaged = partition_is_damaged(partition);
-    if (begin == NULL)
+    procedure_function *run = attempt_choose(partition);
+    bool is_retry = !partition_is_damaged(partition) && !repair->is_distrusted;
+    if (run == NULL)
         return;
     /* While the whole disk fails, a new copy would be no better than this one. */
-    if (table->step_back.disk_fails || table->disk_stalled || !(is_damaged || repair->has_paused)) {
+    if (table->step_back.disk_fails || table->disk_stalled || (is_retry && !repair->has_paused)) {
         repair->has_paused = true;
         pause_for(partition, FAILURE_PAUSE_MS);
-    } else if (table->repairs.running >=
-               (begin == transfer_check_leader ? CHECKS_MAX : RUNNING_MAX)) {
-        pause_for(partition, PAUSE_MIN_MS);
-    } else {
-        repair->has_paused = false;
-        repair->is_running = true;
-        repair->attempt_ms = now_ms;
-        repair->retries += !is_damaged;
-        table->repairs.running++;
-        begin(partition);
+        return;
     }
+    bool has_slot = table->repairs.running < (repair->is_in_isr ? RUNNING_MAX : OUTSIDERS_MAX);
+    struct attempt *attempt = has_slot ? memory_allocate(sizeof *attempt) : NULL;
+    if (attempt == NULL) {
+        pause_for(partition, PAUSE_MIN_MS);
+        return;
+    }
+    repair->has_paused = false;
+    repair->is_running = true;
+    repair->attempt_ms = now_ms;
+    repair->retries += is_retry;
+    table->repairs.running++;
+    table->works_under_way++;
+    attempt->partition = partition_ref(partition);
+    attempt->leader_epoch = partition->leader_epoch;
+    procedure_start(&attempt->procedure, table->options.executor, run, attempt_ended);
 }

@@ -4,6 +4,7 @@
 #define BROKER_PARTITION_REPAIR_REPAIR_H
 
 #include "partition/repair/condition.h"
+#include "partition/repair/former_logs.h"
 #include "partition/repair/repairing.h"
 #include "partition/walk.h"
 
@@ -17,6 +18,12 @@ enum damage_stage {
     DAMAGE_MEASURED, /* An opening has made it a hole of the log, so its extent is known. */
 };
 
+enum damage_place {
+    DAMAGE_WITHOUT_EPOCH, /* The log does not know the leader epoch of the lost records. */
+    DAMAGE_AT_END,        /* The log may have been longer. */
+    DAMAGE_INSIDE,
+};
+
 /* What a leader has learnt by asking all other replicas. */
 enum repair_verdict { VERDICT_OPEN, VERDICT_EXHAUSTED, VERDICT_NEEDS_ELECTION };
 
@@ -26,23 +33,28 @@ struct partition_repair {
     int64_t pause_ms;
     int64_t attempt_ms;        /* Monotonic: when the last attempt began. */
     int64_t unreadable_offset; /* The disk refuses to read there; -1: nowhere. */
-    int64_t next_hole; /* The holes that end at or below it could not be filled in this pass. */
-    uint32_t retries;  /* Counts the recent retries of a failed opening, read or write. */
-    uint32_t scrubbed_round; /* The last round of the scrub that has read this log. */
+    uint32_t retries;          /* Counts the recent retries of a failed opening, read or write. */
+    uint32_t scrubbed_round;   /* The last round of the scrub that has read this log. */
+    uint32_t findings;         /* Counts the changes of the known damage. */
     enum damage_stage stage;
+    enum damage_place place;
     enum repair_verdict verdict;
-    bool is_replicated; /* These two come from the last assignment. */
+    int64_t damage_end;      /* Behind the last known damage. */
+    struct log_reach shared; /* Of the spare log and the leader's. */
+    int32_t isr_count;       /* These three come from the last assignment. */
+    bool is_replicated;
     bool is_in_isr;
-    bool has_paused;      /* The pause after the last failure has begun. */
-    bool is_running;      /* An attempt is under way. */
-    bool keeps_copy;      /* The spare log may have records that the leader lacks. */
-    bool wants_measure;   /* The log has more damage than the finding. */
-    bool is_wait_told;    /* `repair_waits` was reported. */
-    bool has_missed_peer; /* This pass over the holes has not heard from every replica. */
+    bool has_paused;    /* The pause after the last failure has begun. */
+    bool is_running;    /* An attempt is under way. */
+    bool keeps_copy;    /* The spare log may have records that the leader lacks. */
+    bool wants_measure; /* The log has more damage than the finding. */
+    bool is_wait_told;  /* `repair_waits` was reported. */
+    bool is_distrusted; /* repair_distrust */
 };
 
 struct table_repairs {
-    struct partition_peers *peers;
+    struct partition_peers *peers, *backup;
+    struct former_logs former_logs;
     uint32_t running;
     /* See patrol.c. */
     struct timer patrol_timer;
@@ -64,17 +76,6 @@ void repair_replace_soon(struct partition *partition);
 void repair_assigned(struct partition *partition, const struct partition_assignment *assignment);
 /* The partition is removed, or the node stops. */
 void repair_stop(struct partition *partition);
-/* Ends the attempt, and schedules the next one. */
-void repair_ended(struct partition *partition, bool has_progressed);
-
-/* ---- transfer.c and lost_end.c: all end with repair_ended ---- */
-
-/* Reads the leader's log, and makes this one spare if all of it is sound. */
-void transfer_check_leader(struct partition *partition);
-/* Fills the next hole with the other replicas' batches. */
-void transfer_fill_hole(struct partition *partition);
-/* For an offline leader: asks whether any other replica has records. */
-void lost_end_inquire(struct partition *partition);
 
 /* ---- reopening.c ---- */
 
@@ -100,9 +101,13 @@ enum error partition_read_failed(struct partition *partition, int64_t offset, en
 void renewal_measure(struct partition *partition, int64_t offset);
 /* After the opening and after a loan: acts on what the log has noticed meanwhile. */
 void renewal_take_findings(struct partition *partition);
+/* The log was opened, and its holes replace the damage that was known. */
+void renewal_opened(struct partition *partition);
 /* Drops a log that is spare and has given up its place. */
 void renewal_begin_anew(struct partition *partition);
 bool renewal_log_is_used(const struct partition *partition);
+/* Open files go on from the leader, and find their places in the next log by offsets. */
+void renewal_readers_detach(struct partition *partition);
 /* Closes the log without writing. It must not be in use. */
 void renewal_log_drop(struct partition *partition);
 

@@ -15,7 +15,8 @@ bool partition_leads_offline(const struct partition *partition);
 /* The offset at which the disk refuses to read the log; -1: none. */
 int64_t partition_unreadable_offset(const struct partition *partition);
 
-/* Every other replica was asked for each hole of this leader, and none can fill one. */
+/* The other replicas and the backup were asked for each hole of this leader, and none can fill one.
+ */
 bool repair_is_exhausted(const struct partition *partition);
 
 /* This leader has lost its log and does not know where that ended. Another replica has records, but
@@ -25,6 +26,13 @@ bool repair_needs_election(const struct partition *partition);
 /* A sync of this leader has failed, and no other replica is in sync. Until the node restarts, the
  * log takes no writes, and its damage can be neither measured nor given up. */
 bool repair_needs_restart(const struct partition *partition);
+
+/* The replica works on with holes that its sources have too. */
+bool repair_is_incomplete(const struct partition *partition);
+
+/* The replica gives up its place as soon as another one has all committed records. It then sets its
+ * log aside, and copies the leader's. A restart before that forgets the order. */
+void repair_distrust(struct partition *partition);
 
 /* The error for a client. Damage is STORAGE while another replica may have the records: clients
  * retry after that, and find the next leader. */
