@@ -17,6 +17,7 @@ backup_sources = files(
     'manifest/store.c',
     'object.c',
     'origin.c',
+    'piece_get.c',
     'transfers.c',
     'uploader/cutting.c',
     'uploader/entries.c',
@@ -66,6 +67,7 @@ backup_sources = files(
     'tiers/download.c',
     'tiers/leaders.c',
     'tiers/mending.c',
+    'tiers/proof.c',
     'tiers/room.c',
     'tiers/tiers.c',
 )

@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/misdated.h"
+#include "log/shedding.h"
 
 #include <stdio.h>
 
@@ -93,6 +94,8 @@ static uint32_t expired_count(const struct log *log, struct limits limits, int64
         if (end > limits.end_offset || (is_active && segment->size_bytes == 0))
             break;
         bool goes = !is_active && segment->next_offset <= log->start_offset;
+        if (goes && log_has_pieces(log))
+            continue; /* log_local_bytes has left it out. */
         if (!goes && by_time) {
             ASSERT(segment->largest_timestamp_known);
             by_time = is_expired(log, segment, limits.ms, wall_clock_ms);
@@ -135,6 +138,19 @@ static int64_t local_start_due(const struct log *log, int64_t wall_clock_ms, boo
         return -1;
     int64_t base = log->segments[count]->place.base_offset;
     return base <= covered && base > log->start_offset ? base : -1;
+}
+
+int64_t log_shed_offset(const struct log *log, int64_t wall_clock_ms)
+{
+    const struct log_config *config = &log->config;
+    if (log->failed || !config->remote_enabled || config->compact_enabled)
+        return log->start_offset;
+    struct limits limits = {config->local_retention_ms, config->local_retention_bytes,
+                            log_tier_covered(log)};
+    uint32_t count = expired_count(log, limits, wall_clock_ms);
+    if (count <= expired_count(log, retention_limits(log), wall_clock_ms))
+        return log->start_offset;
+    return count < log->segment_count ? log->segments[count]->place.base_offset : log->end_offset;
 }
 
 /* ---- deleting ---- */

@@ -8,6 +8,7 @@
 #include "backup/verify.h"
 #include "base/byteorder.h"
 #include "base/memory.h"
+#include "log/shedding.h"
 #include "partition/tiering.h"
 
 #include <cmocka.h>
@@ -166,6 +167,106 @@ static void test_records_on_the_disk_are_uploaded_again(void **state)
         assert_true(log_local_start(log_of()) > 20);
         scene_end();
     }
+}
+
+static void damage_pieces(int64_t from_offset, int64_t to_offset)
+{
+    for (struct simulated_object *object = NULL;
+         (object = simulated_store_next(scene.store, "/pieces/", object)) != NULL;) {
+        int64_t offset = (int64_t)load_be64(object->bytes);
+        if (offset >= from_offset && offset < to_offset)
+            simulated_store_damage(scene.store, object->key, 100);
+    }
+}
+
+static void test_a_bad_piece_is_replaced_before_its_segments_go(void **state)
+{
+    (void)state;
+    for (int fault = 0; fault < 3; fault++) {
+        scene_begin("local.retention.bytes=100000");
+        if (fault < 2)
+            damage_pieces(fault == 0 ? 0 : 12, 17);
+        else
+            remove_since("/pieces/", 0);
+        backup_node_configure(scene.old, "t", "local.retention.bytes=1");
+        backup_node_run(scene.old, 5000);
+        assert_true(log_local_start(log_of()) > 20);
+        assert_string_equal(backup_node_read(scene.old, "t", 0, false), all);
+        backup_node_run(scene.old, CHECK_MS + REPAIR_MS);
+        scene_end();
+    }
+}
+
+static enum error refuse_reading(void *context, const struct bucket_request *request)
+{
+    bool is_refused = request->verb == BUCKET_GET && strstr(request->key, "/pieces/") != NULL;
+    *(int *)context += is_refused;
+    return is_refused ? ERROR_NOT_PERMITTED : ERROR_NONE;
+}
+
+static void test_segments_stay_while_their_pieces_cannot_be_read(void **state)
+{
+    (void)state;
+    int reads = 0;
+    scene_begin("local.retention.bytes=100000");
+    *simulated_store_watcher(scene.store) =
+        (struct simulated_store_watcher){.refuse = refuse_reading, .context = &reads};
+    fill(10);
+    assert_int_equal(reads, 0);
+    backup_node_configure(scene.old, "t", "local.retention.bytes=1");
+    backup_node_run(scene.old, CHECK_MS);
+    assert_int_equal(log_local_start(log_of()), 0);
+    assert_in_range(reads, 1, 20);
+    assert_non_null(strstr(scene.old->reports, "t/0 keeps its segments"));
+    simulated_store_watcher(scene.store)->refuse = NULL;
+    backup_node_run(scene.old, CHECK_MS);
+    assert_true(log_local_start(log_of()) > 20);
+    scene_end();
+}
+
+static bool has_pieces(void *log)
+{
+    return log_local_start(log) > 0;
+}
+
+/* A proof may end at this moment, and no round of retention follows for minutes. */
+static void test_segments_that_are_leaving_hide_no_further_ones(void **state)
+{
+    (void)state;
+    scene_begin("local.retention.bytes=100000");
+    fill(60);
+    struct log *log = log_of();
+    simulated_store_faults(scene.store)->latency_ms = 40;
+    backup_node_configure(scene.old, "t", "local.retention.bytes=3000");
+    backup_node_until(scene.old, has_pieces, log);
+    log_segments_keep(log, INT64_MAX);
+    int64_t foretold = log_shed_offset(log, 0);
+    backup_node_run(scene.old, 3000);
+    assert_int_equal(log_local_start(log), foretold);
+    scene_free(&scene);
+}
+
+static void caught_up(struct partition_catch_up *catch_up)
+{
+    (void)catch_up;
+    has_ended = true;
+}
+
+/* This leader lacks nothing, so only the last step is refused, which drops the records. */
+static void test_a_replica_replaces_bad_pieces_before_it_begins_behind_them(void **state)
+{
+    (void)state;
+    scene_begin("local.retention.bytes=100000");
+    damage_pieces(0, 10);
+    struct partition_table *table = backup_node_enter(scene.old)->broker->partitions;
+    struct partition_catch_up catch_up = {.partition = partition_table_find_id(table, &topic_id, 0),
+                                          .leader_epoch = INT32_MAX,
+                                          .local_start = 20,
+                                          .done = caught_up};
+    has_ended = false;
+    partition_catch_up(&catch_up);
+    backup_node_until_set(scene.old, &has_ended);
+    scene_end();
 }
 
 static void test_a_lost_page_of_a_busy_partition_is_written_again(void **state)
@@ -364,6 +465,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_records_on_the_disk_are_uploaded_again),
+        cmocka_unit_test(test_a_bad_piece_is_replaced_before_its_segments_go),
+        cmocka_unit_test(test_segments_stay_while_their_pieces_cannot_be_read),
+        cmocka_unit_test(test_segments_that_are_leaving_hide_no_further_ones),
+        cmocka_unit_test(test_a_replica_replaces_bad_pieces_before_it_begins_behind_them),
         cmocka_unit_test(test_a_lost_page_of_a_busy_partition_is_written_again),
         cmocka_unit_test(test_only_the_named_rest_of_an_older_bucket_is_given_up),
         cmocka_unit_test(test_an_emptied_bucket_is_filled_on_order),

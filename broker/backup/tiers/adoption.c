@@ -178,13 +178,16 @@ static void follower_run(struct procedure *self)
     struct job *job = &follower->job;
     struct backup *backup = job->tiers->backup;
     struct uuid id = partition_topic_id(job->partition);
+    /* The records that this replica drops may be the last sound copy of a piece. */
+    enum error error = mending_log_await(self, job->tiers, job->partition, &job->failure);
     struct manifest_load load = {
         .bucket = backup->bucket,
         .head = manifest_head_of(backup->broker->catalog, &id, partition_index(job->partition))};
-    enum error error = ERROR_OFFSET_NOT_AVAILABLE;
     /* With a manifest that begins later this replica would lack records that the leader serves. */
-    if (load.head.start_offset <= catch_up->start_offset &&
-        load.head.end_offset >= catch_up->local_start)
+    if (error == ERROR_NONE && (load.head.start_offset > catch_up->start_offset ||
+                                load.head.end_offset < catch_up->local_start))
+        error = ERROR_OFFSET_NOT_AVAILABLE;
+    if (error == ERROR_NONE)
         error = manifest_load_await(self, &load, &job->failure);
     if (error == ERROR_NONE)
         error = pieces_choose(load.manifest, catch_up, &job->adoption);

@@ -3,27 +3,6 @@
  * the next start removes the file. */
 #include "backup/tiers/download.h"
 
-#include "backup/tiers/state.h"
-
-/* Shorter than the timeouts of clients and of the mount, so that they get the bucket's reason. */
-enum { GET_TIMEOUT_MS = 10000 };
-
-void piece_request_init(struct bucket_request *request, struct bucket *bucket,
-                        const struct log_piece *piece)
-{
-    char key[BUCKET_KEY_BYTES];
-    object_key(OBJECT_PIECE, &piece->generation, &piece->id, key);
-    object_get_init(request, bucket, key);
-    request->size = piece->object_bytes;
-    request->timeout_ms = GET_TIMEOUT_MS;
-}
-
-bool download_met_damage(enum error error)
-{
-    return error == ERROR_NOT_FOUND || error == ERROR_CORRUPT_MESSAGE || error == ERROR_TOO_LARGE ||
-           error == ERROR_MALFORMED || error == ERROR_UNSUPPORTED_VERSION;
-}
-
 static enum error file_write(struct storage *storage, const char *path, struct slice payload)
 {
     struct storage_file *file = NULL;

@@ -5,6 +5,7 @@
 #define BROKER_BACKUP_TIERS_DOWNLOAD_H
 
 #include "backup/backup.h"
+#include "backup/piece_get.h"
 #include "log/tier.h"
 
 /* No partition's directory has such a name: it does not end with a number. */
@@ -23,8 +24,5 @@ struct download {
 };
 
 void download_start(struct download *download);
-
-/* Whether that code of a failure says that the object is missing or damaged. */
-bool download_met_damage(enum error error);
 
 #endif

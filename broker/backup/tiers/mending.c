@@ -377,15 +377,14 @@ static enum error old_replace_await(struct procedure *self, struct mending *job,
     job->offset = base_of(job, log, old);
     int64_t disk_offset = has_end ? log_local_start(log) : old->end_offset;
     if (has_end && is_gap(old))
-        return pieces_upload_await(self, job, old, disk_offset);
+        return uuid_is_zero(&job->generation) ? ERROR_INTERRUPTED
+                                              : pieces_upload_await(self, job, old, disk_offset);
 
-    struct bucket_request get; /* The object may be back. */
-    piece_request_init(&get, job->tiers->backup->bucket, old);
-    enum error error = bucket_await(self, &get);
-    bucket_request_done(&get);
-    if (is_lost(error))
+    struct failure failure; /* The object may be back. */
+    enum error error = piece_get_await(self, job->tiers->backup->bucket, old, NULL, &failure);
+    if (is_lost(error) && !uuid_is_zero(&job->generation))
         return pieces_upload_await(self, job, old, disk_offset);
-    job->failure = get.failure;
+    job->failure = failure;
     job->offset = old->end_offset;
     return error;
 }
@@ -468,18 +467,33 @@ static void mending_run(struct procedure *self)
                                                    : 0);
 }
 
-static void mending_ended(struct procedure *procedure)
+static void job_done(struct mending *job)
 {
-    struct mending *job = container_of(procedure, struct mending, procedure);
-    list_remove(&job->link);
     log_lookup_end(&job->awaited.lookup);
     manifest_free(job->manifest);
     memory_free(job->added);
     partition_unref(job->partition);
+}
+
+static void mending_ended(struct procedure *procedure)
+{
+    struct mending *job = container_of(procedure, struct mending, procedure);
+    list_remove(&job->link);
+    job_done(job);
     memory_free(job);
 }
 
 /* ---- starting ---- */
+
+static struct mending job_of(struct tiers *tiers, struct partition *partition)
+{
+    return (struct mending){.tiers = tiers,
+                            .partition = partition_ref(partition),
+                            .topic_id = partition_topic_id(partition),
+                            .generation = tiers->backup->generation,
+                            .index = partition_index(partition),
+                            .leader_epoch = partition_leader_epoch(partition)};
+}
 
 /* A job that cannot start now is asked for again, by the watch or by retention. */
 static void job_start(struct tiers *tiers, struct partition *partition, const struct loss *loss)
@@ -494,15 +508,33 @@ static void job_start(struct tiers *tiers, struct partition *partition, const st
     struct mending *job = uuid_is_zero(&backup->generation) ? NULL : memory_allocate(sizeof *job);
     if (job == NULL)
         return;
-    *job = (struct mending){.tiers = tiers,
-                            .partition = partition_ref(partition),
-                            .topic_id = partition_topic_id(partition),
-                            .generation = backup->generation,
-                            .index = partition_index(partition),
-                            .leader_epoch = partition_leader_epoch(partition),
-                            .loss = *loss};
+    *job = job_of(tiers, partition);
+    job->loss = *loss;
     list_push(&tiers->mendings, &job->link);
     procedure_start(&job->procedure, backup->broker->executor, mending_run, mending_ended);
+}
+
+void mending_start(struct tiers *tiers, struct partition *partition, int64_t from_offset,
+                   int64_t to_offset)
+{
+    struct loss loss = {0};
+    loss_add(&loss, from_offset, to_offset > from_offset ? to_offset : from_offset + 1);
+    job_start(tiers, partition, &loss);
+}
+
+enum error mending_log_await(struct procedure *self, struct tiers *tiers,
+                             struct partition *partition, struct failure *ret_failure)
+{
+    struct mending job = job_of(tiers, partition);
+    enum error error = ERROR_NONE;
+    job.waits = WAITS_MAX; /* The high watermark of this log does not move any more. */
+    loss_add(&job.loss, 0, INT64_MAX);
+    if (partition_has_log(partition) && !tiers->backup->bucket->is_read_only &&
+        !restore_has_partition(broker_of(&job)->catalog, &job.topic_id, job.index))
+        error = mend_await(self, &job);
+    *ret_failure = job.failure;
+    job_done(&job);
+    return error;
 }
 
 static void turn_take(void *context, struct partition *partition)

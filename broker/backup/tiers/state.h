@@ -3,13 +3,14 @@
 #ifndef BROKER_BACKUP_TIERS_STATE_H
 #define BROKER_BACKUP_TIERS_STATE_H
 
+#include "backup/piece_get.h"
 #include "backup/tiers.h"
 #include "partition/tiering.h"
 
 struct cache;
 struct followed;
 
-enum { TIERS_LOADERS = 8 };
+enum { TIERS_LOADERS = 8, TIERS_PROVERS = 3 };
 
 struct tiers {
     struct partition_tiers seam;
@@ -19,11 +20,14 @@ struct tiers {
     /* tiers.c */
     struct followed *followed; /* By topic id and partition. */
     struct list loads_waiting;
-    struct tiers_loader {
+    struct tiers_worker {
         struct procedure procedure;
         struct tiers *tiers;
     } loaders[TIERS_LOADERS];
     struct timer timer; /* Runs while any partition is followed. */
+    /* proof.c */
+    struct list proofs_waiting;
+    struct tiers_worker provers[TIERS_PROVERS];
     /* adoption.c */
     struct list adoptions_waiting;
     struct list adoptions_running;
@@ -41,6 +45,12 @@ struct tiers {
     bool lacks_room;         /* A writer had to wait, and there was no room since. */
     int64_t patience_ends_ms;
 };
+
+/* ---- tiers.c ---- */
+
+/* Starts one of the workers, unless all run. */
+void tiers_worker_start(struct tiers *tiers, struct tiers_worker *workers, int count,
+                        procedure_function *run);
 
 /* ---- room.c ---- */
 
@@ -68,12 +78,36 @@ void mending_due(struct timer *timer);
 /* Whether the log has records that the manifest has given up. They are uploaded then. */
 bool mending_fills_gap(struct tiers *tiers, struct partition *partition, const struct log *log,
                        const struct manifest *manifest);
+/* Reads back the pieces between these offsets that the disk has too, and replaces the bad ones. It
+ * does nothing if too many jobs run. */
+void mending_start(struct tiers *tiers, struct partition *partition, int64_t from_offset,
+                   int64_t to_offset);
+/* The same for all records of a log that is about to be dropped. */
+enum error mending_log_await(struct procedure *self, struct tiers *tiers,
+                             struct partition *partition, struct failure *ret_failure);
 void mendings_stop(struct tiers *tiers);
 
-/* ---- download.c ---- */
+/* ---- proof.c ---- */
 
-/* Prepares the GET of a piece; its body will be the payload. */
-void piece_request_init(struct bucket_request *request, struct bucket *bucket,
-                        const struct log_piece *piece);
+/* The pieces of one partition that were read back a moment ago, and those that are being read. */
+struct proof {
+    struct tiers *tiers;
+    struct uuid topic_id;
+    int32_t index;
+    struct list link;         /* In proofs_waiting, or alone. */
+    struct log_piece *pieces; /* By offset: the sound ones, and then the asked ones. */
+    uint32_t sound_count;
+    uint32_t asked_count; /* Not 0: it waits or runs, and must not be freed. */
+    int64_t shed_offset;
+    int64_t sound_ms; /* When a piece was last found sound. */
+    int64_t pause_ms; /* Not 0: the last attempt has failed. */
+    struct timer pause;
+};
+
+void proof_init(struct proof *proof, struct tiers *tiers, const struct partition *partition);
+void proof_done(struct proof *proof);
+/* The offset below which segments may give way to the offered manifest. If local retention wants
+ * more, those pieces are read back, and retention then looks again. */
+int64_t proof_reach(struct proof *proof, const struct log *log, const struct manifest *manifest);
 
 #endif

@@ -2,7 +2,7 @@
 /* The part, and the manifests that replicas follow. Retention asks for a log's pieces whenever it
  * looks at the log. If the catalog names another manifest by then, the log is offered nothing, that
  * manifest is read, and retention looks again. So segments give way only to pieces that a manifest
- * has listed a moment ago. */
+ * has listed a moment ago, and that proof.c has read back. */
 #include "backup/losses.h"
 #include "backup/tiers/cache.h"
 #include "backup/tiers/state.h"
@@ -27,6 +27,7 @@ struct followed {
     bool is_fresh; /* Just read: it is offered even if the catalog has gone on meanwhile. */
     bool has_failed;
     bool has_gap; /* The log has records that the manifest has given up. */
+    struct proof proof;
 };
 
 static struct partition *partition_of(const struct followed *followed)
@@ -39,6 +40,18 @@ static struct manifest_head head_of(const struct tiers *tiers, const struct part
 {
     struct uuid id = partition_topic_id(partition);
     return manifest_head_of(tiers->backup->broker->catalog, &id, partition_index(partition));
+}
+
+void tiers_worker_start(struct tiers *tiers, struct tiers_worker *workers, int count,
+                        procedure_function *run)
+{
+    for (int i = 0; i < count; i++) {
+        if (!procedure_is_running(&workers[i].procedure)) {
+            workers[i].tiers = tiers;
+            procedure_start(&workers[i].procedure, tiers->backup->broker->executor, run, NULL);
+            return;
+        }
+    }
 }
 
 /* ---- manifests ---- */
@@ -70,7 +83,7 @@ static void followed_load_await(struct procedure *self, struct followed *followe
 
 static void loader_run(struct procedure *self)
 {
-    struct tiers *tiers = container_of(self, struct tiers_loader, procedure)->tiers;
+    struct tiers *tiers = container_of(self, struct tiers_worker, procedure)->tiers;
     struct list *link;
     while (procedure_error(self) == ERROR_NONE && (link = list_take(&tiers->loads_waiting)) != NULL)
         followed_load_await(self, container_of(link, struct followed, link));
@@ -82,14 +95,7 @@ static void load_ask(struct followed *followed)
     if (followed->is_loading || !list_empty(&followed->link) || tiers->backup->is_stopped)
         return;
     list_push(&tiers->loads_waiting, &followed->link);
-    for (int i = 0; i < TIERS_LOADERS; i++) {
-        struct tiers_loader *loader = &tiers->loaders[i];
-        if (!procedure_is_running(&loader->procedure)) {
-            loader->tiers = tiers;
-            procedure_start(&loader->procedure, tiers->backup->broker->executor, loader_run, NULL);
-            return;
-        }
-    }
+    tiers_worker_start(tiers, tiers->loaders, TIERS_LOADERS, loader_run);
 }
 
 /* NULL: out of memory. */
@@ -103,6 +109,7 @@ static struct followed *followed_get(struct tiers *tiers, const struct partition
     followed->key = key;
     followed->tiers = tiers;
     list_init(&followed->link);
+    proof_init(&followed->proof, tiers, partition);
     HASH_ADD(hh, tiers->followed, key, sizeof key, followed);
     if (followed->hh.tbl == NULL) {
         memory_free(followed);
@@ -117,6 +124,7 @@ static void followed_free(struct followed *followed)
 {
     HASH_DELETE(hh, followed->tiers->followed, followed);
     list_remove(&followed->link);
+    proof_done(&followed->proof);
     manifest_free(followed->manifest);
     memory_free(followed);
 }
@@ -128,7 +136,7 @@ static void upkeep(struct timer *timer)
     HASH_ITER(hh, tiers->followed, followed, next)
     {
         struct partition *partition = partition_of(followed);
-        if (followed->is_loading || !list_empty(&followed->link))
+        if (followed->is_loading || !list_empty(&followed->link) || followed->proof.asked_count > 0)
             continue;
         if (partition == NULL && followed->has_failed)
             backup_trouble(tiers->backup, BACKUP_JOB_READS, NULL);
@@ -205,7 +213,13 @@ static void prepare(struct partition_tiers *seam, struct partition *partition, s
     if (manifest == NULL || has_gap ||
         log_pieces_offer(log, manifest->pieces, manifest->piece_count) != ERROR_NONE)
         (void)log_pieces_offer(log, NULL, 0); /* This needs no memory. */
-    log_segments_keep(log, has_gap ? 0 : kept_offset(tiers->backup, partition, log));
+    int64_t kept = manifest == NULL || has_gap ? 0 : kept_offset(tiers->backup, partition, log);
+    log_segments_keep(log, kept);
+    if (manifest == NULL)
+        return;
+    int64_t proved = proof_reach(&followed_get(tiers, partition)->proof, log, manifest);
+    if (proved < kept)
+        log_segments_keep(log, proved);
 }
 
 static enum error get(struct partition_tiers *seam, const struct log_piece *pieces, uint32_t count,
@@ -282,6 +296,7 @@ static enum error tiers_make(struct backup *backup)
         .mending_timer.fire = mending_due};
     list_init(&tiers->mendings);
     list_init(&tiers->loads_waiting);
+    list_init(&tiers->proofs_waiting);
     list_init(&tiers->adoptions_waiting);
     list_init(&tiers->adoptions_running);
     backup->tiers = tiers;
@@ -302,6 +317,8 @@ static void tiers_stop(struct backup *backup)
     partition_table_resume_appends(backup->broker->partitions);
     for (int i = 0; i < TIERS_LOADERS; i++)
         procedure_cancel(&tiers->loaders[i].procedure);
+    for (int i = 0; i < TIERS_PROVERS; i++)
+        procedure_cancel(&tiers->provers[i].procedure);
     adoptions_stop(tiers);
     mendings_stop(tiers);
     cache_stop(tiers->cache);
@@ -312,6 +329,9 @@ static bool tiers_idle(const struct backup *backup)
     const struct tiers *tiers = backup->tiers;
     for (int i = 0; tiers != NULL && i < TIERS_LOADERS; i++)
         if (procedure_is_running(&tiers->loaders[i].procedure))
+            return false;
+    for (int i = 0; tiers != NULL && i < TIERS_PROVERS; i++)
+        if (procedure_is_running(&tiers->provers[i].procedure))
             return false;
     return tiers == NULL ||
            (list_empty(&tiers->adoptions_running) && tiers->leaders_catching_up == 0 &&
