@@ -19,7 +19,16 @@ struct checkpoint_name {
     char text[CHECKPOINT_NAME_BYTES];
     int64_t time_ms;
     bool is_whole;
+    int64_t stored_ms; /* By the bucket's clock. Only a survey sets it. */
 };
+
+/* Whether the name is clearly later than the bucket's clock was. Names never go back, so that also
+ * lasts for a while after the cluster's clock was corrected. */
+static inline bool checkpoint_name_is_ahead(const struct checkpoint_name *name)
+{
+    return name->stored_ms > 0 && name->time_ms - name->stored_ms > 10000;
+}
+
 /* The time is cut to the years 1970 to 9999. */
 struct checkpoint_name checkpoint_name_make(const struct uuid *generation, int64_t time_ms,
                                             uint16_t random, bool is_whole);

@@ -111,6 +111,7 @@ static enum error checkpoints_list_await(struct procedure *self, struct bucket *
             break;
         }
         found->checkpoints = all;
+        name.stored_ms = entry->modified_ms;
         all[found->checkpoint_count++] = name;
     }
     return bucket_listing_end(&listing, failure);
@@ -349,22 +350,75 @@ void backup_survey_suggest(const struct backup_survey *survey, const struct chec
                        "; try the checkpoint before it, %s", near->text);
 }
 
+/* Some buckets give whole seconds. */
+static bool was_stored_by(const struct checkpoint_name *name, int64_t time_ms)
+{
+    return name->stored_ms + (name->stored_ms % 1000 == 0 ? 999 : 0) <= time_ms;
+}
+
+/* The newest whole checkpoint that was stored by that time, but was named by a clock that was
+ * ahead. `near` is the choice by names. NULL: there is none.
+ *
+ * The bucket's clock may be the wrong one. So it counts only if the names have stood still, which
+ * they do after a correction, or if they have moved away from it since `near`. */
+static const struct checkpoint_name *misdated_near(const struct surveyed_generation *found,
+                                                   const struct checkpoint_name *near,
+                                                   int64_t until_ms)
+{
+    enum { MOVED_MS = 60000, STILL_FACTOR = 100 };
+    const struct checkpoint_name *name = found->checkpoints + found->checkpoint_count - 1;
+    while (name > near && !(name->is_whole && was_stored_by(name, until_ms)))
+        name--;
+    if (name == near || !checkpoint_name_is_ahead(name) || name->stored_ms == near->stored_ms ||
+        (near->time_ms <= until_ms && name->stored_ms < near->stored_ms - MOVED_MS))
+        return NULL;
+    int64_t step_ms = name->time_ms - name[-1].time_ms;
+    bool is_still = step_ms == 1 || step_ms * STILL_FACTOR < name->stored_ms - name[-1].stored_ms;
+    bool has_moved = name->time_ms - near->time_ms > name->stored_ms - near->stored_ms + MOVED_MS;
+    return is_still || has_moved ? name : NULL;
+}
+
+/* If the bucket's clock has gone back too, the time has come twice. */
+static enum error misdated_check(const struct checkpoint_name *near,
+                                 const struct checkpoint_name *misdated, struct failure *failure)
+{
+    enum { LATE_PUT_MS = 10000 };
+    for (const struct checkpoint_name *name = near; name < misdated; name++)
+        if (name->stored_ms > misdated->stored_ms + LATE_PUT_MS)
+            return failure_because(failure, ERROR_INVALID_REQUEST,
+                                   "the clock was set back, so name the checkpoint: %s has that "
+                                   "time by the new clock, and %s is nearest by the old one",
+                                   misdated->text, near->text);
+    return ERROR_NONE;
+}
+
 static enum error whole_find(const struct backup_survey *survey,
                              const struct surveyed_generation *found, int64_t until_ms,
                              struct checkpoint_name *ret_name, struct failure *failure)
 {
     const struct checkpoint_name *oldest = whole_near(found, until_ms);
     char hex[OBJECT_HEX_BYTES], time[TIME_TEXT_BYTES];
+    const struct checkpoint_name *misdated =
+        oldest != NULL ? misdated_near(found, oldest, until_ms) : NULL;
     /* Before the restore the history is the parent's. Its later checkpoints are another history. */
-    while (found->checkpoint_count > 0 &&
+    while (misdated == NULL && found->checkpoint_count > 0 &&
            until_ms < (oldest != NULL ? oldest : found->checkpoints)->time_ms) {
         const struct surveyed_generation *parent = parent_of(survey, found);
         if (parent == NULL || parent->checkpoint_count == 0)
             break;
-        if (found->generation.parent_ms < until_ms)
-            until_ms = found->generation.parent_ms;
+        int64_t restored_ms = found->generation.parent_ms;
+        if (restored_ms < until_ms)
+            until_ms = restored_ms;
         found = parent;
         oldest = whole_near(found, until_ms);
+        if (oldest != NULL && until_ms < restored_ms)
+            misdated = misdated_near(found, oldest, until_ms);
+        if (misdated != NULL && misdated->time_ms > restored_ms)
+            misdated = whole_near(found, restored_ms);
+    }
+    if (misdated != NULL) {
+        *ret_name = *misdated;
+        return misdated_check(oldest, misdated, failure);
     }
     if (oldest != NULL && oldest->time_ms <= until_ms) {
         *ret_name = *oldest;

@@ -6,6 +6,7 @@
 #include "fs/formats/search.h"
 #include "fs/formats/selector.h"
 #include "fs/kinds/kinds.h"
+#include "fs/kinds/records/time_check.h"
 #include "fs/web/download.h"
 #include "fs/web/events.h"
 
@@ -45,11 +46,10 @@ static bool times_limit(struct transfer *transfer, struct slice between)
     char text[128];
     struct selector from, to;
     bool has_end = false;
-    int64_t now_ms = executor_wall_clock_ms(tree_executor(transfer->session.tree));
     (void)snprintf(text, sizeof text, "%.*s", SLICE_PRINT(between));
-    if (strlen(text) != between.size || !selector_parse_range(text, now_ms, &from, &to, &has_end) ||
-        !has_end || from.kind != SELECTOR_TIME || to.kind != SELECTOR_TIME ||
-        to.value <= from.value)
+    if (strlen(text) != between.size ||
+        !time_range_parse(transfer->session.tree, text, &from, &to, &has_end) || !has_end ||
+        from.kind != SELECTOR_TIME || to.kind != SELECTOR_TIME || to.value <= from.value)
         return transfer_reject(transfer, 400,
                                "between takes a time and a later one, such as -2h:-1h");
     search_limit_times(transfer->session.search, from.value, to.value);

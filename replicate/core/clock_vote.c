@@ -9,7 +9,7 @@
 /* Readings vary with the network's delay. Timestamps must not go back and forth with it. */
 enum { JITTER_MS = 1000 };
 
-enum { WAIT_PER_JUMP = 10 };
+enum { WAIT_PER_JUMP = 10, CORRECTION_MS_MAX = 86400000 };
 
 /* The latest time that `count` clocks have reached. */
 static int64_t reached_by(const struct clock_round *round, uint32_t count)
@@ -83,7 +83,9 @@ static void follow_own(struct clock_vote *vote, const struct clock_round *round,
     struct clock_state *state = &vote->state;
     int64_t own_ms = round->readings[0].origin_ms;
     state->jump_ms = own_ms - vote->origin_ms;
-    bool has_jumped = llabs(state->jump_ms) > CLOCKS_APART_MS;
+    bool is_correction = now_ms < vote->young_until_ms && !state->is_confirmed &&
+                         state->jump_ms < 0 && state->jump_ms >= -CORRECTION_MS_MAX;
+    bool has_jumped = llabs(state->jump_ms) > CLOCKS_APART_MS && !is_correction;
     bool waits = round->node_count > 1 && !vote->has_waited;
     if (!has_jumped && !waits) {
         state->doubt = CLOCK_DOUBT_NONE;

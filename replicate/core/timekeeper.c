@@ -254,6 +254,7 @@ enum error timekeeper_new(const struct timekeeper_options *options, struct timek
     keeper->request.software_version = SLICE_EMPTY;
     keeper->request.wants_clock = true;
     keeper->vote.origin_ms = own_origin_ms(keeper);
+    keeper->vote.young_until_ms = now_ms(keeper) + CLOCK_WAIT_MS;
     publish(keeper);
     round_begin(keeper);
     *ret_keeper = keeper;

@@ -239,10 +239,51 @@ static void any_error_leaves_no_result(void **state)
     assert_int_equal(survey_end(s), ERROR_INTERRUPTED);
 }
 
+static void stored_add(struct scene *s, int64_t name_ms, int64_t stored_ms)
+{
+    char key[BUCKET_KEY_BYTES];
+    struct uuid generation = id_of(1);
+    struct checkpoint_name name = checkpoint_name_make(&generation, noon_ms + name_ms, 1, true);
+    checkpoint_key(&name, key);
+    simulated_store_put(s->store, key, slice_of("never read"))->modified_ms = noon_ms + stored_ms;
+}
+
+static void test_a_time_finds_misdated_checkpoints(void **state)
+{
+    enum { MINUTE = 60000, HOUR = 60 * MINUTE, AHEAD = 2 * HOUR, REFUSED = -1 };
+    static const struct {
+        int names_ms[4], stored_minutes[4], chosen;
+    } cases[] = {
+        {{0, AHEAD, AHEAD + 1, AHEAD + 2}, {0, 1, 20, 40}, 2},          /* It was corrected. */
+        {{0, AHEAD, AHEAD + 20 * MINUTE, 3 * HOUR}, {0, 1, 21, 61}, 2}, /* It is still ahead. */
+        {{AHEAD, AHEAD + 1, AHEAD + 2, AHEAD + 3}, {0, 1, 30, 40}, 1},  /* It began ahead. */
+        {{0, 25 * MINUTE, 35 * MINUTE, HOUR}, {-10, 15, 25, 50}, 1},    /* The bucket is slow. */
+        {{0, HOUR, HOUR + 1, AHEAD}, {0, 60, -900, 120}, 0},            /* Both were far behind. */
+        {{0, HOUR, AHEAD, 3 * HOUR}, {-5, -5, -5, -5}, 0},              /* A copy has one time. */
+        {{0, AHEAD, AHEAD + 1, AHEAD + 2}, {0, 120, 20, 40}, REFUSED}}; /* Both were set back. */
+    (void)state;
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        void *made;
+        scene_make(&made);
+        struct scene *s = made;
+        for (int k = 0; k < 4; k++)
+            stored_add(s, cases[i].names_ms[k], (int64_t)cases[i].stored_minutes[k] * MINUTE);
+        procedure_start(&s->procedure, s->survey.bucket->executor, survey_run, NULL);
+        simulated_executor_run_until_idle(s->events);
+        enum error error = backup_survey_choose(&s->survey, "", NULL, "2026-12-26T12:30:00Z",
+                                                &s->name, &s->failure);
+        assert_int_equal(error, cases[i].chosen == REFUSED ? ERROR_INVALID_REQUEST : ERROR_NONE);
+        if (cases[i].chosen != REFUSED)
+            assert_int_equal(s->name.time_ms - noon_ms, cases[i].names_ms[cases[i].chosen]);
+        scene_free(&made);
+    }
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, scene_make, scene_free)
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_time_finds_misdated_checkpoints),
         TEST(names_and_times_choose_within_a_lone_generation),
         TEST(a_restore_replaces_its_parent_and_a_rehearsal_does_not),
         TEST(an_early_time_follows_the_parents_up_to_the_restored_checkpoint),

@@ -91,9 +91,22 @@ static void a_jump_of_the_clock_costs_one_day(void **state)
     assert_int_equal(thin(&history), 6 * 24 + 2);
 }
 
+static void test_names_that_stand_still_keep_their_slots(void **state)
+{
+    (void)state;
+    const struct thinning rule = {.grace_ms = INT64_C(1000) * THINNING_SLOTS_PER_GRACE};
+    struct checkpoint_name still[6];
+    for (int64_t i = 0; i < 6; i++)
+        still[i] = (struct checkpoint_name){
+            .time_ms = 900000 + i, .is_whole = true, .stored_ms = 1000 + 500 * i};
+    for (uint32_t i = 0; i < 6; i++)
+        assert_int_equal(thinning_is_last_of_slot(rule, still, 6, i), i % 2);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_names_that_stand_still_keep_their_slots),
         cmocka_unit_test(all_of_a_day_stay_and_one_an_hour_of_a_week),
         cmocka_unit_test(a_checkpoint_ages_only_once_it_is_replaced),
         cmocka_unit_test(a_torn_checkpoint_replaces_no_whole_one),

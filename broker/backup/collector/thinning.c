@@ -2,21 +2,24 @@
 /* A torn checkpoint does not replace a whole one, because a restore prefers the whole one. */
 #include "backup/collector/thinning.h"
 
-static int64_t slot_of(struct thinning thinning, const struct checkpoint_name *name)
+/* After a clock is set back the names stand still, and hours would share one slot. */
+static bool share_slot(struct thinning thinning, const struct checkpoint_name *a,
+                       const struct checkpoint_name *b)
 {
-    return name->time_ms / (thinning.grace_ms / THINNING_SLOTS_PER_GRACE);
+    int64_t slot_ms = thinning.grace_ms / THINNING_SLOTS_PER_GRACE;
+    return a->time_ms / slot_ms == b->time_ms / slot_ms &&
+           (!checkpoint_name_is_ahead(a) || a->stored_ms / slot_ms == b->stored_ms / slot_ms);
 }
 
 bool thinning_is_last_of_slot(struct thinning thinning, const struct checkpoint_name *names,
                               uint32_t count, uint32_t index)
 {
-    int64_t slot = slot_of(thinning, &names[index]);
-    for (uint32_t i = index + 1; i < count && slot_of(thinning, &names[i]) == slot; i++)
+    for (uint32_t i = index + 1; i < count && share_slot(thinning, &names[index], &names[i]); i++)
         if (names[i].is_whole || !names[index].is_whole)
             return false;
     if (names[index].is_whole)
         return true;
-    for (uint32_t i = index; i > 0 && slot_of(thinning, &names[i - 1]) == slot; i--)
+    for (uint32_t i = index; i > 0 && share_slot(thinning, &names[i - 1], &names[index]); i--)
         if (names[i - 1].is_whole)
             return false;
     return true;

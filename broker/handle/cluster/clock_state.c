@@ -22,6 +22,18 @@ int64_t clock_uncertainty_ms(const struct broker *broker)
     return executor_wall_clock_ms(executor) - earliest_ms;
 }
 
+int64_t clock_earliest_ms(const struct broker *broker)
+{
+    int64_t wall_ms = executor_wall_clock_ms(broker->executor);
+    if (broker->clock == NULL || !broker->executor->time.follows_forward)
+        return wall_ms;
+    int64_t uncertainty_ms = clock_uncertainty_ms(broker);
+    int64_t earliest_ms = uncertainty_ms > CLOCKS_APART_MS ? wall_ms - uncertainty_ms : wall_ms;
+    /* The timekeeper may not have seen a step back yet. */
+    int64_t system_ms = executor_system_clock_ms(broker->executor);
+    return system_ms < earliest_ms ? system_ms : earliest_ms;
+}
+
 bool clock_awaits_comparison(const struct broker *broker)
 {
     int64_t system_ms = executor_system_clock_ms(broker->executor);

@@ -50,6 +50,10 @@ static inline int64_t clock_state_ahead_ms(const struct clock_state *state, int3
  * with the latest candidate, and this is the distance to the earliest. */
 int64_t clock_uncertainty_ms(const struct broker *broker);
 
+/* The wall clock, or the earliest candidate while the node doubts it. A reader's "ten minutes ago"
+ * counts from here, so that a doubt hides no record. */
+int64_t clock_earliest_ms(const struct broker *broker);
+
 /* Whether the system clock has jumped ahead since the last comparison with the other nodes. */
 bool clock_awaits_comparison(const struct broker *broker);
 

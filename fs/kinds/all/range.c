@@ -7,6 +7,7 @@
 #include "fs/kinds/all/all_names.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/reason.h"
+#include "fs/kinds/records/time_check.h"
 #include "handle/broker.h"
 #include "wire/api_text_stat.h"
 
@@ -22,8 +23,7 @@ static void selectors_of(struct tree *tree, const struct inode *inode, struct se
     *ret_from = (struct selector){.kind = inode->class->follows ? SELECTOR_END : SELECTOR_START};
     *ret_to = (struct selector){.kind = SELECTOR_END};
     if (text != NULL) /* It was checked when the name was looked up. */
-        (void)selector_parse_range(text + 1, executor_wall_clock_ms(tree_executor(tree)), ret_from,
-                                   ret_to, &has_end);
+        (void)time_range_parse(tree, text + 1, ret_from, ret_to, &has_end);
     if (!has_end)
         *ret_to = (struct selector){.kind = SELECTOR_END};
 }

@@ -9,6 +9,7 @@
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/time_check.h"
+#include "handle/cluster/clock_state.h"
 #include "wire/api_offset_commit.h"
 #include "wire/api_offset_delete.h"
 
@@ -285,7 +286,7 @@ void offset_store_await(struct node_op *op)
 {
     struct selector place;
     struct file_offsets offsets;
-    int64_t now_ms = executor_wall_clock_ms(tree_executor(op->op.tree));
+    int64_t now_ms = clock_earliest_ms(op->op.tree->broker);
     bool is_place = selector_parse(op->input_text.bytes, now_ms, &place);
     bool is_step = is_place && (place.kind == SELECTOR_FORWARD || place.kind == SELECTOR_BACKWARD);
     if (!file_offsets_await(op, is_step, &offsets))

@@ -3,6 +3,7 @@
 #include "base/assertion.h"
 #include "fs/formats/selector.h"
 #include "fs/kinds/records/partition_file.h"
+#include "fs/kinds/records/time_check.h"
 
 #include <stdio.h>
 
@@ -20,8 +21,7 @@ static bool view_range(struct tree *tree, const struct inode *inode, struct sele
 {
     const char *text = strchr(inode->name, '@');
     ASSERT(text != NULL);
-    return selector_parse_range(text + 1, executor_wall_clock_ms(tree_executor(tree)), ret_from,
-                                ret_to, ret_has_end);
+    return time_range_parse(tree, text + 1, ret_from, ret_to, ret_has_end);
 }
 
 struct source_place selector_place(const struct selector *selector)
