@@ -39,7 +39,8 @@ static void add_repair(struct health_survey *health, const struct partition *par
                  "%s/%d on this node cannot be read at offset %lld", topic,
                  partition_index(partition), (long long)unreadable);
         text_add(health_remedy(&health->lines, ": "), "check the disk and the owner of the files");
-    } else if (partition_is_copied_anew(partition) && health->damaged++ < partitions_max) {
+    } else if (partition_is_copied_anew(partition) && !repair_was_outdated(partition) &&
+               health->damaged++ < partitions_max) {
         text_add(health_add_about(&health->lines, HEALTH_DAMAGED, topic),
                  "%s/%d on this node is being copied anew from its leader", topic,
                  partition_index(partition));

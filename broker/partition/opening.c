@@ -313,10 +313,10 @@ static void aside_done(struct directory_move *move)
                          "records that the leader lacks\" do=\"see topicfs set-aside list\"",
                          to);
     } else if (move->is_replaced) {
-        partition_report(
-            partition, REPORT_INFO, "begun_anew",
-            "leader=%d reason=\"its log was damaged or had failed, and the leader's is whole\"",
-            (int)partition->leader);
+        partition_report(partition, REPORT_INFO, "begun_anew",
+                         "leader=%d reason=\"its log was damaged, failing or outdated, and the "
+                         "leader's is whole\"",
+                         (int)partition->leader);
     } else if (move->error == ERROR_NONE) {
         partition_report(
             partition, REPORT_WARNING, "stray_directory",

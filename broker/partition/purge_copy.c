@@ -90,7 +90,9 @@ static struct log_purges purges_after(const struct partition_replica_append *app
     } else if (end < purges.applied_offset && cleaned < purges.applied_offset) {
         purges.applied_offset = cleaned;
     }
-    if (purges.purged_offset < purged && has_gap(append, purges.purged_offset, purged))
+    bool begins_copy = has_no_local_record(log) && end < purged;
+    if (purges.purged_offset < purged &&
+        (begins_copy || has_gap(append, purges.purged_offset, purged)))
         purges.purged_offset = purged;
     return purges;
 }
@@ -121,8 +123,18 @@ static void retreated(struct partition_truncation *truncation)
              truncation->error != ERROR_NONE ? truncation->error : ERROR_OFFSET_OUT_OF_RANGE);
 }
 
-/* The log is a prefix of the leader's, so it has no record to set aside. */
-static void retreat_begin(struct purge_wait *wait, int64_t purged)
+/* The repair's whole copy begins a new leader epoch, in which the other followers are judged again.
+ * So an unfinished copy only empties itself, or two of them would restart each other for good. */
+static bool is_unfinished_copy(const struct partition *partition)
+{
+    struct log_purges own = log_purges(partition->log);
+    int64_t end = log_end_offset(partition->log);
+    return !partition_is_damaged(partition) &&
+           (end < own.purged_offset || end < own.applied_offset ||
+            has_no_local_record(partition->log));
+}
+
+static enum error retreat_begin(struct purge_wait *wait, int64_t purged)
 {
     struct partition *partition = wait->append->partition;
     partition_report(partition, REPORT_NOTICE, "behind_compaction",
@@ -131,10 +143,16 @@ static void retreat_begin(struct purge_wait *wait, int64_t purged)
                      "again\" lost=nothing",
                      (long long)log_end_offset(partition->log), (long long)purged,
                      (int)partition->leader);
+    if (!is_unfinished_copy(partition)) {
+        memory_free(wait);
+        repair_outdated(partition);
+        return ERROR_STORAGE;
+    }
     wait->truncation.done = retreated;
     truncation_retreat(partition, wait->append->leader_epoch,
                        partition->purge.source.log_start_offset, has_applied(partition, purged),
                        &wait->truncation);
+    return ERROR_PENDING;
 }
 
 static enum error store_run(struct log_loan *loan, struct log *log)
@@ -182,8 +200,7 @@ enum error purge_admit(struct partition_replica_append *append,
         return ERROR_OUT_OF_MEMORY;
     *wait = (struct purge_wait){.append = append, .done = done, .purges = after};
     if (retreats)
-        retreat_begin(wait, purged);
-    else
-        loan_now(partition, &wait->loan, &store);
+        return retreat_begin(wait, purged);
+    loan_now(partition, &wait->loan, &store);
     return ERROR_PENDING;
 }

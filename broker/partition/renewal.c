@@ -363,7 +363,8 @@ void renewal_begin_anew(struct partition *partition)
     partition->queue.error = ERROR_NONE;
     partition->repair.unreadable_offset = -1;
     partition->repair.keeps_copy |= partition->repair.is_distrusted;
-    partition->repair.is_distrusted = false;
+    partition->repair.was_outdated = partition->repair.is_outdated && partition->damage.offset < 0;
+    partition->repair.is_distrusted = partition->repair.is_outdated = false;
     renewal_readers_detach(partition);
     partition->high_watermark = 0;
     partition->damage = (struct log_damage){.offset = -1};

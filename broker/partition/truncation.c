@@ -187,7 +187,7 @@ static enum error unwind_run(struct log_loan *loan, struct log *log)
 /* The records come back with other text positions, which open files must learn. */
 static void retreat_done(struct log_loan *loan, struct partition *partition, enum error error)
 {
-    partition->copies++;
+    renewal_readers_detach(partition);
     reset_done(loan, partition, error);
 }
 

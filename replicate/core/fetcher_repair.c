@@ -32,6 +32,8 @@ static void answered(struct call *call)
                                       .epoch_end_offset = said->diverging_end_offset,
                                       .resume_offset = said->log_start_offset,
                                       .reach = {response->cleaned_offset, response->purged_offset}};
+        if (said->purged_offset >= 0)
+            answer.reach.purged_offset = said->purged_offset;
         records = said->records.data;
     }
     list_remove(&own->link);

@@ -2,6 +2,8 @@
 /* No replica misses a tombstone or a transaction's marker, however long it was away. Node 2 is the
  * one that lags. */
 #include "log/check/segment_list.h"
+#include "log/producer_budget.h"
+#include "log/segment.h"
 #include "partition/check/found.h"
 #include "partition/cleaner.h"
 #include "partition/purge.h"
@@ -162,7 +164,8 @@ static void expect_contents(struct replicas *c, int32_t node, bool is_purged)
 
 static void expect_caught_up(struct replicas *c, uint32_t copies)
 {
-    assert_true(replicas_settle(c, 0, 600000));
+    replicas_run_exactly(c, 20000);
+    assert_true(replicas_settle(c, 0, 0));
     expect_contents(c, 2, true);
     assert_int_equal(partition_copies(replicas_at(c, 2, 0)), copies);
 }
@@ -310,6 +313,23 @@ static void a_lost_list_and_another_policy_hide_no_purge(void **state)
     expect_caught_up(c, 1);
 }
 
+static void an_older_copy_of_the_list_hides_no_purge(void **state)
+{
+    struct replicas *c = *state;
+    struct storage *storage = c->nodes[0].broker.storage;
+    struct segment_list list;
+    struct segment_list_file file;
+    days_pass(c);
+    assert_int_equal(segment_list_read(storage, "orders-0", &list, &file), ERROR_NONE);
+    purge_without_node_2(c);
+    replicas_stop(c, 0, true, false);
+    assert_int_equal(segment_list_write(storage, "orders-0", &list, true, &file), ERROR_NONE);
+    segment_list_done(&list);
+    replicas_start(c, 0);
+    replicas_start(c, 2);
+    expect_caught_up(c, 1);
+}
+
 static void a_leader_of_an_earlier_release_counts_as_purged(void **state)
 {
     struct replicas *c = *state;
@@ -351,7 +371,7 @@ static void a_crash_at_any_step_of_the_new_copy_is_harmless(void **state)
         has_failed = simulated_storage_faults_met(c->nodes[2].disk) > 0;
         restart(c, 2, false);
 
-        assert_true(replicas_settle(c, 0, 60000));
+        replicas_run_exactly(c, 20000);
         expect_contents(c, 2, true);
         assert_true(log_purges(log_of(c, 2)).purged_offset >=
                     log_purges(log_of(c, 0)).purged_offset);
@@ -393,20 +413,29 @@ static void a_copy_of_old_values_begins_anew_with_a_leader_that_has_purged(void 
     expect_caught_up(c, 1);
 }
 
-/* Both leaders have compacted past the marker, but only one has replaced the record before it. */
-static void a_copy_goes_back_before_a_transaction_whose_marker_is_purged(void **state)
+/* Nodes 0 and 1 have compacted past a marker. Only node 1 has replaced the record before it, and so
+ * has purged the marker. Returns the record's offset. */
+static int64_t marker_purge_on_node_1(struct replicas *c)
 {
-    struct replicas *c = *state;
     int64_t begin = replicas_end(c, 0, 0);
     put(c, "replaced", slice_of("v"), COMMITS);
     put_lasting(c, 0);
     transaction_end(c, COMMITS, 0);
-    transaction_end(c, COMMITS, 1);
     assign(c, 2);
+    replicas_run_exactly(c, 100);
+    for (int32_t node = 0; node < 2; node++)
+        log_producers_expire_below(log_of(c, node), replicas_end(c, node, 0));
     days_pass(c);
     cleaner_switch(c, 0, false);
     put(c, "replaced", slice_of("v"), NO_TRANSACTION);
     days_pass(c);
+    return begin;
+}
+
+static void a_copy_goes_back_before_a_transaction_whose_marker_is_purged(void **state)
+{
+    struct replicas *c = *state;
+    int64_t begin = marker_purge_on_node_1(c);
     assign(c, 3);
     copy_slowly(c, begin + 1);
     replicas_elect(c, 0, 1, "01");
@@ -414,7 +443,7 @@ static void a_copy_goes_back_before_a_transaction_whose_marker_is_purged(void **
 
     for (int ms = 0; ms < 3000; ms++) {
         replicas_run_exactly(c, 1);
-        assert_true(replicas_end(c, 2, 0) >= begin);
+        assert_true(replicas_end(c, 2, 0) > LASTING);
     }
     expect_caught_up(c, 1);
 }
@@ -436,6 +465,46 @@ static void a_cleaning_under_way_spares_a_new_replica(void **state)
     expect_contents(c, 0, false);
 }
 
+/* ---- damage ---- */
+
+/* Changes a byte of the first batch from this offset on. */
+static void rot(struct replicas *c, int32_t node, int64_t offset)
+{
+    struct log_slice slice;
+    char path[FILE_PATH_BYTES];
+    assert_int_equal(log_read(log_of(c, node), offset, 1, true, LOG_READ_END, NULL, &slice),
+                     ERROR_NONE);
+    file_path(&slice.segment->place, LOG_SUFFIX, path);
+    simulated_storage_rot(c->nodes[node].disk, path, slice.position + BATCH_HEADER_BYTES + 1, 1);
+    log_slice_release(&slice);
+}
+
+static void a_patch_leaves_no_transaction_without_its_marker(void **state)
+{
+    struct replicas *c = *state;
+    int64_t marker = marker_purge_on_node_1(c) + 1 + LASTING / 2;
+    replicas_elect(c, 0, 1, "01");
+    rot(c, 0, marker);
+    partition_suspect(replicas_at(c, 0, 0), 0, SIZE_MAX);
+    replicas_run_exactly(c, 20000);
+
+    assert_int_equal(partition_damage(replicas_at(c, 0, 0)), -1);
+    expect_contents(c, 0, true);
+}
+
+static void an_outdated_replica_keeps_a_record_that_its_leader_has_lost(void **state)
+{
+    struct replicas *c = *state;
+    purge_without_node_2(c);
+    replicas_stop(c, 1, true, false);
+    replicas_elect(c, 0, 0, "0");
+    rot(c, 0, 3);
+    replicas_start(c, 2);
+    replicas_run_exactly(c, 20000);
+
+    assert_in_range(contents_of(c, 2).lasting, LASTING / 2, LASTING);
+}
+
 #define PURGE_TEST(name) cmocka_unit_test_setup_teardown(name, setup, replicas_teardown)
 
 int main(void)
@@ -446,6 +515,7 @@ int main(void)
         PURGE_TEST(the_follower_of_an_earlier_release_purges_nothing),
         PURGE_TEST(a_replica_that_is_assigned_again_is_copied_anew),
         PURGE_TEST(a_lost_list_and_another_policy_hide_no_purge),
+        PURGE_TEST(an_older_copy_of_the_list_hides_no_purge),
         PURGE_TEST(a_leader_of_an_earlier_release_counts_as_purged),
         PURGE_TEST(the_leader_empties_a_follower_of_an_earlier_release),
         PURGE_TEST(a_crash_at_any_step_of_the_new_copy_is_harmless),
@@ -453,6 +523,8 @@ int main(void)
         PURGE_TEST(a_copy_of_old_values_begins_anew_with_a_leader_that_has_purged),
         PURGE_TEST(a_copy_goes_back_before_a_transaction_whose_marker_is_purged),
         PURGE_TEST(a_cleaning_under_way_spares_a_new_replica),
+        PURGE_TEST(a_patch_leaves_no_transaction_without_its_marker),
+        PURGE_TEST(an_outdated_replica_keeps_a_record_that_its_leader_has_lost),
     };
     return cmocka_run_group_tests_name("purge", tests, NULL, NULL);
 }

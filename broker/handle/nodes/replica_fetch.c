@@ -385,7 +385,9 @@ static void repair_read(struct request *request)
     answer->diverging_epoch = found.epoch;
     answer->diverging_end_offset = found.epoch_end_offset;
     response->cleaned_offset = found.reach.cleaned_offset;
-    response->purged_offset = found.reach.purged_offset;
+    /* 0.6.0 would take the offset of this log for that of all replicas. */
+    response->purged_offset = INT64_MAX;
+    answer->purged_offset = found.reach.purged_offset;
     topic_for(&filling, &body->repair.topic_id, answer)->partitions_count++;
     request->drop_response = drop;
     request_end(request, fill_records(&filling, &slice, answer));

@@ -79,6 +79,7 @@ struct log_patch {
     uint32_t missing_count;
     /* The source has not compacted transactional batches that our compaction may have removed. */
     bool may_have_aborted;
+    int64_t purged_offset; /* Of the sources: see log/purges.h. */
     /* The log must equal its leader's. A loss that the leader has accepted may have taken earlier
      * records of a transaction too, so behind an open one it is refused with CORRUPT_MESSAGE. */
     bool follows;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Finds the offsets of a log that have no record. */
+/* Finds the offsets of a log that have no record, and the markers that a patch would lack. */
 #include "log/repair/log_gaps.h"
 
+#include "base/memory.h"
 #include "log/log_state.h"
 
 int64_t log_hole_first(const struct log *log, int64_t from, int64_t to)
@@ -60,6 +61,16 @@ static enum error damage_skip(struct segment_scan *scan, int64_t end_offset)
     return error;
 }
 
+/* CORRUPT_MESSAGE also for the batch at `damage`, which may be no hole yet. */
+static enum error sound_next(struct segment_scan *scan, const struct log_damage *damage,
+                             struct batch_header *ret_header)
+{
+    uint64_t position;
+    bool is_damaged = scan->segment->place.base_offset == damage->segment_base_offset &&
+                      scan->position == damage->position && !segment_has_holes(scan->segment);
+    return is_damaged ? ERROR_CORRUPT_MESSAGE : segment_scan_next(scan, ret_header, &position);
+}
+
 static enum error segment_search(struct segment *segment, int64_t end_offset,
                                  const struct log_damage *damage, struct gap_search *search)
 {
@@ -67,12 +78,8 @@ static enum error segment_search(struct segment *segment, int64_t end_offset,
     segment_scan_init(&scan, segment, 0, segment->size_bytes, segment->place.base_offset);
     while (scan.position < scan.limit && scan.offset_min < search->to && !search->is_found) {
         struct batch_header header;
-        uint64_t position = scan.position;
         int64_t expected = scan.offset_min;
-        bool is_damaged = segment->place.base_offset == damage->segment_base_offset &&
-                          position == damage->position && !segment_has_holes(segment);
-        enum error error =
-            is_damaged ? ERROR_CORRUPT_MESSAGE : segment_scan_next(&scan, &header, &position);
+        enum error error = sound_next(&scan, damage, &header);
         if (error == ERROR_NONE)
             gap_search_add(search, expected, &header);
         else if (error == ERROR_CORRUPT_MESSAGE)
@@ -94,5 +101,97 @@ enum error log_gaps_search(struct log *log, const struct log_damage *damage,
         if (end > search->from)
             error = segment_search(log->segments[i], end, damage, search);
     }
+    return error;
+}
+
+/* ---- markers ---- */
+
+/* The producers that have a transactional batch below `below`, and no marker behind it yet. */
+struct unended {
+    int64_t below;
+    int64_t *ids;
+    size_t count, capacity;
+};
+
+static enum error unended_add(struct unended *open, const struct batch_header *header)
+{
+    size_t i = 0;
+    if (!batch_is_transactional(header))
+        return ERROR_NONE;
+    while (i < open->count && open->ids[i] != header->producer_id)
+        i++;
+    if (batch_is_control(header) && i < open->count)
+        open->ids[i] = open->ids[--open->count];
+    if (batch_is_control(header) || i < open->count || header->base_offset >= open->below)
+        return ERROR_NONE;
+    if (open->count == open->capacity) {
+        int64_t *grown = memory_resize(open->ids, (2 * open->count + 1) * sizeof *grown);
+        if (grown == NULL)
+            return ERROR_OUT_OF_MEMORY;
+        open->ids = grown;
+        open->capacity = 2 * open->count + 1;
+    }
+    open->ids[open->count++] = header->producer_id;
+    return ERROR_NONE;
+}
+
+/* Takes the log's own batches with offsets from `from` up to `to`. */
+static enum error unended_scan(struct unended *open, struct log *log, const struct log_damage *hole,
+                               int64_t from, int64_t to)
+{
+    enum error error = ERROR_NONE;
+    for (uint32_t i = log_segment_index(log, from); error == ERROR_NONE && i < log->segment_count;
+         i++) {
+        struct segment *segment = log->segments[i];
+        struct segment_scan scan;
+        segment_scan_init(&scan, segment, 0, segment->size_bytes, segment->place.base_offset);
+        while (error == ERROR_NONE && scan.position < scan.limit && scan.offset_min < to &&
+               (open->count > 0 || scan.offset_min < open->below)) {
+            struct batch_header header;
+            error = sound_next(&scan, hole, &header);
+            if (error == ERROR_CORRUPT_MESSAGE)
+                error = damage_skip(&scan, segment->next_offset);
+            else if (error == ERROR_NONE && header.base_offset >= from && header.base_offset < to)
+                error = unended_add(open, &header);
+        }
+        if (error == ERROR_NOT_FOUND)
+            error = ERROR_NONE;
+    }
+    return error;
+}
+
+static enum error unended_splice(struct unended *open, const struct log_splice *splice)
+{
+    struct batch_header header = {0};
+    enum error error = ERROR_NONE;
+    for (uint64_t at = 0; error == ERROR_NONE && at < splice->size; at += header.size) {
+        uint8_t bytes[BATCH_HEADER_BYTES];
+        size_t size;
+        error = storage_read(splice->file, at, bytes, sizeof bytes, &size);
+        if (error == ERROR_NONE)
+            error = batch_header_peek(bytes, size, &header);
+        if (error == ERROR_NONE && header.base_offset >= splice->offset)
+            error = unended_add(open, &header);
+    }
+    return error;
+}
+
+enum error log_splice_leaves_open(struct log *log, const struct log_splice *splice, int64_t below,
+                                  bool *ret_is_open)
+{
+    const struct log_damage *hole = splice->hole;
+    struct unended open = {.below = below};
+    *ret_is_open = false;
+    int64_t first = log_hole_first(log, log->start_offset, splice->offset);
+    if ((first >= 0 && first < splice->offset) ||
+        log_hole_first(log, hole->end_offset, INT64_MAX) >= 0)
+        return ERROR_NONE;
+    enum error error = unended_scan(&open, log, hole, log->start_offset, splice->offset);
+    if (error == ERROR_NONE)
+        error = unended_splice(&open, splice);
+    if (error == ERROR_NONE)
+        error = unended_scan(&open, log, hole, hole->end_offset, INT64_MAX);
+    *ret_is_open = error == ERROR_NONE && open.count > 0;
+    memory_free(open.ids);
     return error;
 }

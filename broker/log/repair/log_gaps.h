@@ -32,4 +32,17 @@ void gap_search_add(struct gap_search *search, int64_t expected, const struct ba
 enum error log_gaps_search(struct log *log, const struct log_damage *damage,
                            struct gap_search *search);
 
+/* The batches in `file` are to fill `hole` from `offset` on. */
+struct log_splice {
+    const struct log_damage *hole;
+    int64_t offset;
+    struct storage_file *file;
+    uint64_t size;
+};
+
+/* Whether the log would then have a transaction that begins below `below`, and has no marker
+ * (blocks). False if another hole may have that marker. */
+enum error log_splice_leaves_open(struct log *log, const struct log_splice *splice, int64_t below,
+                                  bool *ret_is_open);
+
 #endif

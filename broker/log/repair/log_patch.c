@@ -333,6 +333,9 @@ static enum error segments_patch(struct patching *patching, struct failure *fail
     /* The producers that were found around a hole lack its batches and markers. */
     int64_t outdated = patching->source != NULL ? patching->patch->offset
                                                 : doubted_from(patching, PRODUCER_ID_NONE, -1);
+    log->purges.applied_offset = 0;
+    if (log->purges.purged_offset < patching->patch->purged_offset)
+        log->purges.purged_offset = patching->patch->purged_offset;
     /* The source may have compacted the last batches. */
     log->has_jumps = log->has_jumps || log->config.compact_enabled;
     enum error error = log_names_sync(log);

@@ -3,6 +3,7 @@
 #include "partition/repair/peer_read.h"
 
 #include "log/check/damage.h"
+#include "log/purges.h"
 #include "partition/cleaner.h"
 #include "partition/replica.h"
 
@@ -20,23 +21,11 @@ void partition_table_backup(struct partition_table *table, struct partition_peer
     table->repairs.backup = backup;
 }
 
-struct compaction_reach partition_compaction_reach(struct partition *partition,
-                                                   struct log_lookup *lookup)
+struct compaction_reach partition_compaction_reach(const struct partition *partition)
 {
     int64_t cleaned = partition_cleaned_offset(partition);
-    struct compaction_reach reach = {cleaned > 0 ? cleaned : 0, INT64_MAX};
-    /* The cleaned offset is no limit: its checkpoint can be lost, and a copy has none. */
-    if (cleaned <= 0 && !partition->topic->config.log.compact_enabled)
-        return reach;
-    /* A tombstone stays for at least delete.retention.ms after it was written. */
-    int64_t since_ms = executor_wall_clock_ms(partition->table->options.executor) -
-                       partition->topic->config.log.delete_retention_ms;
-    struct log_found young;
-    enum error error =
-        log_find_timestamp(partition->log, since_ms > 0 ? since_ms : 0, lookup, &young);
-    if (error == ERROR_NONE && young.offset >= 0)
-        reach.purged_offset = young.offset;
-    return reach;
+    return (struct compaction_reach){cleaned > 0 ? cleaned : 0,
+                                     log_purges(partition->log).purged_offset};
 }
 
 static enum error refusal_of(const struct partition *partition, bool fills_hole)
@@ -111,9 +100,7 @@ enum error partition_peer_answer(struct partition *partition, const struct peer_
     ret_answer->end_offset = log_end_offset(partition->log);
     ret_answer->high_watermark = partition->high_watermark;
     if (question->fills_hole)
-        ret_answer->reach = partition_compaction_reach(partition, lookup);
-    if (log_lookup_is_pending(lookup))
-        return ERROR_PENDING;
+        ret_answer->reach = partition_compaction_reach(partition);
     error = records_read(partition, question, lookup, ret_slice);
     if (!question->fills_hole ||
         (error != ERROR_CORRUPT_MESSAGE && error != ERROR_OFFSET_OUT_OF_RANGE))

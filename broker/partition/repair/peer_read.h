@@ -9,7 +9,7 @@
 /* How far a replica has compacted its log. */
 struct compaction_reach {
     int64_t cleaned_offset; /* The tombstones below it have removed their values. */
-    int64_t purged_offset; /* No replica has dropped an expired tombstone or marker from here on. */
+    int64_t purged_offset;  /* See log/purges.h. INT64_MAX: not known. */
 };
 
 struct peer_question {
@@ -36,9 +36,8 @@ enum error partition_peer_answer(struct partition *partition, const struct peer_
                                  struct log_lookup *lookup, struct peer_answer *ret_answer,
                                  struct log_slice *ret_slice);
 
-/* The log is open. The result counts unless the lookup is pending. */
-struct compaction_reach partition_compaction_reach(struct partition *partition,
-                                                   struct log_lookup *lookup);
+/* The log is open. */
+struct compaction_reach partition_compaction_reach(const struct partition *partition);
 
 enum { PEER_BACKUP = -2 }; /* In place of a node's id. */
 

@@ -58,6 +58,18 @@ void repair_distrust(struct partition *partition)
     isr_retry_later(partition);
 }
 
+void repair_outdated(struct partition *partition)
+{
+    partition->repair.is_outdated = true;
+    condition_review(partition);
+    isr_retry_later(partition);
+}
+
+bool repair_was_outdated(const struct partition *partition)
+{
+    return partition->repair.was_outdated;
+}
+
 bool repair_is_exhausted(const struct partition *partition)
 {
     return !has_sources(partition) || partition->repair.verdict == VERDICT_EXHAUSTED;
@@ -93,6 +105,7 @@ void repair_assigned(struct partition *partition, const struct partition_assignm
     if (assignment->leader != partition->leader ||
         assignment->doubted_epoch != partition->doubted_epoch) {
         repair->verdict = VERDICT_OPEN;
+        repair->is_outdated = false;
         condition_step(partition, ON_CHECK_VOID);
     }
     /* A new leader, or an accepted loss, may end the wait for records. */
@@ -252,7 +265,7 @@ static procedure_function *damage_attempt(const struct partition *partition, boo
 static procedure_function *attempt_choose(const struct partition *partition)
 {
     bool follows = partition->leader >= 0 && partition->leader != partition->table->options.node_id;
-    if (partition->repair.is_distrusted && follows)
+    if ((partition->repair.is_distrusted || partition->repair.is_outdated) && follows)
         return copy_run;
     return partition_is_damaged(partition) ? damage_attempt(partition, follows)
                                            : failure_attempt(partition, follows);
@@ -270,7 +283,8 @@ void repair_attempt(struct partition *partition)
     if (now_ms - repair->attempt_ms > CALM_MS)
         repair->pause_ms = repair->retries = 0;
     procedure_function *run = attempt_choose(partition);
-    bool is_retry = !partition_is_damaged(partition) && !repair->is_distrusted;
+    bool is_retry =
+        !partition_is_damaged(partition) && !repair->is_distrusted && !repair->is_outdated;
     if (run == NULL)
         return;
     /* While the whole disk fails, a new copy would be no better than this one. */

@@ -50,6 +50,8 @@ struct partition_repair {
     bool wants_measure; /* The log has more damage than the finding. */
     bool is_wait_told;  /* `repair_waits` was reported. */
     bool is_distrusted; /* repair_distrust */
+    bool is_outdated;   /* repair_outdated */
+    bool was_outdated;  /* The last log was dropped only for that reason. */
 };
 
 struct table_repairs {

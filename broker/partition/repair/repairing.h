@@ -34,6 +34,12 @@ bool repair_is_incomplete(const struct partition *partition);
  * log aside, and copies the leader's. A restart before that forgets the order. */
 void repair_distrust(struct partition *partition);
 
+/* This follower may lack tombstones that its leader has purged, and is copied anew. Its records are
+ * sound, so they still fill holes, and another leader ends the order. */
+void repair_outdated(struct partition *partition);
+/* With partition_is_copied_anew: nothing was wrong with the disk. */
+bool repair_was_outdated(const struct partition *partition);
+
 /* The error for a client. Damage is STORAGE while another replica may have the records: clients
  * retry after that, and find the next leader. */
 enum error partition_client_error(const struct partition *partition, enum error error);

@@ -55,7 +55,9 @@ struct transfer {
     int32_t source_id;      /* The source whose batches were stored last. */
     int64_t source_cleaned; /* The lowest of all sources whose batches were stored. */
     int64_t front_cleaned;  /* The lowest of the batches before those of `source_id`. */
-    int64_t purged_offset;
+    int64_t own_purged;
+    struct compaction_reach furthest; /* The highest of this log and those sources. */
+    bool lacks_marker;
     struct gap_search own_gaps, peer_gaps;
 
     struct log_patch patch;
@@ -89,7 +91,7 @@ static enum error log_await(struct attempt *attempt, struct compaction_reach *re
     do {
         error = partition_need_log(attempt->partition, &awaited.lookup);
         if (error == ERROR_NONE && ret_reach != NULL)
-            *ret_reach = partition_compaction_reach(attempt->partition, &awaited.lookup);
+            *ret_reach = partition_compaction_reach(attempt->partition);
     } while (log_lookup_await(&attempt->procedure, &awaited));
     return attempt_is_void(attempt) || !partition_is_damaged(attempt->partition) ? ERROR_INTERRUPTED
                                                                                  : error;
@@ -128,24 +130,24 @@ static enum error shared_end_find(struct transfer *transfer, int32_t *asked)
 
 /* Each replica compacts by itself. If one has dropped a tombstone that another has not applied yet,
  * a log that is made of both could have the deleted value without its tombstone. So no part of the
- * patched log may lack an old record above the cleaned offset of a part before it. */
+ * patched log may lack a record between the cleaned offset of a part before it and its own purged
+ * offset. */
 static void gaps_plan(struct transfer *transfer, int32_t source)
 {
     struct compaction_reach peer = transfer->attempt->answer.reach;
     transfer->is_compacted |= peer.cleaned_offset > 0;
     if (!transfer->is_compacted)
         return;
-    transfer->purged_offset = lower(transfer->purged_offset, peer.purged_offset);
     int64_t front = transfer->front_cleaned;
     if (transfer->source_id != source)
         front = lower(front, transfer->source_cleaned);
     transfer->peer_gaps =
         (struct gap_search){.from = higher(front, transfer->lost_offset),
-                            .to = lower(transfer->purged_offset, transfer->shared_end)};
+                            .to = lower(peer.purged_offset, transfer->shared_end)};
     /* Our log was searched from `source_cleaned` on for an earlier answer. */
     transfer->own_gaps =
         (struct gap_search){.from = higher(peer.cleaned_offset, transfer->lost_offset),
-                            .to = lower(transfer->purged_offset, transfer->source_cleaned)};
+                            .to = lower(transfer->own_purged, transfer->source_cleaned)};
 }
 
 static enum error own_gaps_search(struct log_loan *loan, struct log *log)
@@ -158,6 +160,47 @@ static void own_gaps_searched(struct log_loan *loan, struct partition *partition
 {
     (void)partition;
     transfer_resume(container_of(loan, struct transfer, loan), error);
+}
+
+static void reach_note(struct transfer *transfer, int64_t end_offset)
+{
+    struct compaction_reach peer = transfer->attempt->answer.reach, *all = &transfer->furthest;
+    int64_t purged = lower(peer.purged_offset, end_offset);
+    if (transfer->is_compacted || peer.purged_offset < INT64_MAX)
+        transfer->patch.purged_offset = higher(transfer->patch.purged_offset, purged);
+    all->purged_offset = higher(all->purged_offset, purged);
+    all->cleaned_offset = higher(all->cleaned_offset, peer.cleaned_offset);
+}
+
+/* Compaction never passes an open transaction, so one that begins below this offset has ended. */
+static int64_t purged_end(const struct transfer *transfer)
+{
+    return lower(transfer->furthest.purged_offset, transfer->furthest.cleaned_offset);
+}
+
+static enum error markers_search(struct log_loan *loan, struct log *log)
+{
+    struct transfer *transfer = container_of(loan, struct transfer, loan);
+    struct log_splice splice = {&transfer->hole, transfer->lost_offset, transfer->file,
+                                transfer->file_size};
+    return log_splice_leaves_open(log, &splice, purged_end(transfer), &transfer->lacks_marker);
+}
+
+/* A replica purges a marker with the last batch of its transaction, which another may keep for
+ * much longer. Readers of a log with that batch and without the marker would stop for good. */
+static bool markers_fit_await(struct transfer *transfer)
+{
+    static const struct log_loan_kind search = {.run = markers_search, .done = own_gaps_searched};
+    if (purged_end(transfer) == 0 || transfer->patch.missing_count > 0)
+        return true;
+    loan_ask(transfer->partition, &transfer->loan, &search);
+    (void)operation_await(&transfer->attempt->procedure, NULL, NULL);
+    if (transfer->lacks_marker) {
+        transfer->obstacle =
+            "the copies are compacted too differently, so a transaction would stay open";
+        transfer->pass->has_misfit |= transfer->source_id != PEER_BACKUP;
+    }
+    return transfer->error == ERROR_NONE && !transfer->lacks_marker;
 }
 
 /* ---- one answer ---- */
@@ -225,6 +268,7 @@ static enum outcome batches_take_await(struct transfer *transfer, int32_t source
     transfer->source_id = source;
     transfer->source_cleaned =
         lower(transfer->source_cleaned, attempt->answer.reach.cleaned_offset);
+    reach_note(transfer, offset);
     ASSERT(offset > transfer->offset);
     transfer->offset = offset;
     return SOURCE_GAVE;
@@ -408,7 +452,8 @@ static enum error hole_fill_await(struct pass *pass, struct log_damage hole,
         .is_compacted = partition->topic->config.log.compact_enabled || reach.cleaned_offset > 0,
         .source_cleaned = INT64_MAX,
         .front_cleaned = lost > start ? reach.cleaned_offset : INT64_MAX,
-        .purged_offset = reach.purged_offset,
+        .own_purged = reach.purged_offset,
+        .furthest = reach,
         .patch = {.offset = hole.offset, .end_offset = hole.end_offset, .follows = pass->follows},
     };
     transfer.storage = log_file_path(partition->log, PATCH_FILE_NAME, transfer.path);
@@ -418,7 +463,7 @@ static enum error hole_fill_await(struct pass *pass, struct log_damage hole,
         pass->has_misfit = true;
         return ERROR_NONE;
     }
-    if (batches_fetch_await(&transfer))
+    if (batches_fetch_await(&transfer) && markers_fit_await(&transfer))
         patch_await(&transfer);
     if (transfer.file != NULL)
         (void)work_await(&pass->attempt->procedure, WORK_LOG, patch_remove, &transfer);
