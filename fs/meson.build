@@ -144,7 +144,7 @@ fs_sources = files(
     'kinds/schemas/call.c',
     'kinds/schemas/schemas.c',
     'kinds/schemas/written.c',
-    'kinds/status/accept_loss.c',
+    'kinds/status/node_orders.c',
     'kinds/status/client_lines.c',
     'kinds/status/clients.c',
     'kinds/status/cluster_files.c',

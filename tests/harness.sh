@@ -131,11 +131,12 @@ skip_all() {
 # The events that are false alarms, unless the test has declared their cause.
 declare -gA alarms=(
     [damage]='[a-z_]+_damaged|journal_gap'
+    [difference]=replicas_differ
     [stepping_back]=node_steps_back
 )
 
 causes() {
-    [[ $# -eq 2 && $1 =~ ^(damage|stepping_back)$ ]] || fail "causes takes damage or stepping_back, and a reason (got: $*)"
+    [[ $# -eq 2 && $1 =~ ^(damage|difference|stepping_back)$ ]] || fail "causes takes damage, difference or stepping_back, and a reason (got: $*)"
     unset "alarms[$1]"
 }
 

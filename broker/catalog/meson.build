@@ -12,6 +12,7 @@ catalog_sources = files(
     'command.c',
     'command_kinds.c',
     'deletions.c',
+    'differences.c',
     'election.c',
     'fields.c',
     'growth.c',

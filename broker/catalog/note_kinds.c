@@ -32,6 +32,8 @@ const struct note_kind note_kinds[] = {
     {NOTE_SKIPPED, NOTE_OF_PARTITION, &manifest_head_format,
      "the offsets of skipped records may be given again"},
 
+    {NOTE_DIFFERS, NOTE_OF_PARTITION, &difference_note_format, "the replicas are compared again"},
+
     {"_schemas", NOTE_OF_CLUSTER, &deletion_note_format, deleted},
     {"__consumer_offsets", NOTE_OF_CLUSTER, &deletion_note_format, deleted},
     {"__transaction_state", NOTE_OF_CLUSTER, &deletion_note_format, deleted},
@@ -171,6 +173,20 @@ FORMAT(loss, NOTE_IN_ORDER, NULL,
     RANGE(" ", loss, range_count, 1, LOSS_RANGES_MAX),
     LIST(" ", loss, ranges, range_count, 1, range_fields),
     LIST(" ", loss, tried, tried_count, 0, node_fields),
+    END(""));
+
+/* ---- the scrub ---- */
+
+static const struct note_field replica_fields[] = {
+    {NOTE_FIELD_NUMBER, "", "node", .size = sizeof(int32_t), .most = INT32_MAX},
+    END("")};
+FORMAT(difference_note, NOTE_IN_ORDER, NULL,
+    RANGE("", difference_note, offset, 0, INT64_MAX),
+    NUMBER(" ", difference_note, is_open_transaction),
+    RANGE(" ", difference_note, having_count, 1, CATALOG_REPLICAS_MAX),
+    RANGE(" ", difference_note, lacking_count, 1, CATALOG_REPLICAS_MAX),
+    LIST(" ", difference_note, having, having_count, 1, replica_fields),
+    LIST(" ", difference_note, lacking, lacking_count, 1, replica_fields),
     END(""));
 
 /* ---- restores ---- */

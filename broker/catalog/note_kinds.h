@@ -30,6 +30,14 @@ struct deletion_note {
     struct uuid topic_id;
 };
 
+#define NOTE_DIFFERS "differs" /* See differences.h. */
+struct difference_note {
+    int64_t offset;
+    bool is_open_transaction; /* Otherwise some nodes have a committed record there. */
+    uint32_t having_count, lacking_count;
+    int32_t having[CATALOG_REPLICAS_MAX], lacking[CATALOG_REPLICAS_MAX];
+};
+
 /* ---- the backup ---- */
 
 /* A sentence for the operator about objects that the bucket lacks. */
@@ -225,6 +233,7 @@ struct rewinds_note {
 /* clang-format off */
 #define NOTE_STRUCTS(X)                                                                            \
     X(ahead_note) X(behind_note) X(contact_note) X(copy_note) X(definition_note) X(deletion_note)  \
+    X(difference_note)                                                                             \
     X(fork_note) X(gaps) X(generation_note) X(ledger_entry) X(loss) X(manifest_head)               \
     X(mirror_loss) X(mirror_missed) X(mirrored_topic) X(offsets_note) X(opened_entry)              \
     X(origin_note) X(parent_note) X(passes_note) X(recovered_note) X(repeated_note)                \

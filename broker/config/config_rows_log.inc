@@ -95,8 +95,9 @@ NODE_TEXT(STRING, "topicfs.journal.lost", NULL, NULL, FIXED,
           "Set it to the journal's id, which the node prints when it refuses to start. The key has "
           "no effect on a journal with another id."),
 NODE_NUMBER(LONG, "topicfs.scrub.interval.ms", "86400000", 0, INT64_MAX, FIXED,
-            "Milliseconds between two scrubs; 0: never. A scrub reads everything stored at 4 MiB "
-            "a second, and verifies the checksums."),
+            "Milliseconds of running time from one pass of the scrub to the next; 0: never. A pass "
+            "verifies all checksums and compares the replicas. It plans to take half of this time, "
+            "or less at 4 MiB a second."),
 NODE_NUMBER(INT, "log.flush.offset.checkpoint.interval.ms", "60000", 0, INT32_MAX, FIXED,
             "Milliseconds between two writes of the file of recovery points. A log's recovery "
             "point is the offset below which all its records are known to be synced."),

@@ -259,6 +259,7 @@ enum error core_join_replication(struct core *core)
     enum error error = fetchers_new(&options, &core->fetchers);
     if (error != ERROR_NONE)
         return error;
+    replica_sums_start(&core->sums, &core->broker, core->options.reporter);
     /* Behind the follower of the catalog, which keeps broker.config. */
     core->watcher = (struct catalog_watcher){.config_changed = config_changed};
     catalog_watch(core->options.catalog, &core->watcher);
@@ -322,6 +323,7 @@ void core_stop_cluster(struct core *core)
         return;
     core->cluster_stopped = true;
     isr_changes_stop(&core->isr);
+    replica_sums_stop(&core->sums);
     core_disk_stop(core);
     procedure_cancel(&core->start);
     listeners_stop(&core->listeners);
@@ -352,7 +354,7 @@ bool core_quiet(const struct core *core)
            schema_checks_idle(core->broker.write_checks) && backup_idle(core->backup) &&
            mirrors_idle(core->mirrors) && group_logs_idle(core->group_logs) &&
            settling_idle(core->settling) && timekeeper_idle(core->timekeeper) &&
-           core->broker.page_waiters == 0;
+           core->sums.under_way == 0 && core->broker.page_waiters == 0;
 }
 
 static void cluster_parts_free(struct core *core)

@@ -16,6 +16,7 @@
 #include "daemon/disk_probe.h"
 #include "handle/broker.h"
 #include "handle/cluster/disk_level.h"
+#include "handle/nodes/replica_sums.h"
 #include "handle/security/enforcement.h"
 #include "log/directory.h"
 #include "replicate/core/controller.h"
@@ -163,6 +164,7 @@ struct core {
     struct trash_keeper *trash_keeper; /* and this. */
     struct fetchers *fetchers;
     struct partition_lease lease;
+    struct replica_sums sums;
     struct isr_changes isr;
     struct core_disk disk;
     struct core_verdict verdict;

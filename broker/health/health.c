@@ -19,6 +19,7 @@
 #include "health/mirror_state.h"
 #include "health/producers.h"
 #include "health/rack_loss.h"
+#include "health/scrub_state.h"
 #include "health/sickness.h"
 #include "health/standing.h"
 #include "health/token_change.h"
@@ -486,6 +487,7 @@ static bool replicas_look(struct health_survey *survey, struct broker *broker,
         if (partition == NULL)
             return true;
         damage_survey(survey, broker, partition, partitions_max);
+        scrub_survey(survey, partition, partitions_max);
         hanging_find(&survey->hanging, partition);
     }
     return false;
@@ -544,6 +546,7 @@ static bool stage_run(struct health_survey *survey, struct broker *broker, uint3
         return notes_look(survey, broker);
     case STAGE_TOPICS:
         aftermath_write_health(lines, broker);
+        scrub_write_health(lines, broker, partitions_max);
         break;
     case STAGE_RACKS:
         rack_loss_write_health(lines, broker);

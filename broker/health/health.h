@@ -23,7 +23,7 @@ struct health_survey {
     struct health_lines lines;
     uint32_t stage;
     struct partition_cursor cursor;
-    uint32_t offline, damaged; /* Replicas on this node. */
+    uint32_t offline, damaged, uncompared; /* Replicas on this node. */
     struct hanging hanging;
     struct note_check notes;
 };

@@ -57,8 +57,10 @@ enum health_audience {
     X(PERMISSION_DENIED, "permission denied", ALL)                                                 \
     X(RACK_NEEDED, "rack NAME cannot be lost yet", ALL)                                            \
     X(RECOVERED_APART, "recovered apart", ALL)                                                     \
+    X(REPLICAS_DIFFER, "replicas differ", TOPIC)                                                   \
     X(REPLICAS_MISSING, "replicas missing", OPERATORS)                                             \
     X(RESTORING, "restoring", OPERATORS)                                                           \
+    X(SCRUB_BEHIND, "scrub behind", OPERATORS)                                                     \
     X(SET_ASIDE, "set aside", ALL)                                                                 \
     X(SETTINGS_DIFFER, "settings differ", OPERATORS)                                               \
     X(STALE_METADATA, "stale metadata", ALL)                                                       \

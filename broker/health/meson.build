@@ -12,6 +12,7 @@ health_library = build_target('health', files(
     'rack_loss.c',
     'reference.c',
     'reference_reports.c',
+    'scrub_state.c',
     'sickness.c',
     'standing.c',
     'token_change.c',

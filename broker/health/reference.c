@@ -103,11 +103,17 @@ static const struct reference_entry health_lines[] = {
      "topicfs recover was run separately for this node and for another that it now reaches. They "
      "are two clusters, and both take writes. Keep one cluster. Stop the nodes of the other, and "
      "start them with an empty log.dirs."},
+    {"replicas differ",
+     "The replicas of a partition have different committed records, so a reader's result depends "
+     "on the node. Have the wrong one copied anew. See \"Replicas differ\" in topicfs-cluster(7)."},
     {"replicas missing",
      "Topics have fewer replicas than they had before topicfs recover was run. Add nodes, or lower "
      "the topics' replication.factor: see \"A majority is lost\" in topicfs-cluster(7)."},
     {"restoring", "Partitions are closed while a restore copies their records. See RESTORING in "
                   "topicfs-backup(7)."},
+    {"scrub behind", "A pass of the scrub, or the comparison of one partition, has not ended "
+                     "within twice topicfs.scrub.interval.ms, and at least an hour. Damage may go "
+                     "unnoticed. Only the time in which the node runs counts."},
     {"set aside", "A node keeps data in its directory set-aside: records or metadata that the rest "
                   "of the cluster has lost, or a damaged journal. The command topicfs set-aside "
                   "restores or discards such data. The line stays until you discard it. See "

@@ -297,6 +297,8 @@ const struct reference_entry reference_reports[] = {
                       "reports. Check that file's directory."},
     {"replica_fetch_failed",
      "A replica cannot copy from its leader. If that lasts, check its node and the leader's."},
+    {"replicas_differ", "The scrub has found different committed records in the replicas of a "
+                        "partition. See \"Replicas differ\" in topicfs-cluster(7)."},
     {"mirror_late_writes",
      "The source of a mirror has records that were written after the switch, or that a forced "
      "switch did not copy. topicfs mirror status names the partitions."},

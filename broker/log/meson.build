@@ -11,6 +11,7 @@ log_sources = files(
     'cleaning_map.c',
     'cleaning_transactions.c',
     'check/closed_check.c',
+    'check/digest.c',
     'directory.c',
     'epoch_cache.c',
     'file_name.c',

@@ -14,6 +14,7 @@ page_library = build_target('page', browser_files, files(
     'restriction.c',
     'routes.c',
     'sampler.c',
+    'scrub_metrics.c',
     'shares.c',
     'status/frame.c',
     'status/groups.c',

@@ -8,6 +8,7 @@
 #include "page/http_metrics.h"
 #include "page/names.h"
 #include "page/process.h"
+#include "page/scrub_metrics.h"
 #include "page/shares.h"
 
 #define NO_SAMPLE INT64_MIN
@@ -575,6 +576,7 @@ void metrics_write(struct text *text, const struct picture *picture, const struc
     add_node(text, picture);
     add_verdict(text, &picture->verdict);
     add_syncs(text, &picture->syncs);
+    scrub_metrics_add(text, picture);
     process_write(text);
     add_quorum(text, picture);
     add_cluster(text, picture);

@@ -2,6 +2,7 @@
 /* Taking a picture: groups first and ends of partitions after them, so that a group that keeps up
  * is never ahead of the end. */
 #include "page/picture.h"
+#include "catalog/differences.h"
 #include "handle/records/write_checks.h"
 
 #include "base/assertion.h"
@@ -96,6 +97,8 @@ static enum error take_cluster(struct picture *picture, struct broker *broker)
     picture->history_bytes = broker->history == NULL ? 0 : history_bytes(broker->history);
     picture->shares = share_leader_figures(broker->share_leader);
     picture->backup = backup_figures_take(broker);
+    picture->scrub = scrub_figures_of(broker->partitions);
+    picture->differing_partitions = differences_each(broker->catalog, NULL, NULL);
     picture->syncs = partition_table_sync_figures(broker->partitions);
     if (broker->write_checks != NULL) {
         picture->schema_refused_records = broker->write_checks->refused_records;

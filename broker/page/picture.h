@@ -18,6 +18,7 @@
 #include "handle/cluster/verdict.h"
 #include "health/backup_state.h"
 #include "health/mirror_state.h"
+#include "partition/check/scrub.h"
 #include "partition/sync_choice.h"
 #include "share/leader.h"
 
@@ -160,6 +161,8 @@ struct picture {
     struct backup_figures backup;
     struct mirror_figures mirrors;
     struct sync_figures syncs;
+    struct scrub_figures scrub;
+    uint32_t differing_partitions;
     uint64_t schema_refused_records, schema_unavailable_batches;
     struct health_lines health;
     struct text notes;  /* Lines shown with the health that are no faults. */

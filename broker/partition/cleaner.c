@@ -95,7 +95,7 @@ static void choice_consider(struct cleaner_choice *choice, struct partition *par
 {
     struct partition_table *table = choice->table;
     struct log_cleanable cleanable;
-    if (!is_candidate(choice, partition))
+    if (!is_candidate(choice, partition) || sums_hold_cleaning(partition))
         return;
     purge_limit_refresh(partition);
     struct cleaner_gate *gate = table->cleaner.gate;

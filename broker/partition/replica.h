@@ -200,12 +200,11 @@ struct partition {
     uint64_t text_left_out; /* The same. */
     uint32_t copies;        /* See partition_copies. */
     struct text_shifts text_shifts;
-    int64_t yield_rests_ms;  /* Until then the lead is not handed on for a failed disk again. */
-    int64_t scrubbed_offset; /* In the round under way. */
-    uint32_t offer_round;    /* The last round of retention that offered its log pieces. */
-    enum error open_error;   /* Why the log could not be opened; for good if OFFLINE. */
-    int64_t found_end;       /* Where the log ended when it was opened. */
-    int64_t clean_after_ms;  /* Monotonic: its last cleaning failed. */
+    int64_t yield_rests_ms; /* Until then the lead is not handed on for a failed disk again. */
+    uint32_t offer_round;   /* The last round of retention that offered its log pieces. */
+    enum error open_error;  /* Why the log could not be opened; for good if OFFLINE. */
+    int64_t found_end;      /* Where the log ended when it was opened. */
+    int64_t clean_after_ms; /* Monotonic: its last cleaning failed. */
     struct list retention_link;
     struct list guards;   /* struct partition_guard. */
     struct list isr_link; /* In the table's isr_pending: an ISR change is to be tried again. */

@@ -5,6 +5,7 @@
 #define BROKER_PARTITION_UPKEEP_H
 
 #include "log/cleaning.h"
+#include "partition/check/scrub_state.h"
 #include "partition/pacer.h"
 #include "partition/partition.h"
 #include "partition/walk.h"
@@ -32,26 +33,6 @@ struct cleaner {
     bool is_barred;            /* No cleaning begins any more. */
 };
 
-/* See scrub.c. While `work` is under way the pool thread owns slice, codec and results. */
-struct scrub {
-    struct log_lookup lookup;
-    struct timer timer;
-    struct work work;
-    struct partition *partition; /* That is read; counted while `work` is under way. */
-    struct log_slice slice;
-    struct codec_context codec;
-    enum error error;
-    int64_t next_offset;
-    int64_t end_offset;       /* The log's end when its turn began; 0: it has not begun. */
-    int64_t unchecked_offset; /* The base of the next segment whose checksums are to be checked. */
-    uint32_t round;           /* From 1. */
-    int64_t round_ended_ms;   /* Monotonic; -1: its first pass is under way. */
-    bool is_between_passes;
-    bool has_missed; /* A log was opened during this pass, perhaps behind the cursor. */
-    size_t spent;    /* Bytes, in the step under way. */
-    struct partition_cursor cursor; /* At the partition that is read. */
-};
-
 /* See preallocation.c. */
 struct preallocation {
     struct list grants;
@@ -66,12 +47,6 @@ void preallocation_start(struct partition_table *table);
 void preallocation_stop(struct partition_table *table);
 /* New records of the partition have become durable. */
 void preallocation_note_sync(struct partition *partition, bool is_journaled);
-
-/* ---- scrub.c ---- */
-
-void scrub_start(struct partition_table *table);
-void scrub_stop(struct partition_table *table);
-void scrub_free(struct partition_table *table);
 
 /* ---- cleaner.c ---- */
 

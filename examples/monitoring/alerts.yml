@@ -104,6 +104,16 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: 'A queue gets no new records because too many wait for a retry: .errors of {{ $labels.instance }} names it'
+      - alert: TopicfsReplicasDiffer
+        expr: max without (instance) (topicfs_replicas_differ_partitions) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'The replicas of {{ $value }} partitions have different records: .health names them'
+      - alert: TopicfsScrubBehind
+        expr: topicfs_scrub_behind > 0
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} does not finish checking its records'
       - alert: TopicfsSlowWrites
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(topicfs_kafka_request_latency_seconds_bucket{request="produce"}[5m]))) > 1
         for: 10m

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Everything stored is read again: what rotted is found, and nothing else. */
+#include "partition/check/scrub.h"
+#include "partition/repair/loss.h"
 #include "partition_fixture.h"
+#include "sim/settled.h"
 
 #include <cmocka.h>
 
@@ -134,6 +137,133 @@ static void a_stop_does_not_wait_for_the_round(void **state)
     assert_string_equal(f->reported, "");
 }
 
+/* The scrub takes a second for 64 segments, unless it hurries. */
+static void segments_write(struct partition_fixture *f, int count)
+{
+    struct partition *partition = fixture_assign(f, "orders", 1, 0);
+    for (int i = 0; i < count; i++) {
+        struct fixture_append append;
+        fixture_append_large(partition, &append, 300);
+        while (append.done == 0)
+            simulated_executor_run_for(f->events, 1);
+        fixture_append_done(&append);
+    }
+}
+
+static struct partition *killed_and_started(struct partition_fixture *f)
+{
+    simulated_storage_power_off(f->disk);
+    fixture_close(f, false);
+    simulated_storage_kill(f->disk);
+    f->reported[0] = '\0'; /* A real kill leaves no time to report that. */
+    fixture_open(f);
+    return fixture_assign(f, "orders", 1, 0);
+}
+
+static void it_keeps_its_place_through_kills(void **state)
+{
+    struct partition_fixture *f = *state;
+    open_again(f);
+    segments_write(f, 400);
+    simulated_executor_run_for(f->events, ROUND_MS / 4);
+    open_again(f);
+    simulated_storage_rot(f->disk, "orders-0/00000000000000000390.log", 100, 1);
+    int runs = 0;
+    for (; f->reported[0] == '\0' && runs < 10; runs++) {
+        assert_int_equal(settled_open(killed_and_started(f)), ERROR_NONE);
+        simulated_executor_run_for(f->events, 4500);
+    }
+    assert_string_equal(f->reported, "log_damaged orders-0;");
+    assert_in_range(runs, 2, 5);
+}
+
+static void short_runs_add_up_to_a_pass_over_closed_logs(void **state)
+{
+    struct partition_fixture *f = *state;
+    open_again(f);
+    (void)filled(f, "orders", 1);
+    f->config.log.delete_enabled = false; /* Retention would open the log. */
+    simulated_storage_rot(f->disk, "orders-0/00000000000000000000.log", 100, 1);
+    for (int run = 0; run < 4; run++) {
+        open_again(f);
+        struct partition *partition = fixture_assign(f, "orders", 1, 0);
+        simulated_executor_run_for(f->events, ROUND_MS * 3 / 10);
+        assert_int_equal(partition_damage(partition), run < 3 ? -1 : 1);
+    }
+}
+
+static void a_pass_hurries_to_end_within_its_interval(void **state)
+{
+    struct partition_fixture *f = *state;
+    open_again(f);
+    segments_write(f, 400);
+    fixture_close(f, true);
+    f->scrub_interval_ms = 4000;
+    fixture_open(f);
+    simulated_executor_work_takes(f->events, 0);
+    (void)fixture_assign(f, "orders", 1, 0);
+    simulated_executor_run_for(f->events, 10000);
+    for (int i = 0; i < 20; i++) {
+        simulated_executor_run_for(f->events, 500);
+        assert_in_range(scrub_figures_of(f->table).age_ms, 0, 5500);
+    }
+}
+
+static void only_a_slow_pass_is_behind(void **state)
+{
+    enum { HOUR_MS = 3600000 };
+    struct partition_fixture *f = *state;
+    open_again(f);
+    segments_write(f, 400);
+    while (!scrub_figures_of(f->table).is_running)
+        simulated_executor_run_for(f->events, 100);
+    fixture_close(f, true);
+    simulated_executor_run_for(f->events, 100L * HOUR_MS);
+    fixture_open(f);
+    (void)fixture_assign(f, "orders", 1, 0);
+    simulated_executor_skew(f->events, 100L * HOUR_MS);
+    simulated_executor_run_for(f->events, 1500);
+    simulated_executor_clock(f->events)->now_ns += INT64_C(1000000) * 100 * HOUR_MS; /* A sleep. */
+    simulated_executor_run_for(f->events, 1);
+    assert_true(scrub_figures_of(f->table).is_running);
+    assert_false(scrub_figures_of(f->table).is_behind);
+    assert_in_range(scrub_figures_of(f->table).age_ms, ROUND_MS, 4 * ROUND_MS);
+
+    simulated_executor_work_takes(f->events, 20000);
+    simulated_executor_run_for(f->events, HOUR_MS);
+    assert_true(scrub_figures_of(f->table).is_behind);
+    simulated_executor_work_takes(f->events, 0);
+    simulated_executor_run_for(f->events, 2L * ROUND_MS);
+    assert_false(scrub_figures_of(f->table).is_behind);
+}
+
+static void rot_is_found_behind_a_hole_that_stays(void **state)
+{
+    struct partition_fixture *f = *state;
+    open_again(f);
+    segments_write(f, 20);
+    simulated_storage_rot(f->disk, "orders-0/00000000000000000003.log", 100, 1);
+    simulated_executor_run_for(f->events, 2L * ROUND_MS);
+    assert_int_equal(loss_extent_of(fixture_assign(f, "orders", 1, 0)).count, 1);
+    simulated_storage_rot(f->disk, "orders-0/00000000000000000015.log", 100, 1);
+    simulated_executor_run_for(f->events, 2L * ROUND_MS);
+    assert_int_equal(loss_extent_of(fixture_assign(f, "orders", 1, 0)).count, 2);
+}
+
+static void a_damaged_place_begins_a_pass(void **state)
+{
+    struct partition_fixture *f = *state;
+    open_again(f);
+    (void)filled(f, "orders", 1);
+    simulated_executor_run_for(f->events, 5000);
+    open_again(f);
+    simulated_storage_rot(f->disk, "topicfs.scrub", 12, 1);
+    (void)fixture_assign(f, "orders", 1, 0);
+    simulated_executor_run_for(f->events, 5000);
+    assert_true(scrub_figures_of(f->table).read_bytes > 0);
+    assert_string_equal(f->reported, "");
+}
+
 #define SCRUB_TEST(name)                                                                           \
     cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
 
@@ -146,6 +276,12 @@ int main(void)
         SCRUB_TEST(the_patrol_opens_only_the_unused_logs_that_have_lost_a_segment),
         SCRUB_TEST(a_log_that_grows_faster_than_it_is_read_holds_no_other_up),
         SCRUB_TEST(a_stop_does_not_wait_for_the_round),
+        SCRUB_TEST(it_keeps_its_place_through_kills),
+        SCRUB_TEST(short_runs_add_up_to_a_pass_over_closed_logs),
+        SCRUB_TEST(a_pass_hurries_to_end_within_its_interval),
+        SCRUB_TEST(only_a_slow_pass_is_behind),
+        SCRUB_TEST(rot_is_found_behind_a_hole_that_stays),
+        SCRUB_TEST(a_damaged_place_begins_a_pass),
     };
     return cmocka_run_group_tests_name("scrub", tests, NULL, NULL);
 }

@@ -125,7 +125,8 @@ void cluster_rot_act(struct cluster_node *node)
         cluster_node_crash(node, false);
 }
 
-/* Fails the run if the node reports damage that the run has not caused. */
+/* Fails the run if the node reports damage that the run has not caused, or any difference between
+ * replicas. */
 void cluster_rot_reported(struct cluster_node *node, const char *event, const char *topic, int at,
                           const char *detail)
 {
@@ -136,6 +137,9 @@ void cluster_rot_reported(struct cluster_node *node, const char *event, const ch
     /* A survivor's metadata may name a manifest that an older copy of the bucket lacks. */
     if (cluster->combined != NULL && strcmp(event, "restore_damaged") == 0)
         is_harmed = combined_names_withheld(cluster->combined, detail);
+    if (strcmp(event, "replicas_differ") == 0)
+        cluster_fail(cluster, "node %u finds that the replicas of %s-%d differ: %s", node->number,
+                     topic, at, detail);
     if (strstr(event, "_damaged") != NULL && strcmp(event, "piece_damaged") != 0 && !is_harmed)
         cluster_fail(cluster, "node %u reports %s for %s-%d without a cause", node->number, event,
                      topic, at);

@@ -10,6 +10,7 @@
 #include "base/assertion.h"
 #include "handle/handlers.h"
 #include "handle/nodes/replica_session.h"
+#include "handle/nodes/replica_sums.h"
 #include "partition/copy_pace.h"
 #include "partition/prefetch.h"
 #include "partition/producer_expiry.h"
@@ -430,6 +431,10 @@ void handle_replica_fetch(struct request *request)
     }
     if (body->session_id < 0 && body->repair.partition_index >= 0) {
         repair_read(request);
+        return;
+    }
+    if (body->session_id < 0 && body->sums.step != 0) {
+        replica_sums_handle(request);
         return;
     }
     struct replica_session *session;

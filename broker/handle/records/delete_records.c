@@ -8,6 +8,7 @@
 #include "handle/handlers.h"
 #include "handle/records/accept_loss.h"
 #include "handle/records/leader_hint.h"
+#include "handle/records/scrub_orders.h"
 #include "handle/security/access.h"
 #include "handle/security/audit_request.h"
 #include "partition/deletion.h"
@@ -219,6 +220,10 @@ void handle_delete_records(struct request *request)
     struct deletions *deletions;
     if (body->loss_topic.size > 0) {
         accept_loss_handle(request);
+        return;
+    }
+    if (body->scrubs || body->copied_topic.size > 0) {
+        scrub_order_handle(request);
         return;
     }
     if (!deletions_make(request, &deletions)) {

@@ -34,7 +34,6 @@ struct partition_repair {
     int64_t attempt_ms;        /* Monotonic: when the last attempt began. */
     int64_t unreadable_offset; /* The disk refuses to read there; -1: nowhere. */
     uint32_t retries;          /* Counts the recent retries of a failed opening, read or write. */
-    uint32_t scrubbed_round;   /* The last round of the scrub that has read this log. */
     uint32_t findings;         /* Counts the changes of the known damage. */
     enum damage_stage stage;
     enum damage_place place;

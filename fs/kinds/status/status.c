@@ -237,8 +237,8 @@ static void node_disk_render(struct node_op *op)
 static void control_store_await(struct node_op *op)
 {
     struct catalog_command command = {.kind = CATALOG_NODE_DRAIN, .node_id = op->op.inode->index};
-    if (accept_loss_is_meant(op->input)) {
-        accept_loss_await(op);
+    if (node_order_is_meant(op->input)) {
+        node_order_await(op);
         return;
     }
     if (slice_equals_text(op->input, "drain")) {
@@ -246,8 +246,9 @@ static void control_store_await(struct node_op *op)
     } else if (slice_equals_text(op->input, "remove")) {
         command.kind = CATALOG_NODE_UNREGISTER;
     } else if (!slice_equals_text(op->input, "undrain")) {
-        node_op_fail(op, ERROR_INVALID_REQUEST,
-                     "unknown command: write drain, undrain, remove or accept-loss");
+        node_op_fail(
+            op, ERROR_INVALID_REQUEST,
+            "unknown command: write drain, undrain, remove, scrub, copy-anew or accept-loss");
         return;
     }
     if (op->only_checks) {
@@ -269,7 +270,7 @@ static const struct inode_class control_class = {
     .mode = S_IFREG | 0200,
     .file = &value_file_ops,
     .needs_controller = true,
-    .is_order = accept_loss_is_meant,
+    .is_order = node_order_is_meant,
     .store_await = control_store_await,
 };
 

@@ -20,9 +20,9 @@ extern const struct inode_class topic_control_class; /* topic_control.c: TOPIC/.
 /* .health of a mount without a node: ok, or a line for each broker that is not reached. */
 void foreign_health_await(struct node_op *op);
 
-/* The order "accept-loss TOPIC/PARTITION@FROM:TO" in .brokers/N/.ctl. */
-bool accept_loss_is_meant(struct slice input);
-void accept_loss_await(struct node_op *op);
+/* node_orders.c: accept-loss, copy-anew and scrub in .brokers/N/.ctl. */
+bool node_order_is_meant(struct slice input);
+void node_order_await(struct node_op *op);
 
 struct config_row;
 struct incremental_alter_configs_request_alter_configs_resource;

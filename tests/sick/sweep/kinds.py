@@ -57,6 +57,7 @@ OF_NODE = [
     Kind("journal", r"topicfs\.journal\.\d+", is_vital=True),
     named(".kafka_cleanshutdown"),
     named("topicfs.applied"),
+    named("topicfs.scrub"),
     named("topicfs.pid", is_rewritten=False),
     named("topicfs.reserve", is_rewritten=False),
     *map(named, CHECKPOINTS),

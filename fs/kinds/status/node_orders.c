@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Parses the orders of .brokers/N/.ctl that node N carries out itself, and sends them there. */
+#include "fs/formats/name.h"
+#include "fs/formats/selector.h"
+#include "fs/kinds/status/status.h"
+#include "wire/api_delete_records.h"
+
+#include <string.h>
+
+enum { ORDER_BYTES = 400, DELETE_RECORDS_VERSION = 2, ANSWER_MS = 600000 };
+
+static const char loss_verb[] = "accept-loss", copy_verb[] = "copy-anew";
+
+static bool begins_with(struct slice input, const char *verb)
+{
+    return input.size >= strlen(verb) && memcmp(input.data, verb, strlen(verb)) == 0;
+}
+
+bool node_order_is_meant(struct slice input)
+{
+    return begins_with(input, loss_verb) || begins_with(input, copy_verb) ||
+           slice_equals_text(input, "scrub") || slice_equals_text(input, "scrub\n");
+}
+
+/* Splits "VERB TOPIC/REST" in `text`, and returns the rest. NULL: the order has another form. */
+static char *topic_parse(struct slice input, const char *verb, char text[ORDER_BYTES],
+                         struct slice *ret_topic)
+{
+    if (input.size >= ORDER_BYTES || memchr(input.data, '\0', input.size) != NULL)
+        return NULL;
+    memcpy(text, input.data, input.size);
+    text[input.size] = '\0';
+    char *topic = text + strlen(verb) + 1;
+    char *slash = topic[-1] == ' ' ? strchr(topic, '/') : NULL;
+    if (slash == NULL || slash == topic)
+        return NULL;
+    *slash = '\0';
+    *ret_topic = slice_of(topic);
+    return slash + 1;
+}
+
+static bool copy_parse(struct slice input, char text[ORDER_BYTES],
+                       struct delete_records_request *body)
+{
+    const char *partition = topic_parse(input, copy_verb, text, &body->copied_topic);
+    return partition != NULL && name_to_partition(partition, &body->loss_partition);
+}
+
+static bool loss_parse(struct slice input, char text[ORDER_BYTES],
+                       struct delete_records_request *body)
+{
+    char *partition = topic_parse(input, loss_verb, text, &body->loss_topic);
+    char *at = partition == NULL ? NULL : strchr(partition, '@');
+    if (at == NULL)
+        return false;
+    *at = '\0';
+    struct selector from, to;
+    bool has_end;
+    if (!name_to_partition(partition, &body->loss_partition) ||
+        !selector_parse_range(at + 1, 0, &from, &to, &has_end) || !has_end ||
+        from.kind != SELECTOR_OFFSET || to.kind != SELECTOR_OFFSET)
+        return false;
+    body->loss_offset = from.value;
+    body->loss_end_offset = to.value;
+    return true;
+}
+
+void node_order_await(struct node_op *op)
+{
+    char text[ORDER_BYTES];
+    struct delete_records_request *body =
+        node_op_request(op, API_DELETE_RECORDS, DELETE_RECORDS_VERSION);
+    if (body == NULL)
+        return;
+    body->scrubs = begins_with(op->input, "scrub");
+    if (begins_with(op->input, copy_verb) && !copy_parse(op->input, text, body)) {
+        node_op_fail(op, ERROR_INVALID_REQUEST, "write copy-anew TOPIC/PARTITION");
+        return;
+    }
+    if (begins_with(op->input, loss_verb) && !loss_parse(op->input, text, body)) {
+        node_op_fail(op, ERROR_INVALID_REQUEST,
+                     "write accept-loss TOPIC/PARTITION@FROM:TO, as .health shows it");
+        return;
+    }
+    if (op->only_checks) {
+        node_op_done(op, ERROR_NONE);
+        return;
+    }
+    op->request.target = client_to_node(op->op.inode->index);
+    op->request.should_retry = client_never_retry;
+    if (!node_op_send_await(op, ANSWER_MS))
+        return;
+    const struct delete_records_response *response = op->request.response;
+    if (op->request.error != ERROR_NONE)
+        node_op_fail(op, op->request.error, "node %d has not answered: see its .health",
+                     op->op.inode->index);
+    else if (!node_op_refused(op, response->loss_error_code, response->loss_error_message))
+        node_op_done(op, ERROR_NONE);
+}
