@@ -7,6 +7,7 @@ page_library = build_target('page', browser_files, files(
     'lag.c',
     'metrics.c',
     'names.c',
+    'partition_metrics.c',
     'picture.c',
     'process.c',
     'readings.c',
