@@ -34,16 +34,24 @@ declare -A member_hidden=() # nodes that are paused (who looks at their mount ha
 cluster_settings=()
 cluster_port=9092
 
+# Sets cluster_net. If two tests had the same subnet, the clients of both would reach the nodes of the first.
+subnet_take() {
+    while :; do
+        cluster_net=10.$((SRANDOM % 200 + 20)).$((SRANDOM % 250))
+        ip address add "$cluster_net.254/24" dev "$cluster_name" || return
+        [ "$(ip -o address show to "$cluster_net.0/24" | wc -l)" -gt 1 ] || return 0
+        ip address del "$cluster_net.254/24" dev "$cluster_name"
+    done
+}
+
 cluster_open() {
     local number
     [ "$(id -u)" -eq 0 ] || skip_all "$TEST_NAME: network namespaces need root"
     needs ip nft nsenter kcat
     cluster_name=tf$$
-    cluster_net=10.$((SRANDOM % 200 + 20)).$((SRANDOM % 250))
     cluster_size=$1
     (umask 077 && head -c 32 /dev/urandom | base64 > "$TEST_DIR/token")
-    bridge_add "$cluster_name" && ip link set "$cluster_name" up &&
-        ip address add "$cluster_net.254/24" dev "$cluster_name" || skip_all "$TEST_NAME: no bridge can be made"
+    bridge_add "$cluster_name" && ip link set "$cluster_name" up && subnet_take || skip_all "$TEST_NAME: no bridge can be made"
     trap 'cluster_clean_up; clean_up' EXIT
     for ((number = 1; number <= $1; number++)); do member_open "$number"; done
     cluster_list=

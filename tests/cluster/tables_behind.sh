@@ -12,9 +12,15 @@ rows_on() { query "$(mount_of "$1")/t" 'count(*), max(_text::int)'; }
 isr_is() { kcat -L -b "$(address_of "$follower")" -t t | grep -q "isrs: $1\$"; }
 
 cluster_open 3
-cluster_start min.insync.replicas=1 replica.lag.time.max.ms=2000 # Tests replica.lag.time.max.ms: a replica leaves the ISR.
-leader=$(($(settled controller) % 3 + 1)) # Both replicas keep their way to the controller.
-follower=$((leader % 3 + 1))
+# Node 1 is the only voter. Otherwise an election could put the controller behind the cut, and the follower would hear nothing.
+cluster_list=''
+cluster_settings=("controller.quorum.voters=1@$(address_of 1)" min.insync.replicas=1)
+cluster_settings+=(replica.lag.time.max.ms=2000) # Tests replica.lag.time.max.ms: a replica leaves the ISR.
+start() { member_start "$1" "node.id=$1" "listeners=PLAINTEXT://$(address_of "$1")" "process.roles=${2:-broker}" || finish; }
+leader=2 follower=3
+start 1 broker,controller
+start $leader
+start $follower
 make_placed t $leader,$follower
 near=$(mount_of $follower) short=
 for round in {10..29}; do
@@ -28,6 +34,7 @@ check_equal 'and has its key' 29 "$(value_on $follower)"
 cut_between $follower $leader
 put $leader 30
 check 'a follower hears that it is out of sync' wait_for 10 isr_is $leader
+kcat -L -b "$(address_of $follower)" -t t 2>&1 | tail -n 1 | sed 's/^/# /'
 value_on $follower > "$TEST_DIR/value" 2>&1 &
 asker=$!
 check_error 'a query fails on a replica that is out of sync' 'timed out' rows_on $follower
@@ -36,17 +43,17 @@ for name in keys parquet; do check ".errors says why for .$name" grep -q "\.$nam
 member_stop $follower
 heal $follower
 put $leader 31
-member_start $follower
+start $follower
 check_equal 'both wait for a replica that catches up' '31 22,31' "$(value_on $follower) $(rows_on $follower)"
 
 echo true > "$near/t/.config/unclean.leader.election.enable"
 member_stop $follower
 put $leader 98
-for node in $leader $((follower % 3 + 1)); do check_equal "node $node shows a record that one replica has" '98 23,98' "$(value_on "$node") $(rows_on "$node")"; done
+for node in $leader 1; do check_equal "node $node shows a record that one replica has" '98 23,98' "$(value_on "$node") $(rows_on "$node")"; done
 member_kill $leader
-member_start $follower
+start $follower
 check 'the other replica is elected' wait_for 60 isr_is $follower
 put $follower 32
-member_start $leader
+start $leader
 for node in 1 2 3; do check_equal "node $node shows the record that has its offset now" '32 23,32' "$(value_on "$node") $(rows_on "$node")"; done
 finish
