@@ -42,6 +42,17 @@ bool lost_node_had_last_copy(const struct catalog *catalog,
     return true;
 }
 
+int32_t catalog_replica_down(const struct catalog *catalog,
+                             const struct catalog_partition *partition)
+{
+    for (uint32_t i = 0; i < partition->replica_count; i++) {
+        const struct catalog_node *node = catalog_node_find(catalog, partition->replicas[i]);
+        if (node != NULL && node->fenced)
+            return node->id;
+    }
+    return -1;
+}
+
 bool lost_node_had_all_replicas(const struct catalog *catalog,
                                 const struct catalog_partition *partition)
 {

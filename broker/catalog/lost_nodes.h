@@ -17,6 +17,10 @@ bool lost_node_is_gone(const struct catalog *catalog, int32_t node_id);
 bool lost_node_had_last_copy(const struct catalog *catalog,
                              const struct catalog_partition *partition);
 
+/* The first of its replicas whose node is down, and may return; -1: none. */
+int32_t catalog_replica_down(const struct catalog *catalog,
+                             const struct catalog_partition *partition);
+
 /* Whether all its replicas are on nodes that are removed, or are fenced and drain. */
 bool lost_node_had_all_replicas(const struct catalog *catalog,
                                 const struct catalog_partition *partition);

@@ -186,6 +186,7 @@ struct health {
     bool lists_internal, lists_offline; /* These choose the partitions of one pass. */
     uint32_t offline, under_replicated; /* A partition is told of once. */
     uint32_t too_few;                   /* Partitions below min.insync.replicas. */
+    bool lacks_nodes;                   /* One of those has a node that is down. */
     uint32_t comparing;                 /* Partitions whose leader does not serve yet. */
     uint32_t lost;                      /* Partitions whose last current copy is gone. */
 };
@@ -295,7 +296,10 @@ static bool count_topic_health(void *context, const struct catalog_topic *topic)
         health->comparing += partition.comparing;
         health->under_replicated +=
             partition.leader >= 0 && cluster_partition_under_replicated(&partition);
-        health->too_few += has_too_few_in_sync(&partition, min_insync);
+        if (has_too_few_in_sync(&partition, min_insync)) {
+            health->too_few++;
+            health->lacks_nodes |= catalog_replica_down(health->broker->catalog, &partition) >= 0;
+        }
     }
     return true;
 }
@@ -416,7 +420,9 @@ static void add_partitions(struct health *health)
                  "by %u partition%s with fewer replicas in sync than min.insync.replicas",
                  health->too_few, health->too_few == 1 ? "" : "s");
         text_add(health_remedy(health->lines, "; "),
-                 "start the nodes that have the other replicas");
+                 health->lacks_nodes
+                     ? "start the nodes that have the other replicas"
+                     : "all their nodes are up, so read .health on those that are out of sync");
     }
     if (health->comparing > 0) {
         text_add(health_add(health->lines, HEALTH_WRITES_REFUSED),

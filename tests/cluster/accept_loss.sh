@@ -50,12 +50,14 @@ check 'that replica repairs the damage' wait_for 60 has_records 2 pair "$(seq 0 
 
 check 'a hole in all replicas gets the command' wait_for 60 find_offer everywhere
 check 'a read across it fails' meets_damage cat "$MOUNT/everywhere/0"
-check 'the loss is accepted once' accept_as_told everywhere
 check 'all replicas return' wait_for 60 isr_is_full everywhere 0 3
 check 'the partition takes records' fill everywhere 500 600
+check 'a follower names the leader' wait_for 30 grep -q 'leader lacks these records too' "$(mount_of 3)/.health"
+check 'the order of a former leader reaches the present one' order 3 everywhere/0@100:200
 for node in "${NODES[@]}"; do
     MOUNT=$(mount_of "$node")
     check "node $node has the rest" wait_for 20 has_records "$node" everywhere "$rest"$'\n'"$(seq 500 599)"
     check 'and no damage' wait_for 20 health_lacks ^damaged
 done
+check_not 'no replica was copied whole' grep -q begun_anew "$TEST_DIR"/*/node.log
 finish

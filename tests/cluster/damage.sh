@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# Bytes change on the disk of a follower, then of a leader: each replica is copied anew by itself, and nothing is lost.
+# Bytes change on the disk of a follower, then of a leader: each replica is patched by itself, and nothing is lost.
 limit_seconds=240
 . "$(dirname "$0")/../harness.sh"
 . "$(dirname "$0")/cluster.sh"
@@ -75,5 +75,6 @@ expect_healed "$leader" $((before + 1)) leader
 for number in "${NODES[@]}"; do member_stop "$number"; done
 check 'the replicas hold the same' python3 "$(dirname "$0")/check_replicas.py" orders 1 \
     "$TEST_DIR/1/data" "$TEST_DIR/2/data" "$TEST_DIR/3/data"
+check_not 'no replica was copied whole' grep -q begun_anew "$TEST_DIR"/*/node.log
 check_empty 'no damaged copy is left behind' find "$TEST_DIR"/*/data -maxdepth 1 -name '*-stray'
 finish

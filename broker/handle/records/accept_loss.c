@@ -9,6 +9,7 @@
 
 #include "base/procedure.h"
 #include "catalog/loss_notes.h"
+#include "catalog/lost_nodes.h"
 #include "catalog/note_kinds.h"
 #include "catalog/setback.h"
 #include "handle/handlers.h"
@@ -22,7 +23,7 @@
 
 #include <stdio.h>
 
-enum { PROPOSAL_MS = 10000 };
+enum { PROPOSAL_MS = 10000, VERDICT_MS = 10000, POLL_MS = 50 };
 
 struct acceptance {
     struct procedure procedure;
@@ -33,23 +34,34 @@ struct acceptance {
     enum error error;
 };
 
-bool accept_loss_has_doubt(const struct broker *broker, const struct partition *partition,
-                           struct text *why)
+static bool place_find(const struct broker *broker, const struct partition *partition,
+                       struct catalog_partition *ret_place)
 {
     struct uuid id = partition_topic_id(partition);
     const struct catalog_topic *topic = catalog_held_find_id(broker->catalog, &id);
+    return topic != NULL &&
+           catalog_partition_find(broker->catalog, topic, partition_index(partition), ret_place);
+}
+
+static bool is_for_leader(const struct partition *partition)
+{
+    return partition_role(partition) == PARTITION_FOLLOWER && partition_leader(partition) >= 0 &&
+           repair_is_incomplete(partition);
+}
+
+bool accept_loss_has_doubt(const struct broker *broker, const struct partition *partition,
+                           struct text *why)
+{
     struct catalog_partition place;
-    if (topic == NULL ||
-        !catalog_partition_find(broker->catalog, topic, partition_index(partition), &place)) {
+    if (!place_find(broker, partition, &place)) {
         text_add(why, "its topic is being deleted");
         return true;
     }
-    bool leads = place.leader == broker->node_id;
-    if (!leads && place.leader >= 0 && repair_is_incomplete(partition)) {
+    if (is_for_leader(partition)) {
         text_add(why, "the leader lacks these records too; read .health on node %d", place.leader);
         return true;
     }
-    if (!leads) {
+    if (place.leader != broker->node_id) {
         text_add(why, "it is copied from another replica when a sound one leads");
         return true;
     }
@@ -58,13 +70,10 @@ bool accept_loss_has_doubt(const struct broker *broker, const struct partition *
                       "node, and read .health again");
         return true;
     }
-    for (uint32_t i = 0; i < place.replica_count; i++) {
-        const struct catalog_node *node = catalog_node_find(broker->catalog, place.replicas[i]);
-        if (node != NULL && node->id != broker->node_id && node->fenced) {
-            text_add(why, "node %d is down and may have the records; start it, or replace it",
-                     node->id);
-            return true;
-        }
+    int32_t down = catalog_replica_down(broker->catalog, &place);
+    if (down >= 0) {
+        text_add(why, "node %d is down and may have the records; start it, or replace it", down);
+        return true;
     }
     bool may_yield = !repair_is_incomplete(partition) &&
                      catalog_partition_is_held_without(broker->catalog, &place, broker->node_id);
@@ -78,11 +87,25 @@ bool accept_loss_has_doubt(const struct broker *broker, const struct partition *
     return true;
 }
 
+/* The lead can move between replicas with the same holes, and each new leader asks the others anew.
+ */
+static bool verdict_is_near(const struct broker *broker, const struct partition *partition)
+{
+    struct catalog_partition place;
+    return partition_role(partition) == PARTITION_LEADER && repair_is_incomplete(partition) &&
+           !repair_is_exhausted(partition) && place_find(broker, partition, &place) &&
+           catalog_replica_down(broker->catalog, &place) < 0;
+}
+
 static enum error check_await(struct procedure *self, struct acceptance *acceptance)
 {
     const struct delete_records_request *body = acceptance->request->body;
     struct awaited_lookup awaited = {0};
     enum error error;
+    for (int ms = 0;
+         ms < VERDICT_MS && verdict_is_near(acceptance->request->broker, acceptance->partition);
+         ms += POLL_MS)
+        (void)pause_await(self, POLL_MS);
     do
         error = partition_need_log(acceptance->partition, &awaited.lookup);
     while (log_lookup_await(self, &awaited));
@@ -198,6 +221,9 @@ static void acceptance_ended(struct procedure *procedure)
                    (long long)acceptance->loss.offset, (long long)acceptance->loss.end_offset);
     if (acceptance->error == ERROR_NONE)
         audit_done(acceptance->request, "TOPIC", body->loss_topic, slice_of(change));
+    struct delete_records_response *response = acceptance->request->response;
+    if (acceptance->error != ERROR_NONE && is_for_leader(acceptance->partition))
+        response->loss_leader = partition_leader(acceptance->partition);
     partition_unref(acceptance->partition);
     answer(acceptance->request, acceptance->error,
            why.size > 0 && !why.failed ? why.bytes : error_text(acceptance->error));

@@ -99,6 +99,7 @@ void repair_assigned(struct partition *partition, const struct partition_assignm
 {
     struct partition_repair *repair = &partition->repair;
     repair->is_replicated = assignment->replica_count > 1;
+    bool has_grown = (int32_t)assignment->isr_count > repair->isr_count;
     repair->isr_count = (int32_t)assignment->isr_count;
     repair->is_in_isr =
         followers_hold(assignment->isr, assignment->isr_count, partition->table->options.node_id);
@@ -108,8 +109,10 @@ void repair_assigned(struct partition *partition, const struct partition_assignm
         repair->is_outdated = false;
         condition_step(partition, ON_CHECK_VOID);
     }
-    /* A new leader, or an accepted loss, may end the wait for records. */
-    if (assignment->leader_epoch != partition->leader_epoch && partition_is_damaged(partition)) {
+    /* A new leader, an accepted loss or a replica that has returned may end the wait for records.
+     */
+    if ((assignment->leader_epoch != partition->leader_epoch || has_grown) &&
+        partition_is_damaged(partition)) {
         repair->pause_ms = 0;
         repair_stop(partition);
     }

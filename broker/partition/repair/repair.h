@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The state of a replica's repair (README.md, "Damage and repair"). For this module only. */
+/* The state of a replica's repair (README.md). For this module only. */
 #ifndef BROKER_PARTITION_REPAIR_REPAIR_H
 #define BROKER_PARTITION_REPAIR_REPAIR_H
 

@@ -520,6 +520,7 @@ void holes_fill_await(struct attempt *attempt)
         partition->repair.verdict = pass.has_missed_peer ? VERDICT_OPEN : VERDICT_EXHAUSTED;
     if (error != ERROR_NONE || pass.has_misfit)
         condition_step(partition, ON_MISFIT);
-    else if (!pass.has_missed_peer)
+    /* A leader keeps asking a replica that is down. Meanwhile no other could serve more. */
+    else if (!pass.has_missed_peer || (!pass.follows && partition->repair.place == DAMAGE_INSIDE))
         condition_step(partition, ON_SOURCES_LACK);
 }

@@ -65,35 +65,47 @@ static bool loss_parse(struct slice input, char text[ORDER_BYTES],
     return true;
 }
 
-void node_order_await(struct node_op *op)
+/* Returns the node to ask next, or -1 if the op is complete. */
+static int32_t order_send_await(struct node_op *op, int32_t node_id)
 {
     char text[ORDER_BYTES];
     struct delete_records_request *body =
         node_op_request(op, API_DELETE_RECORDS, DELETE_RECORDS_VERSION);
     if (body == NULL)
-        return;
+        return -1;
     body->scrubs = begins_with(op->input, "scrub");
     if (begins_with(op->input, copy_verb) && !copy_parse(op->input, text, body)) {
         node_op_fail(op, ERROR_INVALID_REQUEST, "write copy-anew TOPIC/PARTITION");
-        return;
+        return -1;
     }
     if (begins_with(op->input, loss_verb) && !loss_parse(op->input, text, body)) {
         node_op_fail(op, ERROR_INVALID_REQUEST,
                      "write accept-loss TOPIC/PARTITION@FROM:TO, as .health shows it");
-        return;
+        return -1;
     }
     if (op->only_checks) {
         node_op_done(op, ERROR_NONE);
-        return;
+        return -1;
     }
-    op->request.target = client_to_node(op->op.inode->index);
+    op->request.target = client_to_node(node_id);
     op->request.should_retry = client_never_retry;
     if (!node_op_send_await(op, ANSWER_MS))
-        return;
+        return -1;
     const struct delete_records_response *response = op->request.response;
+    /* The lead may have moved to a replica with the same holes since .health gave the order. */
+    if (op->request.error == ERROR_NONE && node_id == op->op.inode->index &&
+        response->loss_leader >= 0 && response->loss_leader != node_id)
+        return response->loss_leader;
     if (op->request.error != ERROR_NONE)
-        node_op_fail(op, op->request.error, "node %d has not answered: see its .health",
-                     op->op.inode->index);
+        node_op_fail(op, op->request.error, "node %d has not answered: see its .health", node_id);
     else if (!node_op_refused(op, response->loss_error_code, response->loss_error_message))
         node_op_done(op, ERROR_NONE);
+    return -1;
+}
+
+void node_order_await(struct node_op *op)
+{
+    int32_t leader = order_send_await(op, op->op.inode->index);
+    if (leader >= 0)
+        (void)order_send_await(op, leader);
 }
