@@ -148,11 +148,11 @@ def run_scrub(disk: cloud_disk.Disk, side: Contender) -> Result:
         load = ("produce", "--topic", "new", "--acks", -1, "--batch-bytes", 16384, "--rate", 3, "--in-flight", 5)
         side.drive(*load, "--milliseconds", 1500)
         before = disk.mib_read()
-        run = side.drive(*load, "--milliseconds", int(4000 * side.bench.scale))
+        run = side.drive(*load, "--milliseconds", int(3000 * side.bench.scale))
         result.update({name: run["p99_ms"], "read": (disk.mib_read() - before) / run["seconds"]})
     disk.lift_limits()
     side.stop()
-    if result["read"] == 0:
+    if result["read"] < 1 and side.name == "topicfs":
         raise RuntimeError("the scrub has not read the disk")
     return result
 

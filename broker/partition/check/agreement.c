@@ -327,7 +327,9 @@ static enum scrub_outcome readiness_of(struct agreement *agreement, enum scrub_l
                         noted >= loan_position(partition).log_start_offset;
     if (!is_unchanged && peers->replicas(peers, partition, &agreement->replicas))
         return SCRUB_GOES_ON;
-    task->failing_since_ms = task->pause_ms = 0; /* This look has cost nothing. */
+    task->failing_since_ms = 0;
+    if (lane == SCRUB_RECHECK) /* These are few, and an operator waits for them. */
+        task->pause_ms = 0;
     return SCRUB_WAITS;
 }
 

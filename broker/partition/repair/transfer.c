@@ -62,6 +62,7 @@ struct transfer {
 
     struct log_patch patch;
     bool has_records; /* The patch has more than stand-ins. */
+    bool has_stand_ins;
     struct storage *storage;
     struct storage_file *file;
     uint64_t file_size;
@@ -234,6 +235,7 @@ static int64_t batches_choose(struct transfer *transfer)
         transfer->has_records |= !log_batch_is_stand_in(header);
         if (header->base_offset >= transfer->shared_end)
             return transfer->shared_end;
+        transfer->has_stand_ins |= log_batch_is_stand_in(header);
         transfer->write_size += header->size;
         offset = batch_last_offset(header) + 1;
         transfer->patch.may_have_aborted |= transfer->is_compacted &&
@@ -253,7 +255,10 @@ static enum outcome batches_take_await(struct transfer *transfer, int32_t source
         loan_ask(transfer->partition, &transfer->loan, &search);
         (void)operation_await(&attempt->procedure, NULL, NULL);
     }
-    if (transfer->peer_gaps.is_found || transfer->own_gaps.is_found) {
+    /* After an accepted loss, only one of the two logs may have the values that the lost records
+     * had replaced. */
+    bool may_differ = transfer->is_compacted && transfer->has_stand_ins && transfer->pass->follows;
+    if (transfer->peer_gaps.is_found || transfer->own_gaps.is_found || may_differ) {
         transfer->obstacle =
             "the copies are compacted too differently, so a deleted key could return";
         return SOURCE_MISFITS;
