@@ -6,6 +6,7 @@
 #include "catalog/ids.h"
 #include "catalog/restoring.h"
 #include "partition/check/found.h"
+#include "partition/repair/repairing.h"
 
 #include <semaphore.h>
 
@@ -37,6 +38,13 @@ bool replica_is_passed_over(struct tree *tree, struct partition *replica, bool a
            ids_contain(partition.replicas, partition.replica_count, broker->node_id) &&
            !ids_contain(partition.isr, partition.isr_count, broker->node_id) &&
            sources_expect_leaders(tree);
+}
+
+bool replica_shares_holes(const struct source *source)
+{
+    const struct partition *replica =
+        partition_table_find_id(source->tree->broker->partitions, &source->topic_id, source->index);
+    return replica != NULL && repair_is_incomplete(replica);
 }
 
 /* The replica went: what it said last is where the file goes on from elsewhere. Without memory the

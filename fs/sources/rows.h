@@ -80,6 +80,9 @@ void leader_supply(struct source_supply *supply, struct source *source);
 /* Whether the leader is read in place of this replica, which is damaged or out of sync. */
 bool replica_is_passed_over(struct tree *tree, struct partition *replica, bool accepts_stale);
 
+/* The replica on this node has holes that the others have too. */
+bool replica_shares_holes(const struct source *source);
+
 /* Brings source.replica up to date. */
 void replica_attach(struct source *source);
 

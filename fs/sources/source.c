@@ -269,7 +269,8 @@ bool source_has_spare(const struct source *source, enum error error)
            ids_contain(partition.replicas, partition.replica_count, broker->node_id) &&
            partition.isr_count >
                (uint32_t)ids_contain(partition.isr, partition.isr_count, broker->node_id) &&
-           sources_expect_leaders(source->tree);
+           sources_expect_leaders(source->tree) &&
+           !(client_error_is_damage(error) && replica_shares_holes(source));
 }
 
 bool source_read_repeats(struct source_read *read, enum error error)

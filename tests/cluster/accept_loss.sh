@@ -53,6 +53,9 @@ check 'a read across it fails' meets_damage cat "$MOUNT/everywhere/0"
 check 'all replicas return' wait_for 60 isr_is_full everywhere 0 3
 check 'the partition takes records' fill everywhere 500 600
 check 'a follower names the leader' wait_for 30 grep -q 'leader lacks these records too' "$(mount_of 3)/.health"
+for node in "${NODES[@]}"; do # Waiting for another replica takes 10 s in each of the kernel's two reads.
+    PATIENCE=1 check "node $node waits for no other replica" meets_damage cat "$(mount_of "$node")/everywhere/0"
+done
 check 'the order of a former leader reaches the present one' order 3 everywhere/0@100:200
 for node in "${NODES[@]}"; do
     MOUNT=$(mount_of "$node")
