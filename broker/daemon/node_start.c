@@ -353,6 +353,7 @@ static void reserve_begin(struct node *node)
 
 static void serve(struct node *node)
 {
+    reserve_take_back(node->settings->data_directory);
     enum error error = files_door_open(node->control.monitor, &node->core.broker,
                                        &node->settings->mount_options, &node->files);
     if (error == ERROR_NONE && !node->net_started)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The reserve: one file, allocated or empty. */
+/* The reserve: one file of allocated blocks. */
 #include "daemon/reserve.h"
 
 #include "base/report.h"
@@ -15,6 +15,7 @@
 
 /* Of what is free only a small part is taken. */
 enum { ROOM_FACTOR = 8 };
+enum { STEP_BYTES_MIN = 512 };
 
 static bool path_of(const char *directory, char path[PATH_MAX])
 {
@@ -44,19 +45,33 @@ bool reserve_lend(const char *directory)
     return true;
 }
 
-void reserve_keep(const char *directory)
+/* Takes as much as the disk has, up to `size`. */
+static void reserve_grow(const char *directory, off_t size, int flags)
 {
     char path[PATH_MAX];
-    struct stat status;
-    if (!path_of(directory, path) ||
-        (stat(path, &status) == 0 && status.st_size >= RESERVE_BYTES) ||
-        free_bytes(directory) / ROOM_FACTOR < RESERVE_BYTES)
+    struct stat status = {0};
+    if (!path_of(directory, path) || (stat(path, &status) == 0 && status.st_size >= size))
         return;
-    int file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    int file = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW | flags, 0600);
     if (file < 0)
         return;
-    /* Half a reserve would be taken for a whole one. */
-    if (posix_fallocate(file, 0, RESERVE_BYTES) != 0)
-        (void)!ftruncate(file, 0);
+    off_t held = status.st_size;
+    for (off_t step = size - held; held < size && step >= STEP_BYTES_MIN; step /= 2) {
+        if (posix_fallocate(file, held, step) == 0)
+            held += step;
+    }
     (void)close(file);
+}
+
+void reserve_take_back(const char *directory)
+{
+    reserve_grow(directory, RESERVE_BYTES / 2, 0);
+}
+
+void reserve_keep(const char *directory)
+{
+    if (free_bytes(directory) / ROOM_FACTOR >= RESERVE_BYTES)
+        reserve_grow(directory, RESERVE_BYTES, O_CREAT);
+    else
+        reserve_take_back(directory);
 }

@@ -16,7 +16,10 @@ enum { RESERVE_BYTES = 1 << 20, RESERVE_CHECK_MS = 30000 };
  * True when it did. */
 bool reserve_lend(const char *directory);
 
-/* Makes the reserve once there is room for many. */
+/* Before clients can write: takes up to half of a lent reserve back, for the next start. */
+void reserve_take_back(const char *directory);
+
+/* Makes the whole reserve once there is room for many. Until then as reserve_take_back. */
 void reserve_keep(const char *directory);
 
 #endif

@@ -115,6 +115,29 @@ static enum error properties_parse(char *text, size_t size, struct properties *r
     return ERROR_NONE;
 }
 
+/* Needs no free block. A disk writes one sector as a whole, and the first comment pads the text. */
+static enum error text_overwrite(struct storage *storage, const char *text, size_t size)
+{
+    char sector[512];
+    struct storage_file *file = NULL;
+    uint64_t old_size = 0;
+    enum error error = storage_open(storage, PROPERTIES_NAME, STORAGE_WRITE, &file);
+    if (error == ERROR_NONE)
+        error = storage_size(file, &old_size);
+    if (error == ERROR_NONE && (old_size < size || old_size > sizeof sector))
+        error = ERROR_TOO_LARGE;
+    if (error == ERROR_NONE) {
+        memset(sector, '#', sizeof sector);
+        memcpy(sector + old_size - size, text, size);
+        error = storage_write(file, 0, sector, (size_t)old_size);
+    }
+    if (error == ERROR_NONE)
+        error = storage_sync(file);
+    storage_close(file);
+    /* A killed process may have renamed the file without the sync. */
+    return error == ERROR_NONE ? storage_sync_directory(storage, "") : error;
+}
+
 enum error properties_store(struct storage *storage, const struct log_identity *identity,
                             const struct journal_mark *mark)
 {
@@ -136,7 +159,12 @@ enum error properties_store(struct storage *storage, const struct log_identity *
                         shown.text, own, identity->node_id, named, journal,
                         mark->id != 0 ? PROPERTIES_VERSION_JOURNAL : PROPERTIES_VERSION);
     ASSERT(size > 0 && (size_t)size < sizeof text);
-    return storage_write_whole(storage, PROPERTIES_NAME, text, (size_t)size);
+    enum error error = storage_write_whole(storage, PROPERTIES_NAME, text, (size_t)size);
+    /* A start must be able to end the journal on a full disk. */
+    if ((error == ERROR_DISK_FULL || error == ERROR_DISK_QUOTA) && mark->id == 0 &&
+        text_overwrite(storage, text, (size_t)size) == ERROR_NONE)
+        return ERROR_NONE;
+    return error;
 }
 
 enum error properties_read_any(struct storage *storage, struct properties *ret_found)

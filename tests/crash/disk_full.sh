@@ -84,6 +84,13 @@ start_node # On its own reserve.
 check_equal 'a node killed on a full disk starts again and serves' "$filled" "$(wc -l < "$MOUNT/ballast/0")"
 check_equal 'by port, too' 'by port, before' "$(consume orders 0 | head -n 1)"
 check 'the node says that the disk is full' grep -q 'event=disk_full' "$NODE_LOG"
+for again in 2 3 4; do
+    fill_disk "$TEST_DIR/data/lost+found/rest"
+    kill_node
+    fill_disk "$TEST_DIR/data/lost+found/rest"
+    start_node
+    check_equal "and so does start $again" "$filled" "$(wc -l < "$MOUNT/ballast/0")"
+done
 kill_node
 rm "$TEST_DIR/data/lost+found/reserve" "$TEST_DIR/data/lost+found/rest"
 start_node

@@ -60,7 +60,7 @@ static void fill(void)
     assert_int_equal(close(file), 0);
 }
 
-/* Kept while there is room, lent on a full disk, once, and not taken back before there is room. */
+/* Kept while there is room, and lent to each start on a full disk. */
 static void the_reserve_is_lent_on_a_full_disk(void **state)
 {
     (void)state;
@@ -73,8 +73,12 @@ static void the_reserve_is_lent_on_a_full_disk(void **state)
     assert_true(reserve_lend(root));
     assert_int_equal(size_of(path), 0);
     assert_false(reserve_lend(root));
-    reserve_keep(root);
-    assert_int_equal(size_of(path), 0);
+    for (int start = 0; start < 20; start++) {
+        reserve_keep(root);
+        assert_int_equal(size_of(path), RESERVE_BYTES / 2);
+        fill();
+        assert_true(reserve_lend(root));
+    }
     char other[64];
     (void)snprintf(other, sizeof other, "%s/other", root);
     assert_int_equal(unlink(other), 0);
