@@ -13,6 +13,7 @@
 
 #include "base/assertion.h"
 #include "base/memory.h"
+#include "log/check/absence_search.h"
 #include "log/log_preallocate.h"
 #include "log/log_resume.h"
 
@@ -264,7 +265,11 @@ static enum error segments_recover(struct log *log, struct log_open_options *opt
     error = log_segments_load(log, options, memory, ret_recovery, failure);
     ret_recovery->resume = NULL;
     resume_point_done(&point);
-    return error;
+    struct log_absences *absences = memory->absences;
+    if (error != ERROR_NONE || absences == NULL || absences->is_judged || absences->count == 0)
+        return error;
+    absences->tail_cut_bytes = log->tail_cut_bytes;
+    return ERROR_PENDING;
 }
 
 static enum error log_load(struct log *log, struct log_open_options *options,
@@ -365,7 +370,8 @@ static struct log *log_new(const struct log_open_options *options)
 static enum error load_checked(struct log_open_options *options, struct log_memory *memory,
                                struct log **ret_log, struct failure *failure)
 {
-    for (uint64_t tail_cut_bytes = 0;;) {
+    uint64_t tail_cut_bytes = memory->absences != NULL ? memory->absences->tail_cut_bytes : 0;
+    for (;;) {
         struct log *log = *ret_log = log_new(options);
         bool again = false;
         if (log == NULL)
@@ -385,12 +391,20 @@ static enum error load_checked(struct log_open_options *options, struct log_memo
 enum error log_open(const struct log_open_options *options, struct log **ret_log,
                     struct failure *failure)
 {
+    return log_open_judged(options, NULL, ret_log, failure);
+}
+
+enum error log_open_judged(const struct log_open_options *options, struct log_absences *absences,
+                           struct log **ret_log, struct failure *failure)
+{
     struct log_open_options known = *options;
-    struct log_memory memory = {0};
+    struct log_memory memory = {.absences = absences};
     struct log *log;
+    absences_apply(absences, &known);
     enum error error = load_checked(&known, &memory, &log, failure);
     segment_list_done(&memory.list);
     log_listing_done(&memory.suspects);
+    log_listing_done(&memory.former);
     /* Rot took what came behind: offsets that were deleted, or given to records that were, are not
      * given again (Kafka: LogLoader, an end below the start begins anew at the start). */
     if (error == ERROR_NONE && known.log_start_offset > log->end_offset - (log->loss_count > 0))
@@ -401,6 +415,9 @@ enum error log_open(const struct log_open_options *options, struct log **ret_log
         log_discard(log);
         return failure_at(failure, error, "open %s", options->directory);
     }
+    if (absences != NULL)
+        absences->may_lack_end = !memory.has_list && !log->directory_made &&
+                                 (!options->clean || options->recovery_point < 0);
     log_check(log);
     *ret_log = log;
     return ERROR_NONE;

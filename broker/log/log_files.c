@@ -199,6 +199,8 @@ static enum error listing_fill(struct log *log, const struct file_list *list,
         return ERROR_OUT_OF_MEMORY;
     for (uint32_t i = 0; i < list->count; i++) {
         const struct file_entry *entry = &list->entries[i];
+        listing->has_own_files |= strcmp(entry->suffix, LINE_INDEX_SUFFIX) == 0 ||
+                                  strncmp(entry->suffix, "topicfs.", strlen("topicfs.")) == 0;
         if (entry->offset < 0)
             continue;
         if (strcmp(entry->suffix, LOG_SUFFIX) == 0) {
@@ -241,6 +243,16 @@ bool log_listing_has(const struct log_listing *listing, int64_t base_offset)
 {
     return listing->count > 0 && bsearch(&base_offset, listing->bases, listing->count,
                                          sizeof *listing->bases, base_compare) != NULL;
+}
+
+void log_listing_insert(struct log_listing *listing, int64_t base_offset)
+{
+    if (log_listing_has(listing, base_offset))
+        return;
+    uint32_t index = listing->count++;
+    for (; index > 0 && listing->bases[index - 1] > base_offset; index--)
+        listing->bases[index] = listing->bases[index - 1];
+    listing->bases[index] = base_offset;
 }
 
 struct storage *log_file_path(const struct log *log, const char *name, char *ret_path)

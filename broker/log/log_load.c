@@ -8,6 +8,7 @@
 #include "log/tier_state.h"
 
 #include "base/memory.h"
+#include "log/check/absence_search.h"
 #include "log/check/segment_check.h"
 #include "log/log_resume.h"
 
@@ -50,7 +51,10 @@ static enum error wanted_find(struct loading *loading)
     const struct segment_list *list = &loading->memory->list;
     const struct log_listing *found = &loading->found;
     struct log_listing *wanted = &loading->wanted;
-    wanted->bases = memory_allocate_array(found->count + list->count + 1, sizeof *wanted->bases);
+    const struct log_absences *absences = loading->memory->absences;
+    uint32_t absent = absences != NULL ? absences->count + loading->memory->former.count : 0;
+    wanted->bases =
+        memory_allocate_array(found->count + list->count + absent + 1, sizeof *wanted->bases);
     if (wanted->bases == NULL)
         return ERROR_OUT_OF_MEMORY;
     uint32_t file = 0;
@@ -68,6 +72,7 @@ static enum error wanted_find(struct loading *loading)
     }
     while (file < found->count)
         wanted->bases[wanted->count++] = found->bases[file++];
+    absences_insert(loading->memory, wanted);
     return ERROR_NONE;
 }
 
@@ -237,6 +242,28 @@ static enum error segment_settle(struct loading *loading, uint32_t index, struct
     return error;
 }
 
+/* Settles the segment, and notes the offsets that are absent behind it. */
+static enum error segment_examine(struct loading *loading, uint32_t index, struct segment *segment,
+                                  bool is_there)
+{
+    const struct log_recovery *recovery = loading->recovery;
+    int64_t base = segment->place.base_offset;
+    struct line_entry end;
+    bool is_foreign = false; /* Asked first, because a scan takes a lost line index for Kafka's. */
+    enum error error = ERROR_NONE;
+    if (is_there && !loading->memory->has_list && loading->log->config.compact_enabled &&
+        (error = end_read(segment, &end)) == ERROR_NONE)
+        error = segment_is_foreign(segment, &is_foreign);
+    if (error == ERROR_NONE || error == ERROR_CORRUPT_MESSAGE)
+        error = segment_settle(loading, index, segment,
+                               is_there && !absences_cover(loading->memory, base));
+    if (error != ERROR_NONE || is_foreign || recovery->cut ||
+        recovery->next_base <= loading->options->log_start_offset ||
+        !absence_is_possible(loading->memory, base, recovery->next_base))
+        return error;
+    return absence_note_behind(loading->memory, segment, recovery->next_base);
+}
+
 static enum error segment_load(struct loading *loading, uint32_t index)
 {
     struct log *log = loading->log;
@@ -250,7 +277,7 @@ static enum error segment_load(struct loading *loading, uint32_t index)
         if (segment->size_bytes >= SEGMENT_PREALLOCATED_FROM) /* A crash leaves such blocks. */
             (void)storage_preallocate(segment->file, 0);
         segment->unsynced = false;
-        error = segment_settle(loading, index, segment, is_there);
+        error = segment_examine(loading, index, segment, is_there);
     }
     if (error == ERROR_NONE) {
         if (!loading->options->clean && segment->next_offset > loading->options->recovery_point)
@@ -290,7 +317,8 @@ static enum error segments_load(struct loading *loading)
     if (error != ERROR_NONE)
         return error;
     if (log->is_marked) {
-        error = log_tier_load(log, options->log_start_offset, &loading->wanted);
+        error = log_tier_load(log, options->log_start_offset, loading->memory->has_list,
+                              &loading->wanted);
         if (error != ERROR_NONE)
             return failure_at(loading->failure, error, "read %s", TIER_FILE_NAME);
     }
@@ -316,8 +344,12 @@ enum error log_segments_load(struct log *log, const struct log_open_options *opt
         .log = log, .options = options, .memory = memory, .recovery = recovery, .failure = failure};
     enum error error =
         log->directory_made ? ERROR_NONE : log_files_list(log, &loading.found, failure);
+    if (memory->suspects.count == 0)
+        memory->has_own_files = loading.found.has_own_files;
     if (error == ERROR_NONE)
         error = segments_load(&loading);
+    if (error == ERROR_NONE)
+        error = absence_note_front(log, options, memory);
     if (memory->has_list && memory->list.count == 0) { /* Gaps were only presumed so far. */
         log->has_jumps = log->config.compact_enabled;
         for (uint32_t i = 0; i < log->segment_count; i++)
@@ -344,6 +376,20 @@ static void damaged_keep(struct segment_list *list)
     list->count = count;
 }
 
+static enum error former_note(struct log_memory *memory)
+{
+    struct log_listing *former = &memory->former;
+    log_listing_done(former);
+    if (memory->list.count == 0)
+        return ERROR_NONE;
+    former->bases = memory_allocate_array(memory->list.count, sizeof *former->bases);
+    if (former->bases == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    for (; former->count < memory->list.count; former->count++)
+        former->bases[former->count] = memory->list.seals[former->count].base_offset;
+    return ERROR_NONE;
+}
+
 enum error log_memory_read(struct log *log, struct log_open_options *options,
                            struct log_memory *memory)
 {
@@ -359,9 +405,14 @@ enum error log_memory_read(struct log *log, struct log_open_options *options,
         (uuid_is_zero(&options->topic_id) || uuid_equals(&options->topic_id, &list->topic_id));
     log->era = options->era != 0 ? options->era : list->era;
     if (!memory->has_list) {
+        bool is_ours = error == ERROR_NONE && uuid_equals(&options->topic_id, &list->topic_id);
+        /* A program that had lowered the start would have left a checkpoint. */
+        if (is_ours && options->log_start_offset < 0 && options->recovery_point < 0)
+            options->log_start_offset = list->start_offset;
+        error = is_ours ? former_note(memory) : ERROR_NONE;
         damaged_keep(list);
         log->has_jumps = log->config.compact_enabled && !log->directory_made;
-        return ERROR_NONE;
+        return error;
     }
     /* A reset empties the list first. If it was interrupted, any segment may be the last. */
     log->has_jumps = list->count == 0 || (list->seals[list->count - 1].flags & SEAL_LOG_JUMPS) != 0;

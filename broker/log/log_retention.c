@@ -5,6 +5,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "log/misdated.h"
+#include "log/shared_start.h"
 #include "log/shedding.h"
 
 #include <stdio.h>
@@ -57,6 +58,36 @@ enum error log_start_text_find(struct log *log)
     if (error == ERROR_NONE)
         start_set(log, log->start_offset, (int64_t)text);
     return error;
+}
+
+enum error log_expire_below(struct log *log, int64_t offset, int64_t wall_clock_ms)
+{
+    const struct log_config *config = &log->config;
+    /* Pieces end at the same offsets on all replicas. */
+    if (!config->delete_enabled || config->retention_ms < 0 ||
+        config->retention_ms >= wall_clock_ms || log_has_pieces(log) || log_damaged(log) ||
+        log->failed)
+        return ERROR_NONE;
+    struct log_found kept;
+    enum error error = log_find_timestamp(log, wall_clock_ms - config->retention_ms, NULL, &kept);
+    if (error != ERROR_NONE)
+        return error;
+    int64_t end = kept.offset >= 0 ? kept.offset : log->visible.offset;
+    for (uint32_t i = 0; i < log->segment_count && log->segments[i]->place.base_offset < end; i++) {
+        if (log->segments[i]->largest_timestamp < 0) /* The search has not seen its age. */
+            end = log->segments[i]->place.base_offset;
+    }
+    return log_start_advance(log, offset < end ? offset : end);
+}
+
+void log_retention_follow(struct log *log, bool follows)
+{
+    log->follows_start = follows;
+}
+
+bool log_has_dead_segment(const struct log *log)
+{
+    return log->segment_count > 1 && log->segments[1]->place.base_offset <= log->start_offset;
 }
 
 /* ---- which segments go ---- */
@@ -115,7 +146,8 @@ static struct limits retention_limits(const struct log *log)
 {
     if (!log->config.delete_enabled || log_has_pieces(log))
         return (struct limits){-1, -1, log->visible_offset};
-    return (struct limits){log->config.retention_ms, log->config.retention_bytes,
+    return (struct limits){log->config.retention_ms,
+                           log->follows_start ? -1 : log->config.retention_bytes,
                            log->visible_offset};
 }
 

@@ -164,7 +164,8 @@ struct log {
     bool has_jumps; /* A batch was appended behind a gap, as in a copy that keeps its offsets. */
     bool lacks_start_text; /* The disk refused the read that would have found start_text. */
     bool tolerates_damage;
-    bool finished; /* The active segment is sealed: nothing was appended since. */
+    bool follows_start; /* See log_retention_follow. */
+    bool finished;      /* The active segment is sealed: nothing was appended since. */
 };
 
 void log_check(const struct log *log);
@@ -388,6 +389,7 @@ struct log_listing {
     int64_t *bases; /* Owned. */
     uint32_t count;
     uint32_t capacity;
+    bool has_own_files; /* The directory has a file that Apache Kafka does not write. */
 };
 
 /* Cleans up what a crash left, then finds the segments; snapshots go to the log. */
@@ -395,10 +397,15 @@ enum error log_files_list(struct log *log, struct log_listing *ret_listing,
                           struct failure *failure);
 void log_listing_done(struct log_listing *listing);
 bool log_listing_has(const struct log_listing *listing, int64_t base_offset);
+/* Adds it, unless it is there. Room is reserved. */
+void log_listing_insert(struct log_listing *listing, int64_t base_offset);
 
 /* What an opening expects of the files. Zero-initialised. */
 struct log_memory {
     bool has_list;
+    bool has_own_files;            /* As the first attempt has found the directory. */
+    struct log_absences *absences; /* NULL: none are looked for. */
+    struct log_listing former;     /* The segments in a list of another era. */
     struct segment_list list;
     struct log_listing suspects; /* An earlier attempt has met something wrong in these. */
 };

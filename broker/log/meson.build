@@ -10,6 +10,7 @@ log_sources = files(
     'cleaning_filter.c',
     'cleaning_map.c',
     'cleaning_transactions.c',
+    'check/absence_search.c',
     'check/closed_check.c',
     'check/digest.c',
     'directory.c',

@@ -296,7 +296,8 @@ static enum error list_lose(struct log *log, const char *path, int64_t start, in
     return error == ERROR_NONE && !tier->is_lost ? log_tier_store(log, NULL, 0) : error;
 }
 
-enum error log_tier_load(struct log *log, int64_t start_offset, struct log_listing *listing)
+enum error log_tier_load(struct log *log, int64_t start_offset, bool has_list,
+                         struct log_listing *listing)
 {
     char path[FILE_PATH_BYTES];
     char *bytes = NULL;
@@ -315,6 +316,10 @@ enum error log_tier_load(struct log *log, int64_t start_offset, struct log_listi
     if (error != ERROR_NONE && error != ERROR_NOT_FOUND && error != ERROR_MALFORMED &&
         error != ERROR_TOO_LARGE)
         return error;
+    /* Without a list of segments, only this file shows that the first ones are lost. */
+    if (error == ERROR_NONE && !has_list && listing->count > 0 &&
+        start_offset < listing->bases[0] && log->tier->range.local_start < listing->bases[0])
+        log_listing_insert(listing, log->tier->range.local_start);
     uint32_t below = 0;
     while (below < listing->count &&
            (error != ERROR_NONE || listing->bases[below] != log->tier->range.local_start))

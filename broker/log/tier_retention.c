@@ -35,7 +35,7 @@ uint32_t log_tier_expire(struct log *log, int64_t wall_clock_ms)
         count = i + 1;
     }
     int64_t local_bytes = log_local_bytes(log);
-    while (config->retention_bytes >= 0 && count < tier->count &&
+    while (!log->follows_start && config->retention_bytes >= 0 && count < tier->count &&
            local_bytes + (count + 1 < tier->count ? tier_sums_from(tier, count + 1).bytes : 0) >=
                config->retention_bytes)
         count++;

@@ -166,7 +166,8 @@ enum error log_tier_store(struct log *log, const struct tier_range *range, uint3
 
 /* For log_open, where partition.metadata has the mark. Segments below the local start are removed,
  * from the listing too. */
-enum error log_tier_load(struct log *log, int64_t start_offset, struct log_listing *listing);
+enum error log_tier_load(struct log *log, int64_t start_offset, bool has_list,
+                         struct log_listing *listing);
 
 /* ---- tier_retention.c ---- */
 

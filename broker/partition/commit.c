@@ -7,6 +7,7 @@
 #include "partition/replica.h"
 
 #include "base/assertion.h"
+#include "log/shared_start.h"
 
 void partition_wake_waits(struct partition *partition)
 {
@@ -43,6 +44,8 @@ static void advance_done(struct log_loan *loan, struct partition *partition, enu
         partition_tell(partition, PARTITION_NEWS_START);
     else if (error == ERROR_STORAGE)
         partition_suspect(partition, partition->advance_start, 1);
+    if (partition->log != NULL && log_has_dead_segment(partition->log))
+        partition_retain_soon(partition);
 }
 
 void partition_advance(struct partition *partition)

@@ -12,19 +12,32 @@
 
 #include "base/assertion.h"
 #include "base/report.h"
+#include "log/check/damage.h"
+#include "partition/check/inquest.h"
 #include "partition/replica.h"
 
 enum {
     /* Nodes that lost their power together do not come back in the same instant. */
     AWAY_WAIT_MS = 2000,
     /* A replica with a full or damaged disk is up and never fetches. */
-    UP_WAIT_MS = 10000
+    UP_WAIT_MS = 10000,
+    /* A log that may have lost its end waits so long for the first other replica. */
+    FIRST_WAIT_MS = 30000
 };
 
 bool partition_leads(const struct partition *partition)
 {
     return partition->role == PARTITION_LEADER && !partition->comparing &&
            !partition->is_restoring && !partition->awaits_pieces;
+}
+
+static bool any_has_compared(const struct followers *followers)
+{
+    for (uint32_t i = 0; i < followers->count; i++) {
+        if (followers->each[i].end_offset >= 0)
+            return true;
+    }
+    return false;
 }
 
 bool comparison_waits(const struct partition *partition)
@@ -34,6 +47,11 @@ bool comparison_waits(const struct partition *partition)
     const struct followers *followers = partition->followers;
     int64_t waited_ms = executor_monotonic_ms(options->executor) - partition->epoch_begun_ms;
     ASSERT(partition->role == PARTITION_LEADER && partition->comparing);
+    if (opening_inquest(partition) != NULL)
+        return true;
+    if ((partition->may_lack_end || partition->opening != NULL) && followers != NULL &&
+        !any_has_compared(followers) && waited_ms < FIRST_WAIT_MS)
+        return true;
     for (uint32_t i = 0; followers != NULL && i < followers->count; i++) {
         int32_t id = followers->each[i].node_id;
         if (id == options->node_id || followers->each[i].end_offset >= 0 ||
@@ -43,6 +61,23 @@ bool comparison_waits(const struct partition *partition)
             return true;
     }
     return false;
+}
+
+/* After a crash, the holes end at the last checkpoint. If they were filled up to there after the
+ * comparison, a follower would cut the committed records behind them. */
+bool comparison_invites(const struct partition *partition, int32_t last_epoch, int64_t offset,
+                        struct partition_divergence *ret_divergence)
+{
+    int64_t end = log_end_offset(partition->log);
+    int32_t epoch = log_epoch_latest(partition->log);
+    if (log_damage(partition->log).offset < 0 || last_epoch < 0 || last_epoch < epoch ||
+        offset <= end)
+        return false;
+    /* A hole at the end may have taken its epochs along. */
+    if (epoch < 0 || log_damage_from(partition->log, end - 1).offset >= 0)
+        epoch = last_epoch;
+    *ret_divergence = (struct partition_divergence){.epoch = epoch, .end_offset = end};
+    return true;
 }
 
 /* A higher last epoch alone is not enough. A leader can commit records of an older epoch, which a

@@ -8,6 +8,11 @@
 /* Whether the leader still waits for a replica to compare its log. */
 bool comparison_waits(const struct partition *partition);
 
+/* For a leader that compares. True: its log has holes, the follower's log goes further, and this
+ * answer lets it claim the leadership. */
+bool comparison_invites(const struct partition *partition, int32_t last_epoch, int64_t offset,
+                        struct partition_divergence *ret_divergence);
+
 /* Called before a follower truncates at `offset`. True: it must not, since its log is the better
  * one; it claims the leadership now, or at a later call. */
 bool comparison_claims(struct partition *partition, struct partition_divergence divergence,

@@ -319,6 +319,8 @@ void partition_replica_progress(struct partition *partition, int32_t node_id, in
     partition_commit(partition);
     if (!follower->in_isr || end_offset < partition->high_watermark)
         isr_consider(partition);
+    if (start_moved)
+        sharing_adopt(partition);
     if (start_moved && !first)
         partition_wake_waits(partition); /* A deletion of records waits for every replica. */
 }

@@ -114,6 +114,8 @@ void isr_consider(struct partition *partition)
     if (partition->role != PARTITION_LEADER || partition->isr_changing)
         return;
     int32_t isr[PARTITION_REPLICAS_MAX] = {table->options.node_id};
+    if (partition->comparing && partition->was_clean) /* Only the opening finds lost files. */
+        (void)partition_await_stored(partition, NULL);
     if (partition->comparing && comparison_waits(partition)) {
         isr_retry_later(partition);
         return;

@@ -10,6 +10,7 @@
 #include "base/assertion.h"
 #include "base/memory.h"
 #include "base/report.h"
+#include "partition/check/inquest.h"
 #include "partition/repair/reopening.h"
 
 #include <stdio.h>
@@ -39,6 +40,7 @@ struct opening {
     struct partition_reopening *reopening; /* NULL: this is none. */
     char directory[LOG_DIRECTORY_NAME_BYTES];
     struct log_open_options options;
+    struct inquest inquest;
     int64_t high_watermark;
     struct log *log;
     enum error error;
@@ -65,6 +67,7 @@ static void take_up(struct partition *partition, const struct opening *opening)
     partition->was_clean = false;
     partition->nothing_stored = false;
     partition->high_watermark = opening->high_watermark;
+    partition->may_lack_end |= opening->inquest.absences.may_lack_end;
     partition->found_end = log_end_offset(log);
 
     if (log_tail_cut_bytes(log) > 0)
@@ -116,6 +119,10 @@ static void opening_end(struct opening *opening, enum error error)
     struct partition_table *table = partition->table;
     if (opening->reopening != NULL)
         reopening_end(partition, error);
+    /* A clean stop would vouch for the old start in the checkpoint. */
+    if (error == ERROR_CLOSING && opening->inquest.absences.count > 0 && !partition->was_clean)
+        table->has_unjudged_log = true;
+    memory_free(opening->inquest.absences.each);
     memory_free(opening);
     partition->opening = NULL;
     partition->open_error = error;
@@ -146,10 +153,12 @@ static void opening_run(struct opening *opening)
     opening->has_run = true;
     opening->reason = (struct failure){0};
     struct partition_reopening *reopening = opening->reopening;
-    if (opening->error == ERROR_NONE && reopening != NULL && reopening->change != NULL)
+    if (opening->error == ERROR_NONE && reopening != NULL && reopening->change != NULL &&
+        !opening->inquest.absences.is_judged)
         reopening->error = reopening->change(reopening, &opening->options, &reopening->failure);
     if (opening->error == ERROR_NONE)
-        opening->error = log_open(&opening->options, &opening->log, &opening->reason);
+        opening->error = log_open_judged(&opening->options, &opening->inquest.absences,
+                                         &opening->log, &opening->reason);
     if (opening->error != ERROR_NONE)
         return;
     /* The checkpoint may be old. Pieces hold only committed records, and retention takes them
@@ -164,6 +173,33 @@ static void opening_run(struct opening *opening)
 static void opening_prepare(struct opening *opening);
 static void openings_start(struct partition_table *table);
 
+const struct inquest *opening_inquest(const struct partition *partition)
+{
+    const struct opening *opening = partition->opening;
+    return opening != NULL && opening->inquest.is_running ? &opening->inquest : NULL;
+}
+
+static void absences_judged(struct inquest *inquest)
+{
+    struct opening *opening = container_of(inquest, struct opening, inquest);
+    struct partition_table *table = opening->partition->table;
+    table->openings_begun += inquest->absences.has_peers;
+    /* No follower could compare its log with this one so far. */
+    opening->partition->epoch_begun_ms = executor_monotonic_ms(table->options.executor);
+    opening_prepare(opening);
+}
+
+/* A recovery must not wait for other nodes, because they answer only after their own. */
+static void absences_judge(struct opening *opening)
+{
+    opening->partition->table->openings_begun -= opening->inquest.absences.has_peers;
+    opening->inquest.done = absences_judged;
+    inquest_begin(&opening->inquest, opening->partition);
+    /* A replica whose question waits for this log may be the one that has to answer ours. */
+    for (struct list *link; (link = list_take(&opening->partition->lookups)) != NULL;)
+        executor_post(opening->options.executor, container_of(link, struct task, link));
+}
+
 static void opening_done(struct opening *opening)
 {
     struct partition *partition = opening->partition;
@@ -174,6 +210,8 @@ static void opening_done(struct opening *opening)
     } else if (error == ERROR_INCONSISTENT_TOPIC_ID && !opening->met_stranger) {
         opening->met_stranger = true;
         opening_prepare(opening);
+    } else if (error == ERROR_PENDING) {
+        absences_judge(opening);
     } else if (error == ERROR_NONE) {
         take_up(partition, opening);
         opening_end(opening, error);
@@ -256,6 +294,8 @@ static struct opening *opening_take(struct partition_table *table)
     /* A scan may take long on a sound disk; making a log does not. */
     if (!partition_has_log(partition))
         partition->queue.begun_ms = executor_monotonic_ms(options->executor);
+    opening->inquest.absences.has_peers =
+        partition->repair.is_replicated && options->quorum != NULL;
     opening->has_run = false;
     opening->error = refusal_of(partition);
     if (opening->error == ERROR_NONE)

@@ -33,6 +33,9 @@ struct partition_quorum {
     /* Whether leaders may be of a release that proposes all its ISR changes at once, one command
      * each (rejoin.c). NULL: no. */
     bool (*lacks_batches)(struct partition_quorum *quorum);
+    /* The node of the partition's replica with this index; -1: it has no more. */
+    int32_t (*replica_at)(struct partition_quorum *quorum, const struct partition *partition,
+                          uint32_t index);
 };
 
 /* The ISR change that partition_quorum.change_isr began has ended. ERROR_NONE: the catalog of this

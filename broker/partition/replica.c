@@ -6,6 +6,7 @@
 #include "base/assertion.h"
 #include "base/report.h"
 #include "partition/check/found.h"
+#include "partition/comparison.h"
 #include "partition/producer_expiry.h"
 #include "partition/restoring.h"
 
@@ -90,6 +91,11 @@ enum error partition_check_replica(struct partition *partition, int32_t leader_e
     enum error error = check_replica_leader(partition, leader_epoch);
     if (error == ERROR_NONE)
         error = offsets_without_making(partition, &offsets);
+    if (error == ERROR_NONE && partition->comparing && partition->log != NULL &&
+        comparison_invites(partition, last_fetched_epoch, offset, ret_divergence)) {
+        *ret_offsets = offsets;
+        return ERROR_NONE;
+    }
     /* It may lack its end: nobody is to cut records off after its example. */
     if (error == ERROR_NONE && partition->log != NULL && found_holes_block(partition))
         error = ERROR_STORAGE;
@@ -395,6 +401,7 @@ enum error partition_replica_high_watermark(struct partition *partition, int32_t
         partition->agreed_epoch = leader_epoch;
     if (error != ERROR_NONE || !end_is_known(partition))
         return error;
+    sharing_note_leader(partition);
     int64_t end = loan_position(partition).end_offset;
     if (high_watermark > end)
         high_watermark = end;

@@ -142,6 +142,7 @@ struct partition {
     bool recovering;     /* To be ended by the leader's next ISR change. */
     bool comparing;      /* These two as assigned. */
     bool is_eligible;
+    bool may_lack_end;      /* As in struct log_absences, until the log was compared. */
     bool is_restoring;      /* See restoring.h. */
     bool awaits_pieces;     /* partition_awaits_pieces */
     bool isr_changing;      /* One of ours is under way. */
@@ -206,6 +207,7 @@ struct partition {
     int64_t found_end;      /* Where the log ended when it was opened. */
     int64_t clean_after_ms; /* Monotonic: its last cleaning failed. */
     struct list retention_link;
+    struct start_sharing sharing;
     struct list guards;   /* struct partition_guard. */
     struct list isr_link; /* In the table's isr_pending: an ISR change is to be tried again. */
     struct list rejoin_link;
@@ -315,6 +317,7 @@ struct partition_table {
     uint32_t openings_begun; /* And not ended. */
     uint32_t logs_to_recover;
     bool is_recovering;     /* All logs are being opened, and no client waits for one. */
+    bool has_unjudged_log;  /* After a crash, the stop has interrupted an inquest. */
     uint64_t open_failures; /* So far, from 1. */
     struct cleaner cleaner;
     struct scrub scrub;

@@ -12,7 +12,9 @@
 #include "base/report.h"
 #include "log/check/damage.h"
 #include "log/misdated.h"
+#include "log/shared_start.h"
 #include "partition/check/found.h"
+#include "partition/check/inquest.h"
 
 enum {
     PARTITIONS_IN_A_TURN = 64,
@@ -112,6 +114,7 @@ void retention_trimmed(struct partition *partition, const struct log_retained *r
     if (retained->segments > 0 && !partition->deleted) {
         partition_report(partition, REPORT_INFO, "retention", "segments=%u log_start_offset=%lld",
                          retained->segments, (long long)log_start_offset(partition->log));
+        retention->has_trimmed |= partition_note_checkpoint(partition) == ERROR_NONE;
         partition_tell(partition, PARTITION_NEWS_START);
         partition_wake_waits(partition); /* Fetch sessions tell their clients the log start. */
     }
@@ -147,7 +150,8 @@ static void retain(struct partition *partition)
     bool has_work = partition->retention_asked || has_retention(partition);
     bool idle = partition->log == NULL && partition->lent.log == NULL &&
                 (!has_work || !partition_has_log(partition));
-    idle = idle || partition->is_restoring || partition->deleted;
+    idle =
+        idle || partition->is_restoring || partition->deleted || opening_inquest(partition) != NULL;
     enum error error = idle ? ERROR_NOT_FOUND : partition_need_log(partition, &retention->lookup);
     if (error == ERROR_PENDING)
         return; /* In the next turn. */
@@ -163,6 +167,8 @@ static void retain(struct partition *partition)
     if (!is_offered)
         tiering_prepare(partition);
     log_misdated_find(partition->log, partition->topic->config.timestamp_after_max_ms);
+    log_retention_follow(partition->log, sharing_follows(partition));
+    sharing_adopt(partition);
     retention->partition = partition_ref(partition);
     retention->retained = (struct log_retained){0};
     log_damage_tolerate(partition->log, found_damage_is_tolerated(partition));
@@ -206,6 +212,10 @@ static void logs_opened(struct log_lookup *lookup)
 static void round_end(struct partition_table *table)
 {
     int64_t interval_ms = table->options.retention_check_interval_ms;
+    /* A second record of the new starts, in case a power cut tears a list of segments. */
+    if (table->retention.has_trimmed)
+        checkpoint_ask(table);
+    table->retention.has_trimmed = false;
     table->retention.is_over = true;
     table->retention.next_round_ms = executor_monotonic_ms(table->options.executor) +
                                      (interval_ms < INT64_MAX / 4 ? interval_ms : INT64_MAX / 4);

@@ -95,6 +95,7 @@ static void take_fields(struct partition *partition, const struct partition_assi
     partition->leader_epoch = assignment->leader_epoch;
     partition->partition_epoch = assignment->partition_epoch;
     partition->recovering = assignment->recovering;
+    partition->may_lack_end &= !partition->repair.is_in_isr || assignment->comparing;
     partition->comparing = assignment->comparing;
     partition->doubted_epoch = assignment->doubted_epoch;
     partition->is_eligible = assignment->is_eligible;
@@ -137,6 +138,7 @@ static enum error assign(struct partition *partition, const struct partition_ass
          assignment->partition_epoch < partition->partition_epoch))
         return ERROR_NONE;
     repair_assigned(partition, assignment);
+    sharing_note_leader(partition);
     if (partition->role == PARTITION_OFFLINE)
         return assign_offline(partition, assignment);
     bool led = partition->role == PARTITION_LEADER;

@@ -496,7 +496,7 @@ static bool close_topic(struct partition_table *table, struct table_topic *topic
     topic->used--;
     ASSERT(topic->used == 0); /* Nobody holds a partition any more. */
     topic_drop_if_unused(table, topic);
-    return all_clean;
+    return all_clean && !table->has_unjudged_log;
 }
 
 bool partition_table_close(struct partition_table *table, bool clean)

@@ -232,14 +232,29 @@ static void replica_answered(struct catalog_proposal *proposal)
     memory_free(own);
 }
 
+static bool assignment_find(const struct catalog *catalog, const struct partition *partition,
+                            struct catalog_partition *ret_assignment)
+{
+    struct uuid topic_id = partition_topic_id(partition);
+    const struct catalog_topic *topic = catalog_held_find_id(catalog, &topic_id);
+    return topic != NULL &&
+           catalog_partition_find(catalog, topic, partition_index(partition), ret_assignment);
+}
+
+static int32_t replica_at(struct partition_quorum *quorum, const struct partition *partition,
+                          uint32_t index)
+{
+    struct catalog_partition now;
+    return assignment_find(of(quorum)->catalog, partition, &now) && index < now.replica_count
+               ? now.replicas[index]
+               : -1;
+}
+
 static bool may_yield(struct partition_quorum *quorum, const struct partition *partition)
 {
     const struct isr_changes *changes = of(quorum);
-    struct uuid topic_id = partition_topic_id(partition);
-    const struct catalog_topic *topic = catalog_held_find_id(changes->catalog, &topic_id);
     struct catalog_partition now;
-    return topic != NULL &&
-           catalog_partition_find(changes->catalog, topic, partition_index(partition), &now) &&
+    return assignment_find(changes->catalog, partition, &now) &&
            catalog_partition_is_held_without(changes->catalog, &now, changes->node_id);
 }
 
@@ -289,7 +304,8 @@ void isr_changes_init(struct isr_changes *changes, struct executor *executor,
                    .claim = claim,
                    .may_join_isr = may_join_isr,
                    .node_epoch = node_epoch,
-                   .lacks_batches = lacks_batches},
+                   .lacks_batches = lacks_batches,
+                   .replica_at = replica_at},
         .executor = executor,
         .catalog = catalog,
         .node_id = node_id,

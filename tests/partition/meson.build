@@ -21,6 +21,7 @@ foreach name : [
     'directory_writer_test',
     'followers_test',
     'handover_test',
+    'inquest_test',
     'isr_test',
     'loan_test',
     'marker_test',

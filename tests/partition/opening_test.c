@@ -94,7 +94,7 @@ static struct partition *tiered_follower(struct partition_fixture *f, struct log
     fixture_close(f, false);
     fixture_open(f);
     assert_int_equal(log_directory_set(f->directory, "orders", 0, 1, 0, 1), ERROR_NONE);
-    struct partition_assignment assignment = fixture_assignment(1, 1, 1, "01");
+    struct partition_assignment assignment = fixture_assignment(1, 1, 1, "1");
     partition = fixture_take(f, &assignment);
     assert_int_equal(settled_log(partition, ret_log), ERROR_NONE);
     assert_true(log_local_start(*ret_log) > PIECE_RECORDS);

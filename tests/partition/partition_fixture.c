@@ -117,6 +117,14 @@ void fixture_close(struct partition_fixture *f, bool clean)
     f->directory = NULL;
 }
 
+static int32_t replica_at(struct partition_quorum *quorum, const struct partition *partition,
+                          uint32_t index)
+{
+    (void)quorum;
+    (void)partition;
+    return index < 3 ? (int32_t)index : -1; /* As in fixture_assignment. */
+}
+
 int partition_fixture_setup(void **state)
 {
     struct partition_fixture *f = memory_allocate(sizeof *f);
@@ -130,7 +138,8 @@ int partition_fixture_setup(void **state)
                                                  .claim = claim,
                                                  .yield = yield,
                                                  .may_join_isr = may_join_isr,
-                                                 .node_epoch = node_epoch};
+                                                 .node_epoch = node_epoch,
+                                                 .replica_at = replica_at};
     for (int i = 0; i < FIXTURE_NODES; i++)
         f->quorum.epochs[i] = 100 + i;
     f->config = (struct partition_config){

@@ -136,11 +136,63 @@ static void all_partitions_have_their_turn(void **state)
     }
 }
 
+static int64_t start_after(struct partition_fixture *f, struct partition *partition, int64_t ms)
+{
+    struct log *log;
+    simulated_executor_run_for(f->events, ms);
+    assert_int_equal(settled_log(partition, &log), ERROR_NONE);
+    return log_start_offset(log);
+}
+
+static void a_follower_leaves_the_size_to_its_leader(void **state)
+{
+    (void)state;
+    enum { FULL, NO_LEASE, NO_ANSWER, CAUSES };
+    for (int cause = 0; cause < CAUSES; cause++) {
+        void *own;
+        uint64_t size;
+        (void)partition_fixture_setup(&own);
+        struct partition_fixture *f = own;
+        f->config.log.segment_bytes = 400;
+        f->config.log.retention_bytes = 1000;
+        append_many(f, fixture_assign(f, "orders", 1, 0), 60);
+        struct partition_assignment assignment = fixture_assignment(1, 1, 1, "012");
+        struct partition *partition = fixture_take(f, &assignment);
+        assert_int_equal(start_after(f, partition, RETENTION_MS + 1000), 0);
+        assert_int_equal(partition_replica_high_watermark(partition, 1, 60, 17), ERROR_NONE);
+        assert_int_equal(start_after(f, partition, 1000), 17);
+        assert_null(
+            simulated_storage_contents(f->disk, "orders-0/00000000000000000000.log", &size));
+        partition_table_full(f->table, cause == FULL);
+        partition_table_lease(f->table, cause != NO_LEASE);
+        assignment = fixture_assignment(1, 1, 2, cause == NO_ANSWER ? "12" : "012");
+        assert_true(start_after(f, fixture_take(f, &assignment), RETENTION_MS) > 30);
+        (void)partition_fixture_teardown(&own);
+    }
+}
+
+static void a_leader_follows_a_start_only_past_expired_records(void **state)
+{
+    struct partition_fixture *f = *state;
+    f->config.log.retention_ms = executor_wall_clock_ms(simulated_executor_seam(f->events)) - 1;
+    append_many(f, fixture_assign(f, "orders", 1, 0), 10);
+    struct partition_assignment assignment = fixture_assignment(0, 1, 1, "012");
+    struct partition *partition = fixture_take(f, &assignment);
+    partition_replica_progress(partition, 1, f->quorum.epochs[1], 10, 10, 3);
+    assert_int_equal(start_after(f, partition, 10), 0);
+    f->config.log.retention_ms = 1;
+    partition_table_configure(f->table, "orders", &f->config);
+    partition_replica_progress(partition, 1, f->quorum.epochs[1], 10, 10, 4);
+    assert_int_equal(start_after(f, partition, 10), 4);
+}
+
 int main(void)
 {
 #define TEST(name)                                                                                 \
     cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_follower_leaves_the_size_to_its_leader),
+        TEST(a_leader_follows_a_start_only_past_expired_records),
         TEST(retention_deletes_when_its_time_comes),
         TEST(retention_leaves_idle_partitions_closed),
         TEST(a_failed_deletion_is_reported_and_tried_again),

@@ -115,6 +115,14 @@ static enum error change_isr(struct partition_quorum *quorum, struct partition *
     return ERROR_NONE;
 }
 
+static int32_t replica_at(struct partition_quorum *quorum, const struct partition *partition,
+                          uint32_t index)
+{
+    (void)quorum;
+    (void)partition;
+    return index < REPLICAS_NODES ? (int32_t)index : -1;
+}
+
 static bool may_yield(struct partition_quorum *quorum, const struct partition *partition)
 {
     const struct replica_node *node = container_of(quorum, struct replica_node, quorum);
@@ -307,7 +315,8 @@ int replicas_setup(void **state)
                                                  .may_yield = may_yield,
                                                  .yield = yield,
                                                  .may_join_isr = may_join_isr,
-                                                 .node_epoch = node_epoch_of};
+                                                 .node_epoch = node_epoch_of,
+                                                 .replica_at = replica_at};
         node->reporter.report = reported;
         node->broker.executor = simulated_executor_seam(node->events);
         node->broker.storage = simulated_storage_seam(node->disk);

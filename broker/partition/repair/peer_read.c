@@ -4,6 +4,7 @@
 
 #include "log/check/damage.h"
 #include "log/purges.h"
+#include "partition/check/inquest.h"
 #include "partition/cleaner.h"
 #include "partition/replica.h"
 
@@ -85,6 +86,8 @@ enum error partition_peer_answer(struct partition *partition, const struct peer_
     *ret_answer = (struct peer_answer){0};
     if (partition->role == PARTITION_OFFLINE && partition_is_damaged(partition))
         return ERROR_CORRUPT_MESSAGE;
+    if (opening_inquest(partition) != NULL)
+        return inquest_answer(opening_inquest(partition), question, ret_answer);
     enum error error = partition_await_stored(partition, lookup);
     if (error == ERROR_NONE && question->is_unsound) {
         partition_suspect(partition, question->offset, READ_BYTES);

@@ -25,8 +25,6 @@ BEFORE_UPGRADE = r"JOINS(?!.*\nupgrade)"
 MISPLACED = "skips|lacks|repeats|goes back|gets a torn|gets more empty|gets .* not selected"
 
 TODAY = [
-    Known("a follower whose segments end elsewhere expires records that its leader still has",
-          "create.*policy=delete", "skips .*, on node", r"\nmove.*\nretention"),
     Known("a compacted partition gets a new inode number with a new mount, leader or replica, even if it has lost no record",
           "logtail", "repeats", r"policy=compact.*JOINS.*\n(stop|away|move|elect|restart|kill|upgrade)"),
 ]

@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Segments that are gone together with their list: when they count as lost. Real nodes meet such
+ * faults in tests/sick. */
+#include "base/byteorder.h"
+#include "base/memory.h"
+#include "log/check/damage.h"
+#include "log/checkpoint_store.h"
+#include "log/segment.h"
+#include "pair_fixture.h"
+#include "partition/repair/peer_read.h"
+#include "sim/settled.h"
+
+#include <cmocka.h>
+
+#define LIST "orders-0/topicfs.segments"
+#define STARTS "log-start-offset-checkpoint"
+
+enum { RECORDS = 6, SILENT = -1 }; /* Each record has its own segment. */
+
+static struct peer_read *asked;
+static uint8_t batch[BATCH_HEADER_BYTES];
+
+static enum error peer_ask(struct partition_peers *peers, struct peer_read *read)
+{
+    (void)peers;
+    if (partition_damage(read->partition) >= 0) /* The repair has its own tests. */
+        return ERROR_NETWORK;
+    asked = read;
+    return ERROR_NONE;
+}
+
+static void fill_and_stop(struct partition_fixture *f, bool clean)
+{
+    size_t size;
+    f->config.log.segment_bytes = 100;
+    struct partition *partition = fixture_assign(f, "orders", 1, 0);
+    for (int i = 0; i < RECORDS; i++)
+        (void)fixture_append_one(f, partition);
+    uint8_t *bytes = pair_read(partition, 0, &size);
+    memcpy(batch, bytes, sizeof batch);
+    memory_free(bytes);
+    fixture_close(f, true);
+    if (!clean) {
+        fixture_open(f);
+        fixture_close(f, false);
+    }
+}
+
+static void lose(struct partition_fixture *f, const char *path)
+{
+    assert_int_equal(storage_remove(simulated_storage_seam(f->disk), path), ERROR_NONE);
+}
+
+static void lose_segments(struct partition_fixture *f, int64_t from, int64_t to)
+{
+    for (; from < to; from++) {
+        struct file_place place = {simulated_storage_seam(f->disk), "orders-0", from};
+        assert_int_equal(segment_remove_files(&place, ""), ERROR_NONE);
+    }
+}
+
+static struct partition *start(struct partition_fixture *f)
+{
+    static struct partition_peers peers = {peer_ask};
+    struct partition_assignment assignment = fixture_assignment(0, 5, 10, "0");
+    fixture_open(f);
+    partition_table_peers(f->table, &peers);
+    return fixture_take(f, &assignment);
+}
+
+/* The logs of nodes 1 and 2 begin at these offsets. NULL: the log is not open after `ms`. */
+static struct log *answer_for(struct partition_fixture *f, struct partition *partition, int64_t ms,
+                              int64_t first_start, int64_t second_start)
+{
+    struct log *log = NULL;
+    for (; ms > 0 && partition_log(partition, &log) == ERROR_PENDING; ms -= 10) {
+        simulated_executor_run_for(f->events, 10);
+        struct peer_read *read = asked;
+        asked = NULL;
+        if (read == NULL)
+            continue;
+        int64_t first = read->node_id == 1 ? first_start : second_start;
+        bool has_it = read->question.offset >= first;
+        struct peer_answer answer = {.end_offset = RECORDS, .resume_offset = has_it ? 0 : first};
+        store_be64(batch, (uint64_t)read->question.offset);
+        read->done(read, first == SILENT ? ERROR_NETWORK : ERROR_NONE, &answer,
+                   slice_from(batch, has_it ? sizeof batch : 0));
+    }
+    return log;
+}
+
+static void expect_hole(const struct log *log, int64_t log_start, int64_t from, int64_t to)
+{
+    assert_non_null(log);
+    assert_int_equal(log_start_offset(log), log_start);
+    assert_int_equal(log_damage(log).offset, from);
+    assert_int_equal(log_damage(log).end_offset, to);
+    assert_int_equal(log_end_offset(log), RECORDS);
+}
+
+static void expect_deleted(struct partition_fixture *f, const struct log *log, int64_t log_start)
+{
+    expect_hole(log, log_start, -1, 0);
+    assert_string_equal(f->reported, "");
+}
+
+static void restart_expect_hole(struct partition_fixture *f, int64_t log_start, int64_t from,
+                                int64_t to)
+{
+    fixture_close(f, false);
+    expect_hole(answer_for(f, start(f), 1000, SILENT, SILENT), log_start, from, to);
+}
+
+static void records_that_a_peer_has_are_a_hole(void **state)
+{
+    (void)state;
+    for (int bits = 0; bits < 16; bits++) {
+        void *own;
+        (void)partition_fixture_setup(&own);
+        struct partition_fixture *f = own;
+        int64_t from = bits & 2;
+        f->config.log.compact_enabled = (bits & 4) != 0;
+        fill_and_stop(f, (bits & 1) != 0);
+        lose(f, (bits & 8) != 0 ? LIST : CHECKSUMS_FOLDER);
+        lose_segments(f, from, from + 2);
+        expect_hole(answer_for(f, start(f), 1000, 4, 0), 0, from, from + 2);
+        restart_expect_hole(f, 0, from, from + 2);
+        (void)partition_fixture_teardown(&own);
+    }
+}
+
+/* So it also looks when an earlier release was killed just after its retention. */
+static void front_lose(struct partition_fixture *f)
+{
+    fill_and_stop(f, false);
+    lose(f, LIST);
+    lose(f, CHECKSUMS_FOLDER);
+    lose_segments(f, 0, 3);
+}
+
+static void a_lost_start_comes_from_the_peers(void **state)
+{
+    struct partition_fixture *f = *state;
+    front_lose(f);
+    lose(f, STARTS);
+    expect_hole(answer_for(f, start(f), 1000, 2, 1), 1, 1, 3);
+}
+
+static void what_a_peer_has_deleted_is_no_loss(void **state)
+{
+    struct partition_fixture *f = *state;
+    front_lose(f);
+    expect_deleted(f, answer_for(f, start(f), 3000, SILENT, 3), 3);
+    restart_expect_hole(f, 3, -1, 0);
+}
+
+static void expired_records_are_no_loss(void **state)
+{
+    struct partition_fixture *f = *state;
+    front_lose(f);
+    f->config.log.retention_ms = 1;
+    expect_deleted(f, answer_for(f, start(f), 1000, 0, 0), 3);
+}
+
+static void records_beyond_the_size_limit_are_no_loss(void **state)
+{
+    struct partition_fixture *f = *state;
+    front_lose(f);
+    f->config.log.retention_bytes = 150;
+    expect_deleted(f, answer_for(f, start(f), 1000, 0, 0), 3);
+}
+
+static void a_log_of_kafka_is_taken_as_it_is(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct file_place place = {simulated_storage_seam(f->disk), "orders-0", 3};
+    front_lose(f);
+    for (; place.base_offset < RECORDS; place.base_offset++)
+        assert_int_equal(file_remove(&place, LINE_INDEX_SUFFIX), ERROR_NONE);
+    (void)storage_remove(place.storage, "orders-0/topicfs.resume");
+    expect_deleted(f, answer_for(f, start(f), 1000, 0, 0), 3);
+}
+
+static void silence_raises_no_start(void **state)
+{
+    struct partition_fixture *f = *state;
+    front_lose(f);
+    struct partition *partition = start(f);
+    assert_null(answer_for(f, partition, 15000, SILENT, SILENT));
+    assert_true(partition_table_recover_on(f->table));
+    expect_hole(answer_for(f, partition, 10000, SILENT, SILENT), 0, 0, 3);
+}
+
+static void a_stop_decides_nothing(void **state)
+{
+    struct partition_fixture *f = *state;
+    front_lose(f);
+    for (int i = 0; i < 2; i++) {
+        assert_null(answer_for(f, start(f), 1000, SILENT, SILENT));
+        fixture_close(f, true);
+    }
+    expect_deleted(f, answer_for(f, start(f), 1000, 3, 3), 3);
+}
+
+static void a_sole_replica_knows_its_start_after_a_clean_stop(void **state)
+{
+    struct partition_fixture *f = *state;
+    fill_and_stop(f, true);
+    lose(f, CHECKSUMS_FOLDER);
+    lose_segments(f, 0, 2);
+    lose_segments(f, 3, 4);
+    fixture_open(f);
+    struct log *log = answer_for(f, fixture_assign(f, "orders", 1, 0), 1000, SILENT, SILENT);
+    expect_hole(log, 0, 0, 2);
+    assert_int_equal(log_damage_from(log, 2).offset, 3);
+}
+
+static void a_leader_with_holes_lets_a_longer_log_claim(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition_offsets offsets;
+    struct partition_divergence divergence;
+    struct partition_assignment assignment = fixture_assignment(0, 5, 10, "0");
+    fill_and_stop(f, false);
+    lose_segments(f, 4, RECORDS);
+    fixture_open(f);
+    assignment.comparing = true;
+    struct partition *partition = fixture_take(f, &assignment);
+    expect_hole(answer_for(f, partition, 1000, SILENT, SILENT), 0, 4, RECORDS);
+    simulated_executor_run_for(f->events, 500);
+    assert_int_equal(partition_check_replica(partition, 5, 3, RECORDS + 2, &offsets, &divergence),
+                     ERROR_NONE);
+    assert_int_equal(divergence.epoch, 3);
+    assert_int_equal(divergence.end_offset, offsets.log_end_offset);
+}
+
+static void a_log_without_a_known_end_waits_for_a_second_replica(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition_assignment assignment = fixture_assignment(0, 5, 10, "0");
+    fill_and_stop(f, true);
+    lose(f, CHECKSUMS_FOLDER);
+    lose(f, "recovery-point-offset-checkpoint");
+    lose_segments(f, 4, RECORDS);
+    fixture_open(f);
+    assignment.comparing = f->quorum.may_not_join[1] = f->quorum.may_not_join[2] = true;
+    struct partition *partition = fixture_take(f, &assignment);
+    simulated_executor_run_for(f->events, 25000);
+    fixture_expect_isr(f, NULL);
+    fixture_progress(f, partition, 1, 4, 4);
+    fixture_expect_isr(f, "0");
+}
+
+int main(void)
+{
+#define CASE(name)                                                                                 \
+    cmocka_unit_test_setup_teardown(name, partition_fixture_setup, partition_fixture_teardown)
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(records_that_a_peer_has_are_a_hole),
+        CASE(a_lost_start_comes_from_the_peers),
+        CASE(what_a_peer_has_deleted_is_no_loss),
+        CASE(expired_records_are_no_loss),
+        CASE(records_beyond_the_size_limit_are_no_loss),
+        CASE(a_log_of_kafka_is_taken_as_it_is),
+        CASE(silence_raises_no_start),
+        CASE(a_log_without_a_known_end_waits_for_a_second_replica),
+        CASE(a_stop_decides_nothing),
+        CASE(a_sole_replica_knows_its_start_after_a_clean_stop),
+        CASE(a_leader_with_holes_lets_a_longer_log_claim),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
