@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Gives one node one fault at a time, and counts the outcomes. README.md says how."""
+"""Gives one node a fault or two at a time, and counts the outcomes. README.md says how."""
 import argparse
 import collections
 import fnmatch
@@ -40,7 +40,7 @@ def plans_for(image: Image, options: argparse.Namespace) -> list[Plan]:
     for data in (image.data("stopped"), image.data("killed"), *image.older_copies()):
         if unknown := unknown_files(data):
             sys.exit(f"not ok - kinds.py knows every kind of file (it lacks {unknown[0].relative_to(data)})")
-    cases = [case for case in cases_of(image) if is_chosen(options.patterns, *case)]
+    cases = [case for case in cases_of(image) if is_chosen(options.patterns, *str(case).split("/"))]
     if not options.slice:
         return pack(image, cases)
     cases.sort(key=lambda case: random.Random(f"{os.environ['TEST_SEED']} slice {case}").random())

@@ -5,7 +5,7 @@ import dataclasses
 from pathlib import Path
 from typing import Iterator, NamedTuple
 
-from .faults import CALLS, ERRNOS, OF_BYTES, OF_SEGMENTS, is_possible, nature_of
+from .faults import CALLS, ERRNOS, OF_BYTES, OF_DATA, OF_LIST, OF_SEGMENTS, OTHER_NODE, is_possible, nature_of
 from .image import LAYOUTS, Image
 from .kinds import DIRECTORY, kind_of, targets_in
 
@@ -36,9 +36,10 @@ class Case(NamedTuple):
     family: str
     target: str
     fault: str
+    second: str = ""  # Another fault at the same time.
 
     def __str__(self) -> str:
-        return "/".join(map(str, self))
+        return "/".join(map(str, self[:-1])) + (f"+{self.second}" if self.second else "")
 
     @property
     def is_of_node(self) -> bool:
@@ -82,6 +83,19 @@ def faults_of(family: str, target: str, moment: str) -> Iterator[str]:
         yield from ("write-EIO", "sync-EIO")
 
 
+def pairs_of(family: str, target: str) -> Iterator[tuple[str, str]]:
+    """A loss together with the files that would show it, or with a loss on another node."""
+    if family == "tiered" and target in ("first.log", "pieces"):
+        yield "missing", "no-list"
+    elif family in ("records", "keys", "offsets") and target in SEGMENTS:
+        yield from (("missing", second) for second in (*OF_LIST, *OF_DATA, OTHER_NODE) if second != "torn-list" or family == "records")
+        yield "flipped", OTHER_NODE
+        if target == "middle.log":
+            yield "cut-between", "no-list"
+    elif family in ("records", "keys", "offsets") and target == DIRECTORY:
+        yield from ((fault, second) for fault in ("empty", "older") for second in OF_DATA)
+
+
 def cases_of(image: Image) -> Iterator[Case]:
     for family in (family for family, layout in LAYOUT_OF.items() if layout == image.layout):
         subject = next((subject for subject in reversed(image.subjects) if subject.family == family), None)
@@ -93,6 +107,8 @@ def cases_of(image: Image) -> Iterator[Case]:
                 if target in TARGETS.get(family, (target,)) and moment in moments_of(family, target):
                     yield from (Case(image.size, moment, family, target, fault) for fault in faults_of(family, target, moment)
                                 if is_possible(file, fault, older_files(image, data, file)))
+                    if image.size > 1 and moment in ("stopped", "killed"):
+                        yield from (Case(image.size, moment, family, target, *pair) for pair in pairs_of(family, target))
 
 
 def pack(image: Image, cases: list[Case]) -> list[Plan]:
@@ -100,7 +116,7 @@ def pack(image: Image, cases: list[Case]) -> list[Plan]:
     plans: dict[object, Plan] = {}
     taken: collections.Counter[object] = collections.Counter()
     for case in cases:
-        group = (case.moment, nature_of(case.fault))
+        group = (case.moment, nature_of(case.fault), "" if case.second in OF_LIST else case.second)
         turn = taken[group, case.family] // max(LAYOUTS[image.layout].get(case.family, 0) - 1, 1)
         taken[group, case.family] += 1
         # A bad ticket takes the node out of every ISR, which would hide the other faults of the trial.

@@ -24,6 +24,11 @@ ERRNOS = ("EIO", "ENODATA", "ENOSPC", "ETIMEDOUT", "ENOLINK", "EREMOTEIO", "EBAD
           "EROFS", "EDQUOT", "EUCLEAN", "EBADMSG", "ESTALE")
 SECTOR_BYTES = 512
 OTHER_USER = 61002
+OLDER_DIRECTORY = 1  # The step of the image from which an older directory comes.
+# Second faults. Those of the list are faults of `topicfs.segments`, and those of the node remove these files.
+OF_LIST = {"no-list": "missing", "torn-list": "cut", "older-list": "older"}
+OF_DATA = {"no-era": ("*-delete",), "no-checkpoints": ("*-delete", "*-checkpoint")}
+OTHER_NODE = "other-node"
 
 
 def nature_of(fault: str) -> str:
@@ -135,7 +140,7 @@ class Disk:
                 shutil.rmtree(entry, ignore_errors=True)
             entry.unlink(missing_ok=True)
         if fault == "older":
-            self.put_back(olders[1], directory)
+            self.put_back(olders[OLDER_DIRECTORY], directory)
 
     def put_back(self, older: Path, directory: Path) -> None:
         """The node may be making the same files anew. A rename replaces them, where cp would fail."""

@@ -1,11 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """An image is the files of a cluster that was filled once, with the right answers. Each trial runs on a copy."""
+import copy
 import dataclasses
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Callable
 
 from .client import Client
+from .faults import OLDER_DIRECTORY
 from .nodes import SETTINGS, SICK, TEST_DIR, Cluster, copy_tree, enter_own_network, stop, wait_until
 from .states import (JOBS, LEDGER, OFFSETS, SEGMENT_BYTES, TRANSACTIONS, Offsets, Queues, Rights, Schemas, Transactions,
                      create_shared_topics)
@@ -30,6 +32,7 @@ class Image:
     size: int
     layout: str
     subjects: list[Subject] = dataclasses.field(default_factory=list)
+    older_subjects: list[Subject] = dataclasses.field(default_factory=list)  # With the answers of an older data directory.
 
     @property
     def home(self) -> Path:
@@ -83,6 +86,10 @@ def fill(image: Image, cluster: Cluster) -> None:
                     client.configure(topic, "internal.segment.bytes", SEGMENT_BYTES if is_own_turn else 1 << 20, SICK)
                 due = [subject for subject in image.subjects if (subject.place[0] in (OFFSETS, TRANSACTIONS)) == is_own_turn]
                 list(pool.map(lambda subject: subject.fill(client, step), due))
+        if (step, image.size, image.layout) == (OLDER_DIRECTORY, 1, "node"):
+            image.older_subjects = copy.deepcopy(image.subjects)
+            for subject in image.older_subjects:
+                learn_answers(client, subject)
         if step != STEPS[-1]:
             # The first copy has the files of a running node, such as the journal. The others have the checkpoints.
             if step == 0:

@@ -8,10 +8,10 @@ from typing import Iterable, Iterator
 
 import kafka
 
-from .batches import make_batch
+from .batches import Record, make_batch
 from .client import REQUEST_MS, Client, Failed, Fields, Wrong, list_names, read_lines, write_line
 from .nodes import DAY_MS, SICK, Node
-from .subject import LATE, Questions, Subject, names_in, partition_of, without_late
+from .subject import LATE, STEPS, Questions, Subject, names_in, partition_of, without_late
 
 OFFSETS, TRANSACTIONS, QUEUES, SCHEMAS = "__consumer_offsets", "__transaction_state", "__share_group_state", "_schemas"
 JOBS, LEDGER = "jobs", "ledger"  # Groups and queues read the first, and transactions write the second.
@@ -82,6 +82,19 @@ class State(Subject):
         self.writes += 1
         return next(self.names(f"{LATE}{self.writes}-"))
 
+    def names_of(self, records: list[Record]) -> list[str]:
+        """In a key, a name follows its length."""
+        return [name for name in self.values
+                if any(bytes([len(name)]) + name.encode() in (record.key or b"") for record in records)]
+
+    def lose_tail(self, lost: list[Record]) -> None:
+        """For answers with one item for each name. Only the last step's names can be lost, and those are the last items."""
+        for name in self.names_of(lost):
+            if name in self.new_names(STEPS[-1]):
+                del self.values[name]
+        for answer in self.expected.values():
+            del answer[len(self.values):]
+
     def check_acknowledged(self, present: Iterable[str]) -> None:
         if missing := set(self.acknowledged) - set(present):
             raise Wrong(f"acknowledged writes are gone: {sorted(missing)}")
@@ -95,6 +108,7 @@ class Offsets(State):
         return {"GroupId": group, "Topics": [{"Name": JOBS, "Partitions": [{"CommittedOffset": offset}]}]}
 
     def fill(self, client: Client, step: int) -> None:
+        self.before = dict(self.values)
         earlier = self.new_names(step - 1) if step else []
         for group in self.new_names(step) + earlier[:1]:
             self.values[group] = offset = 10 * step + len(self.values)
@@ -102,6 +116,15 @@ class Offsets(State):
         for group in earlier[1:2]:
             client.insist(self.place, "delete_groups", 1, {"GroupsNames": [group]})
             self.values[group] = -1
+        self.expect_values()
+
+    def lose_tail(self, lost: list[Record]) -> None:
+        """A group's own record has no topic in its key, and changes no offset."""
+        commits = [record for record in lost if JOBS.encode() in (record.key or b"")]
+        self.values |= {group: self.before.get(group, -1) for group in self.names_of(commits)}
+        self.expect_values()
+
+    def expect_values(self) -> None:
         self.expected["offsets"] = list(self.values.items())
         self.expected["offset files"] = [f"{offset}\n".encode() for offset in self.values.values() if offset != -1]
 

@@ -5,7 +5,7 @@ import itertools
 from pathlib import Path
 from typing import Callable, Iterable, Iterator
 
-from .batches import CONTROL, stored_records
+from .batches import CONTROL, Record, stored_records
 from .client import Client, Place, Wrong
 from .nodes import Node
 
@@ -74,6 +74,10 @@ class Subject(abc.ABC):
     def stir(self, client: Client) -> None:
         """Makes the nodes write as many of the partition's files as it can."""
         self.write(client)
+
+    def lose_tail(self, lost: list[Record]) -> None:
+        """Expects the answers of the log without these last records."""
+        raise NotImplementedError(f"no case takes the tail of {self.family}")
 
     def stored(self, node: Node) -> list[object]:
         """What whole replicas agree in. Each compacts its own log, so that is the last value of each key."""

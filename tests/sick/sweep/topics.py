@@ -111,6 +111,7 @@ class Topic(Subject):
 class Records(Topic):
     """Purged, plain, committed and aborted records of several leader epochs, and an open transaction at the end."""
     family = "records"
+    cut_producers: frozenset[int] = frozenset()
 
     def fill(self, client: Client, step: int) -> None:
         def pairs(word: str) -> list[Pair]:
@@ -135,12 +136,35 @@ class Records(Topic):
             writer.end(True)
         if step == 2:
             self.purge(client, self.visible[3][0])
+        self.middle = self.end // 2
         if step == STEPS[-1]:
             writer.begin(self.topic)
             self.append(client, writer, pairs("open"), TRANSACTIONAL)
-            self.expected["committed"] = list(self.visible)
-            self.expected["file"] = [value + b"\n" for _, value in self.visible]
-            self.expected["kcat"] = [b"%d key %s" % record for record in self.visible]
+        self.expect_visible()
+
+    def expect_visible(self) -> None:
+        self.expected["committed"] = list(self.visible)
+        self.expected["file"] = [value + b"\n" for _, value in self.visible]
+        self.expected["kcat"] = [b"%d key %s" % record for record in self.visible]
+
+    def lose_tail(self, lost: list[Record]) -> None:
+        self.end = lost[0].offset
+        kept = [record for record in self.expected["records"] if isinstance(record, Record) and record.offset < self.end]
+        # A transaction whose marker is lost stays invisible.
+        undecided = {record.offset for record in kept if record.attributes & TRANSACTIONAL and record.offset >= self.end - 2
+                     and lost[0].attributes & CONTROL}
+        visible = [record for record in self.visible if record[0] < self.end and record[0] not in undecided]
+        for name in ("file from a position", "view from an offset"):
+            del self.expected[name][len(self.expected[name]) - len(self.visible) + len(visible):]
+        self.visible = visible
+        self.times = [time for time in self.times if time <= kept[-1].time]
+        self.cut_producers = frozenset(record.producer for record in lost)
+        self.expect_visible()
+        self.expected["records"] = list(kept)
+        self.expected["producers"] = [one for one in self.expected["producers"] if isinstance(one, tuple) and one[0] not in self.cut_producers]
+        del self.expected["seeks"][len(self.visible[4::6]):]
+        del self.expected["times"][len(self.times[3::3]):]
+        del self.expected["epochs"][len({record.epoch for record in kept}) - 1:]
 
     def purge(self, client: Client, start: int) -> None:
         self.start = start
@@ -150,12 +174,12 @@ class Records(Topic):
 
     def committed(self, client: Client) -> Iterator[object]:
         self.offset_at(client, LATEST)
-        return ((record.offset, record.value) for record in fetch(client, self.place, self.start, True))
+        return ((record.offset, record.value) for record in fetch(client, self.place, self.start, True) if record.offset < self.end)
 
     def producers(self, client: Client) -> Iterable[object]:
         answer = client.ask(self.place, "describe_producers", 0, {"Topics": [{"Name": self.topic, "PartitionIndexes": [0]}]})
         return sorted((one["ProducerId"], one["ProducerEpoch"], one["LastSequence"], one["CurrentTxnStartOffset"])
-                      for one in answer["Topics"][0]["Partitions"][0]["ActiveProducers"])
+                      for one in answer["Topics"][0]["Partitions"][0]["ActiveProducers"] if one["ProducerId"] not in self.cut_producers)
 
     def epoch_ends(self, client: Client) -> Iterator[object]:
         """Consumers and followers decide by these whether their log was truncated."""
@@ -180,11 +204,11 @@ class Records(Topic):
         return {
             "file": lambda: self.lines(node, "0"),
             "file from a position": lambda: self.lines(node, "0", 1300),
-            "view from an offset": lambda: self.lines(node, f".json/0@{self.end // 2}"),
+            "view from an offset": lambda: self.lines(node, f".json/0@{self.middle}"),
         }
 
     def by_consumer(self, client: Client) -> Questions:
-        return {"kcat": lambda: client.consume(self.topic)}
+        return {"kcat": lambda: without_late(client.consume(self.topic))}
 
     def stored(self, node: Node) -> list[object]:
         return [record for record in stored_records(self.directory(node.data), self.start) if record.offset >= self.start]
@@ -224,7 +248,7 @@ class Keys(Topic):
 
     def fill(self, client: Client, step: int) -> None:
         if step == 0:
-            self.values: dict[bytes, bytes | None] = {}
+            self.written: list[Pair] = []
         producer = Producer(client, None, self.slots)
         for _ in range((9, 6, 8, 1)[step]):
             turn = len(self.times)
@@ -232,17 +256,25 @@ class Keys(Topic):
             pairs: list[Pair] = [(b"kept%d" % turn, value), (b"changed%d" % (turn % 4), value), (b"deleted%d" % turn, value),
                                  (b"deleted%d" % (turn - 7), None)]
             self.append(client, producer, pairs)
-            self.values.update(pairs)
+            self.written += pairs
         if step == 1:
             firsts = [min(self.directory(node.data).glob("*.log")) for node in client.cluster.nodes]
             inodes = [first.stat().st_ino for first in firsts]
             client.configure(self.topic, "min.compaction.lag.ms", 0)
             assert wait_until(60, lambda: all(map(is_replaced, firsts, inodes))), "the cleaner runs"
             client.configure(self.topic, "min.compaction.lag.ms", DAY_MS)
-        living = living_pairs(self.values.items())
+        self.expect_written()
+
+    def lose_tail(self, lost: list[Record]) -> None:
+        self.end = lost[0].offset
+        del self.written[self.end:]
+        self.expect_written()
+
+    def expect_written(self) -> None:
+        living = living_pairs(self.written)
         self.expected = {name: list(living) for name in ("keys", "view", "kcat")}
         self.expected["key names"] = [key.decode() for key, _ in living]
-        self.expected["key files"] = [self.values[b"changed%d" % index] for index in range(4)]
+        self.expected["key files"] = [dict(self.written)[b"changed%d" % index] for index in range(4)]
 
     def stir(self, client: Client) -> None:
         """The cleaner must not make a damaged log look sound."""

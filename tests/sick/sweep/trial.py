@@ -13,9 +13,10 @@ from concurrent import futures
 from pathlib import Path
 from typing import Callable
 
+from .admitted import LOST_TAIL, NEW_NODE, OLDER_NODE, admits, batches_in, lost_tail
 from .cases import NO_FAULT, NODE, Case, Plan, older_files
 from .client import Client, Failed, FailedRead, Wrong
-from .faults import CALLS, Disk, nature_of, passes
+from .faults import CALLS, OF_DATA, OF_LIST, OTHER_NODE, Disk, nature_of, passes
 from .kinds import targets_in
 from .nodes import PATIENCE, TEST_DIR, copy_tree, enter_own_network, wait_until
 from .outcomes import Outcome, Result
@@ -43,6 +44,7 @@ class Trial:
         self.stage = ""
         self.is_failing = False
         self.files: dict[Case, Path] = {}
+        self.spared: dict[Subject, list[bytes]] = {}  # The batches after the fault, where a lost tail is admitted.
         # None stands for the node as a whole.
         self.seen: dict[Subject | None, tuple[Outcome, str]] = {}
         free = copy.deepcopy(self.image.subjects)
@@ -98,7 +100,7 @@ class Trial:
 
     def for_all(self, stage: str, action: Callable[[Subject], object]) -> None:
         self.stage = stage
-        with futures.ThreadPoolExecutor(len(self.subjects)) as pool:
+        with futures.ThreadPoolExecutor(len(self.subjects) + 1) as pool:
             jobs = {pool.submit(action, subject): subject for subject in self.subjects}
             hanging = futures.wait(jobs, (HANG_SECONDS + self.seconds) * len(self.cluster.nodes) * PATIENCE).not_done
             if hanging:
@@ -168,12 +170,41 @@ class Trial:
         for node in self.sound if subject.family != "views" else []:  # Each node cuts its own Parquet files.
             self.ask(subject, f"on mount {node.number}", subject.by_mount(node), Outcome.SPREAD)
 
+    def inject_second(self, case: Case) -> None:
+        subject = self.subject_of[case]
+        if case.second in OF_LIST:
+            file = subject.directory(self.sick.data) / "topicfs.segments"
+            self.disk.spoil(file, OF_LIST[case.second], older_files(self.image, self.sick.data, file), draw_for(case))
+        elif case.second == OTHER_NODE:
+            target = "last.log" if case.target == "first.log" else "first.log"
+            self.disk.spoil(targets_in(self.sound[0].data, subject)[target], case.fault, [], draw_for(case))
+        else:
+            for file in [file for pattern in OF_DATA[case.second] for file in self.sick.data.glob(pattern)]:
+                self.disk.spoil(file, "missing", [], draw_for(case))
+
+    def admit_losses(self) -> None:
+        """After a single node's start. See admitted.py."""
+        for subject, spared in self.spared.items():
+            if lost := lost_tail(subject, self.image.data("killed"), spared, self.client):
+                subject.lose_tail(lost)
+                self.note(subject, Outcome.ADMITTED, f"the records from offset {lost[0].offset} on look like a torn write")
+        if admits(OLDER_NODE, self.first):
+            self.subjects = copy.deepcopy(self.image.older_subjects)
+            self.note(None, Outcome.ADMITTED, "the node is as it was when the copy was made")
+        elif admits(NEW_NODE, self.first) and not self.client.insist(self.sick.number, "metadata", 12, {"Topics": None})["Topics"]:
+            self.subjects = []
+            self.note(None, Outcome.ADMITTED, "the node is a new one, without any topic")
+
     def inject(self) -> None:
         for case in (case for case in self.cases if case.fault != NO_FAULT):
             file = targets_in(self.sick.data, self.subject_of.get(case)).get(case.target)
             with contextlib.suppress(FileNotFoundError):  # A running node has just removed it.
                 if file and self.disk.spoil(file, case.fault, older_files(self.image, self.sick.data, file), draw_for(case)):
                     self.files[case] = file
+            if case.second:
+                self.inject_second(case)
+            if admits(LOST_TAIL, case) and not case.is_of_node:
+                self.spared[self.subject_of[case]] = batches_in(self.subject_of[case].directory(self.sick.data))
         self.is_failing = passes(self.first.fault) or self.first.is_of_node and self.first.moment == "running"
 
     def note_end(self) -> None:
@@ -200,6 +231,8 @@ class Trial:
         seconds = CHANCE_SECONDS if self.is_failing else 2 * self.seconds
         if not self.sick.wait_for_start(seconds) and not (self.is_failing and self.sick.runs()):
             self.note_end()
+        if self.sick.runs():
+            self.admit_losses()
 
     def stop_sick_node(self, how: signal.Signals) -> None:
         was_running = self.sick.runs()
@@ -245,7 +278,8 @@ class Trial:
         if self.sound and self.sound[0].process is not None:
             self.for_all("without the sick node", self.ask_sound_nodes)
         for node in self.cluster.nodes if self.first.fault == NO_FAULT else self.sound:
-            if node.alarms() or node.process is not None and not node.runs():
+            is_damaged = self.first.second == OTHER_NODE and node is self.sound[0]
+            if node.alarms() and not is_damaged or node.process is not None and not node.runs():
                 self.note(None, Outcome.SPREAD, f"sound node {node.number} says: {(node.alarms() or node.lines())[-1]}")
 
     def has_unknown_culprit(self) -> bool:
@@ -257,7 +291,7 @@ class Trial:
         results, unmet = [], self.disk.unmet()
         for case in self.cases:
             is_met = case.fault == NO_FAULT or case in self.files and self.files[case] not in unmet
-            seen = [Result(case, *one).excused() for subject, one in self.seen.items()
+            seen = [Result(case, *one) for subject, one in self.seen.items()
                     if len(self.cases) == 1 or subject is self.subject_of[case]]
             results.append(max(seen, key=lambda result: (not result.is_allowed(), result.outcome.rank),
                                default=Result(case, Outcome.RIGHT if is_met else Outcome.UNMET, "")))
