@@ -11,6 +11,7 @@
 #include "log/check/absence_search.h"
 #include "log/check/segment_check.h"
 #include "log/log_resume.h"
+#include "log/repair/aftermath.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -173,7 +174,7 @@ static enum error aborted_trim(struct segment *segment)
 
 static bool is_doubted(const struct loading *loading, const struct seal *seal)
 {
-    return (seal->flags & SEAL_DISTRUSTED) != 0 ||
+    return (seal->flags & SEAL_DISTRUSTED) != 0 || loading->recovery->is_in_aftermath ||
            log_listing_has(&loading->memory->suspects, seal->base_offset);
 }
 
@@ -234,6 +235,11 @@ static enum error segment_settle(struct loading *loading, uint32_t index, struct
                            recovery->resume->seal.base_offset == seal.base_offset;
     error = log_segment_recover(loading->log, segment, recovery, loading->failure);
     segment->is_suspect = false;
+    bool may_be_patched = recovery->is_in_aftermath || (seal.flags & SEAL_DISTRUSTED) != 0;
+    recovery->is_in_aftermath = false;
+    if (error == ERROR_NONE && may_be_patched && recovery->producers_ready &&
+        !recovery->has_stand_ins && recovery->next_base >= 0 && !recovery->cut)
+        error = aftermath_check(loading->log, recovery->next_base, &recovery->is_in_aftermath);
     /* After a crash, an index may be incomplete without any fault of the disk. */
     if (loading->options->clean && recovery->seal.size > 0 && !segment_has_holes(segment) &&
         recovery->seal.size == segment->size_bytes &&

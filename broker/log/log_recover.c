@@ -16,6 +16,7 @@
 #include "base/lost_pages.h"
 #include "base/memory.h"
 #include "log/check/segment_check.h"
+#include "log/repair/log_gaps.h"
 
 #include <inttypes.h>
 
@@ -49,6 +50,7 @@ static enum error pending_apply(struct recover *recover)
     struct log *log = recover->log;
     ASSERT(pending->position == recover->segment->size_bytes);
     int64_t previous_end = recover->segment->next_offset;
+    recover->recovery->has_stand_ins |= log_batch_is_stand_in(&pending->header);
     enum error error = log_producer_reserve(log, recover->segment, &pending->header);
     if (error == ERROR_NONE)
         error = segment_note(recover->segment, &pending->header, pending->text_bytes,

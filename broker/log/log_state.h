@@ -440,6 +440,8 @@ struct log_recovery {
     bool epochs_doubted;  /* Result: the epoch file disagrees with synced batches. */
     bool epochs_known;    /* The epoch file was read. */
     bool producers_ready; /* The producer state is as of this segment's start. */
+    bool has_stand_ins;   /* The scans have met some, so a snapshot may know more than they do. */
+    bool is_in_aftermath; /* The next segment must be scanned: see repair/aftermath.h. */
     bool epochs_changed;  /* Result: a batch began an epoch the file did not know. */
     bool cut;             /* Result: the segment lost its end; what follows must go. */
 };

@@ -30,6 +30,7 @@ log_sources = files(
     'log_epoch.c',
     'log_files.c',
     'log_find.c',
+    'repair/aftermath.c',
     'repair/hole_layout.c',
     'repair/log_gaps.c',
     'check/log_list.c',

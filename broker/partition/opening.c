@@ -63,6 +63,7 @@ static void take_up(struct partition *partition, const struct opening *opening)
     text_shifts_apply(&partition->text_shifts, log);
     partition->log = log;
     partition->rewind_check.epoch = 0;
+    partition->rewind_check.awaits_repair = false;
     partition->purge.is_covered = false;
     partition->was_clean = false;
     partition->nothing_stored = false;

@@ -86,9 +86,11 @@ static enum error check_run(struct log_loan *loan, struct log *log)
 static void check_end(struct checking *checking, struct partition *partition, enum error error)
 {
     partition->rewind_check.runs = false;
-    if (error == ERROR_NONE) {
+    partition->rewind_check.awaits_repair =
+        (error != ERROR_NONE || checking->needs_cut) && partition_is_damaged(partition);
+    if (error == ERROR_NONE && !checking->needs_cut) {
         partition->rewind_check.epoch = checking->due.epochs[checking->due.count - 1];
-    } else {
+    } else if (!partition->rewind_check.awaits_repair) {
         partition->open_error = error;
         partition->open_failure = ++partition->table->open_failures;
         queue_refuse(partition, error);
@@ -125,7 +127,7 @@ static void cut_begin(struct task *task)
 static void check_done(struct log_loan *loan, struct partition *partition, enum error error)
 {
     struct checking *checking = container_of(loan, struct checking, loan);
-    if (error != ERROR_NONE || !checking->needs_cut) {
+    if (error != ERROR_NONE || !checking->needs_cut || partition_is_damaged(partition)) {
         check_end(checking, partition, error);
         if (partition->log == NULL || partition->deleted)
             partition_resume(partition);
@@ -153,9 +155,10 @@ enum error rewinds_check(struct partition *partition)
         count--;
     if (partition->rewind_check.runs)
         return ERROR_PENDING;
-    /* A damaged or failed log has no vote, and is checked when it is opened again. */
+    /* A log that cannot be cut has no vote, and is checked when it is opened again. */
     if (count == 0 || noted->epochs[count - 1] <= partition->rewind_check.epoch ||
-        partition_log_is_stopped(partition) || partition_is_damaged(partition) ||
+        partition_log_is_stopped(partition) ||
+        (partition->rewind_check.awaits_repair && partition_is_damaged(partition)) ||
         partition->deleted)
         return ERROR_NONE;
     if (partition->table->closing)

@@ -26,6 +26,7 @@ void rewinds_add(struct rewinds *rewinds, int32_t epoch, int64_t offset);
 struct rewind_check {
     int32_t epoch; /* The open log has followed the rewinds up to this one. */
     bool runs;
+    bool awaits_repair; /* The log has missed one, and is too damaged to be cut. */
 };
 
 /* Whether the open log must not be used yet. The check is then under way, and partition_resume

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The last replica in sync is damaged, and the others are behind it or compacted differently. */
 #include "log/log_state.h"
+#include "partition/mirrored.h"
 #include "partition/repair/loss.h"
 #include "partition/repair/peer_read.h"
 #include "partition/repair/repairing.h"
@@ -10,6 +11,7 @@
 
 #include <cmocka.h>
 #include <stdio.h>
+#include <string.h>
 
 /* A segment holds ten records. */
 enum { KEY_BYTES = 900, SEGMENT_BYTES = 10000, DAY_MS = 86400000, REPAIR_MS = 20000 };
@@ -407,20 +409,30 @@ static void marker_done(struct partition_marker *marker)
     assert_int_equal(marker->error, ERROR_NONE);
 }
 
-/* A transaction with one record at `offset`, and its marker in a later segment. */
-static void transact(struct replicas *c, int32_t sequence, int64_t offset, bool commits)
+static void transaction_begin(struct replicas *c, int32_t sequence, int64_t offset)
 {
     struct batch_options options = batch_options_default();
-    struct partition_marker marker = {.producer_id = 7, .commits = commits, .done = marker_done};
-    options.producer_id = marker.producer_id;
+    options.producer_id = 7;
     options.producer_epoch = 0;
     options.base_sequence = sequence;
     options.is_transactional = true;
     put_until(c, offset);
     put_as(c, options, offset, slice_of("v"));
-    put_until(c, offset + 20);
+}
+
+static void transaction_end(struct replicas *c, int64_t offset, bool commits)
+{
+    struct partition_marker marker = {.producer_id = 7, .commits = commits, .done = marker_done};
+    put_until(c, offset);
     partition_marker_write(replicas_at(c, 0, 0), &marker);
     replicas_run_for(c, 1000);
+}
+
+/* A transaction with one record at `offset`, and its marker in a later segment. */
+static void transact(struct replicas *c, int32_t sequence, int64_t offset, bool commits)
+{
+    transaction_begin(c, sequence, offset);
+    transaction_end(c, offset + 20, commits);
 }
 
 static uint32_t aborts_at(struct replicas *c, int32_t node)
@@ -482,6 +494,100 @@ static void a_lost_directory_comes_back_in_segments_of_the_usual_size(void **sta
     }
 }
 
+static void a_transaction_that_is_aborted_behind_its_hole_is_aborted_after_the_patch(void **state)
+{
+    struct replicas *c = *state;
+    struct log *log;
+    begin(c, false, 0);
+    transaction_begin(c, 0, 5);
+    put_until(c, 8);
+    followers_stop(c);
+    replicas_stop(c, 0, false, false);
+    simulated_storage_rot(c->nodes[0].disk, "orders-0/00000000000000000000.log", 5500, 1);
+    replicas_start(c, 0);
+    transaction_end(c, 25, false);
+    put_until(c, 70);
+    assert_int_equal(aborts_at(c, 0), 0);
+    c->may_not_join[1] = true;
+    replicas_start(c, 1);
+    replicas_run_for(c, REPAIR_MS);
+    assert_true(has_record(c, 0, 5));
+    assert_int_equal(aborts_at(c, 0), 1);
+
+    /* Snapshots from before a hole are right, so the rest of the log is not read again. */
+    replicas_stop(c, 1, true, false);
+    start_without(c, 1, "orders-0/00000000000000000000.log");
+    replicas_run_for(c, REPAIR_MS);
+    assert_true(has_record(c, 1, 5));
+    assert_int_equal(aborts_at(c, 1), 1);
+    assert_int_equal(settled_log(replicas_at(c, 1, 0), &log), ERROR_NONE);
+    assert_true(log->snapshot_count >= 4);
+}
+
+static struct partition *accepting;
+
+static void accept_run(struct procedure *self)
+{
+    struct text why = {0};
+    assert_int_equal(loss_accept_await(self, accepting, loss_extent_of(accepting), &why),
+                     ERROR_NONE);
+}
+
+static void the_next_leader_keeps_no_record_whose_abort_was_given_up(void **state)
+{
+    struct replicas *c = *state;
+    struct procedure procedure = {0};
+    begin(c, false, 0);
+    transact(c, 0, 5, false);
+    put_until(c, 50);
+    followers_stop(c);
+    replicas_stop(c, 0, true, false);
+    for (int32_t node = 0; node < REPLICAS_NODES; node++)
+        start_without(c, node, "orders-0/00000000000000000020.log");
+    replicas_run_for(c, REPAIR_MS);
+    memset(c->cut, true, sizeof c->cut);
+    accepting = replicas_at(c, 0, 0);
+    procedure_start(&procedure, c->nodes[0].broker.executor, accept_run, NULL);
+    replicas_run_for(c, 1000);
+    replicas_elect(c, 0, 1, "012");
+    memset(c->cut, false, sizeof c->cut);
+    replicas_run_for(c, 4 * REPAIR_MS);
+    for (int32_t node = 0; node < REPLICAS_NODES; node++)
+        assert_true(has_record(c, node, 4) && !has_record(c, node, 5));
+}
+
+static void a_replica_that_is_to_be_copied_anew_first_fills_its_leader(void **state)
+{
+    struct replicas *c = *state;
+    begin(c, false, 0);
+    put_until(c, 25);
+    replicas_stop(c, 2, true, false);
+    replicas_elect(c, 0, 0, "01");
+    simulated_storage_rot(c->nodes[0].disk, "orders-0/00000000000000000000.log", 5500, 1);
+    repair_distrust(replicas_at(c, 1, 0));
+    replicas_run_for(c, REPAIR_MS);
+    assert_int_equal(c->agreed[0].isr_count, 2);
+    assert_true(has_record(c, 0, 5) && has_record(c, 1, 5));
+}
+
+static void replicas_that_have_followed_a_rewind_fill_each_other(void **state)
+{
+    struct replicas *c = *state;
+    begin(c, false, 0);
+    struct partition_mirroring mirroring = {.rewinds = {1, {c->agreed[0].leader_epoch + 1}, {0}}};
+    replicas_elect(c, 0, 0, "012");
+    replicas_elect(c, 0, 0, "012");
+    put_until(c, 35);
+    followers_stop(c);
+    replicas_stop(c, 0, true, false);
+    start_without(c, 0, "orders-0/00000000000000000010.log");
+    start_without(c, 1, "orders-0/00000000000000000020.log");
+    for (int32_t node = 0; node < 2; node++)
+        partition_set_mirroring(replicas_at(c, node, 0), mirroring);
+    replicas_run_for(c, REPAIR_MS);
+    assert_true(has_record(c, 0, 10) && has_record(c, 1, 20));
+}
+
 #define FILLING_TEST(name) cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown)
 
 int main(void)
@@ -502,6 +608,10 @@ int main(void)
         FILLING_TEST(a_leader_does_not_wait_for_the_repairs_of_followers),
         FILLING_TEST(an_aborted_record_that_a_patch_brings_back_stays_aborted),
         FILLING_TEST(a_lost_directory_comes_back_in_segments_of_the_usual_size),
+        FILLING_TEST(a_transaction_that_is_aborted_behind_its_hole_is_aborted_after_the_patch),
+        FILLING_TEST(the_next_leader_keeps_no_record_whose_abort_was_given_up),
+        FILLING_TEST(a_replica_that_is_to_be_copied_anew_first_fills_its_leader),
+        FILLING_TEST(replicas_that_have_followed_a_rewind_fill_each_other),
     };
     return cmocka_run_group_tests_name("filling", tests, NULL, NULL);
 }

@@ -77,12 +77,12 @@ struct log_patch {
      * touch. */
     struct log_missing missing[LOG_PATCH_MISSING_MAX];
     uint32_t missing_count;
-    /* The source has not compacted transactional batches that our compaction may have removed. */
-    bool may_have_aborted;
+    bool may_have_gaps;    /* One of the logs is compacted, or has lost these records before. */
+    bool has_transactions; /* Among the batches. */
     int64_t purged_offset; /* Of the sources: see log/purges.h. */
-    /* The log must equal its leader's. A loss that the leader has accepted may have taken earlier
+    /* The log must equal that replica's. A loss that it has accepted may have taken earlier
      * records of a transaction too, so behind an open one it is refused with CORRUPT_MESSAGE. */
-    bool follows;
+    bool is_from_replica;
 };
 
 /* Rewrites the holes of a closed log that lie within the patch, on stable storage (blocks). That

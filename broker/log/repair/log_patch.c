@@ -13,6 +13,7 @@
 #include "log/batch_check.h"
 #include "log/check/segment_check.h"
 #include "log/log_resume.h"
+#include "log/repair/aftermath.h"
 #include "log/repair/hole_layout.h"
 #include "log/repair/log_gaps.h"
 #include "record/build.h"
@@ -200,7 +201,7 @@ static enum error hole_fill(struct patching *patching, const struct segment_hole
         batch_check_done(&check);
     }
     bool is_accepted = patching->source == NULL || patching->stand_in_end > hole->offset;
-    if (is_accepted && patching->patch->follows && hole->is_in_transaction)
+    if (is_accepted && patching->patch->is_from_replica && hole->is_in_transaction)
         return ERROR_CORRUPT_MESSAGE;
     return error == ERROR_NONE ? gap_fill(patching, offset, hole->end_offset) : error;
 }
@@ -333,6 +334,7 @@ static enum error segments_patch(struct patching *patching, struct failure *fail
     /* The producers that were found around a hole lack its batches and markers. */
     int64_t outdated = patching->source != NULL ? patching->patch->offset
                                                 : doubted_from(patching, PRODUCER_ID_NONE, -1);
+    bool is_exact = patching->source != NULL && !patching->patch->may_have_gaps;
     log->purges.applied_offset = 0;
     if (log->purges.purged_offset < patching->patch->purged_offset)
         log->purges.purged_offset = patching->patch->purged_offset;
@@ -342,11 +344,13 @@ static enum error segments_patch(struct patching *patching, struct failure *fail
     if (error == ERROR_NONE)
         error = log_resume_drop(log, 0);
     if (error == ERROR_NONE && outdated < log->end_offset)
-        error = log_snapshots_drop_above(log, outdated + 1);
+        error = is_exact ? aftermath_prepare(log, outdated)
+                         : log_snapshots_drop_above(log, outdated + 1);
     /* Compaction takes a transaction out of the index of aborts with its last batch. A scan of the
      * marker's segment puts it back. The list is synced before the first patched file is in place.
      */
-    for (uint32_t i = 0; patching->patch->may_have_aborted && i < log->segment_count; i++)
+    for (uint32_t i = 0; !is_exact && patching->patch->has_transactions && i < log->segment_count;
+         i++)
         log->segments[i]->distrusted |= log->segments[i]->place.base_offset > outdated;
     for (uint32_t i = 0; error == ERROR_NONE && i < log->segment_count; i++) {
         struct segment *segment = log->segments[i];

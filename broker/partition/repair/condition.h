@@ -29,6 +29,7 @@ enum replica_event {
     ON_DISTRUST,
 
     ON_NEW_DAMAGE,
+    ON_PATCHED,
     ON_SOURCES_LACK,
     ON_MISFIT, /* Another replica has the records, but they cannot be patched in. */
     ON_LEADER_CHECKED,

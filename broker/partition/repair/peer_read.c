@@ -31,16 +31,17 @@ struct compaction_reach partition_compaction_reach(const struct partition *parti
 
 static enum error refusal_of(const struct partition *partition, bool fills_hole)
 {
-    if (partition_log_is_stopped(partition) || partition->repair.is_distrusted ||
-        partition->role == PARTITION_OFFLINE)
+    if (partition_log_is_stopped(partition) || partition->role == PARTITION_OFFLINE)
         return ERROR_STORAGE;
+    if (fills_hole && partition->rewind_check.awaits_repair)
+        return ERROR_CORRUPT_MESSAGE;
     if (fills_hole)
         return partition->log != NULL && rewinds_may_be_missed(partition) ? ERROR_STORAGE
                                                                           : ERROR_NONE;
     if (partition->role != PARTITION_LEADER || partition->awaits_pieces)
         return ERROR_NOT_LEADER_OR_FOLLOWER;
     return partition_is_damaged(partition) || partition->inspecting ||
-                   partition->failure != LOG_WORKS
+                   partition->repair.is_distrusted || partition->failure != LOG_WORKS
                ? ERROR_STORAGE
                : ERROR_NONE;
 }

@@ -229,18 +229,19 @@ static int64_t batches_choose(struct transfer *transfer)
     const struct attempt *attempt = transfer->attempt;
     int64_t offset = transfer->offset;
     transfer->write_size = 0;
+    transfer->has_stand_ins = false;
     for (uint32_t i = 0; i < attempt->batches.count && offset < transfer->shared_end; i++) {
         const struct batch_header *header = &attempt->batches.facts[i].header;
         gap_search_add(&transfer->peer_gaps, offset, header);
+        transfer->patch.may_have_gaps |=
+            transfer->is_compacted || header->base_offset > offset || header->record_count == 0;
         transfer->has_records |= !log_batch_is_stand_in(header);
         if (header->base_offset >= transfer->shared_end)
             return transfer->shared_end;
         transfer->has_stand_ins |= log_batch_is_stand_in(header);
         transfer->write_size += header->size;
         offset = batch_last_offset(header) + 1;
-        transfer->patch.may_have_aborted |= transfer->is_compacted &&
-                                            batch_is_transactional(header) &&
-                                            offset > attempt->answer.reach.cleaned_offset;
+        transfer->patch.has_transactions |= batch_is_transactional(header);
     }
     return offset;
 }
@@ -257,7 +258,7 @@ static enum outcome batches_take_await(struct transfer *transfer, int32_t source
     }
     /* After an accepted loss, only one of the two logs may have the values that the lost records
      * had replaced. */
-    bool may_differ = transfer->is_compacted && transfer->has_stand_ins && transfer->pass->follows;
+    bool may_differ = transfer->is_compacted && transfer->has_stand_ins && source != PEER_BACKUP;
     if (transfer->peer_gaps.is_found || transfer->own_gaps.is_found || may_differ) {
         transfer->obstacle =
             "the copies are compacted too differently, so a deleted key could return";
@@ -271,6 +272,7 @@ static enum outcome batches_take_await(struct transfer *transfer, int32_t source
     if (transfer->source_id != source)
         transfer->front_cleaned = lower(transfer->front_cleaned, transfer->source_cleaned);
     transfer->source_id = source;
+    transfer->patch.is_from_replica |= source != PEER_BACKUP;
     transfer->source_cleaned =
         lower(transfer->source_cleaned, attempt->answer.reach.cleaned_offset);
     reach_note(transfer, offset);
@@ -410,8 +412,8 @@ static void patch_await(struct transfer *transfer)
     if (filled < 0)
         return;
     ASSERT(transfer->file != NULL);
-    if (patch->follows && !transfer->has_records && patch->missing_count == 0)
-        patch->path = NULL; /* The leader has accepted this loss. */
+    if (patch->is_from_replica && !transfer->has_records && patch->missing_count == 0)
+        patch->path = NULL; /* That replica has accepted this loss. */
     partition->repair.verdict = VERDICT_OPEN;
     cleaned_lower_await(transfer);
     transfer->reopening.change = patch_apply;
@@ -428,6 +430,7 @@ static void patch_await(struct transfer *transfer)
         end = patch->missing[patch->missing_count - 1].offset;
     partition_report(partition, REPORT_NOTICE, "replica_repaired", "from=%lld end=%lld",
                      (long long)filled, (long long)end);
+    condition_step(partition, ON_PATCHED);
     transfer->attempt->has_progressed = true;
 }
 
@@ -459,7 +462,7 @@ static enum error hole_fill_await(struct pass *pass, struct log_damage hole,
         .front_cleaned = lost > start ? reach.cleaned_offset : INT64_MAX,
         .own_purged = reach.purged_offset,
         .furthest = reach,
-        .patch = {.offset = hole.offset, .end_offset = hole.end_offset, .follows = pass->follows},
+        .patch = {.offset = hole.offset, .end_offset = hole.end_offset},
     };
     transfer.storage = log_file_path(partition->log, PATCH_FILE_NAME, transfer.path);
     transfer.patch.path = transfer.path;
@@ -519,7 +522,7 @@ void holes_fill_await(struct attempt *attempt)
         pass.sources[pass.source_count++] = PEER_BACKUP;
     enum error error = pass.source_count > 0 ? pass_await(&pass) : ERROR_INTERRUPTED;
     if (attempt->has_progressed || attempt_is_void(attempt) || error == ERROR_INTERRUPTED ||
-        error == ERROR_OUT_OF_MEMORY)
+        (error_is_shortage(error) && error != ERROR_DISK_FULL))
         return;
     if (error == ERROR_NONE && !pass.follows)
         partition->repair.verdict = pass.has_missed_peer ? VERDICT_OPEN : VERDICT_EXHAUSTED;
