@@ -4,6 +4,7 @@
 
 #include "backup/collector/collector.h"
 #include "backup/commands.h"
+#include "backup/filler/filler.h"
 #include "backup/losses.h"
 #include "backup/restore.h"
 #include "backup/rounds.h"
@@ -16,8 +17,8 @@
 
 /* Ends with NULL. */
 static const struct backup_part *const parts[] = {
-    &uploader_part, &collector_part, &rounds_part, &tiers_part,
-    &restorer_part, &commands_part,  NULL,
+    &uploader_part, &collector_part, &rounds_part,   &tiers_part,
+    &filler_part,   &restorer_part,  &commands_part, NULL,
 };
 
 static void write_losses(struct backup_service *service, struct text *text)

@@ -9,6 +9,7 @@
 
 struct collector;
 struct commands;
+struct filler;
 struct restorer;
 struct rounds;
 struct tiers;
@@ -27,6 +28,7 @@ struct backup {
     struct rounds *rounds;
     struct uploader *uploader;
     struct tiers *tiers;
+    struct filler *filler;
     struct restorer *restorer;
     struct collector *collector;
     struct commands *commands;

@@ -7,6 +7,8 @@ backup_sources = files(
     'checkpoint.c',
     'checkpoint_extents.c',
     'commands.c',
+    'filler/filler.c',
+    'filler/search.c',
     'gaps.c',
     'generation.c',
     'inventory.c',

@@ -6,6 +6,14 @@
 #include "backup/object.h"
 #include "log/piece.h"
 
+#define PIECE_GAP_MARK "-no-data" /* The second half of a gap's id. */
+
+/* Whether it only stands for offsets that were given up. */
+static inline bool piece_is_gap(const struct log_piece *piece)
+{
+    return memcmp(piece->id.bytes + UUID_BYTES / 2, PIECE_GAP_MARK, UUID_BYTES / 2) == 0;
+}
+
 /* Prepares the GET of a piece; its body will be the payload. Only the trailer is checked. */
 void piece_request_init(struct bucket_request *request, struct bucket *bucket,
                         const struct log_piece *piece);

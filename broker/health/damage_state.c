@@ -8,6 +8,14 @@
 
 #include <stdio.h>
 
+static const char *backup_text(const struct broker *broker, const struct partition *partition)
+{
+    if (repair_awaits_backup(partition))
+        return ", and the backup is being asked for them. Wait for it, or";
+    return broker->backup != NULL ? ", and the backup cannot put them back. To go on,"
+                                  : ". To go on,";
+}
+
 static void add_holes(struct health_lines *lines, const struct broker *broker,
                       const struct partition *partition)
 {
@@ -25,7 +33,8 @@ static void add_holes(struct health_lines *lines, const struct broker *broker,
     (void)snprintf(order, sizeof order, "'accept-loss %s/%d@%lld:%lld'", topic,
                    partition_index(partition), (long long)loss.offset, (long long)loss.end_offset);
     (void)snprintf(path, sizeof path, ".brokers/%d/.ctl", broker->node_id);
-    text_add(remedy, "no replica has these records. Restore them from a backup, or give them up: ");
+    text_add(remedy,
+             "no replica has these records%s give them up: ", backup_text(broker, partition));
     health_command_add(lines, remedy, order, path);
 }
 

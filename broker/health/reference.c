@@ -26,10 +26,10 @@ static const struct reference_entry health_lines[] = {
      "with NTP. clock jumped, clock unconfirmed: no majority of the nodes confirms this node's "
      "clock. If it is wrong, set it within the time that the line gives. See CLOCKS in "
      "topicfs-cluster(7)."},
-    {"damaged",
-     "Records of a replica on this node cannot be read. If another replica is up, there is nothing "
-     "to do. Otherwise restore them from a backup, or accept their loss with the command in the "
-     "line. See \"Records are damaged\" in topicfs-cluster(7)."},
+    {"damaged", "Records of a replica on this node cannot be read. If another replica or the "
+                "backup has them, there is nothing "
+                "to do. Otherwise accept their loss with the command in the "
+                "line. See \"Records are damaged\" in topicfs-cluster(7)."},
     {"dead letters",
      "A share group's dead letter topic is missing, or refuses the records that the group has "
      "given up. .errors names the group and the reason; see topicfs-groups(7)."},

@@ -187,7 +187,7 @@ const struct reference_entry reference_reports[] = {
     {"log_damaged, log_unreadable, batch_damaged, partition_offline",
      "Records on the disk are damaged, missing or unreadable; check the disk. The node copies them "
      "from "
-     "another replica. If there is none, restore the partition from a backup. partition_offline "
+     "another replica or the backup. If none has them, see .health. partition_offline "
      "also appears if a disk error keeps a log from opening. Then the records may be intact, and "
      "the line says what to do."},
     {"login_refused, files_login_refused, registry_login_refused",

@@ -69,6 +69,7 @@ log_sources = files(
     'segment.c',
     'check/segment_check.c',
     'repair/segment_hole.c',
+    'repair/sieve.c',
     'check/segment_list.c',
     'segment_scan.c',
     'check/segment_seal.c',

@@ -158,6 +158,13 @@ static enum error producers_read(const struct log_piece *piece, const struct pie
     return error == ERROR_MALFORMED ? ERROR_CORRUPT_MESSAGE : error;
 }
 
+static struct log_aborted aborted_entry(const struct piece_parts *parts, uint32_t index)
+{
+    const uint8_t *at = parts->aborted + (size_t)index * PIECE_ABORTED_BYTES;
+    return (struct log_aborted){(int64_t)load_be64(at), (int64_t)load_be64(at + 8),
+                                (int64_t)load_be64(at + 16)};
+}
+
 /* Fills the segment's index, and `sorted` for piece_batch_is_aborted. */
 static enum error aborted_read(const struct piece_parts *parts, struct transaction_index *index,
                                struct log_aborted *sorted)
@@ -168,9 +175,7 @@ static enum error aborted_read(const struct piece_parts *parts, struct transacti
     index->count = parts->aborted_count;
     struct log_aborted later = {.first_offset = INT64_MAX, .last_offset = INT64_MAX};
     for (uint32_t i = parts->aborted_count; i-- > 0;) {
-        const uint8_t *at = parts->aborted + (size_t)i * PIECE_ABORTED_BYTES;
-        struct log_aborted one = {(int64_t)load_be64(at), (int64_t)load_be64(at + 8),
-                                  (int64_t)load_be64(at + 16)};
+        struct log_aborted one = aborted_entry(parts, i);
         if (one.producer_id < 0 || one.first_offset < 0 || one.last_offset < one.first_offset ||
             one.last_offset >= later.last_offset)
             return ERROR_CORRUPT_MESSAGE;
@@ -183,6 +188,24 @@ static enum error aborted_read(const struct piece_parts *parts, struct transacti
             later.first_offset = one.first_offset;
     }
     piece_aborted_sort(sorted, parts->aborted_count);
+    return ERROR_NONE;
+}
+
+enum error piece_aborted_read(const struct log_piece *piece, struct slice payload,
+                              struct log_aborted **ret_sorted, uint32_t *ret_count)
+{
+    struct piece_parts parts;
+    enum error error = parts_find(piece, payload, &parts);
+    if (error != ERROR_NONE)
+        return error;
+    struct log_aborted *sorted = memory_allocate_array(parts.aborted_count + 1, sizeof *sorted);
+    if (sorted == NULL)
+        return ERROR_OUT_OF_MEMORY;
+    for (uint32_t i = 0; i < parts.aborted_count; i++)
+        sorted[i] = aborted_entry(&parts, i);
+    piece_aborted_sort(sorted, parts.aborted_count);
+    *ret_sorted = sorted;
+    *ret_count = parts.aborted_count;
     return ERROR_NONE;
 }
 

@@ -34,6 +34,10 @@ void piece_aborted_sort(struct log_aborted *aborted, uint32_t count);
 bool piece_batch_is_aborted(const struct log_aborted *sorted, uint32_t count,
                             const struct batch_header *header);
 
+/* Those of a checked payload, sorted. The caller frees them with memory_free. */
+enum error piece_aborted_read(const struct log_piece *piece, struct slice payload,
+                              struct log_aborted **ret_sorted, uint32_t *ret_count);
+
 /* A piece is served as a log of one segment. Text positions count from the piece's first batch. */
 struct piece_file {
     struct log log;

@@ -60,6 +60,7 @@ static void damage_note(struct partition *partition, const struct log_damage *da
     repair->wants_measure = false;
     if (is_new) {
         repair->verdict = VERDICT_OPEN;
+        repair->backup_lacks = false;
         condition_step(partition, ON_NEW_DAMAGE);
     }
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # SPDX-License-Identifier: Apache-2.0
-# A single node loses segments. Its backup and its standby keep their copies, also after the loss is accepted.
+# A single node loses segments that the backup must not fill. Its backup and its standby keep their copies, also after the loss is accepted.
 . "$(dirname "$0")/../harness.sh"
 . "$source_root/tests/mirror/mirror.bash"
 . "$source_root/tests/mirror/copies.bash"
@@ -21,6 +21,10 @@ restores() {
     backup restore --topic "$1" --as "$copy" "${@:3}" && cmp <(seq 0 $(($2 - 1))) "$old/$copy/0"
 }
 copies=0
+
+held_checkpoint() {
+    sed -n 's/^backup ahead: .*in checkpoint \([0-9A-Za-z.-]*[0-9a-z]\).*/\1/p' "$old/.health"
+}
 
 has_pieces() {
     [ "$(find "$TEST_DIR"/bucket/*/pieces -type f 2> /dev/null | wc -l)" -ge "$1" ]
@@ -55,6 +59,13 @@ for spoil in flip renumber shorten; do
     done
 done
 
+# The backup fills no records from before an accepted loss.
+site_stop old
+for topic in pieces compacted tails; do lose_segments "$data/$topic-0" 0; done
+lose_segments "$data/behind-0" 600
+site_start old
+for topic in pieces compacted tails behind; do check "without the backup, $topic accepts a first loss" accept_as_told $topic; done
+
 site_stop old
 for topic in pieces compacted tails; do check "$topic loses its first segments" lose_segments "$data/$topic-0" 0 100 200; done
 lose_segments "$data/behind-0" 600
@@ -64,6 +75,7 @@ fill pieces 2000 2100
 for topic in compacted tails sound; do fill $topic 500 600; done
 declare -A count=([pieces]=2100 [compacted]=600 [tails]=600 [sound]=600)
 check 'the backup goes on' backup now
+check 'the checkpoint of the first losses is released' backup repair --give-up "$(held_checkpoint)"
 for topic in "${!count[@]}"; do
     check "it has all of $topic" restores "$topic" "${count[$topic]}"
     check 'so has the standby' wait_for 20 prints "$(seq 0 $((count[$topic] - 1)))" cat "$new/$topic/0"
@@ -71,6 +83,7 @@ done
 check 'a copy that lacks the lost records stops there' wait_for 20 status_has 'behind.*damaged batch.* 600'
 check_equal 'and skips nothing' '0 600' "$(ask new ends behind)"
 
+check 'the backup leaves such a hole' wait_for 30 health_has '^damaged: pieces/0 .*the backup cannot put them back'
 check 'a loss that pieces cover is accepted' accept_as_told pieces
 fill pieces 2100 3500
 check 'the backup goes on' backup now
@@ -79,7 +92,7 @@ check 'so no checkpoint is held' health_lacks '^backup ahead'
 for topic in tails compacted; do
     check "the loss in $topic is accepted" accept_as_told $topic
     check '.health names a checkpoint' wait_for 20 health_has "^backup ahead: $topic/0"
-    checkpoint=$(sed -n 's/^backup ahead: .*in checkpoint \([0-9A-Za-z.-]*[0-9a-z]\).*/\1/p' "$old/.health")
+    checkpoint=$(held_checkpoint)
     fill $topic 600 2000
     check 'the backup goes on' backup now
     check '.health names the lost offsets, and no released loss' \

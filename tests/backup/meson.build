@@ -21,7 +21,7 @@ foreach name : ['restore_test', 'restore_groups_test', 'losses_test', 'mending_t
     test(name, executable(name, name + '.c', 'restore_scene.c', dependencies: backup_fixture_dep,
         link_args: '-Wl,--wrap=engine_io_turn'), suite: 'unit', timeout: 120)
 endforeach
-foreach name : ['refill_test', 'restore_doubts_test']
+foreach name : ['filler_test', 'refill_test', 'restore_doubts_test']
     test(name, executable(name, name + '.c', 'old_disks.c', 'restore_scene.c', dependencies: [backup_fixture_dep, page_dep],
         link_args: '-Wl,--wrap=engine_io_turn'), suite: 'unit')
 endforeach

@@ -7,6 +7,7 @@
 #include "backup/uploader.h"
 #include "base/memory.h"
 #include "handle/handlers.h"
+#include "partition/repair/loss.h"
 #include "partition/resting.h"
 #include "transaction/hold.h"
 
@@ -159,6 +160,19 @@ static bool has_lost(const struct partition *partition, const struct log *log,
            !upload_log_agrees(log, last->end_offset, last->last_epoch);
 }
 
+/* Whether a row that begins anew would lack damaged records which the last row has. The repair
+ * needs those. */
+static bool drops_last_copy(const struct partition *partition,
+                            const struct backup_round_request_partition *last,
+                            const struct mark *mark)
+{
+    int64_t floor = checkpoint_row_floor(&mark->row);
+    if (!mark->restarts || floor >= last->end_offset || partition_damage(partition) < 0)
+        return false;
+    struct loss_extent loss = loss_extent_of(partition);
+    return loss.offset < last->end_offset && loss.end_offset > floor;
+}
+
 static enum error mark_make(struct rounds *rounds,
                             const struct backup_round_request_partition *last, struct mark *mark)
 {
@@ -185,6 +199,8 @@ static enum error mark_make(struct rounds *rounds,
                                                            .last_epoch = last->witness_epoch};
     mark->lacks_witness = witness.end_offset > 0 && has_lost(partition, log, &witness, mark);
     mark->restarts = !continues(log, last, mark);
+    if (drops_last_copy(partition, last, mark))
+        return ERROR_CORRUPT_MESSAGE;
     mark->from = row->end_offset = mark->restarts ? checkpoint_row_floor(row) : last->end_offset;
     if (mark->from == mark->end)
         row->last_epoch = mark->end_epoch;
@@ -204,6 +220,8 @@ static const char *mark_obstacle(enum error error)
         return "its leader does not know yet which records are committed";
     case ERROR_INVALID_UPDATE_VERSION:
         return "its pieces are being brought in step with its log";
+    case ERROR_CORRUPT_MESSAGE:
+        return "its log is damaged";
     case ERROR_UNKNOWN_LEADER_EPOCH:
     case ERROR_FENCED_LEADER_EPOCH:
     case ERROR_NOT_LEADER_OR_FOLLOWER:

@@ -19,8 +19,6 @@
 
 #include <stdio.h>
 
-#define GAP_MARK "-no-data" /* The second half of a gap's id. */
-
 enum {
     JOBS_MAX = 4,   /* Each holds a piece in memory. */
     RUN_MS = 10000, /* Each splice ends the leader's running upload, so it takes many pieces. */
@@ -63,14 +61,9 @@ static struct broker *broker_of(const struct mending *job)
     return job->tiers->backup->broker;
 }
 
-static bool is_gap(const struct log_piece *piece)
-{
-    return memcmp(piece->id.bytes + UUID_BYTES / 2, GAP_MARK, UUID_BYTES / 2) == 0;
-}
-
 static bool gives_up(const struct mending *job, const struct log_piece *piece)
 {
-    return is_gap(piece) || (job->loss.flags & LOSS_GIVEN_UP) != 0;
+    return piece_is_gap(piece) || (job->loss.flags & LOSS_GIVEN_UP) != 0;
 }
 
 /* The same epoch at the same offset means the same records up to there. */
@@ -170,7 +163,7 @@ static enum error manifest_replace_await(struct procedure *self, struct mending 
     if (error != ERROR_NONE)
         return error;
     for (uint32_t i = 0, first = 0; i <= job->added_count; i++) {
-        if (i < job->added_count && is_gap(&job->added[i]))
+        if (i < job->added_count && piece_is_gap(&job->added[i]))
             continue;
         if (first < i)
             loss_report(job, job->added[first].base_offset, job->added[i - 1].end_offset);
@@ -257,9 +250,9 @@ static enum error piece_cut_await(struct procedure *self, struct mending *job, s
     struct log_cut_options options = {
         .base_offset = job->offset,
         .end_offset = makes_gap ? disk_offset : old->end_offset,
-        .bytes = is_gap(old) ? (size_t)config_node_number(broker_of(job)->config,
-                                                          "topicfs.backup.piece.bytes")
-                             : old->batch_bytes,
+        .bytes = piece_is_gap(old) ? (size_t)config_node_number(broker_of(job)->config,
+                                                                "topicfs.backup.piece.bytes")
+                                   : old->batch_bytes,
         .spare_bytes = OBJECT_TRAILER_BYTES};
     int32_t epoch = options.end_offset == old->end_offset
                         ? old->last_epoch
@@ -274,7 +267,7 @@ static enum error piece_cut_await(struct procedure *self, struct mending *job, s
     made->piece =
         (struct log_piece){.generation = job->generation, .id = uuid_random(self->executor)};
     for (size_t i = 0; makes_gap && i < UUID_BYTES / 2; i++)
-        made->piece.id.bytes[UUID_BYTES / 2 + i] = (uint8_t)GAP_MARK[i];
+        made->piece.id.bytes[UUID_BYTES / 2 + i] = (uint8_t)PIECE_GAP_MARK[i];
     object_key(OBJECT_PIECE, &job->generation, &made->piece.id, key);
     bucket_request_init(&made->put, job->tiers->backup->bucket, BUCKET_PUT, key);
     if (job->added_count == 0)
@@ -318,7 +311,7 @@ static enum error pieces_upload_await(struct procedure *self, struct mending *jo
             partition_suspect(job->partition, job->offset, old->batch_bytes);
         /* A disk that cannot give the records counts as one that lacks them. */
         if (is_lost(error) && job->offset >= disk_offset) {
-            if (is_gap(old) || !gives_up(job, old)) {
+            if (piece_is_gap(old) || !gives_up(job, old)) {
                 error = ERROR_NONE;
                 break;
             }
@@ -361,7 +354,7 @@ static const struct log_piece *old_find(const struct mending *job, const struct 
         bool is_noted = (job->loss.flags & LOSS_MANIFEST) == 0 &&
                         loss_next(&job->loss, piece->base_offset) < piece->end_offset;
         bool has_all = has_end && log_local_start(log) <= base_of(job, log, piece);
-        if ((is_noted && (has_all || gives_up(job, piece))) || (has_end && is_gap(piece)))
+        if ((is_noted && (has_all || gives_up(job, piece))) || (has_end && piece_is_gap(piece)))
             return piece;
     }
     return NULL;
@@ -376,7 +369,7 @@ static enum error old_replace_await(struct procedure *self, struct mending *job,
         return job_pause_await(self, job);
     job->offset = base_of(job, log, old);
     int64_t disk_offset = has_end ? log_local_start(log) : old->end_offset;
-    if (has_end && is_gap(old))
+    if (has_end && piece_is_gap(old))
         return uuid_is_zero(&job->generation) ? ERROR_INTERRUPTED
                                               : pieces_upload_await(self, job, old, disk_offset);
 
@@ -568,7 +561,7 @@ bool mending_fills_gap(struct tiers *tiers, struct partition *partition, const s
 {
     for (uint32_t i = manifest->piece_count;
          i > 0 && manifest->pieces[i - 1].end_offset > log_local_start(log); i--) {
-        if (is_gap(&manifest->pieces[i - 1]) && disk_has_end(log, &manifest->pieces[i - 1])) {
+        if (piece_is_gap(&manifest->pieces[i - 1]) && disk_has_end(log, &manifest->pieces[i - 1])) {
             job_start(tiers, partition, &(struct loss){0});
             return true;
         }

@@ -194,6 +194,9 @@ static enum error plan_make(struct upload_job *job, const struct upload_view *vi
     if (kept_end(job, view) < log_local_start(view->log) && !keep_those_of_log(job, view))
         return ERROR_OUT_OF_MEMORY;
     plan_whole(job, view);
+    /* A damaged log may have lost its epochs or its end, and its repair needs these pieces. */
+    if (partition_damage(entry->partition) >= 0 && kept_end(job, view) < view->from_offset)
+        return ERROR_CORRUPT_MESSAGE;
     job->changes = view->drops || view->is_outdated || job->is_optional;
     job->next_offset = kept_end(job, view);
     job->end_offset = log_stable_offset(view->log);

@@ -75,6 +75,12 @@ bool repair_is_exhausted(const struct partition *partition)
     return !has_sources(partition) || partition->repair.verdict == VERDICT_EXHAUSTED;
 }
 
+bool repair_awaits_backup(const struct partition *partition)
+{
+    return partition->table->repairs.backup != NULL && !partition->repair.backup_lacks &&
+           partition->role == PARTITION_LEADER;
+}
+
 bool repair_needs_election(const struct partition *partition)
 {
     return partition->role == PARTITION_OFFLINE &&

@@ -47,6 +47,7 @@ struct partition_repair {
     bool is_running;    /* An attempt is under way. */
     bool keeps_copy;    /* The spare log may have records that the leader lacks. */
     bool wants_measure; /* The log has more damage than the finding. */
+    bool backup_lacks;  /* The backup has answered for all known holes. */
     bool is_wait_told;  /* `repair_waits` was reported. */
     bool is_distrusted; /* repair_distrust */
     bool is_outdated;   /* repair_outdated */

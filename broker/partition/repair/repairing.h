@@ -19,6 +19,9 @@ int64_t partition_unreadable_offset(const struct partition *partition);
  */
 bool repair_is_exhausted(const struct partition *partition);
 
+/* The node has a backup, which has not answered for each of these holes yet. */
+bool repair_awaits_backup(const struct partition *partition);
+
 /* This leader has lost its log and does not know where that ended. Another replica has records, but
  * perhaps not all, so only an unclean election lets it lead. */
 bool repair_needs_election(const struct partition *partition);

@@ -25,7 +25,7 @@ struct pass {
     bool follows;
     int32_t sources[PARTITION_REPLICAS_MAX + 1];
     uint32_t source_count;
-    bool has_missed_peer;
+    bool has_missed_peer, has_missed_backup;
     bool has_misfit; /* A replica has records that cannot be patched in. */
 };
 
@@ -361,6 +361,7 @@ static bool batches_fetch_await(struct transfer *transfer)
                 break;
             if (outcome == TRANSFER_FAILS)
                 return false;
+            pass->has_missed_backup |= outcome == SOURCE_SILENT && source == PEER_BACKUP;
             has_missed |= outcome == SOURCE_SILENT && is_waited_for(transfer, source);
             pass->has_misfit |= outcome == SOURCE_MISFITS && source != PEER_BACKUP;
         }
@@ -524,6 +525,8 @@ void holes_fill_await(struct attempt *attempt)
     if (attempt->has_progressed || attempt_is_void(attempt) || error == ERROR_INTERRUPTED ||
         (error_is_shortage(error) && error != ERROR_DISK_FULL))
         return;
+    partition->repair.backup_lacks |=
+        error == ERROR_NONE && !pass.follows && !pass.has_missed_backup;
     if (error == ERROR_NONE && !pass.follows)
         partition->repair.verdict = pass.has_missed_peer ? VERDICT_OPEN : VERDICT_EXHAUSTED;
     if (error != ERROR_NONE || pass.has_misfit)

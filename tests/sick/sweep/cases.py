@@ -45,6 +45,11 @@ class Case(NamedTuple):
     def is_of_node(self) -> bool:
         return self.family in (NODE, "bucket")
 
+    @property
+    def backup_repairs(self) -> bool:
+        return (self.family, self.target) == ("tiered", "first.log") and \
+            self.fault in ("missing", "empty", "cut", "cut-between", "zeroed", "flipped")
+
 
 @dataclasses.dataclass
 class Plan:

@@ -38,5 +38,5 @@ class Result(NamedTuple):
             is_read_at_start = self.case.is_of_node or (self.case.target, self.case.moment) == ("ticket", "killed")
             return self.case.size == 1 or is_read_at_start and kind_of(self.case.target).is_vital
         if self.outcome in (Outcome.ERROR, Outcome.ADMITTED):
-            return self.case.size == 1
+            return self.case.size == 1 and not self.case.backup_repairs
         return self.outcome in (Outcome.UNMET, Outcome.RIGHT, Outcome.RIGHT_LATER)

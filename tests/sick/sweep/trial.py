@@ -67,7 +67,8 @@ class Trial:
         """No time is spent on waiting for a subject that has failed already."""
         if self.outcome_of(subject).rank >= Outcome.ERROR.rank:
             return 0.5 / PATIENCE
-        return self.seconds if self.sound or not self.files else CHANCE_SECONDS / PATIENCE
+        is_repaired = any(case.backup_repairs and self.subject_of[case] is subject for case in self.files)
+        return self.seconds if self.sound or is_repaired or not self.files else CHANCE_SECONDS / PATIENCE
 
     def attempt(self, subject: Subject, what: str, action: Callable[[], object], if_wrong: Outcome = Outcome.WRONG,
                 if_failed: Outcome = Outcome.ERROR) -> bool:
