@@ -6,7 +6,7 @@
 #include "fs/formats/search.h"
 #include "fs/formats/selector.h"
 #include "fs/kinds/kinds.h"
-#include "fs/kinds/records/time_check.h"
+#include "fs/tree/time_range.h"
 #include "fs/web/download.h"
 #include "fs/web/events.h"
 

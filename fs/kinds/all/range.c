@@ -7,7 +7,7 @@
 #include "fs/kinds/all/all_names.h"
 #include "fs/kinds/records/partition_file.h"
 #include "fs/kinds/records/reason.h"
-#include "fs/kinds/records/time_check.h"
+#include "fs/tree/time_range.h"
 #include "handle/broker.h"
 #include "wire/api_text_stat.h"
 

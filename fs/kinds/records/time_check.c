@@ -5,7 +5,6 @@
 #include "base/calendar.h"
 #include "fs/kinds/records/leader_stats.h"
 #include "fs/tree/tree.h"
-#include "handle/cluster/clock_state.h"
 
 /* Timestamps outside these, in 1973 and 5138, show that a topic counts time in its own way. */
 #define USUAL_MS_MIN INT64_C(100000000000)
@@ -107,16 +106,6 @@ bool time_check_await(struct node_op *op, const struct selector *selector, int32
 }
 
 /* ---- names ---- */
-
-bool time_range_parse(struct tree *tree, const char *text, struct selector *ret_from,
-                      struct selector *ret_to, bool *ret_has_end)
-{
-    struct selector latest_from;
-    return selector_parse_range(text, clock_earliest_ms(tree->broker), ret_from, ret_to,
-                                ret_has_end) &&
-           selector_parse_range(text, executor_wall_clock_ms(tree_executor(tree)), &latest_from,
-                                ret_to, ret_has_end);
-}
 
 struct name_check {
     struct selector places[2];

@@ -7,11 +7,6 @@
 #include "fs/formats/selector.h"
 #include "fs/tree/op.h"
 
-/* selector_parse_range by the node's clock. While that is doubted, the range has the records of
- * every time that may be the true one. Inside the monitor. */
-bool time_range_parse(struct tree *tree, const char *text, struct selector *ret_from,
-                      struct selector *ret_to, bool *ret_has_end);
-
 /* Checks the unit of a time in a partition of the op's topic, or with -1 in all of them. False: the
  * op has failed, with `refusal` if the unit is wrong. */
 bool time_check_await(struct node_op *op, const struct selector *selector, int32_t partition,

@@ -3,7 +3,7 @@
 #include "base/assertion.h"
 #include "fs/formats/selector.h"
 #include "fs/kinds/records/partition_file.h"
-#include "fs/kinds/records/time_check.h"
+#include "fs/tree/time_range.h"
 
 #include <stdio.h>
 
