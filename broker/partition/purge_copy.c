@@ -64,12 +64,27 @@ static bool has_applied(const struct partition *partition, int64_t purged)
     return purged <= own.applied_offset && partition->doubted_epoch <= own.applied_epoch;
 }
 
+/* An earlier release keeps a tombstone for delete.retention.ms, and each that this log lacks was
+ * written after its newest record. That setting may change, so this holds only for a short time. */
+static bool was_briefly_away(const struct partition *partition)
+{
+    enum { BRIEF_MS = 3600000 };
+    const struct partition_config *config = &partition->topic->config;
+    if (config->log.delete_retention_ms - BRIEF_MS <= config->timestamp_after_max_ms)
+        return false;
+    int64_t now_ms = executor_wall_clock_ms(partition->table->options.executor);
+    int64_t newest_ms = log_newest_timestamp(partition->log);
+    return newest_ms >= 0 && newest_ms > now_ms - BRIEF_MS && newest_ms < now_ms + BRIEF_MS;
+}
+
 static bool needs_nothing_below(const struct partition *partition, int64_t purged)
 {
     const struct log *log = partition->log;
     struct log_producer open;
     if ((partition->repair.is_in_isr || partition->is_eligible) &&
         log_end_offset(log) >= partition->purge.source.high_watermark)
+        return true;
+    if (partition->purge.source.purged_offset < 0 && was_briefly_away(partition))
         return true;
     /* It has just taken its leader's pieces, and a new copy would take them again. */
     if (has_no_local_record(log) && log_start_offset(log) < log_local_start(log))

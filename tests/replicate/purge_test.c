@@ -16,6 +16,7 @@
 #include <stdio.h>
 
 enum { KEEP_MS = 3000, BACKOFF_MS = 500, LASTING = 20, NO_TRANSACTION = -1, ABORTS = 7, COMMITS };
+enum { HOUR_MS = 3600000 };
 
 /* ---- writing ---- */
 
@@ -340,6 +341,57 @@ static void a_leader_of_an_earlier_release_counts_as_purged(void **state)
     expect_caught_up(c, 1);
 }
 
+static void earlier_release_compacts(struct replicas *c)
+{
+    c->config.log.delete_retention_ms = 24 * (int64_t)HOUR_MS;
+    c->config.timestamp_after_max_ms = HOUR_MS;
+    restart(c, 0, true);
+    c->nodes[0].ignores_purges = true;
+    assign(c, 2);
+    days_pass(c);
+    expect_contents(c, 0, false);
+    assign(c, 3);
+}
+
+static void a_restart_in_a_rolling_upgrade_costs_no_copy(void **state)
+{
+    struct replicas *c = *state;
+    struct log_producer open;
+    earlier_release_compacts(c);
+    c->fetching.fetch_max_bytes = 1;
+    replicas_start(c, 2);
+    replicas_run_exactly(c, 20000);
+
+    assert_true(replicas_settle(c, 0, 0));
+    assert_int_equal(partition_copies(replicas_at(c, 2, 0)), 0);
+    assert_int_equal(contents_of(c, 2).tombstones, 1);
+    assert_false(log_oldest_transaction(log_of(c, 2), &open));
+}
+
+static void expect_copied_anew(struct replicas *c)
+{
+    replicas_start(c, 2);
+    replicas_run_exactly(c, 20000);
+    assert_true(replicas_settle(c, 0, 0));
+    assert_int_equal(partition_copies(replicas_at(c, 2, 0)), 1);
+}
+
+static void an_hour_behind_an_earlier_release_costs_a_copy(void **state)
+{
+    struct replicas *c = *state;
+    earlier_release_compacts(c);
+    replicas_run_exactly(c, HOUR_MS);
+    expect_copied_anew(c);
+}
+
+static void timestamps_without_a_bound_prove_no_short_absence(void **state)
+{
+    struct replicas *c = *state;
+    earlier_release_compacts(c);
+    c->config.timestamp_after_max_ms = INT64_MAX;
+    expect_copied_anew(c);
+}
+
 static void the_leader_empties_a_follower_of_an_earlier_release(void **state)
 {
     struct replicas *c = *state;
@@ -517,6 +569,9 @@ int main(void)
         PURGE_TEST(a_lost_list_and_another_policy_hide_no_purge),
         PURGE_TEST(an_older_copy_of_the_list_hides_no_purge),
         PURGE_TEST(a_leader_of_an_earlier_release_counts_as_purged),
+        PURGE_TEST(a_restart_in_a_rolling_upgrade_costs_no_copy),
+        PURGE_TEST(an_hour_behind_an_earlier_release_costs_a_copy),
+        PURGE_TEST(timestamps_without_a_bound_prove_no_short_absence),
         PURGE_TEST(the_leader_empties_a_follower_of_an_earlier_release),
         PURGE_TEST(a_crash_at_any_step_of_the_new_copy_is_harmless),
         PURGE_TEST(a_copy_goes_on_after_a_restart_and_with_another_leader),
