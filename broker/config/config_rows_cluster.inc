@@ -108,7 +108,8 @@ NODE_NUMBER(INT, "replica.fetch.min.bytes", "1", 0, INT32_MAX, FIXED, NO_EFFECT)
 NODE_NUMBER(INT, "replica.fetch.response.max.bytes", "10485760", 0, INT32_MAX, FIXED,
             "Bytes a follower asks for in one request."),
 NODE_NUMBER(LONG, "follower.replication.throttled.rate", LONG_MAX_TEXT, 0, INT64_MAX, LIVE,
-            "Bytes a second that this node's throttled followers may fetch together while they are not in sync."),
+            "Bytes a second that this node's throttled followers may fetch together "
+            "while they are not in sync."),
 NODE_NUMBER(LONG, "leader.replication.throttled.rate", LONG_MAX_TEXT, 0, INT64_MAX, LIVE,
             "Bytes a second that this node's throttled leaders may send to followers that are not "
             "in sync."),

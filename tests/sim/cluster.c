@@ -10,9 +10,11 @@
 
 #include "base/assertion.h"
 #include "sim/cluster_clocks.h"
+#include "sim/cluster_contents.h"
 #include "sim/cluster_mirrors.h"
 #include "sim/node.h"
 #include "sim/process_memory.h"
+#include "sim/repairs.h"
 #include "sim/simulated_file.h"
 
 #include <getopt.h>
@@ -336,8 +338,10 @@ static void finish(struct cluster *cluster)
     cluster_check(cluster);
     if (cluster->disaster == DISASTER_OLD_DISK)
         cluster_old_disk_finish(cluster);
-    if (cluster->backups != NULL)
+    if (cluster->backups != NULL) {
         cluster_backups_finish(cluster);
+        cluster_contents_compare(cluster, NULL, 0); /* This cluster is about to be lost. */
+    }
 }
 
 /* Five shares no divisor with the periods of the other choices that follow from the seed. */
@@ -483,12 +487,17 @@ static void run_pair(struct cluster *east)
 static void run_one(struct cluster *cluster, int64_t steps)
 {
     nodes_start(cluster);
+    if (seed_has_repairs(cluster->seed)) {
+        cluster_repairs_run(cluster);
+        return;
+    }
     if (cluster->combined != NULL)
         cluster_combined_run(cluster->combined);
     else if (cluster->seed >= CLUSTER_FAILOVER_SEEDS && cluster->seed < CLUSTER_FIXED_ID_SEEDS)
         cluster_failovers_run(cluster);
     else
         run_steps(cluster, steps);
+    cluster_contents_compare(cluster, NULL, 0);
 }
 
 static uint64_t run_seed(uint64_t seed, uint32_t nodes, int64_t steps, bool verbose)
@@ -498,7 +507,7 @@ static uint64_t run_seed(uint64_t seed, uint32_t nodes, int64_t steps, bool verb
     (void)fflush(stdout);
     struct simulated_clock clock = {.now_ns = INT64_C(1000) * NS_PER_MS,
                                     .wall_at_zero_ms = SIMULATED_WALL_CLOCK_MS};
-    cluster_prepare(cluster, &clock, seed, nodes, verbose);
+    cluster_prepare(cluster, &clock, seed, seed_has_repairs(seed) ? REPAIR_NODES : nodes, verbose);
     if (seed >= CLUSTER_MIRROR_SEEDS)
         run_pair(cluster);
     else

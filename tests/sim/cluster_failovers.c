@@ -247,5 +247,6 @@ void cluster_failovers_run(struct cluster *cluster)
                 cluster_fail(cluster, "a mount stalls for %" PRId64 " ms after a kill", stall_ms);
         }
     }
+    become_whole(cluster);
     printf("\n");
 }

@@ -14,6 +14,7 @@
 #include "sim/cluster_mirrors.h"
 #include "sim/node.h"
 #include "sim/process_memory.h"
+#include "sim/repairs.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -126,6 +127,7 @@ static void config_make(struct cluster_node *node)
     ASSERT(error == ERROR_NONE);
     cluster_node_configure(node, rows, sizeof rows / sizeof *rows);
     cluster_clocks_configure(node);
+    cluster_repairs_configure(node);
     if (!cluster_has_classic_clients(node->cluster))
         cluster_node_configure(node, group_rows, sizeof group_rows / sizeof *group_rows);
     if (cluster_has_mounts(node->cluster))
@@ -376,7 +378,7 @@ static enum error directory_open(struct cluster_node *node)
 {
     enum error error = log_directory_open(simulated_storage_seam(node->disk), executor_of(node),
                                           &node->directory, NULL);
-    journal_expect_sound();
+    journal_expect_sound(seed_has_repairs(node->cluster->seed) && node->cluster->rots > 0);
     if (error == ERROR_NONE && log_directory_had_deleted(node->directory))
         error = log_directory_sweep(simulated_storage_seam(node->disk));
     if (error == ERROR_NONE)

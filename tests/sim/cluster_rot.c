@@ -11,6 +11,7 @@
 #include "record/batch.h"
 #include "sim/combined.h"
 #include "sim/process_memory.h"
+#include "sim/repairs.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -134,6 +135,8 @@ void cluster_rot_reported(struct cluster_node *node, const char *event, const ch
     size_t size = strcspn(topic, "@"); /* In the trash a time follows the name. */
     bool is_harmed = size == strlen(topic_name) && strncmp(topic, topic_name, size) == 0 &&
                      at < CLUSTER_PARTITIONS && cluster->harmed[node->number][at];
+    if (seed_has_repairs(cluster->seed))
+        is_harmed = repairs_have_harmed(node, topic);
     /* A survivor's metadata may name a manifest that an older copy of the bucket lacks. */
     if (cluster->combined != NULL && strcmp(event, "restore_damaged") == 0)
         is_harmed = combined_names_withheld(cluster->combined, detail);

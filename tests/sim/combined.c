@@ -2,6 +2,7 @@
 /* A seed in which disasters meet features: its settings, its script, and what it has reached. */
 #include "sim/combined.h"
 
+#include "sim/cluster_contents.h"
 #include "sim/process_memory.h"
 #include "sim/simulated_file.h"
 
@@ -203,6 +204,7 @@ void cluster_combined_run(struct combined *all)
         combined_wait(all, since_ms, "schemas or transactions do not work again");
     combined_compare(all);
     combined_groups_drain(all);
+    cluster_contents_compare(cluster, NULL, 0);
     combined_last_restore(all);
     client_call_close(&all->call);
     (void)process_memory_select(before);

@@ -197,7 +197,7 @@ static void cut_after_replay(struct world *world)
                            simulated_executor_seam(world->node.events), &directory,
                            NULL) == ERROR_NONE)
         log_directory_close(directory);
-    journal_expect_sound();
+    journal_expect_sound(false);
     simulated_storage_crash(world->node.disk, &world->random);
 }
 

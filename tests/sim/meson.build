@@ -112,6 +112,7 @@ simulate_cluster = executable('simulate_cluster', [
     'cluster_clients.c',
     'cluster_clocks.c',
     'cluster_committers.c',
+    'cluster_contents.c',
     'cluster_copiers.c',
     'cluster_copies.c',
     'cluster_failovers.c',
@@ -162,6 +163,9 @@ simulate_cluster = executable('simulate_cluster', [
     'mounts_queue.c',
     'mounts_reads.c',
     'mounts_writes.c',
+    'repairs.c',
+    'repairs_clients.c',
+    'repairs_files.c',
     'simulated_caller.c',
 ], c_args: simulator_args, dependencies: [borrowed_dep, node_dep, page_dep, recovery_dep])
 
@@ -169,6 +173,7 @@ simulate_cluster = executable('simulate_cluster', [
 foreach name, slice : {
     'backup': [simulate_cluster, '5000000', '6', '2'],
     'cluster': [simulate_cluster, '1', '20', '5'],
+    'repair': [simulate_cluster, '40000', '16', '2'],
     'clock': [simulate_cluster, '60000', '6', ''],
     'lost_file': [simulate_cluster, '70000', '10', ''],
     'failover': [simulate_cluster, '80000', '10', ''],

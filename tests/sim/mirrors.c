@@ -3,6 +3,7 @@
 #include "sim/mirrors.h"
 
 #include "base/memory.h"
+#include "sim/cluster_contents.h"
 #include "sim/process_memory.h"
 #include "sim/simulated_file.h"
 #include "wire/api_find_coordinator.h"
@@ -287,6 +288,8 @@ void cluster_mirrors_run(struct mirroring *all)
 {
     uint32_t before = process_memory_select(CLUSTER_CLIENT + 1);
     const char *ending = mirroring_play(all);
+    for (int i = 0; i < SIDES; i++)
+        cluster_contents_compare(all->sides[i].cluster, NULL, 0);
     printf(" trace %016" PRIx64 " records %u ms %" PRId64 ": %s\n", all->sides[0].cluster->trace,
            all->record_count, mirroring_now_ms(all), ending);
     for (struct side *side = all->sides; side < all->sides + SIDES; side++) {

@@ -69,11 +69,11 @@ static void config_make(struct node *node)
 
 static void damage_refuse(void *context, int64_t wall_clock_ms, const char *line)
 {
-    (void)context;
+    const bool *has_lost_bytes = context;
     (void)wall_clock_ms;
-    if (strstr(line, "event=journal_damaged") == NULL &&
-        strstr(line, "event=journal_gap") == NULL &&
-        strstr(line, "event=checkpoint_damaged") == NULL)
+    bool is_of_journal =
+        strstr(line, "event=journal_damaged") != NULL || strstr(line, "event=journal_gap") != NULL;
+    if (is_of_journal ? *has_lost_bytes : strstr(line, "event=checkpoint_damaged") == NULL)
         return;
     printf("\nBROKEN: a sound file is called damaged: %s\n", line);
     (void)fflush(stdout);
@@ -98,10 +98,10 @@ void journal_expect_invariants(const struct core *core)
         journal_check(core->broker.partitions);
 }
 
-void journal_expect_sound(void)
+void journal_expect_sound(bool has_lost_bytes)
 {
     static uint64_t seen;
-    seen = report_each_kept(seen, damage_refuse, NULL);
+    seen = report_each_kept(seen, damage_refuse, &has_lost_bytes);
 }
 
 static enum error directory_open(struct node *node)
@@ -109,7 +109,7 @@ static enum error directory_open(struct node *node)
     struct executor *executor = executor_of(node);
     enum error error =
         log_directory_open(simulated_storage_seam(node->disk), executor, &node->directory, NULL);
-    journal_expect_sound();
+    journal_expect_sound(false);
     if (error != ERROR_NONE)
         return error;
     node->fresh = uuid_is_zero(&log_directory_identity(node->directory)->cluster_id);

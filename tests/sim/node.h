@@ -71,8 +71,8 @@ static inline const char *journal_bytes_of_seed(uint64_t seed)
 void journal_switch_step(struct partition_table *table, uint64_t seed);
 
 /* After a data directory was opened. No simulated fault damages a journal, so a report of damage
- * ends the program. */
-void journal_expect_sound(void);
+ * ends the program. A replay may meet a gap if the run has taken bytes from a segment. */
+void journal_expect_sound(bool has_lost_bytes);
 void journal_expect_invariants(const struct core *core);
 
 void node_init(struct node *node, uint64_t seed, const struct node_setting *settings);
