@@ -17,6 +17,9 @@ CANDIDATES = 10
 def draw_events(random: Random, kinds: list[str], cluster: Options) -> Story:
     names = kinds + random.choices([kind for kind in kinds if kind != "upgrade"], k=random.randint(1, 3))
     random.shuffle(names)
+    if "upgrade" in names:
+        first = next(at for at, name in enumerate(names) if name == "upgrade" or EVENTS[name].is_new)
+        names.insert(first, names.pop(names.index("upgrade")))
     lines: Story = []
     is_away = False
     for name in names:
@@ -62,7 +65,8 @@ def meetings(story: Story) -> set[str]:
 
 
 def possible_meetings() -> int:
-    return len(USERS) * (len(DRAWN_EVENTS) ** 2 - 1)  # No story has two upgrades.
+    never_before_upgrade = 1 + sum(event.is_new for event in EVENTS.values())
+    return len(USERS) * (len(DRAWN_EVENTS) ** 2 - never_before_upgrade)
 
 
 def next_seed(random: Random, counts: Counter[str]) -> int:

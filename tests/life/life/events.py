@@ -1,14 +1,19 @@
 # SPDX-License-Identifier: Apache-2.0
 """The events. Each returns when it has had its effect, and tells the ledgers what it may have removed."""
+import re
+import shutil
 import signal
 import struct
+from functools import partial
 from typing import Callable, NamedTuple
 
 from sweep.batches import stored_records
-from sweep.client import REQUEST_MS, Failed, Place
+from sweep.client import REQUEST_MS, Failed, Place, Wrong
 from sweep.nodes import DAY_MS, Node
 from sweep.topics import EARLIEST, LATEST
 
+from .contents import directory_of
+from .damage import Damage
 from .stage import Stage
 from .story import Options
 from .world import NEVER_MS, TOPICFS, Topic, require
@@ -17,10 +22,6 @@ from .writers import BATCH_RECORDS, BATCHES
 
 def topics_of(stage: Stage, is_compacted: bool) -> list[Topic]:
     return [topic for topic in stage.topics.values() if topic.is_compacted == is_compacted]
-
-
-def holders_of(stage: Stage, place: Place) -> list[Node]:
-    return [node for node in stage.running() if node.number in stage.replicas_of(place)]
 
 
 def segments_of(node: Node, place: Place) -> list[int]:
@@ -60,7 +61,7 @@ def compaction(stage: Stage) -> None:
         for place in topic.places:
             # The first batch of the last turn is in a closed segment, and so is the batch that replaces its last record.
             replaced = topic.ledger.partitions[place[1]][-1 - (BATCHES - 1) * BATCH_RECORDS]
-            for node in holders_of(stage, place):
+            for node in stage.holders_of(place):
                 require(f"node {node.number} compacts {place}", lambda: all(
                     record.offset != replaced.offset for record in stored_records(node.data / ("%s-%d" % place))))
         stage.configure(topic, "min.compaction.lag.ms", NEVER_MS)
@@ -74,7 +75,7 @@ def tiering(stage: Stage) -> None:
         stage.configure(topic, "local.retention.bytes", 1)
     stage.turn()
     for place, end in ends.items():
-        for node in holders_of(stage, place):
+        for node in stage.holders_of(place):
             require(f"old segments of {place} leave node {node.number}",
                     lambda: min(segments_of(node, place), default=0) > end - BATCHES * BATCH_RECORDS)
 
@@ -175,15 +176,97 @@ def add_partition(stage: Stage) -> None:
         topic.ledger.partitions.append([])
 
 
+def absence(stage: Stage, node: str) -> None:
+    """The node misses tombstones and markers for longer than delete.retention.ms."""
+    away(stage, node)
+    stage.turn()
+    days(stage)
+    back(stage)
+
+
+def begin_scrub(stage: Stage) -> None:
+    for node in stage.running():
+        stage.run("sh", "-c", 'echo scrub > "$0"', node.mount / ".brokers" / str(node.number) / ".ctl")
+
+
+def scrub(stage: Stage) -> None:
+    """Each node checks all its records, and compares the partitions that it leads."""
+    def has_ended(node: Node) -> bool:
+        metrics = dict(re.findall(r"^topicfs_(\w+) (\S+)$", stage.run("cat", node.mount / ".metrics").decode(), re.M))
+        if metrics["replicas_differ_partitions"] != "0":
+            raise Wrong(f"node {node.number} says that replicas differ")
+        return metrics["scrub_running"] == metrics["scrub_uncompared_partitions"] == "0"
+
+    with stage.writing():
+        begin_scrub(stage)
+    for node in stage.running():
+        require(f"the scrub of node {node.number} ends", lambda: has_ended(node))
+
+
+def places_on(stage: Stage, node: Node) -> list[Place]:
+    return [place for topic in stage.topics.values() for place in topic.places if node in stage.holders_of(place)]
+
+
+def flip(stage: Stage, node: str) -> None:
+    """A bit changes in each replica of a running node."""
+    damage, [one] = Damage(stage), chosen(stage, node)
+    for place in places_on(stage, one):
+        damage.flip(one, place, 0)
+    stage.turn()  # A reader may meet the damage first.
+    with stage.writing():
+        begin_scrub(stage)
+    damage.await_repair()
+
+
+def lose(stage: Stage, node: str, segments: str = "oldest", also: str = "nothing") -> None:
+    """A stopped node loses segments. It may also lose their `list`, or its `era` to an operator's `rm -r *-delete`."""
+    damage, [one] = Damage(stage), chosen(stage, node)
+    places = places_on(stage, one)
+    away(stage, node)
+    for place in places:
+        damage.lose(one, place, {"oldest": slice(2), "newest": slice(-1, None)}[segments])
+        if also == "list":
+            (directory_of(one, place) / "topicfs.segments").unlink(missing_ok=True)
+    if also == "era":
+        for folder in one.data.glob("*-delete"):
+            shutil.rmtree(folder)
+    with stage.writing():
+        start(stage, one)
+    damage.await_repair()
+    stage.settle()
+    reassign(stage, lambda nodes: sorted(nodes, key=lambda number: number != one.number))  # A leader's loss could spread.
+
+
+def flip_everywhere(stage: Stage, batches: str) -> None:
+    """A bit changes in every replica: in `different` batches, or in the `same` one, which only the backup can give back."""
+    damage, places = Damage(stage), [place for topic in topics_of(stage, False) for place in topic.places]
+    ends = []
+    for _ in stage.nodes:
+        stage.turn()
+        ends.append({place: stage.offset_at(place, LATEST) for place in places})
+    stage.turn()
+    stage.turn()
+    if batches == "same":
+        stage.run(TOPICFS, "backup", "now", "--bootstrap-server", stage.brokers)
+    for place in places:
+        for number, node in enumerate(stage.holders_of(place)):
+            damage.flip(node, place, ends[0 if batches == "same" else number][place])
+    with stage.writing():
+        begin_scrub(stage)
+    damage.await_repair()
+
+
 class Event(NamedTuple):
     happen: Callable[..., None]
     choices: dict[str, list[str]] = {}  # The values of its options.
     needs: Options = {}  # Options of the story's first line.
     policy: str | None = None  # It acts on topics with this cleanup.policy.
     needs_all_nodes: bool = False
+    is_new: bool = False  # The last release does not stand it, so it comes after the upgrade.
 
 
 ANY_NODE = {"node": ["1", "2", "3", "each"]}
+ONE_NODE = {"node": ["1", "2", "3"]}
 THREE = {"nodes": "3"}
 EVENTS = {
     "retention": Event(retention, {"by": ["size", "size", "age"]}, policy="delete"),
@@ -195,9 +278,16 @@ EVENTS = {
     "kill": Event(kill, ANY_NODE, needs_all_nodes=True),
     "stop": Event(stop, ANY_NODE, needs_all_nodes=True),
     "upgrade": Event(upgrade, needs={"release": "yes"}, needs_all_nodes=True),
-    "away": Event(away, {"node": ["1", "2", "3"]}, THREE, needs_all_nodes=True),
+    "away": Event(away, ONE_NODE, THREE, needs_all_nodes=True),
     "back": Event(back),
     "move": Event(move, needs=THREE, needs_all_nodes=True),
     "elect": Event(elect, needs=THREE, needs_all_nodes=True),
     "add-partition": Event(add_partition),
+    "absence": Event(absence, ONE_NODE, THREE, "compact", needs_all_nodes=True, is_new=True),
+    "scrub": Event(scrub, needs=THREE, needs_all_nodes=True, is_new=True),
+    "flip": Event(flip, ONE_NODE, THREE, needs_all_nodes=True, is_new=True),
+    "lose": Event(lose, ONE_NODE | {"segments": ["oldest", "oldest", "newest"], "also": ["nothing", "list", "era"]}, THREE,
+                  needs_all_nodes=True, is_new=True),
+    "flip-apart": Event(partial(flip_everywhere, batches="different"), {}, THREE, "delete", needs_all_nodes=True, is_new=True),
+    "flip-alike": Event(partial(flip_everywhere, batches="same"), {}, {"backup": "yes"}, "delete", needs_all_nodes=True, is_new=True),
 }

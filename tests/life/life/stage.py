@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A world with users in it. It gives them their turns, and collects their faults."""
+import re
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from pathlib import Path
@@ -7,6 +8,7 @@ from typing import Callable, Iterator, NamedTuple
 
 from sweep.client import Failed, Wrong
 
+from .contents import compare_replicas
 from .judge import Ledger
 from .readers import READERS, Replicas
 from .story import Line, Story, about
@@ -102,8 +104,11 @@ class Stage(World):
             self.ask(user, user.finish)
         for node in self.nodes:
             require(f"node {node.number} is healthy", lambda: self.is_healthy(node.mount))
-            if alarms := node.alarms():
-                raise Wrong(f"a false alarm: {alarms[0]}")
+            for alarm in node.alarms() + [line for line in node.lines() if "event=replicas_differ " in line]:
+                damaged = re.search(r"_damaged .*?topic=(\S+)", alarm)
+                if not damaged or (node.number, damaged[1]) not in self.harmed:
+                    raise Wrong(f"a false alarm: {alarm}")
+        compare_replicas(self)
 
     def is_healthy(self, mount: Path) -> bool:
         if not (health := self.run("cat", mount / ".health")).startswith(b"ok"):

@@ -69,6 +69,7 @@ class World:
         self.client = Client(self.cluster)
         self.brokers = ",".join(address_of(node.number) for node in self.nodes)
         self.topics: dict[str, Topic] = {}
+        self.harmed: set[tuple[int, str]] = set()  # A node may report damage in such a topic.
         self.programs: list[subprocess.Popen[bytes]] = []
         self.client_mount = home / "client"
         self.clock = {"LD_PRELOAD": str(TEST_DIR / "later.so"), "LATER": str(home / "later")}
@@ -149,6 +150,9 @@ class World:
 
     def replicas_of(self, place: Place) -> list[int]:
         return list(self.client.state_of(place)["ReplicaNodes"])
+
+    def holders_of(self, place: Place) -> list[Node]:
+        return [node for node in self.running() if node.number in self.replicas_of(place)]
 
     def settle(self) -> None:
         """Waits as an operator does between two steps."""
