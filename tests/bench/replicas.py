@@ -58,7 +58,8 @@ def cluster(bench: Bench, index: int) -> typing.Iterator[Contender]:
 def in_turns(bench: Bench, run: typing.Callable[[Bench, Contender], Result]) -> list[list[Result]]:
     with contextlib.ExitStack() as stack:
         sides = [stack.enter_context(cluster(bench, index)) for index in range(len(programs(bench)))]
-        return bench.take_turns(sides, functools.partial(run, bench), 1 << 30)
+        results = bench.take_turns(sides, functools.partial(run, bench), 1 << 30)
+    return results
 
 
 def send(side: Contender, topic: str, size: int, partitions: int = 1) -> Result:
