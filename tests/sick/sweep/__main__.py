@@ -44,7 +44,9 @@ def plans_for(image: Image, options: argparse.Namespace) -> list[Plan]:
     if not options.slice:
         return pack(image, cases)
     cases.sort(key=lambda case: random.Random(f"{os.environ['TEST_SEED']} slice {case}").random())
-    return pack(image, cases)[:SLICE[image.layout]]
+    # Every slice has the clean-up that operators of Kafka are used to: `rm -r *-delete` and old segments.
+    clean_up = [case for case in cases if (case.moment, case.second) == ("stopped", "no-era")]
+    return pack(image, [case for case in cases if case not in clean_up])[:SLICE[image.layout]] + pack(image, clean_up)
 
 
 def run_plans(pool: futures.Executor, plans: list[Plan], seconds: int) -> list[Result]:
