@@ -106,8 +106,10 @@ bool comparison_claims(struct partition *partition, struct partition_divergence 
         return false;
     if (partition->isr_changing) /* A claim under way relies on the log as it is. */
         return true;
-    if (partition_disk_fails(partition) || !is_better(partition, divergence, offset))
+    if (!is_better(partition, divergence, offset))
         return false;
+    if (partition_disk_fails(partition)) /* It cannot lead now, and may be able to in time. */
+        return true;
     /* The new leader vouches for the committed records, so it needs them on stable storage. */
     if (partition_own_vote(partition) < log_end_offset(partition->log)) {
         partition_sync_vote(partition);

@@ -31,6 +31,7 @@ static void answered(struct call *call)
                                       .epoch = said->diverging_epoch,
                                       .epoch_end_offset = said->diverging_end_offset,
                                       .resume_offset = said->log_start_offset,
+                                      .is_hole = response->is_hole,
                                       .reach = {response->cleaned_offset, response->purged_offset}};
         if (said->purged_offset >= 0)
             answer.reach.purged_offset = said->purged_offset;

@@ -3,6 +3,7 @@
  * claims the leadership or sets its records aside. */
 #include "log/set_aside.h"
 #include "pair_fixture.h"
+#include "partition/repair/condition.h"
 #include "sim/settled.h"
 
 #include <cmocka.h>
@@ -156,6 +157,17 @@ static void a_follower_claims_only_with_a_better_log(void **state)
     expect_outcome(comparing, older, CLAIMS);
 }
 
+static void a_better_log_on_a_failing_disk_is_not_cut(void **state)
+{
+    struct partition_fixture *f = *state;
+    struct partition *partition = follower_with_tail(f, following(true, 5));
+    condition_fail(partition, LOG_REFUSED);
+    assert_int_equal(pair_truncate(f, partition, 5, (struct partition_divergence){3, 4, 4}),
+                     ERROR_LEADER_NOT_AVAILABLE);
+    assert_false(f->quorum.claiming);
+    assert_int_equal(fixture_end(partition), 6);
+}
+
 static void a_late_follower_keeps_what_may_have_been_acknowledged(void **state)
 {
     (void)state;
@@ -214,6 +226,7 @@ int main(void)
         TEST(a_replica_that_is_away_gets_two_seconds),
         TEST(a_replica_that_is_up_gets_ten_seconds),
         TEST(a_removed_node_is_not_waited_for),
+        TEST(a_better_log_on_a_failing_disk_is_not_cut),
         cmocka_unit_test(a_follower_claims_only_with_a_better_log),
         cmocka_unit_test(a_late_follower_keeps_what_may_have_been_acknowledged),
         TEST(records_that_cannot_be_copied_are_not_cut),

@@ -15,9 +15,10 @@
 #define LIST "orders-0/topicfs.segments"
 #define STARTS "log-start-offset-checkpoint"
 
-enum { RECORDS = 6, SILENT = -1 }; /* Each record has its own segment. */
+enum { RECORDS = 6, SILENT = -1, DAMAGED = 5 }; /* Each record has its own segment. */
 
 static struct peer_read *asked;
+static int64_t fresh_offset = -1; /* Its batch never expires. */
 static uint8_t batch[BATCH_HEADER_BYTES];
 
 static enum error peer_ask(struct partition_peers *peers, struct peer_read *read)
@@ -81,7 +82,12 @@ static struct log *answer_for(struct partition_fixture *f, struct partition *par
             continue;
         int64_t first = read->node_id == 1 ? first_start : second_start;
         bool has_it = read->question.offset >= first;
-        struct peer_answer answer = {.end_offset = RECORDS, .resume_offset = has_it ? 0 : first};
+        struct peer_answer answer = {.end_offset = RECORDS,
+                                     .resume_offset = has_it ? 0 : first,
+                                     .is_hole = first == DAMAGED};
+        if (fresh_offset >= 0)
+            store_be64(batch + BATCH_MAX_TIMESTAMP_AT,
+                       read->question.offset == fresh_offset ? INT64_MAX : 0);
         store_be64(batch, (uint64_t)read->question.offset);
         read->done(read, first == SILENT ? ERROR_NETWORK : ERROR_NONE, &answer,
                    slice_from(batch, has_it ? sizeof batch : 0));
@@ -160,6 +166,24 @@ static void expired_records_are_no_loss(void **state)
     front_lose(f);
     f->config.log.retention_ms = 1;
     expect_deleted(f, answer_for(f, start(f), 1000, 0, 0), 3);
+}
+
+static void one_record_that_has_not_expired_makes_a_loss(void **state)
+{
+    struct partition_fixture *f = *state;
+    front_lose(f);
+    f->config.log.retention_ms = 1;
+    fresh_offset = 1;
+    struct log *log = answer_for(f, start(f), 1000, 0, 0);
+    fresh_offset = -1;
+    expect_hole(log, 0, 0, 3);
+}
+
+static void the_hole_of_a_peer_proves_no_deletion(void **state)
+{
+    struct partition_fixture *f = *state;
+    front_lose(f);
+    expect_hole(answer_for(f, start(f), 3000, SILENT, DAMAGED), 0, 0, 3);
 }
 
 static void records_beyond_the_size_limit_are_no_loss(void **state)
@@ -260,6 +284,8 @@ int main(void)
         CASE(a_lost_start_comes_from_the_peers),
         CASE(what_a_peer_has_deleted_is_no_loss),
         CASE(expired_records_are_no_loss),
+        CASE(one_record_that_has_not_expired_makes_a_loss),
+        CASE(the_hole_of_a_peer_proves_no_deletion),
         CASE(records_beyond_the_size_limit_are_no_loss),
         CASE(a_log_of_kafka_is_taken_as_it_is),
         CASE(silence_raises_no_start),

@@ -385,6 +385,7 @@ static void repair_read(struct request *request)
     answer->high_watermark = found.high_watermark;
     answer->diverging_epoch = found.epoch;
     answer->diverging_end_offset = found.epoch_end_offset;
+    response->is_hole = found.is_hole;
     response->cleaned_offset = found.reach.cleaned_offset;
     /* 0.6.0 would take the offset of this log for that of all replicas. */
     response->purged_offset = INT64_MAX;

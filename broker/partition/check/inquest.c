@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Each round asks every other replica for its first batch in one absence.
  *
- *   one has a record there that retention would keep --> lost
+ *   one has a hole, or a record that has not expired ---> lost
  *   they have none -----------------------------------> deleted, unless the files prove the loss
  *   none that could know answers in time -------------> lost, and the repair waits for them */
 #include "partition/check/inquest.h"
@@ -25,14 +25,11 @@ static void step_after(struct inquest *inquest, int64_t ms)
     executor_timer_start(inquest->read.partition->table->options.executor, &inquest->timer, ms);
 }
 
-static void ask(struct inquest *inquest, int64_t offset,
-                void (*done)(struct peer_read *, enum error, const struct peer_answer *,
-                             struct slice))
+static void ask(struct inquest *inquest, int64_t offset)
 {
     struct partition_peers *peers = inquest->read.partition->table->repairs.peers;
     inquest->read.question =
         (struct peer_question){.offset = offset, .epoch = -1, .fills_hole = true};
-    inquest->read.done = done;
     if (peers != NULL && peers->read(peers, &inquest->read) == ERROR_NONE)
         return;
     inquest->round.has_missed_peer = true;
@@ -49,58 +46,67 @@ static bool is_expired(const struct partition *partition, const struct batch_hea
            now_ms - header->max_timestamp > config->retention_ms;
 }
 
-static void last_answered(struct peer_read *read, enum error error,
-                          const struct peer_answer *answer, struct slice records)
-{
-    (void)answer;
-    struct inquest *inquest = container_of(read, struct inquest, read);
-    struct batch_header header;
-    if (error != ERROR_NONE)
-        inquest->round.has_missed_peer = true;
-    else if (records.size > 0 &&
-             batch_header_peek(records.data, records.size, &header) == ERROR_NONE)
-        inquest->round.is_expired |= is_expired(read->partition, &header);
-    step_after(inquest, 0);
-}
-
-static void batch_found(struct inquest *inquest, const struct batch_header *header)
+static void found_note(struct inquest *inquest, int64_t base_offset)
 {
     struct inquest_round *round = &inquest->round;
     int64_t offset = inquest->read.question.offset;
-    if (header->base_offset - offset >= INT32_MAX / 2) /* No segment spans such a jump. */
-        offset = header->base_offset;
+    if (base_offset - offset >= INT32_MAX / 2) /* No segment spans such a jump. */
+        offset = base_offset;
     if (!round->is_found || offset < round->offset) {
         round->offset = offset;
-        round->base_offset = header->base_offset < offset ? header->base_offset : offset;
+        round->base_offset = base_offset < offset ? base_offset : offset;
     }
     round->is_found = true;
-    if (absence_of(inquest)->is_front && is_expired(inquest->read.partition, header))
-        ask(inquest, absence_of(inquest)->end_offset - 1, last_answered);
-    else
-        step_after(inquest, 0);
 }
 
-static void first_answered(struct peer_read *read, enum error error,
-                           const struct peer_answer *answer, struct slice records)
+/* Timestamps have no order, so each batch counts. Returns the offset behind those that it has seen.
+ */
+static int64_t batches_judge(struct inquest *inquest, struct slice records)
+{
+    const struct log_absence *absence = absence_of(inquest);
+    struct batch_header header;
+    int64_t offset = 0;
+    for (size_t at = 0;
+         at < records.size &&
+         batch_header_peek(records.data + at, records.size - at, &header) == ERROR_NONE &&
+         header.base_offset < absence->end_offset;
+         at += header.size) {
+        inquest->round.is_needed |=
+            !absence->is_front || !is_expired(inquest->read.partition, &header);
+        offset = batch_last_offset(&header) + 1;
+    }
+    return offset;
+}
+
+static void answered(struct peer_read *read, enum error error, const struct peer_answer *answer,
+                     struct slice records)
 {
     struct inquest *inquest = container_of(read, struct inquest, read);
-    int64_t end = absence_of(inquest)->end_offset;
+    struct inquest_round *round = &inquest->round;
+    int64_t end = absence_of(inquest)->end_offset, next = end;
     struct batch_header header = {.base_offset = end};
     if (error == ERROR_NONE && records.size > 0)
         error = batch_header_peek(records.data, records.size, &header);
     if (error != ERROR_NONE || header.base_offset < 0) {
         /* A release before 0.6.0 will never answer, and neither will a replica without a log. */
-        inquest->round.has_missed_peer |=
+        round->has_missed_peer |=
             error != ERROR_UNSUPPORTED_VERSION && error != ERROR_CORRUPT_MESSAGE;
-        step_after(inquest, 0);
     } else if (header.base_offset < end) {
-        batch_found(inquest, &header);
+        found_note(inquest, header.base_offset);
+        next = batches_judge(inquest, records);
+        next = round->is_needed ? end : next;
+    } else if (answer->is_hole) {
+        found_note(inquest, read->question.offset);
+        round->is_needed = true;
     } else if (answer->resume_offset > read->question.offset && answer->resume_offset < end) {
-        ask(inquest, answer->resume_offset, first_answered);
+        next = answer->resume_offset;
     } else {
-        inquest->round.is_denied |= answer->end_offset >= end;
-        step_after(inquest, 0);
+        round->is_denied |= answer->end_offset >= end;
     }
+    if (next > read->question.offset && next < end)
+        ask(inquest, next);
+    else
+        step_after(inquest, 0);
 }
 
 /* ---- rounds ---- */
@@ -118,7 +124,7 @@ static bool next_ask(struct inquest *inquest)
             continue;
         if (quorum->may_join_isr(quorum, id)) {
             inquest->read.node_id = id;
-            ask(inquest, absence_of(inquest)->offset, first_answered);
+            ask(inquest, absence_of(inquest)->offset);
             return true;
         }
         inquest->round.has_missed_peer = true;
@@ -143,7 +149,7 @@ static bool round_judge(struct inquest *inquest)
         absence->offset = round->offset;
         absence->base_offset = round->base_offset;
     }
-    absence->is_lost |= is_known ? round->is_found && !round->is_expired : round->has_missed_peer;
+    absence->is_lost |= is_known ? round->is_needed : round->has_missed_peer;
     return true;
 }
 
@@ -167,12 +173,14 @@ void inquest_begin(struct inquest *inquest, struct partition *partition)
 {
     inquest->read.partition = partition;
     inquest->begun_ms = executor_monotonic_ms(partition->table->options.executor);
+    inquest->read.done = answered;
     inquest->is_running = true;
     inquest->timer.fire = step;
     step_after(inquest, 0);
 }
 
-/* After a crash of all nodes, each may wait for the others with the same question. */
+/* After a crash of all nodes, each may wait for the others with the same question. The answer names
+ * no end, because it proves no deletion. */
 enum error inquest_answer(const struct inquest *inquest, const struct peer_question *question,
                           struct peer_answer *ret_answer)
 {
@@ -180,10 +188,8 @@ enum error inquest_answer(const struct inquest *inquest, const struct peer_quest
         const struct log_absence *absence = &inquest->absences.each[i];
         if ((absence->is_front || absence->offset <= question->offset) &&
             question->offset < absence->end_offset) {
-            *ret_answer = (struct peer_answer){.end_offset = absence->end_offset,
-                                               .epoch = -1,
-                                               .epoch_end_offset = -1,
-                                               .resume_offset = absence->end_offset};
+            *ret_answer = (struct peer_answer){
+                .epoch = -1, .epoch_end_offset = -1, .resume_offset = absence->end_offset};
             return ERROR_NONE;
         }
     }

@@ -11,10 +11,10 @@
 struct inquest_round {
     uint32_t next_replica;
     bool has_missed_peer;
-    bool is_denied;  /* A replica that reaches beyond the absence has nothing in it. */
-    bool is_found;   /* A replica has a record in it. */
-    bool is_expired; /* Its first and its last batch are older than retention.ms. */
-    int64_t offset;  /* These two are the lowest that were found. */
+    bool is_denied; /* A replica that reaches beyond the absence has nothing in it. */
+    bool is_found;  /* A replica has a record or a hole in it. */
+    bool is_needed; /* retention.ms does not explain all that was found. */
+    int64_t offset; /* These two are the lowest that were found. */
     int64_t base_offset;
 };
 

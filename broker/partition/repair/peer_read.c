@@ -110,6 +110,7 @@ enum error partition_peer_answer(struct partition *partition, const struct peer_
         (error != ERROR_CORRUPT_MESSAGE && error != ERROR_OFFSET_OUT_OF_RANGE))
         return error;
     ret_answer->resume_offset = resumption_find(partition, question->offset);
+    ret_answer->is_hole = question->offset >= log_local_start(partition->log);
     if (ret_answer->resume_offset >= 0)
         return ERROR_NONE;
     renewal_measure(partition, question->offset);

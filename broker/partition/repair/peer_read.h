@@ -28,6 +28,7 @@ struct peer_answer {
     int64_t epoch_end_offset;
     struct compaction_reach reach;
     int64_t resume_offset; /* If positive, the records up to this offset are lost here too. */
+    bool is_hole;          /* Damage took them, and no deletion. 0.6.0 does not tell. */
 };
 
 /* The answering side. The slice is empty at the end of the log, and with a resume offset.
